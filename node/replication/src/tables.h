@@ -2,7 +2,7 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -16,16 +16,16 @@ template <class State>
 class PerSpace {
  public:
   State& operator[](const SpaceReplica& space) {
-    while (states_.size() <= space.index) states_.emplace_back();
-    return states_[space.index];
+    while (states_.size() <= space.index) states_.push_back(std::make_unique<State>());
+    return *states_[space.index];
   }
   const State& operator[](const SpaceReplica& space) const {
     static const State none;
-    return space.index < states_.size() ? states_[space.index] : none;
+    return space.index < states_.size() ? *states_[space.index] : none;
   }
 
  private:
-  std::deque<State> states_;  // so that they stay where they are
+  std::vector<std::unique_ptr<State>> states_;  // so that they stay where they are
 };
 
 // Begins anew when the peer's place is given to another one.
@@ -33,8 +33,8 @@ template <class State>
 class PerPeer {
  public:
   State& operator[](const Peer& peer) {
-    while (states_.size() <= peer.slot) states_.emplace_back();
-    Kept& kept = states_[peer.slot];
+    while (states_.size() <= peer.slot) states_.push_back(std::make_unique<Kept>());
+    Kept& kept = *states_[peer.slot];
     if (kept.tenure != peer.tenure) {
       kept.state = State{};
       kept.tenure = peer.tenure;
@@ -43,8 +43,8 @@ class PerPeer {
   }
   const State& operator[](const Peer& peer) const {
     static const State none;
-    const bool is_kept = peer.slot < states_.size() && states_[peer.slot].tenure == peer.tenure;
-    return is_kept ? states_[peer.slot].state : none;
+    const bool is_kept = peer.slot < states_.size() && states_[peer.slot]->tenure == peer.tenure;
+    return is_kept ? states_[peer.slot]->state : none;
   }
 
  private:
@@ -52,7 +52,7 @@ class PerPeer {
     std::uint32_t tenure = 0;
     State state;
   };
-  std::deque<Kept> states_;
+  std::vector<std::unique_ptr<Kept>> states_;
 };
 
 // What is known of one space at one peer. Begins anew with each epoch of the peer. References are

@@ -50,9 +50,9 @@ class EventQueue {
     std::uint64_t order;
     std::size_t slot;  // of its action, which stays where it is while the heap turns
   };
-  static bool later(const Entry& a, const Entry& b) {
+  static constexpr auto later = [](const Entry& a, const Entry& b) {
     return a.when != b.when ? a.when > b.when : a.order > b.order;
-  }
+  };
 
   std::vector<Entry> heap_;
   std::vector<Action> actions_;

@@ -434,10 +434,14 @@ void Host::finish_writing() {
   if (outcome.ok()) {
     note_durable(writing);
     unacknowledged_.reset();
-    trace("durable " + name() + ' ' + std::to_string(writing.batch->ticket) + ' ' +
-          std::to_string(writing.batch->log.size()) + " records " +
-          std::to_string(writing.batch->checkpoints.size()) + " checkpoints");
-    mark(Recording::MarkKind::durable, durable_words(writing.clocks));
+    if (services_.trace.enabled()) {
+      trace("durable " + name() + ' ' + std::to_string(writing.batch->ticket) + ' ' +
+            std::to_string(writing.batch->log.size()) + " records " +
+            std::to_string(writing.batch->checkpoints.size()) + " checkpoints");
+    }
+    if (services_.trace.recorder() != nullptr) {
+      mark(Recording::MarkKind::durable, durable_words(writing.clocks));
+    }
   } else {
     const ErrorCode code = outcome.error().code;
     trace("refuse " + name() + ' ' + std::to_string(writing.batch->ticket));
@@ -487,7 +491,10 @@ void Host::look_for_changes() {
                                     std::to_string(forgotten.sequence));
       return;
     }
-    if (document.clock_with_retired() == space.clock) continue;
+    if (document.retired().empty() ? document.clock() == space.clock
+                                   : document.clock_with_retired() == space.clock) {
+      continue;
+    }
     services_.observer.clock_moved(*this, space_name);
     if (!up()) return;
     space.clock = document.clock_with_retired();
