@@ -274,6 +274,7 @@ json of_space(const FullNode&) { return {{"space", "s"}}; }
 // Each of something that is the same however much else is there.
 const Command commands[] = {
     {"status"},
+    {"commands"},
     {"traffic"},
     {"metrics"},
     {"health"},
