@@ -333,6 +333,8 @@ void Outflow::adjust(const Question& question, const transport::PieceAck& answer
   if (is_way_known && too_long > Micros{0}) {
     const std::uint64_t excess = std::min(carried_in(too_long), question.under_way);
     window_ = std::clamp(question.under_way - excess, window_min, window_);
+    // The link was full, so it carries less than it seemed to: the window would leap back.
+    rate_ = std::max(rate, rate_ - rate_ / 8);
   } else if (fits > window_) {
     window_ = std::min({fits, window_leap * window_, window_bytes_max});
   } else if (question.fills_window && more_came_through && may_grow) {
