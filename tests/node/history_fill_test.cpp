@@ -210,6 +210,20 @@ TEST_P(HistoryFill, asks_once_more_where_an_answer_is_lost) {
   EXPECT_EQ(late.archive->heads(space).value(), whole.archive->heads(space).value());
 }
 
+TEST_P(HistoryFill, asks_again_soon_however_often_new_gaps_were_looked_for) {
+  Writers writers(GetParam());
+  writers.run(50);
+  Member late = member();
+  late.skip(clock_of(writers.events));
+  ASSERT_TRUE(late.archive->store().ok());
+  Backfill backfill(*late.archive, space);
+  for (int i = 0; i < 10; ++i) {
+    backfill.look_again();
+    EXPECT_FALSE(backfill.work({}, Backfill::Micros{0}).value());
+  }
+  EXPECT_EQ(backfill.due(), std::chrono::seconds(1));
+}
+
 // Where nobody has it, it is asked for now and then.
 TEST_P(HistoryFill, costs_little_where_nobody_can_help) {
   Writers writers(GetParam());

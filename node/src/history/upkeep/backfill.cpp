@@ -21,6 +21,11 @@ constexpr Micros longest_pause = seconds(300);
 Backfill::Backfill(Archive& archive, std::string space)
     : archive_(archive), space_(std::move(space)), pause_(first_pause) {}
 
+void Backfill::look_again() {
+  due_ = Micros{0};
+  pause_ = first_pause;
+}
+
 Result<std::optional<HistoryMessage>> Backfill::work(const std::vector<std::string>& peers,
                                                      Micros now) {
   const std::optional<HistoryMessage> nothing;

@@ -29,7 +29,7 @@ class Backfill {
   // again.
   Micros due() const { return due_; }
   // There may be new gaps.
-  void look_again() { due_ = Micros{0}; }
+  void look_again();
   // An answer. `malformed` when it is none to what was asked.
   Status take(const std::string& peer, const transport::History& history, Micros now);
 
