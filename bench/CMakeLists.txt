@@ -28,8 +28,8 @@ target_link_libraries(broadcast PRIVATE rejoin::simulation rejoin::crdt)
 rejoin_compile_options(broadcast)
 add_dependencies(benchmarks broadcast)
 
-# Sessions that a node has stored, and their history; and what it keeps of each member.
-foreach(name sessions history membership)
+# Sessions that a node has stored, and their history; and what it keeps of each member, and says to collect garbage.
+foreach(name sessions history membership census)
   add_executable(${name} ${name}.cpp)
   target_link_libraries(${name} PRIVATE rejoin::node)
   rejoin_compile_options(${name})

@@ -28,6 +28,7 @@ class Cores {
     if (is_new) {
       names_.push_back(name);
       cores_.emplace_back();
+      deadlines_.emplace_back();
     }
     return *(cores_[found->second] = std::make_unique<node::Core>(std::move(options), now()));
   }
@@ -51,6 +52,9 @@ class Cores {
   template <class Condition>
   bool run_until(const Condition& condition, Micros at_most) {
     const Micros end = time_ + at_most;
+    for (std::size_t i = 0; i < cores_.size(); ++i) {
+      deadlines_[i] = cores_[i] ? cores_[i]->next_deadline() : Micros::max();
+    }
     while (!condition()) {
       if (time_ >= end) return false;
       step(end);
@@ -62,11 +66,12 @@ class Cores {
   std::function<bool(const std::string&, const std::string&)> connected = [](auto&, auto&) {
     return true;
   };
+  Micros latency{1000};
   std::uint64_t bytes_sent = 0;
-  std::uint64_t largest = 0;  // message
+  std::uint64_t census_bytes = 0;  // of these
+  std::uint64_t largest = 0;       // message
 
  private:
-  static constexpr Micros latency{1000};
   struct Packet {
     Micros arrives;
     std::size_t from, to;
@@ -76,19 +81,20 @@ class Cores {
   void drain(std::size_t from) {
     node::Core& core = *cores_[from];
     while (const auto batch = core.take_batch()) core.persisted(batch->ticket, {}, now());
-    for (node::Send& send : core.take().sends) {
+    node::Outputs outputs = core.take();
+    deadlines_[from] = outputs.deadline;
+    for (node::Send& send : outputs.sends) {
       const auto to = index_.find(send.to);
       if (to == index_.end() || !connected(names_[from], send.to)) continue;
       bytes_sent += send.bytes.size();
+      if (std::string_view(send.kind) == "census") census_bytes += send.bytes.size();
       largest = std::max<std::uint64_t>(largest, send.bytes.size());
       packets_.push_back({time_ + latency, from, to->second, std::move(send.bytes)});
     }
   }
 
   void step(Micros end) {
-    for (const auto& core : cores_) {
-      if (core) end = std::min(end, core->next_deadline());
-    }
+    for (const Micros deadline : deadlines_) end = std::min(end, deadline);
     if (!packets_.empty()) end = std::min(end, packets_.front().arrives);
     time_ = std::max(time_, end);
     while (!packets_.empty() && packets_.front().arrives <= time_) {
@@ -99,7 +105,7 @@ class Cores {
       drain(packet.to);
     }
     for (std::size_t i = 0; i < cores_.size(); ++i) {
-      if (!cores_[i] || cores_[i]->next_deadline() > time_) continue;
+      if (deadlines_[i] > time_) continue;
       cores_[i]->tick(now());
       drain(i);
     }
@@ -107,6 +113,7 @@ class Cores {
 
   std::vector<std::string> names_;
   std::vector<std::unique_ptr<node::Core>> cores_;
+  std::vector<Micros> deadlines_;
   std::map<std::string, std::size_t, std::less<>> index_;
   std::deque<Packet> packets_;
   Micros time_{std::chrono::seconds(1)};

@@ -50,6 +50,8 @@ std::vector<std::string> seeds() {
         Body(WantHistory{.space = space, .missing = {{clock.begin()->first, 1, 9}}}),
         Body(WantParts{.space = space, .partition = {8, 2}, .parts = {{7, 1}, {0, 2}}}),
         Body(Piece{.serial = 3, .message = 2, .total_bytes = 99, .offset = 9, .bytes = "xyz"}),
+        Body(
+            Census{.space = "s", .number = 3, .members = 9, .entries = {{}, {2, {1, 2, 3, 4}, 7}}}),
         Body(PieceAck{.serial = 3, .message = 2, .received = 12}),
         Body(History{.space = space, .events = written_events(2, 9)}),
         Body(Rumours{{{.member = "a", .number = 3, .life = Life::dead}}}),

@@ -36,6 +36,26 @@ TEST(Config, a_name_is_enough_and_everything_else_has_the_documented_default) {
   EXPECT_TRUE(options->peers.empty() && options->members.empty() && options->spaces.empty());
 }
 
+TEST(Config, all_links_may_be_metered_or_single_ones) {
+  auto options = NodeOptions::from_toml(R"(
+    name = "a"
+    metered = true
+    idle_interval_ms = 30000
+    [peers]
+    b = { endpoint = "tcp://b:1", metered = true }
+    c = { endpoint = "tcp://c:1" }
+  )");
+  ASSERT_TRUE(options) << options.error().to_string();
+  EXPECT_TRUE(options->metered);
+  EXPECT_EQ(options->idle_interval, std::chrono::seconds(30));
+  EXPECT_EQ(options->metered_peers, std::vector<std::string>{"b"});
+  EXPECT_EQ(options->peers.at("c"), "tcp://c:1");
+  EXPECT_TRUE(
+      refusal("name = 'a'\n[peers]\nb = { metered = true }").starts_with("node.toml:3: peers.b"));
+  EXPECT_TRUE(refusal("name = 'a'\n[peers]\nb = { endpoint = 'tcp://b:1', meterd = true }")
+                  .ends_with("did you mean \"metered\"?"));
+}
+
 TEST(Config, every_key_reaches_its_option) {
   auto options = NodeOptions::from_toml(R"(
     name = "a"

@@ -53,6 +53,9 @@ class ThinLink {
     for (const int end : ends_of_connections_) ::shutdown(end, SHUT_RDWR);
   }
 
+  // The connections that there are stay, and carry nothing any more.
+  void forget() { forgotten_ = connections_.load(); }
+
  private:
   static int small_socket() {
     const int made = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -80,19 +83,20 @@ class ThinLink {
         ::shutdown(from, SHUT_RDWR);
         continue;
       }
-      ++connections_;
-      pumps_.emplace_back([this, from, to] { pump(from, to); });
-      pumps_.emplace_back([this, from, to] { pump(to, from); });
+      const std::uint64_t number = ++connections_;
+      pumps_.emplace_back([this, from, to, number] { pump(from, to, number); });
+      pumps_.emplace_back([this, from, to, number] { pump(to, from, number); });
     }
   }
 
-  void pump(int from, int to) const {
+  void pump(int from, int to, std::uint64_t connection) const {
     using std::chrono::steady_clock;
     std::vector<char> bytes(std::max<std::uint64_t>(bytes_per_second_ / 50, 256));
     auto due = steady_clock::now();
     while (true) {
       const ssize_t size = ::recv(from, bytes.data(), bytes.size(), 0);
       if (size <= 0) break;
+      if (connection <= forgotten_) continue;
       due = std::max(due, steady_clock::now()) +
             std::chrono::microseconds(size * 1'000'000 /
                                       static_cast<std::int64_t>(bytes_per_second_));
@@ -109,6 +113,7 @@ class ThinLink {
   std::uint16_t port_ = 0;
   std::atomic<bool> ends_{false};
   std::atomic<std::uint64_t> connections_{0};
+  std::atomic<std::uint64_t> forgotten_{0};
   std::mutex mutex_;
   std::vector<int> ends_of_connections_;
   std::vector<std::thread> pumps_;

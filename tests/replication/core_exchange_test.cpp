@@ -507,9 +507,10 @@ TEST(CoreExchange, elements_are_kept_while_a_member_is_down_and_may_come_back_wi
 }
 
 // b has not heard that c's process is another one, and what it says of its state does not count: it
-// may still take what the one before wrote.
+// may still take what the one before wrote. (A census would tell it.)
 TEST(CoreExchange, elements_are_kept_while_members_do_not_agree_on_who_is_who) {
   World w(31);
+  w.tap = [](const std::string&, const Send& send) { return std::string(send.kind) != "census"; };
   w.add_mesh({"a", "b", "c"}, name_members);
   w.run_for(seconds(1));
   w.cut("b", "c");

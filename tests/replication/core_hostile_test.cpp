@@ -122,6 +122,7 @@ TEST_F(CoreHostile, flipped_bits_and_cut_ends_never_harm) {
       transport::WantParts{"s", {4, 1}, {{3, 1}, {0, 2}}},
       transport::Piece{1, 1, 500, 100, std::string(100, 'p')},
       transport::PieceAck{1, 1, 50},
+      transport::Census{"s", 3, 9, {{}, {2, {1, 2, 3, 4}, 7}}},
       transport::Reject{ErrorCode::invalid_argument, "no"}};
   for (const auto& body : bodies) {
     const std::string good = message(body);

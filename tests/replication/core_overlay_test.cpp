@@ -409,6 +409,31 @@ TEST_F(CoreOverlay, what_waits_from_one_that_left_is_taken_no_more) {
 }
 
 // Once the branches are known an event comes to each but once.
+// n1 reports the removal; then it takes what n2 wrote without it; then n0 takes n2 out. Now all
+// members have reported the removal, and still something is to come that names what it removed.
+TEST_F(CoreOverlay, what_a_member_kept_before_another_was_taken_out_does_not_count) {
+  start(3, forget_at_once);
+  w.write("n0", type);
+  w.write("n0", type);
+  w.run_for(seconds(10));
+  w.isolate("n2");
+  w.write("n0", [](Transaction& t) { return t.root().text("t").remove(0, 4); });
+  w.run_for(seconds(2));
+  w.heal();
+  w.isolate("n0");
+  w.write("n2", [](Transaction& t) { return t.root().text("t").insert(2, "X"); });
+  ASSERT_TRUE(w.run_until([&] { return w.document("n1").root().text("t").to_string() == "X"; }));
+  w.crash("n2");
+  ASSERT_TRUE(w.core("n0").remove_member("n2", "operator", w.now_of("n0")).ok());
+  w.drain("n0");
+  w.run_for(seconds(5));
+  EXPECT_EQ(w.core("n0").counters().elements_forgotten, 0u);
+  w.heal();
+  EXPECT_TRUE(w.run_until([&] { return w.core("n0").counters().elements_forgotten > 0; }));
+  EXPECT_EQ(w.document("n0").root().text("t").to_string(), "X");
+  w.check_everything();
+}
+
 TEST_F(CoreOverlay, events_travel_along_a_tree) {
   start(40);
   ASSERT_TRUE(w.run_until([&] { return settled() && names_of_members("n7").size() == 40; }));

@@ -40,6 +40,9 @@ TEST(Run, seeds_of_copied_disks_pass) { expect_seeds_pass("copied_disks", 10); }
 TEST(Run, seeds_of_carriers_pass) { expect_seeds_pass("carriers", 10); }
 TEST(Run, seeds_of_lossy_mesh_pass) { expect_seeds_pass("lossy_mesh", 10); }
 TEST(Run, seeds_of_clock_skew_pass) { expect_seeds_pass("clock_skew", 10); }
+TEST(Run, seeds_of_star_pass) { expect_seeds_pass("star", 30); }
+TEST(Run, seeds_of_ring_races_pass) { expect_seeds_pass("ring_races", 30); }
+TEST(Run, seeds_of_idle_links_pass) { expect_seeds_pass("idle_links", 80); }
 TEST(Run, seeds_of_line_topology_pass) { expect_seeds_pass("line_topology", 10); }
 TEST(Run, seeds_of_removal_races_pass) { expect_seeds_pass("removal_races", 10); }
 TEST(Run, seeds_of_big_catch_up_pass) { expect_seeds_pass("big_catch_up", 10); }

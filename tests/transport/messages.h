@@ -35,7 +35,9 @@ inline std::string to_text(const Message& message) {
     }
     std::string operator()(const Summary& b) {
       return b.of_all.to_string() + " of " + std::to_string(b.spaces) + ", view " +
-             std::to_string(b.view) + ", life " + std::to_string(b.life);
+             std::to_string(b.view) + ", life " + std::to_string(b.life) + ", pause " +
+             std::to_string(b.pause.seconds) + (b.pause.is_idle ? ", idle" : "") +
+             (b.pause.is_metered ? ", metered" : "");
     }
     std::string operator()(const Digests& b) {
       return items(b.digests,
@@ -105,6 +107,15 @@ inline std::string to_text(const Message& message) {
     std::string operator()(const Piece& b) {
       return std::to_string(b.serial) + ": " + std::to_string(b.message) + " of " +
              std::to_string(b.total_bytes) + " at " + std::to_string(b.offset) + ": " + b.bytes;
+    }
+    std::string operator()(const Census& b) {
+      const auto entry = [](const Census::Entry& e) {
+        return std::to_string(e.round) + " of " + std::to_string(e.incarnation) + " as " +
+               rc::toString(e.writer);
+      };
+      return b.space + ": " + std::to_string(b.number) + " among " + std::to_string(b.members) +
+             items(b.entries, entry) + " at " + b.applied.to_string() + " without " +
+             b.retired.to_string() + (b.want_reply ? ", wants a reply" : "");
     }
     std::string operator()(const PieceAck& b) {
       return std::to_string(b.serial) + ": " + std::to_string(b.message) + " up to " +
@@ -217,10 +228,19 @@ inline rc::Gen<transport::Body> body() {
               [](const Introduction& self) { return std::optional(self); }),
           boolean)),
       piece(),
+      as_body(rc::gen::construct<Census>(
+          name(), rc::gen::inRange<std::uint64_t>(0, census_number_max + 1), number,
+          rc::gen::container<std::vector<Census::Entry>>(
+              rc::gen::oneOf(rc::gen::just(Census::Entry{}),
+                             rc::gen::construct<Census::Entry>(
+                                 rc::gen::inRange<std::uint8_t>(1, census_rounds + 1),
+                                 rc::gen::arbitrary<std::array<std::uint8_t, 4>>(), number))),
+          clock(), state_hash(), boolean)),
       as_body(rc::gen::construct<PieceAck>(
           number, number, rc::gen::inRange<std::uint64_t>(0, transport::message_bytes_max + 1))),
-      as_body(rc::gen::construct<Summary>(state_hash(), rc::gen::arbitrary<std::uint32_t>(), number,
-                                          number)),
+      as_body(rc::gen::construct<Summary>(
+          state_hash(), rc::gen::arbitrary<std::uint32_t>(), number, number,
+          rc::gen::construct<Pause>(rc::gen::arbitrary<std::uint16_t>(), boolean, boolean))),
       as_body(rc::gen::construct<Digests>(rc::gen::container<std::vector<SpaceDigest>>(digest),
                                           number)),
       as_body(rc::gen::construct<ClockReport>(name(), clock(), clock(), state_hash(), boolean,

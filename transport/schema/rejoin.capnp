@@ -36,6 +36,7 @@ struct Envelope {
     wantParts @21 :WantParts;
     piece @22 :Piece;
     pieceAck @23 :PieceAck;
+    census @24 :Census;
   }
 
   receiver @15 :UInt64;       # incarnation that it is meant for; 0 in a hello and a reject
@@ -49,6 +50,7 @@ struct Hello {
   challenge @0 :UInt64;       # to be answered; 0: none
   answer @1 :UInt64;          # the challenge that this answers; 0: none
   takesPieces @2 :Bool;       # the sender knows Piece and PieceAck
+  takesCensus @3 :Bool;       # and Census
 }
 
 struct Introduction {
@@ -62,6 +64,7 @@ struct Introduction {
   copied @6 :UInt64;          # the receiver's disk, when somebody else has the same; 0: not known
   takesPieces @7 :Bool;       # as in Hello
   clock @8 :UInt64;           # what its wall clock shows, in ms since the Unix epoch; 0: not said
+  takesCensus @9 :Bool;       # as in Hello
 }
 
 struct Summary {
@@ -70,6 +73,9 @@ struct Summary {
   spaces @2 :UInt32;
   view @3 :UInt64;            # hash of the sender's view of the members; 0: it does not know all
   life @4 :UInt64;            # hash of what it believes of who is alive
+  pauseSeconds @5 :UInt16;    # it offers to be silent for so long; 0: it does not
+  isIdle @6 :Bool;            # and will be, since it has the receiver's offer
+  isMetered @7 :Bool;         # bytes on this link cost money
 }
 
 struct SpaceDigest {
@@ -180,6 +186,18 @@ struct Rumour {
   member @0 :Text;
   number @1 :UInt64;
   life @2 :UInt8;             # 0 alive, 1 suspected, 2 dead
+}
+
+struct Census {
+  space @0 :Text;
+  number @1 :UInt64;
+  members @2 :UInt64;         # hash of their names
+  entries @3 :Data;           # for each a byte, its round; unless that is 0, its incarnation (8 bytes,
+                              # little-endian) and the first 4 bytes of its replica id. None: it has failed
+  applied @4 :Data;           # a clock
+  retiredLow @5 :UInt64;      # hash of the ids that the clock leaves out
+  retiredHigh @6 :UInt64;
+  wantReply @7 :Bool;
 }
 
 struct WantHistory {

@@ -28,7 +28,8 @@ Result<Clock> clock_of(capnp::Data::Reader data) {
 Result<Body> read(wire::Hello::Reader in) {
   return Body(Hello{.challenge = in.getChallenge(),
                     .answer = in.getAnswer(),
-                    .takes_pieces = in.getTakesPieces()});
+                    .takes_pieces = in.getTakesPieces(),
+                    .takes_census = in.getTakesCensus()});
 }
 
 Result<Body> read(wire::Introduction::Reader in) {
@@ -40,14 +41,16 @@ Result<Body> read(wire::Introduction::Reader in) {
                                          .owns_ids = in.getOwnsIds(),
                                          .copied = in.getCopied(),
                                          .clock = in.getClock()},
-                    .takes_pieces = in.getTakesPieces()});
+                    .takes_pieces = in.getTakesPieces(),
+                    .takes_census = in.getTakesCensus()});
 }
 
 Result<Body> read(wire::Summary::Reader in) {
   return Body(Summary{.of_all = {.low = in.getOfAllLow(), .high = in.getOfAllHigh()},
                       .spaces = in.getSpaces(),
                       .view = in.getView(),
-                      .life = in.getLife()});
+                      .life = in.getLife(),
+                      .pause = {in.getPauseSeconds(), in.getIsIdle(), in.getIsMetered()}});
 }
 
 Result<Body> read(wire::Digests::Reader in) {
@@ -256,6 +259,28 @@ Result<Body> read(wire::Rumours::Reader in) {
   return Body(std::move(rumours));
 }
 
+Result<Body> read(wire::Census::Reader in) {
+  auto applied = clock_of(in.getApplied());
+  if (!applied) return std::move(applied).error();
+  Census census{.space = string_of(in.getSpace()),
+                .number = in.getNumber(),
+                .members = in.getMembers(),
+                .applied = *std::move(applied),
+                .retired = {.low = in.getRetiredLow(), .high = in.getRetiredHigh()},
+                .want_reply = in.getWantReply()};
+  const auto bytes = in.getEntries();
+  Reader entries(std::string_view(reinterpret_cast<const char*>(bytes.begin()), bytes.size()));
+  while (entries.ok() && !entries.at_end() && census.entries.size() <= census_members_max) {
+    Census::Entry& entry = census.entries.emplace_back();
+    entry.round = entries.u8();
+    if (entry.round == 0) continue;
+    entry.incarnation = entries.fixed64();
+    for (std::uint8_t& byte : entry.writer) byte = entries.u8();
+  }
+  if (!entries.ok()) return malformed("holds a census that is cut off");
+  return Body(std::move(census));
+}
+
 Result<Body> read(wire::Reject::Reader in) {
   if (in.getCode() > static_cast<std::uint16_t>(last_code)) {
     return malformed("rejects with the unknown code " + std::to_string(in.getCode()));
@@ -304,6 +329,8 @@ Result<Body> read(wire::Envelope::Body::Reader in) {
       return read(in.getPiece());
     case wire::Envelope::Body::PIECE_ACK:
       return read(in.getPieceAck());
+    case wire::Envelope::Body::CENSUS:
+      return read(in.getCensus());
   }
   return malformed("holds a body of unknown kind " +
                    std::to_string(static_cast<unsigned>(in.which())));

@@ -27,6 +27,7 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
     introduction.setOwnsIds(body.self->owns_ids);
     introduction.setCopied(body.self->copied);
     introduction.setTakesPieces(body.takes_pieces);
+    introduction.setTakesCensus(body.takes_census);
     introduction.setClock(body.self->clock);
     return;
   }
@@ -34,6 +35,7 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
   hello.setChallenge(body.challenge);
   hello.setAnswer(body.answer);
   hello.setTakesPieces(body.takes_pieces);
+  hello.setTakesCensus(body.takes_census);
 }
 
 void write(const Summary& body, wire::Envelope::Body::Builder out) {
@@ -43,6 +45,9 @@ void write(const Summary& body, wire::Envelope::Body::Builder out) {
   summary.setSpaces(body.spaces);
   summary.setView(body.view);
   summary.setLife(body.life);
+  summary.setPauseSeconds(body.pause.seconds);
+  summary.setIsIdle(body.pause.is_idle);
+  summary.setIsMetered(body.pause.is_metered);
 }
 
 void write(const Digests& body, wire::Envelope::Body::Builder out) {
@@ -219,6 +224,26 @@ void write(const Rumours& body, wire::Envelope::Body::Builder out) {
   }
 }
 
+void write(const Census& body, wire::Envelope::Body::Builder out) {
+  auto census = out.initCensus();
+  census.setSpace(text_of(body.space));
+  census.setNumber(body.number);
+  census.setMembers(body.members);
+  std::string bytes;
+  Writer entries(bytes);
+  for (const Census::Entry& entry : body.entries) {
+    entries.u8(entry.round);
+    if (entry.round == 0) continue;
+    entries.fixed64(entry.incarnation);
+    for (const std::uint8_t byte : entry.writer) entries.u8(byte);
+  }
+  census.setEntries(data_of(bytes));
+  census.setApplied(data_of(body.applied.encoded()));
+  census.setRetiredLow(body.retired.low);
+  census.setRetiredHigh(body.retired.high);
+  census.setWantReply(body.want_reply);
+}
+
 void write(const Reject& body, wire::Envelope::Body::Builder out) {
   auto reject = out.initReject();
   reject.setCode(static_cast<std::uint16_t>(body.code));
@@ -252,6 +277,7 @@ std::size_t words_max(const Message& message) {
           words += text(body.missing.size() * (clock_entry_bytes_max + 10));
         }
         if constexpr (requires { body.parts; }) words += text(body.parts.size() * (8 + 10));
+        if constexpr (requires { body.entries; }) words += text(body.entries.size() * (1 + 8 + 4));
         if constexpr (requires { body.wanted; }) words += text(body.wanted.size() * 8);
         if constexpr (requires { body.bytes; }) words += text(body.bytes.size());
         if constexpr (requires { body.reason; }) words += text(reject_reason_bytes_max);

@@ -11,9 +11,9 @@ namespace {
 
 // By alternative: names of bodies in the order of Body.
 constexpr const char* kind_names[] = {
-    "hello",   "summary",      "digests", "clock_report", "events",        "ack",
-    "chunk",   "chunk_ack",    "reject",  "sketch",       "sketch_answer", "neighbour",
-    "rumours", "want_history", "history", "want_parts",   "piece",         "piece_ack"};
+    "hello",     "summary",    "digests", "clock_report",  "events",    "ack",     "chunk",
+    "chunk_ack", "reject",     "sketch",  "sketch_answer", "neighbour", "rumours", "want_history",
+    "history",   "want_parts", "piece",   "piece_ack",     "census"};
 static_assert(std::size(kind_names) == std::variant_size_v<Body>);
 
 bool has_control_characters(std::string_view text) {
@@ -132,6 +132,14 @@ const char* broken(const Piece& body) {
 
 const char* broken(const PieceAck& body) {
   return body.received > message_bytes_max ? "acknowledges more than a message can have" : nullptr;
+}
+
+const char* broken(const Census& body) {
+  if (body.number > census_number_max) return "holds a census whose number is too high";
+  if (body.entries.size() > census_members_max) return "holds a census of too many members";
+  const bool sound = std::ranges::all_of(
+      body.entries, [](const Census::Entry& entry) { return entry.round <= census_rounds; });
+  return sound ? nullptr : "holds a census with a round that there is not";
 }
 
 const char* broken(const Reject& body) {

@@ -55,6 +55,7 @@ struct ZmqTransport::Impl {
   KeyTroubles key_troubles() const;
   std::string key_trouble(const std::string& name, const Dealer& peer) const;
   void read_router_monitor();
+  void note_disconnected(const std::string& peer);
   void note_refused(std::string why, bool may_pass = false);
 
   void redial_the_lost();
@@ -78,6 +79,8 @@ struct ZmqTransport::Impl {
   Router router;                                        // the same: a null handle
   std::map<std::string, KeyTroubles::Refusal> refused;  // by the router itself
   std::map<std::string, Dealer> peers;
+  std::map<int, std::string> dialled_in;  // who spoke on a connection, by its file descriptor
+  std::set<std::string> disconnected;
 
   std::atomic<bool> woken{false};
 

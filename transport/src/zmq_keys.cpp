@@ -111,7 +111,11 @@ std::string ZmqTransport::Impl::key_trouble(const std::string& name, const Deale
 
 void ZmqTransport::Impl::read_router_monitor() {
   while (const auto event = next_event(router.monitor)) {
-    if (event->value == ZMQ_PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH) {
+    if (event->number == ZMQ_EVENT_DISCONNECTED) {
+      // The entry stays: the descriptor may be that of the next connection already.
+      const auto found = dialled_in.find(event->value);
+      if (found != dialled_in.end()) note_disconnected(found->second);
+    } else if (event->value == ZMQ_PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH) {
       note_refused(has_keys(options) ? "a node that uses no keys dials this one, which does"
                                      : "a node that uses keys dials this one, which does not");
     } else if (event->value == ZMQ_PROTOCOL_ERROR_ZMTP_CRYPTOGRAPHIC && has_keys(options)) {

@@ -18,11 +18,16 @@ constexpr int handshake_ms_max = 10'000;
 // ZMQ_ZAP_ENFORCE_DOMAIN, which zmq.h shows to those only who ask for its drafts.
 constexpr int zap_enforce_domain = 93;
 
-// So that a connection through a NAT box or a firewall is neither forgotten nor half open for long,
-// even when heartbeats are off on the other side.
-constexpr int keepalive_idle_s = 30;
+// TCP asks by itself whether a connection that is not used is still there, for 104 bytes. A node
+// that nobody can dial does so just within the two minutes after which a NAT box may forget it, for
+// nothing would reach it any more. All others only must not keep dead connections for ever.
+constexpr int keepalive_behind_nat_s = 115;
+constexpr int keepalive_dialled_s = 15 * 60;
+constexpr int keepalive_accepted_s = 2 * 60 * 60;
 constexpr int keepalive_interval_s = 10;
 constexpr int keepalive_count = 3;
+// Without heartbeats: for how long TCP repeats what is not acknowledged.
+constexpr int undelivered_ms_max = 8'000;
 
 Error invalid(std::string message, const std::string& where) {
   return make_error(ErrorCode::invalid_argument, std::move(message), where);
@@ -60,7 +65,7 @@ Status check_endpoint(const std::string& endpoint, const char* example) {
   return error == std::errc() && stop == end ? Status() : wrong();
 }
 
-void configure(zmq::socket_t& socket, const ZmqOptions& options) {
+void configure(zmq::socket_t& socket, const ZmqOptions& options, int keepalive_idle_s) {
   socket.set(zmq::sockopt::linger, 0);
   socket.set(zmq::sockopt::sndhwm, options.high_water_mark);
   socket.set(zmq::sockopt::rcvhwm, options.high_water_mark);
@@ -69,6 +74,7 @@ void configure(zmq::socket_t& socket, const ZmqOptions& options) {
   socket.set(zmq::sockopt::heartbeat_ivl, options.heartbeat_ms);
   socket.set(zmq::sockopt::heartbeat_timeout, 3 * options.heartbeat_ms);
   socket.set(zmq::sockopt::heartbeat_ttl, 3 * options.heartbeat_ms);
+  if (options.heartbeat_ms == 0) socket.set(zmq::sockopt::tcp_maxrt, undelivered_ms_max);
   socket.set(zmq::sockopt::tcp_keepalive, 1);
   socket.set(zmq::sockopt::tcp_keepalive_idle, keepalive_idle_s);
   socket.set(zmq::sockopt::tcp_keepalive_intvl, keepalive_interval_s);
@@ -173,7 +179,7 @@ Router listening_router(zmq::context_t& context, const ZmqOptions& options,
   Router router;
   zmq::socket_t& socket = router.socket;
   socket = zmq::socket_t(context, zmq::socket_type::router);
-  configure(socket, options);
+  configure(socket, options, keepalive_accepted_s);
   socket.set(zmq::sockopt::router_handover, true);   // a peer that comes again replaces itself
   socket.set(zmq::sockopt::router_mandatory, true);  // to hear that a peer is absent
   // Even without keys and an authenticator: having a domain refuses those who speak ZMTP
@@ -188,7 +194,8 @@ Router listening_router(zmq::context_t& context, const ZmqOptions& options,
       throw zmq::error_t();
     }
   }
-  router.monitor = monitor_of(context, socket, ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL);
+  router.monitor =
+      monitor_of(context, socket, ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_DISCONNECTED);
   listener.attach(socket);
   return router;
 }
@@ -203,16 +210,19 @@ Dealer& Dealer::operator=(Dealer&& other) noexcept {
   std::swap(connected, other.connected);
   std::swap(failed, other.failed);
   std::swap(since, other.since);
+  std::swap(heard_at, other.heard_at);
   std::swap(failures, other.failures);
   return *this;
 }
 
 Dealer::~Dealer() { stop_monitoring(socket); }
 
-void Dealer::read_monitor() {
+bool Dealer::read_monitor() {
+  bool was_lost = false;
   while (const auto event = next_event(monitor)) {
     const bool was_connected = std::exchange(connected, false);
     failed = !was_connected;
+    was_lost |= was_connected;
     switch (event->number) {
       case ZMQ_EVENT_HANDSHAKE_SUCCEEDED:
         connected = true;
@@ -236,6 +246,7 @@ void Dealer::read_monitor() {
     }
     if (connected != was_connected) since = std::chrono::steady_clock::now();
   }
+  return was_lost;
 }
 
 Status check_dial(const ZmqOptions& options, const std::string& peer, const std::string& endpoint) {
@@ -258,7 +269,8 @@ Result<Dealer> dialled(zmq::context_t& context, const ZmqOptions& options, const
     dealer.since = std::chrono::steady_clock::now();
     zmq::socket_t& socket = dealer.socket;
     socket = zmq::socket_t(context, zmq::socket_type::dealer);
-    configure(socket, options);
+    const bool has_fixed_port = !options.listen.empty() && !options.listen.ends_with('*');
+    configure(socket, options, has_fixed_port ? keepalive_dialled_s : keepalive_behind_nat_s);
     socket.set(zmq::sockopt::routing_id, options.name);
     socket.set(zmq::sockopt::immediate, true);
     socket.set(zmq::sockopt::reconnect_ivl, options.reconnect_ms_min);

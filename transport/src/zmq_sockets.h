@@ -30,7 +30,7 @@ struct SocketEvent {
 // The next event, if there is one. Does not wait.
 std::optional<SocketEvent> next_event(zmq::socket_t& monitor);
 
-// A ROUTER, and what tells of handshakes that failed at it.
+// A ROUTER, and what tells of handshakes that failed at it and connections that ended.
 struct Router {
   Router() = default;
   Router(Router&&) = default;
@@ -78,12 +78,13 @@ struct Dealer {
   zmq::socket_t socket;
   zmq::socket_t monitor;  // tells of connections made and lost; must outlive the telling
   bool connected = false;
-  bool failed = false;                          // the present way led nowhere
-  std::chrono::steady_clock::time_point since;  // connected, lost or dialled
+  bool failed = false;                             // the present way led nowhere
+  std::chrono::steady_clock::time_point since;     // connected, lost or dialled
+  std::chrono::steady_clock::time_point heard_at;  // the peer, by whichever connection
   Failures failures;
 
-  // Takes in what the monitor has to tell. Does not wait.
-  void read_monitor();
+  // Takes in what the monitor has to tell. Does not wait. True: a connection has ended.
+  bool read_monitor();
 };
 
 // Errors as ZmqTransport::dial has them.

@@ -71,6 +71,10 @@ void ZmqTransport::Impl::hang_up(const std::string& peer) {
   if (peers.erase(peer) > 0) rebuild_poll_items();
 }
 
+void ZmqTransport::Impl::note_disconnected(const std::string& peer) {
+  if (disconnected.size() < sockets_max) disconnected.insert(peer);  // nobody may ever ask
+}
+
 void ZmqTransport::Impl::redial_the_lost() {
   host_names.update();
   for (auto& [name, peer] : peers) {
@@ -195,7 +199,8 @@ void ZmqTransport::Impl::poll(std::chrono::steady_clock::duration timeout) {
     const std::size_t item = 1 + (first_turn + turn) % sockets;
     if (!(poll_items[item].revents & ZMQ_POLLIN)) continue;
     if (watched[item].source == Source::monitor) {
-      watched[item].peer->second.read_monitor();
+      auto& [name, dealer] = *watched[item].peer;
+      if (dealer.read_monitor()) note_disconnected(name);
     } else if (watched[item].source == Source::router_monitor) {
       read_router_monitor();
     } else {
@@ -252,6 +257,10 @@ std::optional<std::size_t> ZmqTransport::Impl::take_one(std::size_t item) {
   if (usable && parts == 1) {
     messages_received.fetch_add(1, std::memory_order_relaxed);
     bytes_received.fetch_add(bytes, std::memory_order_relaxed);
+    if (came_by_router) dialled_in[zmq_msg_get(part.handle(), ZMQ_SRCFD)] = incoming.from;
+    if (const auto dealer = peers.find(incoming.from); dealer != peers.end()) {
+      dealer->second.heard_at = std::chrono::steady_clock::now();
+    }
     ready.push_back(std::move(incoming));
   } else {
     messages_refused.fetch_add(1, std::memory_order_relaxed);
@@ -282,6 +291,20 @@ Status ZmqTransport::dial(const std::string& peer, const std::string& endpoint) 
 }
 
 void ZmqTransport::hang_up(const std::string& peer) { impl_->hang_up(peer); }
+
+void ZmqTransport::give_up_if_silent(const std::string& peer) {
+  const auto found = impl_->peers.find(peer);
+  if (found == impl_->peers.end() || !found->second.connected) return;
+  Dealer& dealer = found->second;
+  const auto silence = std::chrono::steady_clock::now() - std::max(dealer.since, dealer.heard_at);
+  if (silence >= std::chrono::milliseconds(impl_->options.redial_after_ms)) {
+    impl_->redial(peer, dealer, Way(dealer.way));
+  }
+}
+
+std::set<std::string> ZmqTransport::take_disconnected() {
+  return std::exchange(impl_->disconnected, {});
+}
 
 Status ZmqTransport::set_keys(const ZmqOptions& options) {
   try {

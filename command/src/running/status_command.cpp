@@ -32,7 +32,8 @@ std::string heard(const json& peer) {
   if (!silent) return "never heard";
   const std::string ago = duration_text(*silent) + " ago";
   if (!flag_of(peer, "alive")) return "SILENT, heard " + ago;
-  return "alive, " + ago + (flag_of(peer, "carries", true) ? "" : ", without the space");
+  return "alive, " + (flag_of(peer, "idle") ? "idle" : ago) +
+         (flag_of(peer, "carries", true) ? "" : ", without the space");
 }
 
 void print_status(const json& status, std::ostream& out) {

@@ -39,11 +39,13 @@ Parts::Parts(CoreOptions options, Now now)
       interest(*this, context),
       broadcast(*this, context),
       exchange(*this, context),
+      idle(*this, context),
       reports(*this, context),
       catch_up(*this, context),
       comparisons(*this, context),
       transfers(*this, context),
       sources(*this, context),
+      census(*this, context),
       collection(*this, context),
       retirement(*this, context),
       sender(*this, context) {
@@ -231,6 +233,7 @@ void Parts::take(const std::string& from, transport::Message& message) {
   const Peer* peer = peers.find_or_add(from);
   if (!peer) return;
   peers.note_message(*peer);
+  idle.note_message(*peer, message.body);
   if (options.badge && message.incarnation != peer->incarnation) {
     identities.note_rival(*peer, message.incarnation);
   }
@@ -269,6 +272,7 @@ void Parts::dispatch(const Peer& peer, transport::Message& message) {
                  [&](transport::WantHistory& m) { on_history(peer, m); },
                  [&](transport::WantParts& m) { sources.on_want_parts(peer, m); },
                  [&](transport::History& m) { on_history(peer, m); },
+                 [&](transport::Census& m) { census.on_census(peer, m); },
                  [&](transport::Piece& m) { sender.on_piece(peer, m); },
                  [&](const transport::PieceAck& m) { sender.on_piece_ack(peer, m); },
                  [](const transport::Neighbour&) {},
@@ -308,8 +312,12 @@ void Parts::tick() {
   membership.tick();
   for (std::uint32_t slot = 0; slot < peers.all().size(); ++slot) {
     const Peer& peer = peers.at(slot);
-    peers.tick(peer);
-    exchange.tick(peer);
+    if (idle.is_idle(peer)) {
+      idle.tick(peer);
+    } else {
+      peers.tick(peer);
+      exchange.tick(peer);
+    }
     sender.tick(peer);
   }
   while (timers.deadline() <= now) run(*spaces.all()[timers.first()]);
@@ -318,8 +326,10 @@ void Parts::tick() {
 Micros Parts::deadline() const {
   Micros earliest = std::min({log.deadline(), membership.deadline(), timers.deadline()});
   for (const Peer& peer : peers.all()) {
-    earliest =
-        std::min({earliest, exchange.deadline(peer), peers.deadline(peer), sender.deadline(peer)});
+    const Micros of_talk = idle.is_idle(peer)
+                               ? idle.deadline(peer)
+                               : std::min(exchange.deadline(peer), peers.deadline(peer));
+    earliest = std::min({earliest, of_talk, sender.deadline(peer)});
   }
   return earliest;
 }
@@ -329,6 +339,7 @@ void Parts::run(SpaceReplica& space) {
   Micros next = never;
   const auto also = [&](Micros when) { next = std::min(next, when); };
   also(reports.drop_what_waited_too_long(space));
+  census.run(space);
   retirement.run(space);
   collection.run(space);
   for (const Peer& peer : peers.all()) {
@@ -344,6 +355,7 @@ void Parts::run(SpaceReplica& space) {
     also(broadcast.relay(space, peer));
     also(retirement.tell_when_due(space, peer));
   }
+  also(census.deadline(space));
   also(collection.deadline(space));
   also(retirement.deadline(space));
   REJOIN_ASSERT(next > now);
@@ -442,8 +454,14 @@ void Core::remove_peer(const std::string& name) {
   std::erase(impl_->context.options.peers, name);
   const Peer* peer = impl_->peers.find(name);
   if (!peer || impl_->membership.is_dynamic()) return;
+  impl_->idle.stir(*peer);
   impl_->peers.set_configured(*peer, false);
   impl_->peers.stop_counting(*peer);
+}
+
+void Core::doubt(const std::string& name, Now now) {
+  impl_->set_time(now);
+  if (const Peer* peer = impl_->peers.find(name)) impl_->idle.doubt(*peer);
 }
 
 void Core::set_endpoint(const std::string& endpoint, Now now) {

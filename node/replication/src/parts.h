@@ -5,6 +5,7 @@
 //   membership  membership/   who belongs, who are the neighbours
 //   broadcast   broadcast/    how a new event reaches everybody once
 //   catch-up    catch_up/     what a peer lacks, and what is the cheapest way to give it
+//   idle links  idle/         when peers may be silent
 //   transfers   transfers/    states and deltas in chunks
 //   sending     sending/      how a message leaves
 //   garbage     garbage/      what is stable, and what may go
@@ -23,8 +24,10 @@
 #include "catch_up/reports.h"
 #include "changes.h"
 #include "context.h"
+#include "garbage/census.h"
 #include "garbage/collection.h"
 #include "garbage/retirement.h"
+#include "idle/idle_links.h"
 #include "membership/interest.h"
 #include "membership/membership.h"
 #include "membership/neighbours.h"
@@ -60,11 +63,13 @@ struct Parts {
   Interest interest;
   Broadcast broadcast;
   Exchange exchange;
+  IdleLinks idle;
   Reports reports;
   CatchUp catch_up;
   Comparisons comparisons;
   Transfers transfers;
   Sources sources;
+  Census census;
   Collection collection;
   Retirement retirement;
   Sender sender;

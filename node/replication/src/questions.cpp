@@ -67,9 +67,11 @@ SpaceStatus Core::status(const std::string& space, Now now) const {
     PeerStatus there;
     there.name = peer.name;
     there.alive = peer.alive;
-    if (peer.heard && now.monotonic > peer.last_heard) {
+    there.idle = impl_->idle.is_idle(peer);
+    const Micros silent_since = impl_->idle.silent_since(peer);
+    if (peer.heard && !there.idle && now.monotonic > silent_since) {
       there.silent_millis = static_cast<std::uint64_t>(
-          std::chrono::duration_cast<std::chrono::milliseconds>(now.monotonic - peer.last_heard)
+          std::chrono::duration_cast<std::chrono::milliseconds>(now.monotonic - silent_since)
               .count());
     }
     if (const Holding* holding = impl_->holdings.find(*replica, peer)) {
@@ -141,6 +143,11 @@ std::vector<std::string> Core::heard(const std::string& space) const {
   std::vector<std::string> names;
   for (const Peer* peer : heard) names.push_back(peer->name);
   return names;
+}
+
+bool Core::is_in_doubt(const std::string& name) const {
+  const Peer* peer = impl_->peers.find(name);
+  return peer && impl_->idle.is_in_doubt(*peer);
 }
 
 std::vector<MemberStatus> Core::members() const {

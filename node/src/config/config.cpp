@@ -200,8 +200,20 @@ void read_peers(TableReader& top, Parsing& parsing, NodeOptions& options) {
     return top.wrong(*node, "peers", "a table of name = \"endpoint\", such as [peers]");
   }
   TableReader reader(*names, "peers.", parsing);
-  for (const auto& [name, value] : *names) {
-    reader.string(std::string(name.str()), options.peers[std::string(name.str())]);
+  for (const auto& [key, value] : *names) {
+    const std::string name(key.str());
+    const toml::table* said = value.as_table();
+    // A name with dots and without quotes makes a table, too.
+    if (said == nullptr || !(said->contains("endpoint") || said->contains("metered"))) {
+      reader.string(name, options.peers[name]);
+      continue;
+    }
+    TableReader link(*reader.find(name)->as_table(), "peers." + name + '.', parsing);
+    bool metered = false;
+    link.string("endpoint", options.peers[name]);
+    link.boolean("metered", metered);
+    link.reject_unknown_keys();
+    if (metered) options.metered_peers.push_back(name);
   }
 }
 
@@ -356,6 +368,8 @@ Result<NodeOptions> NodeOptions::from_toml(std::string_view text, const std::str
   top.strings("members", options.members);
   top.milliseconds("exchange_interval_ms", options.exchange_interval);
   top.milliseconds("peer_timeout_ms", options.peer_timeout);
+  top.milliseconds("idle_interval_ms", options.idle_interval);
+  top.boolean("metered", options.metered);
   top.milliseconds("member_away_after_ms", options.member_away_after, absence_ms_max);
   top.milliseconds("forget_after_ms", options.forget_after, absence_ms_max);
   top.milliseconds("clock_ahead_max_ms", options.clock_ahead_max);

@@ -216,6 +216,7 @@ Check check(const NodeOptions& options) {
   const std::pair<const char*, std::chrono::milliseconds> intervals[] = {
       {"exchange_interval_ms", options.exchange_interval},
       {"peer_timeout_ms", options.peer_timeout},
+      {"idle_interval_ms", options.idle_interval},
       {"member_away_after_ms", options.member_away_after},
       {"forget_after_ms", options.forget_after},
       {"clock_ahead_max_ms", options.clock_ahead_max},

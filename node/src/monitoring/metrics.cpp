@@ -134,7 +134,7 @@ void add_peers(Families& out, const std::vector<SpaceStatus>& spaces) {
   auto up = out.begin("rejoin_peer_up", "1 while the peer is heard, 0 when it is silent.");
   for (const auto& [name, peer] : peers) up.add(peer->alive, {{"peer", name}});
   auto silent = out.begin("rejoin_peer_silent_seconds",
-                          "Since the peer was last heard. No sample when it never was.");
+                          "Since the peer was last heard, or idle. No sample when it never was.");
   for (const auto& [name, peer] : peers) {
     if (!peer->was_heard()) continue;
     silent.add(static_cast<double>(peer->silent_millis) / 1000, {{"peer", name}});

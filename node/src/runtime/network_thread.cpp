@@ -64,6 +64,7 @@ Status NetworkThread::open_transport() {
   zmq->name = options_.name;
   zmq->listen = options_.listen;
   zmq->peers = options_.peers;
+  zmq->heartbeat_ms = 0;  // links may be idle
   auto transport = transport::ZmqTransport::open(*std::move(zmq));
   if (!transport) return transport.error();
   transport_ = std::move(*transport);
@@ -133,6 +134,7 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
   std::vector<Dial> dials;
   std::optional<Badge> badge;
   std::optional<std::string> known_peers;
+  const bool looks_around = look_around_at_ <= time_now().monotonic;
   bool last = false;
   {
     const auto core = core_.move();
@@ -140,8 +142,11 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
     contacts_.note(not_found, key_troubles);
     deadline_ = awake;
     if (!core.is_closing()) take_in(*core, inbox);
+    for (const std::string& peer : transport_->take_disconnected()) core->doubt(peer, time_now());
     take_history_(*core, core->take_history());
-    if (const Now now = time_now(); core->next_deadline() <= now.monotonic) core->tick(now);
+    // Also when nothing is due for an hour: the wall clock may have jumped.
+    if (const Now now = time_now(); looks_around || core->next_deadline() <= now.monotonic)
+      core->tick(now);
     outbox = take_sends(*core);
     dials = core->take_dials();
     badge = core->badge();
@@ -150,7 +155,7 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
     wake_at_ = deadline_ = std::min(core->next_deadline(), now.monotonic + look_around_interval);
     known_peers = contacts_.known().take_changes(now.wall_millis, last);
   }
-  pack_idle_cells();
+  if (looks_around) look_around();
   keep_badge(badge);
   for (const Dial& wanted : dials) dial(wanted);
   for (const Send& send : outbox) transport_->send(send.to, send.bytes);
@@ -178,11 +183,17 @@ std::vector<Send> NetworkThread::take_sends(Core& core) {
   return sends;
 }
 
+void NetworkThread::look_around() {
+  look_around_at_ = time_now().monotonic + look_around_interval;
+  pack_idle_cells();
+  if (options_.overlay) return;  // which hangs up on silent neighbours
+  for (const AffinityCandidate& peer : core_.ask(&Core::affinity_candidates)) {
+    if (!peer.alive) transport_->give_up_if_silent(peer.name);
+  }
+}
+
 void NetworkThread::pack_idle_cells() {
   constexpr std::size_t worth_returning = 16u << 20;
-  const auto now = time_now().monotonic;
-  if (now < pack_at_) return;
-  pack_at_ = now + look_around_interval;
   spare_bytes_ += core_.move()->pack_idle();
   if (spare_bytes_ < worth_returning) return;
   spare_bytes_ = 0;
@@ -281,6 +292,18 @@ void NetworkThread::set_link(const std::string& peer, bool up) {
   } else {
     links_down_.insert(peer);
   }
+  core->doubt(peer, time_now());
+}
+
+void NetworkThread::make_sure_of(const std::string& peer) {
+  constexpr std::chrono::milliseconds look_again{2};
+  core_.move()->doubt(peer, time_now());
+  const auto is_open = [&] {
+    const auto core = core_.read();
+    return !core.is_closing() && core->is_in_doubt(peer);
+  };
+  if (is_open()) wake();
+  while (is_open()) std::this_thread::sleep_for(look_again);
 }
 
 std::vector<std::string> NetworkThread::links_down() const {

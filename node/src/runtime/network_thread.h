@@ -69,6 +69,8 @@ class NetworkThread {
   // Messages are dropped, and the connection stays: what is under way is lost, as in a partition.
   void set_link(const std::string& peer, bool up);
   std::vector<std::string> links_down() const;
+  // If the link to the peer is idle: waits until the peer has answered, or counts as silent.
+  void make_sure_of(const std::string& peer);
   // Handed to the transport, and received from it.
   MessageCounts sent() const;
   MessageCounts received() const;
@@ -82,6 +84,7 @@ class NetworkThread {
   std::vector<Send> take_sends(Core& core);
   void run_requests();
   bool add_request(std::function<void()> request);
+  void look_around();
   void pack_idle_cells();
   void keep_badge(const std::optional<Badge>& badge);
   void keep_known_peers(const std::optional<std::string>& text);
@@ -107,10 +110,10 @@ class NetworkThread {
   std::chrono::microseconds deadline_{0};  // when this thread looks again
 
   // Of this thread.
-  std::chrono::microseconds wake_at_{0};  // the same deadline
-  std::chrono::microseconds pack_at_{0};  // when to look for idle cells again
-  std::size_t spare_bytes_ = 0;           // what that freed, and malloc still has
-  std::optional<Badge> kept_badge_;       // as its file has it
+  std::chrono::microseconds wake_at_{0};         // the same deadline
+  std::chrono::microseconds look_around_at_{0};  // when to look for idle cells again
+  std::size_t spare_bytes_ = 0;                  // what that freed, and malloc still has
+  std::optional<Badge> kept_badge_;              // as its file has it
 
   std::atomic<bool> wake_pending_{false};
   std::mutex request_mutex_;

@@ -315,9 +315,16 @@ LagAges::Ages Runtime::lag_ages(const std::vector<SpaceStatus>& spaces) {
 }
 
 std::vector<AffinityCandidate> Runtime::nodes_for(std::string_view session,
-                                                  const std::optional<std::string>& region) const {
+                                                  const std::optional<std::string>& region) {
   const std::string own = options_.overlay ? options_.overlay->region : "";
-  return rank_by_affinity(session, core_.ask(&Core::affinity_candidates), region.value_or(own));
+  // A session is not handed to a neighbour that died while its link was idle.
+  for (std::string asked;;) {
+    auto ranked =
+        rank_by_affinity(session, core_.ask(&Core::affinity_candidates), region.value_or(own));
+    if (ranked.empty() || ranked.front().name == asked) return ranked;
+    asked = ranked.front().name;
+    network_.make_sure_of(asked);
+  }
 }
 
 std::string Runtime::metrics_address() const { return metrics_ ? metrics_->address() : ""; }

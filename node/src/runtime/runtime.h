@@ -112,7 +112,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // for.
   LagAges::Ages lag_ages(const std::vector<SpaceStatus>& spaces);
   std::vector<AffinityCandidate> nodes_for(std::string_view session,
-                                           const std::optional<std::string>& region) const;
+                                           const std::optional<std::string>& region);
   // Where the metrics are served; empty: nowhere.
   std::string metrics_address() const;
 

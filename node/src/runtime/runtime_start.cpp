@@ -35,6 +35,9 @@ CoreOptions core_options(const NodeOptions& options) {
   }
   core.exchange_interval = options.exchange_interval;
   core.peer_timeout = options.peer_timeout;
+  core.idle_interval = options.idle_interval;
+  core.metered = options.metered;
+  core.metered_peers = options.metered_peers;
   core.member_away_after = options.member_away_after;
   core.forget_after = options.forget_after;
   core.clock_ahead_max = options.clock_ahead_max;

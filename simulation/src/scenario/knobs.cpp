@@ -105,6 +105,12 @@ const std::vector<Knob>& knobs_in_order() {
        false,
        {0, 1},
        [](CoreOptions& o, std::uint64_t v) { o.takes_pieces = v > 0; }},
+      {"idle_interval",
+       true,
+       {0, 30 * s},
+       [](CoreOptions& o, std::uint64_t v) { o.idle_interval = micros(v); }},
+      // Only where a scenario says so: the hour in which a dead peer is missed is longer than most.
+      {"metered", false, {0, 0}, [](CoreOptions& o, std::uint64_t v) { o.metered = v > 0; }},
   };
   return knobs;
 }
@@ -156,6 +162,7 @@ void read_core_options(TomlTable& table, CoreKnobs& core) {
 
 void draw_core_options(const Scenario& scenario, const Random& random, CoreOptions& options) {
   options.forget_after = std::chrono::seconds(2);  // a day is longer than most runs
+  options.idle_interval = node::defaults::idle_interval;
   for (std::size_t i = 0; i < knobs_in_order().size(); ++i) {
     const Knob& knob = knobs_in_order()[i];
     Random own = random.fork(i);

@@ -144,17 +144,20 @@ std::string Healing::misbelief(const Host& host) const {
          " members that are there, of " + std::to_string(world_.all_hosts().size());
 }
 
-// The clocks of nodes that all hear each other are as small in the end as those of new ones,
-// however many ids there were.
+// Whoever left may have been unable to say so, and is a member still.
+bool Healing::are_all_members_there() const {
+  const std::vector<Host*> hosts = world_.all_hosts();
+  return std::ranges::all_of(hosts, [&](const Host* host) {
+    const node::CoreOptions& options = host->core().options();
+    if (options.overlay) return options.members.size() == hosts.size();
+    // One that was evicted passes no census on.
+    return !options.members.empty() &&
+           (world_.scenario_.evicted.empty() || options.peers.size() + 1 == hosts.size());
+  });
+}
+
+// Clocks are as small in the end as those of new nodes, however many ids there were.
 std::string Healing::outgrown_clock() const {
-  for (const Host* host : world_.all_hosts()) {
-    const node::CoreOptions& options = host->core_options();
-    // Whoever left may have been unable to say so, and is a member still.
-    const bool hears_all =
-        options.overlay ? host->core().neighbours().size() + 1 == host->core().members().size()
-                        : options.peers.size() + 1 == world_.hosts_.size();
-    if (!hears_all || (!options.overlay && options.members.empty())) return {};
-  }
   for (const auto& space : world_.services_->spaces) {
     // What nothing depends on is named until somebody writes.
     const auto depended_on = [&](const auto& entry) {
@@ -174,7 +177,8 @@ std::string Healing::outgrown_clock() const {
 }
 
 std::string Healing::unsettled() const {
-  if (auto wrong = outgrown_clock(); !wrong.empty()) return wrong;
+  const bool all_are_there = are_all_members_there();
+  if (auto wrong = all_are_there ? outgrown_clock() : ""; !wrong.empty()) return wrong;
   if (auto wrong = rights_out_of_reach(); !wrong.empty()) return wrong;
   for (const Host* host : world_.all_hosts()) {
     if (auto wrong = misbelief(*host); !wrong.empty()) return wrong;
@@ -184,9 +188,10 @@ std::string Healing::unsettled() const {
       if (space.durable && host->space(space.name).on_disk != document.clock_with_retired()) {
         return "not everything is durable at " + where;
       }
-      // A node forgets removals once it has heard from every member itself.
+      // Who is not told who the members are takes its peers for them.
       const bool hears_all = host->neighbours().size() + 1 == world_.hosts_.size();
-      if (hears_all && !world_.members_.any_left() && document.remembers_removals()) {
+      if ((all_are_there || (hears_all && !world_.members_.any_left())) &&
+          document.remembers_removals()) {
         return "removals are still remembered, although every member has seen them, at " + where;
       }
       if (!host->core().has_space(space.name)) continue;

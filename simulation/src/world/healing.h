@@ -52,6 +52,7 @@ class Healing {
   std::string disagreement(const std::vector<Host*>& hosts) const;
   void check_agreement();
   std::string misbelief(const Host& host) const;
+  bool are_all_members_there() const;
   std::string outgrown_clock() const;
   std::string rights_out_of_reach() const;
   std::string unsettled() const;  // why the cluster is not at rest yet; empty when it is

@@ -137,6 +137,10 @@ struct Words {
            std::to_string(piece.offset + piece.bytes.size()) + " of " +
            std::to_string(piece.total_bytes) + " of a long message";
   }
+  std::string operator()(const transport::Census& census) const {
+    return census.space + ": number " + std::to_string(census.number) +
+           (census.entries.empty() ? ", failed" : "");
+  }
   std::string operator()(const transport::PieceAck& ack) const {
     return ack.message == 0 ? "all has arrived"
                             : "has " + std::to_string(ack.received) + " bytes of a long message";

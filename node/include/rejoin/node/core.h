@@ -39,6 +39,9 @@ struct Now {
 namespace defaults {
 inline constexpr std::chrono::seconds exchange_interval{1};
 inline constexpr std::chrono::seconds peer_timeout{5};
+// Less than the two minutes for which a NAT box may keep a connection that is not used.
+inline constexpr std::chrono::seconds idle_interval{100};
+inline constexpr std::chrono::hours metered_idle_interval{1};
 inline constexpr std::chrono::seconds refute_within{3};
 inline constexpr std::chrono::hours member_away_after{7 * 24};
 inline constexpr std::chrono::hours forget_after{24};
@@ -166,6 +169,14 @@ struct CoreOptions {
   // Long messages cross in pieces where the peer takes them as well, and what is short overtakes
   // them. Off: this node says that it knows no pieces.
   bool takes_pieces = true;
+  // While nothing changes, exchanges stretch up to this where the peer agrees, and the link is
+  // idle. 0: never. A host that allows it calls Core::doubt when it loses a connection.
+  std::chrono::microseconds idle_interval{0};
+  // Bytes cost money on all links, or on those to these peers: exchanges stretch at once, and so
+  // far. It is enough that one end says so.
+  bool metered = false;
+  std::vector<std::string> metered_peers = {};
+  std::chrono::microseconds metered_idle_interval = defaults::metered_idle_interval;
 };
 
 struct SpaceOptions {
@@ -242,12 +253,13 @@ struct CoreCounters {
 struct PeerStatus {
   std::string name;
   bool alive = false;
-  std::uint64_t silent_millis = 0;  // since it was last heard; meaningless when never
+  std::uint64_t silent_millis = 0;  // since it was last heard, or idle; meaningless when never
   Clock applied;                    // as far as it is known, for the space asked about
   Clock durable;
   std::uint64_t lag = 0;  // writes here that it is not known to have
   bool carries = true;    // false: it said that it does not have this space
   std::string trouble;    // why it is not heard, where that is known, or what is wrong with it
+  bool idle = false;      // nothing changes, and it said that it would be silent
 
   bool was_heard() const { return alive || silent_millis > 0; }  // ever
 };
@@ -364,6 +376,10 @@ class Core {
   // The other way round: talks with it only while it talks to this node. status() names it no more
   // when it is silent, until it has come back.
   void remove_peer(const std::string& peer);
+  // It matters now whether the peer is there, or a connection with it was lost. If its link is idle
+  // it is asked, and is in doubt until it is heard, or counts as silent after `peer_timeout`.
+  void doubt(const std::string& peer, Now now);
+  bool is_in_doubt(const std::string& peer) const;
   // OverlayOptions::endpoint, where it is known later only.
   void set_endpoint(const std::string& endpoint, Now now);
   // Takes a member out of members_space, for good or until it comes back: one that comes back

@@ -90,6 +90,11 @@ struct NodeOptions {
   // What is damaged of a store is moved away: its last commits, or all of it. The node begins
   // without that, to be filled by its peers. Otherwise it does not start.
   bool set_aside_damaged_store = false;
+  // While nothing changes, exchanges stretch up to this.
+  std::chrono::milliseconds idle_interval = defaults::idle_interval;
+  // Bytes cost money on all links, or on those to these peers: idle, they have an exchange an hour.
+  bool metered = false;
+  std::vector<std::string> metered_peers = {};
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;
@@ -359,7 +364,8 @@ class Node {
   // Where this session is best worked on, best first (rejoin/node/affinity.h): of the members that
   // can be dialled and are alive as far as is known here, or, without an overlay, of this node and
   // the peers that are heard; those of `region`, at first this node's own, before all others. Empty
-  // where there is none: at a leaf that is cut off.
+  // where there is none: at a leaf that is cut off. If the link to the best one is idle, that one
+  // is asked first: a round trip, or `peer_timeout` where it has vanished.
   std::vector<AffinityCandidate> nodes_for(
       std::string_view session, const std::optional<std::string>& region = std::nullopt) const;
   // Takes up `peers`, `keys`, `further_keys`, what `key_file` has now, and `log_level`, while it

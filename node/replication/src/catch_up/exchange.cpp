@@ -32,13 +32,16 @@ StateHash hash_of(const StateHash& a, const StateHash& b, std::string_view name 
 
 void Exchange::add(const SpaceReplica& space) {
   stale_.push_back(space.index);
+  parts_.idle.stir_all();
   for (const Peer& peer : parts_.peers.all()) {
     if (!peers_[peer].all_unagreed) peers_[peer].unagreed.push_back(space.index);
   }
 }
 
 void Exchange::changed(const SpaceReplica& space) {
-  if (!std::exchange(spaces_[space].is_stale, true)) stale_.push_back(space.index);
+  if (std::exchange(spaces_[space].is_stale, true)) return;
+  stale_.push_back(space.index);
+  parts_.idle.stir(space);
 }
 
 std::optional<StateHash> Exchange::current_digest(const SpaceReplica& space) const {
@@ -67,7 +70,7 @@ void Exchange::refresh(const SpaceReplica& space) {
 
 void Exchange::greet(const Peer& peer) {
   send_summary(peer);
-  peers_[peer].next = now() + options().exchange_interval;
+  put_off(peer);
 }
 
 void Exchange::hurry_others(Micros when, const Peer& except) {
@@ -134,14 +137,18 @@ transport::Summary Exchange::summary_for(const Peer& peer) {
 }
 
 void Exchange::send_summary(const Peer& peer) {
-  parts_.sender.send(peer, summary_for(peer), parts_.log.last_gate());
+  transport::Summary summary = summary_for(peer);
+  summary.pause = parts_.idle.offer(peer);
+  parts_.sender.send(peer, summary, parts_.log.last_gate());
 }
 
 void Exchange::on_summary(const Peer& peer, const transport::Summary& message) {
   const transport::Summary ours = summary_for(peer);
   if (message.life != ours.life) parts_.membership.tell_beliefs(peer);
+  parts_.census.note_view(peer, message.view);
   State& state = peers_[peer];
   if (ours.of_all != message.of_all || ours.spaces != message.spaces) {
+    parts_.idle.stir(peer);
     ++state.differing_summaries;
     return send_digests(peer);
   }
@@ -160,6 +167,8 @@ void Exchange::on_summary(const Peer& peer, const transport::Summary& message) {
     for (const std::uint32_t index : state.unagreed) agree_in(*parts_.spaces.all()[index]);
   }
   state.unagreed.clear();
+  if (message.life != ours.life) return parts_.idle.stir(peer);
+  parts_.idle.on_equal_summary(peer, message.pause);
 }
 
 // ---- Digests ----
@@ -271,6 +280,7 @@ void Exchange::agree(SpaceReplica& space, const Peer& peer, std::uint64_t their_
 void Exchange::doubt(const SpaceReplica& space, const Peer& peer) {
   Link* link = links_.find(space, peer);
   if (!link || !link->agreed) return;
+  parts_.idle.stir(peer);
   link->agreed = false;
   peers_[peer].unagreed.push_back(space.index);
 }

@@ -29,6 +29,8 @@ class Exchange : Part {
   }
   // All who are heard but one.
   void hurry_others(Micros when, const Peer& except);
+  void put_off(const Peer& peer) { peers_[peer].next = now() + options().exchange_interval; }
+  void exchange(const Peer& peer);  // now
   void stop(const Peer& peer) { peers_[peer].next = never; }
   void tick(const Peer& peer);
   Micros deadline(const Peer& peer) const { return peers_[peer].next; }
@@ -70,7 +72,6 @@ class Exchange : Part {
     bool agreed = false;  // its digest was ours when last compared, and ours has not changed since
   };
 
-  void exchange(const Peer& peer);
   void refresh(const SpaceReplica& space);
   transport::Summary summary_for(const Peer& peer);
   void send_digests(const Peer& peer);

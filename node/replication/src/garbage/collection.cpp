@@ -13,6 +13,7 @@ namespace rejoin::node {
 // and we have everything in the report. (What is merely applied there does not count: the member
 // may crash and lose it. Acknowledgements do not count either: they are not complete.)
 void Collection::note_kept(SpaceReplica& space, const Peer& peer, const Clock& durable) {
+  parts_.census.greet(space, peer);
   const bool caught_up = space.document.clock().includes(durable);
   if (!caught_up) return;
   Link& link = links_.at(space, peer);
@@ -56,31 +57,53 @@ bool Collection::waits_for_all(const SpaceReplica& space) const {
 
 void Collection::run(SpaceReplica& space) {
   if (deadline(space) > now()) return;
+  const bool waited_for_word = spaces_[space].ripe_at <= now();
+  collect(space);
+  // On an idle link it may not come for an hour.
+  if (waited_for_word && spaces_[space].ripe_at != never && !parts_.census.is_needed()) {
+    parts_.idle.stir(space);
+  }
+  Micros census_at = never;
+  if (waits_for_all(space) && parts_.census.is_needed()) {
+    census_at = spaces_[space].stable.wants_word_at(
+        space.durable_part(), space.document.retired_hash(), options().forget_after);
+  }
+  parts_.census.want(space, census_at);
+}
+
+void Collection::collect(SpaceReplica& space) {
   State& state = spaces_[space];
   state.look_at = state.ripe_at = never;
   state.looked_at = now();
   Clock seen_by_all = space.durable_part();
   Clock seen_by_present = seen_by_all;
+  Census& census = parts_.census;
+  const StableClock::Kept* counted = census.kept(space);
+  const Micros vouched_until = census.vouches_until(space);
   bool all_here = true;
   for (const std::string& member : parts_.membership.names()) {
     if (member == options().name) continue;
     const Peer* peer = parts_.peers.find(member);
     const Link* link = peer ? links_.find(space, *peer) : nullptr;
     const bool has_kept = link && link->has_kept;
-    const bool away = parts_.peers.is_away(peer);
-    if (!has_kept && !away) {
-      return;
-    }
-    seen_by_all.meet(has_kept ? link->kept : Clock{});
-    if (!away) seen_by_present.meet(link->kept);
+    const bool away = vouched_until <= now() && parts_.peers.is_away(peer);
+    if (!has_kept && !away && !counted) return;
+    const Clock none;
+    const Clock& kept = has_kept ? *link->kept : none;
+    seen_by_all.meet(kept);
+    if (!away) seen_by_present.meet(kept);
     all_here = all_here && !away;
   }
+  if (counted) seen_by_present.join(counted->clock);
   const bool waits = waits_for_all(space);
   bool is_ripe = false;
   if (waits) {
-    is_ripe = state.stable.advance(kept_by_all(space), options().forget_after);
+    std::optional<StableClock::Kept> kept = census.take_kept(space);
+    if (auto reported = kept_by_all(space)) kept = std::move(reported);
+    is_ripe = state.stable.advance(kept, options().forget_after);
     state.ripe_at =
         state.stable.look_again(now(), options().forget_after, options().exchange_interval);
+    if (vouched_until > now()) state.ripe_at = std::min(state.ripe_at, vouched_until);
     if (state.ripe_at != never) parts_.timers.hurry(space, state.ripe_at);
   } else {
     state.stable.forget_candidates();
@@ -136,6 +159,7 @@ void Collection::leave_out(SpaceReplica& space, const std::function<void(Clock&)
   drop(state.seen_by_all);
   drop(state.seen_by_present);
   state.stable.for_each_clock(drop);
+  parts_.census.leave_out(space, drop);
 }
 
 void Collection::doubt(const SpaceReplica& space, const Peer& peer) {

@@ -65,6 +65,7 @@ class Collection : Part {
     Micros kept_in_view_at{-1};
   };
 
+  void collect(SpaceReplica& space);
   // Whether there is something that goes only when all members have kept what is there for long.
   bool waits_for_all(const SpaceReplica& space) const;
   std::optional<StableClock::Kept> kept_by_all(const SpaceReplica& space) const;

@@ -150,7 +150,8 @@ bool Retirement::leave_out_the_same(SpaceReplica& space, const Delta& delta) {
 
 void Retirement::look_soon(SpaceReplica& space) {
   State& state = spaces_[space];
-  if (state.due != never || parts_.peers.view() == 0 || space.document.clock().empty()) return;
+  if (state.due != never || space.document.clock().empty()) return;
+  if (parts_.peers.view() == 0 && !parts_.census.is_needed()) return;
   state.due = state.looked_at < Micros{0}
                   ? now()
                   : std::max(now(), state.looked_at + options().exchange_interval);
@@ -163,6 +164,7 @@ void Retirement::retire(SpaceReplica& space) {
   State& state = spaces_[space];
   state.due = never;
   state.looked_at = now();
+  if (parts_.census.is_needed()) return retire_by_census(space);
   if (parts_.peers.view() == 0) return;
   const std::set<ReplicaId> present = present_ids(space);
   const Clock& clock_here = space.document.clock();
@@ -199,6 +201,29 @@ void Retirement::retire(SpaceReplica& space) {
       gone.set(id, last);
     }
   }
+  retire(space, gone);
+}
+
+// The same where the last census says who writes under which id.
+void Retirement::retire_by_census(SpaceReplica& space) {
+  const Document& document = space.document;
+  const bool is_counted = parts_.census.kept(space) != nullptr;
+  // All of them may be those of members: a census costs more than naming them.
+  if (!is_counted && document.clock().size() <= options().members.size()) return;
+  const std::set<ReplicaId> present = present_ids(space);
+  Clock gone;
+  bool others_wait = false;
+  for (const auto& [id, last] : document.clock()) {
+    const bool is_in_use = present.contains(id) || parts_.census.is_written_under(space, id);
+    if (is_in_use || !document.is_depended_on(id)) continue;
+    if (is_counted && parts_.collection.stable(space).get(id) == last) {
+      gone.set(id, last);
+    } else {
+      others_wait = true;
+    }
+  }
+  spaces_[space].has_strangers = others_wait;
+  parts_.collection.look_soon(space);
   retire(space, gone);
 }
 

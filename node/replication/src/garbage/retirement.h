@@ -67,6 +67,7 @@ class Retirement : Part {
   };
   void restore(SpaceReplica& space, const Clock& ids);
   void retire(SpaceReplica& space, const Clock& gone);  // all of which is durable here
+  void retire_by_census(SpaceReplica& space);
   std::set<ReplicaId> present_ids(const SpaceReplica& space) const;
 
   PerSpace<State> spaces_;

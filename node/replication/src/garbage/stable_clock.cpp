@@ -17,11 +17,7 @@ bool StableClock::advance(const std::optional<Kept>& kept, Micros patience) {
     candidates_.pop_front();
     advanced = true;
   }
-  const Clock& last = candidates_.empty() ? stable_ : candidates_.back().clock;
-  const StateHash& last_retired =
-      candidates_.empty() ? stable_retired_ : candidates_.back().retired;
-  if ((kept->clock != last || kept->retired != last_retired) &&
-      std::ssize(candidates_) < candidates_max) {
+  if (is_new(kept->clock, kept->retired) && std::ssize(candidates_) < candidates_max) {
     const Micros turn =
         candidates_.empty() ? kept->at : candidates_.back().at + patience / candidates_max;
     if (turn <= kept->at) {
@@ -31,6 +27,19 @@ bool StableClock::advance(const std::optional<Kept>& kept, Micros patience) {
     }
   }
   return advanced;
+}
+
+bool StableClock::is_new(const Clock& clock, const StateHash& retired) const {
+  if (candidates_.empty()) return clock != stable_ || retired != stable_retired_;
+  return clock != candidates_.back().clock || retired != candidates_.back().retired;
+}
+
+Micros StableClock::wants_word_at(const Clock& here, const StateHash& retired,
+                                  Micros patience) const {
+  if (is_new(here, retired)) return Micros{0};
+  // A little later, so that it also serves the members who put theirs aside just after us.
+  constexpr int margin_parts = 64;
+  return candidates_.empty() ? never : candidates_.front().at + patience + patience / margin_parts;
 }
 
 Micros StableClock::look_again(Micros now, Micros patience, Micros interval) const {

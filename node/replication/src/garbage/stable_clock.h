@@ -27,6 +27,8 @@ class StableClock {
   bool advance(const std::optional<Kept>& kept, Micros patience);
   // When to look again, at intervals of this or more; `never` when nothing waits.
   Micros look_again(Micros now, Micros patience, Micros interval) const;
+  // From when on the members' word would bring anything, while this is here; `never`: it is stable.
+  Micros wants_word_at(const Clock& here, const StateHash& retired, Micros patience) const;
   // Nothing waits for it.
   void forget_candidates() { candidates_.clear(); }
   template <class Change>
@@ -36,6 +38,9 @@ class StableClock {
   }
 
  private:
+  // Neither stable nor the last that was put aside.
+  bool is_new(const Clock& clock, const StateHash& retired) const;
+
   static constexpr int candidates_max = 4;
 
   std::deque<Kept> candidates_;  // the oldest first

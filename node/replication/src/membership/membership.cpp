@@ -71,6 +71,7 @@ void Membership::read_members() {
   context_.options.members = names;
   liveness_.set_members(names);
   parts_.peers.refresh_view();
+  parts_.census.members_changed();
   tell_members_apart();
   for (const Peer& peer : parts_.peers.all()) {
     const bool was_taken_out = former.contains(peer.name) && !members_.contains(peer.name);

@@ -30,6 +30,7 @@ transport::Introduction Identities::introduction_to(const Peer& peer) const {
 }
 
 void Identities::introduce_anew() {
+  parts_.idle.stir_all();
   for (const Peer& peer : parts_.peers.all()) {
     peers_[peer].introduced = false;
     parts_.peers.void_challenge(peer);  // its answer would not say that it has heard

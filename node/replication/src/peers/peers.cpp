@@ -84,6 +84,7 @@ const Peer& Peers::reuse(Peer& peer, const std::string& name) {
 void Peers::send_hello(const Peer& peer, transport::Hello hello) {
   if (options().badge) hello.self = parts_.identities.introduction_to(peer);
   hello.takes_pieces = options().takes_pieces;
+  hello.takes_census = true;
   parts_.sender.send_to_stranger(peer.name, hello);
 }
 
@@ -135,6 +136,7 @@ void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::He
     send_hello(peer, {.challenge = confirmed ? 0 : challenge_for(peer), .answer = hello.challenge});
   }
   if (!confirmed) return;
+  parts_.census.set_takes_part(peer, hello.takes_census);
   if (parts_.neighbours.standing(peer) == Standing::candidate) parts_.neighbours.ask(peer);
   if (parts_.neighbours.standing(peer) == Standing::neighbour) heard(peer);
   if (hello.self) parts_.clocks.note(peer, hello.self->clock, answered);
@@ -158,6 +160,7 @@ void Peers::confirm(const Peer& which, std::uint64_t seen) {
 }
 
 void Peers::forget(const Peer& peer) {
+  parts_.idle.stir(peer);
   parts_.transfers.forget(peer);
   ++own(peer).epoch;
   parts_.exchange.forget(peer);
@@ -166,6 +169,7 @@ void Peers::forget(const Peer& peer) {
   parts_.broadcast.forget(peer);
   parts_.holdings.forget(peer);
   parts_.collection.forget(peer);
+  parts_.census.forget(peer);
 }
 
 void Peers::leave(const Peer& which) {
@@ -174,6 +178,15 @@ void Peers::leave(const Peer& which) {
   forget(peer);
   peer.incarnation = peer.challenge = 0;
   peer.challenged_at = Micros{-1};
+  refresh_view();
+}
+
+void Peers::stop_listening(const Peer& which) {
+  Peer& peer = own(which);
+  peer.challenge = 0;
+  if (peer.incarnation == 0) return;
+  forget(peer);
+  peer.incarnation = 0;
   refresh_view();
 }
 
@@ -198,7 +211,9 @@ void Peers::refresh_view() {
     out.raw(name);
     out.fixed64(known(name));
   }
-  if (!names.empty()) view_ = hash_bytes(bytes).low;
+  if (names.empty()) return;
+  view_ = hash_bytes(bytes).low;
+  parts_.idle.stir_all();
 }
 
 // ---- Who is heard ----
@@ -217,11 +232,13 @@ void Peers::heard(const Peer& which) {
   notice(Notice::Kind::peer_up, "", peer.name, "");
   parts_.exchange.greet(peer);
   parts_.retirement.greet(peer);
+  for (const auto& space : parts_.spaces.all()) parts_.census.greet(*space, peer);
   parts_.transfers.resume(peer);
 }
 
 void Peers::gone(Peer& peer) {
   peer.alive = false;
+  parts_.idle.stir(peer);
   parts_.sender.cut(peer);
   parts_.broadcast.stop_measuring(peer);
   if (std::ranges::none_of(all_, &Peer::alive)) together_since_ = never;
@@ -237,25 +254,31 @@ void Peers::gone(Peer& peer) {
 }
 
 void Peers::tick(const Peer& peer) {
-  if (peer.alive && now() - peer.last_heard >= options().peer_timeout) gone(own(peer));
+  if (silent_at(peer) <= now()) gone(own(peer));
   if (probe_due(peer) <= now()) challenge(peer);
 }
 
 Micros Peers::probe_due(const Peer& peer) const {
-  const bool asked = peer.challenged_at >= peer.last_heard;
-  return parts_.membership.is_dynamic() && peer.alive && !asked
-             ? peer.last_heard + options().peer_timeout / 2
-             : never;
+  if (!parts_.membership.is_dynamic() || !peer.alive) return never;
+  const Micros since = parts_.idle.silent_since(peer);
+  return peer.challenged_at >= since ? never : since + options().peer_timeout / 2;
+}
+
+Micros Peers::silent_at(const Peer& peer) const {
+  return peer.alive ? parts_.idle.silent_since(peer) + options().peer_timeout : never;
 }
 
 Micros Peers::deadline(const Peer& peer) const {
-  return std::min(probe_due(peer), peer.alive ? peer.last_heard + options().peer_timeout : never);
+  return std::min(probe_due(peer), silent_at(peer));
 }
 
-// A member that was never heard is away since we began.
+Micros Peers::silent_for(const Peer* member) const {
+  return now() -
+         std::max(context_.started_at, member ? parts_.idle.silent_since(*member) : Micros{0});
+}
+
 bool Peers::is_away(const Peer* member) const {
-  const Micros heard_at = std::max(context_.started_at, member ? member->last_heard : Micros{0});
-  return now() - heard_at >= options().member_away_after;
+  return silent_for(member) >= options().member_away_after;
 }
 
 }  // namespace rejoin::node

@@ -2,6 +2,7 @@
 //
 //   state   since                              what follows
 //   heard   a message came                     it is pushed new events
+//   idle    both agreed on a pause (idle/)     it counts as heard until that is over
 //   silent  nothing came for `peer_timeout`    no pushes; an overlay's member is suspected
 //   dead    an overlay's suspicion that was not denied within `refute_within`
 //   away    a member was silent for `member_away_after`: removals do not wait for it
@@ -46,6 +47,9 @@ class Peers : Part {
   void forget(const Peer& peer);
   // It is not listened to any more, and has to answer a challenge first.
   void leave(const Peer& peer);
+  // Of one that is silent: only a process that answers a challenge drawn from now on is listened
+  // to.
+  void stop_listening(const Peer& peer);
   // Hash of the members' names and of the incarnation of each that was confirmed last. 0 while one
   // is unknown, and where `options.members` does not say who they are.
   std::uint64_t view() const { return view_; }
@@ -59,7 +63,9 @@ class Peers : Part {
   Micros deadline(const Peer& peer) const;
   // Since when some peer has been heard without a break; `never`: none is.
   Micros together_since() const { return together_since_; }
-  bool is_away(const Peer* member) const;  // null: it was never heard
+  // Null: one that was never heard, and so is silent since we began.
+  Micros silent_for(const Peer* member) const;
+  bool is_away(const Peer* member) const;
 
   // ---- How long answers take ----
   void note_round_trip(const Peer& peer, Micros measured) { own(peer).round_trip.sample(measured); }
@@ -76,6 +82,7 @@ class Peers : Part {
   void gone(Peer& peer);
   // When to ask one whether it is there, before it is suspected; `never` when it was asked.
   Micros probe_due(const Peer& peer) const;
+  Micros silent_at(const Peer& peer) const;  // unless it is heard before
 
   std::deque<Peer> all_;
   std::map<std::string, std::uint32_t, std::less<>> slots_;

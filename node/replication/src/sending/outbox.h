@@ -1,4 +1,4 @@
-// The gate: messages that wait for the disk.
+// Messages that wait for the disk, at the gate. (New events wait before: SpaceReplica::keep_back.)
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// What goes to one peer, so that nothing large holds up what is small and new.
+// What goes to one peer, so that nothing large holds up what is small and new in another stream.
 #pragma once
 
 #include <algorithm>

@@ -45,6 +45,7 @@ std::string Sender::encode(std::uint64_t receiver, transport::Body body) const {
 void Sender::send(const Peer& peer, transport::Body body, Position gate) {
   const char* kind = transport::kind_name(body);
   REJOIN_ASSERT(peer.incarnation != 0);
+  parts_.idle.note_message(peer, body);
   const Outflow::Stream stream = stream_of(body);
   const auto* events = std::get_if<transport::Events>(&body);
   const bool goes_on = events && events->events.size() == 1;

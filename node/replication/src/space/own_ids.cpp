@@ -124,8 +124,7 @@ bool OwnIds::may_hold_more(const SpaceReplica& space, const std::string& member,
   if (for_good) return true;
   const Peer* peer = parts_.peers.find(member);
   if (peer && parts_.holdings.lacks(space, *peer)) return false;
-  const Micros heard_at = std::max(context_.started_at, peer ? peer->last_heard : Micros{0});
-  return now() - heard_at < options().forget_after;
+  return parts_.peers.silent_for(peer) < options().forget_after;
 }
 
 bool OwnIds::are_all_certain() const {

@@ -15,6 +15,7 @@ namespace {
 json peer_json(const PeerStatus& peer) {
   return {{"name", peer.name},
           {"alive", peer.alive},
+          {"idle", peer.idle},
           {"silent_ms", peer.was_heard() ? json(peer.silent_millis) : json()},
           {"lag", peer.lag},
           {"carries", peer.carries},

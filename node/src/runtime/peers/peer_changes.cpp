@@ -24,6 +24,8 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"carry", now.carried == wanted.carried},
       {"exchange_interval_ms", now.exchange_interval == wanted.exchange_interval},
       {"peer_timeout_ms", now.peer_timeout == wanted.peer_timeout},
+      {"idle_interval_ms", now.idle_interval == wanted.idle_interval},
+      {"metered", now.metered == wanted.metered && now.metered_peers == wanted.metered_peers},
       {"member_away_after_ms", now.member_away_after == wanted.member_away_after},
       {"forget_after_ms", now.forget_after == wanted.forget_after},
       {"clock_ahead_max_ms", now.clock_ahead_max == wanted.clock_ahead_max},

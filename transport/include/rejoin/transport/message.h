@@ -2,6 +2,7 @@
 // each message means and when it is sent is in docs/protocol.md.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -32,6 +33,9 @@ inline constexpr std::size_t rumours_max = 1u << 12;  // of one Rumours message
 inline constexpr std::uint64_t rumour_number_max = std::uint64_t{1} << 62;
 inline constexpr std::size_t writers_enough_max = 1u << 12;  // of one Ack
 inline constexpr std::size_t missing_writes_max = 1u << 12;  // of one WantHistory
+inline constexpr std::size_t census_members_max = 1u << 16;
+inline constexpr std::uint64_t census_number_max = std::uint64_t{1} << 62;
+inline constexpr std::uint8_t census_rounds = 3;
 inline constexpr std::size_t reject_reason_bytes_max = 1024;
 
 // What may name a node, a cluster or a space: 1 to name_bytes_max bytes of UTF-8 without control
@@ -57,6 +61,16 @@ struct Hello {
   std::uint64_t answer = 0;               // the receiver's challenge
   std::optional<Introduction> self = {};  // with it, the body is an `introduction` on the wire
   bool takes_pieces = false;              // the sender knows Piece and PieceAck
+  bool takes_census = false;              // and Census
+};
+
+// What one end of a link on which nothing happens says of being silent.
+struct Pause {
+  std::uint16_t seconds = 0;  // for which it offers to be; 0: it does not
+  bool is_idle = false;       // and will be, since it has the other end's offer
+  bool is_metered = false;    // bytes on this link cost money
+
+  friend bool operator==(const Pause&, const Pause&) = default;
 };
 
 // One fixed-size summary of all spaces that the receiver is not known to lack: a sum of hashes of
@@ -67,6 +81,7 @@ struct Summary {
   std::uint64_t view = 0;  // hash of the members and their incarnations, as the sender knows them;
                            // 0: it does not know all. Equal ones: both mean the same processes
   std::uint64_t life = 0;  // hash of what the sender believes of who is alive
+  Pause pause = {};
 };
 
 // Both hashes zero: the sender does not have the space.
@@ -206,6 +221,25 @@ struct Rumours {
   std::vector<Rumour> rumours;
 };
 
+// How far each member has come in a census, by which members that do not all hear each other find
+// what is stable. It counts where all of `applied` is durable.
+struct Census {
+  struct Entry {
+    std::uint8_t round = 0;                   // 0: not heard of, and nothing else is said
+    std::array<std::uint8_t, 4> writer = {};  // how the replica id begins under which it writes
+    std::uint64_t incarnation = 0;
+
+    friend bool operator==(const Entry&, const Entry&) = default;
+  };
+  std::string space;
+  std::uint64_t number = 0;
+  std::uint64_t members = 0;        // hash of their names
+  std::vector<Entry> entries = {};  // in the order of the names; none: this census has failed
+  Clock applied = {};               // at the sender
+  StateHash retired = {};           // of the ids that the clock leaves out
+  bool want_reply = false;
+};
+
 // Asks one who keeps the history of a space for events that came to the sender's without them.
 struct WantHistory {
   std::string space;
@@ -238,7 +272,7 @@ struct Reject {
 
 using Body = std::variant<Hello, Summary, Digests, ClockReport, Events, Ack, Chunk, ChunkAck,
                           Reject, Sketch, SketchAnswer, Neighbour, Rumours, WantHistory, History,
-                          WantParts, Piece, PieceAck>;
+                          WantParts, Piece, PieceAck, Census>;
 
 struct Message {
   std::string cluster;            // nodes of different clusters do not mix

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -39,7 +40,9 @@ struct ZmqOptions {
   // itself gives up on who once refused our key or answered in another protocol. Longer than a
   // connection takes to make.
   int redial_after_ms = 10'000;
-  // A connection on which nothing arrives for three of these is given up, and dialled again.
+  // A connection on which nothing arrives for three of these is given up, and dialled again. 0: no
+  // heartbeats, for links that may be idle. A connection then ends when TCP cannot deliver what was
+  // sent, or by give_up_if_silent().
   int heartbeat_ms = 2000;
   bool ipv6 = true;  // addresses of IPv6 are looked up as well
   LookUp look_up;    // of hosts that endpoints of peers name; none: the system's
@@ -105,6 +108,11 @@ class ZmqTransport : public Transport {
   KeyTroubles key_troubles() const;  // by the thread that receives
   // Ends the connection that was dialled, with what is queued for it; nothing when there is none.
   void hang_up(const std::string& peer);
+  // The peer should have answered. Its connection is dialled afresh if nothing has come from it for
+  // `redial_after_ms`: a proxy may take bytes that go nowhere.
+  void give_up_if_silent(const std::string& peer);
+  // Peers with whom a connection has ended since the last call, whoever had dialled.
+  std::set<std::string> take_disconnected();
 
   bool send(const std::string& peer, const std::string& bytes) override;
   // A timeout is rounded up to whole milliseconds. One that is not positive only looks.

@@ -1,4 +1,4 @@
-// Compression of what an archive keeps: Zstandard frames that say how large they become.
+// Compression of what archives and backups keep: Zstandard frames that say how large they become.
 #pragma once
 
 #include <cstddef>

@@ -1,0 +1,66 @@
+#include "idle/idle_links.h"
+
+#include <variant>
+
+#include "parts.h"
+
+namespace rejoin::node {
+
+void IdleLinks::stir(const Peer& peer) {
+  IdleLink& link = peers_[peer];
+  if (link.is_idle()) parts_.exchange.put_off(peer);
+  link.stir(now());
+}
+
+void IdleLinks::stir_all() {
+  for (const Peer& peer : parts_.peers.all()) stir(peer);
+}
+
+void IdleLinks::stir(const SpaceReplica& space) {
+  for (const Peer& peer : parts_.peers.all()) {
+    if (parts_.hears(peer, space)) stir(peer);
+  }
+}
+
+// Pieces also ask whether summaries have crossed; a message that they carry counts by itself.
+void IdleLinks::note_message(const Peer& peer, const transport::Body& body) {
+  if (!std::holds_alternative<transport::Summary>(body) &&
+      !std::holds_alternative<transport::Piece>(body) &&
+      !std::holds_alternative<transport::PieceAck>(body)) {
+    stir(peer);
+  }
+}
+
+void IdleLinks::doubt(const Peer& peer) {
+  if (!is_idle(peer)) return;
+  stir(peer);
+  parts_.peers.challenge(peer);
+}
+
+transport::Pause IdleLinks::offer(const Peer& peer) {
+  const CoreOptions& own = options();
+  const bool is_metered = own.metered || std::ranges::count(own.metered_peers, peer.name) > 0;
+  return peers_[peer].offer(
+      now(), {own.exchange_interval, own.idle_interval, own.metered_idle_interval}, is_metered);
+}
+
+void IdleLinks::on_equal_summary(const Peer& peer, const transport::Pause& theirs) {
+  IdleLink& link = peers_[peer];
+  const bool was_idle = link.is_idle();
+  const bool lacks_offer = link.hear(theirs, now());
+  // One that woke waits for a sign of life.
+  if (lacks_offer || (was_idle && !link.is_idle())) parts_.exchange.greet(peer);
+}
+
+void IdleLinks::tick(const Peer& peer) {
+  const IdleLink& link = peers_[peer];
+  if (link.overdue_at(options().exchange_interval) <= now()) return doubt(peer);
+  if (link.speak_at() <= now()) parts_.exchange.exchange(peer);
+}
+
+Micros IdleLinks::deadline(const Peer& peer) const {
+  const IdleLink& link = peers_[peer];
+  return std::min(link.speak_at(), link.overdue_at(options().exchange_interval));
+}
+
+}  // namespace rejoin::node
