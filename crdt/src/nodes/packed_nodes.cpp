@@ -43,7 +43,7 @@ class Packer {
 
   void node(const Node& node, NodeIndex index) {
     std::uint8_t set = 0;
-    for (std::size_t i = 0; i < std::size(flags); ++i) set |= (node.*flags[i] ? 1 : 0) << i;
+    for (int bit = 0; const auto flag : flags) set |= (node.*flag ? 1 : 0) << bit++;
     out_.u8(set);
     out_.varint(node.generation);
     for (const auto link : links) out_.varint(node.*link == no_node ? 0 : near(node.*link, index));
@@ -107,7 +107,7 @@ class Unpacker {
 
   Beside node(Node& node, NodeIndex index) {
     const std::uint8_t set = in_.u8();
-    for (std::size_t i = 0; i < std::size(flags); ++i) node.*flags[i] = (set >> i & 1) != 0;
+    for (int bit = 0; const auto flag : flags) node.*flag = (set >> bit++ & 1) != 0;
     node.generation = static_cast<std::uint32_t>(in_.varint());
     for (const auto link : links) {
       const std::uint64_t near = in_.varint();
