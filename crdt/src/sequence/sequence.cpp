@@ -16,7 +16,9 @@ StateHash SequenceContext::hold_hash(ElementId holder, ElementId element,
                      multiply_fold(stamp ^ 0x9FB21C651E98DF25ull, 0xA24BAED4963EE407ull));
 }
 
+template class RunFinder<std::vector<Value>>;
 template class RunTree<std::vector<Value>>;
+template class RunFinder<std::string>;
 template class RunTree<std::string>;
 template class Sequenced<std::vector<Value>>;
 template class Sequenced<std::string>;

@@ -140,6 +140,7 @@ class Sequenced : public RunTree<Buffer> {
 };
 
 using TextSequence = Sequenced<std::string>;
+extern template class RunFinder<std::string>;
 extern template class RunTree<std::string>;
 extern template class Sequenced<std::string>;
 

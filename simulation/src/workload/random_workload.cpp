@@ -10,12 +10,6 @@ namespace {
 constexpr char large_space[] = "large";
 constexpr std::uint64_t large_writer = 1'000;  // its number among the clients
 
-MapRef container_ref(Transaction& transaction, const Container& container) {
-  MapRef map = transaction.root();
-  for (const auto& step : container.steps) map = map.map(step);
-  return map;
-}
-
 }  // namespace
 
 std::unique_ptr<Workload> make_random_workload(const WorkloadOptions& options) {
@@ -44,7 +38,8 @@ void RandomWorkload::start(Cluster& cluster) {
   }
   think_ = random.draw(options_.think);
   writes_max_ = std::max<std::uint64_t>(1, random.draw(options_.writes));
-  value_bytes_max_ = random.draw(options_.value_bytes);
+  writes_ =
+      std::make_unique<RandomWrites>(options_, cluster, *keys_, random.draw(options_.value_bytes));
   clients_.resize(random.draw(options_.clients));
   ask_again_after_ = Duration(static_cast<std::int64_t>(random.between(20'000, 2'000'000)));
   for (NodeIndex node = 0; node < cluster.node_count(); ++node) {
@@ -133,7 +128,9 @@ void RandomWorkload::write(Client& client) {
   const bool signs = random.chance(percent(40));
   commit(client, signs, ops, [&](Transaction& transaction) -> Status {
     for (std::uint64_t i = 0; i < count; ++i) {
-      if (auto status = write_one(client, transaction, ops); !status.ok()) return status;
+      if (auto status = writes_->write_one({client.node, client.space}, transaction, ops);
+          !status.ok())
+        return status;
     }
     return {};
   });
@@ -142,7 +139,7 @@ void RandomWorkload::write(Client& client) {
 std::optional<Dot> RandomWorkload::commit(Client& client, bool signs, std::vector<Op>& ops,
                                           const std::function<Status(Transaction&)>& write) {
   const Clock before = cluster_->document(client.node, client.space).clock_with_retired();
-  const std::int64_t mark = next_number_++;
+  const std::int64_t mark = writes_->next_number();
   auto committed = cluster_->transact(
       client.node, client.space, "client " + std::to_string(client.id),
       [&](Transaction& transaction) -> Status {
@@ -226,15 +223,16 @@ void RandomWorkload::fail_halfway(Client& client) {
   const StateHash hash = document.hash();
   std::vector<Op> ops;
   const std::uint64_t count = cluster_->random().between(1, writes_max_);
-  auto committed =
-      cluster_->transact(client.node, client.space, "client " + std::to_string(client.id),
-                         [&](Transaction& transaction) -> Status {
-                           for (std::uint64_t i = 0; i < count; ++i) {
-                             if (auto status = write_one(client, transaction, ops); !status.ok())
-                               return status;
-                           }
-                           return make_error(ErrorCode::invalid_argument, "given up on purpose");
-                         });
+  auto committed = cluster_->transact(
+      client.node, client.space, "client " + std::to_string(client.id),
+      [&](Transaction& transaction) -> Status {
+        for (std::uint64_t i = 0; i < count; ++i) {
+          if (auto status = writes_->write_one({client.node, client.space}, transaction, ops);
+              !status.ok())
+            return status;
+        }
+        return make_error(ErrorCode::invalid_argument, "given up on purpose");
+      });
   cluster_->count("transactions undone");
   if (committed.ok() || document.clock_with_retired() != clock || document.hash() != hash) {
     cluster_->fail(Promise::accepted_writes,
@@ -265,171 +263,6 @@ bool RandomWorkload::ask_receipt(const std::string& name, const SpaceState::Aske
     says_durable_at(cluster_->node_index(peer));
   }
   return here;
-}
-
-Value RandomWorkload::some_value() {
-  Random& random = cluster_->random();
-  switch (random.below(8)) {
-    case 0:
-      return Value(nullptr);
-    case 1:
-      return Value(random.coin());
-    case 2:
-      return Value(0.25 * static_cast<double>(random.between_signed(-40, 40)));
-    case 3:
-    case 4: {
-      std::string text = "v" + std::to_string(next_number_++);
-      text.resize(std::max<std::size_t>(text.size(), random.between(1, value_bytes_max_ + 1)), '.');
-      return random.coin() ? Value(text) : Value::bytes(text);
-    }
-    default:
-      return Value(next_number_++);
-  }
-}
-
-// For what is compared as numbers: no two kinds are ever numerically equal.
-Value RandomWorkload::some_number() {
-  Random& random = cluster_->random();
-  const std::int64_t whole = random.between_signed(-50, 50);
-  if (random.coin()) return Value(whole);
-  return Value(0.5 + static_cast<double>(whole));
-}
-
-Status RandomWorkload::write_one(const Client& client, Transaction& transaction,
-                                 std::vector<Op>& ops) {
-  Random& random = cluster_->random();
-  if (random.chance(options_.removal)) return remove_something(transaction, ops);
-  if (random.chance(percent(10))) return write_pair(transaction, ops);
-  if (random.chance(percent(20))) {
-    const LeafIndex target = keys_->shared(random.below(KeySpace::shared_leaves));
-    const ContainerIndex shared = keys_->leaves()[target].container;
-    return write_leaf(client, container_ref(transaction, keys_->containers()[shared]), target, ops);
-  }
-  if (random.chance(percent(2))) {
-    const auto target = static_cast<ContainerIndex>(random.below(keys_->free_containers()));
-    ops.push_back(Op{Op::Kind::create, target, 0, {}, {}, 0, 0});
-    return container_ref(transaction, keys_->containers()[target]).create();
-  }
-  const auto target = static_cast<LeafIndex>(random.below(keys_->free_leaves()));
-  const Leaf& leaf = keys_->leaves()[target];
-  return write_leaf(client, container_ref(transaction, keys_->containers()[leaf.container]), target,
-                    ops);
-}
-
-Status RandomWorkload::remove_something(Transaction& transaction, std::vector<Op>& ops) {
-  Random& random = cluster_->random();
-  // Removing what does not exist is nothing: it does not even take away what keeps an element of a
-  // remove-wins set out.
-  const auto remove = [&](MapRef parent, const std::string& name, Type type, Op::Kind kind,
-                          std::uint32_t target) {
-    if (parent.contains(name, type)) ops.push_back(Op{kind, target, 0, {}, {}, 0, 0});
-    return parent.remove(name, type);
-  };
-  if (random.chance(percent(40))) {
-    const auto target = static_cast<LeafIndex>(random.below(keys_->free_leaves()));
-    const Leaf& leaf = keys_->leaves()[target];
-    return remove(container_ref(transaction, keys_->containers()[leaf.container]), leaf.name,
-                  leaf.type, Op::Kind::remove_leaf, target);
-  }
-  const auto target = static_cast<ContainerIndex>(random.below(keys_->removable_containers()));
-  const Container& container = keys_->containers()[target];
-  MapRef parent = transaction.root();
-  if (container.parent >= 0) {
-    parent =
-        container_ref(transaction, keys_->containers()[static_cast<std::size_t>(container.parent)]);
-  }
-  return remove(parent, container.name, Type::map, Op::Kind::remove_container, target);
-}
-
-Status RandomWorkload::write_pair(Transaction& transaction, std::vector<Op>& ops) {
-  if (!options_.writes_type(Type::reg)) return {};
-  const LeafIndex first = keys_->pair_first(cluster_->random().below(KeySpace::pairs));
-  MapRef map = container_ref(transaction, keys_->containers()[keys_->pairs_container()]);
-  const Value value(next_number_++);
-  for (LeafIndex leaf = first; leaf < first + 2; ++leaf) {
-    ops.push_back(Op{Op::Kind::write, leaf, 0, value, {}, 0, 0});
-    auto status = map.reg(keys_->leaves()[leaf].name).set(value);
-    if (!status.ok()) return status;
-  }
-  return {};
-}
-
-Status RandomWorkload::write_leaf(const Client& client, MapRef map, LeafIndex index,
-                                  std::vector<Op>& ops) {
-  Random& random = cluster_->random();
-  const Leaf& leaf = keys_->leaves()[index];
-  if (!options_.writes_type(leaf.type)) return {};
-  const auto did = [&](Op::Kind kind, std::int64_t amount = 0, Value value = {}) {
-    ops.push_back(Op{kind, index, amount, std::move(value), {}, 0, 0});
-  };
-  switch (leaf.type) {
-    case Type::reg:
-    case Type::multi_register: {
-      RegisterRef cell = map.reg(leaf.name, leaf.type);
-      if (random.chance(percent(10))) {
-        did(Op::Kind::clear);
-        return cell.clear();
-      }
-      const Value value = some_value();
-      did(Op::Kind::write, 0, value);
-      return cell.set(value);
-    }
-    case Type::max_register:
-    case Type::min_register: {
-      RegisterRef cell = map.reg(leaf.name, leaf.type);
-      if (random.chance(percent(10))) {
-        did(Op::Kind::clear);
-        return cell.clear();
-      }
-      const Value value = some_number();
-      // One that reads as great already is not written, and does not survive that one's removal.
-      const auto shown = cell.get();
-      const bool writes =
-          !shown || (leaf.type == Type::max_register ? compare_numerically(value, *shown) > 0
-                                                     : compare_numerically(value, *shown) < 0);
-      if (writes) did(Op::Kind::write, 0, value);
-      return cell.set(value);
-    }
-    case Type::counter: {
-      CounterRef cell = map.counter(leaf.name);
-      if (random.chance(percent(10))) {
-        did(Op::Kind::reset);
-        return cell.reset();
-      }
-      const std::int64_t amount = random.between_signed(-5, 10);
-      did(Op::Kind::add, amount);
-      return cell.add(amount);
-    }
-    case Type::enable_flag:
-    case Type::disable_flag: {
-      const bool on = random.coin();
-      did(on ? Op::Kind::enable : Op::Kind::disable);
-      return map.flag(leaf.name, leaf.type).set(on);
-    }
-    case Type::set:
-    case Type::remove_wins_set: {
-      SetRef cell = map.set(leaf.name, leaf.type);
-      const std::int64_t pick = random.between_signed(0, 9);
-      const Value element = pick < 6 ? Value(pick) : Value("e" + std::to_string(pick));
-      const bool adds = random.chance(percent(60));
-      did(adds ? Op::Kind::set_add : Op::Kind::set_remove, 0, element);
-      return adds ? cell.add(element) : cell.remove(element);
-    }
-    case Type::list:
-      return write_list(map, index, ops);
-    case Type::text:
-      return write_text(map, index, ops);
-    case Type::log:
-      return write_log(map, index, ops);
-    case Type::bounded_counter:
-      return write_bounded_counter(client, map, index, ops);
-    case Type::tree:
-      return write_tree(client, map, index, ops);
-    case Type::map:
-    case Type::element:
-      break;
-  }
-  return make_error(ErrorCode::invalid_argument, "no workload writes this type");
 }
 
 void RandomWorkload::changed(NodeIndex node, const std::string& space) {

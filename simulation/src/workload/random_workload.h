@@ -16,6 +16,7 @@
 #include "check/oracle.h"
 #include "rejoin/node/rights.h"
 #include "rejoin/simulation/workload.h"
+#include "workload/random_writes.h"
 
 namespace rejoin::simulation {
 
@@ -105,25 +106,9 @@ class RandomWorkload final : public Workload {
   void move(Client& client);
   void new_session(Client& client);
   void fail_halfway(Client& client);
-  Status write_one(const Client& client, Transaction& transaction, std::vector<Op>& ops);
-  Status remove_something(Transaction& transaction, std::vector<Op>& ops);
-  Status write_leaf(const Client& client, MapRef map, LeafIndex index, std::vector<Op>& ops);
-  Status write_list(MapRef map, LeafIndex index, std::vector<Op>& ops);
-  Status write_text(MapRef map, LeafIndex index, std::vector<Op>& ops);
-  Status write_log(MapRef map, LeafIndex index, std::vector<Op>& ops);
-  // Inserts into, or removes from, a list or text that shows these.
-  template <class Insert, class Remove>
-  Status write_elements(const std::vector<std::int64_t>& elements, LeafIndex index,
-                        std::vector<Op>& ops, Insert insert, Remove remove);
-  Status write_bounded_counter(const Client& client, MapRef map, LeafIndex index,
-                               std::vector<Op>& ops);
-  Status write_tree(const Client& client, MapRef map, LeafIndex index, std::vector<Op>& ops);
   void answer_requests(NodeIndex node);
   void buy(Client& client);
   void go_on_buying(Client& client);
-  Status write_pair(Transaction& transaction, std::vector<Op>& ops);
-  Value some_value();
-  Value some_number();
   void check_pairs(NodeIndex node, const std::string& space);
   void check_funds(NodeIndex node, const std::string& space);
   SpaceState& state(const std::string& space) { return spaces_.at(space); }
@@ -131,16 +116,15 @@ class RandomWorkload final : public Workload {
   WorkloadOptions options_;
   Cluster* cluster_ = nullptr;
   std::unique_ptr<KeySpace> keys_;
+  std::unique_ptr<RandomWrites> writes_;
   std::map<std::string, SpaceState> spaces_;
   std::vector<Client> clients_;
   Duration think_{0};
   Duration large_every_{0};
   std::uint64_t writes_max_ = 1;
-  std::uint64_t value_bytes_max_ = 1;
   std::map<std::pair<NodeIndex, LeafIndex>, std::int64_t> keeps_;  // who answers, but for so many
   Duration ask_again_after_{0};
   std::uint64_t next_purchase_ = 1;
-  std::int64_t next_number_ = 1;  // for values that occur once
 };
 
 }  // namespace rejoin::simulation

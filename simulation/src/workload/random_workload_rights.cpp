@@ -1,4 +1,4 @@
-// What the built-in workload does with rights of bounded counters, and with trees.
+// What the built-in workload does with rights of bounded counters.
 #include <algorithm>
 #include <utility>
 
@@ -13,9 +13,6 @@ template <class Root>
 BoundedCounterView counter_view(Root& root, const Path& path) {
   return root.root().at(path.parent()).bounded_counter(path.steps().back().key.as_string());
 }
-
-// The names that nodes of trees have: few, so that they meet.
-constexpr const char* tree_names[] = {"n0", "n1", "n2", "n3", "n4", "n5"};
 
 }  // namespace
 
@@ -154,127 +151,6 @@ void RandomWorkload::check_funds(NodeIndex node, const std::string& space) {
   cluster_->fail(Promise::bound, cluster_->node_name(node) + " shows " + std::to_string(shown) +
                                      " of the funds in " + space + ", of which " +
                                      std::to_string(expected) + " are left by what it knows of");
-}
-
-// ---- Random writes ----
-
-Status RandomWorkload::write_bounded_counter(const Client& client, MapRef map, LeafIndex index,
-                                             std::vector<Op>& ops) {
-  Random& random = cluster_->random();
-  BoundedCounterRef counter = map.bounded_counter(keys_->leaves()[index].name);
-  const ReplicaId self = map.self();
-  const auto did = [&](Op::Kind kind, std::int64_t amount, const ReplicaId& replica,
-                       const ReplicaId& holder = {}) {
-    ops.push_back(Op{kind, index, amount, {}, {}, 0, 0});
-    ops.back().replica = replica;
-    ops.back().holder = holder;
-  };
-  const std::int64_t amount = random.between_signed(1, 8);
-  const auto gathers = [&] {
-    if (counter.rights(self) >= amount) return;
-    for (const RightsHolder& holder : former_rights(counter)) {
-      did(Op::Kind::rights, -holder.rights, holder.replica);
-      did(Op::Kind::rights, holder.rights, self);
-    }
-  };
-  const std::uint64_t action = random.below(10);
-  const NodeIndex other = cluster_->draw_node();
-  if (action < 3) {
-    if (counter.rights_here() >= amount) {
-      gathers();
-      did(Op::Kind::rights, -amount, self);
-      return counter.decrement(amount);
-    }
-    const Status refused = counter.decrement(amount);
-    if (!refused.ok() && refused.error().code == ErrorCode::out_of_range) return {};
-    return make_error(ErrorCode::invalid_argument,
-                      "a decrement by more than the rights here was not refused as such");
-  }
-  if (action == 3 && cluster_->up(other) && counter.rights_here() >= amount) {
-    const ReplicaId receiver = cluster_->document(other, client.space).self();
-    if (!counter.owns(receiver)) {
-      gathers();
-      did(Op::Kind::rights, -amount, self);
-      did(Op::Kind::rights, amount, receiver);
-      return counter.transfer(amount, receiver);
-    }
-  }
-  if (action == 4 || action == 5) {
-    const auto before = counter.own_request();
-    const Result<ReplicaId> asked = counter.ask(amount);
-    if (!asked.ok()) return asked.error().code == ErrorCode::not_found ? Status() : asked.error();
-    const bool same = before && before->asked == *asked && before->amount == amount;
-    if (!same) did(Op::Kind::ask, amount, self, *asked);
-    return {};
-  }
-  if (action == 6) {
-    if (counter.own_request()) did(Op::Kind::end_request, 0, self);
-    return counter.withdraw();
-  }
-  if (action == 7 && index != keys_->funds() && !counter.exists()) {
-    const std::int64_t bound = random.between_signed(-5, 5);
-    ops.push_back(Op{Op::Kind::write, index, 0, Value(bound), {}, 0, 0});
-    return counter.create(bound);
-  }
-  did(Op::Kind::rights, amount, self);
-  return counter.increment(amount);
-}
-
-Status RandomWorkload::write_tree(const Client& client, MapRef map, LeafIndex index,
-                                  std::vector<Op>& ops) {
-  Random& random = cluster_->random();
-  const Leaf& leaf = keys_->leaves()[index];
-  const Document& document = cluster_->document(client.node, client.space);
-  TreeRef tree = map.tree(leaf.name);
-  const std::vector<TreeItem> items = tree.items();
-  const auto did = [&](Op::Kind kind, const std::string& name) -> Op& {
-    ops.push_back(Op{kind, index, 0, {}, {}, 0, 0});
-    ops.back().name = name;
-    return ops.back();
-  };
-  const std::string name = tree_names[random.below(std::size(tree_names))];
-  const bool is_there = tree.contains(name);
-  const std::uint64_t action = random.below(10);
-  if (action < 2) {
-    const Value value(next_number_++);
-    did(Op::Kind::tree_write, name).value = value;
-    return tree.properties(name).reg(tree_property).set(value);
-  }
-  // Each write takes a dot: what is beyond those of the node itself are places of others.
-  const Sequence first = map.next_dot().sequence;
-  if (action < 4 && is_there) {
-    // Itself, and all that stands below: the items that follow it, deeper.
-    auto item =
-        std::find_if(items.begin(), items.end(), [&](const TreeItem& i) { return i.name == name; });
-    const std::size_t depth = item->depth;
-    const std::size_t ops_before = ops.size();
-    Sequence own = 0;
-    do {
-      did(Op::Kind::tree_remove, item->name);
-      own += document.exists(leaf.path.child(Type::element, Value(item->name))) ? 1 : 0;
-      own += tree.properties(item->name).exists() ? 1 : 0;
-    } while (++item != items.end() && item->depth > depth);
-    Status status = tree.remove(name);
-    const bool keeps_others = map.next_dot().sequence - first > own;
-    for (std::size_t i = ops_before; i < ops.size(); ++i) ops[i].keeps_others = keeps_others;
-    return status;
-  }
-  std::string parent;
-  if (!items.empty() && random.chance(percent(75))) parent = items[random.below(items.size())].name;
-  for (std::string above = parent; !above.empty(); above = *tree.parent(above)) {
-    if (above == name) parent.clear();  // not below itself
-    if (parent.empty()) break;
-  }
-  std::vector<std::string> siblings = tree.children(parent);
-  std::erase(siblings, name);
-  const std::size_t at = random.below(siblings.size() + 1);
-  Op& placed = did(Op::Kind::tree_place, name);
-  placed.parent = parent;
-  placed.moves = is_there;
-  Status status = is_there ? tree.move(name, parent, at) : tree.create(name, parent, at);
-  // A new one says that it exists, too.
-  placed.keeps_others = map.next_dot().sequence - first > (is_there ? 1 : 2);
-  return status;
 }
 
 }  // namespace rejoin::simulation

@@ -18,8 +18,9 @@
 
 namespace rejoin {
 
+// The tree, and what can be found in it.
 template <class Buffer>
-class RunTree {
+class RunFinder {
  public:
   using Slice = typename SequenceContent<Buffer>::Slice;
 
@@ -40,10 +41,10 @@ class RunTree {
   static Piece first_of(const Piece& piece, std::uint64_t n);
   static Piece rest_of(const Piece& piece, std::uint64_t n);
 
-  RunTree();
-  ~RunTree();
-  RunTree(const RunTree&) = delete;
-  RunTree& operator=(const RunTree&) = delete;
+  RunFinder();
+  ~RunFinder();
+  RunFinder(const RunFinder&) = delete;
+  RunFinder& operator=(const RunFinder&) = delete;
 
   std::size_t live_count() const { return root_sums_.live; }
   bool empty() const { return root_sums_.total == 0; }
@@ -70,10 +71,6 @@ class RunTree {
     bool live;  // the element itself
   };
   std::optional<Standing> standing(ElementId id) const;
-
-  // Undo insertions and removals.
-  void erase(ElementId id, std::uint64_t count);
-  void restore(ElementId id, std::uint64_t count, Slice content);
 
   // What is wrong, or null. Every id must be within `clock`.
   const char* check(const std::vector<Sequence>& clock) const;
@@ -119,10 +116,7 @@ class RunTree {
   Sums& sums_of(const Node* node) {
     return node->parent == nullptr ? root_sums_ : node->parent->sums[node->slot];
   }
-  void add_sums(Node* node, const Sums& sums);
-  void subtract_sums(Node* node, const Sums& sums);
 
-  // -- finding --
   Place find_live(std::size_t index, std::size_t& leaf_start) const;
   // The same, with the cursor set there.
   Place go_to_live(std::size_t index);
@@ -139,7 +133,56 @@ class RunTree {
   ElementId next_id(const Place& place) const;  // boundary at the end
   void look_at(ElementId id, Visit visit) const;
 
-  // -- changing --
+  void destroy(Node* node);
+  const char* check_node(const Node* node, const Sums& sums, const Leaf*& expected) const;
+
+  Node* root_;
+  Sums root_sums_;
+  IdIndex<Leaf> index_;  // empty while there is one leaf
+
+  // Where the last local edit was: a leaf that begins at the live index `leaf_start`, and in it a
+  // run that begins `run_start` live elements later.
+  struct Cursor {
+    Leaf* leaf = nullptr;
+    std::size_t leaf_start = 0;
+    std::uint32_t slot = 0;
+    std::size_t run_start = 0;
+    std::size_t unit = 0;  // where the run's contents begin
+  };
+  Cursor cursor_;
+};
+
+// How it changes.
+template <class Buffer>
+class RunTree : public RunFinder<Buffer> {
+  using Finder = RunFinder<Buffer>;
+
+ public:
+  using Finder::for_each_piece;
+  using typename Finder::Piece;
+  using typename Finder::Slice;
+
+  // Undo insertions and removals.
+  void erase(ElementId id, std::uint64_t count);
+  void restore(ElementId id, std::uint64_t count, Slice content);
+
+ protected:
+  using Finder::children_max;
+  using Finder::cursor_;
+  using Finder::edge_leaf;
+  using Finder::find;
+  using Finder::index_;
+  using Finder::root_;
+  using Finder::root_sums_;
+  using Finder::sums_of;
+  using typename Finder::Inner;
+  using typename Finder::Leaf;
+  using typename Finder::Node;
+  using typename Finder::Place;
+  using typename Finder::Sums;
+
+  void add_sums(Node* node, const Sums& sums);
+  void subtract_sums(Node* node, const Sums& sums);
   // Lengthens the run at the cursor when an insertion at the place goes on there; false when it
   // does not.
   bool type_on(const Place& place, ElementId right, ElementId id, std::uint32_t count,
@@ -171,26 +214,10 @@ class RunTree {
   // Puts all runs into leaves that are full.
   void rebuild();
   void changed_at(const Place& place);
-  void destroy(Node* node);
-  const char* check_node(const Node* node, const Sums& sums, const Leaf*& expected) const;
 
-  Node* root_;
-  Sums root_sums_;
   bool unpruned_ = false;  // something changed since the last look for what to forget
-  IdIndex<Leaf> index_;    // empty while there is one leaf
   // Where runs go instead of the index, while many come.
   std::vector<typename IdIndex<Leaf>::Range>* unindexed_ = nullptr;
-
-  // Where the last local edit was: a leaf that begins at the live index `leaf_start`, and in it a
-  // run that begins `run_start` live elements later.
-  struct Cursor {
-    Leaf* leaf = nullptr;
-    std::size_t leaf_start = 0;
-    std::uint32_t slot = 0;
-    std::size_t run_start = 0;
-    std::size_t unit = 0;  // where the run's contents begin
-  };
-  Cursor cursor_;
 };
 
 }  // namespace rejoin

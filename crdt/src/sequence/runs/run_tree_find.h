@@ -16,7 +16,7 @@ namespace rejoin {
 inline constexpr std::size_t runs_max = 32;  // a leaf
 
 template <class Buffer>
-struct RunTree<Buffer>::Leaf : Node {
+struct RunFinder<Buffer>::Leaf : Node {
   Leaf* next = nullptr;
   Buffer content;  // of the live runs, one after the other
   // How much of it is each run's: apart from the runs, since it is summed up all the time. Most
@@ -89,13 +89,13 @@ struct RunTree<Buffer>::Leaf : Node {
 };
 
 template <class Buffer>
-struct RunTree<Buffer>::Inner : Node {
+struct RunFinder<Buffer>::Inner : Node {
   Node* children[children_max];
   Sums sums[children_max];
 };
 
 template <class Buffer>
-auto RunTree<Buffer>::first_of(const Piece& piece, std::uint64_t n) -> Piece {
+auto RunFinder<Buffer>::first_of(const Piece& piece, std::uint64_t n) -> Piece {
   Piece first = piece;
   first.count = n;
   if (piece.live) {
@@ -105,7 +105,7 @@ auto RunTree<Buffer>::first_of(const Piece& piece, std::uint64_t n) -> Piece {
 }
 
 template <class Buffer>
-auto RunTree<Buffer>::rest_of(const Piece& piece, std::uint64_t n) -> Piece {
+auto RunFinder<Buffer>::rest_of(const Piece& piece, std::uint64_t n) -> Piece {
   Piece rest = piece;
   rest.id = piece.id.plus(n);
   rest.count = piece.count - n;
@@ -118,17 +118,17 @@ auto RunTree<Buffer>::rest_of(const Piece& piece, std::uint64_t n) -> Piece {
 }
 
 template <class Buffer>
-RunTree<Buffer>::RunTree() : root_(new Leaf) {
+RunFinder<Buffer>::RunFinder() : root_(new Leaf) {
   root_->is_leaf = true;
 }
 
 template <class Buffer>
-RunTree<Buffer>::~RunTree() {
+RunFinder<Buffer>::~RunFinder() {
   destroy(root_);
 }
 
 template <class Buffer>
-void RunTree<Buffer>::destroy(Node* node) {
+void RunFinder<Buffer>::destroy(Node* node) {
   if (node->is_leaf) {
     delete static_cast<Leaf*>(node);
     return;
@@ -141,7 +141,7 @@ void RunTree<Buffer>::destroy(Node* node) {
 // ---- Finding ----
 
 template <class Buffer>
-auto RunTree<Buffer>::edge_leaf(bool last) const -> Leaf* {
+auto RunFinder<Buffer>::edge_leaf(bool last) const -> Leaf* {
   Node* node = root_;
   while (!node->is_leaf) {
     node = static_cast<Inner*>(node)->children[last ? node->count - 1 : 0];
@@ -150,7 +150,7 @@ auto RunTree<Buffer>::edge_leaf(bool last) const -> Leaf* {
 }
 
 template <class Buffer>
-auto RunTree<Buffer>::last_place() const -> Place {
+auto RunFinder<Buffer>::last_place() const -> Place {
   Node* node = root_;
   while (!node->is_leaf) {
     const auto* inner = static_cast<const Inner*>(node);
@@ -164,7 +164,7 @@ auto RunTree<Buffer>::last_place() const -> Place {
 }
 
 template <class Buffer>
-auto RunTree<Buffer>::find_live(std::size_t index, std::size_t& leaf_start) const -> Place {
+auto RunFinder<Buffer>::find_live(std::size_t index, std::size_t& leaf_start) const -> Place {
   Node* node = root_;
   std::size_t rest = index;
   while (!node->is_leaf) {
@@ -186,7 +186,7 @@ auto RunTree<Buffer>::find_live(std::size_t index, std::size_t& leaf_start) cons
 }
 
 template <class Buffer>
-auto RunTree<Buffer>::go_to_live(std::size_t index) -> Place {
+auto RunFinder<Buffer>::go_to_live(std::size_t index) -> Place {
   if (cursor_.leaf != nullptr && index >= cursor_.leaf_start &&
       index - cursor_.leaf_start < sums_of(cursor_.leaf).live) {
     const std::size_t wanted = index - cursor_.leaf_start;
@@ -213,12 +213,12 @@ auto RunTree<Buffer>::go_to_live(std::size_t index) -> Place {
 }
 
 template <class Buffer>
-auto RunTree<Buffer>::leaf_with(ElementId id) const -> Leaf* {
+auto RunFinder<Buffer>::leaf_with(ElementId id) const -> Leaf* {
   return root_->is_leaf ? static_cast<Leaf*>(root_) : index_.find(id);
 }
 
 template <class Buffer>
-auto RunTree<Buffer>::find(ElementId id) const -> Place {
+auto RunFinder<Buffer>::find(ElementId id) const -> Place {
   Leaf* leaf = leaf_with(id);
   if (leaf == nullptr) return {};
   for (std::uint32_t slot = 0; slot < leaf->count; ++slot) {
@@ -231,13 +231,13 @@ auto RunTree<Buffer>::find(ElementId id) const -> Place {
 }
 
 template <class Buffer>
-bool RunTree<Buffer>::is_live(ElementId id) const {
+bool RunFinder<Buffer>::is_live(ElementId id) const {
   const Place place = find(id);
   return place.leaf != nullptr && place.leaf->runs[place.slot].live;
 }
 
 template <class Buffer>
-bool RunTree<Buffer>::lives(ElementId id) const {
+bool RunFinder<Buffer>::lives(ElementId id) const {
   const Place place = find(id);
   if (place.leaf == nullptr) return false;
   const Run& run = place.leaf->runs[place.slot];
@@ -245,7 +245,7 @@ bool RunTree<Buffer>::lives(ElementId id) const {
 }
 
 template <class Buffer>
-std::uint64_t RunTree<Buffer>::absent(ElementId id, std::uint64_t count) const {
+std::uint64_t RunFinder<Buffer>::absent(ElementId id, std::uint64_t count) const {
   if (!root_->is_leaf && id.sequence > index_.last(id.replica)) return count;
   const Sequence end = id.sequence + count;
   Sequence nearest = end;
@@ -263,7 +263,7 @@ std::uint64_t RunTree<Buffer>::absent(ElementId id, std::uint64_t count) const {
 }
 
 template <class Buffer>
-std::size_t RunTree<Buffer>::leaf_rank(const Leaf* leaf) const {
+std::size_t RunFinder<Buffer>::leaf_rank(const Leaf* leaf) const {
   std::size_t rank = 0;
   for (const Node* node = leaf; node->parent != nullptr; node = node->parent) {
     for (std::size_t i = 0; i < node->slot; ++i) rank += node->parent->sums[i].total;
@@ -272,14 +272,14 @@ std::size_t RunTree<Buffer>::leaf_rank(const Leaf* leaf) const {
 }
 
 template <class Buffer>
-std::size_t RunTree<Buffer>::rank(const Place& place) const {
+std::size_t RunFinder<Buffer>::rank(const Place& place) const {
   std::size_t rank = leaf_rank(place.leaf) + place.offset;
   for (std::size_t s = 0; s < place.slot; ++s) rank += place.leaf->runs[s].length;
   return rank;
 }
 
 template <class Buffer>
-auto RunTree<Buffer>::standing(ElementId id) const -> std::optional<Standing> {
+auto RunFinder<Buffer>::standing(ElementId id) const -> std::optional<Standing> {
   const Place place = find(id);
   if (place.leaf == nullptr) return std::nullopt;
   const Run& run = place.leaf->runs[place.slot];
@@ -296,7 +296,7 @@ auto RunTree<Buffer>::standing(ElementId id) const -> std::optional<Standing> {
 }
 
 template <class Buffer>
-ElementId RunTree<Buffer>::live_before(const Place& place) const {
+ElementId RunFinder<Buffer>::live_before(const Place& place) const {
   if (place.offset > 0 && place.leaf->runs[place.slot].live) {
     return place.leaf->runs[place.slot].id(place.offset - 1);
   }
@@ -324,7 +324,7 @@ ElementId RunTree<Buffer>::live_before(const Place& place) const {
 }
 
 template <class Buffer>
-ElementId RunTree<Buffer>::live_from(const Place& place) const {
+ElementId RunFinder<Buffer>::live_from(const Place& place) const {
   const auto first_in = [](const Leaf* leaf, std::uint32_t begin) -> ElementId {
     for (std::uint32_t slot = begin; slot < leaf->count; ++slot) {
       if (leaf->runs[slot].live) return leaf->runs[slot].id();
@@ -355,7 +355,7 @@ ElementId RunTree<Buffer>::live_from(const Place& place) const {
 }
 
 template <class Buffer>
-ElementId RunTree<Buffer>::next_id(const Place& place) const {
+ElementId RunFinder<Buffer>::next_id(const Place& place) const {
   std::uint32_t slot = place.slot;
   if (slot < place.leaf->count) {
     const Run& run = place.leaf->runs[slot];
@@ -372,13 +372,13 @@ ElementId RunTree<Buffer>::next_id(const Place& place) const {
 // ---- Reading ----
 
 template <class Buffer>
-void RunTree<Buffer>::look_at(ElementId id, Visit visit) const {
+void RunFinder<Buffer>::look_at(ElementId id, Visit visit) const {
   const Place place = find(id);
   visit(place.leaf->piece(place.slot, place.offset, 1, place.leaf->unit_of(place.slot)));
 }
 
 template <class Buffer>
-void RunTree<Buffer>::for_each_live(std::size_t index, std::size_t count, Visit visit) const {
+void RunFinder<Buffer>::for_each_live(std::size_t index, std::size_t count, Visit visit) const {
   if (count == 0) return;
   std::size_t leaf_start = 0;
   Place at = find_live(index, leaf_start);
@@ -402,7 +402,7 @@ void RunTree<Buffer>::for_each_live(std::size_t index, std::size_t count, Visit 
 }
 
 template <class Buffer>
-void RunTree<Buffer>::for_each_piece(Visit visit) const {
+void RunFinder<Buffer>::for_each_piece(Visit visit) const {
   for (const Leaf* leaf = edge_leaf(false); leaf != nullptr; leaf = leaf->next) {
     std::size_t unit = 0;
     for (std::size_t s = 0; s < leaf->count; ++s) {
@@ -413,7 +413,7 @@ void RunTree<Buffer>::for_each_piece(Visit visit) const {
 }
 
 template <class Buffer>
-void RunTree<Buffer>::for_each_piece_since(const std::vector<Sequence>& base, Visit visit) const {
+void RunFinder<Buffer>::for_each_piece_since(const std::vector<Sequence>& base, Visit visit) const {
   std::vector<std::pair<std::size_t, const Leaf*>> leaves;
   const Leaf* previous = nullptr;
   if (root_->is_leaf) leaves.push_back({0, static_cast<const Leaf*>(root_)});
@@ -443,8 +443,8 @@ void RunTree<Buffer>::for_each_piece_since(const std::vector<Sequence>& base, Vi
 // ---- Check ----
 
 template <class Buffer>
-const char* RunTree<Buffer>::check_node(const Node* node, const Sums& sums,
-                                        const Leaf*& expected) const {
+const char* RunFinder<Buffer>::check_node(const Node* node, const Sums& sums,
+                                          const Leaf*& expected) const {
   if (node->is_leaf) {
     const auto* leaf = static_cast<const Leaf*>(node);
     if (expected != leaf) return "the leaves are not chained in order";
@@ -475,7 +475,7 @@ const char* RunTree<Buffer>::check_node(const Node* node, const Sums& sums,
 }
 
 template <class Buffer>
-const char* RunTree<Buffer>::check(const std::vector<Sequence>& clock) const {
+const char* RunFinder<Buffer>::check(const std::vector<Sequence>& clock) const {
   const Leaf* expected = edge_leaf(false);
   if (const char* wrong = check_node(root_, root_sums_, expected)) return wrong;
   if (expected != nullptr) return "a leaf outside the tree";

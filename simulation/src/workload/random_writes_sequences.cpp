@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "check/elements.h"
-#include "workload/random_workload.h"
+#include "workload/random_writes.h"
 
 namespace rejoin::simulation {
 
@@ -24,8 +24,8 @@ Op op_between(Op::Kind kind, LeafIndex index, const std::vector<std::int64_t>& e
 }  // namespace
 
 template <class Insert, class Remove>
-Status RandomWorkload::write_elements(const std::vector<std::int64_t>& elements, LeafIndex index,
-                                      std::vector<Op>& ops, Insert insert, Remove remove) {
+Status RandomWrites::write_elements(const std::vector<std::int64_t>& elements, LeafIndex index,
+                                    std::vector<Op>& ops, Insert insert, Remove remove) {
   Random& random = cluster_->random();
   const std::size_t size = elements.size();
   const bool erases = size > 0 && random.chance(size > 20 ? percent(80) : percent(25));
@@ -46,7 +46,7 @@ Status RandomWorkload::write_elements(const std::vector<std::int64_t>& elements,
   return insert(at, did.elements);
 }
 
-Status RandomWorkload::write_list(MapRef map, LeafIndex index, std::vector<Op>& ops) {
+Status RandomWrites::write_list(MapRef map, LeafIndex index, std::vector<Op>& ops) {
   Random& random = cluster_->random();
   ListRef list = map.list(keys_->leaves()[index].name);
   std::vector<std::int64_t> elements = elements_of(list);
@@ -93,7 +93,7 @@ Status RandomWorkload::write_list(MapRef map, LeafIndex index, std::vector<Op>& 
       [&](std::size_t at, std::size_t count) { return list.remove(at, count); });
 }
 
-Status RandomWorkload::write_text(MapRef map, LeafIndex index, std::vector<Op>& ops) {
+Status RandomWrites::write_text(MapRef map, LeafIndex index, std::vector<Op>& ops) {
   Random& random = cluster_->random();
   TextRef text = map.text(keys_->leaves()[index].name);
   const std::vector<std::int64_t> elements = elements_of(text.to_string());
@@ -131,7 +131,7 @@ Status RandomWorkload::write_text(MapRef map, LeafIndex index, std::vector<Op>& 
       [&](std::size_t at, std::size_t count) { return text.remove(at, count); });
 }
 
-Status RandomWorkload::write_log(MapRef map, LeafIndex index, std::vector<Op>& ops) {
+Status RandomWrites::write_log(MapRef map, LeafIndex index, std::vector<Op>& ops) {
   LogRef log = map.log(keys_->leaves()[index].name);
   const std::vector<std::int64_t> elements = elements_of(log.values());
   Op did = op_between(Op::Kind::insert, index, elements, elements.size(), elements.size());
