@@ -478,6 +478,27 @@ TEST_F(CoreOverlay, the_tree_mends_itself_when_many_die_at_once) {
   EXPECT_TRUE(w.converge("s", milliseconds(60)));
 }
 
+TEST_F(CoreOverlay, a_link_by_which_an_event_came_late_is_a_branch_again) {
+  start(12);
+  ASSERT_TRUE(w.run_until([&] { return settled() && names_of_members("n7").size() == 12; }));
+  w.network.latency_min = w.network.latency_max;
+  const auto write_some = [&] {
+    for (int i = 0; i < 5; ++i) {
+      w.put("n3", "x", i);
+      w.run_for(seconds(1));
+    }
+  };
+  w.run_for(seconds(10));
+  write_some();
+  const std::string starved = w.core("n3").neighbours().front();
+  w.tap = [&](const std::string& from, const Send& send) {
+    return from != "n3" || send.to != starved || std::string(send.kind) != "events";
+  };
+  write_some();
+  w.put("n3", "mended", 1);
+  EXPECT_TRUE(w.converge("s", milliseconds(60)));
+}
+
 TEST_F(CoreOverlay, idle_neighbours_exchange_nothing_but_summaries) {
   start(20);
   ASSERT_TRUE(w.run_until([&] { return settled() && names_of_members("n7").size() == 20; }));

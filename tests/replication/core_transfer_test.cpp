@@ -81,12 +81,12 @@ microseconds slowest_event_during_transfer(World& w, microseconds settling) {
   return slowest;
 }
 
-TEST(CoreTransferPace, urgent_events_overtake_a_transfer_on_a_thin_link) {
+void expect_urgent_events_to_overtake(const Adjust& adjust) {
   for (const std::uint64_t bandwidth : {16'000, 64'000, 1'000'000}) {
     World w(bandwidth);
     w.network.in_order = true;  // what is sent later cannot come earlier
     const SpaceList spaces = {{"s", true}, {"urgent", true}};
-    diverge(w, static_cast<int>(bandwidth / 50), 1'000, {}, spaces);
+    diverge(w, static_cast<int>(bandwidth / 50), 1'000, adjust, spaces);
     w.network.latency_min = w.network.latency_max = milliseconds(20);
     w.network.bytes_per_second = bandwidth;
     w.heal();
@@ -100,6 +100,27 @@ TEST(CoreTransferPace, urgent_events_overtake_a_transfer_on_a_thin_link) {
     EXPECT_EQ(w.core("a").counters().deltas_sent, 1u);
     w.check_everything();
   }
+}
+
+TEST(CoreTransferPace, urgent_events_overtake_a_transfer_on_a_thin_link) {
+  expect_urgent_events_to_overtake({});
+}
+
+TEST(CoreTransferPace, urgent_events_overtake_a_transfer_to_a_peer_that_takes_no_pieces) {
+  expect_urgent_events_to_overtake([](CoreOptions& o) { o.takes_pieces = false; });
+}
+
+TEST(CoreTransferPace, a_chunk_that_is_never_answered_is_sent_ever_more_seldom) {
+  World w(1);
+  diverge(w, 300, 1'000, [](CoreOptions& o) { o.takes_pieces = false; });
+  w.tap = [](const std::string&, const Send& send) { return std::string(send.kind) != "chunk"; };
+  w.heal();
+  w.run_for(seconds(10));
+  w.forget_traffic();
+  w.run_for(seconds(40));
+  const std::uint64_t chunks = w.messages_sent[{"a", "chunk"}];
+  EXPECT_GE(chunks, 1u);
+  EXPECT_LE(chunks, 5u);
 }
 
 TEST(CoreTransferPace, fast_link_is_used_whole) {
@@ -176,6 +197,19 @@ TEST(CoreTransferSources, parts_that_were_written_to_come_from_the_one_that_send
     const Bootstrap busy = bootstrap(3, seed, milliseconds(20));
     EXPECT_GT(busy.parts_from_others, 10u);
   }
+}
+
+TEST(CoreTransferSources, equal_texts_give_equal_parts_wherever_their_runs_are_cut) {
+  World w(1);
+  w.add_mesh({"a", "b"});
+  w.write("a", [&](Transaction& t) { return t.root().text("t").insert(0, text(w.dice, 200)); });
+  ASSERT_TRUE(w.converge());
+  const auto cut_and_give_up = [](Transaction& t) -> Status {
+    for (std::size_t at = 199; at > 0; --at) EXPECT_TRUE(t.root().text("t").insert(at, "|").ok());
+    return make_error(ErrorCode::invalid_argument, "given up");
+  };
+  ASSERT_FALSE(w.core("b").transact("s", "", "", cut_and_give_up, w.now_of("b")).ok());
+  EXPECT_EQ(w.document("a").parts({1, 1}, {0}), w.document("b").parts({1, 1}, {0}));
 }
 
 TEST(CoreTransferSources, a_source_that_dies_costs_what_it_alone_had) {
