@@ -7,3 +7,7 @@ target_link_libraries(rejoin_node PUBLIC rejoin::crdt rejoin::transport
                               PkgConfig::xxhash PkgConfig::zstd ZLIB::ZLIB PkgConfig::prometheus
                               Threads::Threads)
 target_compile_definitions(rejoin_node PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
+# GCC warns that ThreadSanitizer does not see Boost.Asio's fences; that can only add reports.
+if("thread" IN_LIST REJOIN_SANITIZE)
+  target_compile_options(rejoin_node PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
+endif()
