@@ -258,7 +258,9 @@ TEST(ZmqTransportWithKeys, a_key_that_counts_no_more_ends_its_connections_and_no
   EXPECT_TRUE(a->send("b", "still here"));
   EXPECT_EQ(next(*b), "a: still here");
 
+  EXPECT_TRUE(a->take_disconnected().empty());
   ASSERT_TRUE(a->set_keys(secured(a_identity, {&new_b, &c_identity})).ok());
+  EXPECT_TRUE(a->take_disconnected().contains("b"));
   EXPECT_TRUE(eventually([&] {
     attend(*a, *b);
     return !b->key_troubles().peers.empty();

@@ -50,6 +50,7 @@ Status ZmqTransport::Impl::set_keys(const ZmqOptions& wanted) {
   if (listener && !(is_same_node && keeps_all)) {
     // Ends all connections of those who dialled in: who may will come again.
     router = listening_router(context, changed, *listener);
+    for (const auto& [descriptor, peer] : std::exchange(dialled_in, {})) note_disconnected(peer);
   }
   options = std::move(changed);
   authenticator->set_names(now);
@@ -57,6 +58,7 @@ Status ZmqTransport::Impl::set_keys(const ZmqOptions& wanted) {
     const std::vector<std::string> keys = keys_of(options, peer->first);
     const bool is_right = std::ranges::find(keys, peer->second.way.key) != keys.end();
     if (keys.empty()) {
+      note_disconnected(peer->first);
       peer = peers.erase(peer);
       continue;
     }

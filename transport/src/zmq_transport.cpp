@@ -62,13 +62,16 @@ Status ZmqTransport::Impl::dial(const std::string& peer, const std::string& at) 
     if (!dialled_there) return std::move(dialled_there).error();
     dealer = *std::move(dialled_there);
   }
+  if (known != peers.end()) note_disconnected(peer);
   peers.insert_or_assign(peer, std::move(dealer));
   rebuild_poll_items();
   return {};
 }
 
 void ZmqTransport::Impl::hang_up(const std::string& peer) {
-  if (peers.erase(peer) > 0) rebuild_poll_items();
+  if (peers.erase(peer) == 0) return;
+  note_disconnected(peer);
+  rebuild_poll_items();
 }
 
 void ZmqTransport::Impl::note_disconnected(const std::string& peer) {
@@ -122,6 +125,7 @@ void ZmqTransport::Impl::redial(const std::string& name, Dealer& peer, const Way
   peer.since = std::chrono::steady_clock::now();  // should dialling fail
   auto again = dialled(context, options, name, peer.endpoint, way);
   if (!again) return;
+  if (peer.connected) note_disconnected(name);
   again->failures = peer.failures;
   peer = *std::move(again);
   rebuild_poll_items();
