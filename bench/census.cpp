@@ -25,7 +25,7 @@ constexpr std::size_t writers = 10;
 void must(bool holds, const char* what) {
   if (holds) return;
   std::fprintf(stderr, "census: %s\n", what);
-  std::exit(1);
+  std::abort();
 }
 
 // All know who the members are from the start.

@@ -12,9 +12,9 @@ namespace {
 // How long after the faults' end a message from before may still arrive.
 constexpr Duration stalled_max = std::chrono::seconds(10);
 
-// As transport/src/zmq_sockets.cpp sets ZeroMQ up: a heartbeat every so often, and so long without
-// anything complete after one ends the connection. Its answer is in the stream, behind what is
-// under way.
+// As ZmqOptions have it by default, which is less patient than a node: a heartbeat every so often,
+// and so long without anything complete after one ends the connection. Its answer is in the stream,
+// behind what is under way.
 constexpr Duration heartbeat_interval = std::chrono::seconds(2);
 constexpr Duration heartbeat_timeout = 3 * heartbeat_interval;
 constexpr Duration reconnect_after = std::chrono::milliseconds(50);

@@ -129,8 +129,8 @@ struct CoreOptions {
   // overlay, and comes back. One that comes back from further ago and writes beside such an element
   // before it has caught up puts that elsewhere than the others do, and `divergence` tells; what it
   // adds to such a set or counter counts, although it was removed.
-  // Nothing of the kind is forgotten where `members` is empty, or where some of them are no peers:
-  // they are not heard.
+  // Nothing of the kind is forgotten where `members` is empty. Where some of them are no peers, a
+  // census brings their word.
   std::chrono::microseconds forget_after = defaults::forget_after;
   // Nodes that have heard each other for so long belong together for good (Badge::settled).
   std::chrono::microseconds settle_after = std::chrono::hours(1);
