@@ -215,7 +215,7 @@ void Healing::check_settled(Duration deadline) {
     }
     listen(Phase::idle, world_.all_hosts(), world_.queue_.now() + quiet_within,
            [this] { check_end(); });
-  } else if (world_.queue_.now() >= deadline) {
+  } else if (world_.queue_.now() >= std::max(deadline, damage_showed_at_ + converge_within_)) {
     world_.fail(Promise::rest, "the cluster does not come to rest: " + why_not);
   } else {
     world_.queue_.after(std::chrono::milliseconds(250),

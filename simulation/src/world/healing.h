@@ -27,6 +27,9 @@ class Healing {
   // Some host's clock did.
   void clock_moved();
   void overhear(NodeIndex from, NodeIndex to, const node::Send& send);
+  // A fault may show long after all have ended, and takes a restart: the time to come to rest
+  // begins anew.
+  void damage_showed(Duration now) { damage_showed_at_ = now; }
 
  private:
   enum class Phase {
@@ -67,6 +70,7 @@ class Healing {
   World& world_;
   Phase phase_ = Phase::storm;
   Duration phase_began_{0};
+  Duration damage_showed_at_{0};
   Duration converge_within_{0};
   std::map<std::string, Clock> alive_at_heal_;  // what some node knew then, by space
   // Who is healed first, in which state the others are meanwhile, and what must get through.

@@ -337,6 +337,7 @@ void World::check_disk(Host& host, std::uint64_t betrayals_before) {
 // What an operator does who sees that the node cannot write any more.
 void World::store_damaged(Host& host) {
   count("damage found while writing", 1);
+  healing_.damage_showed(now());
   queue_.after(Duration(0), [this, node = host.index()] {
     if (!hosts_[node]->up()) return;
     crash(node, true);
