@@ -12,6 +12,8 @@ constexpr int census_intervals = 4;
 // So many within `forget_after` at most, of complete ones and of those that fail.
 constexpr int censuses_max = 4;
 constexpr int failed_censuses_max = 64;
+// A peer that was just started has one part in so many of it to hear all members.
+constexpr int grace_parts = 1000;
 }  // namespace
 
 Census::Census(Parts& parts, Context& context) : Part(parts, context), links_(context) {
@@ -46,6 +48,7 @@ std::optional<std::size_t> Census::place_of(const std::string& member) const {
 
 void Census::note_view(const Peer& peer, std::uint64_t view) {
   const bool misses = view == 0 && place_of(peer.name);
+  if (misses && !is_needed()) needed_since_ = now();
   if (std::exchange(peers_[peer].misses_members, misses) == misses) return;
   for (const auto& space : parts_.spaces.all()) {
     parts_.collection.look_soon(*space);
@@ -91,7 +94,9 @@ void Census::want(SpaceReplica& space, Micros when) {
   // Where all hear each other, that shows before.
   const Micros after_start =
       context_.started_at + pause(options().forget_after / failed_censuses_max);
-  state.wanted_at = std::max({when, state.allowed_at, after_start});
+  const Micros grace =
+      std::chrono::floor<std::chrono::seconds>(options().forget_after / grace_parts);
+  state.wanted_at = std::max({when, state.allowed_at, after_start, needed_since_ + grace});
   if (state.tally.is_over()) look_by(space, std::max(state.wanted_at, now() + Micros{1}));
 }
 

@@ -106,6 +106,7 @@ class Census : Part {
   std::vector<std::string> members_;  // in ascending order
   std::uint64_t members_hash_ = 0;
   std::optional<std::size_t> self_;  // place among them; nothing: this node takes no part
+  Micros needed_since_{0};           // for a peer's sake alone
   PerSpace<State> spaces_;
   PerPeer<PeerState> peers_;
   PerLink<Link> links_;
