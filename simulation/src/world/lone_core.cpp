@@ -102,7 +102,16 @@ void Healing::check_core(Duration deadline) {
   const std::string lag = core_lags();
   if (lag.empty()) {
     world_.moment("the core agrees");
-    listen(Phase::core_idle, core_, world_.queue_.now() + converge_within_, [this] {
+    // Through a slow node a census reaches those who are cut off. Garbage is then collected before
+    // the core is silent: what was removed, then what retired ids left, each in up to one and a
+    // half times `forget_after`.
+    Duration collecting{0};
+    if (std::ranges::any_of(absent_, [](const auto& one) { return one.second == Absence::slow; })) {
+      for (const Host* host : world_.all_hosts()) {
+        collecting = std::max(collecting, 3 * host->core_options().forget_after);
+      }
+    }
+    listen(Phase::core_idle, core_, world_.queue_.now() + converge_within_ + collecting, [this] {
       world_.count("cores that went on alone", 1);
       world_.faults_->end_absences();
       if (!world_.failed()) heal_all();
