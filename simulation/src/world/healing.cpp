@@ -12,6 +12,21 @@ namespace {
 constexpr int idle_exchanges = 10;  // exchange intervals over which silence is listened to
 constexpr std::uint64_t idle_message_bytes_max = 400;
 
+// Of a host that was just started. It may have written its entry among the members anew at once,
+// which is not on its disk yet.
+std::pair<Clock, StateHash> state_at_start(Host& host, const std::string& space) {
+  const auto state_of = [](const Document& document) {
+    return std::pair(document.clock_with_retired(), document.hash());
+  };
+  if (space != node::members_space || host.core().counters().events_committed == 0) {
+    return state_of(host.document(space));
+  }
+  const auto stored = host.disk().look();
+  if (!stored.ok()) return {};
+  const auto found = std::ranges::find(*stored, space, &node::StoredSpace::name);
+  return found == stored->end() ? std::pair<Clock, StateHash>() : state_of(found->document);
+}
+
 }  // namespace
 
 void Healing::begin() {
@@ -307,8 +322,7 @@ void Healing::restart_from_disk() {
     if (world_.failed()) return;
     if (host->disk_betrayals() != betrayals) continue;  // damage that nobody had met
     for (const auto& [name, state] : before) {
-      const Document& document = host->document(name);
-      if (document.clock_with_retired() == state.first && document.hash() == state.second) continue;
+      if (state_at_start(*host, name) == state) continue;
       world_.fail(Promise::durability, host->name() + "'s disk gives another state of " + name +
                                            " than what it had agreed on");
       return;
