@@ -37,3 +37,4 @@ foreach(name sessions history membership census)
 endforeach()
 
 add_subdirectory(peers)
+add_subdirectory(nodes)
