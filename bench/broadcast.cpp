@@ -141,6 +141,7 @@ Scenario scenario_of(std::size_t nodes, std::size_t dying) {
   scenario.nodes.clear();
   for (std::size_t i = 0; i < nodes; ++i) scenario.nodes.push_back("n" + std::to_string(i));
   scenario.topology = simulation::Topology::overlay;
+  scenario.leaf_nodes = nodes / 5;  // the writers among them
   scenario.duration = ends_at;
   scenario.converge_within = seconds(120);
   scenario.buggify.clear();

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <cstdlib>
+#include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <functional>
@@ -13,6 +14,7 @@
 #include <iostream>
 #include <random>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "appended_turns.h"
@@ -27,6 +29,7 @@ using node::Space;
 
 constexpr std::size_t openings = 5;
 constexpr std::size_t sessions_read = 2000;
+constexpr std::chrono::seconds rest{60};
 
 node::NodeOptions options_in(const std::filesystem::path& directory) {
   node::NodeOptions options;
@@ -36,8 +39,16 @@ node::NodeOptions options_in(const std::filesystem::path& directory) {
   return options;
 }
 
+double resident_bytes() {
+  std::uint64_t size = 0;
+  std::uint64_t resident = 0;
+  std::ifstream("/proc/self/statm") >> size >> resident;
+  return static_cast<double>(resident) * static_cast<double>(sysconf(_SC_PAGESIZE));
+}
+
 // A transaction appends one turn to each of the sessions that are open.
 void store(const std::filesystem::path& directory, std::uint64_t sessions) {
+  const double before = resident_bytes();
   Node node = must(Node::open(options_in(directory)));
   Space space = must(node.open_space("sessions", {.durable = true}));
   const auto begun = Time::now();
@@ -64,8 +75,10 @@ void store(const std::filesystem::path& directory, std::uint64_t sessions) {
     content += bytes;
   }
   must(last.wait_durable(std::chrono::minutes(10)));
-  node.stop();
   const double seconds = seconds_since(begun);
+  std::this_thread::sleep_for(rest);
+  const double memory = resident_bytes() - before;
+  node.stop();
   std::uintmax_t stored = 0;
   for (const auto& file : std::filesystem::recursive_directory_iterator(directory)) {
     if (file.is_regular_file()) stored += file.file_size();
@@ -73,22 +86,18 @@ void store(const std::filesystem::path& directory, std::uint64_t sessions) {
   const auto count = static_cast<double>(sessions);
   std::cout << std::fixed << std::setprecision(0) << sessions << " sessions of " << turns_a_session
             << " turns, " << static_cast<double>(content) / count << " bytes of records a session, "
-            << static_cast<double>(stored) / count << " on disk; written in " << seconds << " s\n";
+            << static_cast<double>(stored) / count << " on disk; written in " << seconds << " s\n"
+            << "memory " << rest.count() << " s later: " << memory / count << " bytes a session\n";
 }
 
 struct Opened {
   double open_s = 0;
+  double open_cpu_s = 0;    // of all threads
   double memory_bytes = 0;  // that opening took
   double read_median_s = 0;
   double read_99_s = 0;
+  double read_again_s = 0;  // median
 };
-
-double resident_bytes() {
-  std::uint64_t size = 0;
-  std::uint64_t resident = 0;
-  std::ifstream("/proc/self/statm") >> size >> resident;
-  return static_cast<double>(resident) * static_cast<double>(sysconf(_SC_PAGESIZE));
-}
 
 Opened open_and_read(const std::filesystem::path& directory, std::uint64_t sessions,
                      std::uint64_t seed) {
@@ -99,20 +108,26 @@ Opened open_and_read(const std::filesystem::path& directory, std::uint64_t sessi
   Space space = must(node.open_space("sessions"));
   space.read([&](const Document& document) {
     opened.open_s = seconds_since(begun);
+    opened.open_cpu_s = static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
     opened.memory_bytes = resident_bytes() - before;
     std::mt19937_64 random(seed);
     std::vector<double> times;
+    std::vector<double> times_again;
     for (std::size_t i = 0; i < sessions_read; ++i) {
       const std::string name = session_name(random() % sessions);
       begun = Time::now();
       const std::vector<agent::Turn> turns = agent::SessionView(document, name).turns();
       times.push_back(seconds_since(begun));
+      begun = Time::now();
+      const std::vector<agent::Turn> again = agent::SessionView(document, name).turns();
+      times_again.push_back(seconds_since(begun));
       if (turns.size() == turns_a_session) continue;
       std::cerr << name << " has " << turns.size() << " turns\n";
       std::exit(1);
     }
     opened.read_median_s = percentile(times, 50);
     opened.read_99_s = percentile(times, 99);
+    opened.read_again_s = percentile(times_again, 50);
   });
   return opened;
 }
@@ -166,13 +181,14 @@ int main(int argc, char** argv) {
     return percentile(values, 50);
   };
   std::cout << std::fixed << std::setprecision(2) << "opened in " << median_of(&Opened::open_s)
-            << " s\n"
+            << " s, " << median_of(&Opened::open_cpu_s) << " s of CPU\n"
             << std::setprecision(0)
             << "memory: " << median_of(&Opened::memory_bytes) / static_cast<double>(sessions)
             << " bytes a session\n"
             << std::setprecision(1) << "a session read in "
             << median_of(&Opened::read_median_s) * 1e6 << " us median, "
-            << median_of(&Opened::read_99_s) * 1e6 << " us 99 %\n";
+            << median_of(&Opened::read_99_s) * 1e6 << " us 99 %; again in "
+            << median_of(&Opened::read_again_s) * 1e6 << " us\n";
   if (!keep) std::filesystem::remove_all(directory);
   return 0;
 }

@@ -12,7 +12,6 @@ int main() {
   options.log_level = "warn";
   options.spaces = {{"sessions", /*durable=*/false}};
   options.name = "frankfurt";
-  options.members = {"frankfurt", "virginia"};
   auto frankfurt = rejoin::node::Node::open(options);
   if (!frankfurt) return std::cerr << frankfurt.error().to_string() << "\n", 1;
   options.name = "virginia";

@@ -29,10 +29,9 @@ void add_keys_command(CLI::App& app, int& exit_code) {
   auto file = std::make_shared<std::string>();
   command->add_option("FILE", *file, "the key file; made when there is none")->required();
   command->footer(
-      "With keys all links between nodes are encrypted, and nobody takes part who is not named.\n"
-      "Each node has a key file of its own, which never leaves its machine; all nodes have the "
-      "same\n"
-      "[keys], by name:\n\n"
+      "With keys all links between nodes are encrypted, and nobody takes part without one.\n"
+      "Either all nodes have a copy of one key file, and no [keys]. Or each has a key file of its\n"
+      "own, which never leaves its machine, and all have the same [keys], by name:\n\n"
       "  rejoin keys /var/lib/rejoin/node.key        prints the public key\n\n"
       "  key_file = \"/var/lib/rejoin/node.key\"      in each node's config file\n"
       "  [keys]\n"

@@ -37,7 +37,10 @@ std::string described(const node::Backup& backup) {
 
 // Peers may have forgotten what tells them how an older state goes together with theirs.
 Status check_age(const node::Backup& backup, const node::NodeOptions& options) {
-  const bool peers_forget = options.overlay || options.members.size() > 1;
+  const bool may_be_dialled = !options.listen.empty() && !options.listen.ends_with('*');
+  const bool peers_forget = options.members.empty()
+                                ? options.overlay || !options.peers.empty() || may_be_dialled
+                                : options.members.size() > 1;
   const auto made = std::chrono::milliseconds(backup.time_millis);
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   if (!peers_forget || now - made < options.forget_after) return {};

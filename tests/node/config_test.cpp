@@ -238,7 +238,7 @@ TEST(Config, an_overlay_is_read_and_what_cannot_work_is_refused) {
             "node.toml:3: overlay.neighbours: must be between 1 and 64");
   EXPECT_EQ(refusal("name = \"a\"\n[overlay]\nseeds = 1"),
             "node.toml:3: overlay.seeds: unknown key; known here: advertise, region, leaf, "
-            "neighbours");
+            "neighbours, remove_dead_after_ms");
   EXPECT_EQ(refusal("name = \"a\"\n[overlay]\nregion = \"a\\u0007b\""),
             "node.toml:3: overlay.region: holds control characters");
 }
@@ -364,7 +364,7 @@ TEST(Config, a_node_may_have_several_keys_while_one_is_changed) {
 TEST(Config, keys_must_be_complete) {
   const std::string peer = "name = \"a\"\nkey_file = \"k\"\n[peers]\nb = \"tcp://b:1\"\n";
   EXPECT_EQ(
-      refusal(peer),
+      refusal(peer + "[keys]\nc = '" + std::string(40, 'c') + "'"),
       "node.toml:4: peers.b: its public key is missing in [keys]; nothing connects without it");
   EXPECT_EQ(
       refusal(peer + "[keys]\nb = \"short\""),

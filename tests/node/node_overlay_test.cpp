@@ -136,13 +136,13 @@ TEST_F(NodeOverlay, without_an_overlay_peers_that_are_heard_are_named_and_region
   EXPECT_TRUE(eventually([&] { return b.nodes_for("s1").size() == 1; }));
 }
 
-TEST_F(NodeOverlay, without_an_overlay_there_are_no_members_to_take_out) {
+TEST_F(NodeOverlay, without_an_overlay_a_stranger_cannot_be_taken_out) {
   Node node = must(Node::open(quick_options("a")));
   EXPECT_TRUE(node.members().empty());
   const Status removed = node.remove_member("b");
   ASSERT_FALSE(removed.ok());
   EXPECT_EQ(removed.error().code, ErrorCode::invalid_argument);
-  EXPECT_THAT(removed.error().message, HasSubstr("[overlay]"));
+  EXPECT_THAT(removed.error().message, HasSubstr("no member"));
 }
 
 }  // namespace node_overlay_test

@@ -3,79 +3,12 @@
 
 #include <algorithm>
 
-#include "core_world.h"
+#include "text_cluster.h"
 
 namespace rejoin::node::worlds {
 namespace core_census_test {
 
-using std::chrono::hours;
-using std::chrono::minutes;
-using std::chrono::seconds;
-
-class CoreCensus : public ::testing::Test {
- protected:
-  // A letter a member, and whom it dials.
-  void start(const std::map<std::string, std::vector<std::string>>& peers) {
-    for (const auto& [name, own] : peers) {
-      w.add(name, own, [&](CoreOptions& o) {
-        for (const auto& member : peers) o.members.push_back(member.first);
-        adjust(o);
-      });
-    }
-    write_text();
-  }
-  void start_line() { start({{"a", {"b"}}, {"b", {"a", "c"}}, {"c", {"b"}}}); }
-  void start_overlay(int members) {
-    w.check_gate = false;
-    for (int i = 0; i < members; ++i) join(std::string(1, static_cast<char>('a' + i)), "a");
-    w.run_for(minutes(1));
-    write_text();
-  }
-  void join(const std::string& name, const std::string& seed) {
-    w.add(name, name == seed ? std::vector<std::string>{} : std::vector{seed},
-          [&](CoreOptions& o) {
-            o.overlay = OverlayOptions{};
-            adjust(o);
-          },
-          {{"s", true}, {members_space, true}});
-  }
-  void adjust(CoreOptions& o) const {
-    o.forget_after = forget_after;
-    o.idle_interval = defaults::idle_interval;
-  }
-  void write_text() {
-    insert("a", 0, "abcdef");
-    ASSERT_TRUE(w.converge());
-    w.run_for(minutes(2));
-  }
-  void insert(const std::string& name, std::size_t at, const std::string& text) {
-    w.write(name, [&](Transaction& t) { return t.root().text("t").insert(at, text); });
-  }
-  void erase_middle(const std::string& name = "a") {
-    w.write(name, [](Transaction& t) { return t.root().text("t").remove(1, 4); });
-  }
-  std::size_t have_forgotten() {
-    return static_cast<std::size_t>(std::ranges::count_if(w.machines, [](const auto& named) {
-      return named.second.core && named.second.core->counters().elements_forgotten > 0;
-    }));
-  }
-  bool all_forget(microseconds within = minutes(5)) {
-    return w.run_until([&] { return have_forgotten() == w.machines.size(); }, within);
-  }
-  void expect_everywhere(const std::string& text) {
-    ASSERT_TRUE(w.converge()) << w.describe();
-    w.check_everything();
-    EXPECT_EQ(w.document("a").root().text("t").to_string(), text);
-  }
-  void replace(const std::string& name) {
-    w.crash(name);
-    w.machine(name).disk = FakeDisk();
-    w.start(name);
-  }
-
-  microseconds forget_after = seconds(5);
-  World w{1};
-};
+using CoreCensus = TextCluster;
 
 TEST_F(CoreCensus, a_line_forgets_after_a_day_and_is_quiet_then) {
   forget_after = defaults::forget_after;
@@ -90,6 +23,14 @@ TEST_F(CoreCensus, a_line_forgets_after_a_day_and_is_quiet_then) {
   w.run_for(hours(48));
   EXPECT_EQ(of_kind(w, "census"), 0u);
   expect_everywhere("af");
+}
+
+TEST_F(CoreCensus, what_is_collected_leaves_the_store_without_further_writes) {
+  start_line();
+  erase_middle();
+  ASSERT_TRUE(all_forget());
+  w.run_for(seconds(1));
+  EXPECT_FALSE(w.machine("b").disk.load().at(0).document.remembers_removals());
 }
 
 TEST_F(CoreCensus, none_is_taken_where_all_hear_each_other) {
@@ -204,8 +145,7 @@ TEST_F(CoreCensus, one_that_is_lost_is_waited_for_until_it_is_taken_out) {
   erase_middle();
   w.run_for(minutes(5));
   EXPECT_EQ(have_forgotten(), 0u);
-  ASSERT_TRUE(w.core("b").remove_member("j", "operator", w.now_of("b")).ok());
-  w.drain("b");
+  take_out("j", "b");
   EXPECT_TRUE(w.run_until([&] { return have_forgotten() == 9; }));
 }
 
@@ -225,6 +165,80 @@ TEST_F(CoreCensus, clocks_of_a_large_overlay_stay_small_while_members_are_replac
     });
   })) << w.describe();
   w.check_everything();
+}
+
+TEST_F(CoreCensus, members_need_never_run_at_the_same_time) {
+  start_line();
+  w.crash("a");
+  w.crash("c");
+  erase_middle("b");
+  for (int turn = 0; turn < 20; ++turn) {
+    const std::string name = turn % 2 == 0 ? "a" : "c";
+    w.start(name);
+    w.run_for(minutes(3));
+    w.crash(name);
+  }
+  EXPECT_EQ(have_forgotten(), 1u);
+}
+
+TEST_F(CoreCensus, goes_on_while_there_is_always_a_dead_member) {
+  start_overlay(10);
+  std::string dead = "j";
+  w.crash(dead);
+  erase_middle();
+  for (int i = 0; i < 20; ++i) {
+    const std::string next = "n" + std::to_string(i);
+    join(next, "a");
+    w.run_for(minutes(1));
+    w.crash(next);
+    take_out(std::exchange(dead, next));
+  }
+  EXPECT_EQ(have_forgotten(), 9u);
+}
+
+TEST_F(CoreCensus, what_a_restarted_member_wrote_is_not_stable_by_the_word_of_before) {
+  start_line();
+  erase_middle();
+  ASSERT_TRUE(all_forget());
+  w.put("a", "k", Value(1));
+  w.run_for(minutes(1));
+  w.isolate("c");
+  w.isolate("a");
+  restart("a");
+  w.write("a", [](Transaction& t) { return t.root().remove("k", Type::reg); });
+  w.run_for(seconds(1));
+  // It hears of the last census, which is complete, before b begins the next.
+  w.tap = [](const std::string& from, const Send& send) {
+    const std::string_view kind = send.kind;
+    return from != "a" || (kind != "events" && kind != "chunk");
+  };
+  w.heal();
+  w.isolate("c");
+  w.run_for(minutes(5));
+  EXPECT_EQ(w.document("a").touch_count(), 1u);
+}
+
+TEST_F(CoreCensus, a_member_that_lacks_the_space_holds_nothing_up_and_hears_nothing) {
+  overlay.reset();
+  start_overlay(2);
+  w.add("c", {"a"}, [&](CoreOptions& o) { adjust(o); }, {{members_space, true}});
+  w.run_for(minutes(5));
+  int told = 0;
+  w.tap = [&](const std::string&, const Send& send) {
+    told += send.to == "c" && std::string_view(send.kind) == "census" ? 1 : 0;
+    return true;
+  };
+  erase_middle();
+  EXPECT_TRUE(w.run_until([&] { return have_forgotten() == 2; }));
+  EXPECT_EQ(told, 0);
+}
+
+TEST_F(CoreCensus, a_space_that_nobody_else_has_is_collected) {
+  overlay.reset();
+  w.add("b", {"a"}, [&](CoreOptions& o) { adjust(o); }, {{members_space, true}});
+  start_overlay(1);
+  erase_middle();
+  EXPECT_TRUE(w.run_until([&] { return have_forgotten() == 1; }));
 }
 
 }  // namespace core_census_test

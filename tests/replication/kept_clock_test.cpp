@@ -89,6 +89,7 @@ TEST(KeptClock, is_what_a_clock_is_after_any_changes) {
       }
       ASSERT_EQ(kept[i].get(replica), plain[i].get(replica));
       ASSERT_EQ(kept[i].includes(plain[other]), plain[i].includes(plain[other]));
+      ASSERT_EQ(kept[i].lacks_of(plain[other]), plain[other].beyond(plain[i]));
       ASSERT_EQ(kept[i].empty(), plain[i].empty());
     }
   }

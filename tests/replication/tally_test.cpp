@@ -28,14 +28,32 @@ TEST(Tally, nobody_enters_a_round_before_all_are_in_the_one_before) {
   EXPECT_FALSE(a.join({})) << "what is complete cannot fail";
 }
 
-TEST(Tally, fails_everywhere_when_a_member_has_two_processes) {
+TEST(Tally, a_further_process_of_a_member_goes_on_and_learns_that_it_is_one) {
   Tally a = of(0, 10);
   a.join(of(1, 20).entries());
+  a.go_on();
   Tally next = of(1, 21);
+  a.join(next.entries());
   EXPECT_TRUE(next.join(a.entries()));
-  EXPECT_TRUE(next.has_failed());
-  EXPECT_TRUE(next.is_news_to(a.entries()));
-  EXPECT_TRUE(a.join(next.entries()));
+  EXPECT_TRUE(next.may_go_on());
+  EXPECT_FALSE(next.speaks_for_self());
+  EXPECT_TRUE(a.speaks_for_self());
+}
+
+TEST(Tally, who_joins_is_waited_for_and_who_leaves_is_not) {
+  Tally b = of(0, 10);
+  b.change_members({"b", "c"}, {"a", "b"});
+  ASSERT_TRUE(b.may_go_on());
+  b.go_on();
+  EXPECT_TRUE(b.waits_for(0));
+  Tally a = of(0, 30);
+  a.join(b.entries());
+  EXPECT_FALSE(a.speaks_for_self());
+}
+
+TEST(Tally, fails_where_a_peer_says_so) {
+  Tally a = of(0, 10);
+  EXPECT_TRUE(a.join({}));
   EXPECT_TRUE(a.has_failed());
   EXPECT_FALSE(a.is_complete());
 }

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "rejoin/crdt/transaction.h"
 #include "space/recent_events.h"
 
 namespace rejoin::node {

@@ -47,6 +47,25 @@ TEST(Run, seeds_of_line_topology_pass) { expect_seeds_pass("line_topology", 10);
 TEST(Run, seeds_of_removal_races_pass) { expect_seeds_pass("removal_races", 10); }
 TEST(Run, seeds_of_big_catch_up_pass) { expect_seeds_pass("big_catch_up", 10); }
 TEST(Run, seeds_of_several_sources_pass) { expect_seeds_pass("several_sources", 10); }
+TEST(Run, seeds_of_unlisted_ring_pass) { expect_seeds_pass("unlisted_ring", 30); }
+TEST(Run, seeds_of_year_of_12_pass) { expect_seeds_pass("year_of_12", 10); }
+TEST(Run, seeds_of_year_of_a_star_pass) { expect_seeds_pass("year_of_a_star", 10); }
+TEST(Run, seeds_of_year_of_100_pass) { expect_seeds_pass("year_of_100", 1); }
+TEST(Run, a_turnover_is_written_as_it_was_read_and_refused_where_it_cannot_be) {
+  Scenario scenario = shipped("year_of_12");
+  EXPECT_TRUE(Scenario::from_toml(scenario.to_toml(), scenario.source).value() == scenario);
+  scenario.turnover->every = {};
+  EXPECT_EQ(scenario.validate().error().message, "turnover: every: must exceed 0s");
+  scenario.topology = Topology::ring;
+  EXPECT_TRUE(scenario.validate().error().message.starts_with("turnover: expected the topology"));
+}
+TEST(Run, a_turnover_fails_where_nothing_is_collected) {
+  Scenario scenario = shipped("year_of_a_star");
+  scenario.core["forget_after"] = Range<std::uint64_t>::of(10 * scenario.duration.count());
+  EXPECT_EQ(run(scenario, {.seed = 1}).promise, Promise::rest);
+  scenario.turnover->clock_entries_max = 15;
+  EXPECT_NE(run(scenario, {.seed = 1}).failure.find("has grown to"), std::string::npos);
+}
 TEST(Run, seeds_of_year_away_pass) { expect_seeds_pass("year_away", 1); }
 TEST(Run, seeds_of_gray_failure_pass) { expect_seeds_pass("gray_failure", 10); }
 TEST(Run, seeds_of_disk_faults_pass) { expect_seeds_pass("disk_faults", 12); }

@@ -230,12 +230,13 @@ void write(const Census& body, wire::Envelope::Body::Builder out) {
   census.setNumber(body.number);
   census.setMembers(body.members);
   std::string bytes;
+  bytes.reserve(body.entries.size() * sizeof(Census::Entry));
   Writer entries(bytes);
   for (const Census::Entry& entry : body.entries) {
     entries.u8(entry.round);
     if (entry.round == 0) continue;
     entries.fixed64(entry.incarnation);
-    for (const std::uint8_t byte : entry.writer) entries.u8(byte);
+    entries.raw({reinterpret_cast<const char*>(entry.writer.data()), entry.writer.size()});
   }
   census.setEntries(data_of(bytes));
   census.setApplied(data_of(body.applied.encoded()));

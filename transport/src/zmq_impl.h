@@ -46,7 +46,7 @@ struct ZmqTransport::Impl {
   Status dial(const std::string& peer, const std::string& endpoint);
   void hang_up(const std::string& peer);
 
-  bool send(const std::string& peer, const std::string& bytes);
+  bool send(const std::string& peer, const std::string& bytes, bool both_ways);
   bool send_dialled(const std::string& peer, const std::string& bytes);
   bool send_back(const std::string& peer, const std::string& bytes);
 

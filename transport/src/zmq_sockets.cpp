@@ -131,14 +131,19 @@ Status check_keys(const ZmqOptions& options) {
   return {};
 }
 
+std::string key_holder(const ZmqOptions& options, const std::string& peer) {
+  return options.peer_public_keys.contains(peer) ? peer : any_node;
+}
+
 std::vector<std::string> keys_of(const ZmqOptions& options, const std::string& peer) {
   if (!has_keys(options)) return {""};
+  const std::string holder = key_holder(options, peer);
   std::vector<std::string> keys;
-  if (const auto first = options.peer_public_keys.find(peer);
+  if (const auto first = options.peer_public_keys.find(holder);
       first != options.peer_public_keys.end()) {
     keys.push_back(first->second);
   }
-  if (const auto further = options.further_public_keys.find(peer);
+  if (const auto further = options.further_public_keys.find(holder);
       further != options.further_public_keys.end()) {
     keys.insert(keys.end(), further->second.begin(), further->second.end());
   }
@@ -253,7 +258,7 @@ Status check_dial(const ZmqOptions& options, const std::string& peer, const std:
   if (!is_valid_name(peer)) return invalid("a peer has no valid name", peer);
   if (auto status = check_endpoint(endpoint, "tcp://10.0.0.7:7000"); !status) return status;
   if (endpoint.ends_with('*')) return invalid("a peer to dial needs a port", endpoint);
-  if (has_keys(options) && !options.peer_public_keys.contains(peer)) {
+  if (keys_of(options, peer).empty()) {
     return invalid("the public key of this peer is missing", peer);
   }
   return {};

@@ -18,6 +18,8 @@ namespace rejoin::transport {
 // `invalid_argument` unless the keys in `options` are those of nobody, or a pair with valid keys of
 // peers.
 Status check_keys(const ZmqOptions& options);
+// The name under which the peer's keys stand: its own, or `any_node`.
+std::string key_holder(const ZmqOptions& options, const std::string& peer);
 inline bool has_keys(const ZmqOptions& options) { return !options.keys.secret_key.empty(); }
 // The public keys that a peer may have; one that is empty where there are no keys.
 std::vector<std::string> keys_of(const ZmqOptions& options, const std::string& peer);

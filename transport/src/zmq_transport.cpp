@@ -133,10 +133,11 @@ void ZmqTransport::Impl::redial(const std::string& name, Dealer& peer, const Way
 
 // ---- Messages ----
 
-bool ZmqTransport::Impl::send(const std::string& peer, const std::string& bytes) {
+bool ZmqTransport::Impl::send(const std::string& peer, const std::string& bytes, bool both_ways) {
   // One that is too long would cost the connection: the receiver cuts it.
-  const bool sent =
-      bytes.size() <= message_bytes_max && (send_dialled(peer, bytes) || send_back(peer, bytes));
+  const bool fits = bytes.size() <= message_bytes_max;
+  bool sent = fits && send_dialled(peer, bytes);
+  if (fits && (!sent || both_ways)) sent |= send_back(peer, bytes);
   if (!sent) {
     messages_dropped.fetch_add(1, std::memory_order_relaxed);
     return false;
@@ -245,11 +246,12 @@ std::optional<std::size_t> ZmqTransport::Impl::take_one(std::size_t item) {
       // the same, until the other one dials in again; members may read all spaces of their cluster
       // anyway.
       const char* holder = zmq_msg_gets(part.handle(), "User-Id");
-      if (usable && holder && incoming.from != holder) {
+      const bool is_its_key = holder && key_holder(options, incoming.from) == holder;
+      if (usable && holder && !is_its_key) {
         note_refused("the node with the key of " + std::string(holder) + " calls itself " +
                      incoming.from);
       }
-      usable = usable && holder && incoming.from == holder;
+      usable = usable && is_its_key;
     }
   }
   const std::size_t bytes = part.size();
@@ -332,7 +334,11 @@ std::map<std::string, std::string> ZmqTransport::not_found() const {
 }
 
 bool ZmqTransport::send(const std::string& peer, const std::string& bytes) {
-  return impl_->send(peer, bytes);
+  return impl_->send(peer, bytes, false);
+}
+
+bool ZmqTransport::send_both_ways(const std::string& peer, const std::string& bytes) {
+  return impl_->send(peer, bytes, true);
 }
 
 std::optional<Incoming> ZmqTransport::receive(std::chrono::microseconds timeout) {

@@ -38,7 +38,8 @@ int run_members(const MembersOptions& options) {
     return exit_done;
   }
   Table table({"member", "state", "", "region", "endpoint"});
-  for (const json& member : objects_of(*answer, "members")) {
+  const char* field = answer->contains("all_members") ? "all_members" : "members";  // an older node
+  for (const json& member : objects_of(*answer, field)) {
     table.add({text_of(member, "name"), text_of(member, "life"),
                flag_of(member, "neighbour") ? "neighbour" : "", text_of(member, "region"),
                flag_of(member, "leaf") ? "(leaf)" : text_of(member, "endpoint")});
@@ -63,8 +64,8 @@ void add_members_command(CLI::App& app, int& exit_code) {
       ->capture_default_str();
   command->add_flag("--json", options->as_json, "Print all of it as JSON (docs/admin.md)");
   command->footer(
-      "For nodes with an [overlay] (docs/configuration.md). Others were told their peers: see\n"
-      "`rejoin status`, which names each that was ever heard until --remove takes it out.\n\n"
+      "A node is a member from its first contact until it is taken out; garbage collection waits\n"
+      "for it so long. Without an [overlay] the state of those that are no peers is unknown.\n\n"
       "Examples:\n"
       "  rejoin members --config node.toml                  who they are, and who is alive\n"
       "  rejoin members --config node.toml --remove tokyo   tokyo is lost\n\n"

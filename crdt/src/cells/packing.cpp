@@ -2,6 +2,9 @@
 
 #include <zstd.h>
 
+#include <atomic>
+#include <new>
+
 #include "rejoin/crdt/limits.h"
 
 namespace rejoin {
@@ -17,7 +20,25 @@ constexpr std::size_t worth_packing = 64;  // bytes
 constexpr std::size_t unpacked_always = std::size_t{64} << 20;
 constexpr std::size_t unpacked_times = 100;
 
-constexpr int archive_level = 19;
+int level_of(Effort effort) {
+  constexpr int archive_level = 19;
+  if (effort == Effort::memory) return 1;
+  return effort == Effort::archive ? archive_level : ZSTD_CLEVEL_DEFAULT;
+}
+
+// To make one of the library's contexts takes longer than to pack a few kilobytes with it. So the
+// process keeps one for whoever comes next, unless it grew large. Results do not depend on it.
+template <auto make, auto size_of, auto destroy, class Use>
+std::size_t with_context(Use use) {
+  constexpr std::size_t kept_bytes_max = 1u << 20;
+  static std::atomic<decltype(make())> spare{nullptr};
+  auto* context = spare.exchange(nullptr);
+  if (context == nullptr) context = make();
+  if (context == nullptr) throw std::bad_alloc();
+  const std::size_t outcome = use(context);
+  destroy(size_of(context) > kept_bytes_max ? context : spare.exchange(context));
+  return outcome;
+}
 
 }  // namespace
 
@@ -25,8 +46,10 @@ std::string packed(std::string_view plain, Effort effort) {
   if (plain.size() >= worth_packing) {
     std::string out(1 + ZSTD_compressBound(plain.size()), '\0');
     const std::size_t size =
-        ZSTD_compress(out.data() + 1, out.size() - 1, plain.data(), plain.size(),
-                      effort == Effort::archive ? archive_level : ZSTD_CLEVEL_DEFAULT);
+        with_context<ZSTD_createCCtx, ZSTD_sizeof_CCtx, ZSTD_freeCCtx>([&](ZSTD_CCtx* context) {
+          return ZSTD_compressCCtx(context, out.data() + 1, out.size() - 1, plain.data(),
+                                   plain.size(), level_of(effort));
+        });
     const bool plausible = plain.size() <= unpacked_always || plain.size() / unpacked_times <= size;
     if (!ZSTD_isError(size) && size < plain.size() && plausible) {
       out[0] = zstd_bytes;
@@ -58,7 +81,10 @@ Result<std::string> unpacked(std::string_view bytes, std::string_view subject) {
     return malformed("it claims to unpack to too much");
   }
   std::string plain(static_cast<std::size_t>(size), '\0');
-  const std::size_t got = ZSTD_decompress(plain.data(), plain.size(), bytes.data(), bytes.size());
+  const std::size_t got =
+      with_context<ZSTD_createDCtx, ZSTD_sizeof_DCtx, ZSTD_freeDCtx>([&](ZSTD_DCtx* context) {
+        return ZSTD_decompressDCtx(context, plain.data(), plain.size(), bytes.data(), bytes.size());
+      });
   if (ZSTD_isError(got) || got != plain.size()) return malformed("it does not unpack");
   return plain;
 }

@@ -11,7 +11,8 @@ namespace rejoin {
 // A byte that says how, then the bytes: as they are, or compressed (Zstandard) where that is
 // smaller. The same bytes give the same result with one version of the library only.
 // `archive` is much slower than `exchange` and saves a sixth of typed text: for what is kept long.
-enum class Effort { exchange, archive };
+// `memory` is quicker: for what never leaves the process.
+enum class Effort { memory, exchange, archive };
 std::string packed(std::string_view plain, Effort effort = Effort::exchange);
 
 // `malformed` when it was not packed so, or claims to become larger than limits::delta_bytes_max,

@@ -41,7 +41,7 @@ std::size_t Document::memory_bytes() const {
 }
 std::size_t Document::pack_idle(std::size_t parts_max) {
   REJOIN_ASSERT(!store_->undo.is_open());
-  return store_->tree.pack_idle(parts_max);
+  return store_->tree.pool().pack_idle(parts_max);
 }
 bool Document::exists(const Path& path) const {
   store_->writes.settle();

@@ -15,6 +15,20 @@ namespace rejoin {
 namespace {
 constexpr std::uint8_t header_format = 2;
 constexpr std::uint8_t header_format_without_retired = 1;
+
+// A list mostly comes before what is below it, so that few are left to be looked at again in the
+// end, when they are packed.
+NodeIndex load_path(Store& store, const std::vector<Step>& steps) {
+  NodeIndex index = NodeTree::root;
+  for (const Step& step : steps) {
+    const std::size_t before = store.tree.size();
+    index = store.tree.find_or_create_child(index, step.type, step.key);
+    if (store.tree.size() > before && store.cells.is_orphan(index)) {
+      store.maybe_orphans.push_back(index);
+    }
+  }
+  return index;
+}
 }  // namespace
 
 void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& sink) {
@@ -91,7 +105,7 @@ Status load_header(Store& store, std::string_view bytes) {
         !is_container(steps.empty() ? Type::map : steps.back().type)) {
       return corrupt();
     }
-    removal.node = store.tree.find_or_create(Path(std::move(steps)));
+    removal.node = load_path(store, steps);
     store.writers[removal.dot.replica].index.push_back(
         {removal.dot.sequence, store.tree.ref(removal.node)});
     store.cells.add_removal(std::move(removal));
@@ -122,9 +136,7 @@ Status load_cell(Store& store, std::string_view key, std::string_view bytes) {
     return make_error(ErrorCode::corrupt, "stored cell holds a write beyond the stored clock",
                       Path(std::move(steps)).to_string());
   }
-  NodeIndex index = NodeTree::root;
-  for (const Step& step : steps)
-    index = store.tree.find_or_create_child(index, step.type, step.key);
+  const NodeIndex index = load_path(store, steps);
   Node& n = store.tree.node(index);
   if (n.stored) {
     return make_error(ErrorCode::corrupt, "stored cell is there twice",
@@ -173,13 +185,8 @@ void finish_loading_place(Store& store) {
 
 Status finish_load(Store& store) {
   finish_loading_place(store);
-  constexpr NodeIndex at_a_time = 4096;
-  for (NodeIndex index = 0; index < store.tree.end(); ++index) {
-    if (index % at_a_time == 0) store.tree.pack_idle(NodeTree::everything);
-    if (!store.tree.node(index).in_use || index == NodeTree::root ||
-        !store.cells.is_orphan(index)) {
-      continue;
-    }
+  for (const NodeIndex index : std::exchange(store.maybe_orphans, {})) {
+    if (!store.tree.node(index).in_use || !store.cells.is_orphan(index)) continue;
     return make_error(ErrorCode::corrupt, "stored cell lies below an element that is not there",
                       store.tree.path_of(index).to_string());
   }

@@ -125,11 +125,7 @@ NodeIndex NodeTree::new_node(NodeIndex parent, Type type, const Value& key, cons
     free_ = node(index).next_sibling;
   } else {
     index = end_++;
-    if (index == pool_.size()) {
-      // A large document may fit the memory only packed.
-      if (loading_) pack_idle(everything);
-      pool_.grow();
-    }
+    if (index == pool_.size()) pool_.grow();
   }
   Node& n = node(index);  // as new: free_node resets it
   n.next_sibling = no_node;
@@ -150,7 +146,7 @@ NodeIndex NodeTree::new_node(NodeIndex parent, Type type, const Value& key, cons
   n.in_use = true;
   ++in_use_;
   // A node made for a write that then fails must not stay.
-  if (!loading_ && parent != no_node) doom(index);
+  if (!pool_.is_loading() && parent != no_node) doom(index);
   return index;
 }
 

@@ -26,9 +26,7 @@ class NodeTree {
   NodeIndex end() const { return end_; }
   std::size_t size() const { return in_use_; }
   std::size_t memory_bytes() const;
-  // Of NodePool: packs what nobody looked at.
-  static constexpr std::size_t everything = ~std::size_t{0};
-  std::size_t pack_idle(std::size_t chunks_max) { return pool_.pack_idle(chunks_max); }
+  NodePool& pool() { return pool_; }  // which packs what nobody looks at
 
   // -- by path --
   NodeIndex find_child(NodeIndex parent, Type type, const Value& key) const;
@@ -85,7 +83,7 @@ class NodeTree {
   // And its parent is doomed, when it came to hold nothing by it.
   void remove(NodeIndex index);
   // While a document is loaded, nodes come before what they hold.
-  void set_loading(bool loading) { loading_ = loading; }
+  void set_loading(bool loading) { pool_.set_loading(loading); }
 
  private:
   // Open addressing, linear probing, by part of the path hash: it stands beside the index, so that
@@ -109,7 +107,6 @@ class NodeTree {
   std::vector<Slot> table_;
   std::size_t table_used_ = 0;
   std::vector<NodeIndex> doomed_;
-  bool loading_ = false;
 };
 
 }  // namespace rejoin

@@ -163,53 +163,69 @@ class Unpacker {
     entry.base = in_.zigzag();
   }
   void list(ListSequence& list) {
-    std::vector<ListSequence::Piece> pieces;
-    std::vector<Value> values;
+    pieces_.clear();
+    values_.clear();
     while (const std::uint64_t count = in_.varint()) {
-      ListSequence::Piece& piece = pieces.emplace_back();
+      ListSequence::Piece& piece = pieces_.emplace_back();
       piece.count = count;
       const std::uint8_t state = in_.u8();
       piece.live = (state & 1) != 0;
       piece.settled = (state & 2) != 0;
       for (ElementId* one : {&piece.id, &piece.left, &piece.right}) *one = id();
-      for (std::uint64_t i = 0; piece.live && i < count; ++i) values.push_back(value());
+      for (std::uint64_t i = 0; piece.live && i < count; ++i) values_.push_back(value());
     }
-    const Value* next = values.data();
-    for (ListSequence::Piece& piece : pieces) {
+    const Value* next = values_.data();
+    for (ListSequence::Piece& piece : pieces_) {
       if (!piece.live) continue;
       piece.content = {next, static_cast<std::size_t>(piece.count)};
       next += piece.count;
     }
-    list.take(pieces);
+    list.take(pieces_);
   }
 
   Reader in_;
   Last last_;
+  std::vector<ListSequence::Piece> pieces_;  // of the list at hand
+  std::vector<Value> values_;
 };
 
 }  // namespace
 
 PackedNodes pack_nodes(std::span<Node> nodes, NodeIndex first) {
-  PackedNodes out;
+  std::string hashes;
   std::string bytes;
   Packer packer(bytes);
   for (NodeIndex i = 0; i < nodes.size(); ++i) {
-    Node& node = nodes[i];
+    const Node& node = nodes[i];
     packer.node(node, first + i);
     if (!node.in_use) continue;
-    out.hashes.append(reinterpret_cast<const char*>(&node.path_hash), sizeof node.path_hash);
-    if (beside(node) == Beside::others) out.extras.push_back(std::move(node.extra));
+    hashes.append(reinterpret_cast<const char*>(&node.path_hash), sizeof node.path_hash);
   }
-  out.hashes.shrink_to_fit();
-  out.bytes = packed(bytes);
+  PackedNodes out;
+  out.plain_bytes = bytes.size();
+  const std::string compressed = packed(bytes, Effort::memory);
+  out.bytes.reserve(sizeof(std::size_t) + hashes.size() + compressed.size());
+  Writer to(out.bytes);
+  to.bytes(hashes);
+  to.raw(compressed);
+  take_back_extras(out, nodes);
   return out;
 }
 
-void unpack_nodes(PackedNodes packed, std::span<Node> nodes, NodeIndex first) {
-  const Result<std::string> bytes = unpacked(packed.bytes, "nodes");
+void take_back_extras(PackedNodes& packed, std::span<Node> nodes) {
+  packed.extras.clear();
+  for (Node& node : nodes) {
+    if (node.in_use && beside(node) == Beside::others)
+      packed.extras.push_back(std::move(node.extra));
+  }
+}
+
+void unpack_nodes(PackedNodes& packed, std::span<Node> nodes, NodeIndex first) {
+  Reader in(packed.bytes);
+  const char* hash = in.bytes(in.remaining()).data();
+  const Result<std::string> bytes = unpacked(in.raw(in.remaining()), "nodes");
   REJOIN_ASSERT(bytes.ok());
   Unpacker unpacker(*bytes);
-  const char* hash = packed.hashes.data();
   auto extra = packed.extras.begin();
   for (NodeIndex i = 0; i < nodes.size(); ++i) {
     Node& node = nodes[i];

@@ -6,6 +6,8 @@
 // one append to the index.
 #pragma once
 
+#include <vector>
+
 #include "nodes/node_tree.h"
 #include "store/cells.h"
 #include "store/changed_nodes.h"
@@ -31,6 +33,9 @@ class Store {
   UndoLog undo;                                      // of the open transaction
   Cells cells{tree, writers, memos, changed, undo};  // what is there
   LocalWrites writes{*this};                         // how this replica changes it
+
+  // While it is loaded: nodes below a list that did not have their element when they came.
+  std::vector<NodeIndex> maybe_orphans;
 };
 
 // Base of those who do one kind of work on a document: what they have at hand.

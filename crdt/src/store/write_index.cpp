@@ -19,8 +19,7 @@ void WriteIndex::append(ReplicaIndex replica, Sequence sequence, NodeIndex index
   writer.index.push_back({sequence, tree_.ref(index)});
 }
 
-bool WriteIndex::is_valid(ReplicaIndex replica, const IndexItem& item) const {
-  const Node& n = tree_.node(item.node.index);
+bool WriteIndex::is_valid(ReplicaIndex replica, const IndexItem& item, const Node& n) {
   if (!n.in_use || n.generation != item.node.generation) return false;
   const LocalDot dot{replica, item.sequence};
   if (const auto* counters = std::get_if<CounterEntries>(&n.cell)) {
@@ -38,32 +37,43 @@ bool WriteIndex::is_valid(ReplicaIndex replica, const IndexItem& item) const {
   return std::find(touches.begin(), touches.end(), dot) != touches.end();
 }
 
+// What is packed stays so. What has been since the last time has not changed, and is not looked at.
 void WriteIndex::compact(ReplicaIndex replica) {
   KnownWriter& writer = writers_[replica];
   std::vector<IndexItem>& items = writer.index;
+  NodePool& pool = tree_.pool();
+  std::unordered_map<NodeIndex, std::size_t> sequences;  // the last item of each
+  const auto judge = [&](std::size_t i, const Node& n) {
+    if (!is_valid(replica, items[i], n)) {
+      items[i].node = {};
+    } else if (is_sequence(n.type)) {
+      const auto [last, is_first] = sequences.try_emplace(items[i].node.index, i);
+      if (!is_first) items[std::exchange(last->second, i)].node = {};
+    }
+  };
   // The nodes lie all over memory: ask for each some time before it is looked at.
   constexpr std::size_t ahead = 8;
-  std::size_t kept = 0;
-  std::unordered_map<NodeIndex, std::size_t> sequences;  // the last item of each
+  std::vector<std::pair<NodeIndex, std::size_t>> packed;  // with their items
   for (std::size_t i = 0; i < items.size(); ++i) {
-    if (i + ahead < items.size()) {
-      const Node& n = tree_.node(items[i + ahead].node.index);
+    if (i + ahead < items.size() && !pool.is_packed(items[i + ahead].node.index)) {
+      const Node& n = pool.in_passing(items[i + ahead].node.index);
       __builtin_prefetch(&n.in_use);
       __builtin_prefetch(&n.cell);
     }
-    if (!is_valid(replica, items[i])) continue;
-    if (is_sequence(tree_.node(items[i].node.index).type)) sequences[items[i].node.index] = kept;
-    items[kept++] = items[i];
+    const NodeIndex index = items[i].node.index;
+    if (!pool.is_packed(index)) {
+      judge(i, pool.in_passing(index));
+    } else if (!pool.is_packed_since(index, writer.compacted_at)) {
+      packed.emplace_back(index, i);
+    }
   }
-  items.resize(kept);
-  if (!sequences.empty()) {
-    std::size_t at = 0;
-    std::erase_if(items, [&](const IndexItem& item) {
-      const std::size_t position = at++;
-      const auto last = sequences.find(item.node.index);
-      return last != sequences.end() && last->second != position;
-    });
-  }
+  std::sort(packed.begin(), packed.end());
+  std::vector<NodeIndex> nodes;
+  nodes.reserve(packed.size());
+  for (const auto& [index, item] : packed) nodes.push_back(index);
+  pool.glance_at(nodes, [&](std::size_t at, const Node& n) { judge(packed[at].second, n); });
+  std::erase_if(items, [](const IndexItem& item) { return item.node.index == no_node; });
+  writer.compacted_at = pool.now();
   writer.stale = 0;
 }
 
@@ -91,7 +101,7 @@ std::vector<NodeIndex> WriteIndex::touched_since(const std::vector<Sequence>& si
     auto it = std::upper_bound(index.begin(), index.end(), seen,
                                [](Sequence s, const IndexItem& item) { return s < item.sequence; });
     for (; it != index.end(); ++it) {
-      if (is_valid(r, *it)) nodes.push_back(it->node.index);
+      if (is_valid(r, *it, tree_.node(it->node.index))) nodes.push_back(it->node.index);
     }
   }
   std::sort(nodes.begin(), nodes.end());

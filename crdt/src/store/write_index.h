@@ -13,7 +13,7 @@ class WriteIndex {
  public:
   using NewItems = std::vector<std::pair<ReplicaIndex, IndexItem>>;
 
-  WriteIndex(const NodeTree& tree, Writers& writers) : tree_(tree), writers_(writers) {}
+  WriteIndex(NodeTree& tree, Writers& writers) : tree_(tree), writers_(writers) {}
 
   void append(ReplicaIndex replica, Sequence sequence, NodeIndex node);
   void insert_sorted(NewItems items);
@@ -28,10 +28,10 @@ class WriteIndex {
   std::vector<NodeIndex> touched_since(const std::vector<Sequence>& since) const;
 
  private:
-  bool is_valid(ReplicaIndex replica, const IndexItem& item) const;
+  static bool is_valid(ReplicaIndex replica, const IndexItem& item, const Node& n);
   void compact(ReplicaIndex replica);
 
-  const NodeTree& tree_;
+  NodeTree& tree_;
   Writers& writers_;
 };
 

@@ -36,6 +36,7 @@ struct KnownWriter {
   Sequence depended_on = 0;  // up to which of its writes an event of another one, here, depends
   bool changed_since_commit = true;  // our next event must name it among its dependencies
   bool retired = false;              // the clock leaves it out
+  std::uint32_t compacted_at = 0;    // a NodePool::Moment
 
   bool wants_compaction() const { return stale * 2 > index.size() + 64; }
 };

@@ -9,7 +9,7 @@ namespace rejoin::node {
 void Changes::state(SpaceReplica& space) {
   spaces_[space].changed = true;
   clock(space);
-  if (parts_.membership.is_dynamic() && space.name == members_space) parts_.membership.changed();
+  if (space.name == members_space) parts_.membership.changed();
 }
 
 void Changes::clock(SpaceReplica& space) {
@@ -19,7 +19,9 @@ void Changes::clock(SpaceReplica& space) {
   if (space.document.clock().size() > options().members.size()) {
     parts_.retirement.look_soon(space);
   }
-  if (parts_.membership.is_alone()) {
+  const bool no_report_may_come = parts_.membership.is_alone() || parts_.census.was_lacked(space) ||
+                                  parts_.peers.together_since() == never;
+  if (no_report_may_come) {
     parts_.collection.look_soon(space);
   }
 }

@@ -50,7 +50,7 @@ Parts::Parts(CoreOptions options, Now now)
       retirement(*this, context),
       sender(*this, context) {
   if (context.options.badge) identities.claim_disk();
-  if (membership.is_dynamic()) return;
+  if (membership.has_overlay()) return;
   const std::vector<std::string> names = std::exchange(context.options.peers, {});
   for (const std::string& name : names) {
     if (name != context.options.name && !peers.find(name)) peers.add(name, true);
@@ -130,7 +130,7 @@ Result<Committed> Parts::transact(SpaceReplica& space, const std::string& author
     event = transaction.commit();
   }
   if (event) {
-    ++context.counters.events_committed;
+    if (is_counted(space)) ++context.counters.events_committed;
     retirement.named_again(space, left_out);
     if (space.durable) {
       log.add_own(space, event);
@@ -419,25 +419,13 @@ void Core::checkpoint(const std::string& space, bool whole) {
   if (replica && replica->durable) impl_->log.checkpoint(*replica, whole);
 }
 
-std::size_t Core::pack_idle() {
-  constexpr std::size_t cells_min = 10'000;  // a few megabytes
-  constexpr std::size_t cells_a_part = 500;
-  constexpr std::size_t passes = 30;
-  constexpr std::size_t parts_max = 32;  // others wait meanwhile
-  std::size_t freed = 0;
-  for (const auto& space : impl_->spaces.all()) {
-    const std::size_t cells = space->document.cell_count();
-    if (cells < cells_min) continue;
-    freed += space->document.pack_idle(std::min(parts_max, 1 + cells / cells_a_part / passes));
-  }
-  return freed;
-}
+std::size_t Core::pack_idle() { return impl_->idle_memory.free_some(); }
 
 void Core::add_peer(const std::string& name, Now now) {
   impl_->set_time(now);
   std::vector<std::string>& peers = impl_->context.options.peers;
   if (name.empty() || name == options().name) return;
-  if (impl_->membership.is_dynamic()) {
+  if (impl_->membership.has_overlay()) {
     if (std::ranges::find(peers, name) == peers.end()) peers.push_back(name);
     return impl_->membership.look_again(Micros{0});
   }
@@ -453,7 +441,7 @@ void Core::add_peer(const std::string& name, Now now) {
 void Core::remove_peer(const std::string& name) {
   std::erase(impl_->context.options.peers, name);
   const Peer* peer = impl_->peers.find(name);
-  if (!peer || impl_->membership.is_dynamic()) return;
+  if (!peer || impl_->membership.has_overlay()) return;
   impl_->idle.stir(*peer);
   impl_->peers.set_configured(*peer, false);
   impl_->peers.stop_counting(*peer);
@@ -466,7 +454,7 @@ void Core::doubt(const std::string& name, Now now) {
 
 void Core::set_endpoint(const std::string& endpoint, Now now) {
   impl_->set_time(now);
-  REJOIN_ASSERT(impl_->membership.is_dynamic());
+  REJOIN_ASSERT(impl_->membership.has_overlay());
   impl_->context.options.overlay->endpoint = endpoint;
   impl_->membership.enter_anew();
   impl_->membership.look_again(Micros{0});
@@ -475,6 +463,11 @@ void Core::set_endpoint(const std::string& endpoint, Now now) {
 Status Core::remove_member(const std::string& member, const std::string& author, Now now) {
   impl_->set_time(now);
   return impl_->membership.remove(member, author);
+}
+
+Status Core::recall_members(const std::vector<std::string>& members, Now now) {
+  impl_->set_time(now);
+  return impl_->membership.recall(members);
 }
 
 void Core::send_history(HistoryMessage message) {

@@ -36,6 +36,7 @@
 #include "peers/peers.h"
 #include "peers/wall_clocks.h"
 #include "sending/sender.h"
+#include "space/idle_memory.h"
 #include "space/log.h"
 #include "space/own_ids.h"
 #include "space/spaces.h"
@@ -53,6 +54,7 @@ struct Parts {
   Changes changes;
   Spaces spaces;
   Log log;
+  IdleMemory idle_memory{*this, context};
   OwnIds own_ids;
   Peers peers;
   Identities identities;
@@ -93,6 +95,10 @@ struct Parts {
   // ---- What several parts do ----
   // Does what is due in a space, and sets its timer.
   void run(SpaceReplica& space);
+  // Whether what happens there shows in counters and notices.
+  bool is_counted(const SpaceReplica& space) const {
+    return membership.has_overlay() || space.name != members_space;
+  }
   // Whether the peer is told of the space. Who is no member hears of who the members are alone.
   bool may_hear(const Peer& peer, const SpaceReplica& space) const;
   // The same, and it does not lack it.

@@ -62,8 +62,10 @@ SpaceStatus Core::status(const std::string& space, Now now) const {
   status.waiting_events = replica->waiting.count();
   const std::vector<ClockFlaw> clocks = wrong_clocks(now);
   for (const Peer& peer : impl_->peers.all()) {
-    const bool belongs = peer.belongs && !impl_->membership.is_dynamic();
-    if (!peer.configured && !peer.alive && !belongs) continue;
+    const bool belongs = peer.belongs && !impl_->membership.has_overlay();
+    const bool is_sought = impl_->membership.entries().size() <= 1 &&
+                           std::ranges::count(options().peers, peer.name) > 0;
+    if (!peer.configured && !peer.alive && !belongs && !is_sought) continue;
     PeerStatus there;
     there.name = peer.name;
     there.alive = peer.alive;
@@ -158,13 +160,18 @@ std::vector<MemberStatus> Core::members() const {
     const bool is_neighbour = peer && impl_->neighbours.standing(*peer) == Standing::neighbour;
     members.push_back({name, std::string(entry.endpoint), std::string(entry.region), entry.leaf,
                        is_neighbour, impl_->membership.life_of(name)});
+    if (impl_->membership.has_overlay() || name == options().name) continue;
+    MemberStatus& member = members.back();
+    member.neighbour = member.is_watched =
+        peer && (peer->alive || peer->configured || peer->belongs);
+    if (member.is_watched && !peer->alive) member.life = Life::dead;
   }
   return members;
 }
 
 std::vector<AffinityCandidate> Core::affinity_candidates() const {
   std::vector<AffinityCandidate> candidates;
-  if (impl_->membership.is_dynamic()) {
+  if (impl_->membership.has_overlay()) {
     for (const auto& [name, text] : impl_->membership.entries()) {
       const MemberEntry entry(text);
       if (entry.leaf) continue;

@@ -1,6 +1,7 @@
 // Where the parts keep what they know: a table each, by space, by peer, or by both.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <utility>
@@ -33,18 +34,13 @@ template <class State>
 class PerPeer {
  public:
   State& operator[](const Peer& peer) {
-    while (states_.size() <= peer.slot) states_.push_back(std::make_unique<Kept>());
-    Kept& kept = *states_[peer.slot];
-    if (kept.tenure != peer.tenure) {
-      kept.state = State{};
-      kept.tenure = peer.tenure;
-    }
-    return kept.state;
+    Kept* kept = find(peer);
+    return kept ? kept->state : begin(peer);
   }
   const State& operator[](const Peer& peer) const {
+    if (const Kept* kept = find(peer)) return kept->state;
     static const State none;
-    const bool is_kept = peer.slot < states_.size() && states_[peer.slot]->tenure == peer.tenure;
-    return is_kept ? states_[peer.slot]->state : none;
+    return none;
   }
 
  private:
@@ -52,7 +48,25 @@ class PerPeer {
     std::uint32_t tenure = 0;
     State state;
   };
-  std::vector<std::unique_ptr<Kept>> states_;
+  // They stay where they are, and side by side: all are looked at after every input.
+  static constexpr std::size_t block_size = 4;
+  using Block = std::array<Kept, block_size>;
+
+  Kept& place(const Peer& peer) const {
+    return (*blocks_[peer.slot / block_size])[peer.slot % block_size];
+  }
+  Kept* find(const Peer& peer) const {
+    const bool is_kept =
+        peer.slot / block_size < blocks_.size() && place(peer).tenure == peer.tenure;
+    return is_kept ? &place(peer) : nullptr;
+  }
+  [[gnu::noinline]] State& begin(const Peer& peer) {
+    while (blocks_.size() <= peer.slot / block_size) blocks_.push_back(std::make_unique<Block>());
+    place(peer) = Kept{peer.tenure, State{}};
+    return place(peer).state;
+  }
+
+  std::vector<std::unique_ptr<Block>> blocks_;
 };
 
 // What is known of one space at one peer. Begins anew with each epoch of the peer. References are
@@ -63,15 +77,9 @@ class PerLink {
   explicit PerLink(const Context& context) : context_(context) {}
 
   State& at(const SpaceReplica& space, const Peer& peer) {
-    if (spaces_.size() <= space.index) spaces_.resize(space.index + 1);
-    std::vector<Kept>& links = spaces_[space.index];
-    if (links.size() < context_.peer_places) links.resize(context_.peer_places);
-    Kept& kept = links[peer.slot];
-    if (kept.epoch != peer.epoch) {
-      kept.state = State{};
-      kept.epoch = peer.epoch;
-    }
-    return kept.state;
+    State* state = find(space, peer);
+    const bool has_all_places = state && spaces_[space.index].size() == context_.peer_places;
+    return has_all_places ? *state : begin(space, peer);
   }
   // Null where at() would begin anew.
   const State* find(const SpaceReplica& space, const Peer& peer) const {
@@ -95,6 +103,18 @@ class PerLink {
     std::uint32_t epoch = 0;
     State state;
   };
+  [[gnu::noinline]] State& begin(const SpaceReplica& space, const Peer& peer) {
+    if (spaces_.size() <= space.index) spaces_.resize(space.index + 1);
+    std::vector<Kept>& links = spaces_[space.index];
+    if (links.size() < context_.peer_places) links.resize(context_.peer_places);
+    Kept& kept = links[peer.slot];
+    if (kept.epoch != peer.epoch) {
+      kept.state = State{};
+      kept.epoch = peer.epoch;
+    }
+    return kept.state;
+  }
+
   const Context& context_;
   std::vector<std::vector<Kept>> spaces_;
 };

@@ -293,7 +293,11 @@ Result<Space> Node::open_space(const std::string& name, SpaceOptions options) {
 
 std::string Node::listen_endpoint() const { return runtime_->network().listen_endpoint(); }
 
-std::vector<MemberStatus> Node::members() const { return runtime_->core().ask(&Core::members); }
+std::vector<MemberStatus> Node::all_members() const { return runtime_->core().ask(&Core::members); }
+
+std::vector<MemberStatus> Node::members() const {
+  return runtime_->options().overlay ? all_members() : std::vector<MemberStatus>();
+}
 
 std::vector<AffinityCandidate> Node::nodes_for(std::string_view session,
                                                const std::optional<std::string>& region) const {

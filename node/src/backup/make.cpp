@@ -17,6 +17,7 @@
 #include "history/archive/file/chunk.h"
 #include "history/archive/file/packing.h"
 #include "rejoin/node/backup.h"
+#include "rejoin/node/core.h"
 #include "storage/changes.h"
 #include "storage/disk_store.h"
 
@@ -159,6 +160,7 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
   }
   about.spaces.clear();
   Status sound = verify_store(directory, files, about.spaces);
+  std::erase(about.spaces, members_space);  // it is not restored
   const std::string history = history::archive_path(directory);
   const auto is_history = [&](const StoreFile& file) {
     return directory + "/" + file.name == history;

@@ -15,6 +15,7 @@
 #include "rejoin/node/core.h"
 #include "rejoin/node/text_file.h"
 #include "rejoin/transport/message.h"
+#include "rejoin/transport/zmq_transport.h"
 
 namespace rejoin::node {
 namespace {
@@ -91,6 +92,7 @@ Check check_keys(const NodeOptions& options) {
       return Flaw{option, "expected a public key of 40 characters, as `rejoin keys` prints it"};
     }
   }
+  if (options.keys.empty() || options.keys.contains(transport::any_node)) return {};
   for (const auto& [name, endpoint] : options.peers) {
     if (options.keys.contains(name)) continue;
     return Flaw{"peers." + name,

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "doors/admin_commands.h"
+#include "doors/admin_writes.h"
 #include "doors/commands/admin_watch.h"
 #include "doors/unix_socket.h"
 #include "files/held_files.h"
@@ -133,10 +134,16 @@ void AdminServer::stream(int descriptor, AdminWatch& watch) {
   }
 }
 
-std::string AdminServer::answer(Connection& self, std::string_view line, AdminSession& session) {
+// Takes the first line off, or several that are plain writes, and gives a line for each.
+std::string AdminServer::answer(Connection& self, std::string_view& lines, AdminSession& session) {
   self.idle_since.store(at_work);
   const bool may_take_long = ++requests_ <= long_requests_max;
-  std::string answer = answer_admin_request(runtime_, line, may_take_long, session);
+  std::string answer = answer_plain_writes(runtime_, lines);
+  if (answer.empty()) {
+    const std::string_view line = lines.substr(0, lines.find('\n'));
+    answer = answer_admin_request(runtime_, line, may_take_long, session) + "\n";
+    lines.remove_prefix(line.size() + 1);
+  }
   if (!session.watch) --requests_;
   if (!session.watch && !session.held_files) self.idle_since.store(Time::now());
   return answer;
@@ -167,14 +174,14 @@ void AdminServer::serve(Connection& self) {
     bool alive = true;
     bool was_large = false;
     std::size_t begin = 0;
-    for (std::size_t end;
-         alive && !watch && (end = received.find('\n', searched)) != std::string::npos;) {
-      const std::string_view line(received.data() + begin, end - begin);
-      const std::string said = answer(self, line, session) + "\n";
+    while (alive && !watch && received.find('\n', searched) != std::string::npos) {
+      std::string_view lines = std::string_view(received).substr(begin);
+      const std::string said = answer(self, lines, session);
+      const std::size_t end = received.size() - lines.size();
       alive = write_all(descriptor, said);
       constexpr std::size_t large = 1u << 20;
-      was_large |= line.size() > large || said.size() > large;
-      begin = searched = end + 1;
+      was_large |= end - begin > large || said.size() > large;
+      begin = searched = end;
     }
     if (!alive) break;
     if (begin > 0) begun = Time::now();

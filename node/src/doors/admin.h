@@ -45,7 +45,7 @@ class AdminServer {
   void accept_all();
   bool make_room();
   void serve(Connection& self);
-  std::string answer(Connection& self, std::string_view line, AdminSession& session);
+  std::string answer(Connection& self, std::string_view& lines, AdminSession& session);
   void stream(int descriptor, AdminWatch& watch);
   void join_ended(bool all);
 

@@ -146,7 +146,7 @@ void add_members(Families& out, Runtime& runtime) {
   int neighbours = 0;
   for (const MemberStatus& member : runtime.core().ask(&Core::members)) {
     ++lives[member.life];
-    neighbours += member.neighbour ? 1 : 0;
+    neighbours += member.neighbour && runtime.options().overlay ? 1 : 0;
   }
   auto members = out.begin("rejoin_members",
                            "Members of the cluster by what is believed of them. None without an "

@@ -1,11 +1,13 @@
 #include "runtime/disk_thread.h"
 
+#include <algorithm>
 #include <future>
 #include <utility>
 
 #include "history/keep.h"
 #include "monitoring/log.h"
 #include "rejoin/transport/blocked_signals.h"
+#include "runtime/spare_memory.h"
 
 namespace rejoin::node {
 namespace {
@@ -51,6 +53,7 @@ void DiskThread::run() {
                  std::chrono::duration_cast<std::chrono::microseconds>(
                      std::chrono::steady_clock::now() - begun));
     node_.written(batch->ticket, outcome);
+    note_memory(*batch);
   }
   if (failed) {
     watches_.log({log_error, "stopped_unwritten",
@@ -71,14 +74,29 @@ Status DiskThread::write_now(const PersistBatch& batch) {
   return {};
 }
 
+void DiskThread::note_memory(const PersistBatch& batch) {
+  constexpr std::size_t large_bytes = 256u << 10;
+  constexpr std::size_t copies = 8;  // in buffers that grow by doubling
+  const std::size_t bytes = batch.bytes();
+  if (bytes < large_bytes) return;
+  spare_bytes_ = std::max(spare_bytes_, copies * bytes);
+  give_back_at_ = std::chrono::steady_clock::now() + std::chrono::seconds(2);
+}
+
 // Null when the node stops: everything is written, for a batch follows the other without a gap, or
 // a last attempt after a failure has failed too.
 std::shared_ptr<const PersistBatch> DiskThread::next_batch(bool last_failed) {
   std::unique_lock guard(mutex_);
   const auto handed_over = [&] { return handed_over_ != nullptr; };
   const bool was_ending = ends_;
+  const auto has_work = [&] { return handed_over() || ends_ || !requests_.empty(); };
   while (true) {
-    wanted_.wait(guard, [&] { return handed_over() || ends_ || !requests_.empty(); });
+    if (spare_bytes_ > 0 && !wanted_.wait_until(guard, give_back_at_, has_work)) {
+      guard.unlock();
+      give_back_memory_of_thread(std::exchange(spare_bytes_, 0));
+      guard.lock();
+    }
+    wanted_.wait(guard, has_work);
     if (requests_.empty()) break;
     const auto requests = std::exchange(requests_, {});
     guard.unlock();

@@ -67,6 +67,7 @@ class DiskThread {
   void run();
   Status write_now(const PersistBatch& batch);
   std::shared_ptr<const PersistBatch> next_batch(bool last_failed);
+  void note_memory(const PersistBatch& batch);
   void scrub_when_due(std::uint64_t ticket);
   void note_written(const PersistBatch& batch, const Status& outcome,
                     std::chrono::microseconds took);
@@ -75,6 +76,9 @@ class DiskThread {
   Watches& watches_;
   const Node node_;
   std::unique_ptr<SqliteStorage> storage_;  // its thread
+  // Its thread too: what large batches took, and when it is given back unless another one comes.
+  std::size_t spare_bytes_ = 0;
+  std::chrono::steady_clock::time_point give_back_at_;
 
   mutable std::mutex mutex_;
   std::condition_variable wanted_;

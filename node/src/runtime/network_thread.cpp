@@ -41,7 +41,15 @@ Result<transport::ZmqOptions> keys_of(const NodeOptions& options) {
   if (!keys) return keys.error();
   zmq.keys = *std::move(keys);
   zmq.peer_public_keys = options.keys;
+  if (options.keys.empty()) zmq.peer_public_keys[transport::any_node] = zmq.keys.public_key;
   zmq.further_public_keys = options.further_keys;
+  for (const auto& [name, key] : options.keys) {
+    if (key != zmq.keys.public_key || name == options.name || name == transport::any_node) continue;
+    return make_error(ErrorCode::invalid_argument,
+                      "this is the key of " + name + "; make one for " + options.name +
+                          " with `rejoin keys`, and add it to [keys]",
+                      options.key_file);
+  }
   const auto own = zmq.peer_public_keys.extract(options.name);
   const auto further = zmq.further_public_keys.extract(options.name);
   const bool is_named = !own || own.mapped() == zmq.keys.public_key ||
@@ -158,8 +166,16 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
   if (looks_around) look_around();
   keep_badge(badge);
   for (const Dial& wanted : dials) dial(wanted);
-  for (const Send& send : outbox) transport_->send(send.to, send.bytes);
+  for (const Send& send : outbox) {
+    if (std::string_view(send.kind) == "reject") {
+      transport_->send_both_ways(send.to, send.bytes);
+    } else {
+      transport_->send(send.to, send.bytes);
+    }
+  }
   keep_known_peers(known_peers);
+  if (looks_around || pack_at_ <= time_now().monotonic) pack_idle_cells();
+  wake_at_ = std::min(wake_at_, pack_at_);
   return !last;
 }
 
@@ -185,7 +201,7 @@ std::vector<Send> NetworkThread::take_sends(Core& core) {
 
 void NetworkThread::look_around() {
   look_around_at_ = time_now().monotonic + look_around_interval;
-  pack_idle_cells();
+  if (spare_.take_due()) give_back_spare_memory();
   if (options_.overlay) return;  // which hangs up on silent neighbours
   for (const AffinityCandidate& peer : core_.ask(&Core::affinity_candidates)) {
     if (!peer.alive) transport_->give_up_if_silent(peer.name);
@@ -193,11 +209,12 @@ void NetworkThread::look_around() {
 }
 
 void NetworkThread::pack_idle_cells() {
-  constexpr std::size_t worth_returning = 16u << 20;
-  spare_bytes_ += core_.move()->pack_idle();
-  if (spare_bytes_ < worth_returning) return;
-  spare_bytes_ = 0;
-  give_back_spare_memory();
+  const auto begun = time_now().monotonic;
+  const std::size_t freed = core_.move()->pack_idle();
+  const auto ended = time_now().monotonic;
+  spare_.add(freed);
+  // Others have the core for three quarters of the time.
+  pack_at_ = freed == 0 ? std::chrono::microseconds::max() : ended + 3 * (ended - begun);
 }
 
 void NetworkThread::keep_badge(const std::optional<Badge>& badge) {

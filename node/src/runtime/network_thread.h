@@ -23,6 +23,7 @@
 #include "rejoin/transport/zmq_transport.h"
 #include "runtime/peers/contacts.h"
 #include "runtime/shared_core.h"
+#include "runtime/spare_memory.h"
 
 namespace rejoin::node {
 
@@ -112,8 +113,9 @@ class NetworkThread {
   // Of this thread.
   std::chrono::microseconds wake_at_{0};         // the same deadline
   std::chrono::microseconds look_around_at_{0};  // when to look for idle cells again
-  std::size_t spare_bytes_ = 0;                  // what that freed, and malloc still has
-  std::optional<Badge> kept_badge_;              // as its file has it
+  std::chrono::microseconds pack_at_ = std::chrono::microseconds::max();  // to go on with them
+  SpareMemory spare_;                // what that freed, and malloc still has
+  std::optional<Badge> kept_badge_;  // as its file has it
 
   std::atomic<bool> wake_pending_{false};
   std::mutex request_mutex_;

@@ -120,7 +120,9 @@ std::vector<Erasure> Runtime::erasures(const std::string& space) const {
   for (const PeerStatus& peer : core->status(space, time_now()).peers) {
     if (peer.carries) members.insert(peer.name);
   }
-  for (const MemberStatus& member : core->members()) members.insert(member.name);
+  if (options_.overlay) {
+    for (const MemberStatus& member : core->members()) members.insert(member.name);
+  }
   for (ErasureRequest& request : erasures_in(space, core->document(space))) {
     for (const std::string& member : members) {
       if (!request.told.done.contains(member)) request.told.open.push_back(member);

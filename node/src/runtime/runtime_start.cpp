@@ -32,6 +32,7 @@ CoreOptions core_options(const NodeOptions& options) {
     core.overlay->region = options.overlay->region;
     core.overlay->leaf = options.overlay->leaf;
     core.overlay->neighbours = static_cast<std::size_t>(options.overlay->neighbours);
+    core.overlay->remove_dead_after = options.overlay->remove_dead_after;
   }
   core.exchange_interval = options.exchange_interval;
   core.peer_timeout = options.peer_timeout;
@@ -103,10 +104,10 @@ Status Runtime::start() {
       if (auto added = answers_.add(space.name, rule); !added) return added;
     }
   }
-  if (options_.overlay) {
-    const SpaceOptions kept{!options_.directory.empty()};
-    if (auto opened = open_space(members_space, kept); !opened) return opened;
-  }
+  if (auto opened = open_space(members_space, {!options_.directory.empty()}); !opened)
+    return opened;
+  if (auto recalled = contacts_.recall_members(*core_.move(), time_now()); !recalled)
+    return recalled;
   if (auto opened = network_.open_transport(); !opened) return opened;
 
   watches_.start();
@@ -117,6 +118,7 @@ Status Runtime::start() {
       const std::string& advertised = options_.overlay->advertise;
       core->set_endpoint(advertised.empty() ? network_.listen_endpoint() : advertised, time_now());
     }
+    core->tick(time_now());  // reads who the members are
     has_started_ = true;
     histories_.look_again();
     for (const std::string& name : core->spaces()) look_for_erasures(core, name);

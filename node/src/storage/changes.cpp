@@ -81,9 +81,9 @@ bool Changes::add(std::string_view batch) {
     space.has_checkpoint = true;
     space.records.clear();
     for (std::uint64_t cells = in.varint(); cells > 0 && in.ok(); --cells) {
-      std::string key(in.bytes(any_size));
+      const std::string_view key = in.bytes(any_size);
       const std::string_view bytes = in.bytes(any_size);
-      space.cells.insert_or_assign(std::move(key), std::string(bytes));
+      space.cells.insert_or_assign(key, bytes);
     }
   }
   return in.ok() && in.at_end();

@@ -29,11 +29,11 @@ class Changes {
     bool has_checkpoint = false;  // then what follows is its, and the log before it is gone
     std::optional<StateHash> hash;
     std::string header;
-    std::map<std::string, std::string, std::less<>> cells;  // empty: deleted
-    std::string records;                                    // as in the table `log`
+    std::map<std::string_view, std::string_view> cells;  // empty: deleted
+    std::string records;                                 // as in the table `log`
   };
 
-  // False for bytes that are none of a batch.
+  // False for bytes that are none of a batch. They must outlive this: cells are not copied.
   bool add(std::string_view batch);
   const std::map<std::string, Space, std::less<>>& spaces() const { return spaces_; }
 
@@ -59,7 +59,7 @@ class ChangedVisitor : public ScanVisitor {
   struct ChangedSpace {
     std::int64_t id;
     const Changes::Space* changes;
-    std::map<std::string, std::string, std::less<>>::const_iterator next_cell;
+    std::map<std::string_view, std::string_view>::const_iterator next_cell;
   };
   Status new_spaces();
   Status changed_cells(std::int64_t space, std::string_view key, bool* is_replaced);

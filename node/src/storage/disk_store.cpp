@@ -110,7 +110,7 @@ Status DiskStore::configure() {
   // No memory maps: a file that is cut off under one ends the process. The index of an older
   // store's log is kept in memory instead of in a file.
   const char* const settings[] = {"PRAGMA locking_mode=EXCLUSIVE", "PRAGMA mmap_size=0",
-                                  "PRAGMA cell_size_check=ON", "PRAGMA cache_size=-16384"};
+                                  "PRAGMA cell_size_check=ON"};
   for (const char* setting : settings) {
     if (auto status = connection_->execute(setting); !status.ok()) return status;
   }

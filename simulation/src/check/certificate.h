@@ -14,9 +14,11 @@ namespace rejoin::simulation {
 class CertificateChecker {
  public:
   // A sentence when another state was seen under this clock.
+  // `retired` is the fingerprint of what it leaves out.
   std::optional<std::string> observe(const std::string& node, const Clock& clock,
-                                     const StateHash& state) {
-    const auto [seen, is_new] = seen_.try_emplace(clock.fingerprint(), Seen{state, node});
+                                     const StateHash& state, StateHash retired = {}) {
+    const auto [seen, is_new] =
+        seen_.try_emplace(retired += clock.fingerprint(), Seen{state, node});
     if (is_new || seen->second.state == state) return std::nullopt;
     return node + " and " + seen->second.node + " showed different states under one clock " +
            clock.to_string() + ": " + state.to_string() + " and " + seen->second.state.to_string();

@@ -80,6 +80,15 @@ Disk::Left ModelDisk::crash(const node::PersistBatch* under_way) {
   return Left::and_under_way;
 }
 
+std::optional<std::size_t> ModelDisk::bytes_of(const std::string& space) const {
+  const auto found = spaces_.find(space);
+  if (found == spaces_.end()) return 0;
+  std::size_t bytes = found->second.header.size();
+  for (const auto& [key, cell] : found->second.cells) bytes += key.size() + cell.size();
+  for (const StoredRecord& record : found->second.log) bytes += record.bytes.size();
+  return bytes;
+}
+
 void ModelDisk::wipe() {
   Disk::wipe();
   spaces_.clear();

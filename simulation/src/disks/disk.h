@@ -45,6 +45,8 @@ class Disk : public node::Storage {
   // Whether it can take a copy of another such disk, and be copied.
   virtual bool is_copyable() const { return false; }
   virtual void copy(const Disk&) {}
+  // What a space takes; nothing where that cannot be told.
+  virtual std::optional<std::size_t> bytes_of(const std::string&) const { return std::nullopt; }
   // Turns a bit of what is stored, if there is anything.
   virtual void flip_bit() = 0;
   // A bit was turned since the store was last found to be whole.
@@ -87,6 +89,7 @@ class ModelDisk : public Disk {
   void wipe() override;
   bool is_copyable() const override { return !damaged_ && !unsynced_; }
   void copy(const Disk& other) override;
+  std::optional<std::size_t> bytes_of(const std::string& space) const override;
   void flip_bit() override { damaged_ = !spaces_.empty(); }
   bool empty() const { return spaces_.empty(); }
 

@@ -56,6 +56,10 @@ class Network {
   void unblock(NodeIndex from, NodeIndex to) {
     if (--blocked_[from][to] == 0) reconnect(from, to);
   }
+  // What is under way from and to the node is lost.
+  void disconnect(NodeIndex node) {
+    for (NodeIndex other = 0; other < names_.size(); ++other) reconnect(node, other);
+  }
   // So many bytes a second; whoever begins last decides. When all have ended there is a new
   // connection.
   void begin_drip(NodeIndex from, NodeIndex to, std::uint64_t bytes_per_second);

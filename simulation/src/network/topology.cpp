@@ -44,6 +44,10 @@ void add_random_links(Neighbours& all, const Scenario& scenario, const Random& r
 
 }  // namespace
 
+std::size_t seeds_of(const Scenario& scenario) {
+  return scenario.topology == Topology::overlay ? overlay_seeds : 1;
+}
+
 Neighbours neighbours_of(const Scenario& scenario, const Random& random) {
   const std::size_t count = scenario.nodes.size();
   Neighbours all(count);

@@ -14,4 +14,7 @@ namespace rejoin::simulation {
 // depends on the generator and on the nodes' names.
 std::vector<std::vector<NodeIndex>> neighbours_of(const Scenario& scenario, const Random& random);
 
+// Of an overlay or a star: so many of the first nodes are those that others dial at their start.
+std::size_t seeds_of(const Scenario& scenario);
+
 }  // namespace rejoin::simulation

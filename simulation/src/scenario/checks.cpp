@@ -69,6 +69,25 @@ std::string why_no_change(const Scenario& scenario, const std::vector<MemberChan
   return "";
 }
 
+namespace {
+
+std::string why_no_turnover(const Scenario& scenario, const Turnover& turnover) {
+  if (scenario.topology != Topology::overlay && scenario.topology != Topology::star) {
+    return "expected the topology \"overlay\" or \"star\"";
+  }
+  if (scenario.nodes.size() <= seeds_of(scenario)) {
+    return "expected more nodes than the " + std::to_string(seeds_of(scenario)) + " that stay";
+  }
+  if (turnover.every.low <= Duration(0)) return "every: must exceed 0s";
+  if (turnover.vacant.low < Duration(0)) return "vacant: must not be negative";
+  if (scenario.liveness || !scenario.joins.empty() || !scenario.leaves.empty()) {
+    return "expected no liveness, join or leave beside it";
+  }
+  return "";
+}
+
+}  // namespace
+
 Status Scenario::validate() const {
   const auto wrong = [&](const std::string& what) {
     return make_error(ErrorCode::invalid_argument, what, source.empty() ? name : source);
@@ -111,6 +130,14 @@ Status Scenario::validate() const {
       return wrong("leave: \"" + join.node + "\" joins; another node may leave");
     }
   }
+  if (const std::string why = turnover ? why_no_turnover(*this, *turnover) : ""; !why.empty()) {
+    return wrong("turnover: " + why);
+  }
+  if (leaf_nodes > 0 &&
+      (topology != Topology::overlay || leaf_nodes + seeds_of(*this) > nodes.size())) {
+    return wrong("leaf_nodes: expected an overlay with three nodes that are none");
+  }
+  if (!evicted.empty() && !list_members) return wrong("evicted: expected list_members = true");
   if (liveness && !leaves.empty()) return wrong("liveness: expected none where nodes leave");
   if (liveness) {
     for (const auto& node : liveness->core) {

@@ -111,6 +111,18 @@ const std::vector<Knob>& knobs_in_order() {
        [](CoreOptions& o, std::uint64_t v) { o.idle_interval = micros(v); }},
       // Only where a scenario says so: the hour in which a dead peer is missed is longer than most.
       {"metered", false, {0, 0}, [](CoreOptions& o, std::uint64_t v) { o.metered = v > 0; }},
+      {"neighbours",
+       false,
+       {5, 5},
+       [](CoreOptions& o, std::uint64_t v) {
+         if (o.overlay) o.overlay->neighbours = std::max<std::size_t>(1, size(v));
+       }},
+      {"remove_dead_after",
+       true,
+       {0, 0},
+       [](CoreOptions& o, std::uint64_t v) {
+         if (o.overlay) o.overlay->remove_dead_after = micros(v);
+       }},
   };
   return knobs;
 }

@@ -402,6 +402,15 @@ void read_all(TomlTable& top, Scenario& scenario, TomlProblems& problems) {
     scenario.liveness.emplace();
     read_liveness(std::move(table), scenario, *scenario.liveness);
   });
+  part("turnover", [&](TomlTable table) {
+    Turnover& turnover = scenario.turnover.emplace();
+    table.read("every", turnover.every);
+    table.read("vacant", turnover.vacant);
+    table.read("clock_entries_max", turnover.clock_entries_max);
+    table.finish();
+  });
+  top.read("list_members", scenario.list_members);
+  top.read("leaf_nodes", scenario.leaf_nodes);
   top.read("evicted", scenario.evicted);
   top.read("carriers", scenario.carriers);
   read_member_changes(top, "join", problems, scenario.joins);

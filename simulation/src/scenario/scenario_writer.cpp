@@ -117,6 +117,8 @@ void write_top(Table top, const Scenario& scenario) {
     top.line("topology", toml_text(topologies[static_cast<int>(scenario.topology)]));
   }
   top.differing("degree", scenario.degree, standard.degree);
+  top.differing("list_members", scenario.list_members, standard.list_members);
+  top.differing("leaf_nodes", scenario.leaf_nodes, standard.leaf_nodes);
   top.line("duration", written(scenario.duration));
   top.differing("converge_within", scenario.converge_within, standard.converge_within);
   top.differing("swarm", scenario.swarm, standard.swarm);
@@ -237,6 +239,12 @@ void write_planned(Table table, const PlannedFault& fault) {
   table.line("nodes", written_list(fault.nodes));
 }
 
+void write_turnover(Table table, const Turnover& turnover) {
+  table.line("every", written(turnover.every));
+  table.line("vacant", written(turnover.vacant));
+  table.differing("clock_entries_max", turnover.clock_entries_max, Turnover().clock_entries_max);
+}
+
 void write_random(Table table, const RandomFault& fault) {
   table.line("kind", toml_text(to_string(fault.kind)));
   table.line("every", written(fault.every));
@@ -256,6 +264,7 @@ std::string Scenario::to_toml() const {
   write_clocks(Table(out, "[clocks]"), clocks);
   write_workload(Table(out, "[workload]"), workload);
   if (liveness) write_liveness(Table(out, "[liveness]"), *liveness);
+  if (turnover) write_turnover(Table(out, "[turnover]"), *turnover);
   write_core(Table(out, "[core]"), core);
   for (const auto& join : joins) write_member_change(Table(out, "[[join]]"), join);
   for (const auto& leave : leaves) write_member_change(Table(out, "[[leave]]"), leave);

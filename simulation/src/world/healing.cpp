@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "world/growth.h"
 #include "world/world.h"
 
 namespace rejoin::simulation {
@@ -11,6 +12,9 @@ namespace {
 
 constexpr int idle_exchanges = 10;  // exchange intervals over which silence is listened to
 constexpr std::uint64_t idle_message_bytes_max = 400;
+// Whether the cluster is at rest.
+constexpr Duration look_interval_min = std::chrono::milliseconds(250);
+constexpr int looks_max = 1'000;
 
 // Of a host that was just started. It may have written its entry among the members anew at once,
 // which is not on its disk yet.
@@ -18,7 +22,8 @@ std::pair<Clock, StateHash> state_at_start(Host& host, const std::string& space)
   const auto state_of = [](const Document& document) {
     return std::pair(document.clock_with_retired(), document.hash());
   };
-  if (space != node::members_space || host.core().counters().events_committed == 0) {
+  if (space != node::members_space ||
+      host.document(space).clock_with_retired() == host.space(space).on_disk) {
     return state_of(host.document(space));
   }
   const auto stored = host.disk().look();
@@ -144,12 +149,14 @@ void Healing::check_agreement() {
 
 // Whom the host takes for a member, or for dead, and should not; empty when there is nobody.
 std::string Healing::misbelief(const Host& host) const {
-  if (world_.scenario_.topology != Topology::overlay) return {};
+  if (!world_.members_.are_found_out()) return {};
   std::set<std::string> known;
   for (const node::MemberStatus& member : host.core().members()) {
-    const bool left = world_.members_.has_left(world_.services_->index_of.at(member.name));
+    const bool left = !world_.members_.is_there(member.name);
+    if (left && world_.scenario_.turnover)
+      return member.name + " is still a member at " + host.name();
     const bool alive = member.life == transport::Life::alive;
-    if (left == alive) {
+    if (member.is_watched && left == alive) {
       return host.name() + " takes " + member.name + " for " + (alive ? "alive" : "dead");
     }
     if (!left) known.insert(member.name);
@@ -164,7 +171,7 @@ bool Healing::are_all_members_there() const {
   const std::vector<Host*> hosts = world_.all_hosts();
   return std::ranges::all_of(hosts, [&](const Host* host) {
     const node::CoreOptions& options = host->core().options();
-    if (options.overlay) return options.members.size() == hosts.size();
+    if (world_.members_.are_found_out()) return options.members.size() == hosts.size();
     // One that was evicted passes no census on.
     return !options.members.empty() &&
            (world_.scenario_.evicted.empty() || options.peers.size() + 1 == hosts.size());
@@ -175,12 +182,17 @@ bool Healing::are_all_members_there() const {
 std::string Healing::outgrown_clock() const {
   for (const auto& space : world_.services_->spaces) {
     // What nothing depends on is named until somebody writes.
+    const std::vector<Host*> hosts = world_.all_hosts();
+    std::map<ReplicaId, bool> known;
     const auto depended_on = [&](const auto& entry) {
-      return std::ranges::any_of(world_.all_hosts(), [&](const Host* host) {
-        return host->document(space.name).is_depended_on(entry.first);
-      });
+      const auto [answer, is_new] = known.try_emplace(entry.first);
+      if (!is_new) return answer->second;
+      return answer->second = std::ranges::any_of(hosts, [&](const Host* host) {
+               return host->document(space.name).is_depended_on(entry.first);
+             });
     };
-    for (const Host* host : world_.all_hosts()) {
+    for (const Host* host : hosts) {
+      if (host->document(space.name).clock().size() <= hosts.size()) continue;
       const auto entries = std::ranges::count_if(host->document(space.name).clock(), depended_on);
       if (entries <= std::ssize(world_.all_hosts())) continue;
       return "the clock of " + host->name() + " in " + space.name + " has " +
@@ -216,10 +228,15 @@ std::string Healing::unsettled() const {
       }
     }
   }
+  if (!world_.scenario_.turnover) return {};
+  for (Host* host : world_.all_hosts()) {
+    if (auto wrong = overgrown_store(*host); !wrong.empty()) return wrong;
+  }
   return {};
 }
 
 void Healing::check_settled(Duration deadline) {
+  world_.members_.take_out_the_gone();
   const std::string why_not = unsettled();
   if (why_not.empty()) {
     world_.moment("settled");
@@ -233,7 +250,7 @@ void Healing::check_settled(Duration deadline) {
   } else if (world_.queue_.now() >= std::max(deadline, damage_showed_at_ + converge_within_)) {
     world_.fail(Promise::rest, "the cluster does not come to rest: " + why_not);
   } else {
-    world_.queue_.after(std::chrono::milliseconds(250),
+    world_.queue_.after(std::max(look_interval_min, converge_within_ / looks_max),
                         [this, deadline] { check_settled(deadline); });
   }
 }

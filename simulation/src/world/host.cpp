@@ -102,7 +102,8 @@ bool Host::start() {
     }
   }
   for (const auto& space : services_.spaces) {
-    if (core_->has_space(space.name) || !options_.core.carried.empty()) continue;
+    const bool is_carried = !options_.core.carried.empty() && space.name != node::members_space;
+    if (core_->has_space(space.name) || is_carried) continue;
     node::SpaceOptions space_options;
     space_options.durable = space.durable;
     if (auto status = core_->open_space(space.name, space_options, local_now()); !status.ok()) {
@@ -162,18 +163,29 @@ void Host::crash(bool keep_disk) {
   held_.clear();
   add(past_counters_, core_->counters());
   core_.reset();
-  if (!keep_disk) {
-    disk_->wipe();
-    ++disks_lost_;
-    for (auto& [name, space] : spaces_) space.on_disk = Clock();
-    if (options_.core.badge) options_.core.badge->store = random_.fork(life_).next() | 1;
-  }
-  last_time_ = last_time_on_disk_ = keep_disk ? last_time_on_disk_ : HybridTime();
+  if (!keep_disk) lose_disk();
+  last_time_ = last_time_on_disk_;
   for (auto& [name, space] : spaces_) {
     space.clock = space.on_disk;
+    space.retired.reset();
     space.document = nullptr;
   }
   trace(std::string(keep_disk ? "crash " : "disk_loss ") + name());
+}
+
+void Host::lose_disk() {
+  disk_->wipe();
+  ++disks_lost_;
+  for (auto& [name, space] : spaces_) space.on_disk = Clock();
+  if (options_.core.badge) options_.core.badge->store = random_.fork(life_).next() | 1;
+  last_time_on_disk_ = HybridTime();
+}
+
+void Host::become(const std::string& member) {
+  lose_disk();
+  services_.former_names.insert(std::exchange(options_.core.name, member));
+  services_.index_of[member] = index_;
+  services_.network.disconnect(index_);
 }
 
 void Host::copy_disk(const Host& from) {
@@ -300,6 +312,7 @@ void Host::pump_once() {
       return;
     }
     services_.observer.sending(*this, to->second, send);
+    if (services_.former_names.contains(send.to)) continue;
     services_.network.send(index_, to->second, std::move(send.bytes), send.kind);
   }
   if (options_.core.badge) options_.core.badge = core_->badge();  // kept beside the store
@@ -417,10 +430,10 @@ void Host::look_for_changes() {
                                     std::to_string(forgotten.sequence));
       return;
     }
-    if (document.retired().empty() ? document.clock() == space.clock
-                                   : document.clock_with_retired() == space.clock) {
-      continue;
-    }
+    if (document.retired_hash() == space.retired && document.clock() == space.named) continue;
+    space.named = document.clock();
+    space.retired = document.retired_hash();
+    if (document.clock_with_retired() == space.clock) continue;
     services_.observer.clock_moved(*this, space_name);
     if (!up()) return;
     space.clock = document.clock_with_retired();

@@ -9,6 +9,8 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "disks/disk.h"
@@ -51,7 +53,8 @@ struct HostServices {
   Trace& trace;
   HostObserver& observer;
   std::vector<Workload::Space> spaces;
-  std::map<std::string, NodeIndex> index_of;  // by name
+  std::unordered_map<std::string, NodeIndex> index_of;  // by name, also a former one
+  std::unordered_set<std::string> former_names = {};    // nobody answers to them
 };
 
 struct HostOptions {
@@ -67,7 +70,10 @@ class Host {
  public:
   // What the run knows of one space here, beside what the core says.
   struct SpaceView {
-    Clock clock;         // as last reported to the observer
+    Clock clock;  // as last reported to the observer
+    // The same as the document had it, which is quicker to compare; `retired` is unset at a start.
+    Clock named;
+    std::optional<StateHash> retired;
     Clock on_disk;       // what a restart would show now, if the disk does not lie
     Clock ever_on_disk;  // the same, over all disks that this host ever had
     ReplicaId writer;
@@ -82,7 +88,8 @@ class Host {
   Host& operator=(const Host&) = delete;
 
   NodeIndex index() const { return index_; }
-  const std::string& name() const { return options_.core.name; }
+  const std::string& name() const { return name_; }  // in the scenario
+  const std::string& member_name() const { return options_.core.name; }
   bool up() const { return core_ != nullptr; }
   bool paused() const { return paused_; }
   // As the process has it now: empty where it has not opened the space yet.
@@ -107,6 +114,8 @@ class Host {
   bool start();
   // The process is gone. `keep_disk` false: the store with it.
   void crash(bool keep_disk);
+  // Of one that is down: another member, with an empty disk, starts here next.
+  void become(const std::string& member);
   // Of a process that is gone with its store: has a copy of the other one's from now on.
   void copy_disk(const Host& from);
   // `recorded`: as a fault of its own.
@@ -129,7 +138,7 @@ class Host {
   // will learn from its peers that it must not; clients keep away until then.
   bool may_write() const;
 
-  // From the members of an overlay; false when it is none.
+  // From the members; false when it is none.
   bool take_out(const std::string& member);
   // From now on also talks to this peer.
   void meet(const std::string& peer);
@@ -155,6 +164,7 @@ class Host {
     std::string bytes;
   };
 
+  void lose_disk();
   void pump();
   void pump_once();
   bool answer_requests();
@@ -174,6 +184,7 @@ class Host {
 
   NodeIndex index_;
   HostOptions options_;
+  const std::string name_ = options_.core.name;
   HostServices& services_;
   Random random_;
   Luck disk_luck_;

@@ -2,10 +2,39 @@
 
 #include <algorithm>
 
+#include "network/topology.h"
+#include "world/growth.h"
 #include "world/streams.h"
 #include "world/world.h"
 
 namespace rejoin::simulation {
+
+namespace {
+constexpr Duration stopped_after_leave = std::chrono::seconds(2);
+constexpr Duration taken_out_after = std::chrono::seconds(5);
+}  // namespace
+
+bool MemberChanges::are_found_out() const {
+  const Scenario& scenario = world_.scenario_;
+  return !scenario.list_members || scenario.topology == Topology::overlay || scenario.turnover ||
+         !scenario.joins.empty() || !scenario.leaves.empty();
+}
+
+bool MemberChanges::is_leaf(NodeIndex node) const {
+  const std::size_t seeds = seeds_of(world_.scenario_);
+  return node >= seeds && node - seeds < world_.scenario_.leaf_nodes;
+}
+
+bool MemberChanges::is_dialled_at_first(NodeIndex node) const {
+  const Scenario& scenario = world_.scenario_;
+  if (scenario.turnover) return node < seeds_of(scenario);
+  return !joins_later(node) && !is_leaf(node);
+}
+
+bool MemberChanges::is_there(const std::string& member) const {
+  const NodeIndex node = world_.node_index(member);
+  return !has_left(node) && world_.hosts_[node]->member_name() == member;
+}
 
 bool MemberChanges::joins_later(NodeIndex node) const {
   return std::ranges::any_of(world_.scenario_.joins, [&](const MemberChange& join) {
@@ -23,32 +52,75 @@ void MemberChanges::schedule() {
     world_.queue_.at(random.draw(change.at),
                      [this, node = world_.services_->index_of.at(change.node)] { leave(node); });
   }
+  turnover_random_ = world_.random_.fork(for_turnover);
+  if (const auto& turnover = world_.scenario_.turnover) {
+    turn_over_after(turnover_random_.draw(turnover->every));
+  }
+}
+
+void MemberChanges::turn_over_after(Duration mean) {
+  world_.queue_.after(turnover_random_.exponential(mean), [this, mean] {
+    if (world_.now() + taken_out_after >= world_.scenario_.duration) return;
+    take_out_the_gone();
+    replace_one();
+    turn_over_after(mean);
+  });
+}
+
+void MemberChanges::replace_one() {
+  const Scenario& scenario = world_.scenario_;
+  const std::size_t seeds = seeds_of(scenario);
+  const NodeIndex node = seeds + turnover_random_.below(scenario.nodes.size() - seeds);
+  const Duration vacant = taken_out_after + turnover_random_.draw(scenario.turnover->vacant);
+  if (world_.failed() || !changing_.insert(node).second) return;
+  for (const Host* host : world_.all_hosts()) {
+    const std::string grown = overlong_clock(*host, scenario.turnover->clock_entries_max);
+    if (!grown.empty()) return world_.fail(Promise::rest, grown);
+  }
+  leave(node);
+  world_.queue_.after(vacant, [this, node] {
+    if (world_.healing()) return;
+    changing_.erase(node);
+    left_.erase(node);
+    world_.hosts_[node]->become(world_.node_name(node) + '#' + std::to_string(++newcomers_));
+    join(node);
+  });
+}
+
+void MemberChanges::take_out_the_gone() {
+  if (!world_.scenario_.turnover || !world_.reachable(0)) return;
+  Host& first = *world_.hosts_[0];
+  const auto& overlay = first.core_options().overlay;
+  if (overlay && overlay->remove_dead_after > Duration(0)) return;
+  for (const node::MemberStatus& member : first.core().members()) {
+    if (!is_there(member.name)) take_out(member.name);
+  }
 }
 
 void MemberChanges::join(NodeIndex node) {
-  world_.moment(world_.node_name(node) + " joins");
+  world_.moment(world_.hosts_[node]->member_name() + " joins");
   world_.count("nodes joined", 1);
   for (const auto& host : world_.hosts_) {
-    if (world_.scenario_.topology == Topology::overlay) break;  // it is found
+    if (world_.scenario_.topology != Topology::mesh) break;  // it is found
     if (host->index() != node && !world_.failed()) host->meet(world_.node_name(node));
   }
   if (!world_.failed()) world_.restart(node);
 }
 
 void MemberChanges::leave(NodeIndex node) {
-  if (world_.scenario_.topology != Topology::overlay) return gone_for_good(node);
-  Random random = world_.random_.fork(for_members).fork(label_of(world_.node_name(node)));
+  if (world_.scenario_.topology == Topology::mesh) return gone_for_good(node);
+  const std::string member = world_.hosts_[node]->member_name();
+  Random random = world_.random_.fork(for_members).fork(label_of(member));
   switch (random.below(3)) {
     case 0:
       return gone_for_good(node);
     case 1:
       gone_for_good(node);
-      world_.queue_.after(std::chrono::seconds(5),
-                          [this, node] { take_out(world_.node_name(node)); });
+      world_.queue_.after(taken_out_after, [this, member] { take_out(member); });
       return;
     default:
-      if (world_.reachable(node)) world_.hosts_[node]->take_out(world_.node_name(node));
-      world_.queue_.after(std::chrono::seconds(2), [this, node] { gone_for_good(node); });
+      if (world_.reachable(node)) world_.hosts_[node]->take_out(member);
+      world_.queue_.after(stopped_after_leave, [this, node] { gone_for_good(node); });
   }
 }
 
@@ -62,7 +134,7 @@ void MemberChanges::take_out(const std::string& member) {
 
 void MemberChanges::gone_for_good(NodeIndex node) {
   if (world_.failed()) return;
-  world_.moment(world_.node_name(node) + " leaves for good");
+  world_.moment(world_.hosts_[node]->member_name() + " leaves for good");
   world_.count("nodes left for good", 1);
   left_.insert(node);
   if (world_.hosts_[node]->up()) world_.crash(node, true);

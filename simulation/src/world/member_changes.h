@@ -15,6 +15,13 @@ class MemberChanges {
   explicit MemberChanges(World& world) : world_(world) {}
 
   void schedule();
+  // Whether nodes keep who the members are in a space.
+  bool are_found_out() const;
+  bool is_leaf(NodeIndex node) const;
+  bool is_dialled_at_first(NodeIndex node) const;
+  bool is_there(const std::string& member) const;
+  // What an operator does now and then during a turnover, where the cluster does not.
+  void take_out_the_gone();
   bool joins_later(NodeIndex node) const;
   bool any_left() const { return !left_.empty(); }
   bool has_left(NodeIndex node) const { return left_.contains(node); }  // for good
@@ -22,12 +29,17 @@ class MemberChanges {
  private:
   void join(NodeIndex node);
   void leave(NodeIndex node);
+  void turn_over_after(Duration mean);
+  void replace_one();
   void gone_for_good(NodeIndex node);
   // By an operator, at some other node.
   void take_out(const std::string& member);
 
   World& world_;
   std::set<NodeIndex> left_;
+  std::set<NodeIndex> changing_;  // during a turnover: leaving, or vacant
+  Random turnover_random_{0};
+  std::uint64_t newcomers_ = 0;
 };
 
 }  // namespace rejoin::simulation

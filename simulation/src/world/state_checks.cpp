@@ -9,8 +9,8 @@ namespace rejoin::simulation {
 
 void StateChecks::certify(Host& host, const std::string& space) {
   const Document& document = host.document(space);
-  auto wrong =
-      certificates_[space].observe(host.name(), document.clock_with_retired(), document.hash());
+  auto wrong = certificates_[space].observe(host.name(), document.clock(), document.hash(),
+                                            document.retired_hash());
   if (!wrong) return;
   for (const auto& other : world_.hosts_) {
     if (!world_.is_of_workload(space)) break;

@@ -19,6 +19,7 @@ enum Stream : std::uint64_t {
   for_liveness,
   for_members,
   for_badges,
+  for_turnover,
 };
 
 // Of a node's own generators: by its name, so that a cluster that lacks another draws the same.

@@ -49,7 +49,7 @@ World::World(const Scenario& scenario, const RunOptions& options)
                                        });
   services_ = std::make_unique<HostServices>(
       HostServices{queue_, schedule_, *network_, trace_, *this, workload_->spaces(), {}});
-  if (scenario.topology == Topology::overlay) {
+  if (members_.are_found_out()) {
     services_->spaces.push_back({.name = node::members_space, .durable = true});
   }
   for (NodeIndex i = 0; i < scenario.nodes.size(); ++i) services_->index_of[scenario.nodes[i]] = i;
@@ -94,21 +94,19 @@ void World::make_hosts() {
     Random options_random = random_.fork(for_options).fork(label);
     HostOptions options;
     options.core.name = scenario_.nodes[i];
-    // Where members change they are whoever is a peer.
-    const bool fixed = scenario_.joins.empty() && scenario_.leaves.empty() &&
-                       scenario_.nodes.size() <= members_named_max;
     if (scenario_.topology == Topology::overlay) {
       options.core.overlay = node::OverlayOptions{};
       const auto region = scenario_.network.region.find(scenario_.nodes[i]);
       if (region != scenario_.network.region.end()) options.core.overlay->region = region->second;
-    } else if (fixed) {
+      options.core.overlay->leaf = members_.is_leaf(i);
+    } else if (!members_.are_found_out() && scenario_.nodes.size() <= members_named_max) {
       options.core.members = scenario_.nodes;
     }
     std::erase_if(options.core.members, [&](const std::string& name) {
       return std::ranges::find(scenario_.evicted, name) != scenario_.evicted.end();
     });
     for (const NodeIndex j : neighbours[i]) {
-      if (!members_.joins_later(j)) options.core.peers.push_back(scenario_.nodes[j]);
+      if (members_.is_dialled_at_first(j)) options.core.peers.push_back(scenario_.nodes[j]);
     }
     draw_core_options(scenario_, options_random, options.core);
     if (has_disk_copies(scenario_)) {
@@ -182,7 +180,7 @@ void World::fail(const std::string& check, const std::string& what) {
 bool World::deliver(NodeIndex from, NodeIndex to, std::string bytes) {
   Host& receiver = *hosts_[to];
   if (hosts_[from]->other_version() == receiver.other_version()) {
-    return receiver.receive(node_name(from), std::move(bytes));
+    return receiver.receive(hosts_[from]->member_name(), std::move(bytes));
   }
   versions_differed_ = true;
   // Each sees a version that is not its own.
@@ -192,7 +190,7 @@ bool World::deliver(NodeIndex from, NodeIndex to, std::string bytes) {
     return receiver.up() ? receiver.core().counters().messages_rejected : 0;
   };
   const std::uint64_t before = refused();
-  const bool received = receiver.receive(node_name(from), std::move(bytes));
+  const bool received = receiver.receive(hosts_[from]->member_name(), std::move(bytes));
   if (received && message.ok() && !receiver.paused() && refused() == before) {
     fail(Promise::good_faith, receiver.name() + " takes a message of " + node_name(from) +
                                   ", which speaks another version of the protocol");

@@ -52,15 +52,15 @@ inline constexpr std::chrono::seconds clock_ahead_max{60};
 inline constexpr std::uint64_t link_bytes_per_second_min = 8192;
 inline constexpr std::uint64_t link_bytes_per_second_max = std::uint64_t{1} << 40;
 
-// The space in which a cluster with an overlay keeps who its members are: a map by node name.
+// The space in which a cluster keeps who its members are: a map by node name. A node enters itself
+// when it starts, and anybody may take one out. Whoever hosts a core opens it with the others.
 inline constexpr char members_space[] = "rejoin.members";
 // Up to so many members everybody talks with everybody.
 inline constexpr std::size_t mesh_members_max = 8;
 
-// Members that come and go, and find each other. Who they are is replicated state like any other
-// (members_space): a node enters itself when it starts, and anybody may take one out. Each talks
-// with a few, in the manner of HyParView's active view (Leitao, Pereira and Rodrigues, "HyParView",
-// 2007), chosen from all; those are the branches on which events travel (see docs/protocol.md).
+// Members that find each other. Each talks with a few, in the manner of HyParView's active view
+// (Leitao, Pereira and Rodrigues, "HyParView", 2007), chosen from all; those are the branches on
+// which events travel (see docs/protocol.md).
 struct OverlayOptions {
   std::string endpoint;  // at which others dial this node; what it says is up to the transport
   std::string region;    // where it is; empty: not said
@@ -72,6 +72,8 @@ struct OverlayOptions {
   // A neighbour that was not heard for CoreOptions::peer_timeout is suspected. If it has not denied
   // that by then it is dead.
   std::chrono::microseconds refute_within = defaults::refute_within;
+  // One that was dead for so long, while more than half were alive, is taken out. 0: never.
+  std::chrono::microseconds remove_dead_after{0};
 };
 
 // What a node shows beside its name: it tells its disk, and those with whom it belongs, from others
@@ -102,9 +104,10 @@ struct CoreOptions {
   std::string cluster = "rejoin";
   std::vector<std::string> peers;  // neighbours that we talk to of our own accord
   // Every member's name, this node's included: removals are forgotten when all have seen them.
-  // Empty: this node and its peers.
+  // Empty: those in members_space, and Core::options() has them; where that is not open, this node
+  // and its peers.
   std::vector<std::string> members;
-  // Where there is one, `peers` are asked first who the members are, and `members` is found out.
+  // Where there is one, `peers` are only asked first, and `members` is always found out.
   std::optional<OverlayOptions> overlay;
   // Without it a node is known by its name, and whom it meets by theirs.
   std::optional<Badge> badge;
@@ -125,12 +128,11 @@ struct CoreOptions {
   // Removed elements of lists, logs and texts, resets of counters, removals that win over additions
   // and replica ids whose writers are gone are forgotten when every one of `members` has kept all
   // of it for so long: longer than what any disk may fall back by (one that lies about its cache, a
-  // directory restored from a copy), and than somebody is away who was evicted, or taken out of an
-  // overlay, and comes back. One that comes back from further ago and writes beside such an element
-  // before it has caught up puts that elsewhere than the others do, and `divergence` tells; what it
-  // adds to such a set or counter counts, although it was removed.
-  // Nothing of the kind is forgotten where `members` is empty. Where some of them are no peers, a
-  // census brings their word.
+  // directory restored from a copy), and than somebody is away who was taken out, and comes back.
+  // One that comes back from further ago and writes beside such an element before it has caught up
+  // puts that elsewhere than the others do, and `divergence` tells; what it adds to such a set or
+  // counter counts, although it was removed. Nothing of the kind is forgotten where `members` stays
+  // empty. Where some of them are no peers, a census brings their word.
   std::chrono::microseconds forget_after = defaults::forget_after;
   // Nodes that have heard each other for so long belong together for good (Badge::settled).
   std::chrono::microseconds settle_after = std::chrono::hours(1);
@@ -213,8 +215,8 @@ struct Notice {
     peer_up,
     peer_down,
     member_suspected,  // `peer` may be dead: its neighbours do not hear it
-    member_dead,
-    member_alive,  // after one of these
+    member_dead,       // or has been away for so long that it holds up garbage collection
+    member_alive,      // after one of these
   };
   Kind kind;
   std::string space;  // where it concerns one
@@ -304,6 +306,8 @@ struct MemberStatus {
   bool leaf = false;
   bool neighbour = false;
   transport::Life life = transport::Life::alive;
+  // False, and `life` says nothing, of one that is no peer where there is no overlay.
+  bool is_watched = true;
 };
 
 // A commit, as the caller gets it back. Empty transactions give no event.
@@ -370,8 +374,8 @@ class Core {
   // The next batch brings a checkpoint of this space, if it is durable, however short its log is;
   // with `whole`, one of all cells and not only of those that changed since the last.
   void checkpoint(const std::string& space, bool whole);
-  // From now on also talks to this peer of its own accord (beginning with a Hello); it counts as a
-  // member where `options.members` was empty. Nothing when it is a peer already.
+  // From now on also talks to this peer of its own accord (beginning with a Hello). Nothing when it
+  // is a peer already.
   void add_peer(const std::string& peer, Now now);
   // The other way round: talks with it only while it talks to this node. status() names it no more
   // when it is silent, until it has come back.
@@ -386,6 +390,9 @@ class Core {
   // enters itself again. `not_found` when it is none. Of this node itself: it takes its leave, and
   // does not enter itself again until it is started anew.
   Status remove_member(const std::string& member, const std::string& author, Now now);
+  // For a store that has data and no members: enters those who are known to share it. Others have
+  // `member_away_after` to show before any member forgets what they would need.
+  Status recall_members(const std::vector<std::string>& members, Now now);
 
   // Nothing when the peer is not heard, or may not hear of that space.
   void send_history(HistoryMessage message);
@@ -406,7 +413,7 @@ class Core {
 
   // ---- Questions ----
   SpaceStatus status(const std::string& space, Now now) const;
-  // Everybody in members_space, by name; empty without an overlay.
+  // Everybody in members_space, by name.
   std::vector<MemberStatus> members() const;
   // Where a session may be worked on, as far as is known here: the members that can be dialled, or,
   // without an overlay, this node and its peers, all in one region.
@@ -427,8 +434,9 @@ class Core {
   bool durable_here(const std::string& space, const Clock& writes) const;
   std::vector<std::string> durable_at(const std::string& space, const Dot& dot) const;
   std::vector<std::string> durable_at(const std::string& space, const Clock& writes) const;
-  // Packs what nobody looked at for half a minute, in large spaces (Document::pack_idle), when it
-  // is called once a second. Gives how many bytes that freed.
+  // Frees some of what nobody needs: events that all peers have, idle cells of large spaces. To be
+  // called once a second after tick(), and again soon while it frees anything. Gives about how many
+  // bytes.
   std::size_t pack_idle();
   // Bytes held in buffers that peers can fill: must stay below the options' bounds.
   std::size_t buffered_bytes() const;

@@ -37,12 +37,13 @@ struct SpaceConfig {
   friend bool operator==(const SpaceConfig&, const SpaceConfig&) = default;
 };
 
-// Members that come and go (CoreOptions::overlay): `peers` are then those who are asked first.
+// Members that find each other (CoreOptions::overlay): `peers` are then those who are asked first.
 struct OverlayConfig {
   std::string advertise = {};  // endpoint at which others dial this node; empty: `listen`
   std::string region = {};     // where this node is, in the operator's words; others hear it
   bool leaf = false;           // cannot be dialled
   std::int64_t neighbours = 5;
+  std::chrono::milliseconds remove_dead_after{0};  // 0: members are taken out by hand only
 
   friend bool operator==(const OverlayConfig&, const OverlayConfig&) = default;
 };
@@ -58,12 +59,13 @@ struct NodeOptions {
   std::string admin_socket = {};
   std::map<std::string, std::string> peers = {};  // name -> endpoint
   // With a key file (rejoin/node/key_file.h) all links are encrypted, and only those take part
-  // whose public key is among `keys`, each under its own name. Without one nobody is asked who he
+  // whose public key is among `keys`, each under its own name; that of "*" serves all other names.
+  // Without `keys` those take part who have the same key file. Without one nobody is asked who he
   // is.
   std::string key_file = {};
   std::map<std::string, std::string> keys = {};  // name -> public key; this node's own may be there
-  std::vector<std::string> members = {};         // empty: this node and its peers
-  std::optional<OverlayConfig> overlay = {};     // finds the members; `members` must be empty
+  std::vector<std::string> members = {};         // who is waited for; empty: all who have joined
+  std::optional<OverlayConfig> overlay = {};     // finds neighbours; `members` must be empty
   std::vector<SpaceConfig> spaces = {};          // opened at the start
   std::vector<SpacePattern> carried = {};        // opened when a peer has them
   std::chrono::milliseconds exchange_interval = defaults::exchange_interval;
@@ -71,8 +73,8 @@ struct NodeOptions {
   // A member that was silent for so long is not waited for before removals are forgotten.
   std::chrono::milliseconds member_away_after = defaults::member_away_after;
   // What removed elements of lists, logs and texts leave, resets, removals that win over additions,
-  // and the ids of replaced nodes are forgotten when every one of `members`, where they are given,
-  // has kept them for so long. No disk may fall back by more, nor one that was evicted come back.
+  // and the ids of replaced nodes are forgotten when every member has kept them for so long. No
+  // disk may fall back by more, nor one that was evicted come back.
   std::chrono::milliseconds forget_after = defaults::forget_after;
   std::chrono::milliseconds clock_ahead_max = defaults::clock_ahead_max;
   // What may be sent to one peer within any second; 0: no bound (CoreOptions).
@@ -353,13 +355,12 @@ class Node {
   // Dials a peer, which becomes one of ours if it was not; or dials it at another endpoint from now
   // on.
   Status connect(const std::string& peer, const std::string& endpoint);
-  // With an overlay: everybody in the cluster, by name, and what is believed of them; empty
-  // without.
-  std::vector<MemberStatus> members() const;
+  // Everybody in the cluster, by name, and what is believed of them.
+  std::vector<MemberStatus> all_members() const;
+  std::vector<MemberStatus> members() const;  // the same with an overlay; empty without
   // Takes a member out, for good or until it comes back and enters itself again. `not_found` when
   // it is none. Of this node itself, before it stops for good: nobody waits for it then, or mourns
-  // it. Without an overlay, a peer that is gone for good: status() names it until then.
-  // `invalid_argument` there when it is none, or one of NodeOptions::peers.
+  // it. Without an overlay `invalid_argument` when it is none, or one of NodeOptions::peers.
   Status remove_member(const std::string& member, const std::string& author = "");
   // Where this session is best worked on, best first (rejoin/node/affinity.h): of the members that
   // can be dialled and are alive as far as is known here, or, without an overlay, of this node and

@@ -105,7 +105,7 @@ Broadcast::Outcome Broadcast::apply(SpaceReplica& space, const EventPtr& event, 
   if (*applied == Applied::missing) return Outcome::missing;
   if (*applied == Applied::duplicate) return Outcome::duplicate;
 
-  ++counters().events_applied;
+  if (parts_.is_counted(space)) ++counters().events_applied;
   parts_.retirement.named_again(space, left_out);
   if (!context_.clock.observe(event->time(), context_.now.wall_millis)) ++counters().times_ahead;
   parts_.clocks.note_event(space, *event, from);
@@ -115,7 +115,8 @@ Broadcast::Outcome Broadcast::apply(SpaceReplica& space, const EventPtr& event, 
   }
   space.recent.add(event, 0, from.slot, now());
   for (const Peer& peer : parts_.peers.all()) {
-    if (peer.slot == from.slot) continue;
+    // The entries of many that join together go on together.
+    if (peer.slot == from.slot || space.name == members_space) continue;
     if (!relays_at_once(peer, links_.at(space, peer), event->writer())) continue;
     spaces_[space].relays[peer.slot].push_back(event);
     want_flush(space);
@@ -210,13 +211,12 @@ void Broadcast::note_reported(const SpaceReplica& space, const Peer& peer) {
 void Broadcast::send_ack(SpaceReplica& space, const Peer& peer) {
   Link& link = links_.at(space, peer);
   const Clock& durable = space.durable_part();
-  Clock changed = durable.beyond(link.acked);
+  Clock changed = link.acked.lacks_of(durable);
   link.ack_due = never;
   link.ack_now = false;
   link.ack_wanted = space.durable && durable != space.document.clock();
   if (changed.empty() && link.enough.empty()) return;
-  link.acked = durable;
-  link.acked.share(parts_.holdings.agreed(space));
+  link.acked.join(changed);
   transport::Ack ack{space.name, std::move(changed)};
   const auto count = std::min(link.enough.size(), transport::writers_enough_max);
   const auto told = link.enough.begin() + static_cast<std::ptrdiff_t>(count);

@@ -294,6 +294,7 @@ void Exchange::set_lacks(SpaceReplica& space, const Peer& peer, bool lacks) {
   if (lacks) {
     state.lacking.push_back(space.index);
     parts_.interest.note_rare(space);
+    parts_.census.note_lacks(space, peer);
     parts_.own_ids.review(space);
   } else {
     std::erase(state.lacking, space.index);

@@ -14,6 +14,7 @@ constexpr int censuses_max = 4;
 constexpr int failed_censuses_max = 64;
 // A peer that was just started has one part in so many of it to hear all members.
 constexpr int grace_parts = 1000;
+constexpr int pace_parts = 16;  // of the time that a round has taken so far
 }  // namespace
 
 Census::Census(Parts& parts, Context& context) : Part(parts, context), links_(context) {
@@ -24,19 +25,29 @@ Census::Census(Parts& parts, Context& context) : Part(parts, context), links_(co
 
 void Census::read_members() {
   members_ = options().members;
-  std::ranges::sort(members_);
+  if (!std::ranges::is_sorted(members_)) std::ranges::sort(members_);
   members_.erase(std::unique(members_.begin(), members_.end()), members_.end());
   std::string names;
-  for (const std::string& name : members_) names += name + '\n';
+  for (const std::string& name : members_) names.append(name).push_back('\n');
   members_hash_ = hash_bytes(names).low;
   const bool fits = members_.size() > 1 && members_.size() <= transport::census_members_max;
   self_ = fits ? place_of(options().name) : std::nullopt;
 }
 
 void Census::members_changed() {
+  const std::vector<std::string> before = std::move(members_);
   read_members();
   for (const auto& space : parts_.spaces.all()) {
-    if (spaces_[*space].tally.join({})) changed(*space);
+    State& state = spaces_[*space];
+    if (!self_) {
+      state.number = 0;
+      state.tally = {};
+      continue;
+    }
+    const bool was_over = state.tally.is_over();
+    state.tally.change_members(before, members_);
+    if (!was_over) changed(*space);
+    look_by(*space, now() + step());  // a tally may have waited for these members
   }
 }
 
@@ -48,7 +59,7 @@ std::optional<std::size_t> Census::place_of(const std::string& member) const {
 
 void Census::note_view(const Peer& peer, std::uint64_t view) {
   const bool misses = view == 0 && place_of(peer.name);
-  if (misses && !is_needed()) needed_since_ = now();
+  if (misses && !some_hear_not_all()) needed_since_ = now();
   if (std::exchange(peers_[peer].misses_members, misses) == misses) return;
   for (const auto& space : parts_.spaces.all()) {
     parts_.collection.look_soon(*space);
@@ -56,7 +67,22 @@ void Census::note_view(const Peer& peer, std::uint64_t view) {
   }
 }
 
-bool Census::is_needed() const {
+void Census::note_lacks(SpaceReplica& space, const Peer& peer) {
+  spaces_[space].was_lacked = true;
+  links_.at(space, peer).lacks_since = now();
+  if (!spaces_[space].tally.is_over()) look_by(space, now() + step());
+  parts_.collection.look_soon(space);
+}
+
+bool Census::is_needed(const SpaceReplica& space) const {
+  const auto lacks = [&](const Peer& peer) {
+    return parts_.holdings.lacks(space, peer) && place_of(peer.name);
+  };
+  return some_hear_not_all() ||
+         (self_ && was_lacked(space) && std::ranges::any_of(parts_.peers.all(), lacks));
+}
+
+bool Census::some_hear_not_all() const {
   return self_ && (parts_.peers.view() == 0 || !parts_.membership.has_full_mesh() ||
                    std::ranges::any_of(parts_.peers.all(), [&](const Peer& peer) {
                      return peer.incarnation != 0 && peers_[peer].misses_members;
@@ -83,6 +109,12 @@ Micros Census::pause(Micros usual) const {
   return std::max(usual, census_intervals * options().exchange_interval);
 }
 
+// A round that waits for somebody passes on what else happens ever more slowly.
+Micros Census::pace(const SpaceReplica& space) const {
+  return std::min((now() - spaces_[space].round_began) / pace_parts,
+                  options().forget_after / failed_censuses_max);
+}
+
 void Census::look_by(const SpaceReplica& space, Micros when) {
   Micros& due = spaces_[space].due;
   due = std::min(due, when);
@@ -107,6 +139,8 @@ void Census::run(SpaceReplica& space) {
   for (const Peer& peer : parts_.peers.all()) {
     Link* link = links_.find(space, peer);
     if (!link || !link->waiting) continue;
+    // One of us has yet to learn who has joined or left.
+    if (link->waiting->members != members_hash_ && !link->waiting->entries.empty()) continue;
     if (!takes_part(space, peer)) {
       link->waiting.reset();  // it says so again
     } else if (counts(space, *link->waiting)) {
@@ -117,16 +151,19 @@ void Census::run(SpaceReplica& space) {
   }
   if (state.tally.is_over() && state.wanted_at <= now()) {
     state.wanted_at = never;
-    if (is_needed() && state.number < transport::census_number_max) enter(space, state.number + 1);
+    if (is_needed(space) && state.number < transport::census_number_max)
+      enter(space, state.number + 1);
   }
+  for (const Peer& peer : parts_.peers.all()) next = std::min(next, excuse(space, peer));
   while (state.tally.may_go_on() && shut_out_others(space)) {
     state.tally.go_on();
+    state.round_began = now();
     changed(space);
   }
   if (state.tally.may_go_on()) next = now() + step();
   if (state.tally.is_over()) next = std::min(next, state.wanted_at);
   for (const Peer& peer : parts_.peers.all()) {
-    if (takes_part(space, peer)) next = std::min(next, tell(space, peer));
+    if (state.number > 0 && takes_part(space, peer)) next = std::min(next, tell(space, peer));
   }
   state.due = next;
 }
@@ -142,11 +179,10 @@ Census::Writer Census::writer_of(const ReplicaId& id) {
 void Census::enter(SpaceReplica& space, std::uint64_t number) {
   State& state = spaces_[space];
   state.number = number;
-  state.members = members_hash_;
   state.tally = Tally(members_.size(), *self_,
                       {1, writer_of(space.document.self()), parts_.peers.incarnation()});
   state.counted = {space.durable_part(), space.document.retired_hash(), now(), now()};
-  state.has_shut_out = false;
+  state.round_began = now();
   state.unanswered_since = std::min(state.unanswered_since, now());
   parts_.collection.look_soon(space);
   changed(space);
@@ -158,34 +194,58 @@ void Census::changed(SpaceReplica& space) {
   look_by(space, now() + step());
   if (!state.tally.is_over()) return;
   const bool has_failed = state.tally.has_failed();
+  state.round_began = now();
   state.wanted_at = never;
   state.allowed_at =
       now() + pause(options().forget_after / (has_failed ? failed_censuses_max : censuses_max));
   parts_.collection.look_soon(space);
-  if (has_failed) return;
+  if (!has_failed) state.unanswered_since = never;
+  if (!state.tally.speaks_for_self()) return;
   state.kept = std::exchange(state.counted, {});
   state.kept->at = now();
   state.is_taken = false;
-  state.unanswered_since = never;
   state.writers.clear();
   for (const Tally::Entry& entry : state.tally.entries()) state.writers.push_back(entry.writer);
   std::ranges::sort(state.writers);
   parts_.retirement.look_soon(space);
 }
 
-// What an earlier process of a member wrote may be on its way for any time. False while another one
-// than that of the tally is heard: it falls silent, or makes the census fail.
+// A neighbour also says that it lacks a space while it does not know that we are a member. Gives
+// when to look again.
+Micros Census::excuse(SpaceReplica& space, const Peer& peer) {
+  Tally& tally = spaces_[space].tally;
+  if (!peer.alive || !parts_.holdings.lacks(space, peer) || tally.is_over()) return never;
+  const std::optional<std::size_t> place = place_of(peer.name);
+  if (!place || tally.entries()[*place].round == transport::census_rounds) return never;
+  Micros& since = links_.at(space, peer).lacks_since;
+  if (parts_.membership.has_overlay()) {
+    const SpaceReplica& members = *parts_.spaces.find(members_space);
+    if (!parts_.holdings.at(members, peer).has(members.document.clock())) since = now();
+  }
+  const Micros certain_at = std::max(since, peer.alive_since) + pause(2 * options().peer_timeout);
+  if (certain_at > now()) return certain_at;
+  tally.excuse(*place);
+  changed(space);
+  return never;
+}
+
+// What an earlier process of a member wrote may be on its way for any time. False while one is
+// heard that is not known to be in this census: it falls silent, or shows that it is.
 bool Census::shut_out_others(SpaceReplica& space) {
-  State& state = spaces_[space];
-  if (state.has_shut_out) return true;
+  const State& state = spaces_[space];
   for (const Peer& peer : parts_.peers.all()) {
     const std::optional<std::size_t> place = place_of(peer.name);
-    if (place && peer.incarnation == state.tally.entries()[*place].incarnation) continue;
-    if (place && peer.alive) return false;
+    if (place && peer.incarnation != 0) {
+      if (peer.incarnation == state.tally.entries()[*place].incarnation ||
+          links_.at(space, peer).number == state.number || parts_.holdings.lacks(space, peer)) {
+        continue;
+      }
+      if (peer.alive) return false;
+    }
     if (place) parts_.peers.stop_listening(peer);
     if (peer.incarnation == 0) space.waiting.drop_from(peer.slot);
   }
-  return state.has_shut_out = true;
+  return true;
 }
 
 // ---- Messages ----
@@ -193,14 +253,11 @@ bool Census::shut_out_others(SpaceReplica& space) {
 void Census::on_census(const Peer& peer, transport::Census& message) {
   SpaceReplica* space = parts_.find_for(peer, message.space);
   if (!space) return;
-  if (!self_ || !place_of(peer.name)) {  // it has other members than we
-    if (message.want_reply)
-      parts_.sender.send(peer, transport::Census{message.space, message.number}, 0);
-    return;
-  }
+  links_.at(*space, peer).number = message.number;
   std::unique_ptr<transport::Census>& waiting = links_.at(*space, peer).waiting;
   // With each newer clock, who is always a little behind would never take it in.
   const bool is_repeated = waiting && waiting->number == message.number &&
+                           waiting->members == message.members &&
                            waiting->entries == message.entries &&
                            space->document.seen_there(waiting->applied, waiting->retired);
   if (!is_repeated) waiting = std::make_unique<transport::Census>(std::move(message));
@@ -208,7 +265,9 @@ void Census::on_census(const Peer& peer, transport::Census& message) {
 }
 
 bool Census::counts(const SpaceReplica& space, const transport::Census& message) const {
-  const auto seen = space.document.seen_there(message.applied, message.retired);
+  const auto seen = message.retired == StateHash{}
+                        ? Document::Seen{message.applied, false}
+                        : space.document.seen_there(message.applied, message.retired);
   return seen && space.document.includes(seen->clock) &&
          space.retired_gate() <= parts_.log.durable() &&
          space.durable_part().includes(Retirement::listed(space, seen->clock));
@@ -220,10 +279,8 @@ void Census::take_in(SpaceReplica& space, Link& link) {
   if (message->number > state.number) enter(space, message->number);
   const bool is_ours = message->number == state.number;
   if (is_ours) {
-    const bool are_same_members = message->members == state.members;
-    if (are_same_members ? state.tally.join(message->entries) : state.tally.join({}))
-      changed(space);
-    if (!state.tally.is_news_to(message->entries)) link.known = state.version;
+    if (state.tally.join(message->entries)) changed(space);
+    link.known = state.tally.is_news_to(message->entries) ? 0 : state.version;
   }
   link.owes_reply = message->want_reply || !is_ours;
 }
@@ -231,20 +288,36 @@ void Census::take_in(SpaceReplica& space, Link& link) {
 Micros Census::tell(const SpaceReplica& space, const Peer& peer) {
   const State& state = spaces_[space];
   Link& link = links_.at(space, peer);
-  const Micros patience = pause(parts_.peers.resend_after(peer));
+  const Micros patience = pause(std::max(parts_.peers.resend_after(peer), 2 * pace(space)));
+  const bool is_back = link.told_at < peer.alive_since;
+  const Micros turn = link.told_at + pace(space);
+  if (link.told != state.version && !link.owes_reply && !is_back && turn > now())
+    return turn + step();
   const bool is_known = link.known == state.version;
   const bool is_repeated =
-      !is_known && link.told == state.version && link.told_at + patience <= now();
+      !is_known && link.told == state.version && (is_back || link.told_at + patience <= now());
   if (std::exchange(link.owes_reply, false) || link.told != state.version || is_repeated) {
     link.told = state.version;
     link.told_at = now();
-    parts_.sender.send(
-        peer,
-        transport::Census{space.name, state.number, state.members, state.tally.entries(),
-                          space.document.clock(), space.document.retired_hash(), is_repeated},
-        space.gate());
+    transport::Census message{space.name, state.number, members_hash_, state.tally.entries()};
+    message.want_reply = is_repeated;
+    const Holding& holding = parts_.holdings.at(space, peer);
+    if (holding.may_lack_retired()) {
+      message.applied = space.document.clock();
+      message.retired = space.document.retired_hash();
+    } else {
+      message.applied = holding.durable().lacks_of(space.document.clock());
+    }
+    parts_.sender.send(peer, std::move(message), space.gate());
   }
-  return is_known ? never : link.told_at + patience;
+  return is_known ? never : std::max(link.told_at + patience, now() + step());
+}
+
+bool Census::has_long_waited_for(const SpaceReplica& space, const std::string& member) const {
+  const State& state = spaces_[space];
+  if (state.unanswered_since > now() - options().member_away_after) return false;
+  const std::optional<std::size_t> place = place_of(member);
+  return place && state.tally.waits_for(*place);
 }
 
 // ---- What was found ----
@@ -265,7 +338,7 @@ bool Census::is_written_under(const SpaceReplica& space, const ReplicaId& id) co
 
 Micros Census::vouches_until(const SpaceReplica& space) const {
   const State& state = spaces_[space];
-  if (!state.kept || !is_needed()) return Micros{0};
+  if (!state.kept || !is_needed(space)) return Micros{0};
   return state.unanswered_since == never ? never
                                          : state.unanswered_since + options().member_away_after;
 }

@@ -8,8 +8,8 @@
 //   all in round 2   all have it for good, and what they wrote without it is here
 //   all in round 3   these processes lived until then: no later one can have got just a part of it
 //
-// No clocks are gathered, nobody leads, and members need never be connected all at once. Why it is
-// enough: docs/internals.md, "Garbage collection".
+// No clocks are gathered, nobody leads, members need never be connected all at once, and may
+// restart, join and leave meanwhile. Why it is enough: docs/internals.md, "Garbage collection".
 #pragma once
 
 #include <functional>
@@ -30,13 +30,16 @@ class Census : Part {
   Census(Parts& parts, Context& context);
 
   // ---- Who takes part ----
-  // `options.members` are others: what is under way fails.
+  // `options.members` are others.
   void members_changed();
   void set_takes_part(const Peer& peer, bool takes) { peers_[peer].takes_part = takes; }
   // From its summary. 0: there is a member that it does not hear.
   void note_view(const Peer& peer, std::uint64_t view);
   // Members' own reports will not tell what is stable.
-  bool is_needed() const;
+  bool is_needed(const SpaceReplica& space) const;
+  // The peer does not have the space, so this node answers for it.
+  void note_lacks(SpaceReplica& space, const Peer& peer);
+  bool was_lacked(const SpaceReplica& space) const { return spaces_[space].was_lacked; }
   // The peer is heard again, or is found to have the space: a census may wait for it.
   void greet(const SpaceReplica& space, const Peer& peer);
   void forget(const Peer& peer) { links_.drop(peer); }
@@ -45,6 +48,7 @@ class Census : Part {
   // One is to begin then, or as soon after as the last allows; `never`: none is.
   void want(SpaceReplica& space, Micros when);
   void on_census(const Peer& peer, transport::Census& message);
+  bool has_long_waited_for(const SpaceReplica& space, const std::string& member) const;
   void run(SpaceReplica& space);  // what is due
   Micros deadline(const SpaceReplica& space) const { return spaces_[space].due; }
 
@@ -62,11 +66,11 @@ class Census : Part {
   using Writer = decltype(Tally::Entry::writer);
   struct State {
     std::uint64_t number = 0;
-    std::uint64_t members = 0;  // hash of those that it is taken of
     Tally tally;
     std::uint64_t version = 0;    // grows with each change of these
     StableClock::Kept counted{};  // what was here when this node entered
-    bool has_shut_out = false;    // earlier processes than those of the tally
+    Micros round_began{0};
+    bool was_lacked = false;  // by some peer, ever
     Micros due = never;
     Micros wanted_at = never;
     Micros allowed_at{0};             // the next one
@@ -82,6 +86,8 @@ class Census : Part {
     std::uint64_t known = 0;                     // and that it has shown to know
     Micros told_at{0};
     bool owes_reply = false;
+    std::uint64_t number = 0;  // of the census that its process spoke of last
+    Micros lacks_since{0};
   };
   struct PeerState {
     bool takes_part = false;
@@ -91,15 +97,18 @@ class Census : Part {
   static Writer writer_of(const ReplicaId& id);
   void read_members();
   std::optional<std::size_t> place_of(const std::string& member) const;
+  bool some_hear_not_all() const;
   bool takes_part(const SpaceReplica& space, const Peer& peer) const;
   Micros step() const;
   Micros pause(Micros usual) const;
+  Micros pace(const SpaceReplica& space) const;
   void look_by(const SpaceReplica& space, Micros when);
 
   void enter(SpaceReplica& space, std::uint64_t number);
   void changed(SpaceReplica& space);
   bool counts(const SpaceReplica& space, const transport::Census& message) const;
   void take_in(SpaceReplica& space, Link& link);
+  Micros excuse(SpaceReplica& space, const Peer& peer);
   bool shut_out_others(SpaceReplica& space);
   Micros tell(const SpaceReplica& space, const Peer& peer);
 

@@ -7,6 +7,11 @@
 
 namespace rejoin::node {
 
+namespace {
+constexpr int away_looks = 8;                     // within `member_away_after`
+constexpr std::size_t stored_bytes_a_cell = 128;  // about
+}  // namespace
+
 // A tombstone may go when every member has it for good, and when nothing can come any more that was
 // written without having seen it. Both follow from a member's report of what is durable there: what
 // the member wrote before it saw the removal comes earlier in its log, so it is in the same report;
@@ -60,11 +65,11 @@ void Collection::run(SpaceReplica& space) {
   const bool waited_for_word = spaces_[space].ripe_at <= now();
   collect(space);
   // On an idle link it may not come for an hour.
-  if (waited_for_word && spaces_[space].ripe_at != never && !parts_.census.is_needed()) {
+  if (waited_for_word && spaces_[space].ripe_at != never && !parts_.census.is_needed(space)) {
     parts_.idle.stir(space);
   }
   Micros census_at = never;
-  if (waits_for_all(space) && parts_.census.is_needed()) {
+  if (waits_for_all(space) && parts_.census.is_needed(space)) {
     census_at = spaces_[space].stable.wants_word_at(
         space.durable_part(), space.document.retired_hash(), options().forget_after);
   }
@@ -73,13 +78,17 @@ void Collection::run(SpaceReplica& space) {
 
 void Collection::collect(SpaceReplica& space) {
   State& state = spaces_[space];
-  state.look_at = state.ripe_at = never;
+  state.look_at = state.ripe_at = state.away_at = never;
   state.looked_at = now();
   Clock seen_by_all = space.durable_part();
   Clock seen_by_present = seen_by_all;
   Census& census = parts_.census;
   const StableClock::Kept* counted = census.kept(space);
   const Micros vouched_until = census.vouches_until(space);
+  const bool waits = waits_for_all(space);
+  // Along fixed links the other members get a removal from them. Should one come here without it,
+  // it is reconciled.
+  const bool asks_peers_alone = !parts_.membership.has_overlay() && !parts_.membership.is_listed();
   bool all_here = true;
   for (const std::string& member : parts_.membership.names()) {
     if (member == options().name) continue;
@@ -87,29 +96,39 @@ void Collection::collect(SpaceReplica& space) {
     const Link* link = peer ? links_.find(space, *peer) : nullptr;
     const bool has_kept = link && link->has_kept;
     const bool away = vouched_until <= now() && parts_.peers.is_away(peer);
+    if ((!peer || !peer->alive) && vouched_until <= now() && waits) {
+      state.away_at =
+          now() + std::max(options().exchange_interval, options().member_away_after / away_looks);
+    }
+    all_here = all_here && !away;
+    if (away) tell_of_absence(space, member);
+    if (!peer && asks_peers_alone) continue;
     if (!has_kept && !away && !counted) return;
     const Clock none;
     const Clock& kept = has_kept ? *link->kept : none;
     seen_by_all.meet(kept);
     if (!away) seen_by_present.meet(kept);
-    all_here = all_here && !away;
+    if (vouched_until > now() && !has_kept) break;  // the census alone tells
   }
   if (counted) seen_by_present.join(counted->clock);
-  const bool waits = waits_for_all(space);
   bool is_ripe = false;
   if (waits) {
     std::optional<StableClock::Kept> kept = census.take_kept(space);
     if (auto reported = kept_by_all(space)) kept = std::move(reported);
+    const Micros complete_from = parts_.membership.complete_from();
+    if (complete_from > now()) kept.reset();
     is_ripe = state.stable.advance(kept, options().forget_after);
     state.ripe_at =
         state.stable.look_again(now(), options().forget_after, options().exchange_interval);
-    if (vouched_until > now()) state.ripe_at = std::min(state.ripe_at, vouched_until);
+    for (const Micros change : {vouched_until, complete_from}) {
+      if (change > now()) state.ripe_at = std::min(state.ripe_at, change);
+    }
     if (state.ripe_at != never) parts_.timers.hurry(space, state.ripe_at);
   } else {
     state.stable.forget_candidates();
   }
   if (is_ripe && parts_.retirement.has_strangers(space)) parts_.retirement.retire(space);
-  const bool are_named = parts_.membership.is_dynamic() || !options().members.empty();
+  const bool are_named = parts_.membership.has_overlay() || !options().members.empty();
   if (are_named) {
     seen_by_all = stable(space);
     seen_by_all.meet(seen_by_present);
@@ -125,15 +144,33 @@ void Collection::collect(SpaceReplica& space) {
   // Of elements more is to be forgotten than their removals, so these wait for that: but not for
   // somebody who may never come.
   const bool wait = all_here && !options().members.empty();
-  counters().touches_pruned +=
+  const std::size_t pruned =
       space.document.prune(seen_by_all, seen_by_present, wait ? stable(space) : seen_by_present);
   if (is_ripe) counters().elements_forgotten += space.document.forget_elements(stable(space));
+  counters().touches_pruned += pruned;
+  // The store has it until the next checkpoint, which only further writes would bring.
+  const std::size_t dirty = space.durable ? space.document.dirty_count() : 0;
+  const bool is_much = pruned > 0 && dirty * stored_bytes_a_cell >= options().checkpoint_log_bytes;
+  if (dirty > 0 && (is_much || stable(space).includes(space.document.clock()))) {
+    parts_.log.checkpoint(space, false);
+  }
+}
+
+void Collection::tell_of_absence(const SpaceReplica& space, const std::string& member) {
+  const Census& census = parts_.census;
+  const bool holds_up =
+      census.is_needed(space) ? census.has_long_waited_for(space, member) : waits_for_all(space);
+  if (!holds_up || !limit("away " + member, options().member_away_after)) return;
+  notice(Notice::Kind::member_dead, space.name, member,
+         "garbage collection has waited for it for longer than member_away_after_ms; if it is gone "
+         "for good, take it out with `rejoin members --remove`");
 }
 
 // Nothing while one has not said so.
 std::optional<StableClock::Kept> Collection::kept_by_all(const SpaceReplica& space) const {
   // Who finds the others has not found them yet.
-  const bool knows_nobody = parts_.membership.is_dynamic() && options().members.size() < 2;
+  const bool knows_nobody = options().members.size() < 2 && !parts_.membership.is_listed() &&
+                            !parts_.membership.is_alone();
   if (knows_nobody) return std::nullopt;
   StableClock::Kept kept{space.durable_part(), space.document.retired_hash(), Micros{0}, now()};
   if (parts_.membership.is_alone()) kept.at = now();

@@ -25,7 +25,7 @@ class Collection : Part {
   // What is due; gives when to look again.
   void run(SpaceReplica& space);
   Micros deadline(const SpaceReplica& space) const {
-    return std::min(spaces_[space].look_at, spaces_[space].ripe_at);
+    return std::min({spaces_[space].look_at, spaces_[space].ripe_at, spaces_[space].away_at});
   }
 
   // Up to where every member has kept it for long.
@@ -47,6 +47,7 @@ class Collection : Part {
   struct State {
     Micros look_at = never;
     Micros ripe_at = never;  // the same, for what all have kept for long enough
+    Micros away_at = never;  // the same, for a member that is silent: nothing else would tell
     Micros looked_at{-1};
     Clock seen_by_all;      // up to where tombstones are gone
     Clock seen_by_present;  // but for members that are away
@@ -68,6 +69,7 @@ class Collection : Part {
   void collect(SpaceReplica& space);
   // Whether there is something that goes only when all members have kept what is there for long.
   bool waits_for_all(const SpaceReplica& space) const;
+  void tell_of_absence(const SpaceReplica& space, const std::string& member);
   std::optional<StableClock::Kept> kept_by_all(const SpaceReplica& space) const;
 
   PerSpace<State> spaces_;

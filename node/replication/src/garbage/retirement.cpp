@@ -64,7 +64,8 @@ void Retirement::named_again(const SpaceReplica& space, const Dot& last) {
 std::set<ReplicaId> Retirement::present_ids(const SpaceReplica& space) const {
   std::set<ReplicaId> present{space.document.self()};
   for (const Peer& peer : parts_.peers.all()) {
-    const bool counts = peer.alive || std::ranges::count(options().members, peer.name) > 0;
+    const bool counts = peer.alive || (peer.incarnation != 0 &&
+                                       std::ranges::count(options().members, peer.name) > 0);
     const Holding* holding = parts_.holdings.find(space, peer);
     if (counts && holding) present.insert(holding->writes_as());
   }
@@ -151,7 +152,7 @@ bool Retirement::leave_out_the_same(SpaceReplica& space, const Delta& delta) {
 void Retirement::look_soon(SpaceReplica& space) {
   State& state = spaces_[space];
   if (state.due != never || space.document.clock().empty()) return;
-  if (parts_.peers.view() == 0 && !parts_.census.is_needed()) return;
+  if (parts_.peers.view() == 0 && !parts_.census.is_needed(space)) return;
   state.due = state.looked_at < Micros{0}
                   ? now()
                   : std::max(now(), state.looked_at + options().exchange_interval);
@@ -164,7 +165,7 @@ void Retirement::retire(SpaceReplica& space) {
   State& state = spaces_[space];
   state.due = never;
   state.looked_at = now();
-  if (parts_.census.is_needed()) return retire_by_census(space);
+  if (parts_.census.is_needed(space)) return retire_by_census(space);
   if (parts_.peers.view() == 0) return;
   const std::set<ReplicaId> present = present_ids(space);
   const Clock& clock_here = space.document.clock();

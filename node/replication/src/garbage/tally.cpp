@@ -11,20 +11,37 @@ Tally::Tally(std::size_t members, std::size_t self, const Entry& own)
 
 bool Tally::join(const std::vector<Entry>& theirs) {
   if (is_over()) return false;
-  const auto is_one_process = [](const Entry& a, const Entry& b) {
-    return a.round == 0 || b.round == 0 || a.incarnation == b.incarnation;
-  };
-  if (!std::ranges::equal(entries_, theirs, is_one_process)) {
+  if (theirs.size() != entries_.size()) {
     entries_ = {};
     return true;
   }
   bool changed = false;
   for (std::size_t i = 0; i < entries_.size(); ++i) {
-    if (i == self_ || theirs[i].round <= entries_[i].round) continue;
-    entries_[i] = theirs[i];
+    Entry& ours = entries_[i];
+    if (theirs[i].round == 0) continue;
+    const bool is_one_process = ours.round == 0 || ours.incarnation == theirs[i].incarnation;
+    ours.incarnation = is_one_process ? theirs[i].incarnation : 0;
+    if (theirs[i].round <= ours.round || (i == self_ && speaks_for_self())) continue;
+    ours.round = theirs[i].round;
+    if (i != self_) ours.writer = theirs[i].writer;
     changed = true;
   }
   return changed;
+}
+
+void Tally::change_members(const std::vector<std::string>& before,
+                           const std::vector<std::string>& now) {
+  if (has_failed()) return;
+  const Entry newcomer{is_complete() ? transport::census_rounds : std::uint8_t{1}};
+  std::vector<Entry> entries;
+  entries.reserve(now.size());
+  std::size_t was = 0;
+  for (const std::string& name : now) {
+    while (was < before.size() && before[was] < name) ++was;
+    entries.push_back(was < before.size() && before[was] == name ? entries_[was++] : newcomer);
+  }
+  entries_ = std::move(entries);
+  self_ = static_cast<std::size_t>(std::ranges::lower_bound(now, before[self_]) - now.begin());
 }
 
 bool Tally::all_reached(std::uint8_t round) const {

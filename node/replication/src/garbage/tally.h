@@ -3,14 +3,15 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "rejoin/transport/message.h"
 
 namespace rejoin::node {
 
-// It only grows, so tallies may come in any order and any number of times. Each member has one
-// process in it: where another turns up, the census fails.
+// It only grows, so tallies may come in any order and any number of times. A member that has not
+// gone through its rounds as one process has the incarnation 0.
 class Tally {
  public:
   using Entry = transport::Census::Entry;
@@ -21,6 +22,15 @@ class Tally {
 
   // Takes in a peer's. True when that changed anything.
   bool join(const std::vector<Entry>& theirs);
+  // Both in ascending order, with this node. Who is new is waited for from the second round on.
+  void change_members(const std::vector<std::string>& before, const std::vector<std::string>& now);
+  // It is not waited for.
+  void excuse(std::size_t member) { entries_[member] = {transport::census_rounds}; }
+  bool waits_for(std::size_t member) const {
+    return !is_over() && entries_[member].round < entries_[self_].round;
+  }
+  // Nobody has left the first round without the word of this process.
+  bool speaks_for_self() const { return !has_failed() && entries_[self_].incarnation != 0; }
   // All have come as far as this node, and there is a further round.
   bool may_go_on() const;
   void go_on() { ++entries_[self_].round; }

@@ -95,7 +95,7 @@ std::map<std::string, std::vector<std::string>> Interest::carriers() const {
 // ---- Rare ones ----
 
 void Interest::note_rare(const SpaceReplica& space) {
-  if (!parts_.membership.is_dynamic() || space.name.starts_with(own_spaces_prefix)) return;
+  if (!parts_.membership.has_overlay() || space.name.starts_with(own_spaces_prefix)) return;
   if (rare_.size() < rare_spaces_max) rare_.try_emplace(space.name, Rare{now(), now()});
   parts_.membership.look_again(options().exchange_interval / 10);
 }

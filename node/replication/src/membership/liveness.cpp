@@ -77,6 +77,14 @@ Life Liveness::of(const std::string& member) const {
   return known == states_.end() ? Life::alive : known->second.life;
 }
 
+std::vector<std::string> Liveness::missed() const {
+  std::vector<std::string> names;
+  for (const auto& [member, state] : states_) {
+    if (state.life != Life::alive) names.push_back(member);
+  }
+  return names;
+}
+
 std::vector<Rumour> Liveness::all() const {
   std::vector<Rumour> rumours;
   for (const auto& [member, state] : states_) {

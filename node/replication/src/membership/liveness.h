@@ -33,6 +33,8 @@ class Liveness {
   std::vector<Rumour> confirm(Micros since);
 
   Life of(const std::string& member) const;
+  Micros since(const std::string& member) const { return states_.at(member).since; }  // not alive
+  std::vector<std::string> missed() const;  // those that are suspected or dead
   // Of everything that is believed: equal ones, equal beliefs.
   std::uint64_t hash() const { return hash_; }
   // Everything that is not as it is of one of whom nobody ever said anything. O(members).

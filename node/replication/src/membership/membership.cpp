@@ -1,6 +1,8 @@
 #include "membership/membership.h"
 
 #include <algorithm>
+#include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "membership/member_entry.h"
@@ -12,10 +14,18 @@ namespace {
 // Who the members are is read again so long after a change: many may join together.
 constexpr Micros members_read_delay = std::chrono::milliseconds(50);
 constexpr Micros members_read_delay_each = std::chrono::milliseconds(1);
+// Those of processes that began anew, and of peers, stand beside each other until one is written
+// over them; only then can their ids leave the clock.
+constexpr std::size_t concurrent_entries_max = 2;
+// Who finds its entry overwritten so often has a double, and writes it once in this time.
+constexpr int overwritten_max = 3;
+constexpr Micros contest_interval = std::chrono::minutes(1);
+// A max_register beside the entries: the wall time until which members may not have shown.
+constexpr char complete_from_name[] = "complete_from";
 }  // namespace
 
 bool Membership::is_alone() const {
-  if (is_dynamic()) return false;
+  if (has_overlay()) return false;
   return std::ranges::all_of(names(), [&](const auto& member) { return member == options().name; });
 }
 
@@ -24,7 +34,30 @@ bool Membership::is_member(const std::string& name) const {
 }
 
 void Membership::meet(const Peer& peer) {
-  if (is_dynamic()) peers_[peer].is_member = is_member(peer.name);
+  if (has_overlay()) peers_[peer].is_member = is_member(peer.name);
+}
+
+void Membership::greet(const Peer& peer) {
+  if (has_overlay() || members_.contains(peer.name) || !parts_.spaces.find(members_space)) return;
+  heard_.insert(peer.name);
+  stale_ = true;
+  read_members();
+}
+
+Status Membership::recall(const std::vector<std::string>& members) {
+  SpaceReplica* space = parts_.spaces.find(members_space);
+  if (!space) return make_error(ErrorCode::not_found, "no such space is open here", members_space);
+  heard_.insert(members.begin(), members.end());
+  const auto patience = std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after);
+  const Value until(static_cast<std::int64_t>(context_.now.wall_millis) + patience.count());
+  const auto written =
+      parts_.transact(*space, options().name, "may not know all", [&](Transaction& t) {
+        return t.root().reg(complete_from_name, Type::max_register).set(until);
+      });
+  if (!written.ok()) return written.error();
+  stale_ = true;
+  read_members();
+  return {};
 }
 
 // ---- Who the members are ----
@@ -36,13 +69,15 @@ void Membership::changed() {
 }
 
 void Membership::tick() {
-  if (!is_dynamic() || due_ > now()) return;
+  if (due_ > now()) return;
   due_ = never;
   parts_.interest.review_rare_spaces();
   read_members();
+  if (!has_overlay()) return;
   for (const Rumour& death : liveness_.confirm(now() - options().overlay->refute_within)) {
     spread(death, RecentEvents::from_here);
   }
+  remove_the_dead();
   parts_.neighbours.tend();
   const Micros suspicion = liveness_.oldest_suspicion();
   if (suspicion != never) {
@@ -54,34 +89,56 @@ void Membership::read_members() {
   const SpaceReplica* space = parts_.spaces.find(members_space);
   if (!space || !std::exchange(stale_, false)) return;
   const MapView root = space->document.root();
-  std::map<std::string, std::string, std::less<>> members;
-  for (const Child& child : root.children()) {
+  const std::vector<Child> children = root.children();
+  Entries members;
+  members.reserve(children.size());
+  for (const Child& child : children) {
     if (child.type != Type::reg || !transport::is_valid_name(child.name)) continue;
     const std::optional<Value> entry = root.reg(child.name).get();
     if (!entry || !entry->is_string()) continue;
-    members.emplace(child.name, entry->as_string());
+    members.emplace_hint(members.end(), child.name, entry->as_string());
   }
   const auto former = std::exchange(members_, std::move(members));
   enter_self();
+  std::erase_if(heard_,
+                [&](const auto& name) { return members_.contains(name) || enter(name, ""); });
+  read_patience(space->document.root());
   parts_.interest.carry_what_members_have();
 
   std::vector<std::string> names;
-  for (const auto& [name, member] : members_) names.push_back(name);
-  if (names == options().members) return;
-  context_.options.members = names;
-  liveness_.set_members(names);
-  parts_.peers.refresh_view();
-  parts_.census.members_changed();
-  tell_members_apart();
+  names.reserve(members_.size() + heard_.size());
+  std::ranges::merge(std::views::keys(members_), heard_, std::back_inserter(names));
+  if (!is_listed_ && names != options().members) take_up(std::move(names));
   for (const Peer& peer : parts_.peers.all()) {
-    const bool was_taken_out = former.contains(peer.name) && !members_.contains(peer.name);
-    if (was_taken_out && parts_.neighbours.standing(peer) == Standing::neighbour) {
+    if (!former.contains(peer.name) || members_.contains(peer.name)) continue;
+    parts_.peers.stop_counting(peer);
+    if (has_overlay() && parts_.neighbours.standing(peer) == Standing::neighbour) {
       parts_.neighbours.part(peer, true);
     }
   }
+}
+
+// A wall clock that was far ahead holds nothing up for longer than a right one would.
+void Membership::read_patience(const MapView& root) {
+  const std::optional<Value> until = root.reg(complete_from_name, Type::max_register).get();
+  const auto wall = static_cast<std::int64_t>(context_.now.wall_millis);
+  if (is_listed_ || !until || !until->is_integer() || until->as_integer() <= wall) return;
+  if (std::exchange(patient_until_, until->as_integer()) == until->as_integer()) return;
+  using std::chrono::milliseconds;
+  complete_from_ = now() + std::min(milliseconds(until->as_integer() - wall),
+                                    std::chrono::ceil<milliseconds>(options().member_away_after));
+}
+
+void Membership::take_up(std::vector<std::string> names) {
+  context_.options.members = std::move(names);
+  liveness_.set_members(options().members);
+  parts_.peers.refresh_view();
+  parts_.census.members_changed();
+  if (has_overlay()) tell_members_apart();
   for (const auto& open : parts_.spaces.all()) {
     parts_.own_ids.review(*open);
     parts_.collection.look_soon(*open);
+    parts_.retirement.look_soon(*open);
   }
 }
 
@@ -99,7 +156,7 @@ void Membership::tell_members_apart() {
     parts_.exchange.doubt_all(peer);
     if (peer.incarnation == 0) continue;
     for (const auto& space : parts_.spaces.all()) {
-      if (space->name != members_space) parts_.holdings.expect_takeover(*space, peer);
+      parts_.holdings.expect_takeover(*space, peer);
     }
     if (peer.alive) parts_.exchange.send_summary(peer);
   }
@@ -110,22 +167,47 @@ void Membership::enter_self() {
   // Where all talk with all, nobody need be found.
   const std::vector<std::string> rare =
       has_full_mesh() ? std::vector<std::string>() : parts_.interest.rare_spaces();
-  const std::string entry = MemberEntry::encode(*options().overlay, rare);
-  const auto found = members_.find(options().name);
+  const std::string& name = options().name;
+  const std::string entry = has_overlay() ? MemberEntry::encode(*options().overlay, rare) : "";
+  const auto found = members_.find(name);
+  if (leaving_ || (found != members_.end() && is_name_contested(found->second))) return;
   const bool is_there = found != members_.end() && found->second == entry;
-  if (is_there || leaving_) return;
-  const auto written = parts_.transact(
-      *parts_.spaces.find(members_space), options().name, "joins",
-      [&](Transaction& t) { return t.root().reg(options().name).set(Value(entry)); });
-  if (!written.ok()) {  // the disk is slow, say
+  const MapView root = parts_.spaces.find(members_space)->document.root();
+  if (!is_there || root.reg(name).siblings().size() > concurrent_entries_max) enter(name, entry);
+}
+
+// Two that overwrote each other's entry at once would never stop.
+bool Membership::is_name_contested(std::string_view entry) {
+  const std::string other(MemberEntry(entry).endpoint);
+  if (other == (has_overlay() ? options().overlay->endpoint : "")) return false;
+  overwritten_ = std::min(overwritten_ + 1, overwritten_max + 1);
+  if (overwritten_ <= overwritten_max) return false;
+  if (!limit("contested", contest_interval)) {
     stale_ = true;
-    return look_again(options().exchange_interval);
+    look_again(contest_interval);
+    return true;
   }
-  members_[options().name] = entry;
+  notice(Notice::Kind::name_doubled, "", options().name,
+         "the node at " + (other.empty() ? "another address" : other) +
+             " has this node's name; stop one of them, or give it a name of its own");
+  return false;
+}
+
+bool Membership::enter(const std::string& name, const std::string& entry) {
+  const auto written =
+      parts_.transact(*parts_.spaces.find(members_space), options().name, "joins",
+                      [&](Transaction& t) { return t.root().reg(name).set(Value(entry)); });
+  if (written.ok()) {
+    members_[name] = entry;
+  } else {  // the disk is slow, say
+    stale_ = true;
+    look_again(options().exchange_interval);
+  }
+  return written.ok();
 }
 
 Status Membership::remove(const std::string& member, const std::string& author) {
-  SpaceReplica* space = is_dynamic() ? parts_.spaces.find(members_space) : nullptr;
+  SpaceReplica* space = parts_.spaces.find(members_space);
   if (!space || !space->document.root().contains(member, Type::reg)) {
     return make_error(ErrorCode::not_found, "this cluster has no such member", member);
   }
@@ -135,7 +217,28 @@ Status Membership::remove(const std::string& member, const std::string& author) 
                       [&](Transaction& t) { return t.root().remove(member, Type::reg); });
   if (!written.ok()) return written.error();
   if (is_self) leaving_ = true;
+  if (!has_overlay()) read_members();  // who asks next sees it
   return {};
+}
+
+// Each sees to those whose names come before its own, up to one that is alive.
+void Membership::remove_the_dead() {
+  const Micros patience = options().overlay->remove_dead_after;
+  auto member = members_.find(options().name);
+  if (patience <= Micros{0} || member == members_.end()) return;
+  const Micros together_since = parts_.peers.together_since();
+  if (together_since == never || 2 * missed().size() >= members_.size()) outnumbered_at_ = now();
+  for (;;) {
+    member = std::prev(member == members_.begin() ? members_.end() : member);
+    if (life_of(member->first) != Life::dead) return;
+    const Micros due = patience + std::max({liveness_.since(member->first), outnumbered_at_,
+                                            std::min(together_since, now())});
+    if (due > now()) {
+      look_again(due - now());
+    } else if (!remove(member->first, options().name).ok()) {
+      look_again(options().exchange_interval);
+    }
+  }
 }
 
 // ---- Who is alive ----
@@ -147,7 +250,7 @@ void Membership::suspect(const Peer& peer) {
 void Membership::spread(const std::optional<Rumour>& rumour, std::uint32_t from) {
   if (!rumour) return;
   news_.emplace_back(*rumour, from);
-  if (rumour->life != Life::alive) look_again(options().overlay->refute_within);
+  look_again(options().overlay->refute_within);
   if (rumour->member == options().name) return;
   constexpr Notice::Kind kinds[] = {Notice::Kind::member_alive, Notice::Kind::member_suspected,
                                     Notice::Kind::member_dead};
@@ -155,7 +258,7 @@ void Membership::spread(const std::optional<Rumour>& rumour, std::uint32_t from)
 }
 
 void Membership::on_rumours(const Peer& peer, const transport::Rumours& message) {
-  if (!is_dynamic()) return;
+  if (!has_overlay()) return;
   for (const Rumour& rumour : message.rumours) spread(liveness_.hear(rumour, now()), peer.slot);
 }
 

@@ -1,11 +1,13 @@
 // Who belongs to the cluster, and what is believed of who is alive.
 //
-// Without an overlay the options say who the members are, and all of them are heard. With one it is
-// replicated state like any other (members_space), which each node writes its own entry to.
+// That is replicated state like any other (members_space), which each node writes its own entry to.
+// Nobody is given data without being in it: an overlay waits for a newcomer's entry, and other
+// nodes enter whom they hear, which may be of a release that knows no such space.
 #pragma once
 
-#include <map>
+#include <boost/container/flat_map.hpp>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,37 +19,51 @@ namespace rejoin::node {
 class Membership : Part {
  public:
   Membership(Parts& parts, Context& context)
-      : Part(parts, context), liveness_(context.options.name) {}
+      : Part(parts, context),
+        is_listed_(!has_overlay() && !context.options.members.empty()),
+        liveness_(context.options.name),
+        due_(has_overlay() ? Micros{0} : never) {}
 
-  // Whether members come and go.
-  bool is_dynamic() const { return options().overlay.has_value(); }
-  // All names, as far as they are known.
+  bool has_overlay() const { return options().overlay.has_value(); }
+  bool is_listed() const { return is_listed_; }
+  // Who is waited for: the members; until one was met, the peers.
   const std::vector<std::string>& names() const {
-    return options().members.empty() ? options().peers : options().members;
+    return is_listed_ || options().members.size() > 1 ? options().members : witnesses();
   }
+  // Who is asked after a start whether it holds more of this node's writes.
+  const std::vector<std::string>& witnesses() const {
+    return is_listed_ || (has_overlay() && !options().members.empty()) ? options().members
+                                                                       : options().peers;
+  }
+  // Until then there may be members that hold data, and have not shown yet.
+  Micros complete_from() const { return complete_from_; }
   // Nobody's report will ever tell anything.
   bool is_alone() const;
   // Everybody talks with everybody, or with whom options.peers says.
-  bool has_full_mesh() const { return !is_dynamic() || members_.size() <= mesh_members_max; }
+  bool has_full_mesh() const { return !has_overlay() || members_.size() <= mesh_members_max; }
   // Whether both ends are members, as far as is known here.
-  bool is_member(const Peer& peer) const { return !is_dynamic() || peers_[peer].is_member; }
+  bool is_member(const Peer& peer) const { return !has_overlay() || peers_[peer].is_member; }
   bool is_member(const std::string& name) const;
   // By name: a MemberEntry.
-  const std::map<std::string, std::string, std::less<>>& entries() const { return members_; }
+  using Entries = boost::container::flat_map<std::string, std::string, std::less<>>;
+  const Entries& entries() const { return members_; }
   bool is_leaving() const { return leaving_; }
 
   void meet(const Peer& peer);
+  void greet(const Peer& peer);  // it is heard, and was not
+  Status recall(const std::vector<std::string>& members);
   // members_space has changed, or what this node says of itself.
   void changed();
   void look_again(Micros delay) { due_ = std::min(due_, now() + delay); }
   void enter_anew() { stale_ = true; }
   void tick();
-  Micros deadline() const { return is_dynamic() ? due_ : never; }
+  Micros deadline() const { return due_; }
   Status remove(const std::string& member, const std::string& author);
 
   // ---- Who is alive ----
-  std::uint64_t beliefs() const { return is_dynamic() ? liveness_.hash() : 0; }
+  std::uint64_t beliefs() const { return has_overlay() ? liveness_.hash() : 0; }
   Life life_of(const std::string& member) const { return liveness_.of(member); }
+  std::vector<std::string> missed() const { return liveness_.missed(); }
   void suspect(const Peer& peer);
   void on_rumours(const Peer& peer, const transport::Rumours& message);
   void tell_news();
@@ -61,17 +77,28 @@ class Membership : Part {
     Micros told_at{-1};
   };
   void read_members();
+  void read_patience(const MapView& root);
+  bool enter(const std::string& name, const std::string& entry);
   void enter_self();
+  bool is_name_contested(std::string_view entry);
+  void take_up(std::vector<std::string> names);
+  void remove_the_dead();
   void tell_members_apart();
   void spread(const std::optional<Rumour>& rumour, std::uint32_t from);
 
+  const bool is_listed_;  // the options say who is waited for
   PerPeer<State> peers_;
-  std::map<std::string, std::string, std::less<>> members_;
+  std::set<std::string> heard_;  // and not entered yet
+  Entries members_;
   Liveness liveness_;
   std::vector<std::pair<Rumour, std::uint32_t>> news_;  // not told yet, and the slot it came from
   bool stale_ = true;                                   // the space has changed since it was read
   bool leaving_ = false;
-  Micros due_{0};  // when to look after all this
+  int overwritten_ = 0;             // how often this node's entry named another endpoint
+  std::int64_t patient_until_ = 0;  // by the wall clock, as it was read last
+  Micros complete_from_{0};
+  Micros outnumbered_at_{0};  // when last no more than half were believed alive
+  Micros due_;                // when to look after all this
 };
 
 }  // namespace rejoin::node

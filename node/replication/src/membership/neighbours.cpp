@@ -26,12 +26,13 @@ constexpr std::size_t referred_at_once = 4;
 }  // namespace
 
 std::size_t Neighbours::wanted() const {
+  const bool wants_all = parts_.membership.has_full_mesh() && !options().overlay->leaf;
   std::size_t others = 0;
   for (const auto& [name, entry] : parts_.membership.entries()) {
+    if (!wants_all && others == options().overlay->neighbours) break;
     others += name != options().name && !MemberEntry(entry).leaf ? 1 : 0;
   }
-  if (parts_.membership.has_full_mesh() && !options().overlay->leaf) return others;
-  return std::min(options().overlay->neighbours, others);
+  return others;
 }
 
 std::size_t Neighbours::most() const {
@@ -75,23 +76,38 @@ void Neighbours::tend() {
   seek();
 }
 
-std::pair<std::vector<std::string>, std::vector<std::string>> Neighbours::list_free() {
-  const auto& members = parts_.membership.entries();
+bool Neighbours::is_free(const std::string& name, std::string_view entry) const {
+  const Peer* peer = parts_.peers.find(name);
+  return (!peer || standing(*peer) == Standing::none) && name != options().name &&
+         !MemberEntry(entry).leaf && !tried_.contains(name);
+}
+
+std::vector<std::string> Neighbours::list_alive() const {
   std::vector<std::string> alive;
-  std::vector<std::string> dead;
-  for (const auto& [name, entry] : members) {
-    const Peer* peer = parts_.peers.find(name);
-    const bool is_free = !peer || standing(*peer) == Standing::none;
-    if (name == options().name || MemberEntry(entry).leaf || !is_free || tried_.contains(name)) {
-      continue;
-    }
-    (parts_.membership.life_of(name) == Life::alive ? alive : dead).push_back(name);
+  for (const auto& [name, entry] : parts_.membership.entries()) {
+    if (is_free(name, entry) && parts_.membership.life_of(name) == Life::alive)
+      alive.push_back(name);
   }
+  return alive;
+}
+
+std::vector<std::string> Neighbours::list_dead() const {
+  const auto& members = parts_.membership.entries();
+  std::vector<std::string> dead = parts_.membership.missed();
+  std::erase_if(dead, [&](const std::string& name) { return !is_free(name, members.at(name)); });
   // Who does not know them has not found the others yet, or others than they have.
   for (const std::string& seed : options().peers) {
     if (!members.contains(seed)) dead.push_back(seed);
   }
-  return {std::move(alive), std::move(dead)};
+  return dead;
+}
+
+// Of many members only some ask after each that is dead. Peers may be known to this node alone.
+bool Neighbours::is_our_turn(const std::vector<std::string>& dead) {
+  const auto& members = parts_.membership.entries();
+  const std::size_t asking = mesh_members_max * dead.size();
+  return asking >= members.size() || !members.contains(dead.back()) ||
+         context_.random.below(members.size()) < asking;
 }
 
 void Neighbours::seek() {
@@ -105,7 +121,7 @@ void Neighbours::seek() {
     if (!peer || standing(*peer) == Standing::none) dials_.push_back(Dial{entry.first, "", true});
     return true;
   });
-  auto [alive, dead] = list_free();
+  const std::vector<std::string> dead = list_dead();
   const auto endpoint_of = [&](const std::string& name) {  // empty where nobody said one
     const auto member = membership.entries().find(name);
     return std::string(member == membership.entries().end() ? ""
@@ -113,6 +129,8 @@ void Neighbours::seek() {
   };
   const std::size_t wanted = this->wanted();
   std::size_t have = count(false, true);
+  std::vector<std::string> alive;
+  if (have < wanted || !parts_.interest.rare_spaces().empty()) alive = list_alive();
   for (; have < wanted && !alive.empty(); ++have) {
     const std::size_t drawn = context_.random.below(alive.size());
     make_candidate(alive[drawn], endpoint_of(alive[drawn]));
@@ -123,6 +141,7 @@ void Neighbours::seek() {
     std::erase(alive, *carrier);
   }
   seek_referred(have, wanted);
+  if (count(false, false) >= wanted) seek_earlier_name();
   if (count(false, true) == 0 && next_seeds_ <= now()) {
     for (const std::string& seed : options().peers) {
       if (seed != options().name) make_candidate(seed, "");
@@ -135,7 +154,7 @@ void Neighbours::seek() {
     next_probe_ = now() + probe_intervals * options().exchange_interval +
                   Micros(context_.random.below(options().exchange_interval.count() + 1));
     // It may be another part of a cluster that was cut in two.
-    if (!dead.empty()) {
+    if (!dead.empty() && is_our_turn(dead)) {
       const std::string& drawn = dead[context_.random.below(dead.size())];
       make_candidate(drawn, endpoint_of(drawn));
     }
@@ -143,6 +162,24 @@ void Neighbours::seek() {
   if (!dead.empty()) membership.look_again(next_probe_ - now());
   const bool goes_on = count(false, false) < wanted || membership.entries().size() <= 1;
   if (goes_on || !tried_.empty()) membership.look_again(pause);
+}
+
+// Members that have enough neighbours among themselves may be an island, and never learn of it.
+// There is none where each has a neighbour whose name comes before its own: all ways lead to the
+// first.
+void Neighbours::seek_earlier_name() {
+  const std::string& own = options().name;
+  const bool has_one = std::ranges::any_of(parts_.peers.all(), [&](const Peer& peer) {
+    return standing(peer) != Standing::none && !is_leaf(peer) && peer.name < own;
+  });
+  if (has_one || options().overlay->leaf) return;
+  const std::vector<std::string> alive = list_alive();
+  const auto earlier =
+      static_cast<std::size_t>(std::ranges::lower_bound(alive, own) - alive.begin());
+  if (earlier == 0) return;
+  const std::string& drawn = alive[context_.random.below(earlier)];
+  make_candidate(drawn, std::string(MemberEntry(parts_.membership.entries().at(drawn)).endpoint));
+  peers_[*parts_.peers.find(drawn)].urgent = true;
 }
 
 void Neighbours::seek_referred(std::size_t have, std::size_t wanted) {
@@ -167,7 +204,7 @@ void Neighbours::make_candidate(const std::string& name, const std::string& endp
   if (state.standing != Standing::none) return;
   state.standing = Standing::candidate;
   parts_.peers.set_configured(peer, true);
-  state.leaf = false;
+  state.leaf = state.urgent = false;
   state.endpoint = endpoint;
   state.candidate_since = now();
   parts_.exchange.meet(peer);
@@ -179,11 +216,12 @@ void Neighbours::make_candidate(const std::string& name, const std::string& endp
 
 void Neighbours::ask(const Peer& peer) {
   const bool is_other_part = parts_.membership.life_of(peer.name) != Life::alive;
-  parts_.sender.send(peer,
-                     transport::Neighbour{transport::Neighbour::Step::ask,
-                                          is_other_part || refusals_ >= refusals_max,
-                                          options().overlay->leaf, options().overlay->endpoint},
-                     0);
+  parts_.sender.send(
+      peer,
+      transport::Neighbour{transport::Neighbour::Step::ask,
+                           is_other_part || peers_[peer].urgent || refusals_ >= refusals_max,
+                           options().overlay->leaf, options().overlay->endpoint},
+      0);
 }
 
 void Neighbours::on_neighbour(const Peer& peer, const transport::Neighbour& message) {

@@ -45,15 +45,19 @@ class Neighbours : Part {
   struct State {
     Standing standing = Standing::none;
     bool leaf = false;     // cannot be dialled
+    bool urgent = false;   // of a candidate: it is to make room
     std::string endpoint;  // as it said, or who named it
     Micros candidate_since{0};
     Micros parted_at{-1};  // when it was told that it is no neighbour; negative: never
   };
   std::size_t wanted() const;
   const Peer& draw() const;
-  // Those who may be asked, and those who are believed dead, or of whom nobody here has heard.
-  std::pair<std::vector<std::string>, std::vector<std::string>> list_free();
+  bool is_free(const std::string& name, std::string_view entry) const;  // to be asked
+  std::vector<std::string> list_alive() const;                          // of those. O(members)
+  std::vector<std::string> list_dead() const;  // and peers of whom nobody here has heard
+  bool is_our_turn(const std::vector<std::string>& dead);
   void seek();
+  void seek_earlier_name();
   void seek_referred(std::size_t have, std::size_t wanted);
   void make_candidate(const std::string& name, const std::string& endpoint);
   void turn_away(const Peer& peer, transport::Neighbour::Step step);

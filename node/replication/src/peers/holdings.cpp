@@ -8,21 +8,25 @@ namespace rejoin::node {
 
 namespace {
 constexpr std::size_t unknown_replicas_max = 64;
+constexpr std::size_t looked_up_max = 8;  // entries, one by one; of more, few are news
 }  // namespace
 
 void Holding::absorb(KeptClock& known, const Clock& reported, const Document& ours) {
   if (Clock* own = known.own()) return absorb(*own, reported, ours);
   const auto is_known = [&](const auto& entry) { return known.get(entry.first) > 0; };
-  if (!std::ranges::all_of(reported, is_known)) {
-    return known.change([&](Clock& clock) { absorb(clock, reported, ours); });
+  const Clock news = known.lacks_of(reported);
+  if (!std::ranges::all_of(news, is_known)) {
+    return known.change([&](Clock& clock) { absorb(clock, news, ours); });
   }
-  for (const auto& [replica, sequence] : reported) {
+  for (const auto& [replica, sequence] : news) {
     if (ours.retired().get(replica) == 0) known.advance({replica, sequence});
   }
 }
 
 void Holding::absorb(Clock& known, const Clock& reported, const Document& ours) {
-  for (const auto& [replica, sequence] : reported) {
+  const bool is_long = reported.size() > looked_up_max;
+  const Clock news = is_long ? reported.beyond(known) : Clock();
+  for (const auto& [replica, sequence] : is_long ? news : reported) {
     if (ours.retired().get(replica) != 0) continue;
     if (known.size() >= ours.clock().size() + unknown_replicas_max && known.get(replica) == 0 &&
         ours.clock().get(replica) == 0) {
@@ -62,7 +66,9 @@ Holding& Holdings::at(const SpaceReplica& space, const Peer& peer) {
 }
 
 void Holdings::expect_takeover(const SpaceReplica& space, const Peer& peer) {
-  at(space, peer).expect_takeover(space.durable_part());
+  Holding& holding = at(space, peer);
+  // It has no elements, and a newcomer's entry is to spread as an event.
+  if (space.name != members_space) holding.expect_takeover(space.durable_part());
 }
 
 void Holdings::share_clocks(const SpaceReplica& space, const Peer& peer) {

@@ -13,6 +13,7 @@ constexpr Micros flaws_told_for = std::chrono::minutes(1);
 // Two processes are alive when the second was heard in so many exchange intervals after the first
 // time, and the other one meanwhile.
 constexpr int rival_intervals = 3;
+constexpr char doubled_flaw[] = "two processes run under this name; stop one of them";
 }  // namespace
 
 transport::Introduction Identities::introduction_to(const Peer& peer) const {
@@ -60,6 +61,11 @@ bool Identities::meet(const Peer& peer, const transport::Introduction& theirs) {
     return false;
   }
   look_for_copies(peer, theirs);
+  // Either of the two, as its turn comes.
+  const State& state = peers_[peer];
+  if (theirs.store != state.present_store && trouble_with(peer, context_.now) == doubled_flaw) {
+    tell_doubled(peer);
+  }
   return true;
 }
 
@@ -155,19 +161,28 @@ void Identities::note_rival(const Peer& peer, std::uint64_t incarnation) {
   }
 }
 
-void Identities::note_return(const Peer& peer, std::uint64_t store_between) {
+void Identities::note_return(const Peer& peer) {
   note_doubled(peer);
   State& state = peers_[peer];
-  state.shares_disk = state.store != 0 && state.store == store_between;
+  state.shares_disk = state.store != 0 && state.store == state.former_store;
   if (state.shares_disk) parts_.peers.challenge(peer);
 }
 
 void Identities::note_doubled(const Peer& peer) {
-  note_flaw(peer, "two processes run under this name; stop one of them");
+  note_flaw(peer, doubled_flaw);
+  tell_doubled(peer);
   if (!limit("doubled " + peer.name, alarm_interval)) return;
   notice(Notice::Kind::name_doubled, "", peer.name,
          "they take turns in being heard; stop one of them, or give it a name and a directory of "
          "its own");
+}
+
+void Identities::tell_doubled(const Peer& peer) {
+  if (!limit("reject " + peer.name, notice_interval)) return;
+  parts_.sender.send_to_stranger(
+      peer.name, transport::Reject{ErrorCode::invalid_argument,
+                                   "two processes run under this node's name; stop one of them, or "
+                                   "give it a name and a directory of its own"});
 }
 
 // ---- What is told of a peer ----

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "tables.h"
 
@@ -27,7 +28,6 @@ class Identities : Part {
   void settle_cluster();
 
   // ---- What others say ----
-  std::uint64_t store_of(const Peer& peer) const { return peers_[peer].store; }
   void note_store(const Peer& peer, const transport::Introduction& theirs);
   // A hello of the peer's present process, or of one that has just answered. False: it is not to be
   // talked with.
@@ -35,7 +35,9 @@ class Identities : Part {
 
   // ---- Processes of one name ----
   void note_former(const Peer& peer, std::uint64_t incarnation) {
-    peers_[peer].former = incarnation;
+    State& state = peers_[peer];
+    state.former = incarnation;
+    state.former_store = std::exchange(state.present_store, state.store);
   }
   bool was_listened_to(const Peer& peer, std::uint64_t incarnation) const {
     return peers_[peer].former == incarnation;
@@ -43,7 +45,7 @@ class Identities : Part {
   // A message of a process that is not the one that is listened to.
   void note_rival(const Peer& peer, std::uint64_t incarnation);
   // A process that was listened to before is back: it and the present one are both alive.
-  void note_return(const Peer& peer, std::uint64_t store_between);
+  void note_return(const Peer& peer);
 
   // ---- What is told of a peer ----
   void reject(const std::string& to, ErrorCode code, std::string reason);
@@ -57,7 +59,8 @@ class Identities : Part {
     std::uint64_t store = 0;   // the disk of whichever process of this name spoke last
     bool introduced = false;   // it has heard what we say of ourselves now
     std::uint64_t former = 0;  // the process that was listened to before the present one
-    std::uint64_t rival = 0;   // another that talks to us beside it
+    std::uint64_t former_store = 0, present_store = 0;  // their disks
+    std::uint64_t rival = 0;                            // another that talks to us beside it
     Micros rival_since{0};
     Micros rival_heard{0};
     int rival_intervals = 0;   // in which it was heard since
@@ -70,6 +73,7 @@ class Identities : Part {
   void look_for_copies(const Peer& peer, const transport::Introduction& theirs);
   void take_own_disk(const Peer& peer, const std::string& reason);
   void note_doubled(const Peer& peer);
+  void tell_doubled(const Peer& peer);
 
   PerPeer<State> peers_;
   std::string former_owner_;

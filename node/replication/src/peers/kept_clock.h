@@ -42,9 +42,24 @@ class KeptClock {
     return base_ ? base_->get(replica) : 0;
   }
   bool includes(const Clock& other) const {
-    if (differences_.empty()) return (**this).includes(other);
+    if (other.size() >= large) return lacks_of(other).empty();
+    if (differences_.empty() && (**this).size() < large) return (**this).includes(other);
     return std::ranges::all_of(other,
                                [&](const auto& entry) { return entry.second <= get(entry.first); });
+  }
+  // As other.beyond(**this), and stays shared.
+  Clock lacks_of(const Clock& other) const {
+    Clock lacked;
+    const auto look_up = [&](const ReplicaId& replica, Sequence sequence) {
+      lacked.set(replica, sequence > get(replica) ? sequence : 0);
+    };
+    if (!base_ || other.size() < large) {
+      for (const auto& [replica, sequence] : other) look_up(replica, sequence);
+      return lacked;
+    }
+    lacked = other.beyond(*base_);
+    for (const auto& [replica, sequence] : differences_) look_up(replica, other.get(replica));
+    return lacked;
   }
 
   void join(const Clock& other) {
@@ -53,7 +68,7 @@ class KeptClock {
       *this = other;
       return;
     }
-    for (const auto& [replica, sequence] : other) advance({replica, sequence});
+    for (const auto& [replica, sequence] : lacks_of(other)) advance({replica, sequence});
   }
   void advance(const Dot& dot) {
     if (Clock* clock = own()) return clock->advance(dot);

@@ -11,7 +11,8 @@ namespace rejoin::node {
 
 namespace {
 // Of an overlay: how many places of peers there are before those of former ones are given away.
-constexpr std::size_t peers_kept = 32;
+constexpr std::size_t peers_kept = mesh_members_max;
+constexpr std::size_t peers_max = 4096;  // up to here members that dial in are no strangers
 }  // namespace
 
 Peers::Peers(Parts& parts, Context& context) : Part(parts, context) {
@@ -26,7 +27,7 @@ const Peer* Peers::find(const std::string& name) const {
 // ---- Who there is ----
 
 const Peer& Peers::add(const std::string& name, bool configured) {
-  if (parts_.membership.is_dynamic() && all_.size() >= peers_kept) {
+  if (parts_.membership.has_overlay() && all_.size() >= peers_kept) {
     Peer* oldest = nullptr;
     for (Peer& peer : all_) {
       const bool is_silent = now() - peer.last_message >= options().peer_timeout;
@@ -49,7 +50,9 @@ const Peer* Peers::find_or_add(const std::string& name) {
   std::size_t strangers = 0;
   Peer* oldest = nullptr;
   for (Peer& peer : all_) {
-    if (peer.configured) continue;
+    const bool has_dialled_in = !parts_.membership.has_overlay() && all_.size() < peers_max &&
+                                parts_.membership.entries().contains(peer.name);
+    if (peer.configured || has_dialled_in) continue;
     ++strangers;
     if (!peer.alive && (!oldest || peer.last_message < oldest->last_message)) oldest = &peer;
   }
@@ -61,7 +64,10 @@ const Peer* Peers::find_or_add(const std::string& name) {
     }
     return nullptr;
   }
-  return &reuse(*oldest, name);
+  // Many that come at once would push each other out before any has answered, for ever.
+  const bool is_answering =
+      oldest->challenge != 0 && now() - oldest->challenged_at < options().resend_after;
+  return is_answering ? nullptr : &reuse(*oldest, name);
 }
 
 const Peer& Peers::reuse(Peer& peer, const std::string& name) {
@@ -113,7 +119,6 @@ void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::He
   Peer& peer = own(from);
   Identities& identities = parts_.identities;
   const bool answered = hello.answer != 0 && (hello.answer == peer.challenge);
-  const std::uint64_t store_before = identities.store_of(peer);
   if (hello.self) identities.note_store(peer, *hello.self);
   if (answered) {
     peer.challenge = 0;
@@ -127,7 +132,7 @@ void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::He
   if (answered) {
     const bool is_back = options().badge && identities.was_listened_to(peer, sender);
     confirm(peer, sender);
-    if (is_back) identities.note_return(peer, store_before);
+    if (is_back) identities.note_return(peer);
   }
   const bool confirmed = sender == peer.incarnation;
   if (confirmed) parts_.sender.set_takes_pieces(peer, hello.takes_pieces);
@@ -223,6 +228,7 @@ void Peers::heard(const Peer& which) {
   peer.last_heard = now();
   peer.heard = true;
   if (peer.alive) return;
+  parts_.membership.greet(peer);
   peer.alive = true;
   peer.alive_since = now();
   peer.belongs = true;
@@ -249,7 +255,10 @@ void Peers::gone(Peer& peer) {
                      .count()) +
              " ms");
   // What it wrote under may be left out, if it is no member.
-  for (const auto& space : parts_.spaces.all()) parts_.retirement.look_soon(*space);
+  for (const auto& space : parts_.spaces.all()) {
+    parts_.retirement.look_soon(*space);
+    parts_.collection.look_soon(*space);
+  }
   parts_.neighbours.lost(peer);
 }
 
@@ -259,7 +268,7 @@ void Peers::tick(const Peer& peer) {
 }
 
 Micros Peers::probe_due(const Peer& peer) const {
-  if (!parts_.membership.is_dynamic() || !peer.alive) return never;
+  if (!parts_.membership.has_overlay() || !peer.alive) return never;
   const Micros since = parts_.idle.silent_since(peer);
   return peer.challenged_at >= since ? never : since + options().peer_timeout / 2;
 }

@@ -8,9 +8,8 @@
 //   away    a member was silent for `member_away_after`: removals do not wait for it
 #pragma once
 
+#include <boost/container/flat_map.hpp>
 #include <deque>
-#include <functional>
-#include <map>
 #include <string>
 
 #include "context.h"
@@ -85,7 +84,7 @@ class Peers : Part {
   Micros silent_at(const Peer& peer) const;  // unless it is heard before
 
   std::deque<Peer> all_;
-  std::map<std::string, std::uint32_t, std::less<>> slots_;
+  boost::container::flat_map<std::string, std::uint32_t> slots_;
   std::uint64_t incarnation_ = 0;
   std::uint64_t view_ = 0;
   Micros together_since_ = never;

@@ -352,11 +352,11 @@ Micros Outflow::deadline() const {
   return questions_.empty() ? Micros::max() : questions_.front().at + patience_;
 }
 
-void Outflow::tick(Micros now) {
+void Outflow::tick(Micros now, Micros silent_for) {
   if (now < deadline()) return;
   lose_all(little_bytes);
   window_ = window_min;
-  patience_ = std::min(2 * patience_, patience_max);
+  patience_ = std::min(2 * patience_, std::max(patience_max, silent_for / 2));
 }
 
 // What is dropped the next exchange brings, as it is by then. The answer may only be late: so

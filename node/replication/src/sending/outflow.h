@@ -59,7 +59,7 @@ class Outflow {
   // When next() or tick() has something to do, whatever comes; Micros::max() when never.
   Micros deadline() const;
   // Gives up on answers that are overdue.
-  void tick(Micros now);
+  void tick(Micros now, Micros silent_for = {});
   // The peer is silent: what is not to go on later is dropped.
   void cut();
   // It was silent for long: all.

@@ -157,7 +157,7 @@ void Sender::tick(const Peer& peer) {
     state.out.drop();
   }
   if (state.out.deadline() <= now()) {
-    state.out.tick(now());
+    state.out.tick(now(), parts_.peers.silent_for(&peer));
     let_flow(peer);
   }
 }

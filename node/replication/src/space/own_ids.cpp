@@ -27,6 +27,7 @@ void OwnIds::replace(SpaceReplica& space, const std::string& reason, Heir heir) 
   has_doubts_ |= state.in_doubt;
   parts_.retirement.tell_all(space);
   if (space.durable) parts_.log.add(space, SpaceRecord{space.name, id, context_.clock.last()});
+  if (!parts_.is_counted(space)) return;
   ++counters().replica_ids_replaced;
   notice(Notice::Kind::replica_id_changed, space.name, "",
          "writes as " + id.short_name() + " instead of " + old.short_name() +
@@ -111,9 +112,9 @@ void OwnIds::review_all() {
 
 bool OwnIds::anybody_may_hold_more(const SpaceReplica& space, bool for_good) const {
   const Membership& membership = parts_.membership;
-  if (membership.is_alone() || !options().confirm_replica_ids) return false;
-  if (membership.is_dynamic() && options().members.empty()) return true;
-  return std::ranges::any_of(membership.names(), [&](const std::string& member) {
+  if (!options().confirm_replica_ids) return false;
+  if (membership.has_overlay() && options().members.empty()) return true;
+  return std::ranges::any_of(membership.witnesses(), [&](const std::string& member) {
     return may_hold_more(space, member, for_good);
   });
 }

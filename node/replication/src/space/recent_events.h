@@ -37,6 +37,7 @@ class RecentEvents {
   void leave_out(const ReplicaId& writer);
   // Forgets every writer whose run does not end where `clock` says.
   void keep_only(const Clock& clock);
+  void drop_oldest();  // there must be one
 
   // Bytes of the events beyond `base` up to `until`; nothing when one of them is not here any more,
   // or when `base` lies inside one. O(replicas * log events).
@@ -59,7 +60,6 @@ class RecentEvents {
     std::uint64_t bytes = 0;  // of this writer's entries, ever
   };
   static std::uint64_t cost(const Event& event) { return event.encoded().size(); }
-  void drop_oldest();
   // Index in the run of the event that begins right after `sequence`; the run's size when nothing
   // does.
   std::size_t find_after(const Run& run, Sequence sequence) const;

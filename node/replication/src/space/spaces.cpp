@@ -30,6 +30,7 @@ SpaceReplica& Spaces::add(std::string name, bool durable, Document document) {
   SpaceReplica& space = *all_.back();
   by_name_.emplace(space.name, &space);
   parts_.exchange.add(space);
+  if (space.name == members_space) parts_.membership.look_again(Micros{0});
   return space;
 }
 

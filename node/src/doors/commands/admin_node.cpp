@@ -96,9 +96,9 @@ Result<json> answer_members(Runtime& runtime, JsonFields& fields) {
                    {"region", member.region},
                    {"leaf", member.leaf},
                    {"neighbour", member.neighbour},
-                   {"life", transport::life_name(member.life)}});
+                   {"life", member.is_watched ? transport::life_name(member.life) : "unknown"}});
   }
-  return json{{"members", std::move(all)}};
+  return json{{"members", runtime.options().overlay ? all : json::array()}, {"all_members", all}};
 }
 
 Result<json> answer_best_node(Runtime& runtime, JsonFields& fields) {

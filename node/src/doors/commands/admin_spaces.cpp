@@ -63,7 +63,9 @@ CommitFields commit_fields(JsonFields& fields) {
 json committed_json(Runtime& runtime, const std::string& space, const Committed& committed,
                     const CommitFields& about) {
   const Dot dot = committed.event ? committed.event->id() : Dot{};
-  json answer{{"dot", dot_json(dot)}, {"token", CausalToken(space, committed.clock).to_string()}};
+  json answer;
+  answer["dot"] = dot_json(dot);
+  answer["token"] = CausalToken(space, committed.clock).to_string();
   if (!about.safety) return answer;
   Goal safety = *about.safety;
   safety.clock = made_safe_by(dot, committed.clock);

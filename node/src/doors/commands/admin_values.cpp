@@ -32,7 +32,10 @@ json error_json(const Error& error) {
 
 json dot_json(const Dot& dot) {
   if (dot.sequence == 0) return nullptr;
-  return {{"replica", dot.replica.to_string()}, {"sequence", dot.sequence}};
+  json named;  // member by member: a list in braces makes an array of each first
+  named["replica"] = dot.replica.to_string();
+  named["sequence"] = dot.sequence;
+  return named;
 }
 
 json traffic_json(Runtime& runtime) {
@@ -111,7 +114,7 @@ Goal safety_of(JsonFields& fields) {
 std::map<std::string, SpaceOptions> spaces_of(const Runtime& runtime) {
   std::map<std::string, SpaceOptions> spaces;
   const auto core = runtime.core().read();
-  for (const std::string& name : core->spaces()) spaces[name] = *core->space_options(name);
+  for (const std::string& name : shown_spaces(*core)) spaces[name] = *core->space_options(name);
   return spaces;
 }
 

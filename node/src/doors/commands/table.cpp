@@ -74,7 +74,7 @@ std::vector<Command> make_table() {
       {"stop", {}, "", plain<answer_stop>},
       {"link", {{"peer", "text"}, {"up", "boolean"}}, "", plain<answer_link>},
       {"connect", {{"peer", "text"}, {"endpoint", "text"}}, "", plain<answer_connect>},
-      {"members", {}, "members", plain<answer_members>},
+      {"members", {}, "all_members, members", plain<answer_members>},
       {"best_node",
        {{"session", "text"}, optional("region", "text")},
        "nodes",

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 #include <nlohmann/json.hpp>
+#include <string_view>
 #include <utility>
 
 #include "rejoin/crdt/json.h"
@@ -13,6 +14,7 @@ namespace {
 const nlohmann::json null_json;
 const nlohmann::json no_defaults = nlohmann::json::object();
 constexpr std::int64_t timeout_ms_max = 24 * 3600 * 1000;
+constexpr std::size_t usual_fields_max = 8;
 
 bool is_int64(const nlohmann::json& number) {
   if (number.is_number_unsigned()) {
@@ -44,10 +46,12 @@ void JsonFields::wrong(const char* key, const char* expected) {
 
 const nlohmann::json* JsonFields::find(const char* key, bool required) {
   if (error_) return nullptr;
-  taken_.emplace_back(key);
-  const auto found = object_.find(key);
-  if (found != object_.end()) return &*found;
-  const auto otherwise = defaults_.find(key);
+  const std::string_view name = key;
+  if (const auto found = object_.find(name); found != object_.end()) {
+    taken_.reserve(usual_fields_max);
+    return taken_.emplace_back(&*found);
+  }
+  const auto otherwise = defaults_.find(name);
   if (otherwise != defaults_.end()) return &*otherwise;
   if (required) {
     fail(make_error(ErrorCode::invalid_argument, what_ + ": \"" + key + "\" is missing"));
@@ -55,7 +59,7 @@ const nlohmann::json* JsonFields::find(const char* key, bool required) {
   return nullptr;
 }
 
-bool JsonFields::has(const char* key) const { return object_.is_object() && object_.contains(key); }
+bool JsonFields::has(const char* key) const { return object_.contains(std::string_view(key)); }
 
 std::string JsonFields::string(const char* key) {
   const nlohmann::json* field = find(key, true);
@@ -149,8 +153,8 @@ const nlohmann::json& JsonFields::any(const char* key) {
 
 Status JsonFields::finish() {
   if (error_) return *error_;
-  for (const auto& [key, field] : object_.items()) {
-    if (std::find(taken_.begin(), taken_.end(), key) != taken_.end()) continue;
+  for (const auto& [key, field] : object_.get_ref<const nlohmann::json::object_t&>()) {
+    if (std::find(taken_.begin(), taken_.end(), &field) != taken_.end()) continue;
     return make_error(ErrorCode::invalid_argument, what_ + ": \"" + key + "\" is not known here");
   }
   return {};

@@ -56,7 +56,7 @@ class JsonFields {
   const nlohmann::json& object_;
   std::string what_;
   const nlohmann::json& defaults_;
-  std::vector<std::string> taken_;
+  std::vector<const nlohmann::json*> taken_;  // members of the object
   std::optional<Error> error_;
 };
 

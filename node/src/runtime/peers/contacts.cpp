@@ -15,8 +15,28 @@ constexpr std::size_t refusals_logged_max = 10;
 
 }  // namespace
 
+std::vector<std::string> shown_spaces(const Core& core) {
+  std::vector<std::string> names = core.spaces();
+  if (!core.options().overlay) std::erase(names, members_space);
+  return names;
+}
+
 Contacts::Contacts(const NodeOptions& options, Watches& watches)
     : options_(options), watches_(watches), known_(options.directory) {}
+
+Status Contacts::recall_members(Core& core, Now now) const {
+  const auto is_written = [&](const std::string& space) {
+    return !core.document(space).clock().empty();
+  };
+  if (options_.overlay || is_written(members_space) ||
+      std::ranges::none_of(core.spaces(), is_written)) {
+    return {};
+  }
+  std::vector<std::string> names = options_.members;
+  for (const auto& [name, endpoint] : options_.peers) names.push_back(name);
+  for (const auto& [name, heard_at] : known_.heard_at(now.wall_millis)) names.push_back(name);
+  return core.recall_members(names, now);
+}
 
 void Contacts::note(const std::map<std::string, std::string>& not_found,
                     const transport::KeyTroubles& keys) {
@@ -55,39 +75,28 @@ LinkTroubles Contacts::troubles(const Core& core) const {
   for (const auto& [name, key] : options_.keys) troubles.missing.insert(name);
   for (const auto& [name, endpoint] : options_.peers) troubles.missing.insert(name);
   for (const std::string& name : core.neighbours()) troubles.missing.insert(name);
-  if (!options_.overlay) {
-    for (const auto& [name, heard_at] : known_.heard_at(0)) troubles.missing.insert(name);
+  for (const MemberStatus& member : core.members()) {
+    if (member.is_watched && member.life == transport::Life::alive) {
+      troubles.missing.erase(member.name);
+    } else if (known_.heard_at(member.name, 0)) {
+      troubles.missing.insert(member.name);
+    }
   }
   troubles.missing.erase(options_.name);
-  if (options_.overlay) {
-    for (const MemberStatus& member : core.members()) {
-      if (member.life == transport::Life::alive) troubles.missing.erase(member.name);
-    }
-  } else {
-    for (const AffinityCandidate& node : core.affinity_candidates()) {
-      if (node.alive) troubles.missing.erase(node.name);
-    }
-  }
+  troubles.missing.erase(transport::any_node);
   return troubles;
 }
 
 std::vector<PeerStatus> Contacts::absent(const Core& core, Now now) const {
-  const std::uint64_t time = now.wall_millis;
   std::vector<PeerStatus> absent;
-  const auto add = [&](const std::string& name, std::optional<std::uint64_t> heard_at) {
-    if (name == options_.name) return;  // the directory was another node's
-    PeerStatus peer;
-    peer.name = name;
-    if (heard_at) peer.silent_millis = std::max<std::uint64_t>(1, time - *heard_at);
-    absent.push_back(std::move(peer));
-  };
-  if (options_.overlay) {
-    for (const MemberStatus& member : core.members()) {
-      if (member.life != transport::Life::dead) continue;
-      add(member.name, known_.heard_at(member.name, time));
-    }
-  } else {
-    for (const auto& [name, heard_at] : known_.heard_at(time)) add(name, heard_at);
+  for (const MemberStatus& member : core.members()) {
+    const std::optional<std::uint64_t> heard_at = known_.heard_at(member.name, now.wall_millis);
+    const bool is_missed =
+        member.is_watched ? member.life == transport::Life::dead : heard_at.has_value();
+    if (!is_missed) continue;
+    PeerStatus& peer = absent.emplace_back();
+    peer.name = member.name;
+    if (heard_at) peer.silent_millis = std::max<std::uint64_t>(1, now.wall_millis - *heard_at);
   }
   return absent;
 }
@@ -97,6 +106,11 @@ SpaceStatus Contacts::status_with(const Core& core, const std::string& space, No
   SpaceStatus status = core.status(space, now);
   for (PeerStatus& peer : status.peers) {
     if (peer.alive) continue;
+    const auto seed = options_.peers.find(peer.name);
+    if (options_.overlay && seed != options_.peers.end() && peer.trouble.empty() &&
+        !peer.was_heard()) {
+      peer.trouble = "nobody answers at " + seed->second + "; start it, or correct [peers]";
+    }
     for (const auto* reasons : {&not_found_, &keys_.peers}) {
       if (const auto found = reasons->find(peer.name); found != reasons->end()) {
         peer.trouble = found->second;
@@ -122,7 +136,8 @@ SpaceStatus Contacts::status(const Core& core, const std::string& space, Now now
 std::vector<SpaceStatus> Contacts::status(const Core& core, Now now) const {
   const std::vector<PeerStatus> gone = absent(core, now);
   std::vector<SpaceStatus> all;
-  for (const std::string& name : core.spaces()) all.push_back(status_with(core, name, now, gone));
+  for (const std::string& name : shown_spaces(core))
+    all.push_back(status_with(core, name, now, gone));
   return all;
 }
 

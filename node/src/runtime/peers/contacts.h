@@ -21,12 +21,17 @@ struct LinkTroubles {
   std::set<std::string> missing;
 };
 
+// Those that users are told of. The members' is among them in an overlay only.
+std::vector<std::string> shown_spaces(const Core& core);
+
 // Under the core's lock.
 class Contacts {
  public:
   Contacts(const NodeOptions& options, Watches& watches);
 
   KnownPeers& known() { return known_; }
+  // At the start, where a store has data and knows no members.
+  Status recall_members(Core& core, Now now) const;
   // What the transport says now. The log tells what is new of it.
   void note(const std::map<std::string, std::string>& not_found,
             const transport::KeyTroubles& keys);

@@ -61,31 +61,25 @@ Status PeerChanges::connect(const std::string& peer, const std::string& endpoint
 }
 
 Status PeerChanges::remove_member(const std::string& member, const std::string& author) {
-  if (!options_.overlay) return remove_peer(member);
-  const auto core = core_.move();
-  if (core.is_closing()) return make_error(ErrorCode::closed, "the node has stopped");
-  Status removed = core->remove_member(member, author, time_now());
-  if (removed) core.publish(true);
-  return removed;
-}
-
-Status PeerChanges::remove_peer(const std::string& peer) {
-  return network_.ask([this, peer](transport::ZmqTransport& transport) -> Status {
+  return network_.ask([&](transport::ZmqTransport& transport) -> Status {
     const auto core = core_.move();
-    if (options_.peers.contains(peer)) {
+    if (core.is_closing()) return make_error(ErrorCode::closed, "the node has stopped");
+    if (!options_.overlay && options_.peers.contains(member)) {
       return make_error(ErrorCode::invalid_argument,
-                        "it is in [peers] of this node; take it out there, and reload", peer);
+                        "it is in [peers] of this node; take it out there, and reload", member);
     }
-    const std::vector<std::string> dialled = core->neighbours();
-    const bool is_dialled = std::ranges::find(dialled, peer) != dialled.end();
-    if (!contacts_.known().forget(peer) && !is_dialled) {
-      return make_error(ErrorCode::invalid_argument,
-                        "it is no peer of this node, which finds no members by itself: it has no "
-                        "[overlay]",
-                        peer);
+    Status removed = core->remove_member(member, author, time_now());
+    if (removed) core.publish(true);
+    if (options_.overlay || (!removed && removed.error().code != ErrorCode::not_found))
+      return removed;
+    // One that connect() named may never have answered.
+    if (!removed && std::ranges::count(core->neighbours(), member) == 0) {
+      return make_error(ErrorCode::invalid_argument, "it is no member, and no peer of this node",
+                        member);
     }
-    transport.hang_up(peer);
-    core->remove_peer(peer);
+    contacts_.known().forget(member);
+    transport.hang_up(member);
+    core->remove_peer(member);
     return {};
   });
 }

@@ -25,7 +25,6 @@ class PeerChanges {
  private:
   Status take_up(const NodeOptions& wanted);
   void take_up_peers(transport::ZmqTransport& transport, const NodeOptions& wanted);
-  Status remove_peer(const std::string& peer);
 
   NodeOptions& options_;
   SharedCore& core_;

@@ -37,7 +37,7 @@ Status SnapshotWriter::prepare() {
   // Until it is whole nobody reads it; then it is synced at once.
   std::string sql =
       "PRAGMA locking_mode=EXCLUSIVE;PRAGMA journal_mode=OFF;PRAGMA synchronous=OFF;"
-      "PRAGMA cache_size=-16384;BEGIN IMMEDIATE;";
+      "BEGIN IMMEDIATE;";
   sql += "PRAGMA application_id=" + std::to_string(application_id) + ";";
   sql += "PRAGMA user_version=" + std::to_string(format_version) + ";";
   for (const char* table : schema) sql += std::string(table) + ";";

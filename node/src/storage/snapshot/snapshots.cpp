@@ -79,7 +79,9 @@ void DiskStore::begin_snapshot() {
   const bool beside = has_real_files(vfs_);
   const auto write = [options = options_, vfs = vfs_, until = last_, beside] {
     Status written = write_snapshot(options, vfs, until);
-    if (beside) give_back_spare_memory();
+    if (!beside) return written;
+    give_back_memory_of_thread(4 * commit_bytes(options.directory));
+    give_back_spare_memory();
     return written;
   };
   snapshot_ = std::async(

@@ -233,6 +233,17 @@ struct MemberChange {
   friend bool operator==(const MemberChange&, const MemberChange&) = default;
 };
 
+// Members leave for good all the time, and new ones join in their places, under new names. In an
+// overlay or a star; those who are asked first stay. In the end nothing may be left of the former
+// ones, or of what was removed, but the record of retired ids.
+struct Turnover {
+  Range<Duration> every{Duration(0), Duration(0)};  // mean time between two, over the whole cluster
+  Range<Duration> vacant{Duration(0), Duration(0)};  // until the next one joins there
+  std::uint64_t clock_entries_max = 0;               // of any clock meanwhile; 0: not demanded
+
+  friend bool operator==(const Turnover&, const Turnover&) = default;
+};
+
 // Protocol options by the names they have in CoreOptions; times in microseconds.
 using CoreKnobs = std::map<std::string, Range<std::uint64_t>>;
 // What `core` in a scenario may name, with the range that `buggify` draws from.
@@ -275,7 +286,7 @@ struct Scenario {
   std::optional<LivenessOptions> liveness = {};
   // Nobody knows a node that joins until then (Core::add_peer). One that leaves stays a member in
   // the eyes of the others, who wait for it before they forget removals: until
-  // CoreOptions::member_away_after. In a mesh, where who talks with whom says who the members are.
+  // CoreOptions::member_away_after. In a mesh or an overlay.
   std::vector<MemberChange> joins = {}, leaves = {};
   // Nodes that an operator has evicted from the beginning: the others do not count them among the
   // members (CoreOptions::members), so nothing waits for them.
@@ -286,6 +297,11 @@ struct Scenario {
   CoreKnobs core = {};
   std::vector<PlannedFault> planned = {};
   std::vector<RandomFault> random = {};
+  // Every node is told who the members are (CoreOptions::members). Otherwise, in an overlay, and
+  // where members change, they find out.
+  bool list_members = true;
+  std::uint64_t leaf_nodes = 0;  // of an overlay: so many after the first three cannot be dialled
+  std::optional<Turnover> turnover = {};
 
   // Errors name file, line, key and what was expected there.
   static Result<Scenario> from_toml_file(const std::string& path);

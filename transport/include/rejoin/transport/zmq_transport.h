@@ -23,6 +23,9 @@ struct CurveKeys {
   static CurveKeys generate();
 };
 
+// Stands among public keys for all nodes that have none of their own.
+inline constexpr char any_node[] = "*";
+
 // The addresses of a host, in the order in which they are to be tried. Called on a thread of its
 // own, possibly after the transport's end, and may take any time.
 using LookUp = std::function<Result<std::vector<std::string>>(const std::string& host)>;
@@ -49,7 +52,7 @@ struct ZmqOptions {
 
   // Encryption and mutual authentication (CURVE, ZeroMQ RFC 26). On when `keys` is set: every
   // connection is then encrypted, and we talk to those in `peer_public_keys` only, each under its
-  // own name. Every peer that is dialled must be among them.
+  // own name. Every peer that is dialled must be among them, unless `any_node` is.
   CurveKeys keys;
   std::map<std::string, std::string> peer_public_keys;  // name -> public key
   // Other keys that these may have as well, while they are changed.
@@ -115,6 +118,8 @@ class ZmqTransport : public Transport {
   std::set<std::string> take_disconnected();
 
   bool send(const std::string& peer, const std::string& bytes) override;
+  // As send(), to whoever was dialled and to whoever dialled in under that name: they may be two.
+  bool send_both_ways(const std::string& peer, const std::string& bytes);
   // A timeout is rounded up to whole milliseconds. One that is not positive only looks.
   std::optional<Incoming> receive(std::chrono::microseconds timeout) override;
   void wake() override;
