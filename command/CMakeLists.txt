@@ -17,7 +17,7 @@ rejoin_units(demo_units 100000 ${demo_sources})
 add_library(rejoin_demo STATIC ${demo_units} ${CMAKE_CURRENT_BINARY_DIR}/demo_sample.cpp
                                ${CMAKE_CURRENT_BINARY_DIR}/demo_page_html.cpp)
 target_include_directories(rejoin_demo PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/src)
-target_link_libraries(rejoin_demo PUBLIC rejoin::node nlohmann_json::nlohmann_json
+target_link_libraries(rejoin_demo PUBLIC rejoin::node rejoin::simulation nlohmann_json::nlohmann_json
                                   PRIVATE rejoin_page Threads::Threads)
 rejoin_compile_options(rejoin_demo)
 

@@ -1,7 +1,11 @@
 rejoin_library(simulation)
 target_link_libraries(rejoin_simulation PUBLIC rejoin::node
                       PRIVATE SQLite::SQLite3 tomlplusplus::tomlplusplus
-                              Threads::Threads)
+                              nlohmann_json::nlohmann_json Threads::Threads)
+file(READ src/plan/page.html REJOIN_PLAN_PAGE)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/plan/page.html)
+configure_file(src/plan/page_html.cpp.in ${CMAKE_CURRENT_BINARY_DIR}/plan_page_html.cpp @ONLY)
+target_sources(rejoin_simulation PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/plan_page_html.cpp)
 # Where `rejoin sim NAME` looks for what is shipped, beside the working directory.
 file(RELATIVE_PATH simulation_from_program ${CMAKE_INSTALL_FULL_BINDIR}
      ${CMAKE_INSTALL_FULL_DATADIR}/rejoin)

@@ -9,6 +9,7 @@ namespace rejoin::command {
 void add_sim_command(CLI::App& app, int& exit_code) {
   auto* command = app.add_subcommand("sim", "Run scenarios under the deterministic simulator");
   make_sim_run(*command, exit_code);
+  add_sim_plan(*command, exit_code);
   add_sim_run(*command, exit_code);
   add_sim_replay(*command, exit_code);
   add_sim_shrink(*command, exit_code);
@@ -18,6 +19,8 @@ void add_sim_command(CLI::App& app, int& exit_code) {
   command->require_subcommand(0, 1);
   command->footer(
       "Examples:\n"
+      "  rejoin sim plan clinics --page report.html       delays, bytes and losses of a "
+      "deployment\n"
       "  rejoin sim partition_heal --seed 7               one run (the same as: rejoin sim run "
       "...)\n"
       "  rejoin sim everything --seeds 1..2000            many, on all cores\n"

@@ -155,32 +155,32 @@ class DemoInputFile : public testing::Test {
 };
 
 TEST_F(DemoInputFile, plain_and_compressed_files_read_alike) {
-  EXPECT_EQ(read_text(write("a.jsonl", good)).value(), good);
-  EXPECT_EQ(read_text(write("a.jsonl.gz", compressed(good))).value(), good);
+  EXPECT_EQ(read_sessions_text(write("a.jsonl", good)).value(), good);
+  EXPECT_EQ(read_sessions_text(write("a.jsonl.gz", compressed(good))).value(), good);
 }
 
 TEST_F(DemoInputFile, a_missing_or_empty_file_or_a_folder_is_an_error_that_names_it) {
-  const auto missing = read_text((folder_ / "none").string());
+  const auto missing = read_sessions_text((folder_ / "none").string());
   ASSERT_FALSE(missing.ok());
   EXPECT_EQ(missing.error().code, ErrorCode::not_found);
   EXPECT_THAT(missing.error().to_string(), HasSubstr("none"));
-  const auto empty = read_text(write("empty", " \n\n"));
+  const auto empty = read_sessions_text(write("empty", " \n\n"));
   ASSERT_FALSE(empty.ok());
   EXPECT_EQ(empty.error().code, ErrorCode::malformed);
   EXPECT_THAT(empty.error().to_string(), HasSubstr("empty"));
-  EXPECT_FALSE(read_text(folder_.string()).ok());
+  EXPECT_FALSE(read_sessions_text(folder_.string()).ok());
 }
 
 TEST_F(DemoInputFile, a_damaged_or_truncated_compressed_file_is_an_error) {
   std::string text;
   for (int i = 0; i < 10'000; ++i) text += std::to_string(i * 7919);
   const std::string whole = compressed(text);
-  const auto truncated = read_text(write("t.gz", whole.substr(0, whole.size() / 2)));
+  const auto truncated = read_sessions_text(write("t.gz", whole.substr(0, whole.size() / 2)));
   ASSERT_FALSE(truncated.ok());
   EXPECT_EQ(truncated.error().code, ErrorCode::malformed);
   std::string flipped = whole;
   flipped[flipped.size() - 6] ^= 1;  // in the checksum
-  const auto damaged = read_text(write("f.gz", flipped));
+  const auto damaged = read_sessions_text(write("f.gz", flipped));
   ASSERT_FALSE(damaged.ok());
   EXPECT_EQ(damaged.error().code, ErrorCode::malformed);
 }

@@ -90,7 +90,7 @@ class RecordedSessions : public testing::Test {
  protected:
   void SetUp() override {
     REJOIN_SKIP_WITHOUT(recorded_sessions());
-    const std::string text = must(demo::read_text(recorded_sessions()));
+    const std::string text = must(demo::read_sessions_text(recorded_sessions()));
     sessions_ = must(demo::parse_sessions(text, recorded_sessions(), 200));
     ASSERT_THAT(sessions_, SizeIs(200));
     for (std::size_t i = 0; i < regions_.size(); ++i) {

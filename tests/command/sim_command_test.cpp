@@ -49,6 +49,44 @@ TEST_F(SimCommandTest, list_names_every_shipped_scenario_and_what_it_is_about) {
   EXPECT_THAT(listed.out, HasSubstr("Wall clocks that are hours apart"));
 }
 
+TEST_F(SimCommandTest, a_new_deployment_is_planned_in_every_form) {
+  ASSERT_EQ(run({"sim", "new", "--deployment", path("my.toml")}).exit_code, 0);
+  const Finished planned = run({"sim", "plan", path("my.toml"), "--page", path("r.html"), "--json",
+                                path("r.json"), "--csv", path("r")});
+  EXPECT_EQ(planned.exit_code, 0) << planned.out << planned.err;
+  EXPECT_THAT(planned.out, HasSubstr("clinic1 lost"));
+  EXPECT_THAT(text_of("r.html"), HasSubstr("clinic1 lost"));
+  EXPECT_EQ(json::parse(text_of("r.json")).at("ok"), true);
+  EXPECT_THAT(text_of("r/losses.csv"), HasSubstr("\n1,clinic1,36000,"));
+  EXPECT_EQ(run({"sim", "plan", file("no.toml", "[[goal]]\nbytes_a_day = 1")}).exit_code, 1);
+}
+
+TEST_F(SimCommandTest, a_run_names_what_a_lost_disk_took_and_is_replayed_without_a_seed) {
+  const std::string lost = file("lost.toml", R"(
+    nodes = ["shop", "cloud"]
+    fault = [{ kind = "partition", nodes = ["shop"], at = "5s", lasts = "50s" },
+             { kind = "disk_loss", nodes = ["shop"], at = "50s", lasts = "1s" }])");
+  const Finished ran = run({"sim", lost});
+  EXPECT_THAT(ran.out, HasSubstr("at 00:00:50 shop lost "));
+  EXPECT_THAT(run({"sim", "replay", lost}).out,
+              HasSubstr(ran.out.substr(ran.out.rfind("agree on"))));
+}
+
+TEST_F(SimCommandTest, a_file_that_cannot_be_written_is_said_before_the_run) {
+  for (std::vector<std::string> words :
+       std::vector<std::vector<std::string>>{{"sim", "run", "star", "--json"},
+                                             {"sim", "replay", "star", "--story"},
+                                             {"sim", "plan", "star", "--page"},
+                                             {"sim", "compare", "clinics", "--csv"},
+                                             {"sim", "shrink", "star", "--seed", "1", "--out"},
+                                             {"sim", "explore", "two_writes", "--json"}}) {
+    words.push_back(path("no/such"));
+    const Finished refused = run(words);
+    EXPECT_EQ(refused.out, "") << words[1];
+    EXPECT_THAT(refused.err, HasSubstr("cannot be written"));
+  }
+}
+
 TEST_F(SimCommandTest, new_writes_a_scenario_that_runs_and_overwrites_nothing) {
   const Finished made = run({"sim", "new", path("my.toml")});
   ASSERT_EQ(made.exit_code, 0) << made.err;
@@ -188,7 +226,7 @@ TEST_F(SimCommandTest, wrong_usage_is_said_so) {
       {{"sim", "run", "lossy_mesh", "--seeds", "1..2", "--trace", "t"}, "single --seed"},
       {{"sim", "shrink", "lossy_mesh"}, "--seed"},
       {{"sim", "shrink", "lossy_mesh", "--seed", "1", "--budget", "soon"}, "--budget"},
-      {{"sim", "replay", "lossy_mesh"}, "carries no seed"}};
+      {{"sim", "replay", "lossy_mesh", "--story", "s", "--from", "9h"}, "within the duration"}};
   for (const auto& [arguments, word] : wrong) {
     const Finished ran = run(arguments);
     EXPECT_EQ(ran.exit_code, 2) << word;

@@ -36,6 +36,16 @@ TEST(Config, a_name_is_enough_and_everything_else_has_the_documented_default) {
   EXPECT_TRUE(options->peers.empty() && options->members.empty() && options->spaces.empty());
 }
 
+TEST(Config, peers_never_count_as_dead_between_two_exchanges) {
+  EXPECT_TRUE(
+      refusal("name = 'a'\nexchange_interval_ms = 30000\npeer_timeout_ms = 5000")
+          .starts_with("node.toml:2: exchange_interval_ms: is longer than peer_timeout_ms"));
+  EXPECT_EQ(NodeOptions::from_toml("name = 'a'\nexchange_interval_ms = 30000")->peer_timeout,
+            std::chrono::seconds(150));
+  EXPECT_EQ(NodeOptions::from_toml("name = 'a'\npeer_timeout_ms = 500")->exchange_interval,
+            std::chrono::milliseconds(100));
+}
+
 TEST(Config, all_links_may_be_metered_or_single_ones) {
   auto options = NodeOptions::from_toml(R"(
     name = "a"

@@ -153,6 +153,8 @@ TEST(OwnWorkload, has_a_main_of_its_own) {
                failing),
       0);
   EXPECT_EQ(run_main({out.c_str()}, failing), 1);
+  EXPECT_EQ(run_main({"plan", file.c_str(), "--json", out.c_str()}, passing), 0);
+  EXPECT_EQ(run_main({"compare", file.c_str(), file.c_str()}, failing), 1);
   EXPECT_EQ(run_main({"--help"}, failing), 0);
   EXPECT_EQ(run_main({}, failing), 2);
   EXPECT_EQ(run_main({file.c_str(), "--sed", "3"}, failing), 2);

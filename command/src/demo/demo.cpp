@@ -396,7 +396,7 @@ Result<std::vector<InputSession>> read_input(const DemoOptions& options) {
   const std::size_t sessions_max =
       options.sessions_max == 0 ? std::numeric_limits<std::size_t>::max() : options.sessions_max;
   if (options.input.empty()) return parse_sessions(sample_text(), "the sample", sessions_max);
-  const auto text = read_text(options.input);
+  const auto text = read_sessions_text(options.input);
   if (!text) return text.error();
   return parse_sessions(*text, options.input, sessions_max);
 }

@@ -123,6 +123,7 @@ int explore(const ExploreArguments& arguments) {
   if (arguments.scope.empty()) return list_scopes();
   auto scope = simulation::find_scope(arguments.scope);
   if (!scope.ok()) return fail(scope.error());
+  if (!can_write(arguments.json)) return exit_failed;
   const auto bound = [](std::int64_t value, std::uint64_t& of) {
     if (value >= 0) of = static_cast<std::uint64_t>(value);
   };

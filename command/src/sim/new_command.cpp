@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "rejoin/node/text_file.h"
 #include "sim/sim.h"
 
 namespace rejoin::command {
@@ -62,26 +63,37 @@ every = "10s"
 lasts = ["500ms", "5s"]
 )toml";
 
+Result<std::string> deployment_starter() {
+  const auto shipped = simulation::find_scenario("clinics");
+  if (!shipped.ok()) return shipped.error();
+  return node::read_text(shipped->source);
+}
+
 }  // namespace
 
 void add_sim_new(CLI::App& sim, int& exit_code) {
   auto* command = sim.add_subcommand("new", "Write a commented scenario to begin with");
   const auto path = std::make_shared<std::string>();
   command->add_option("file", *path, "where to (default: stdout); must not exist yet");
+  auto* deployment =
+      command->add_flag("--deployment")->description("places, links, agents and goals, to plan");
   command->footer(
-      "Example:\n"
-      "  rejoin sim new my.toml && rejoin sim run my.toml --seeds 1..100");
-  command->callback([path, &exit_code] {
-    if (path->empty()) {
-      std::fputs(starter, stdout);
-      return;
-    }
+      "Examples:\n"
+      "  rejoin sim new my.toml && rejoin sim run my.toml --seeds 1..100\n"
+      "  rejoin sim new --deployment my.toml && rejoin sim plan my.toml");
+  command->callback([path, deployment, &exit_code] {
+    const bool plans = deployment->count() > 0;
+    const Result<std::string> text = plans ? deployment_starter() : std::string(starter);
     std::error_code ignored;
-    if (std::filesystem::exists(*path, ignored)) {
+    if (!text.ok()) {
+      exit_code = fail(text.error());
+    } else if (path->empty()) {
+      std::fputs(text->c_str(), stdout);
+    } else if (std::filesystem::exists(*path, ignored)) {
       exit_code = fail(*path + " exists already; name a file that does not");
-    } else if (write_file(*path, starter)) {
-      std::printf("wrote %s; run it with: rejoin sim run %s --seeds 1..100\n", path->c_str(),
-                  path->c_str());
+    } else if (write_file(*path, *text)) {
+      const std::string next = plans ? "plan " + *path : "run " + *path + " --seeds 1..100";
+      std::printf("wrote %s; run it with: rejoin sim %s\n", path->c_str(), next.c_str());
     } else {
       exit_code = exit_failed;
     }

@@ -19,6 +19,7 @@ struct ReplayArguments {
   std::string file;
   std::string seed;
   std::string story;
+  std::string from;
 };
 
 // The number of the first line in which the two differ; 0 when they are equal.
@@ -63,14 +64,19 @@ int replay(const ReplayArguments& arguments) {
     scenario = *std::move(found);
   }
   if (!arguments.seed.empty()) scenario.seed = parse_seed(arguments.seed);
-  if (!scenario.seed) {
-    throw CLI::ValidationError(arguments.file + " carries no seed; name one with --seed");
+  if (!scenario.seed) scenario.seed = 1;
+  const auto from = simulation::parse_duration(arguments.from);
+  if (!arguments.from.empty() && (!from || *from > scenario.duration)) {
+    throw CLI::ValidationError("--from: expected a time within the duration, such as 90s or 9h");
   }
+  if (!can_write(arguments.story)) return exit_failed;
 
   std::ostringstream lines;
   simulation::RunOptions options;
   options.seed = *scenario.seed;
   if (is_trace) options.trace = &lines;
+  Story story(from);
+  if (!arguments.story.empty()) story.record(options);
   remember_run(replay_command(scenario, options.seed));
   const RunResult result = simulation::run_apart(scenario, options);
   if (is_trace && arguments.seed.empty()) {
@@ -81,7 +87,8 @@ int replay(const ReplayArguments& arguments) {
     std::printf("the run is the same, to the last byte of its trace\n");
   }
   const int exit_code = conclude(scenario, result);
-  if (!arguments.story.empty() && !write_story(scenario, arguments.story)) return exit_failed;
+  if (!arguments.story.empty() && !story.write(scenario, result, arguments.story))
+    return exit_failed;
   return exit_code;
 }
 
@@ -92,9 +99,14 @@ void add_sim_replay(CLI::App& sim, int& exit_code) {
   const auto arguments = std::make_shared<ReplayArguments>();
   command->add_option("file", arguments->file, "what shrink or --trace wrote, or a scenario")
       ->required();
-  command->add_option("--seed", arguments->seed, "another seed than the file's");
-  command->add_option("--story", arguments->story,
-                      "write what happens, in words and as a picture, to this HTML file");
+  command->add_option("--seed", arguments->seed, "this seed (default: the file's own, or 1)");
+  auto* story =
+      command->add_option("--story", arguments->story,
+                          "write what happens, in words and as a picture, to this HTML file");
+  command
+      ->add_option("--from", arguments->from,
+                   "of a long run: tell the part from this time on, such as 9h (default: the end)")
+      ->needs(story);
   command->footer(
       "A trace is compared with what happens now, byte by byte. A file of another format, in "
       "which\n"

@@ -7,6 +7,7 @@
 #include <iostream>
 #include <memory>
 
+#include "rejoin/simulation/console.h"
 #include "rejoin/simulation/coverage.h"
 #include "rejoin/simulation/trace_file.h"
 #include "sim/sim.h"
@@ -36,15 +37,9 @@ CampaignOptions parse_seeds(const RunArguments& arguments, const Scenario& scena
         arguments.seed.empty() ? scenario.seed.value_or(1) : parse_seed(arguments.seed);
     return campaign;
   }
-  const auto dots = arguments.seeds.find("..");
-  if (dots == std::string::npos) {
-    throw CLI::ValidationError("--seeds: expected FIRST..LAST, such as 1..2000");
-  }
-  campaign.first_seed = parse_seed(arguments.seeds.substr(0, dots));
-  campaign.last_seed = parse_seed(arguments.seeds.substr(dots + 2));
-  if (campaign.last_seed < campaign.first_seed) {
-    throw CLI::ValidationError("--seeds: the last seed comes before the first");
-  }
+  const auto seeds = parse_seed_range(arguments.seeds);
+  campaign.first_seed = seeds.low;
+  campaign.last_seed = seeds.high;
   if (campaign.last_seed - campaign.first_seed >= 1'000'000'000) {
     throw CLI::ValidationError("--seeds: at most 1000000000 seeds in one campaign");
   }
@@ -118,7 +113,11 @@ int run_one(const Scenario& scenario, std::uint64_t seed, const RunArguments& ar
   remember_run(replay_command(scenario, seed));
   const auto began = std::chrono::steady_clock::now();
   CampaignResult one;
-  one.total = simulation::run(scenario, options);
+  {
+    simulation::RunProgress progress;
+    options.progress = [&](auto now) { progress.show(1.0 * now / scenario.duration); };
+    one.total = simulation::run(scenario, options);
+  }
   if (!arguments.trace.empty() && !trace.flush()) {
     return fail("the trace is not complete: writing to " + arguments.trace + " failed");
   }
@@ -152,6 +151,7 @@ int run(const RunArguments& arguments) {
   const auto scenario = simulation::find_scenario(arguments.scenario);
   if (!scenario.ok()) return fail(scenario.error());
   const CampaignOptions campaign = parse_seeds(arguments, *scenario);
+  if (!can_write(arguments.json)) return exit_failed;
   if (campaign.first_seed == campaign.last_seed) {
     return run_one(*scenario, campaign.first_seed, arguments);
   }

@@ -57,6 +57,7 @@ int shrink(const ShrinkArguments& arguments) {
   const std::uint64_t seed = arguments.seed.empty() ? *scenario->seed : parse_seed(arguments.seed);
   const std::string out =
       arguments.out.empty() ? scenario->name + '-' + std::to_string(seed) + ".toml" : arguments.out;
+  if (!can_write(out) || !can_write(arguments.story)) return exit_failed;
 
   simulation::ShrinkOptions options;
   options.budget = std::chrono::milliseconds(arguments.budget_millis);
@@ -81,8 +82,12 @@ int shrink(const ShrinkArguments& arguments) {
       shrunk->scenario.planned.size(), result.client_steps.size(),
       seconds(result.failed_at).c_str(), result.failure.c_str(),
       std::string(meaning(*result.promise)).c_str(), out.c_str());
-  const bool told = arguments.story.empty() || write_story(shrunk->scenario, arguments.story);
-  return told ? exit_done : exit_failed;
+  if (arguments.story.empty()) return exit_done;
+  Story story;
+  simulation::RunOptions again{.seed = *shrunk->scenario.seed};
+  story.record(again);
+  const auto told = simulation::run_apart(shrunk->scenario, again);
+  return story.write(shrunk->scenario, told, arguments.story) ? exit_done : exit_failed;
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include <iostream>
 
 #include "rejoin/node/replace_file.h"
+#include "rejoin/simulation/console.h"
 
 namespace rejoin::command {
 
@@ -35,6 +36,19 @@ std::uint64_t parse_seed(const std::string& text) {
   return seed;
 }
 
+simulation::Range<std::uint64_t> parse_seed_range(const std::string& text) {
+  const auto dots = text.find("..");
+  if (dots == std::string::npos) {
+    throw CLI::ValidationError("--seeds: expected FIRST..LAST, such as 1..20");
+  }
+  const simulation::Range<std::uint64_t> seeds{parse_seed(text.substr(0, dots)),
+                                               parse_seed(text.substr(dots + 2))};
+  if (seeds.high < seeds.low) {
+    throw CLI::ValidationError("--seeds: the last seed comes before the first");
+  }
+  return seeds;
+}
+
 void remember_run(const std::string& command) {
   std::snprintf(replay_hint, sizeof replay_hint,
                 "\nrejoin: the process broke down in this run: %s\n", command.c_str());
@@ -53,6 +67,12 @@ void report_failure(const simulation::Scenario& scenario, const simulation::RunR
   std::cerr << "seed " << result.seed << " failed at " << seconds(result.failed_at) << ": "
             << result.failure << "\n  broken: " << meaning(*result.promise)
             << "\n  again:  " << replay_command(scenario, result.seed) << '\n';
+}
+
+bool can_write(const std::string& path) {
+  const Status writable = simulation::check_writable(path);
+  if (!writable) fail(writable.error());
+  return writable.ok();
 }
 
 bool write_file(const std::string& path, const std::string& text) {

@@ -14,6 +14,7 @@ namespace rejoin::command {
 // All runs passed, but what the scenario expects was not reached.
 inline constexpr int exit_not_reached = 3;
 
+void add_sim_plan(CLI::App& sim, int& exit_code);  // and compare
 void add_sim_run(CLI::App& sim, int& exit_code);
 void add_sim_replay(CLI::App& sim, int& exit_code);
 void add_sim_shrink(CLI::App& sim, int& exit_code);
@@ -25,6 +26,7 @@ void make_sim_run(CLI::App& command, int& exit_code);
 
 // Throws CLI::ValidationError for what is no seed.
 std::uint64_t parse_seed(const std::string& text);
+simulation::Range<std::uint64_t> parse_seed_range(const std::string& text);  // "FIRST..LAST"
 
 // An assertion of the kernel ends the process: from now on the process says first that `command`
 // runs it again.
@@ -43,9 +45,23 @@ std::string summary_as_json(const simulation::Scenario& scenario,
                             const simulation::CampaignResult& result,
                             std::chrono::steady_clock::duration took);
 
-// Runs `scenario`, which carries its seed, and writes its story as a page. False, and a message on
-// stderr, when it cannot be written.
-bool write_story(const simulation::Scenario& scenario, const std::string& path);
+// The story of one run, as a page.
+class Story {
+ public:
+  // Of a long run it tells the part from this time on; without one, the end.
+  explicit Story(std::optional<simulation::Duration> from = {}) : from_(from) {}
+  void record(simulation::RunOptions& options);  // for run_apart()
+  // False, and a message on stderr, when it cannot be written.
+  bool write(const simulation::Scenario& scenario, const simulation::RunResult& result,
+             const std::string& path) const;
+
+ private:
+  std::optional<simulation::Duration> from_;
+  simulation::Recording recording_;
+};
+
+// Before a run: false, and a message on stderr, when the file could not be written. True for "".
+bool can_write(const std::string& path);
 
 // False, and a message on stderr, when the file cannot be written whole.
 bool write_file(const std::string& path, const std::string& text);

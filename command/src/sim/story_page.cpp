@@ -16,7 +16,7 @@ using simulation::Duration;
 using simulation::Recording;
 using simulation::RunResult;
 
-// More than this of the end of a run is not drawn.
+// More than this of a run is not drawn.
 constexpr std::size_t messages_max = 30'000;
 
 constexpr std::string_view style = R"css(
@@ -92,19 +92,16 @@ json data_of(const simulation::Scenario& scenario, const Recording& recording,
   json data;
   data["nodes"] = recording.nodes;
   data["paths"] = recording.paths;
-  data["ended"] = recording.ended.count();
+  data["ended"] = recording.part_to.count();
   data["failed"] = result.ok ? json() : json(result.failed_at.count());
   data["scenario"] = scenario.to_toml();
 
-  const std::size_t skipped =
-      recording.messages.size() - std::min(recording.messages.size(), messages_max);
-  const Duration from = skipped == 0 ? Duration(0) : recording.messages[skipped].sent;
+  const Duration from = recording.part_from;
   data["from"] = from.count();
 
   std::vector<std::string> kinds;
   data["messages"] = json::array();
-  for (std::size_t i = skipped; i < recording.messages.size(); ++i) {
-    const Recording::Message& message = recording.messages[i];
+  for (const Recording::Message& message : recording.messages) {
     const auto known = std::find(kinds.begin(), kinds.end(), message.kind);
     const auto kind = static_cast<std::size_t>(known - kinds.begin());
     if (known == kinds.end()) kinds.emplace_back(message.kind);
@@ -114,9 +111,8 @@ json data_of(const simulation::Scenario& scenario, const Recording& recording,
   data["marks"] = json::array();
   for (const auto& mark : recording.marks) {
     if (mark.at < from) continue;
-    const auto cause = mark.cause - static_cast<std::ptrdiff_t>(skipped);
     data["marks"].push_back({to_string(mark.kind), mark.node, mark.at.count(), mark.text,
-                             mark.paths, mark.readings, std::max<std::ptrdiff_t>(cause, -1)});
+                             mark.paths, mark.readings, mark.cause});
   }
   data["spans"] = json::array();
   for (const auto& span : recording.spans) {
@@ -144,6 +140,12 @@ std::string verdict(const RunResult& result) {
          escaped(result.failure) + '.';
 }
 
+std::string part_told(const Recording& recording) {
+  if (recording.part_from == Duration(0) && recording.part_to == recording.ended) return "";
+  return " It tells all faults, and the messages from " + seconds(recording.part_from) + " to " +
+         seconds(recording.part_to) + "; replay --from TIME tells others.";
+}
+
 }  // namespace
 
 std::string story_page(const simulation::Scenario& scenario, const Recording& recording,
@@ -151,20 +153,22 @@ std::string story_page(const simulation::Scenario& scenario, const Recording& re
   const std::string title = scenario.name + ", seed " + std::to_string(result.seed);
   std::string page = page_head("Rejoin: " + title, style);
   page += "<body>\n<header><h1>" + escaped(title) + "</h1><p id=\"verdict\">" + verdict(result) +
-          "</p></header>\n" +
+          part_told(recording) + "</p></header>\n" +
           data_element(data_of(scenario, recording, result)
                            .dump(-1, ' ', false, json::error_handler_t::replace));
   return page.append(story_html()).append("</body></html>\n");
 }
 
-bool write_story(const simulation::Scenario& scenario, const std::string& path) {
-  Recording recording;
-  simulation::RunOptions options;
-  options.seed = scenario.seed.value();
-  options.recording = &recording;
-  const RunResult result = simulation::run_apart(scenario, options);
-  if (!write_file(path, story_page(scenario, recording, result))) return false;
+void Story::record(simulation::RunOptions& options) {
+  options.recording = &recording_;
+  options.recorded = {from_, messages_max};
+}
+
+bool Story::write(const simulation::Scenario& scenario, const RunResult& result,
+                  const std::string& path) const {
+  if (!write_file(path, story_page(scenario, recording_, result))) return false;
   std::printf("  story:  %s\n", path.c_str());
+  if (const auto part = part_told(recording_); !part.empty()) std::printf(" %s\n", part.c_str());
   return true;
 }
 

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "rejoin/node/plain_text.h"
 #include "rejoin/simulation/coverage.h"
 #include "sim/sim.h"
 
@@ -46,6 +47,10 @@ void print_summary(const CampaignResult& result, std::chrono::steady_clock::dura
     }
   }
   if (!never.empty()) std::printf("never reached: %s\n", never.c_str());
+  for (const simulation::Loss& loss : total.losses) {
+    if (loss.acknowledged == 0) continue;
+    std::printf("lost, which breaks no promise: %s\n", node::plain_text(to_string(loss)).c_str());
+  }
 }
 
 std::string summary_as_json(const simulation::Scenario& scenario, const CampaignResult& result,

@@ -342,6 +342,22 @@ void read_carried(TableReader& top, Parsing& parsing, NodeOptions& options) {
   });
 }
 
+// Of the two, the one that a file leaves out follows the other where its default will not do.
+void fit_timeout_to_exchanges(TableReader& top, const toml::table& table, NodeOptions& options) {
+  constexpr auto intervals = defaults::peer_timeout / defaults::exchange_interval;
+  if (options.exchange_interval <= options.peer_timeout) return;
+  if (!table.contains("peer_timeout_ms")) {
+    options.peer_timeout = intervals * options.exchange_interval;
+  } else if (const toml::node* interval = table.get("exchange_interval_ms")) {
+    top.fail(interval->source(), "exchange_interval_ms",
+             "is longer than peer_timeout_ms, so peers would count as dead between two exchanges, "
+             "and new writes would not be pushed to them; leave one of the two out");
+  } else {
+    options.exchange_interval =
+        std::max(options.peer_timeout / intervals, std::chrono::milliseconds(1));
+  }
+}
+
 }  // namespace
 
 std::string NodeOptions::admin_socket_path() const {
@@ -369,6 +385,7 @@ Result<NodeOptions> NodeOptions::from_toml(std::string_view text, const std::str
   top.strings("members", options.members);
   top.milliseconds("exchange_interval_ms", options.exchange_interval);
   top.milliseconds("peer_timeout_ms", options.peer_timeout);
+  fit_timeout_to_exchanges(top, table, options);
   top.milliseconds("idle_interval_ms", options.idle_interval);
   top.boolean("metered", options.metered);
   top.milliseconds("member_away_after_ms", options.member_away_after, absence_ms_max);

@@ -25,6 +25,7 @@ class CertificateChecker {
   }
   // Forgets all: a node lost writes, and its dots may be used again.
   void forget() { seen_.clear(); }
+  std::size_t size() const { return seen_.size(); }
 
  private:
   struct Seen {

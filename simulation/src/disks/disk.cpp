@@ -89,6 +89,12 @@ std::optional<std::size_t> ModelDisk::bytes_of(const std::string& space) const {
   return bytes;
 }
 
+std::size_t ModelDisk::bytes() const {
+  std::size_t all = 0;
+  for (const auto& [name, kept] : spaces_) all += bytes_of(name).value_or(0);
+  return all;
+}
+
 void ModelDisk::wipe() {
   Disk::wipe();
   spaces_.clear();

@@ -47,6 +47,7 @@ class Disk : public node::Storage {
   virtual void copy(const Disk&) {}
   // What a space takes; nothing where that cannot be told.
   virtual std::optional<std::size_t> bytes_of(const std::string&) const { return std::nullopt; }
+  virtual std::size_t bytes() const = 0;  // of all
   // Turns a bit of what is stored, if there is anything.
   virtual void flip_bit() = 0;
   // A bit was turned since the store was last found to be whole.
@@ -90,6 +91,7 @@ class ModelDisk : public Disk {
   bool is_copyable() const override { return !damaged_ && !unsynced_; }
   void copy(const Disk& other) override;
   std::optional<std::size_t> bytes_of(const std::string& space) const override;
+  std::size_t bytes() const override;
   void flip_bit() override { damaged_ = !spaces_.empty(); }
   bool empty() const { return spaces_.empty(); }
 

@@ -22,6 +22,7 @@ class SqliteDisk : public Disk {
   Left crash(const node::PersistBatch* under_way) override;
   Result<std::vector<node::StoredSpace>> look() override;
   void wipe() override;
+  std::size_t bytes() const override { return vfs_.used(); }
   void flip_bit() override;
 
  private:

@@ -17,9 +17,13 @@ constexpr Duration stalled_max = std::chrono::seconds(10);
 // behind what is under way.
 constexpr Duration heartbeat_interval = std::chrono::seconds(2);
 constexpr Duration heartbeat_timeout = 3 * heartbeat_interval;
+// Without them: for so long TCP repeats what is not acknowledged.
+constexpr Duration undelivered_max = std::chrono::seconds(8);
+constexpr Duration dial_pause_max = std::chrono::seconds(4);  // while nobody answers
+constexpr Duration within_a_place{500};
 constexpr Duration reconnect_after = std::chrono::milliseconds(50);
 // TCP's handshake and ZeroMQ's: so many ways, and so many bytes each way.
-constexpr int handshake_ways = 4;
+constexpr int handshake_ways = 4, handshake_ways_with_keys = 10;
 constexpr std::uint64_t handshake_bytes = 200;
 // ZeroMQ's high-water mark. Bytes are bounded by NetworkOptions::queue_bytes.
 constexpr std::size_t waiting_messages_max = 1'000;
@@ -109,18 +113,22 @@ Range<Duration> Network::median_delay(NodeIndex from, NodeIndex to) const {
   if (const auto stated = stated_.find(index_of(from, to)); stated != stated_.end()) {
     if (stated->second.delay) return *stated->second.delay;
   }
+  if (real_ && real_->radios.are_in_one_place(from, to)) return Range<Duration>::of(within_a_place);
+  const auto by_radio = real_ ? real_->radios.delay(from, to) : std::nullopt;
   const auto region_from = options_.region.find(names_[from]);
   const auto region_to = options_.region.find(names_[to]);
   if (region_from == options_.region.end() || region_to == options_.region.end()) {
-    return options_.delay;
+    return by_radio ? Range<Duration>::of(*by_radio) : options_.delay;
   }
   return Range<Duration>::of(
+      by_radio.value_or(Duration(0)) +
       options_.regions.content->one_way(region_from->second, region_to->second));
 }
 
 void Network::calm() {
   calm_ = true;
   slow_ = loss_ = duplicate_ = reorder_ = corrupt_ = Share{0};
+  if (real_) return;
   // Connections that stalled are made anew: nobody waits behind a message from before, and what is
   // still under way on them after a while is lost. (The queue of a recorded link stays.)
   for (auto& of_sender : links_) {
@@ -139,7 +147,14 @@ void Network::end_drip(NodeIndex from, NodeIndex to) {
   if (--link(from, to).drips == 0) reconnect(from, to);
 }
 
-void Network::reconnect(NodeIndex from, NodeIndex to) {
+void Network::unblock(NodeIndex from, NodeIndex to) {
+  if (--blocked_[from][to] > 0) return;
+  if (!real_) return reconnect(from, to);
+  Random random = Luck(random_of(from, to)).at(queue_.now());
+  reconnect(from, to, Duration(random.between_signed(0, dial_pause_max.count())));
+}
+
+void Network::reconnect(NodeIndex from, NodeIndex to, Duration dialled_after) {
   for (const auto& [a, b] : {std::pair(from, to), std::pair(to, from)}) {
     const auto found = links_[a].find(b);
     if (found == links_[a].end()) continue;  // they have never talked
@@ -148,18 +163,29 @@ void Network::reconnect(NodeIndex from, NodeIndex to) {
     const Duration greeting(
         rate == 0 ? 0 : static_cast<std::int64_t>(handshake_bytes * 1'000'000 / rate));
     ++line.connection;
-    line.connected_at = queue_.now() + reconnect_after + handshake_ways * line.median + greeting;
+    const int ways = real_ ? handshake_ways_with_keys : handshake_ways;
+    line.connected_at =
+        queue_.now() + dialled_after + reconnect_after + ways * line.median + greeting;
     line.free_at = line.last_arrival = queue_.now();
     line.waiting.clear();
+    if (!real_) continue;
+    line.tcp.reset();
+    real_->traffic.disconnected({a, b});
+    queue_.at(line.connected_at, [this, node = a, peer = b] {
+      if (!blocked(peer, node)) real_->lost_connection(node, peer);
+    });
   }
 }
 
 void Network::miss_heartbeats(NodeIndex from, NodeIndex to, Duration since, Duration until) {
   const Link& line = link(from, to);
   const auto heartbeats = (since - line.connected_at) / heartbeat_interval + 1;
-  const Duration cut_at = line.connected_at + heartbeats * heartbeat_interval + heartbeat_timeout;
-  if (until <= cut_at) return;
-  queue_.at(cut_at, [this, from, to, connection = line.connection] {
+  const Duration given_up = line.connected_at + heartbeats * heartbeat_interval + heartbeat_timeout;
+  if (until > given_up) cut_at(given_up, from, to);
+}
+
+void Network::cut_at(Duration time, NodeIndex from, NodeIndex to) {
+  queue_.at(time, [this, from, to, connection = link(from, to).connection] {
     if (connection != link(from, to).connection) return;
     if (trace_.enabled()) {
       trace_.line(queue_.now(), "silent " + names_[from] + '>' + names_[to] + ", reconnects");
@@ -198,6 +224,38 @@ std::optional<Duration> Network::departure(Link& link, std::uint64_t bytes) cons
   return link.free_at;
 }
 
+std::optional<Duration> Network::stall(NodeIndex from, NodeIndex to, Duration time) {
+  const Link& line = link(from, to);
+  const auto of_radios = real_->radios.stall(from, to, time);
+  if (line.recording == nullptr || (calm_ && !line.stays)) return of_radios;
+  return std::max(of_radios.value_or(Duration(0)), line.recording->stall(time));
+}
+
+std::optional<Duration> Network::real_departure(NodeIndex from, NodeIndex to, std::uint64_t bytes) {
+  const Duration now = queue_.now(), none{0};
+  Link& line = link(from, to);
+  const auto queue_up = [&](std::uint64_t some) {
+    const auto on_link = departure(line, some), by_radio = real_->radios.pass(from, to, some, now);
+    return on_link && by_radio ? std::max(on_link, by_radio) : std::nullopt;
+  };
+  const auto departs = queue_up(Traffic::on_the_wire(bytes));
+  if (!departs || !(line.tcp || stall(from, to, now) || stall(to, from, now))) return departs;
+
+  const Duration back = link(to, from).median;
+  if (!line.tcp) line.tcp.emplace(line.median + back);
+  const Duration released = line.tcp->release(now);
+  const Duration gap = stall(from, to, released).value_or(none);
+  const Duration leaves = std::max(*departs, released + gap), arrives = leaves + line.median;
+  const Duration gap_back = stall(to, from, arrives).value_or(none);
+  if (gap + gap_back > undelivered_max) cut_at(released + undelivered_max, from, to);
+  const auto packet = std::min(Traffic::on_the_wire(bytes), LinkTrace::opportunity_bytes);
+  for (auto repeats = line.tcp->acknowledged_at(arrives + gap_back + back); repeats > 0;
+       --repeats) {
+    if (queue_up(packet)) real_->traffic.repeated({from, to}, packet, now);
+  }
+  return leaves;
+}
+
 Duration Network::draw_delay(const Link& link, Random& random) {
   auto delay =
       random.lognormal(static_cast<std::uint64_t>(link.median.count()), options_.spread_ppm);
@@ -216,7 +274,7 @@ void Network::send(NodeIndex from, NodeIndex to, std::string bytes, const char* 
   const bool reordered = random.chance(reorder_);
   const bool duplicated = random.chance(duplicate_);
   const bool spoiled = random.chance(corrupt_);
-  const bool cut = blocked(from, to);
+  const bool cut = blocked(from, to) || (real_ && !real_->is_up(to));
   if (cut || lost) {
     ++counters_.lost;
     trace(cut ? "cut" : "lose", from, to, bytes, kind);
@@ -225,8 +283,9 @@ void Network::send(NodeIndex from, NodeIndex to, std::string bytes, const char* 
     }
     return;
   }
-  const auto departs =
-      queue_.now() < line.connected_at ? std::nullopt : departure(line, bytes.size());
+  const auto departs = queue_.now() < line.connected_at ? std::nullopt
+                       : real_                          ? real_departure(from, to, bytes.size())
+                                                        : departure(line, bytes.size());
   if (!departs) {
     ++counters_.lost;
     trace("full", from, to, bytes, kind);
@@ -239,9 +298,10 @@ void Network::send(NodeIndex from, NodeIndex to, std::string bytes, const char* 
     arrival += draw_delay(line, random);
   } else {
     arrival = std::max(held ? *departs : arrival, line.last_arrival);
-    miss_heartbeats(from, to, std::max(queue_.now(), line.last_arrival), arrival);
+    if (!real_) miss_heartbeats(from, to, std::max(queue_.now(), line.last_arrival), arrival);
     line.last_arrival = arrival;
   }
+  if (real_) real_->traffic.sent({from, to}, kind, bytes.size(), queue_.now(), arrival);
   if (duplicated) {
     ++counters_.duplicated;
     queue_.at(arrival + draw_delay(line, random),
@@ -263,7 +323,8 @@ EventQueue::Action Network::arrival_of(NodeIndex from, NodeIndex to, std::string
   return [this, from, to, bytes = std::move(bytes), kind, spoiled, recorded, from_before,
           connection = link(from, to).connection]() mutable {
     Recorder* const recorder = trace_.recorder();
-    const bool abandoned = from_before && calm_ && queue_.now() > calmed_at_ + stalled_max;
+    const bool abandoned =
+        from_before && calm_ && !real_ && queue_.now() > calmed_at_ + stalled_max;
     if (blocked(from, to) || abandoned || connection != link(from, to).connection) {
       ++counters_.lost;
       trace("cut", from, to, bytes, kind);

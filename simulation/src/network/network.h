@@ -18,6 +18,9 @@
 
 #include "network/luck.h"
 #include "network/priority_schedule.h"
+#include "network/radios.h"
+#include "network/tcp_sender.h"
+#include "network/traffic.h"
 #include "rejoin/simulation/cluster.h"
 #include "rejoin/simulation/link_trace.h"
 #include "rejoin/simulation/random.h"
@@ -45,6 +48,16 @@ class Network {
   Network(const NetworkOptions& options, std::vector<std::string> names, Random random,
           EventQueue& queue, PrioritySchedule& schedule, Trace& trace, Deliver deliver);
 
+  // Connections as real nodes have them: without heartbeats, through radios, and counted.
+  struct Real {
+    Radios radios;
+    Traffic traffic;
+    std::function<bool(NodeIndex)> is_up;
+    std::function<void(NodeIndex node, NodeIndex peer)> lost_connection;
+  };
+  void make_real(Real real) { real_ = std::move(real); }  // before anything is sent
+  const Traffic& traffic() const { return real_->traffic; }
+
   void send(NodeIndex from, NodeIndex to, std::string bytes, const char* kind);
 
   // One direction of a link. Counted: blocked twice, it opens when unblocked twice, with a new
@@ -53,9 +66,7 @@ class Network {
     blocked_[from].resize(names_.size());
     ++blocked_[from][to];
   }
-  void unblock(NodeIndex from, NodeIndex to) {
-    if (--blocked_[from][to] == 0) reconnect(from, to);
-  }
+  void unblock(NodeIndex from, NodeIndex to);
   // What is under way from and to the node is lost.
   void disconnect(NodeIndex node) {
     for (NodeIndex other = 0; other < names_.size(); ++other) reconnect(node, other);
@@ -86,8 +97,9 @@ class Network {
     Duration connected_at{0};      // nothing can be sent before
     std::deque<Duration> waiting;  // for a thin link: when each will have left
     const LinkTrace* recording = nullptr;
-    bool stays = false;  // the recording, when all is calm
-    LinkQueue queue;     // of the recording
+    bool stays = false;            // the recording, when all is calm
+    LinkQueue queue;               // of the recording
+    std::optional<TcpSender> tcp;  // of a real connection over a recording
   };
   std::size_t index_of(NodeIndex from, NodeIndex to) const { return from * names_.size() + to; }
   bool blocked(NodeIndex from, NodeIndex to) const {
@@ -106,8 +118,12 @@ class Network {
   std::uint64_t rate_of(const Link& link) const { return link.drips > 0 ? link.drip : bandwidth_; }
   // When the last of these bytes has left; nothing when the queue is full.
   std::optional<Duration> departure(Link& link, std::uint64_t bytes) const;
+  // The same on a real connection, which ends where TCP cannot deliver for long.
+  std::optional<Duration> real_departure(NodeIndex from, NodeIndex to, std::uint64_t bytes);
+  std::optional<Duration> stall(NodeIndex from, NodeIndex to, Duration time);
+  void cut_at(Duration time, NodeIndex from, NodeIndex to);
   // The connection between them is lost with all that is under way on it, and made anew.
-  void reconnect(NodeIndex from, NodeIndex to);
+  void reconnect(NodeIndex from, NodeIndex to, Duration dialled_after = {});
   // Nothing complete arrives from one between these times: its receiver may cut the connection.
   void miss_heartbeats(NodeIndex from, NodeIndex to, Duration since, Duration until);
   Duration draw_delay(const Link& link, Random& random);
@@ -140,6 +156,7 @@ class Network {
   bool calm_ = false;
   Duration calmed_at_{0};
   NetworkCounters counters_;
+  std::optional<Real> real_;
 };
 
 }  // namespace rejoin::simulation

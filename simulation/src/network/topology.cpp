@@ -6,14 +6,13 @@
 #include <utility>
 
 #include "rejoin/crdt/hash.h"
+#include "scenario/places.h"
 
 namespace rejoin::simulation {
 
 namespace {
 
 constexpr NodeIndex overlay_seeds = 3;
-
-using Neighbours = std::vector<std::vector<NodeIndex>>;
 
 void connect(Neighbours& all, NodeIndex a, NodeIndex b) {
   if (a == b) return;
@@ -42,7 +41,36 @@ void add_random_links(Neighbours& all, const Scenario& scenario, const Random& r
   }
 }
 
+Neighbours reached_by(const Scenario& scenario) {
+  Neighbours all(scenario.nodes.size());
+  for (const Group& group : scenario.deployment->groups) {
+    const std::set<NodeIndex> reached = nodes_called(scenario, group.reaches);
+    for (const NodeIndex node : nodes_called(scenario, group.nodes)) {
+      all[node].assign(reached.begin(), reached.end());
+      std::erase(all[node], node);
+    }
+  }
+  return all;
+}
+
+void add_stated_links(Neighbours& all, const Scenario& scenario) {
+  const Neighbours reached = reached_by(scenario);
+  for (NodeIndex node = 0; node < all.size(); ++node) {
+    for (const NodeIndex other : reached[node]) connect(all, node, other);
+  }
+}
+
 }  // namespace
+
+bool has_stated_links(const Scenario& scenario) {
+  return scenario.deployment &&
+         std::ranges::any_of(scenario.deployment->groups,
+                             [](const Group& group) { return !group.reaches.empty(); });
+}
+
+Neighbours dialled_by(const Scenario& scenario, const Random& random) {
+  return has_stated_links(scenario) ? reached_by(scenario) : neighbours_of(scenario, random);
+}
 
 std::size_t seeds_of(const Scenario& scenario) {
   return scenario.topology == Topology::overlay ? overlay_seeds : 1;
@@ -53,6 +81,10 @@ Neighbours neighbours_of(const Scenario& scenario, const Random& random) {
   Neighbours all(count);
   switch (scenario.topology) {
     case Topology::mesh:
+      if (has_stated_links(scenario)) {
+        add_stated_links(all, scenario);
+        break;
+      }
       for (NodeIndex a = 0; a < count; ++a) {
         for (NodeIndex b = 0; b < a; ++b) connect(all, a, b);
       }

@@ -17,6 +17,7 @@ std::vector<std::string> message_kinds(std::index_sequence<index...>) {
 
 // Counted by the run itself and by the built-in workload.
 constexpr const char* run_states[] = {
+    "acknowledged commits lost",
     "acknowledged writes lost in doubt",
     "acknowledged writes lost unnoticed",
     "clocks noticed ahead",

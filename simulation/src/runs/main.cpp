@@ -7,8 +7,11 @@
 #include <string_view>
 #include <vector>
 
+#include "rejoin/node/plain_text.h"
 #include "rejoin/node/replace_file.h"
 #include "rejoin/simulation/campaign.h"
+#include "rejoin/simulation/console.h"
+#include "rejoin/simulation/plan.h"
 #include "rejoin/simulation/shrink.h"
 #include "rejoin/simulation/story.h"
 
@@ -21,6 +24,7 @@ constexpr const char* usage = R"(usage: %s [run] SCENARIO [--seed N]
        %s campaign SCENARIO [--seeds FIRST..LAST]
        %s shrink SCENARIO --seed N [--seconds N] [--out FILE]
        %s story SCENARIO [--seed N]
+       %s plan|compare SCENARIO... [--seeds FIRST..LAST] [--page FILE] [--json FILE] [--csv DIR]
 
 SCENARIO is a TOML file (docs/simulation.md), or the name of one that comes with rejoin.
 
@@ -28,6 +32,8 @@ SCENARIO is a TOML file (docs/simulation.md), or the name of one that comes with
   campaign   many seeds, on all cores (default: 1..100)
   shrink     the smallest scenario that fails in the same check, written to FILE
   story      what happened in a run, in words
+  plan       delays, bytes, losses and goals of a deployment
+  compare    the same of several side by side, or of one with each of its providers
 
 Exit codes: 0 passed or done, 1 failed, 2 wrong usage.
 )";
@@ -39,6 +45,7 @@ struct Wanted {
   std::uint64_t first = 1, last = 100;
   std::uint64_t seconds = 60;
   std::string out;
+  PlanCommand plan;
 };
 
 bool parse(std::string_view text, std::uint64_t& number) {
@@ -50,25 +57,37 @@ bool parse(std::string_view text, std::uint64_t& number) {
 std::optional<Wanted> understand(const std::vector<std::string>& words) {
   Wanted wanted;
   std::size_t at = 0;
-  for (const char* command : {"run", "campaign", "shrink", "story"}) {
+  for (const char* command : {"run", "campaign", "shrink", "story", "plan", "compare"}) {
     if (at == 0 && !words.empty() && words[0] == command) wanted.command = words[at++];
   }
+  wanted.plan.compares = wanted.command == "compare";
+  const bool plans = wanted.plan.compares || wanted.command == "plan";
   for (; at < words.size(); ++at) {
     const std::string& word = words[at];
     if (!word.starts_with("--")) {
-      if (!std::exchange(wanted.scenario, word).empty()) return std::nullopt;
+      if (!std::exchange(wanted.scenario, word).empty() && !wanted.plan.compares)
+        return std::nullopt;
+      if (plans) wanted.plan.scenarios.push_back(word);
       continue;
     }
     if (++at == words.size()) return std::nullopt;
     const std::string& value = words[at];
     if (word == "--seed") {
       if (!parse(value, wanted.seed.emplace())) return std::nullopt;
+      wanted.plan.seeds = Range<std::uint64_t>::of(*wanted.seed);
     } else if (word == "--seeds") {
       const std::size_t dots = value.find("..");
       if (dots == std::string::npos || !parse(value.substr(0, dots), wanted.first) ||
           !parse(value.substr(dots + 2), wanted.last) || wanted.last < wanted.first) {
         return std::nullopt;
       }
+      wanted.plan.seeds = {wanted.first, wanted.last};
+    } else if (plans && word == "--page") {
+      wanted.plan.page = value;
+    } else if (plans && word == "--json") {
+      wanted.plan.json = value;
+    } else if (plans && word == "--csv") {
+      wanted.plan.csv = value;
     } else if (word == "--seconds") {
       if (!parse(value, wanted.seconds)) return std::nullopt;
     } else if (word == "--out") {
@@ -110,6 +129,9 @@ int run_once(const std::string& program, const Wanted& wanted, const Scenario& s
     for (const StoryLine& line : tell(recording, result)) {
       std::printf("%9.3f s  %s\n", static_cast<double>(line.at.count()) / 1e6, line.text.c_str());
     }
+  }
+  for (const Loss& loss : result.losses) {
+    if (loss.acknowledged > 0) std::printf("%s\n", node::plain_text(to_string(loss)).c_str());
   }
   if (result.ok) {
     std::printf("seed %llu passed\n", static_cast<unsigned long long>(options.seed));
@@ -160,9 +182,15 @@ int main(int argc, const char* const* argv, const WorkloadMaker& workload) {
   const auto wanted = asks ? std::nullopt : understand(words);
   if (!wanted) {
     const char* name = program.c_str();
-    std::fprintf(asks ? stdout : stderr, usage, name, name, name, name);
+    std::fprintf(asks ? stdout : stderr, usage, name, name, name, name, name);
     return asks ? 0 : 2;
   }
+  if (PlanCommand command = wanted->plan; !command.scenarios.empty()) {
+    command.workload = workload;
+    const Result<bool> is_ok = command.run();
+    return !is_ok.ok() ? failed_with(is_ok.error()) : *is_ok ? 0 : 1;
+  }
+  if (Status out = check_writable(wanted->out); !out.ok()) return failed_with(out.error());
   const auto scenario = find_scenario(wanted->scenario);
   if (!scenario.ok()) return failed_with(scenario.error());
   if (wanted->command == "campaign") return run_many(program, *wanted, *scenario, workload);

@@ -37,6 +37,7 @@ constexpr std::array<PromiseWords, promises> words = {{
     {"overtaking", "what is small and new is shown in time, whatever else is under way"},
     {"workload", "what the workload expects"},
     {"survival", "no assertion fails, and nothing else ends the process"},
+    {"goal", "the deployment meets its goals"},
 }};
 
 }  // namespace

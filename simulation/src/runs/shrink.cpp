@@ -85,6 +85,7 @@ class Shrinker {
     Random random(*best_.scenario.seed);
     for (int in_vain = 0; in_vain < patience && !over(); ++in_vain) {
       Scenario candidate = simpler(random);
+      if (candidate.deployment && !candidate.validate().ok()) continue;
       RunResult result = run(bounded(candidate, best_.result.steps));
       if (!is_same(result)) continue;
       at_ = {std::move(candidate), std::move(result)};
@@ -152,7 +153,8 @@ class Shrinker {
   // What goes on for much longer than a run that is known does not break the promise.
   Scenario bounded(Scenario candidate, std::uint64_t steps) const {
     if (promise_ == Promise::rest) return candidate;
-    candidate.steps_max = std::min(candidate.steps_max, 4 * steps + 10'000);
+    const std::uint64_t most = 4 * steps + 10'000;
+    if (candidate.steps_max == 0 || candidate.steps_max > most) candidate.steps_max = most;
     return candidate;
   }
 
@@ -252,6 +254,10 @@ class Shrinker {
     std::erase(s.evicted, node);
     std::erase(s.carriers, node);
     s.network.region.erase(node);
+    if (s.deployment) {
+      for (Group& group : s.deployment->groups) std::erase(group.nodes, node);
+      std::erase_if(s.deployment->groups, [](const Group& group) { return group.nodes.empty(); });
+    }
     if (s.liveness && std::erase(s.liveness->core, node) > 0 && s.liveness->core.empty()) {
       s.liveness.reset();
     }

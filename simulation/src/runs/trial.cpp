@@ -54,6 +54,7 @@ class SharedPlace {
   ::dup2(words, STDERR_FILENO);
   options.trace = nullptr;
   options.recording = nullptr;
+  options.progress = {};
   options.place = &left->place;
   const RunResult result = run(scenario, options);
   result.check.copy(left->check, sizeof left->check - 1);
@@ -107,6 +108,7 @@ Trial::Trial(const Scenario& scenario, const RunOptions& options)
   while (::waitpid(child, &status, 0) < 0 && errno == EINTR) {
   }
   const int code = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+  place_ = place.get()->place;
   if (code == passed) return;
   if (code > passed && code <= passed + promises) {
     promise_ = static_cast<Promise>(code - passed - 1);
@@ -114,7 +116,6 @@ Trial::Trial(const Scenario& scenario, const RunOptions& options)
     return;
   }
   promise_ = Promise::survival;
-  place_ = place.get()->place;
   last_words_ = WIFSIGNALED(status) ? ::strsignal(WTERMSIG(status))
                                     : "it exits with code " + std::to_string(code);
   if (const std::string reason = reason_in(said); !reason.empty()) {
@@ -123,8 +124,11 @@ Trial::Trial(const Scenario& scenario, const RunOptions& options)
 }
 
 RunResult Trial::result() const {
-  if (promise_ != Promise::survival) return run(scenario_, options_);
   RunOptions until_then = options_;
+  if (RecordedPart& part = until_then.recorded; !part.from && place_.messages > part.messages_max) {
+    part.messages_before = place_.messages - part.messages_max;
+  }
+  if (promise_ != Promise::survival) return run(scenario_, until_then);
   until_then.steps = place_.step - 1;
   RunResult result;
   if (place_.step > 0) result = run(scenario_, until_then);

@@ -21,7 +21,7 @@ class Trial {
  private:
   const Scenario& scenario_;
   const RunOptions& options_;
-  RunPlace place_;  // where it died
+  RunPlace place_;  // where it ended
   std::optional<Promise> promise_;
   std::string check_;
   std::string last_words_;

@@ -7,7 +7,9 @@
 #include "rejoin/node/text_file.h"
 #include "rejoin/simulation/link_trace.h"
 #include "rejoin/transport/message.h"
+#include "scenario/deployment_checks.h"
 #include "scenario/knobs.h"
+#include "scenario/places.h"
 
 namespace rejoin::simulation {
 
@@ -46,6 +48,26 @@ std::string why_no_core(const Scenario& scenario, const LivenessOptions& livenes
     return "\"" + *core.begin() + "\" and \"" + name + "\" reach each other only through others";
   }
   return "";
+}
+
+std::string why_no_link(const Scenario& scenario, const LinkOptions& link) {
+  const std::string both = '"' + link.nodes[0] + "\" and \"" + link.nodes[1] + '"';
+  for (const LinkOptions& earlier : scenario.network.links) {
+    if (std::ranges::is_permutation(earlier.nodes, link.nodes)) {
+      return "there is a link between " + both + " already";
+    }
+  }
+  const std::set<NodeIndex> ends = nodes_called(scenario, link.nodes);
+  const bool may_be_any = scenario.topology == Topology::random ||
+                          scenario.topology == Topology::overlay ||
+                          (scenario.topology == Topology::mesh && !has_stated_links(scenario));
+  if (may_be_any || ends.size() != 2 ||
+      std::ranges::count(neighbours_of(scenario, Random(0))[*ends.begin()], *ends.rbegin()) > 0) {
+    return "";
+  }
+  return both +
+         " do not talk with each other in this topology; a [[link]] changes a link, and "
+         "group.reaches makes one";
 }
 
 std::string why_no_change(const Scenario& scenario, const std::vector<MemberChange>& changes) {
@@ -171,6 +193,9 @@ Status Scenario::validate() const {
   }
   for (const auto& [knob, range] : core) {
     if (!known_core_knobs().contains(knob)) return wrong("core." + knob + ": unknown option");
+  }
+  if (const std::string why = deployment ? why_no_deployment(*this) : ""; !why.empty()) {
+    return wrong(why);
   }
   return {};
 }

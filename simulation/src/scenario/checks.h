@@ -16,4 +16,7 @@ std::string why_no_core(const Scenario& scenario, const LivenessOptions& livenes
 // Why nodes cannot join and leave as they should; empty when they can.
 std::string why_no_change(const Scenario& scenario, const std::vector<MemberChange>& changes);
 
+// Of one of two nodes, beside those that the scenario has.
+std::string why_no_link(const Scenario& scenario, const LinkOptions& link);
+
 }  // namespace rejoin::simulation

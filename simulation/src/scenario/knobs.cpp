@@ -4,6 +4,7 @@
 #include <functional>
 #include <vector>
 
+#include "runs/amounts.h"
 #include "scenario/toml_reader.h"
 
 namespace rejoin::simulation {
@@ -172,8 +173,23 @@ void read_core_options(TomlTable& table, CoreKnobs& core) {
   table.finish();
 }
 
+void check_exchange_interval(TomlTable& table, const CoreKnobs& core) {
+  const auto exchange = core.find("exchange_interval"), timeout = core.find("peer_timeout");
+  const Duration every =
+      exchange == core.end() ? node::defaults::exchange_interval : micros(exchange->second.low);
+  const Duration dead_after =
+      timeout == core.end() ? node::defaults::peer_timeout : micros(timeout->second.high);
+  if (every <= dead_after) return;
+  table.problem(exchange == core.end() ? "peer_timeout" : "exchange_interval",
+                "core.exchange_interval: peers speak every " + time_text(every) +
+                    " and count as dead after " + time_text(dead_after) +
+                    " of silence, so new writes would not be pushed to them; make "
+                    "core.peer_timeout three times the interval or more");
+}
+
 void draw_core_options(const Scenario& scenario, const Random& random, CoreOptions& options) {
-  options.forget_after = std::chrono::seconds(2);  // a day is longer than most runs
+  // A day is longer than most runs.
+  if (!scenario.deployment) options.forget_after = std::chrono::seconds(2);
   options.idle_interval = node::defaults::idle_interval;
   for (std::size_t i = 0; i < knobs_in_order().size(); ++i) {
     const Knob& knob = knobs_in_order()[i];

@@ -19,4 +19,7 @@ void read_core_options(TomlTable& table, CoreKnobs& core);
 // Whether the named option is a time.
 bool is_duration_knob(const std::string& name);
 
+// Reports to `table` where peers would count as dead between any two exchanges.
+void check_exchange_interval(TomlTable& table, const CoreKnobs& core);
+
 }  // namespace rejoin::simulation

@@ -59,6 +59,13 @@ Result<LinkTrace> LinkTrace::parse(std::string_view text, const std::string& sou
   if (trace.times_ms_.empty() || trace.times_ms_.back() == 0) {
     return malformed(source, number, "a recording has a time after 0 ms");
   }
+  constexpr std::uint32_t stretches_max = 8'192;
+  const auto& times = trace.times_ms_;
+  trace.stretch_ms_ = times.back() / stretches_max + 1;
+  for (std::uint64_t stretch = 0; stretch <= times.back() / trace.stretch_ms_ + 1; ++stretch) {
+    const auto first = std::lower_bound(times.begin(), times.end(), stretch * trace.stretch_ms_);
+    trace.first_in_stretch_.push_back(static_cast<std::uint32_t>(first - times.begin()));
+  }
   return trace;
 }
 
@@ -79,7 +86,9 @@ std::uint64_t LinkTrace::first_from(Duration time) const {
   const std::uint64_t period = times_ms_.back();
   // A time at the end of a round may be that of the last opportunities of that round.
   const std::uint64_t round = ms == 0 ? 0 : (ms - 1) / period;
-  const auto found = std::lower_bound(times_ms_.begin(), times_ms_.end(), ms - round * period);
+  const std::uint64_t in_round = ms - round * period, stretch = in_round / stretch_ms_;
+  const auto found = std::lower_bound(times_ms_.begin() + first_in_stretch_[stretch],
+                                      times_ms_.begin() + first_in_stretch_[stretch + 1], in_round);
   return round * times_ms_.size() + static_cast<std::uint64_t>(found - times_ms_.begin());
 }
 

@@ -4,7 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "runs/amounts.h"
 #include "scenario/checks.h"
+#include "scenario/read_deployment.h"
 
 namespace rejoin::simulation {
 namespace {
@@ -17,9 +19,31 @@ std::vector<std::string> fault_names() {
   return names;
 }
 
+// Up to the last time that it ends by `until`.
+void add_repetitions(TomlTable& table, PlannedFault fault, Scenario& scenario) {
+  constexpr int times_max = 10'000;
+  Duration every{0}, until = scenario.duration;
+  table.read("every", every);
+  table.read("until", until);
+  if (!table.has("every")) {
+    if (table.has("until")) table.problem("until", "fault.until: expected only with fault.every");
+    return;
+  }
+  if (every <= std::max(fault.lasts, Duration(0))) {
+    return table.problem("every", "fault.every: must be longer than the fault lasts");
+  }
+  until = std::min(until, scenario.duration);
+  if ((until - fault.at) / every > times_max) {
+    return table.problem("every", "fault.every: a fault comes at most 10000 times");
+  }
+  for (fault.at += every; fault.at < until && fault.at + fault.lasts <= until; fault.at += every) {
+    scenario.planned.push_back(fault);
+  }
+}
+
 }  // namespace
 
-PlannedFault read_planned(TomlTable table, const Scenario& scenario) {
+void read_planned(TomlTable table, Scenario& scenario) {
   PlannedFault fault;
   int kind = -1;
   table.read_choice("kind", fault_names(), kind);
@@ -28,6 +52,7 @@ PlannedFault read_planned(TomlTable table, const Scenario& scenario) {
   if (!table.has("at")) table.problem("fault.at: say when the fault begins");
   table.read("at", fault.at);
   table.read("nodes", fault.nodes);
+  fault.nodes = with_groups_spelled_out(scenario, fault.nodes);
   if (fault.kind == FaultKind::clock_jump) table.read("jump", fault.jump);
   if (!is_momentary(fault.kind)) {
     if (!table.has("lasts")) table.problem("fault.lasts: say how long the fault lasts");
@@ -37,6 +62,11 @@ PlannedFault read_planned(TomlTable table, const Scenario& scenario) {
     table.problem("at", "fault.at: must lie between 0s and the scenario's duration");
   }
   if (fault.lasts < Duration(0)) table.problem("lasts", "fault.lasts: must not be negative");
+  if (fault.at + fault.lasts > scenario.duration && !scenario.seed) {
+    table.problem("lasts", "fault.lasts: all faults end with the scenario's duration, " +
+                               time_text(scenario.duration - fault.at) +
+                               " after this one begins; shorten it, or make the duration longer");
+  }
   for (const auto& name : fault.nodes) {
     if (std::find(scenario.nodes.begin(), scenario.nodes.end(), name) == scenario.nodes.end()) {
       table.problem("nodes", "fault.nodes: " + no_node(name));
@@ -55,8 +85,9 @@ PlannedFault read_planned(TomlTable table, const Scenario& scenario) {
   } else if (fault.kind == FaultKind::partition && fault.nodes.size() >= scenario.nodes.size()) {
     table.problem("nodes", "fault.nodes: a partition names one side, not all nodes");
   }
+  scenario.planned.push_back(fault);
+  add_repetitions(table, fault, scenario);
   table.finish();
-  return fault;
 }
 
 RandomFault read_random(TomlTable table, const Scenario& scenario) {

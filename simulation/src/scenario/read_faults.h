@@ -6,7 +6,8 @@
 namespace rejoin::simulation {
 
 // [[fault]]: one at a given time.
-PlannedFault read_planned(TomlTable table, const Scenario& scenario);
+// Adds it to the scenario, as often as it comes.
+void read_planned(TomlTable table, Scenario& scenario);
 
 // [[random_fault]]: of a kind, now and then.
 RandomFault read_random(TomlTable table, const Scenario& scenario);

@@ -3,9 +3,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cstdlib>
-#include <filesystem>
-#include <memory>
 #include <set>
 
 #include "network/topology.h"
@@ -15,13 +12,13 @@
 #include "rejoin/transport/message.h"
 #include "scenario/checks.h"
 #include "scenario/knobs.h"
+#include "scenario/read_deployment.h"
 #include "scenario/read_faults.h"
+#include "scenario/read_recorded.h"
 #include "scenario/shipped.h"
 #include "scenario/toml_reader.h"
 
 namespace rejoin::simulation {
-
-namespace fs = std::filesystem;
 
 namespace {
 
@@ -80,7 +77,7 @@ void read_buggify(TomlTable& top, Scenario& scenario) {
   const auto* found = top.node("buggify");
   if (found == nullptr) return;
   if (const auto* flag = found->as_boolean()) {
-    if (!flag->get()) scenario.buggify.clear();
+    scenario.buggify = flag->get() ? all_core_knobs() : std::set<std::string>();
     return;
   }
   std::vector<std::string> names;
@@ -117,41 +114,6 @@ bool read_steps(const std::string& text, std::set<ClientStep>& steps) {
   return true;
 }
 
-// Where a scenario's recordings are looked for, the nearest first.
-std::vector<fs::path> recording_folders(const std::string& scenario_file) {
-  const char* data = std::getenv("REJOIN_DATA");
-  std::vector<fs::path> folders{fs::path(scenario_file).parent_path(),
-                                fs::path(data != nullptr ? data : "../shared/data")};
-  for (const auto& shipped : shipped_folders("scenarios")) folders.emplace_back(shipped);
-  return folders;
-}
-
-template <class T>
-void read_recorded(TomlTable& table, const std::string& key, const std::string& scenario_file,
-                   Recorded<T>& recorded) {
-  table.read(key, recorded.file);
-  if (recorded.file.empty()) return;
-  std::string looked_for;
-  for (const auto& folder : recording_folders(scenario_file)) {
-    const fs::path path = folder / recorded.file;
-    std::error_code ignored;
-    if (!fs::is_regular_file(path, ignored)) {
-      looked_for += (looked_for.empty() ? "" : ", ") + path.string();
-      continue;
-    }
-    auto content = T::read(path.string());
-    if (content.ok()) {
-      recorded.content = std::make_shared<const T>(*std::move(content));
-    } else {
-      table.problem(key, table.full(key) + ": " + content.error().to_string());
-    }
-    return;
-  }
-  table.problem(key, table.full(key) + ": there is no such file; looked for " + looked_for +
-                         "; put it beside the scenario, or set REJOIN_DATA to the folder that "
-                         "holds recordings");
-}
-
 void read_delay(TomlTable& table, const std::string& key, std::optional<Range<Duration>>& delay) {
   Range<Duration> read{};
   table.read(key, read);
@@ -173,6 +135,8 @@ LinkOptions read_link(TomlTable table, const Scenario& scenario) {
   }
   if (link.nodes.size() != 2 || link.nodes[0] == link.nodes[1]) {
     table.problem("nodes", "link.nodes: name two nodes; what the first sends is \"up\"");
+  } else if (const std::string why = why_no_link(scenario, link); !why.empty() && !scenario.seed) {
+    table.problem("nodes", "link.nodes: " + why);
   }
   table.finish();
   return link;
@@ -184,13 +148,18 @@ void read_regions(TomlTable& table, const Scenario& scenario, TomlProblems& prob
   const auto* places = table.table("region");
   if (places == nullptr) return;
   TomlTable of_nodes(*places, "network.region", problems);
-  for (const auto& node : scenario.nodes) {
-    if (!of_nodes.has(node)) {
-      of_nodes.node(node);
-      continue;
-    }
-    std::string& region = network.region[node];
+  Names names;  // groups first: a node may stand elsewhere than the rest of its group
+  if (scenario.deployment) {
+    for (const Group& group : scenario.deployment->groups) names.push_back(group.name);
+  }
+  names.insert(names.end(), scenario.nodes.begin(), scenario.nodes.end());
+  for (const auto& node : names) {
+    if (of_nodes.node(node) == nullptr) continue;
+    std::string region;
     of_nodes.read(node, region);
+    for (const auto& there : with_groups_spelled_out(scenario, {node})) {
+      network.region[there] = region;
+    }
     if (network.regions.file.empty()) {
       of_nodes.problem(node, of_nodes.full(node) +
                                  ": say in network.regions which file tells how "
@@ -361,6 +330,7 @@ void read_all(TomlTable& top, Scenario& scenario, TomlProblems& problems) {
   top.read("description", scenario.description);
   read_replay(top, scenario);
   read_nodes(top, scenario);
+  read_deployment(top, scenario, problems);
   int topology = static_cast<int>(scenario.topology);
   top.read_choice("topology", {"mesh", "line", "ring", "star", "random", "overlay"}, topology);
   scenario.topology = static_cast<Topology>(topology);
@@ -415,9 +385,12 @@ void read_all(TomlTable& top, Scenario& scenario, TomlProblems& problems) {
   top.read("carriers", scenario.carriers);
   read_member_changes(top, "join", problems, scenario.joins);
   read_member_changes(top, "leave", problems, scenario.leaves);
-  part("core", [&](TomlTable table) { read_core_options(table, scenario.core); });
+  part("core", [&](TomlTable table) {
+    read_core_options(table, scenario.core);
+    if (!scenario.seed) check_exchange_interval(table, scenario.core);
+  });
   for (const auto* table : top.tables("fault")) {
-    scenario.planned.push_back(read_planned(TomlTable(*table, "fault", problems), scenario));
+    read_planned(TomlTable(*table, "fault", problems), scenario);
   }
   for (const auto* table : top.tables("random_fault")) {
     scenario.random.push_back(read_random(TomlTable(*table, "random_fault", problems), scenario));
@@ -442,6 +415,19 @@ Result<Scenario> Scenario::from_toml(std::string_view text, const std::string& s
   if (problems.first) return *std::move(problems.first);
   if (auto status = scenario.validate(); !status.ok()) return std::move(status).error();
   return scenario;
+}
+
+Scenario Scenario::deployed() const {
+  if (deployment) return *this;
+  const Scenario standard;
+  Scenario real = *this;
+  real.deployment.emplace();
+  if (buggify == standard.buggify) real.buggify.clear();
+  if (evicted.empty()) real.list_members = false;
+  if (network.slow == standard.network.slow) real.network.slow = {};
+  if (converge_within == standard.converge_within) real.converge_within = std::chrono::hours(1);
+  if (deep_check_every == standard.deep_check_every) real.deep_check_every = 1'000'000;
+  return real;
 }
 
 Result<Scenario> Scenario::from_toml_file(const std::string& path) {

@@ -4,6 +4,7 @@
 
 #include "rejoin/simulation/scenario.h"
 #include "scenario/knobs.h"
+#include "scenario/read_deployment.h"
 
 namespace rejoin::simulation {
 
@@ -57,8 +58,8 @@ std::string written(const Range<T>& range) {
   return '[' + written(range.low) + ", " + written(range.high) + ']';
 }
 
-template <class Names>
-std::string written_list(const Names& names) {
+template <class Texts>
+std::string written_list(const Texts& names) {
   std::string out = "[";
   for (const auto& name : names) out += (out.size() == 1 ? "" : ", ") + toml_text(name);
   return out + ']';
@@ -100,8 +101,7 @@ class Table {
   std::string head_;
 };
 
-void write_top(Table top, const Scenario& scenario) {
-  static const Scenario standard;
+void write_top(Table top, const Scenario& scenario, const Scenario& standard) {
   top.line("name", toml_text(scenario.name));
   if (!scenario.description.empty()) top.line("description", toml_text(scenario.description));
   if (scenario.seed) {
@@ -109,6 +109,7 @@ void write_top(Table top, const Scenario& scenario) {
     top.line("seed", std::to_string(*scenario.seed));
   }
   if (scenario.breaks) top.line("breaks", toml_text(to_string(*scenario.breaks)));
+  top.differing("deployment", scenario.deployment.has_value(), false);
   top.line("nodes", written_list(scenario.nodes));
   if (!scenario.evicted.empty()) top.line("evicted", written_list(scenario.evicted));
   if (!scenario.carriers.empty()) top.line("carriers", written_list(scenario.carriers));
@@ -132,8 +133,7 @@ void write_top(Table top, const Scenario& scenario) {
   top.differing("deep_check_every", scenario.deep_check_every, standard.deep_check_every);
 }
 
-void write_network(Table table, const NetworkOptions& network) {
-  const NetworkOptions standard;
+void write_network(Table table, const NetworkOptions& network, const NetworkOptions& standard) {
   table.differing("delay", network.delay, standard.delay);
   table.differing("asymmetric", network.asymmetric, standard.asymmetric);
   if (!network.regions.file.empty()) table.line("regions", toml_text(network.regions.file));
@@ -252,12 +252,67 @@ void write_random(Table table, const RandomFault& fault) {
   if (!is_momentary(fault.kind)) table.line("lasts", written(fault.lasts));
 }
 
+void write_provider(Table table, const Provider& provider) {
+  if (!provider.up.file.empty()) table.line("up", toml_text(provider.up.file));
+  if (!provider.down.file.empty()) table.line("down", toml_text(provider.down.file));
+  if (provider.up_bandwidth > 0) table.line("up_bandwidth", written(provider.up_bandwidth));
+  if (provider.down_bandwidth > 0) table.line("down_bandwidth", written(provider.down_bandwidth));
+  table.line("delay", written(provider.delay));
+}
+
+void write_group(Table table, const Group& group) {
+  table.line("name", toml_text(group.name));
+  table.line("nodes", written_list(group.nodes));
+  if (!group.reaches.empty()) table.line("reaches", written_list(group.reaches));
+  if (!group.providers.empty()) table.line("provider", written_list(group.providers));
+  table.differing("one_radio", group.one_radio, false);
+  table.differing("metered", group.metered, false);
+}
+
+void write_agents(Table table, const Agents& agents) {
+  const Agents standard;
+  table.line("at", written_list(agents.at));
+  table.differing("count", agents.count, standard.count);
+  table.differing("opens", agents.opens, standard.opens);
+  table.differing("closes", agents.closes, standard.closes);
+  table.line("every", written(agents.every));
+  table.differing("turn_bytes", agents.turn_bytes, standard.turn_bytes);
+  table.differing("turns", agents.turns, standard.turns);
+  if (!agents.sessions.file.empty()) table.line("sessions", toml_text(agents.sessions.file));
+  table.differing("keep", agents.keep, standard.keep);
+  if (!agents.kept_at.empty()) table.line("kept_at", written_list(agents.kept_at));
+  table.differing("shared", agents.shared, standard.shared);
+  table.differing("shared_keys", agents.shared_keys, standard.shared_keys);
+}
+
+void write_goal(Table table, const Goal& goal) {
+  const bool is_time =
+      goal.kind == Goal::Kind::visible_within || goal.kind == Goal::Kind::agree_within;
+  table.line(goal_keys[static_cast<std::size_t>(goal.kind)],
+             is_time ? written(Duration(goal.most)) : written(goal.most));
+  if (!goal.from.empty()) table.line("from", written_list(goal.from));
+  if (!goal.at.empty()) table.line("at", written_list(goal.at));
+  table.differing("share", goal.share, Goal().share);
+  table.differing("while_connected", goal.while_connected, false);
+}
+
+void write_deployment(std::string& out, const Deployment& deployment) {
+  for (const auto& [name, provider] : deployment.providers) {
+    write_provider(Table(out, "[provider." + toml_text(name) + ']'), provider);
+  }
+  for (const Group& group : deployment.groups) write_group(Table(out, "[[group]]"), group);
+  for (const Agents& agents : deployment.agents) write_agents(Table(out, "[[agents]]"), agents);
+  for (const Goal& goal : deployment.goals) write_goal(Table(out, "[[goal]]"), goal);
+}
+
 }  // namespace
 
 std::string Scenario::to_toml() const {
   std::string out;
-  write_top(Table(out, ""), *this);
-  write_network(Table(out, "[network]"), network);
+  const Scenario standard = deployment ? Scenario().deployed() : Scenario();
+  write_top(Table(out, ""), *this, standard);
+  if (deployment) write_deployment(out, *deployment);
+  write_network(Table(out, "[network]"), network, standard.network);
   write_regions(Table(out, "[network.region]"), network);
   for (const auto& link : network.links) write_link(Table(out, "[[link]]"), link);
   write_disk(Table(out, "[disk]"), disk);

@@ -48,6 +48,7 @@ std::optional<Duration> parse_duration(std::string_view text) {
   if (unit == "s") micros = 1'000'000;
   if (unit == "m") micros = 60'000'000;
   if (unit == "h") micros = 3'600'000'000;
+  if (unit == "d") micros = 86'400'000'000;
   if (micros == 0 || number > micros_max / micros || number < -micros_max / micros) {
     return std::nullopt;
   }

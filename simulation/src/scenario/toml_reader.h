@@ -14,9 +14,6 @@
 
 namespace rejoin::simulation {
 
-// "250ms", "-10s", "2m": a whole number and a unit.
-std::optional<Duration> parse_duration(std::string_view text);
-
 // Collects the first error of a whole document, so that code can read on without asking.
 struct TomlProblems {
   std::string source;

@@ -188,9 +188,13 @@ void Faults::note(PlannedFault fault) {
 
 void Faults::begin(PlannedFault fault, std::function<void()> end) {
   const Duration lasts = fault.lasts;
-  note(std::move(fault));
   const std::uint64_t id = next_id_++;
-  active_.emplace(id, std::move(end));
+  targets_.began(id, fault);
+  note(std::move(fault));
+  active_.emplace(id, [this, id, end = std::move(end)] {
+    targets_.ended(id);
+    end();
+  });
   if (lasts == until_ended) return;
   queue_.after(lasts, [this, id] {
     const auto found = active_.find(id);

@@ -27,6 +27,8 @@ class FaultTargets {
   virtual void restart(NodeIndex node) = 0;                // a node that is down
   // A crash after which the node has a copy of another one's disk. False: it cannot be copied now.
   virtual bool copy_disk(NodeIndex node, NodeIndex from) = 0;
+  virtual void began(std::uint64_t id, const PlannedFault& fault) = 0;  // one that lasts
+  virtual void ended(std::uint64_t id) = 0;
 };
 
 class Faults {

@@ -32,6 +32,11 @@ std::pair<Clock, StateHash> state_at_start(Host& host, const std::string& space)
   return found == stored->end() ? std::pair<Clock, StateHash>() : state_of(found->document);
 }
 
+std::vector<Host*> keepers_of(const Workload::Space& space, std::vector<Host*> hosts) {
+  std::erase_if(hosts, [&](const Host* host) { return !space.is_at(host->index()); });
+  return hosts;
+}
+
 }  // namespace
 
 void Healing::begin() {
@@ -99,8 +104,10 @@ Duration Healing::time_on_recorded_links() const {
 
 bool Healing::agree(const std::vector<Host*>& hosts) const {
   for (const auto& space : world_.services_->spaces) {
-    const Clock& first = hosts[0]->document(space.name).clock_with_retired();
-    for (const Host* host : hosts) {
+    const std::vector<Host*> keepers = keepers_of(space, hosts);
+    if (keepers.empty()) continue;
+    const Clock& first = keepers[0]->document(space.name).clock_with_retired();
+    for (const Host* host : keepers) {
       if (host->document(space.name).clock_with_retired() != first) return false;
     }
   }
@@ -111,7 +118,7 @@ std::string Healing::disagreement(const std::vector<Host*>& hosts) const {
   for (const auto& space : world_.services_->spaces) {
     Clock all;
     for (const Host* host : hosts) all.join(host->document(space.name).clock_with_retired());
-    for (const Host* host : hosts) {
+    for (const Host* host : keepers_of(space, hosts)) {
       const Clock& here = host->document(space.name).clock_with_retired();
       if (here == all) continue;
       for (const auto& [replica, sequence] : all) {
@@ -135,7 +142,9 @@ void Healing::check_agreement() {
   world_.result_.converged_after = world_.queue_.now() - phase_began_;
   world_.moment("agreed");
   for (const auto& space : world_.services_->spaces) {
-    const Document& document = world_.all_hosts()[0]->document(space.name);
+    const std::vector<Host*> keepers = keepers_of(space, world_.all_hosts());
+    if (keepers.empty()) continue;
+    const Document& document = keepers[0]->document(space.name);
     if (!document.clock_with_retired().includes(alive_at_heal_[space.name])) {
       world_.fail(Promise::durability,
                   "the nodes agreed on less than some of them knew when the faults ended, in " +
@@ -144,6 +153,8 @@ void Healing::check_agreement() {
     }
     world_.result_.state += document.hash();
   }
+  // Real nodes take days to collect their garbage.
+  if (world_.scenario_.deployment) return check_end();
   check_settled(world_.queue_.now() + converge_within_);
 }
 
@@ -321,7 +332,7 @@ std::string Healing::idle_noise(const std::vector<Host*>& hosts, Duration listen
 void Healing::check_end() {
   world_.checks_.look(true);
   if (!world_.failed()) world_.workload_->finished();
-  if (!world_.failed()) restart_from_disk();
+  if (!world_.failed() && !world_.scenario_.deployment) restart_from_disk();
   phase_ = Phase::done;
 }
 

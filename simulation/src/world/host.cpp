@@ -34,7 +34,15 @@ Host::Host(NodeIndex index, HostOptions options, HostServices& services, Random 
   sync_median_ = random_.draw(options_.disk.sync);
   wall_skew_ = options_.wall_skew;
   boot_ = Duration(static_cast<std::int64_t>(random_.between(0, 1'000'000'000)));
-  for (const auto& space : services_.spaces) spaces_[space.name];
+  for (const auto& space : services_.spaces) {
+    if (!space.is_at(index_)) continue;
+    declared_.push_back(space);
+    spaces_[space.name];
+  }
+}
+
+Duration Host::clock_error() const {
+  return wall_skew_ + services_.queue.now() * options_.drift_ppm / 1'000'000;
 }
 
 node::Now Host::local_now() const {
@@ -101,7 +109,7 @@ bool Host::start() {
       return true;
     }
   }
-  for (const auto& space : services_.spaces) {
+  for (const auto& space : declared_) {
     const bool is_carried = !options_.core.carried.empty() && space.name != node::members_space;
     if (core_->has_space(space.name) || is_carried) continue;
     node::SpaceOptions space_options;
@@ -132,7 +140,7 @@ void Host::find_document(const std::string& name, SpaceView& space) {
 }
 
 bool Host::has_all_spaces() const {
-  return std::ranges::all_of(services_.spaces,
+  return std::ranges::all_of(declared_,
                              [&](const auto& space) { return core_->has_space(space.name); });
 }
 
@@ -264,6 +272,17 @@ bool Host::take_out(const std::string& member) {
   return done;
 }
 
+void Host::doubt(const std::string& peer) {
+  if (!up() || paused_) return;
+  core_->doubt(peer, local_now());
+  pump();
+}
+
+void Host::free_idle_memory() {
+  while (up() && !paused_ && core_->pack_idle() > 0) {
+  }
+}
+
 void Host::meet(const std::string& peer) {
   options_.core.peers.push_back(peer);
   if (!up()) return;
@@ -331,6 +350,10 @@ void Host::pump_once() {
     }
     services_.observer.notice(*this, notice);
     if (!notice.space.empty()) answers_.changed(notice.space);
+    if (notice.kind == node::Notice::Kind::progress) continue;
+    if (const auto space = spaces_.find(notice.space); space != spaces_.end()) {
+      space->second.is_noticed = true;
+    }
   }
 }
 
@@ -340,7 +363,7 @@ void Host::begin_writing(std::shared_ptr<const node::PersistBatch> batch) {
     writing = *unacknowledged_;  // refused before, and tried again
   } else {
     writing.batch = std::move(batch);
-    for (const auto& space : services_.spaces) {
+    for (const auto& space : declared_) {
       if (space.durable) writing.clocks[space.name] = document(space.name).clock_with_retired();
     }
     writing.last_time = last_time_;
@@ -378,7 +401,7 @@ void Host::finish_writing() {
             std::to_string(writing.batch->log.size()) + " records " +
             std::to_string(writing.batch->checkpoints.size()) + " checkpoints");
     }
-    if (services_.trace.recorder() != nullptr) {
+    if (services_.trace.recorder() != nullptr && services_.trace.recorder()->is_in_part()) {
       mark(Recording::MarkKind::durable, durable_words(writing.clocks));
     }
   } else {
@@ -410,6 +433,8 @@ void Host::note_durable(const Writing& writing) {
 
 void Host::look_for_changes() {
   for (auto& [space_name, space] : spaces_) {
+    const bool is_noticed = std::exchange(space.is_noticed, false) || !space.retired;
+    if (options_.trusts_notices && !is_noticed) continue;
     find_document(space_name, space);
     if (space.document == nullptr) continue;
     const Document& document = *space.document;
@@ -462,8 +487,8 @@ void Host::check_write(const std::string& space, const Event& event) {
     return broken("although its clock never showed more than " + std::to_string(wall) + " ms");
   }
   const auto declared = std::ranges::find_if(
-      services_.spaces, [&](const Workload::Space& one) { return one.name == space; });
-  if (declared != services_.spaces.end() && declared->durable) last_time_ = time;
+      declared_, [&](const Workload::Space& one) { return one.name == space; });
+  if (declared != declared_.end() && declared->durable) last_time_ = time;
 }
 
 void Host::set_timer() {

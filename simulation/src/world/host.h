@@ -62,6 +62,8 @@ struct HostOptions {
   DiskOptions disk;
   Duration wall_skew{0};
   std::int64_t drift_ppm = 0;
+  // Looks at a space when the core says that it changed, as a real node does, not after each input.
+  bool trusts_notices = false;
 };
 
 // Drives a Core as the runtime does: each input is followed by sending what it wants to send,
@@ -81,6 +83,7 @@ class Host {
     // cannot tell: who went on under the id would use dots twice. Nil when there is none.
     Dot forgotten_after;
     const Document* document = nullptr;  // of the process that runs; null: not open
+    bool is_noticed = false;             // since it was last looked at
   };
 
   Host(NodeIndex index, HostOptions options, HostServices& services, Random random);
@@ -104,9 +107,15 @@ class Host {
   std::vector<std::string> neighbours() const {
     return up() ? core_->neighbours() : options_.core.peers;
   }
+  // Those that this node is to have. Of any other space() says that nothing is here.
   const std::map<std::string, SpaceView>& spaces() const { return spaces_; }
-  const SpaceView& space(const std::string& name) const { return spaces_.at(name); }
+  const SpaceView& space(const std::string& name) const {
+    static const SpaceView absent;
+    const auto found = spaces_.find(name);
+    return found == spaces_.end() ? absent : found->second;
+  }
   node::Now local_now() const;
+  Duration clock_error() const;  // of the wall clock
   // Of all processes that ran here and have ended.
   const node::CoreCounters& past_counters() const { return past_counters_; }
 
@@ -137,6 +146,10 @@ class Host {
   // False while the node goes on under a replica id of which its disk lost acknowledged writes. It
   // will learn from its peers that it must not; clients keep away until then.
   bool may_write() const;
+
+  // What the runtime does when a connection is lost, and from time to time.
+  void doubt(const std::string& peer);
+  void free_idle_memory();
 
   // From the members; false when it is none.
   bool take_out(const std::string& member);
@@ -195,6 +208,7 @@ class Host {
   node::RightsAnswers answers_;
   std::uint64_t life_ = 0;  // of this process: what is scheduled for an earlier one means nothing
   const Document nothing_{ReplicaId{}};
+  std::vector<Workload::Space> declared_;  // for this node
   std::map<std::string, SpaceView> spaces_;
   std::set<ReplicaId> borrowed_;  // ids of another host that came with a copy of its disk
   std::optional<Writing> writing_;

@@ -37,7 +37,7 @@ bool Host::judge(Result<std::vector<node::StoredSpace>>& stored, bool lied) {
     return found == by_name.end() ? Clock() : found->second->document.clock_with_retired();
   };
   const auto holds = [&](const auto& expected) {
-    return std::ranges::all_of(services_.spaces, [&](const Workload::Space& space) {
+    return std::ranges::all_of(declared_, [&](const Workload::Space& space) {
       return !space.durable || clock_of(space.name) == expected(space.name);
     });
   };
@@ -53,7 +53,7 @@ bool Host::judge(Result<std::vector<node::StoredSpace>>& stored, bool lied) {
   const bool doubted = std::ranges::all_of(
       *stored, [](const node::StoredSpace& space) { return space.last_writes_uncertain; });
   bool forgets_itself = false;
-  for (const auto& space : services_.spaces) {
+  for (const auto& space : declared_) {
     if (!space.durable) continue;
     SpaceView& view = spaces_.at(space.name);
     const Clock found = clock_of(space.name);

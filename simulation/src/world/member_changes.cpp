@@ -138,6 +138,7 @@ void MemberChanges::gone_for_good(NodeIndex node) {
   world_.count("nodes left for good", 1);
   left_.insert(node);
   if (world_.hosts_[node]->up()) world_.crash(node, true);
+  world_.note_losses(*world_.hosts_[node]);
   world_.workload_->disk_lost(node);  // nobody will see it again
 }
 

@@ -178,8 +178,9 @@ std::string words_of_message(std::string_view bytes) {
   return message.ok() ? std::visit(Words(), message->body) : message.error().message;
 }
 
-Recorder::Recorder(Recording& into, std::vector<std::string> nodes, const EventQueue& queue)
-    : into_(into), queue_(queue) {
+Recorder::Recorder(Recording& into, std::vector<std::string> nodes, const EventQueue& queue,
+                   const RecordedPart& part)
+    : into_(into), queue_(queue), part_(part) {
   into_ = Recording();
   into_.nodes = std::move(nodes);
 }
@@ -198,6 +199,13 @@ std::string Recorder::contents_of(std::string_view bytes,
 }
 
 std::size_t Recorder::sent(NodeIndex from, NodeIndex to, const char* kind, std::string_view bytes) {
+  if (is_before_part()) {
+    into_.part_from = queue_.now();
+    ++messages_;
+    return left_out;
+  }
+  if (++messages_in_part_ > part_.messages_max) return left_out;
+  into_.part_to = queue_.now();
   Recording::Message message;
   message.from = from;
   message.to = to;
@@ -210,12 +218,14 @@ std::size_t Recorder::sent(NodeIndex from, NodeIndex to, const char* kind, std::
 }
 
 std::size_t Recorder::sent_again(std::size_t message) {
+  if (message == left_out) return left_out;
   into_.messages.push_back(into_.messages[message]);
   into_.messages.back().copy = true;
   return into_.messages.size() - 1;
 }
 
 void Recorder::ended(std::size_t message, Recording::Fate fate) {
+  if (message == left_out) return;
   into_.messages[message].ended = queue_.now();
   into_.messages[message].fate = fate;
 }
@@ -228,6 +238,7 @@ Recording::PathIndex Recorder::index_of(const std::string& path) {
 }
 
 void Recorder::committed(NodeIndex node, const std::string& space, const Event& event) {
+  if (!is_in_part()) return;
   std::string who(event.author());
   if (who.empty()) who = "the node itself";
   mark(Recording::MarkKind::commit, node, who + " writes " + range_of(event));
@@ -237,6 +248,7 @@ void Recorder::committed(NodeIndex node, const std::string& space, const Event& 
 
 void Recorder::learned(NodeIndex node, const std::string& space, const Document& document,
                        const std::vector<Path>& paths) {
+  if (!is_in_part()) return;
   std::vector<Recording::PathIndex> indices;
   std::vector<std::string> readings;
   for (const Path& path : paths) {
@@ -294,6 +306,7 @@ void Recorder::moment(std::string text) {
 
 void Recorder::finish() {
   into_.ended = queue_.now();
+  if (messages_in_part_ <= part_.messages_max) into_.part_to = into_.ended;
   for (const std::size_t span : open_spans_) into_.spans[span].to = queue_.now();
   for (auto& message : into_.messages) {
     if (message.fate == Recording::Fate::under_way) message.ended = queue_.now();

@@ -19,8 +19,10 @@ std::string words_of_message(std::string_view bytes);
 
 class Recorder {
  public:
-  Recorder(Recording& into, std::vector<std::string> nodes, const EventQueue& queue);
+  Recorder(Recording& into, std::vector<std::string> nodes, const EventQueue& queue,
+           const RecordedPart& part);
 
+  bool is_in_part() const { return !is_before_part() && messages_in_part_ <= part_.messages_max; }
   // Gives the message's index.
   std::size_t sent(NodeIndex from, NodeIndex to, const char* kind, std::string_view bytes);
   std::size_t sent_again(std::size_t message);  // a copy that takes its own time
@@ -41,11 +43,18 @@ class Recorder {
   void finish();
 
  private:
+  static constexpr std::size_t left_out = ~std::size_t{0};  // in the place of a message's index
+
+  bool is_before_part() const {
+    return messages_ < part_.messages_before || queue_.now() < part_.from.value_or(Duration(0));
+  }
   Recording::PathIndex index_of(const std::string& path);
   std::string contents_of(std::string_view bytes, std::vector<Recording::PathIndex>& paths) const;
 
   Recording& into_;
   const EventQueue& queue_;
+  const RecordedPart part_;
+  std::uint64_t messages_ = 0, messages_in_part_ = 0;
   std::map<std::string, Recording::PathIndex> path_indices_;
   std::map<std::pair<NodeIndex, std::string>, std::vector<std::size_t>> untold_;  // commits
   std::map<std::size_t, Dot> written_by_;                      // the event of each commit's mark

@@ -9,6 +9,9 @@ namespace rejoin::simulation {
 
 void StateChecks::certify(Host& host, const std::string& space) {
   const Document& document = host.document(space);
+  // A deployment runs for days, and its memory must not grow with them.
+  constexpr std::size_t clocks_max = 1'000;
+  if (world_.scenario_.deployment && certificates_[space].size() > clocks_max) forget(space);
   auto wrong = certificates_[space].observe(host.name(), document.clock(), document.hash(),
                                             document.retired_hash());
   if (!wrong) return;
@@ -90,7 +93,7 @@ void StateChecks::look(Host& host) {
   }
   check_peers_claims(host);
   for (const auto& space : world_.services_->spaces) {
-    if (!world_.is_of_workload(space.name)) continue;
+    if (!world_.is_of_workload(space.name) || !space.is_at(host.index())) continue;
     if (auto wrong = world_.workload_->wrong_state(host.index(), space.name)) {
       world_.fail(Promise::state,
                   host.name() + " shows a wrong state of " + space.name + ": " + *wrong);

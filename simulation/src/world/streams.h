@@ -20,6 +20,7 @@ enum Stream : std::uint64_t {
   for_members,
   for_badges,
   for_turnover,
+  for_radios,
 };
 
 // Of a node's own generators: by its name, so that a cluster that lacks another draws the same.

@@ -1,13 +1,11 @@
 #include "world/world.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
-#include "network/topology.h"
+#include "measure/goals.h"
 #include "rejoin/transport/message.h"
 #include "runs/counter_names.h"
-#include "scenario/knobs.h"
 #include "world/streams.h"
 
 namespace rejoin::simulation {
@@ -16,49 +14,9 @@ namespace {
 
 // A process tells another once a second of its own clock that it refuses its messages.
 constexpr Duration refusal_pause_min = std::chrono::milliseconds(500);
-
-// Everybody's name at everybody is much in a larger cluster, where nobody hears all of them anyway:
-// members are then a node's peers.
-constexpr std::size_t members_named_max = 1'024;
-
-bool has_disk_copies(const Scenario& scenario) {
-  const auto is_copy = [](const auto& fault) { return fault.kind == FaultKind::disk_copy; };
-  return std::ranges::any_of(scenario.planned, is_copy) ||
-         std::ranges::any_of(scenario.random, is_copy);
-}
+constexpr std::uint64_t steps_a_progress = 8'192;
 
 }  // namespace
-
-World::World(const Scenario& scenario, const RunOptions& options)
-    : scenario_(scenario),
-      place_(options.place),
-      steps_end_(options.steps.value_or(std::numeric_limits<std::uint64_t>::max())),
-      random_(options.seed),
-      workload_random_(random_.fork(for_workload)),
-      liveness_random_(random_.fork(for_liveness)),
-      recorder_(options.recording == nullptr
-                    ? nullptr
-                    : std::make_unique<Recorder>(*options.recording, scenario.nodes, queue_)),
-      trace_(options.trace, options.hash_trace, recorder_.get()) {
-  result_.seed = options.seed;
-  workload_ = options.workload ? options.workload() : make_random_workload(scenario.workload);
-  network_ = std::make_unique<Network>(scenario.network, scenario.nodes, random_.fork(for_network),
-                                       queue_, schedule_, trace_,
-                                       [this](NodeIndex from, NodeIndex to, std::string bytes) {
-                                         return deliver(from, to, std::move(bytes));
-                                       });
-  services_ = std::make_unique<HostServices>(
-      HostServices{queue_, schedule_, *network_, trace_, *this, workload_->spaces(), {}});
-  if (members_.are_found_out()) {
-    services_->spaces.push_back({.name = node::members_space, .durable = true});
-  }
-  for (NodeIndex i = 0; i < scenario.nodes.size(); ++i) services_->index_of[scenario.nodes[i]] = i;
-  make_hosts();
-  faults_ = std::make_unique<Faults>(scenario, random_.fork(for_faults), queue_, *network_,
-                                     schedule_, trace_, hosts_, *this);
-}
-
-World::~World() = default;
 
 bool World::begin_step(std::uint64_t client, std::uint64_t step) {
   workload_random_ = random_.fork(for_workload).fork(client).fork(step);
@@ -85,46 +43,6 @@ NodeIndex World::draw_node() {
     highest = i;
   }
   return highest;
-}
-
-void World::make_hosts() {
-  const auto neighbours = neighbours_of(scenario_, random_.fork(for_topology));
-  for (NodeIndex i = 0; i < scenario_.nodes.size(); ++i) {
-    const std::uint64_t label = label_of(scenario_.nodes[i]);
-    Random options_random = random_.fork(for_options).fork(label);
-    HostOptions options;
-    options.core.name = scenario_.nodes[i];
-    if (scenario_.topology == Topology::overlay) {
-      options.core.overlay = node::OverlayOptions{};
-      const auto region = scenario_.network.region.find(scenario_.nodes[i]);
-      if (region != scenario_.network.region.end()) options.core.overlay->region = region->second;
-      options.core.overlay->leaf = members_.is_leaf(i);
-    } else if (!members_.are_found_out() && scenario_.nodes.size() <= members_named_max) {
-      options.core.members = scenario_.nodes;
-    }
-    std::erase_if(options.core.members, [&](const std::string& name) {
-      return std::ranges::find(scenario_.evicted, name) != scenario_.evicted.end();
-    });
-    for (const NodeIndex j : neighbours[i]) {
-      if (members_.is_dialled_at_first(j)) options.core.peers.push_back(scenario_.nodes[j]);
-    }
-    draw_core_options(scenario_, options_random, options.core);
-    if (has_disk_copies(scenario_)) {
-      Random badges = random_.fork(for_badges).fork(label);
-      options.core.badge = node::Badge{badges.next() | 1, badges.next() | 1, false};
-    }
-    if (std::ranges::find(scenario_.carriers, scenario_.nodes[i]) != scenario_.carriers.end()) {
-      for (const auto& space : services_->spaces) {
-        options.core.carried.push_back({.pattern = space.name, .durable = space.durable});
-      }
-    }
-    options.disk = scenario_.disk;
-    options.wall_skew = options_random.draw(scenario_.clocks.skew);
-    const auto drift = static_cast<std::int64_t>(options_random.draw(scenario_.clocks.drift_ppm));
-    options.drift_ppm = options_random.coin() ? drift : -drift;
-    hosts_.push_back(std::make_unique<Host>(i, std::move(options), *services_,
-                                            random_.fork(for_hosts).fork(label)));
-  }
 }
 
 RunResult World::run() {
@@ -157,9 +75,11 @@ void World::step() {
   action();
   ++result_.steps;
   if (result_.steps % scenario_.deep_check_every == 0 && !failed()) checks_.look(false);
-  if (result_.steps > scenario_.steps_max) {
-    fail(Promise::rest, "more than " + std::to_string(scenario_.steps_max) +
-                            " steps (steps_max): the nodes do not come to rest");
+  if (place_ != nullptr) place_->messages = network_->counters().sent;
+  if (progress_ && result_.steps % steps_a_progress == 0) progress_(now());
+  const auto asked = std::max<std::uint64_t>(result_.commits, result_.client_steps.size());
+  if (step_limit_->is_passed(result_.steps, now(), asked)) {
+    fail(Promise::rest, step_limit_->why(*this, result_.steps, asked));
   }
 }
 
@@ -202,8 +122,21 @@ Result<node::Committed> World::transact(NodeIndex node, const std::string& space
                                         const std::string& author,
                                         const std::function<Status(Transaction&)>& write) {
   auto committed = hosts_[node]->transact(space, author, write);
-  if (committed.ok() && committed->event != nullptr) ++result_.commits;
+  if (committed.ok() && committed->event != nullptr) {
+    note_commit(*hosts_[node], space, *committed->event);
+  }
   return committed;
+}
+
+void World::note_commit(const Host& host, const std::string& space, const Event& event) {
+  ++result_.commits;
+  commits_.add(host, space, is_durable(space), event, now());
+  if (meter_) meter_->committed(host, space, event);
+}
+
+void World::note_losses(const Host& host) {
+  commits_.crashed(host, all_hosts(), now());
+  if (meter_) meter_->crashed();
 }
 
 void World::answer_requests(NodeIndex node, const std::string& space,
@@ -229,7 +162,7 @@ void World::answered(Host& host, const node::RightsAnswers::Answer& answer) {
     fail(Promise::accepted_writes, describe() + " was answered with nothing");
     return;
   }
-  ++result_.commits;
+  note_commit(host, answer.space, *committed.event);
   if (recorder_) recorder_->committed(host.index(), answer.space, *committed.event);
   count("requests for rights answered", 1);
   trace("answer " + describe() + ' ' + committed.event->id().to_string() + ' ' +
@@ -266,7 +199,7 @@ void World::writes_as(Host& host, const std::string& space, const ReplicaId& rep
       writers_.try_emplace(replica, Writer{host.index(), space, host.disks_lost()});
   const Host& former = *hosts_[found->second.host];
   const bool is_free = !former.up() || former.document(space).self() != replica;
-  if (has_disk_copies(scenario_) && is_free) found->second.host = host.index();
+  if (has_disk_copies() && is_free) found->second.host = host.index();
   if (!is_new && (found->second.host != host.index() || found->second.space != space)) {
     fail(Promise::invariants, host.name() + " took the replica id " + replica.short_name() +
                                   " in " + space + ", which is in use elsewhere");
@@ -281,6 +214,8 @@ void World::crash(NodeIndex node, bool keep_disk) {
   }
   const std::uint64_t betrayals = host.disk_betrayals();
   host.crash(keep_disk);
+  note_losses(host);
+  if (scenario_.deployment) network_->disconnect(node);
   std::erase_if(refused_at_, [&](const auto& refusal) { return refusal.first.first == node; });
   workload_->crashed(node);
   if (keep_disk) {
@@ -305,6 +240,8 @@ bool World::copy_disk(NodeIndex node, NodeIndex from) {
   Host& host = *hosts_[node];
   Host& original = *hosts_[from];
   if (!original.up() || !original.disk().is_copyable() || !host.disk().is_copyable()) return false;
+  const auto is_at_one = [&](const auto& space) { return space.is_at(node) != space.is_at(from); };
+  if (std::ranges::any_of(services_->spaces, is_at_one)) return false;
   crash(node, false);
   host.disk().copy(original.disk());
   host.copy_disk(original);
@@ -315,6 +252,10 @@ void World::restart(NodeIndex node) {
   if (members_.has_left(node)) return;
   Host& host = *hosts_[node];
   const std::uint64_t betrayals = host.disk_betrayals();
+  if (meter_) {
+    network_->disconnect(node);  // connections take their time
+    meter_->cuts().look_soon();
+  }
   const bool started = host.start();
   if (failed()) return;
   check_disk(host, betrayals);
@@ -329,7 +270,9 @@ void World::restart(NodeIndex node) {
 }
 
 void World::check_disk(Host& host, std::uint64_t betrayals_before) {
-  if (host.disk_betrayals() != betrayals_before) workload_->disk_lost(host.index());
+  if (host.disk_betrayals() == betrayals_before) return;
+  note_losses(host);
+  workload_->disk_lost(host.index());
 }
 
 // What an operator does who sees that the node cannot write any more.
@@ -352,7 +295,9 @@ void World::clock_moved(Host& host, const std::string& space) {
     return;
   }
   checks_.certify(host, space);
-  checks_.check_origins(host, space, clock.beyond(before));
+  const Clock news = clock.beyond(before);
+  checks_.check_origins(host, space, news);
+  if (meter_) meter_->clock_moved(host, news);
   if (trace_.enabled()) {
     trace("state " + host.name() + ' ' + space + ' ' + brief(clock.fingerprint()) + ' ' +
           host.document(space).hash().to_string());
@@ -461,6 +406,13 @@ std::vector<Host*> World::all_hosts() const {
 }
 
 void World::finish() {
+  result_.losses = commits_.losses(all_hosts());
+  for (const Loss& loss : result_.losses) count("acknowledged commits lost", loss.acknowledged);
+  if (meter_) {
+    measured_ = meter_->finish(all_hosts());
+    const std::string missed = healing_.is_over() ? missed_goals(scenario_, measured_) : "";
+    if (!missed.empty()) fail(Promise::goal, missed);
+  }
   result_.ok = !failed();
   if (recorder_) recorder_->finish();
   result_.simulated = queue_.now();

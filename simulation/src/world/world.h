@@ -7,15 +7,18 @@
 #include <string>
 #include <vector>
 
+#include "measure/meter.h"
 #include "network/network.h"
 #include "network/priority_schedule.h"
 #include "rejoin/simulation/run.h"
+#include "world/commits.h"
 #include "world/event_queue.h"
 #include "world/faults.h"
 #include "world/healing.h"
 #include "world/host.h"
 #include "world/member_changes.h"
 #include "world/state_checks.h"
+#include "world/step_limit.h"
 #include "world/trace.h"
 
 namespace rejoin::simulation {
@@ -25,6 +28,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   World(const Scenario& scenario, const RunOptions& options);
   ~World() override;
   RunResult run();
+  Measurements take_measurements() { return std::move(measured_); }  // of a deployment that has run
 
   // ---- Cluster ----
   Duration now() const override { return queue_.now(); }
@@ -104,12 +108,25 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   void crash(NodeIndex node, bool keep_disk) override;
   bool copy_disk(NodeIndex node, NodeIndex from) override;
   void restart(NodeIndex node) override;
+  void began(std::uint64_t id, const PlannedFault& fault) override {
+    if (meter_) meter_->cuts().began(id, fault);
+  }
+  void ended(std::uint64_t id) override {
+    if (meter_) meter_->cuts().ended(id);
+  }
 
+  bool has_disk_copies() const;
   bool is_durable(const std::string& space) const;
   static bool is_of_workload(const std::string& space) { return space != node::members_space; }
   // Tells the workload when the disk gave back less than it had acknowledged before.
   void check_disk(Host& host, std::uint64_t betrayals_before);
+  // ---- world_setup.cpp ----
   void make_hosts();
+  void deploy();
+  void free_idle_memory();
+
+  void note_commit(const Host& host, const std::string& space, const Event& event);
+  void note_losses(const Host& host);
   void moment(const std::string& text);
   bool deliver(NodeIndex from, NodeIndex to, std::string bytes);
   void step();
@@ -119,6 +136,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
 
   const Scenario& scenario_;
   RunPlace* const place_;
+  const std::function<void(Duration)> progress_;
   const std::uint64_t steps_end_;  // the run is broken off there
   Random random_;
   Random workload_random_;  // of the step under way
@@ -137,6 +155,10 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   bool versions_differed_ = false;  // of two nodes that talked with each other, at any time
   // When a process last told another that it refuses its messages.
   std::map<std::pair<NodeIndex, NodeIndex>, Duration> refused_at_;
+  std::optional<StepLimit> step_limit_;
+  Commits commits_;
+  std::unique_ptr<Meter> meter_;  // of a deployment
+  Measurements measured_;
   RunResult result_;
   MemberChanges members_{*this};
   StateChecks checks_{*this};

@@ -33,9 +33,17 @@ class LinkTrace {
   std::uint64_t first_from(Duration time) const;
   // The longest that so many bytes take, whenever they begin. O(length of the recording).
   Duration longest(std::uint64_t bytes) const;
+  // How long nothing can leave from this time on.
+  Duration stall(Duration time) const { return at(first_from(time)) - time; }
+  // Until it begins anew.
+  Duration period() const { return std::chrono::milliseconds(times_ms_.back()); }
+  std::uint64_t opportunities() const { return times_ms_.size(); }
 
  private:
   std::vector<std::uint32_t> times_ms_;  // not empty; the last is the period, and not 0
+  // The first of them in each stretch of this length, and one past the last: a search is short.
+  std::uint32_t stretch_ms_ = 1;
+  std::vector<std::uint32_t> first_in_stretch_;
 };
 
 // What is sent over a recorded link: it fills one opportunity after the other. Between now and the

@@ -28,8 +28,9 @@ enum class Promise {
   overtaking,          // what is small and new is shown in time, whatever else is under way
   workload,            // what a workload of your own expects
   survival,            // no assertion fails, and no signal ends the process
+  goal,                // a deployment meets its goals
 };
-inline constexpr int promises = 21;
+inline constexpr int promises = 22;
 
 std::string_view to_string(Promise promise);  // "durable_first"
 // "nothing is shown elsewhere before it is durable where it was written"

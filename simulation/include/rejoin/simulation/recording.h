@@ -3,12 +3,20 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "rejoin/simulation/cluster.h"
 
 namespace rejoin::simulation {
+
+struct RecordedPart {
+  std::optional<Duration> from = {};
+  std::uint64_t messages_max = std::numeric_limits<std::uint64_t>::max();
+  std::uint64_t messages_before = 0;  // so many are left out in any case
+};
 
 struct Recording {
   using PathIndex = std::uint32_t;  // into `paths`
@@ -83,6 +91,7 @@ struct Recording {
   // Of the failure, by who found it: everything that was ever done to the cell that reads wrong.
   std::vector<std::string> explanations;
   Duration ended{0};
+  Duration part_from{0}, part_to{0};  // of which messages and writes are here
 };
 
 const char* to_string(Recording::Fate fate);

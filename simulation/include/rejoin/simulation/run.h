@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <ostream>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,7 @@ struct RunPlace {
   Duration now{0};
   std::uint64_t client_steps = 0;  // taken so far,
   ClientStep last_client_step;     // and the last of them
+  std::uint64_t messages = 0;      // sent
 };
 
 struct RunOptions {
@@ -41,7 +43,24 @@ struct RunOptions {
   RunPlace* place = nullptr;
   // The run is broken off after so many steps, and has neither passed nor failed then.
   std::optional<std::uint64_t> steps = {};
+  // Of the recording: messages, and what they bring, from this time on and so many. Without a time
+  // run_apart() takes the last ones. Faults are recorded throughout.
+  RecordedPart recorded = {};
+  // Called now and then with the virtual time.
+  std::function<void(Duration)> progress = {};
 };
+
+// Commits of one node that went down with a process or a disk, before any other node had them.
+struct Loss {
+  std::string node;  // that went down,
+  Duration at{0};    // and when
+  std::string written_at;
+  std::set<std::string> authors;
+  Duration since{0};  // the first of them
+  std::uint64_t commits = 0;
+  std::uint64_t acknowledged = 0;  // of them: durable where they were written
+};
+std::string to_string(const Loss& loss);  // a sentence
 
 struct RunResult {
   bool ok = false;
@@ -67,6 +86,7 @@ struct RunResult {
   std::vector<ClientStep> client_steps;         // that were taken, in order
   std::map<std::string, std::uint64_t> counts;  // of protocol and workload, by name
   std::string check;                            // of the workload, where it has a name
+  std::vector<Loss> losses = {};                // by time
 };
 
 // Runs `scenario` to its end or its first failure. Deterministic: the result, and every byte of the

@@ -16,27 +16,15 @@
 
 #include "rejoin/crdt/path.h"
 #include "rejoin/crdt/result.h"
+#include "rejoin/simulation/deployment.h"
 #include "rejoin/simulation/promise.h"
 #include "rejoin/simulation/random.h"
 
 namespace rejoin::simulation {
 
-using Duration = std::chrono::microseconds;  // of virtual time
-
 // `overlay`: the nodes know some of the first, and find the others themselves
 // (CoreOptions::overlay). In all others each is told with whom it talks.
 enum class Topology { mesh, line, ring, star, random, overlay };
-
-class LinkTrace;      // link_trace.h
-class RegionLatency;  // link_trace.h
-
-// A recording that a scenario names, and what is in it; null only while `file` is empty.
-template <class T>
-struct Recorded {
-  std::string file;
-  std::shared_ptr<const T> content = nullptr;
-  friend bool operator==(const Recorded& a, const Recorded& b) { return a.file == b.file; }
-};
 
 // One link that is not like the others. `up` is what the first of the two nodes sends to the
 // second, `down` what comes back.
@@ -275,8 +263,8 @@ struct Scenario {
   bool swarm = false;
   // The core options that are drawn from wild ranges, where `core` does not name them.
   std::set<std::string> buggify = all_core_knobs();
-  std::vector<std::string> expects = {};   // states that a campaign must reach (coverage.h)
-  std::uint64_t steps_max = 5'000'000;     // more than this in one run is a failure
+  std::vector<std::string> expects = {};  // states that a campaign must reach (coverage.h)
+  std::uint64_t steps_max = 0;  // more are a failure; 0: as many as links, time and commits explain
   std::uint64_t deep_check_every = 2'000;  // steps between checks of the whole state of every node
 
   NetworkOptions network = {};
@@ -302,6 +290,11 @@ struct Scenario {
   bool list_members = true;
   std::uint64_t leaf_nodes = 0;  // of an overlay: so many after the first three cannot be dialled
   std::optional<Turnover> turnover = {};
+  std::optional<Deployment> deployment = {};
+
+  // The same with a deployment, and with what real nodes have in the place of every default that is
+  // there to find bugs. Files that tell of a deployment have these defaults.
+  Scenario deployed() const;
 
   // Errors name file, line, key and what was expected there.
   static Result<Scenario> from_toml_file(const std::string& path);
@@ -313,6 +306,9 @@ struct Scenario {
 
   friend bool operator==(const Scenario&, const Scenario&) = default;
 };
+
+// "250ms", "-10s", "2m": a whole number and a unit.
+std::optional<Duration> parse_duration(std::string_view text);
 
 // One shipped with the package, or a path: "lossy_mesh" finds simulation/scenarios/lossy_mesh.toml
 // in the source tree, the build or the installation.

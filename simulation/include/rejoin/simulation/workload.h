@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,8 +23,12 @@ class Workload {
   struct Space {
     std::string name;
     bool durable = true;
+    // Of a deployment: only these have it, and reach each other without others. Empty: all.
+    std::set<NodeIndex> nodes = {};
+
+    bool is_at(NodeIndex node) const { return nodes.empty() || nodes.contains(node); }
   };
-  // Opened on every node. Asked once, before start().
+  // Asked once, before start().
   virtual std::vector<Space> spaces() const { return {{"main", true}}; }
   // Schedules the first actions.
   virtual void start(Cluster& cluster) = 0;

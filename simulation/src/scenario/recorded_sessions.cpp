@@ -1,6 +1,7 @@
-#include "demo/input.h"
+#include "rejoin/simulation/recorded_sessions.h"
 
 #include <algorithm>
+#include <limits>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <sstream>
@@ -9,12 +10,12 @@
 
 #include "rejoin/node/text_file.h"
 
-namespace rejoin::demo {
+namespace rejoin::simulation {
 namespace {
 
 using Json = nlohmann::json;
 
-Error malformed(std::string message, std::string where) {
+Error no_session(std::string message, std::string where) {
   return make_error(ErrorCode::malformed, std::move(message), std::move(where));
 }
 
@@ -44,13 +45,13 @@ std::string arguments_at(const Json& call, const char* key) {
 }
 
 Status parse_tool_calls(const Json& calls, agent::Turn& turn, const std::string& where) {
-  if (!calls.is_array()) return malformed("\"tool_calls\" must be an array", where);
+  if (!calls.is_array()) return no_session("\"tool_calls\" must be an array", where);
   for (const Json& call : calls) {
     const auto function = call.is_object() ? call.find("function") : call.end();
     if (!call.is_object() || function == call.end() || !function->is_object() ||
         text_at(*function, "name").empty()) {
-      return malformed("a tool call needs {\"function\": {\"name\": ..., \"arguments\": ...}}",
-                       where);
+      return no_session("a tool call needs {\"function\": {\"name\": ..., \"arguments\": ...}}",
+                        where);
     }
     turn.tool_calls.push_back(agent::ToolCall{text_at(call, "id"), text_at(*function, "name"),
                                               arguments_at(*function, "arguments")});
@@ -85,11 +86,11 @@ void parse_parts(const Json& parts, agent::Turn& turn, std::vector<agent::Turn>&
 
 // One turn; several where the results of tools stand in one.
 Status parse_turn(const Json& from, const std::string& where, std::vector<agent::Turn>& turns) {
-  if (!from.is_object()) return malformed("a turn must be a JSON object", where);
+  if (!from.is_object()) return no_session("a turn must be a JSON object", where);
   agent::Turn turn;
   std::vector<agent::Turn> results;
   const auto role = agent::parse_role(role_of(from));
-  if (!role) return malformed(role.error().message, where);
+  if (!role) return no_session(role.error().message, where);
   turn.role = *role;
   if (const auto content = from.find("content"); content != from.end() && !content->is_null()) {
     if (content->is_array()) {
@@ -99,7 +100,7 @@ Status parse_turn(const Json& from, const std::string& where, std::vector<agent:
     } else if (content->is_string()) {
       turn.content = content->get<std::string>();
     } else {
-      return malformed("\"content\" must be a string, an array of parts, or null", where);
+      return no_session("\"content\" must be a string, an array of parts, or null", where);
     }
   }
   turn.tool_call_id = text_at(from, "tool_call_id");
@@ -114,7 +115,7 @@ Status parse_turn(const Json& from, const std::string& where, std::vector<agent:
   for (agent::Turn& each : results) {
     // The rules of the data model, before anything is started: too long a name, calls by a user.
     if (auto encoded = agent::encode_turn(each); !encoded) {
-      return malformed(encoded.error().message, where);
+      return no_session(encoded.error().message, where);
     }
     turns.push_back(std::move(each));
   }
@@ -125,24 +126,24 @@ Result<Json> parse_json(std::string_view text, const std::string& where) {
   try {
     return Json::parse(text);
   } catch (const Json::parse_error& error) {
-    return malformed("not JSON, at byte " + std::to_string(error.byte) +
-                         "; each line must be one session as a JSON object",
-                     where);
+    return no_session("not JSON, at byte " + std::to_string(error.byte) +
+                          "; each line must be one session as a JSON object",
+                      where);
   } catch (const Json::exception&) {  // a number that no double can hold
-    return malformed("holds a number that is out of range", where);
+    return no_session("holds a number that is out of range", where);
   }
 }
 
 // `otherwise` names a session that has no name, as those that chat APIs export.
-Result<InputSession> parse_session(const Json& from, const std::string& otherwise,
-                                   const std::string& where) {
-  InputSession session;
+Result<RecordedSession> parse_session(const Json& from, const std::string& otherwise,
+                                      const std::string& where) {
+  RecordedSession session;
   const bool is_exported = from.is_object() && from.contains("messages") && !from.contains("turns");
   if (from.is_object()) session.id = text_at(from, "session");
   if (session.id.empty() && is_exported) session.id = text_at(from, "id");
   if (session.id.empty() && is_exported) session.id = otherwise;
   if (session.id.empty() || session.id.size() > agent::label_bytes_max / 2) {
-    return malformed(
+    return no_session(
         "needs a JSON object with a \"session\" of 1 to 128 bytes and \"turns\", or with "
         "\"messages\"",
         where);
@@ -153,7 +154,7 @@ Result<InputSession> parse_session(const Json& from, const std::string& otherwis
   const char* key = is_exported ? "messages" : "turns";
   const auto turns = from.find(key);
   if (turns == from.end() || !turns->is_array() || turns->empty()) {
-    return malformed(
+    return no_session(
         "session \"" + session.id + "\" needs \"" + key + "\", an array that is not empty", where);
   }
   if (const auto system = from.find("system"); is_exported && system != from.end()) {
@@ -178,17 +179,17 @@ class Sessions {
     auto session = parse_session(json, name, where);
     if (!session) return session.error();
     if (!ids_.insert(session->id).second) {
-      return malformed("session \"" + session->id + "\" was there already; ids must be unique",
-                       where);
+      return no_session("session \"" + session->id + "\" was there already; ids must be unique",
+                        where);
     }
     sessions_.push_back(*std::move(session));
     return {};
   }
-  std::vector<InputSession> take() { return std::move(sessions_); }
+  std::vector<RecordedSession> take() { return std::move(sessions_); }
 
  private:
   const std::size_t most_;
-  std::vector<InputSession> sessions_;
+  std::vector<RecordedSession> sessions_;
   std::unordered_set<std::string> ids_;
 };
 
@@ -212,17 +213,18 @@ std::optional<std::vector<Json>> parse_whole(std::string_view text) {
 
 }  // namespace
 
-Result<std::string> read_text(const std::string& file) {
+Result<std::string> read_sessions_text(const std::string& file) {
   auto text = node::read_text(file);
   if (!text) return text;
   if (text->find_first_not_of(" \t\r\n") == std::string::npos) {
-    return malformed("is empty; it must hold one session as a JSON object a line", file);
+    return no_session("is empty; it must hold one session as a JSON object a line", file);
   }
   return text;
 }
 
-Result<std::vector<InputSession>> parse_sessions(std::string_view text, const std::string& source,
-                                                 std::size_t sessions_max) {
+Result<std::vector<RecordedSession>> parse_sessions(std::string_view text,
+                                                    const std::string& source,
+                                                    std::size_t sessions_max) {
   Sessions sessions(sessions_max);
   const std::string_view all = text;
   std::size_t number = 0;
@@ -251,4 +253,14 @@ Result<std::vector<InputSession>> parse_sessions(std::string_view text, const st
   return sessions.take();
 }
 
-}  // namespace rejoin::demo
+Result<RecordedSessions> RecordedSessions::read(const std::string& path) {
+  const auto text = read_sessions_text(path);
+  if (!text) return text.error();
+  auto sessions = parse_sessions(*text, path, std::numeric_limits<std::size_t>::max());
+  if (!sessions) return sessions.error();
+  std::erase_if(*sessions, [](const RecordedSession& session) { return session.turns.empty(); });
+  if (sessions->empty()) return no_session("no session has a turn", path);
+  return RecordedSessions{*std::move(sessions)};
+}
+
+}  // namespace rejoin::simulation

@@ -1,0 +1,156 @@
+#include <algorithm>
+
+#include "plan/questions.h"
+#include "rejoin/simulation/plan.h"
+#include "runs/amounts.h"
+
+namespace rejoin::simulation {
+
+namespace {
+
+std::vector<Scenario> with_each_provider(const Scenario& scenario) {
+  std::vector<Scenario> all;
+  for (const auto& [name, provider] : scenario.deployment->providers) {
+    Scenario one = scenario;
+    one.name = name;
+    bool is_used = false;
+    for (Group& group : one.deployment->groups) {
+      if (group.providers.empty()) continue;
+      group.providers = {name};
+      is_used = true;
+    }
+    if (is_used) all.push_back(std::move(one));
+  }
+  if (!all.empty()) return all;
+  for (const LinkOptions& model : scenario.network.links) {
+    const std::string name = provider_of(model);
+    if (name.empty() || std::ranges::count(all, name, &Scenario::name) > 0) continue;
+    Scenario& one = all.emplace_back(scenario);
+    one.name = name;
+    for (LinkOptions& link : one.network.links) {
+      if (!provider_of(link).empty()) link.nodes = std::exchange(link, model).nodes;
+    }
+  }
+  return all;
+}
+
+// Copies of one file mostly have one name.
+void name_apart(std::vector<Scenario>& all) {
+  const auto are_alike = [&] {
+    return std::ranges::any_of(all, [&](const Scenario& one) {
+      return one.name == "what" || std::ranges::count(all, one.name, &Scenario::name) > 1;
+    });
+  };
+  if (!are_alike()) return;
+  for (Scenario& one : all) one.name = one.source.empty() ? one.name : one.source;
+  if (!are_alike()) return;
+  for (std::size_t i = 0; i < all.size(); ++i) all[i].name += ' ' + std::to_string(i + 1);
+}
+
+std::vector<std::pair<std::string, Figure>> headlines(const Study& study) {
+  const Nodes nodes = study.mobile();
+  const std::string at = " at " + study.name_of(nodes);
+  const std::string way = study.name_of(nodes) + " to " + study.name_of(study.hubs());
+  const Delays delays = study.delays(nodes, study.hubs());
+  Histogram mended;
+  std::uint64_t lost = 0, clock_wins = 0;
+  for (const auto& [result, measured] : study.runs) {
+    for (const Cut& cut : measured.cuts) mended.add(cut.took);
+    for (const Loss& loss : measured.losses) lost += loss.acknowledged;
+    for (const auto& [pair, wins] : measured.clock_wins) clock_wins += wins.count;
+  }
+  const Footprint most = study.footprint(nodes);
+  std::vector<std::pair<std::string, Figure>> all{
+      {way + " while connected, median", percentile_of(delays.connected, 50)},
+      {way + " while connected, 99%", percentile_of(delays.connected, 99)},
+      {way + " while connected, slowest", percentile_of(delays.connected, 100)},
+      {way + " with cuts, 99%", percentile_of(delays.all, 99)},
+      {"busiest day" + at, Figure::size(study.most_bytes_a_day(nodes).first)},
+      {"slowest agreement after a cut", percentile_of(mended, 100)},
+      {"acknowledged commits lost", Figure::count(lost)},
+      {"writes that won by a wrong clock", Figure::count(clock_wins)},
+      {"disk" + at, Figure::size(static_cast<double>(most.disk))},
+      {"memory" + at, Figure::size(static_cast<double>(most.memory))}};
+  for (const Goal& goal : study.scenario.deployment->goals) {
+    all.emplace_back("goal: " + goal_text(goal),
+                     Figure{study.worst(goal).is_met ? "met" : "MISSED"});
+  }
+  return all;
+}
+
+Sheet side_by_side(const std::vector<Study>& studies) {
+  Sheet sheet{"comparison", "", {{"what", ""}}};
+  for (const Study& study : studies) {
+    for (const auto& [what, figure] : headlines(study)) {
+      auto row = std::ranges::find(sheet.rows, what, [](const auto& any) { return any[0].text; });
+      if (row == sheet.rows.end()) row = sheet.rows.emplace(row, studies.size() + 1);
+      row->front().text = what;
+      (*row)[sheet.columns.size()] = figure;
+    }
+    sheet.columns.push_back({study.scenario.name, study.scenario.name});
+  }
+  return sheet;
+}
+
+std::string conclusion(const Study& study, const Histogram& times) {
+  const std::vector<Goal>& goals = study.scenario.deployment->goals;
+  std::string text = study.scenario.name;
+  if (!study.is_ok()) {
+    text += " will not do.";
+  } else if (!goals.empty()) {
+    text += " will do: it meets every goal.";
+  } else {
+    text += " will do where ";
+    if (times.count() > 0) {
+      text +=
+          "99% of the writes may take " + percentile_of(times, 99).text + " while connected, and ";
+    }
+    text +=
+        "a link may carry " + size_text(study.most_bytes_a_day(study.mobile()).first) + " a day.";
+  }
+  for (const std::string& broken : study.broken_promises()) text += ' ' + broken;
+  for (const Goal& goal : goals) {
+    const Verdict verdict = study.worst(goal);
+    if (!verdict.is_met) text += " It misses \"" + goal_text(goal) + "\": " + verdict.words + '.';
+  }
+  const NamedNodes providers = study.providers();
+  return providers.size() == 1 ? text + ' ' + provider_text(study, providers[0].first) : text;
+}
+
+}  // namespace
+
+Result<Report> compare(const std::vector<Scenario>& scenarios, const PlanOptions& options) {
+  std::vector<Scenario> all;
+  for (const Scenario& scenario : scenarios) all.push_back(scenario.deployed());
+  if (all.size() == 1) all = with_each_provider(all[0]);
+  if (all.size() < 2) {
+    return make_error(ErrorCode::invalid_argument,
+                      "name two scenarios, or one with two providers and a group that has one");
+  }
+  name_apart(all);
+  const auto studies = run_studies(all, options);
+  if (!studies) return studies.error();
+  Section verdict{"verdict", "Which will do?"};
+  Sheet curves = sheet_of_curves("percentiles", "Writes to the hubs, while connected");
+  Names names;
+  std::string files;
+  bool is_sound = true;
+  for (const Study& study : *studies) {
+    const Histogram times = study.delays(study.mobile(), study.hubs()).connected;
+    verdict.answers.push_back(conclusion(study, times));
+    add_curve(curves, study.scenario.name, times);
+    names.push_back(study.scenario.name);
+    files += study.scenario.to_toml() + "\n\n";
+    is_sound &= study.broken_promises().empty();
+  }
+  const std::string what = scenarios.size() == 1
+                               ? scenarios[0].name + " with each provider on all its mobile links"
+                               : "each";
+  return report_of({is_sound && std::ranges::any_of(*studies, &Study::is_ok),
+                    names_text(names),
+                    "Simulated: " + what + ", with " + studies->front().seeds_text() + '.',
+                    {{"comparison", "Side by side", {}, {side_by_side(*studies), curves}}, verdict},
+                    files});
+}
+
+}  // namespace rejoin::simulation
