@@ -116,6 +116,18 @@ TEST(Plan, an_idle_link_costs_what_a_real_one_does) {
   EXPECT_EQ(tables.at("bytes_by_link").size(), 4u) << "two directions, two days";
 }
 
+TEST(Plan, links_of_any_delay_fall_idle_whatever_the_clocks_show) {
+  for (const Duration delay : {40ms, 400ms, 700ms, 2'000ms}) {
+    for (const char* jump : {"0s", "5m", "-24h"}) {
+      Scenario scenario = shops(fault("clock_jump", "1m", jump));
+      scenario.duration = 24h;
+      scenario.deployment->providers["near"].delay = {delay, delay};
+      EXPECT_LT(tables_of(scenario, setting({})).at("providers")[0].at("most_bytes"), 400'000)
+          << delay.count() << " us, " << jump;
+    }
+  }
+}
+
 TEST(Plan, agents_write_at_their_opening_hours_also_over_midnight) {
   Scenario scenario = shops();
   scenario.duration = 24h;

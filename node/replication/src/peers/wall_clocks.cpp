@@ -151,7 +151,11 @@ void WallClocks::note(const Peer& peer, std::uint64_t wall_millis, bool asked) {
   state.tells = wall_millis != 0;
   if (!state.tells) return;
   state.base = clock_base(wall_millis, now());
-  const bool may_be_late = !asked && !shows_same(*state.base);
+  if (asked) state.answered = state.base;
+  // A question shows a clock, too: two that asked back each time would never end.
+  const bool is_known = state.answered && std::abs(*state.base - *state.answered) <=
+                                              options().clock_ahead_max.count();
+  const bool may_be_late = !is_known && !shows_same(*state.base);
   if (may_be_late && limit("clock " + peer.name, clock_question_interval)) {
     parts_.peers.challenge(peer);
   }

@@ -41,7 +41,8 @@ class WallClocks : Part {
  private:
   struct State {
     std::optional<std::int64_t> base;
-    bool tells = false;  // it says what its clock shows
+    std::optional<std::int64_t> answered;  // the base that it last gave when it was asked
+    bool tells = false;                    // it says what its clock shows
   };
   struct Told {
     Micros right_since = never;
