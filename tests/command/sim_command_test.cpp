@@ -51,6 +51,7 @@ TEST_F(SimCommandTest, list_names_every_shipped_scenario_and_what_it_is_about) {
 
 TEST_F(SimCommandTest, a_new_deployment_is_planned_in_every_form) {
   ASSERT_EQ(run({"sim", "new", "--deployment", path("my.toml")}).exit_code, 0);
+  EXPECT_EQ(run({"sim", "plan", path("my.toml"), "--json", path("./my.toml")}).exit_code, 1);
   const Finished planned = run({"sim", "plan", path("my.toml"), "--page", path("r.html"), "--json",
                                 path("r.json"), "--csv", path("r")});
   EXPECT_EQ(planned.exit_code, 0) << planned.out << planned.err;

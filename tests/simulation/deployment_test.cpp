@@ -20,6 +20,29 @@ TEST(Deployment, is_written_as_it_was_read) {
   EXPECT_TRUE(Scenario::from_toml(scenario.to_toml(), scenario.source).value() == scenario);
 }
 
+TEST(Deployment, a_fault_goes_round_a_group_at_times_as_people_write_them) {
+  const Scenario scenario = Scenario::from_toml(R"(
+    duration = "9h30m"
+    group = [{ name = "van", count = 2 }]
+    [[fault]]
+    kind = "partition"
+    nodes = ["van"]
+    at = "6:30"
+    lasts = "40 min"
+    every = "2h"
+    stagger = "1h"
+  )")
+                                .value();
+  std::string told;
+  for (const PlannedFault& fault : scenario.planned) {
+    told += fault.nodes.back() + ' ' + std::to_string(fault.at / std::chrono::minutes(1)) + ';';
+  }
+  EXPECT_EQ(told, "van1 390;van1 510;van2 450;");
+  for (const char* text : {"", "-", ":30", "1h30", "1h-5m", "1:2:30", "99999h99999h"}) {
+    EXPECT_FALSE(parse_duration(text)) << text;
+  }
+}
+
 TEST(Deployment, what_would_mean_nothing_is_refused_with_its_reason) {
   const std::string cut = "[[fault]]\nkind = 'crash'\nnodes = ['a']\nat = '10s'\n";
   for (const auto& [text, reason] : std::map<std::string, std::string>{
@@ -34,6 +57,7 @@ TEST(Deployment, what_would_mean_nothing_is_refused_with_its_reason) {
            {"group = [{name = 'x', provider = 'p'}]", "no [provider.p]"},
            {"group = [{name = 'x'}, {name = 'y', nodes = ['x']}]", "in one group only"},
            {"group = [{name = 'x', count = 1001}]", "1 to 1000"},
+           {"provider.p.delay = '1s'", "no node has any"},
            {"provider.p.up_bandwidth = '2Mb'", "kbit"},
            {"agents = [{at = 'a', closes = '25h'}]", "0h to 24h"},
            {"agents = [{at = 'a'}]\n[workload]", "in its place"},

@@ -116,6 +116,8 @@ Section ask_bytes(const Study& study) {
   }
   section.sheets = {bytes_by(study, "group", study.groups()),
                     bytes_by(study, "node", each_node(study)), bytes_over_time(study)};
+  constexpr std::size_t few_nodes = 12;
+  section.sheets[1].is_detail = study.places.size() > few_nodes;
   add_links(study, section);
   return section;
 }

@@ -90,15 +90,19 @@ std::optional<Goal> narrowed(const Study& study, Goal goal, const Nodes& nodes) 
 }
 
 std::string will_it_do(const Study& study, const Nodes& nodes, const Histogram& up) {
-  std::string words;
+  std::string missed;
+  bool has_goals = false;
   for (const Goal& goal : study.scenario.deployment->goals) {
     const auto own = narrowed(study, goal, nodes);
     if (!own) continue;
+    has_goals = true;
     const Verdict verdict = study.worst(*own);
-    if (!verdict.is_met) return " will not do for \"" + goal_text(goal) + "\": " + verdict.words;
-    words = " will do: its nodes meet the goals for delays and bytes";
+    if (verdict.is_met) continue;
+    missed += missed.empty() ? " will not do" : "; nor";
+    missed += " for \"" + goal_text(goal) + "\": " + verdict.words;
   }
-  if (!words.empty()) return words;
+  if (!missed.empty()) return missed;
+  if (has_goals) return " will do: its nodes meet the goals for delays and bytes";
   if (up.count() == 0) return " carried no writes of its nodes";
   return " will do where 99% of the writes may take " + percentile_of(up, 99).text;
 }

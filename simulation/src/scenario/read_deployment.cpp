@@ -169,6 +169,11 @@ void read_deployment(TomlTable& top, Scenario& scenario, TomlProblems& problems)
     }
   }
   read_groups(top, scenario, problems);
+  const auto has_radio = [](const Group& group) { return !group.providers.empty(); };
+  if (!deployment.providers.empty() && std::ranges::none_of(deployment.groups, has_radio) &&
+      !scenario.seed) {
+    top.problem("provider", "provider: no node has any; name one in a [[group]]");
+  }
   for (const auto* table : top.tables("agents")) {
     deployment.agents.push_back(read_agents(TomlTable(*table, "agents", problems), scenario));
   }

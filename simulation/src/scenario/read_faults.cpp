@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "runs/amounts.h"
@@ -17,6 +18,27 @@ std::vector<std::string> fault_names() {
     names.emplace_back(to_string(static_cast<FaultKind>(i)));
   }
   return names;
+}
+
+std::vector<PlannedFault> staggered(TomlTable& table, PlannedFault fault,
+                                    const Scenario& scenario) {
+  Duration apart{0};
+  table.read("stagger", apart);
+  if (!table.has("stagger")) return {fault};
+  std::vector<PlannedFault> all;
+  for (const std::string& node : std::exchange(fault.nodes, {})) {
+    if (is_of_two(fault.kind) || apart < Duration(0) || fault.at >= scenario.duration ||
+        fault.at + fault.lasts > scenario.duration) {
+      table.problem("stagger",
+                    "fault.stagger: expected a fault of single nodes, and a time that lets the "
+                    "last one's end within the duration");
+      break;
+    }
+    fault.nodes = {node};
+    all.push_back(fault);
+    fault.at += apart;
+  }
+  return all;
 }
 
 // Up to the last time that it ends by `until`.
@@ -82,11 +104,14 @@ void read_planned(TomlTable table, Scenario& scenario) {
                                 : fault.kind == FaultKind::disk_copy ? ", whose is lost and whose "
                                                                        "is copied"
                                                                      : ""));
-  } else if (fault.kind == FaultKind::partition && fault.nodes.size() >= scenario.nodes.size()) {
+  } else if (fault.kind == FaultKind::partition && !table.has("stagger") &&
+             fault.nodes.size() >= scenario.nodes.size()) {
     table.problem("nodes", "fault.nodes: a partition names one side, not all nodes");
   }
-  scenario.planned.push_back(fault);
-  add_repetitions(table, fault, scenario);
+  for (const PlannedFault& one : staggered(table, fault, scenario)) {
+    scenario.planned.push_back(one);
+    add_repetitions(table, one, scenario);
+  }
   table.finish();
 }
 

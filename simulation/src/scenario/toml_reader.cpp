@@ -35,24 +35,41 @@ std::optional<Duration> as_duration(const toml::node& node) {
   return text == nullptr ? std::nullopt : parse_duration(text->get());
 }
 
+// Takes a whole number and its unit from the front.
+std::optional<std::int64_t> take_micros(std::string_view& text) {
+  constexpr std::pair<std::string_view, std::int64_t> units[] = {
+      {"us", 1},         {"ms", 1'000},        {"s", 1'000'000},     {"min", 60'000'000},
+      {"m", 60'000'000}, {"h", 3'600'000'000}, {"d", 86'400'000'000}};
+  std::int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || number < 0) return std::nullopt;
+  text.remove_prefix(static_cast<std::size_t>(end - text.data()));
+  if (text.starts_with(' ')) text.remove_prefix(1);
+  for (const auto& [name, micros] : units) {
+    if (!text.starts_with(name) || number > micros_max / micros) continue;
+    text.remove_prefix(name.size());
+    return number * micros;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<Duration> parse_duration(std::string_view text) {
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc()) return std::nullopt;
-  const std::string_view unit(end, static_cast<std::size_t>(text.data() + text.size() - end));
-  std::int64_t micros = 0;
-  if (unit == "us") micros = 1;
-  if (unit == "ms") micros = 1'000;
-  if (unit == "s") micros = 1'000'000;
-  if (unit == "m") micros = 60'000'000;
-  if (unit == "h") micros = 3'600'000'000;
-  if (unit == "d") micros = 86'400'000'000;
-  if (micros == 0 || number > micros_max / micros || number < -micros_max / micros) {
-    return std::nullopt;
+  if (const std::size_t colon = text.find(':'); colon != text.npos && colon + 3 == text.size()) {
+    std::string spelled_out(text);
+    spelled_out[colon] = 'h';
+    return parse_duration(spelled_out += 'm');
   }
-  return Duration(number * micros);
+  const bool is_negative = text.starts_with('-');
+  if (is_negative) text.remove_prefix(1);
+  std::int64_t sum = 0;
+  do {
+    const auto micros = take_micros(text);
+    if (!micros || *micros > micros_max - sum) return std::nullopt;
+    sum += *micros;
+  } while (!text.empty());
+  return Duration(is_negative ? -sum : sum);
 }
 
 void TomlProblems::report(const toml::source_region& where, const std::string& what) {
