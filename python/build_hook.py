@@ -1,0 +1,41 @@
+"""Puts the node's program into the wheel: REJOIN_WHEEL_PROGRAM, or the release build's."""
+
+import os
+import subprocess
+import sys
+import sysconfig
+import tempfile
+from pathlib import Path
+from typing import Any
+
+from hatchling.builders.hooks.plugin.interface import BuildHookInterface
+
+
+class AddProgram(BuildHookInterface):
+    def initialize(self, version: str, build_data: dict[str, Any]) -> None:
+        if sys.platform != "linux":
+            sys.exit("rejoin: the node runs on Linux only")
+        program = os.environ.get("REJOIN_WHEEL_PROGRAM") or self._build()
+        self._scratch = tempfile.TemporaryDirectory()
+        if version == "editable":
+            link = Path(self.root, "python/rejoin/bin/rejoin")
+            link.parent.mkdir(exist_ok=True)
+            link.unlink(missing_ok=True)
+            link.symlink_to(program)
+            return
+        stripped = f"{self._scratch.name}/rejoin"
+        subprocess.run(["strip", "-o", stripped, program], check=True)
+        build_data["force_include"][stripped] = "rejoin/bin/rejoin"
+        build_data["pure_python"] = False
+        build_data["tag"] = "py3-none-" + sysconfig.get_platform().replace("-", "_")
+
+    def finalize(self, *_: object) -> None:
+        self._scratch.cleanup()
+
+    def _build(self) -> str:
+        if subprocess.run([f"{self.root}/scripts/build", "rejoin_cli"]).returncode:
+            sys.exit(
+                "rejoin: the node's program could not be built (the reason is above). A wheel "
+                "from scripts/wheel needs neither a compiler nor packages."
+            )
+        return f"{self.root}/build/release/bin/rejoin"

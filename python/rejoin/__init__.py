@@ -1,0 +1,92 @@
+"""Replicated state for agents. Begin with `rejoin.open`; docs/python.md is the manual."""
+
+from rejoin import aio
+from rejoin._data.agents import Budget, Claim, Session
+from rejoin._data.cells import BoundedCounter, Counter, Flag, Register, Rights, Set
+from rejoin._data.commit import Kept, Receipt, Reverted, Safety
+from rejoin._data.containers import List, Log, Place, Tree, TreeNode
+from rejoin._data.history import MISSING, Difference, Event, Reason, Version
+from rejoin._data.paths import escape, path
+from rejoin._data.ref import Ref
+from rejoin._data.text import Span, Text
+from rejoin._data.watch import Change, Watch
+from rejoin._link.modes import Async, Batch, Sync
+from rejoin._link.wire import Steps
+from rejoin._node import AsyncNode, Node, connect, open
+from rejoin._space import AnySpace, AsyncSpace, Space, Transaction
+from rejoin.errors import (
+    Busy,
+    Closed,
+    Conflict,
+    ConnectionLost,
+    Error,
+    Expired,
+    InvalidArgument,
+    LimitExceeded,
+    NotFound,
+    OutOfRange,
+    Timeout,
+    Unavailable,
+    Unsupported,
+    WrongType,
+)
+
+__all__ = [
+    "MISSING",
+    "AnySpace",
+    "Async",
+    "AsyncNode",
+    "AsyncSpace",
+    "Batch",
+    "BoundedCounter",
+    "Budget",
+    "Busy",
+    "Change",
+    "Claim",
+    "Closed",
+    "Conflict",
+    "ConnectionLost",
+    "Counter",
+    "Difference",
+    "Error",
+    "Event",
+    "Expired",
+    "Flag",
+    "InvalidArgument",
+    "Kept",
+    "LimitExceeded",
+    "List",
+    "Log",
+    "Node",
+    "NotFound",
+    "OutOfRange",
+    "Place",
+    "Reason",
+    "Receipt",
+    "Ref",
+    "Register",
+    "Reverted",
+    "Rights",
+    "Safety",
+    "Session",
+    "Set",
+    "Space",
+    "Span",
+    "Steps",
+    "Sync",
+    "Text",
+    "Timeout",
+    "Transaction",
+    "Tree",
+    "TreeNode",
+    "Unavailable",
+    "Unsupported",
+    "Version",
+    "Watch",
+    "WrongType",
+    "aio",
+    "connect",
+    "escape",
+    "open",
+    "path",
+]

@@ -1,0 +1,1 @@
+"""What is in a space: paths, values, the data types, transactions."""

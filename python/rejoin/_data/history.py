@@ -1,0 +1,92 @@
+"""What a space's history tells (docs/history.md)."""
+
+from __future__ import annotations
+
+import enum
+from dataclasses import dataclass
+from datetime import datetime, timezone
+from typing import Any
+
+from rejoin._data.commit import Receipt
+from rejoin._data.values import unpack
+from rejoin._link.wire import Json
+
+
+class Missing(enum.Enum):
+    MISSING = "missing"
+
+    def __repr__(self) -> str:
+        return "MISSING"
+
+
+MISSING = Missing.MISSING
+"""Nothing is there, which is not the same as None."""
+
+
+def time_of(milliseconds: int) -> datetime:
+    return datetime.fromtimestamp(milliseconds / 1000, timezone.utc)
+
+
+@dataclass(frozen=True)
+class Event:
+    """One commit. `writes`, which only `history` gives, are as in docs/admin.md."""
+
+    name: str
+    time: datetime
+    author: str
+    note: str
+    writes: list[Json]
+
+
+@dataclass(frozen=True)
+class Reason:
+    """The event that a value is owed to; None where it is not kept here."""
+
+    path: str
+    value: Any
+    by: Event | None
+    overwrote: list[Reason]
+    indexes: range | None
+    """Which part of a list or text."""
+
+
+@dataclass(frozen=True)
+class Difference:
+    """`path` is a JSON pointer. `before` or `after` may be `MISSING`."""
+
+    path: str
+    before: Any
+    after: Any
+
+
+Version = str | datetime | Event | Receipt[Any]
+"""A causal token, an event or its name, `"before:"` and such a name, a time, or `"now"`."""
+
+
+def version_text(version: Version) -> str:
+    if isinstance(version, datetime):
+        utc = version.astimezone(timezone.utc)
+        return utc.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    if isinstance(version, Event):
+        return version.name
+    return version.token if isinstance(version, Receipt) else version
+
+
+def event_of(told: Json) -> Event:
+    writes = unpack(told.get("writes", []))
+    return Event(told["event"], time_of(told["time_ms"]), told["author"], told["note"], writes)
+
+
+def reason_of(told: Json, path: str) -> Reason:
+    return Reason(
+        path,
+        unpack(told.get("values", told.get("value", MISSING))),
+        told["by"] and event_of(told["by"]),
+        [reason_of(former, path) for former in told.get("overwrote", ())],
+        range(told["at"], told["at"] + told["count"]) if "at" in told else None,
+    )
+
+
+def difference_of(told: Json) -> Difference:
+    before, after = (unpack(told.get(side, MISSING)) for side in ("before", "after"))
+    return Difference(told["path"], before, after)

@@ -1,0 +1,141 @@
+"""Changes as they happen, over a connection of their own."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import Any
+
+from rejoin._data.paths import names_of
+from rejoin._data.values import unpack
+from rejoin._link.connection import Connection
+from rejoin._link.modes import Async, Handle, M, Sync
+from rejoin._link.wire import Json, answer_of, line_of, milliseconds
+from rejoin.errors import Busy, Closed, ConnectionLost, Timeout
+
+_BEGIN_SECONDS_MAX = 60
+
+
+@dataclass(frozen=True)
+class Change:
+    """What is at a place now. `names` lead there from the space's root."""
+
+    path: str
+    value: Any
+    removed: bool
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        return names_of(self.path)
+
+
+class Watch(Handle[M]):
+    """An iterator of changes, for one reader. It ends when it or its node is closed, by anyone.
+
+    It has begun when `watch()` returns; in async code, when `async with` or `async for` is entered.
+    """
+
+    def __init__(self, mode: M, request: Json, timeout: float | None) -> None:
+        milliseconds(timeout)  # refuses what is no time
+        self._mode = mode
+        self._request = request
+        self._timeout = timeout
+        self._connection: Connection | None = None
+        self._closed = False
+        self._reader = threading.Lock()
+        self._pid = os.getpid()
+        if isinstance(mode, Sync):
+            self._begin()
+
+    def close(self) -> None:
+        self._closed = True
+        connection, self._connection = self._connection, None
+        if connection and self._pid == os.getpid():
+            connection.interrupt()
+
+    def __enter__(self: Watch[Sync]) -> Watch[Sync]:
+        self._refuse_async("async with")
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    async def __aenter__(self: Watch[Async]) -> Watch[Async]:
+        await self._abegin()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+
+    def __iter__(self: Watch[Sync]) -> Watch[Sync]:
+        return self
+
+    def __next__(self: Watch[Sync]) -> Change:
+        self._refuse_async("async for")
+        with self._reading() as connection:
+            if connection:
+                return _change_of(connection.receive(self._timeout))
+        raise StopIteration
+
+    def __aiter__(self: Watch[Async]) -> Watch[Async]:
+        return self
+
+    async def __anext__(self: Watch[Async]) -> Change:
+        await self._abegin()
+        with self._reading() as connection:
+            if connection:
+                return _change_of(await connection.areceive(self._timeout))
+        raise StopAsyncIteration
+
+    def _begin(self) -> None:
+        pool = self._mode.pool
+        pool.call({"command": "token", "space": self._request["space"]})  # opens it after a restart
+        connection = pool.connect()
+        try:
+            connection.send(line_of(self._request), _BEGIN_SECONDS_MAX)
+            line = connection.receive(_BEGIN_SECONDS_MAX)
+        except OSError as error:
+            raise self._lost() from error
+        answer_of(line)
+        self._connection = pool.streams[id(connection)] = connection
+
+    async def _abegin(self) -> None:
+        if not self._connection and not self._is_over():
+            await asyncio.to_thread(self._begin)
+
+    def _is_over(self) -> bool:
+        return self._closed or self._mode.pool.closed
+
+    @contextmanager
+    def _reading(self) -> Iterator[Connection | None]:
+        if self._pid != os.getpid():
+            raise Closed("this watch belongs to the process that began it; watch anew after a fork")
+        if not self._reader.acquire(blocking=False):
+            raise Busy("another thread or task reads this watch; give each its own")
+        try:
+            yield None if self._is_over() else self._connection
+        except TimeoutError:
+            raise Timeout(f"nothing changed for {self._timeout} s", self._request["path"]) from None
+        except OSError as error:
+            if not self._is_over():
+                raise self._lost() from error
+        finally:
+            self._reader.release()
+
+    def _lost(self) -> ConnectionLost:
+        error = ConnectionLost(
+            "the node went away, or its changes were not read for 10 s; watch anew, then read "
+            "what is there",
+            self._request["path"],
+        )
+        error.request = self._request
+        return error
+
+
+def _change_of(line: bytearray) -> Change:
+    told = answer_of(line)
+    return Change(told["path"], unpack(told.get("value")), told.get("removed", False))

@@ -1,0 +1,125 @@
+"""One connection to an admin socket. It belongs to no thread and no event loop."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import select
+import socket
+import struct
+from contextlib import suppress
+
+SOCKET_PATH_BYTES_MAX = 107
+_CHUNK_BYTES = 1 << 16
+_CONNECT_TIMEOUT = struct.pack("ll", 10, 0)
+
+
+class Connection:
+    """For one user at a time. Fails with `OSError`; with `TimeoutError` after so long a silence."""
+
+    def __init__(self, path: str) -> None:
+        self._socket = socket.socket(socket.AF_UNIX)
+        try:
+            self._connect(path)
+        except BaseException:
+            self._socket.close()
+            raise
+        self._readable = select.poll()
+        self._readable.register(self._socket, select.POLLIN)
+        self._received = bytearray()
+        self._searched = 0
+
+    def _connect(self, path: str) -> None:
+        # Only a socket that blocks waits for room in the listener's backlog.
+        self._socket.setblocking(True)
+        self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, _CONNECT_TIMEOUT)
+        if len(os.fsencode(path)) <= SOCKET_PATH_BYTES_MAX:
+            self._socket.connect(path)
+        else:
+            descriptor = os.open(path, os.O_PATH)
+            try:
+                self._socket.connect(f"/proc/self/fd/{descriptor}")
+            finally:
+                os.close(descriptor)
+        self._socket.setblocking(False)
+
+    def send(self, line: bytes, timeout: float) -> None:
+        rest = self._send_some(memoryview(line))
+        while rest:
+            writable = select.poll()
+            writable.register(self._socket, select.POLLOUT)
+            if not writable.poll(timeout * 1000):
+                raise TimeoutError
+            rest = self._send_some(rest)
+
+    async def asend(self, line: bytes, timeout: float) -> None:
+        rest = self._send_some(memoryview(line))
+        while rest:
+            await self._ready(timeout, to_write=True)
+            rest = self._send_some(rest)
+
+    def receive(self, timeout: float | None) -> bytearray:
+        while (line := self._take_line()) is None:
+            if not self._readable.poll(None if timeout is None else timeout * 1000):
+                raise TimeoutError
+            self._receive_some()
+        return line
+
+    async def areceive(self, timeout: float | None) -> bytearray:
+        while (line := self._take_line()) is None:
+            await self._ready(timeout, to_write=False)
+            self._receive_some()
+        return line
+
+    def interrupt(self) -> None:
+        """Wakes whoever waits for a line. Any thread may call it."""
+        with suppress(OSError):  # closed already
+            self._socket.shutdown(socket.SHUT_RDWR)
+
+    def close(self) -> None:
+        self._socket.close()
+
+    def __del__(self) -> None:
+        if hasattr(self, "_socket"):
+            self.close()
+
+    def _send_some(self, data: memoryview) -> memoryview:
+        try:
+            return data[self._socket.send(data, socket.MSG_NOSIGNAL) :]
+        except BlockingIOError:
+            return data
+
+    def _receive_some(self) -> None:
+        chunk = self._socket.recv(_CHUNK_BYTES)
+        if not chunk:
+            raise ConnectionResetError
+        self._received += chunk
+
+    def _take_line(self) -> bytearray | None:
+        end = self._received.find(b"\n", self._searched)
+        if end < 0:
+            self._searched = len(self._received)
+            return None
+        line = self._received[:end]
+        del self._received[: end + 1]
+        self._searched = 0
+        return line
+
+    async def _ready(self, timeout: float | None, *, to_write: bool) -> None:
+        loop = asyncio.get_running_loop()
+        ready: asyncio.Future[bool] = loop.create_future()
+        descriptor = self._socket.fileno()
+        (loop.add_writer if to_write else loop.add_reader)(descriptor, _settle, ready, True)
+        timer = None if timeout is None else loop.call_later(timeout, _settle, ready, False)
+        try:
+            if not await ready:
+                raise TimeoutError
+        finally:
+            (loop.remove_writer if to_write else loop.remove_reader)(descriptor)
+            if timer:
+                timer.cancel()
+
+
+def _settle(future: asyncio.Future[bool], result: bool) -> None:
+    if not future.done():
+        future.set_result(result)

@@ -1,0 +1,64 @@
+"""Requests and answers as lines of the admin socket (docs/admin.md)."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Generator
+from typing import Any, TypeVar
+
+from rejoin._data.values import pack
+from rejoin.errors import InvalidArgument, LimitExceeded, error_of
+
+T = TypeVar("T")
+
+Json = dict[str, Any]
+
+Steps = Generator[Json, Json, T]
+"""Work without I/O of its own: it yields requests, and is sent their answers or thrown errors."""
+
+_REQUEST_BYTES_MAX = 16 << 20
+
+_encode = json.JSONEncoder(
+    check_circular=False,
+    allow_nan=False,
+    ensure_ascii=False,
+    separators=(",", ":"),
+    default=lambda value: pack(value, ""),
+).encode
+_decode = json.JSONDecoder().raw_decode
+
+
+def line_of(request: Json) -> bytes:
+    try:
+        line = (_encode(request) + "\n").encode()
+    except (TypeError, ValueError, RecursionError) as error:
+        pack(request, "request")  # names the place
+        raise InvalidArgument(f"the request is no JSON: {error}") from None
+    if len(line) > _REQUEST_BYTES_MAX:
+        raise LimitExceeded(
+            f"the request has {len(line)} bytes and may have 16 MiB; write it in several parts"
+        )
+    return line
+
+
+def answer_of(line: bytearray) -> Json:
+    """Raises the error that the line tells."""
+    answer: Json = _decode(line.decode())[0]
+    if told := answer.get("error"):
+        error = error_of(told["code"], told["message"], told["where"])
+        error.answer = answer
+        raise error
+    return answer
+
+
+def milliseconds(seconds: float | None) -> int | None:
+    if seconds is None:
+        return None
+    if not isinstance(seconds, (int, float)) or not 0 <= seconds < float("inf"):
+        raise InvalidArgument(f"expected a number of seconds, 0 or more, and got {seconds!r}")
+    return round(seconds * 1000)
+
+
+def given(**fields: object) -> Json:
+    """The fields that are not None."""
+    return {key: value for key, value in fields.items() if value is not None}

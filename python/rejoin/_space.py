@@ -1,0 +1,183 @@
+"""A space, and transactions on it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Generic
+
+from rejoin._data.agents import Budget, Session
+from rejoin._data.commit import Receipt, Reverted, Safety, commit, wait_field
+from rejoin._data.containers import Place
+from rejoin._data.history import MISSING, Event
+from rejoin._data.ref import Ref
+from rejoin._data.values import unpack
+from rejoin._link.modes import Async, Batch, M, Mode, Sync, calls
+from rejoin._link.wire import Json, Steps, given, milliseconds
+from rejoin.errors import Closed, InvalidArgument
+
+if TYPE_CHECKING:
+    from rejoin._node import Node
+
+
+class Root(Place[M]):
+    """The map at the top of a space."""
+
+    def session(self, session_id: str) -> Session[M]:
+        """An agent's session: the map `/sessions/<session_id>`."""
+        return Session(self._mode, self._fields, self["sessions"][session_id].path)
+
+    def budget(self, name: str) -> Budget[M]:
+        """The budget in the map `/budgets/<name>`."""
+        return Budget(self._mode, self._fields, self["budgets"][name].path)
+
+
+class Transaction(Root[Batch], Generic[M]):
+    """Gathers writes, and commits them as one event when its block ends without an exception."""
+
+    def __init__(self, space: Space[M], fields: Json) -> None:
+        super().__init__(Batch(space._mode.pool), fields, "")
+        self._space = space
+        self._entered = False
+        self._receipt: Receipt[M] | None = None
+
+    @property
+    def receipt(self) -> Receipt[M]:
+        if not self._receipt:
+            raise InvalidArgument("there is no receipt before the `with` block has committed")
+        return self._receipt
+
+    def __enter__(self: Transaction[Sync]) -> Transaction[Sync]:
+        self._space._refuse_async("async with")
+        self._enter()
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        self._mode.is_open = False
+        if kind is None:
+            self._receipt = self._mode.pool.run(self._commit())
+
+    async def __aenter__(self) -> Transaction[M]:
+        self._enter()
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        self._mode.is_open = False
+        if kind is None:
+            self._receipt = await self._mode.pool.arun(self._commit())
+
+    def _enter(self) -> None:
+        if self._entered:
+            raise Closed("a transaction is used once; begin another")
+        self._entered = self._mode.is_open = True
+
+    def _commit(self) -> Steps[Receipt[M]]:
+        if self._mode.conditions:
+            self._fields["if"] = self._mode.conditions
+        return commit(self._space._mode, self._fields, self._mode.operations)
+
+
+class Space(Root[M]):
+    """A tree of named values that nodes replicate as one. Each write is a commit of its own."""
+
+    def __init__(self, node: Node[M], fields: Json) -> None:
+        super().__init__(node._mode, fields, "")
+        self.node = node
+        self.name: str = fields["space"]
+
+    @property
+    def sync(self) -> Space[Sync]:
+        return Space(self.node.sync, self._fields)
+
+    @property
+    def aio(self) -> Space[Async]:
+        """The same space, with calls that are awaited."""
+        return Space(self.node.aio, self._fields)
+
+    def transaction(
+        self,
+        *,
+        author: str | None = None,
+        note: str | None = None,
+        wait: Safety | None = None,
+        after: str | None = None,
+        timeout: float | None = None,
+        defaults: bool = False,
+    ) -> Transaction[M]:
+        """`after` is a token to wait for first. `defaults` that several nodes write count once."""
+        fields = self._fields | given(
+            author=author,
+            note=note,
+            after=after,
+            timeout_ms=milliseconds(timeout),
+            defaults=defaults or None,
+        )
+        if wait is not None:
+            fields = given(**fields | {"wait": wait_field(wait)})
+        return Transaction(self, fields)
+
+    @calls
+    def read(self, *places: Ref[Any, Mode] | str, default: Any = None) -> Steps[list[Any]]:
+        """The values of several places, or children, at one moment."""
+        refs = [place if isinstance(place, Ref) else self[place] for place in places]
+        for ref in refs:
+            if ref._fields["space"] != self.name:
+                raise InvalidArgument(f"the place is not in space {self.name}", ref.path)
+        paths = [ref._whole_path() for ref in refs]
+        answer = yield {"command": "read", "space": self.name, "paths": paths}
+        return [
+            ref._value_of(found["value"] if found else MISSING)
+            if found or ref._nothing is not MISSING
+            else default
+            for ref, found in zip(refs, answer["results"], strict=True)
+        ]
+
+    @calls
+    def token(self) -> Steps[str]:
+        """A causal token for all that this node shows."""
+        return str((yield {"command": "token", "space": self.name})["token"])
+
+    @calls
+    def wait_for(self, token: str, timeout: float = 10) -> Steps[None]:
+        """Until this node shows all that the token stands for."""
+        limit = milliseconds(timeout)
+        yield given(command="read", space=self.name, paths=[], timeout_ms=limit) | {"after": token}
+
+    @calls
+    def replica(self) -> Steps[str]:
+        """The id under which this node writes here now."""
+        yield {"command": "token", "space": self.name}  # opens it after a restart
+        spaces = (yield {"command": "status"})["spaces"]
+        return str(next(space["replica"] for space in spaces if space["name"] == self.name))
+
+    @calls
+    def revert(self, event: str | Event | Receipt[Any]) -> Steps[Reverted[M]]:
+        """Undoes one event, and keeps what was written since."""
+        if isinstance(event, Receipt):
+            if not event.event:
+                raise InvalidArgument("that write changed nothing, so it has no event to revert")
+            event = event.event
+        name = event.name if isinstance(event, Event) else event
+        answer = yield {"command": "revert", **self._fields, "event": name}
+        return Reverted(self._mode, self.name, answer)
+
+    @calls
+    def feed(
+        self, cursor: str | None = None, *, limit: int = 100, timeout: float = 0
+    ) -> Steps[list[Json]]:
+        """The events beyond a cursor, in causal order, each with its `cursor` (docs/admin.md)."""
+        request = given(cursor=cursor, limit=limit, timeout_ms=milliseconds(timeout))
+        answer = yield {"command": "feed", "space": self.name, **request}
+        return [unpack(step) for step in answer["steps"]]
+
+    @calls
+    def call(self, command: str, /, **fields: object) -> Steps[Json]:
+        """`Node.call`, in this space."""
+        return (yield given(command=command, space=self.name, **fields))
+
+    def apply(self, operations: list[Json], **fields: object) -> Steps[Json]:
+        """Steps for `Node.run`: the admin command `apply`, as safe and repeatable as any write."""
+        receipt = yield from commit(self._mode, given(**self._fields | fields), operations)
+        return receipt._answer
+
+
+AsyncSpace = Space[Async]
+AnySpace = Space[Mode]

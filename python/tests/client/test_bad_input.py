@@ -1,0 +1,65 @@
+"""What cannot be done is refused with its place, and writes nothing."""
+
+import re
+
+import pytest
+
+import rejoin
+from rejoin import Space
+
+LOOP: list[object] = []
+LOOP.append(LOOP)
+
+
+@pytest.mark.parametrize(
+    ("value", "said"),
+    [
+        ({"tools": [1, {"run": print}]}, "/s1/tools/1/run: a value of type builtin_function"),
+        ({"tags": {"a"}}, "/s1/tags: a value of type set cannot be kept; make it a list"),
+        ({"scores": {1: 2}}, "/s1/scores: the key 1 is of type int"),
+        ({"text": "a\ud800"}, "/s1/text: the text has half a surrogate pair at index 1"),
+        ({"x": {"$bytes": "AA=="}}, "/s1/x: a dict with '$bytes' as its only key"),
+        (LOOP, "contains itself"),
+    ],
+)
+def test_a_value_that_cannot_be_kept_names_its_key(space: Space, value: object, said: str) -> None:
+    with pytest.raises(rejoin.Error, match=re.escape(said)):
+        space["s1"] = value
+    assert space.value() == {}
+
+
+@pytest.mark.parametrize(
+    ("statement", "said"),
+    [
+        ("space[1] = 2", "must be a str"),
+        ("space[None] = 2", "must be a str"),
+        ("space[''] = 2", "empty"),
+        ("space['\\ud800'] = 2", "surrogate"),
+        ("space['x' * 5000] = 2", "4096"),
+        ("space['x'] = 'x' * 17_000_000", "16 MiB"),
+        ("space['x'] = space['y']", "type Place"),
+        ("space.counter('c').add(1.5)", "amount"),
+        ("space.counter('c').add(print)", "amount"),
+        ("space.log('l').append({})", "no dict"),
+        ("space.flag('f', wins='me')", "on, off"),
+        ("space.bounded_counter('b').take(-1)", "0 or more"),
+        ("space.update([1])", "dict"),
+        ("space['x'].expire(-1)", "seconds"),
+        ("space['x'].expect(1)", "transaction"),
+        ("space.transaction(wait='soon')", "durable"),
+        ("space.wait_for('nonsense')", "token"),
+        ("space.history()", "history"),
+        ("space.delete()", "put"),
+        ("bool(space['x'])", "value"),
+        ("space['x'] == 'ada'", "value"),
+        ("space.aio['x'] = 1", "await"),
+        ("len(space.aio)", "await"),
+        ("with space.aio.transaction(): pass", "async with"),
+        ("space.__reduce_ex__(4)", "rejoin.open"),
+        ("space.node.call('dance')", "no command"),
+    ],
+)
+def test_a_wrong_call_says_why(space: Space, statement: str, said: str) -> None:
+    with pytest.raises(rejoin.Error, match=said):
+        exec(statement, {"space": space})
+    assert space.value() == {}
