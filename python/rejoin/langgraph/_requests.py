@@ -1,0 +1,79 @@
+"""The requests that the saver and the store make of a space."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import rejoin
+from rejoin import Steps
+from rejoin._adapters import checked_space
+
+Json = dict[str, Any]
+
+
+class Requests:
+    """A write is as safe as the space was opened for, and has its author."""
+
+    def __init__(self, space: rejoin.AnySpace) -> None:
+        self._fields = checked_space(space)._fields
+        self.space = space.name
+
+    def read(self, *queries: str | Json) -> Steps[list[Any]]:
+        """What each query finds at one moment, or None."""
+        answer = yield {"command": "read", "space": self.space, "paths": queries}
+        return [result and result.get("value") for result in answer["results"]]
+
+    def apply(
+        self, operations: Sequence[Json], conditions: Sequence[Json] = (), *, wait: bool = True
+    ) -> Steps[None]:
+        """Doing the operations twice must mean the same as doing them once."""
+        request: Json = {"command": "apply", **self._fields, "ops": operations}
+        if conditions:
+            request["if"] = conditions
+        if not wait:
+            request.pop("wait", None)
+        try:
+            yield request
+        except rejoin.ConnectionLost:  # the next request starts a node that has died
+            yield request
+
+    def catch_up(self, timeout_ms: int) -> Steps[list[str]]:
+        """Waits until the peers have what is here, and what they had by then is here.
+
+        Gives the names of the members with which that has failed.
+        """
+        members = (yield {"command": "members"})["all_members"]
+        if absent := [each["name"] for each in members if each["life"] in ("dead", "suspected")]:
+            return absent
+        wait = {"command": "wait_receipt", "space": self.space, "timeout_ms": timeout_ms}
+        here = yield from self._status()
+        for name in (peer["name"] for peer in here["peers"] if peer["carries"]):
+            try:
+                yield {**wait, "token": here["token"], "wait": {"peer": name}}
+                now = yield from self._status()
+                there = next(peer["applied"] for peer in now["peers"] if peer["name"] == name)
+                for replica, sequence in there.items():
+                    if sequence > now["clock"].get(replica, 0):
+                        dot = {"replica": replica, "sequence": sequence}
+                        yield {**wait, "dot": dot, "wait": {"durable": True}}
+            except rejoin.Timeout:
+                return [name]
+        return []
+
+    def _status(self) -> Steps[Json]:
+        spaces: list[Json] = (yield {"command": "status"})["spaces"]
+        return next(space for space in spaces if space["name"] == self.space)
+
+
+def assign(path: str, value: object) -> Json:
+    return {"op": "set", "path": path, "value": value}
+
+
+def remove(path: str) -> Json:
+    return {"op": "remove", "path": path}
+
+
+def unless_there(path: str, *operations: Json) -> Json:
+    absent = {"path": path, "as": "type", "exists": False}
+    return {"op": "when", "if": [absent], "ops": operations}

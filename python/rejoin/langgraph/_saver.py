@@ -1,0 +1,266 @@
+"""LangGraph's interface for checkpoints."""
+
+from __future__ import annotations
+
+import builtins
+import logging
+import os
+from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
+from contextvars import ContextVar
+from secrets import token_hex
+from typing import Any
+
+from langchain_core.runnables import RunnableConfig
+from langgraph.checkpoint.base import (
+    BaseCheckpointSaver,
+    ChannelVersions,
+    Checkpoint,
+    CheckpointMetadata,
+    CheckpointTuple,
+    DeltaChannelHistory,
+    get_serializable_checkpoint_metadata,
+)
+from langgraph.checkpoint.serde.base import SerializerProtocol
+
+import rejoin
+from rejoin import Steps
+from rejoin.langgraph._requests import Requests
+from rejoin.langgraph._threads import upkeep
+from rejoin.langgraph._threads.cache import Cache
+from rejoin.langgraph._threads.layout import (
+    MERGE_TASK,
+    Paths,
+    config_of,
+    key_of,
+    newest_first,
+    parts_of,
+    place_of,
+)
+from rejoin.langgraph._threads.listing import Listing
+from rejoin.langgraph._threads.reading import Reader
+from rejoin.langgraph._threads.values import Codec
+from rejoin.langgraph._threads.writing import Writer
+
+_log = logging.getLogger("rejoin.langgraph")
+
+# Time travel leaves a branch on purpose; a run that another has overtaken does not. `put` is told
+# the same in both cases, but only the traveller has asked for an old checkpoint by its id, and
+# LangGraph calls `put` in a copy of the context in which it did.
+_travel: ContextVar[tuple[object, list[str]]] = ContextVar("travel")  # the place, the end it leaves
+_REPLAYING = "__pregel_replay_state"  # in the config of a subgraph whose parent has travelled
+
+
+class RejoinSaver(BaseCheckpointSaver[str]):
+    """Keeps threads in a space. One saver serves all threads and event loops.
+
+    A write returns when it is as safe as the space's `wait` says: by default, on disk. Runs that
+    continue one thread without seeing each other leave it with several `ends`, which `merge` joins.
+    """
+
+    def __init__(self, space: rejoin.AnySpace, *, serde: SerializerProtocol | None = None) -> None:
+        super().__init__(serde=serde)
+        self._requests = Requests(space)
+        self._run = space.node.sync.run
+        self._arun = space.node.aio.run
+        self._name = token_hex(4)
+        self._cache = Cache()
+
+    @property
+    def _reader(self) -> Reader:  # LangGraph copies savers, and gives the copies other serializers
+        return Reader(self._requests, Codec(self.serde), self._cache)
+
+    @property
+    def _writer(self) -> Writer:
+        return Writer(self._reader, f"{self._name}{os.getpid():x}")
+
+    def get_tuple(self, config: RunnableConfig) -> CheckpointTuple | None:
+        """The checkpoint that the config names, or else the newest end of its thread."""
+        return self._run(self._get(config))
+
+    async def aget_tuple(self, config: RunnableConfig) -> CheckpointTuple | None:
+        return await self._arun(self._get(config))
+
+    def put(
+        self,
+        config: RunnableConfig,
+        checkpoint: Checkpoint,
+        metadata: CheckpointMetadata,
+        new_versions: ChannelVersions,
+    ) -> RunnableConfig:
+        return self._run(self._put(config, checkpoint, metadata, new_versions))
+
+    async def aput(
+        self,
+        config: RunnableConfig,
+        checkpoint: Checkpoint,
+        metadata: CheckpointMetadata,
+        new_versions: ChannelVersions,
+    ) -> RunnableConfig:
+        return await self._arun(self._put(config, checkpoint, metadata, new_versions))
+
+    def put_writes(
+        self,
+        config: RunnableConfig,
+        writes: Sequence[tuple[str, Any]],
+        task_id: str,
+        task_path: str = "",
+    ) -> None:
+        self._run(self._put_writes(config, writes, task_id, task_path))
+
+    async def aput_writes(
+        self,
+        config: RunnableConfig,
+        writes: Sequence[tuple[str, Any]],
+        task_id: str,
+        task_path: str = "",
+    ) -> None:
+        await self._arun(self._put_writes(config, writes, task_id, task_path))
+
+    def get_delta_channel_history(
+        self, *, config: RunnableConfig, channels: Sequence[str]
+    ) -> Mapping[str, DeltaChannelHistory]:
+        return self._run(self._reader.delta_history(*place_of(config), channels))
+
+    async def aget_delta_channel_history(
+        self, *, config: RunnableConfig, channels: Sequence[str]
+    ) -> Mapping[str, DeltaChannelHistory]:
+        return await self._arun(self._reader.delta_history(*place_of(config), channels))
+
+    def ends(self, config: RunnableConfig) -> builtins.list[RunnableConfig]:
+        """The last checkpoint of each branch of the thread, the newest first."""
+        return self._run(self._ends(config))
+
+    async def aends(self, config: RunnableConfig) -> builtins.list[RunnableConfig]:
+        return await self._arun(self._ends(config))
+
+    def threads(self) -> builtins.list[str]:
+        """The ids of all threads, sorted."""
+        return self._run(upkeep.thread_ids(self._reader))
+
+    async def athreads(self) -> builtins.list[str]:
+        return await self._arun(upkeep.thread_ids(self._reader))
+
+    def copy_thread(self, source_thread_id: str, target_thread_id: str) -> None:
+        self._run(upkeep.copy_thread(self._writer, str(source_thread_id), str(target_thread_id)))
+
+    async def acopy_thread(self, source_thread_id: str, target_thread_id: str) -> None:
+        await self._arun(
+            upkeep.copy_thread(self._writer, str(source_thread_id), str(target_thread_id))
+        )
+
+    def delete_thread(self, thread_id: str) -> None:
+        """Checkpoints that others write meanwhile go too, where they need a deleted value."""
+        self._run(upkeep.delete_thread(self._reader, str(thread_id)))
+
+    async def adelete_thread(self, thread_id: str) -> None:
+        await self._arun(upkeep.delete_thread(self._reader, str(thread_id)))
+
+    def delete_for_runs(self, run_ids: Sequence[str]) -> None:
+        """Looks through the checkpoints of all threads."""
+        self._run(upkeep.delete_for_runs(self._reader, run_ids))
+
+    async def adelete_for_runs(self, run_ids: Sequence[str]) -> None:
+        await self._arun(upkeep.delete_for_runs(self._reader, run_ids))
+
+    def prune(self, thread_ids: Sequence[str], *, strategy: str = "keep_latest") -> None:
+        """`keep_latest` spares unmerged branches, and raises `Timeout` while a peer is away."""
+        self._run(upkeep.prune(self._reader, thread_ids, strategy))
+
+    async def aprune(self, thread_ids: Sequence[str], *, strategy: str = "keep_latest") -> None:
+        await self._arun(upkeep.prune(self._reader, thread_ids, strategy))
+
+    def list(
+        self,
+        config: RunnableConfig | None,
+        *,
+        filter: dict[str, Any] | None = None,
+        before: RunnableConfig | None = None,
+        limit: int | None = None,
+    ) -> Iterator[CheckpointTuple]:
+        """The newest first, and each before its parent whatever the clocks said."""
+        listing = Listing(self._reader, config, filter, before, limit)
+        while page := self._run(listing.page()):
+            yield from page
+
+    async def alist(
+        self,
+        config: RunnableConfig | None,
+        *,
+        filter: dict[str, Any] | None = None,
+        before: RunnableConfig | None = None,
+        limit: int | None = None,
+    ) -> AsyncIterator[CheckpointTuple]:
+        listing = Listing(self._reader, config, filter, before, limit)
+        while page := await self._arun(listing.page()):
+            for found in page:
+                yield found
+
+    def get_next_version(self, current: str | int | float | None, channel: None = None) -> str:
+        """Unique across branches. It sorts behind the longer ones of a copied thread as well."""
+        return f"{int(str(current or 0).partition('.')[0]) + 1:010}.{token_hex(6)}"
+
+    def _get(self, config: RunnableConfig) -> Steps[CheckpointTuple | None]:
+        thread, namespace, checkpoint_id = place = place_of(config)
+        reader = self._reader
+        found = yield from reader.find(*place)
+        if not found:
+            return None
+        record, entries, ends, known = found
+        if checkpoint_id:
+            was_merged = any(entry.task == MERGE_TASK for entry in entries)
+            leaves = len(ends) == 1 and ends != [record.key] and not was_merged
+            _travel.set(((self._name, place), ends if leaves else []))
+        elif len(ends) > 1 and not namespace and not known.was_warned_of:
+            _log.warning(
+                "thread %r has %d branches and shows the newest; rejoin.langgraph.merge joins them",
+                thread,
+                len(ends),
+            )
+        if not checkpoint_id and not namespace:
+            known.was_warned_of = len(ends) > 1
+        return reader.tuple_of(thread, record, entries, known.values)
+
+    def _put(
+        self,
+        config: RunnableConfig,
+        checkpoint: Checkpoint,
+        metadata: CheckpointMetadata,
+        new_versions: ChannelVersions,
+    ) -> Steps[RunnableConfig]:
+        thread, namespace, parent = place = place_of(config)
+        travelled_to, abandoned = _travel.get((None, []))
+        if namespace and config["configurable"].get(_REPLAYING):
+            abandoned = (yield from self._end_keys(thread, namespace))[:1]
+        elif travelled_to != (self._name, place):
+            abandoned = []
+        yield from self._writer.put(
+            thread,
+            namespace,
+            [parent] if parent and parent != checkpoint["id"] else [],
+            checkpoint,
+            get_serializable_checkpoint_metadata(config, metadata),
+            new_versions,
+            abandoned,
+        )
+        return config_of(config["configurable"]["thread_id"], namespace, checkpoint["id"])
+
+    def _put_writes(
+        self, config: RunnableConfig, writes: Sequence[tuple[str, Any]], task: str, task_path: str
+    ) -> Steps[None]:
+        thread, namespace, checkpoint_id = place_of(config)
+        if not checkpoint_id:
+            raise rejoin.InvalidArgument("the config of writes lacks their checkpoint_id")
+        key = key_of(namespace, checkpoint_id)
+        return self._writer.put_writes(thread, key, writes, task, task_path)
+
+    def _end_keys(self, thread: str, namespace: str) -> Steps[builtins.list[str]]:
+        query = {"path": Paths(thread).ends, "prefix": key_of(namespace)}
+        return newest_first(*(yield from self._requests.read(query)))
+
+    def _ends(self, config: RunnableConfig) -> Steps[builtins.list[RunnableConfig]]:
+        thread, namespace, _ = place_of(config)
+        ends = []
+        for key in (yield from self._end_keys(thread, namespace)):
+            if (yield from self._reader.find(thread, *parts_of(key))):
+                ends.append(config_of(thread, *parts_of(key)))
+        return ends

@@ -1,0 +1,172 @@
+"""LangGraph's interface for long-term memory."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from binascii import a2b_base64
+from collections.abc import Iterable, Sequence
+
+import orjson
+from langgraph.store.base import (
+    BaseStore,
+    GetOp,
+    IndexConfig,
+    Item,
+    ListNamespacesOp,
+    Op,
+    PutOp,
+    Result,
+    SearchItem,
+    SearchOp,
+    TTLConfig,
+    ensure_embeddings,
+    get_text_at_path,
+    validate_op_namespace,
+)
+
+import rejoin
+from rejoin import Steps
+from rejoin.langgraph._requests import Json, Requests
+from rejoin.langgraph._store import items, matching, vectors
+
+
+class RejoinStore(BaseStore):
+    """Keeps items in a space. One store serves all threads and event loops.
+
+    A batch reads at one moment and then writes in one commit. Of concurrent puts the later is read,
+    and a put outlives a concurrent delete. The nodes let items expire: there is no sweeper.
+    """
+
+    supports_ttl = True
+
+    def __init__(
+        self,
+        space: rejoin.AnySpace,
+        *,
+        index: IndexConfig | None = None,
+        ttl: TTLConfig | None = None,
+    ) -> None:
+        self.index_config = index
+        self.ttl_config = ttl
+        self.embeddings = ensure_embeddings(index.get("embed")) if index else None
+        self._requests = Requests(space)
+        self._node = space.node
+
+    def batch(self, ops: Iterable[Op]) -> list[Result]:
+        batch = _Batch(ops, self.index_config)
+        if model := self.embeddings:
+            batch.embedded(
+                model.embed_documents(batch.texts) if batch.texts else [],
+                [model.embed_query(query) for query in batch.queries],
+            )
+        return self._node.sync.run(batch.steps(self._requests))
+
+    async def abatch(self, ops: Iterable[Op]) -> list[Result]:
+        batch = _Batch(ops, self.index_config)
+        if model := self.embeddings:
+            batch.embedded(
+                await model.aembed_documents(batch.texts) if batch.texts else [],
+                await asyncio.gather(*map(model.aembed_query, batch.queries)),
+            )
+        return await self._node.aio.run(batch.steps(self._requests))
+
+
+class _Batch:
+    def __init__(self, ops: Iterable[Op], index: IndexConfig | None) -> None:
+        self._ops = list(ops)
+        self._index = index or {}
+        for op in self._ops:
+            if not isinstance(op, Op):
+                raise rejoin.InvalidArgument(f"{op!r} is no operation of a store")
+            validate_op_namespace(op)
+        last = {(tuple(op.namespace), op.key): op for op in self._ops if isinstance(op, PutOp)}
+        self._puts = [(put, self._texts_of(put)) for put in last.values()]
+        self.texts = list({text: None for _, texts in self._puts for text in texts})
+        self.queries = list({op.query for op in self._ops if isinstance(op, SearchOp) and op.query})
+        self._of_text: dict[str, list[float]] = {}
+        self._of_query: dict[str | None, list[float]] = {}
+        self._refreshes: list[Json] = []
+
+    def _texts_of(self, put: PutOp) -> list[str]:
+        if not self._index or put.value is None or put.index is False:
+            return []
+        fields = self._index.get("fields") or ["$"] if put.index is None else put.index
+        value = orjson.loads(items.text_of(put.value, put.key))
+        return [text for field in fields for text in get_text_at_path(value, field)]
+
+    def embedded(self, texts: Sequence[list[float]], queries: Sequence[list[float]]) -> None:
+        dims = self._index.get("dims")
+        for text, vector in zip(self.texts, texts, strict=True):
+            self._of_text[text] = vectors.unit(vector, dims)
+        for query, vector in zip(self.queries, queries, strict=True):
+            self._of_query[query] = vectors.unit(vector, dims)
+
+    def steps(self, requests: Requests) -> Steps[list[Result]]:
+        writes: list[Json] = []
+        for put, texts in self._puts:
+            writes += items.writing(put, vectors.packed([self._of_text[text] for text in texts]))
+        queries = [self._query(op) for op in self._ops if not isinstance(op, PutOp)]
+        found = iter((yield from requests.read(*queries)) if queries else ())
+        results: list[Result] = []
+        for op in self._ops:
+            if isinstance(op, GetOp):
+                results.append(self._get(op, next(found)))
+            elif isinstance(op, SearchOp):
+                results.append(self._search(op, next(found) or {}))
+            elif isinstance(op, ListNamespacesOp):
+                results.append(_namespaces(op, next(found) or []))
+            else:
+                results.append(None)
+        if writes or self._refreshes:
+            yield from requests.apply(self._refreshes + writes, wait=bool(writes))
+        return results
+
+    def _query(self, op: GetOp | SearchOp | ListNamespacesOp) -> Json:
+        if isinstance(op, GetOp):
+            return {"path": items.path_of(op.namespace, op.key) + "/item"}
+        if isinstance(op, ListNamespacesOp):
+            return {"path": items.ROOT, "as": "names"}
+        below = {"path": items.ROOT, "prefix": items.name_of(op.namespace_prefix)}
+        if op.query in self._of_query:
+            return below
+        return {**below, "each": {"path": "/", "each": "/item"}}
+
+    def _get(self, op: GetOp, item: Json | None) -> Item | None:
+        if not item:
+            return None
+        if op.refresh_ttl:
+            self._refreshes += items.refreshing(op.namespace, op.key, item)
+        return Item(namespace=op.namespace, key=op.key, **items.fields_of(item))
+
+    def _search(self, op: SearchOp, namespaces: Json) -> list[SearchItem]:
+        """The best first, then the newest."""
+        matches = matching.predicate(op.filter) if op.filter else None
+        query = self._of_query.get(op.query)
+        rows = []
+        for name, by_key in namespaces.items():
+            for key, stored in by_key.items():
+                item = stored["item"] if query else stored
+                if matches and not matches(orjson.loads(item["json"])):
+                    continue
+                score = None
+                if query:
+                    score = vectors.best_cosine(query, a2b_base64(stored["vectors"]["$bytes"]))
+                order = math.inf if score is None else -score, -item["updated"]
+                rows.append((order, name, key, item, score))
+        found = []
+        for _, name, key, item, score in sorted(rows)[op.offset : op.offset + op.limit]:
+            namespace = items.namespace_of(name)
+            found.append(SearchItem(namespace, key, score=score, **items.fields_of(item)))
+            if op.refresh_ttl:
+                self._refreshes += items.refreshing(namespace, key, item)
+        return found
+
+
+def _namespaces(op: ListNamespacesOp, names: list[str]) -> list[tuple[str, ...]]:
+    fitting = {
+        namespace[: op.max_depth]
+        for namespace in map(items.namespace_of, names)
+        if all(matching.fits(namespace, condition) for condition in op.match_conditions or ())
+    }
+    return sorted(fitting)[op.offset : op.offset + op.limit]

@@ -1,0 +1,1 @@
+"""How threads are kept in a space. Begin with `layout`."""

@@ -1,0 +1,201 @@
+"""Copying threads, and removing them or parts of them.
+
+Another node may be writing a checkpoint that shares values with one that is removed here. So values
+go in a second step, when the peers have seen the removal and the new stamp: from then on they send
+every value that no remaining checkpoint has, and such a write outlives a concurrent removal.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from contextlib import suppress
+from secrets import token_urlsafe
+
+import rejoin
+from rejoin import Steps
+from rejoin.langgraph._requests import Json, assign, remove
+from rejoin.langgraph._threads.layout import Paths, Record, key_of, parts_of
+from rejoin.langgraph._threads.reading import Reader, Whole, refs_in
+from rejoin.langgraph._threads.writing import Writer
+
+_PEER_TIMEOUT_MS = 5000
+_THREADS_PER_READ = 200
+_REMOVALS_PER_COMMIT = 5000
+
+
+def thread_ids(reader: Reader) -> Steps[list[str]]:
+    (names,) = yield from reader.requests.read({"path": "/checkpoints", "as": "names"})
+    return names or []
+
+
+def copy_thread(writer: Writer, source: str, target: str) -> Steps[None]:
+    whole, to = (yield from writer.reader.whole(source)), Paths(target)
+    if source == target or not whole.checkpoints:
+        return
+    while True:
+        known = yield from writer.refresh(target)
+        (there,) = yield from writer.reader.requests.read({"path": to.checkpoints, "as": "names"})
+        old = set(there or ())
+        cells = [assign(to.value(name), cell) for name, cell in whole.values.items()]
+        for key, log in whole.writes.items():
+            cells += ({"op": "push", "path": to.entries(key), "value": cell} for cell in log)
+        ends = [remove(to.end(key)) for key in old & whole.checkpoints.keys() - whole.ends.keys()]
+        for key, cell in whole.checkpoints.items():
+            if key not in whole.ends:
+                cells.append(assign(to.checkpoint(key), cell))
+            elif key not in old:
+                ends += assign(to.checkpoint(key), cell), assign(to.end(key), whole.ends[key])
+        with suppress(rejoin.Conflict):
+            return (yield from writer.apply(known, cells, ends))
+
+
+def delete_thread(reader: Reader, thread: str) -> Steps[None]:
+    at = Paths(thread)
+    parts = at.checkpoints, at.writes, at.ends, at.values, at.stamp
+    yield from reader.requests.apply([remove(part) for part in parts])
+    reader.cache.under(thread, None)
+
+
+def delete_for_runs(reader: Reader, run_ids: Sequence[str]) -> Steps[None]:
+    runs = set(_ids(run_ids))
+    threads = (yield from thread_ids(reader)) if runs else []
+
+    def of_runs(records: dict[str, Record]) -> set[str]:
+        return {key for key, each in records.items() if str(each.metadata.get("run_id")) in runs}
+
+    touched: list[str] = []
+    for at in range(0, len(threads), _THREADS_PER_READ):
+        some = threads[at : at + _THREADS_PER_READ]
+        stored = yield from reader.requests.read(*(Paths(name).checkpoints for name in some))
+        touched += (t for t, c in zip(some, stored, strict=True) if of_runs(_records(reader, c)))
+    for thread in touched:
+        while True:
+            whole = yield from reader.whole(thread)
+            records = _records(reader, whole.checkpoints)
+            with suppress(rejoin.Conflict):
+                yield from _drop(reader, thread, whole, records, of_runs(records))
+                break
+    yield from _sweep(reader, touched)
+
+
+def prune(reader: Reader, threads: Sequence[str], strategy: str) -> Steps[None]:
+    threads = _ids(threads)
+    if strategy == "delete":
+        for thread in threads:
+            yield from delete_thread(reader, thread)
+        return
+    if strategy != "keep_latest":
+        raise rejoin.InvalidArgument(f'the strategy is "keep_latest" or "delete", not {strategy!r}')
+    if threads and (absent := (yield from reader.requests.catch_up(_PEER_TIMEOUT_MS))):
+        raise rejoin.Timeout(
+            f"nothing was pruned: {', '.join(absent)} does not answer, and may have branches that"
+            " need the older checkpoints; prune when it is back, or has been removed"
+        )
+    for thread in threads:
+        whole = yield from reader.whole(thread)
+        records = _records(reader, whole.checkpoints)
+        unneeded = records.keys() - _needed(records, whole.ends)
+        yield from _drop(reader, thread, whole, records, unneeded)
+    yield from _sweep(reader, threads)
+
+
+def _ids(ids: Sequence[str]) -> list[str]:
+    if isinstance(ids, str):
+        raise rejoin.InvalidArgument(f"expected a list of ids, such as [{ids!r}]")
+    return [str(each) for each in ids]
+
+
+def _records(reader: Reader, cells: Json | None) -> dict[str, Record]:
+    return {key: reader.record(cell) for key, cell in (cells or {}).items()}
+
+
+def _needed(records: dict[str, Record], ends: Collection[str]) -> set[str]:
+    """The ends, what their delta channels are made from, and all that a merge may ask for."""
+    needed: set[str] = set()
+    seen: set[str] = set()
+    for key in ends:
+        namespace = parts_of(key)[0]
+        if namespace in seen:
+            needed.update(k for k, record in records.items() if record.namespace == namespace)
+        seen.add(namespace)
+        record = records.get(key)
+        counted = record.metadata.get("counters_since_delta_snapshot") or () if record else ()
+        deltas = set(counted)
+        while record:
+            needed.add(record.key)
+            deltas &= record.checkpoint["channel_versions"].keys() - record.values.keys()
+            if not deltas or not record.parents:
+                break
+            record = records.get(key_of(namespace, record.parents[0]))
+    return needed
+
+
+def _nearest_kept(records: dict[str, Record], keys: Iterable[str], dropped: set[str]) -> set[str]:
+    """Of the ancestors of these checkpoints."""
+    found: set[str] = set()
+    rest = list(keys)
+    while rest:
+        record = records[rest.pop()]
+        for key in (key_of(record.namespace, parent) for parent in record.parents):
+            if key in records and key not in found:
+                found.add(key)
+                if key in dropped:
+                    rest.append(key)
+    return found - dropped
+
+
+def _drop(
+    reader: Reader, thread: str, whole: Whole, records: dict[str, Record], keys: set[str]
+) -> Steps[None]:
+    """Where an end goes, the checkpoint before it is one again, unless another end follows it."""
+    paths = Paths(thread)
+    if lost := keys & whole.ends.keys():
+        heirs = _nearest_kept(records, lost, keys)
+        front = heirs | (whole.ends.keys() & records.keys()) - lost
+        heirs -= _nearest_kept(records, front, records.keys() - heirs)
+        yield from reader.requests.apply(
+            [remove(paths.end(key)) for key in lost]
+            + [assign(paths.end(key), records[key].rank) for key in heirs],
+            [{"path": paths.ends, "equals": whole.ends}],
+            wait=False,
+        )
+    places = [place for key in keys for place in (paths.entries(key), paths.checkpoint(key))]
+    yield from _remove(reader, paths, places, [])
+
+
+def _sweep(reader: Reader, threads: Sequence[str]) -> Steps[None]:
+    """Removes the values that nothing needs. What is in doubt stays until the next time."""
+    unused: dict[str, set[str]] = {}
+    for thread in threads:
+        if names := _unused(reader, (yield from reader.whole(thread))):
+            unused[thread] = names
+    if not unused or (yield from reader.requests.catch_up(_PEER_TIMEOUT_MS)):
+        return
+    for thread, names in unused.items():
+        whole, paths = (yield from reader.whole(thread)), Paths(thread)
+        lengths = {key: len(log) for key, log in whole.writes.items()}
+        unchanged = [
+            _still({"path": paths.checkpoints, "as": "names"}, sorted(whole.checkpoints)),
+            _still({"path": paths.writes, "each": {"path": "/", "as": "size"}}, lengths),
+        ]
+        places = [paths.value(name) for name in names & _unused(reader, whole)]
+        with suppress(rejoin.Conflict):
+            yield from _remove(reader, paths, places, unchanged)
+
+
+def _still(query: Json, found: object) -> Json:
+    return {**query, "equals": found} if found else {**query, "exists": False}
+
+
+def _unused(reader: Reader, whole: Whole) -> set[str]:
+    values = {name: reader.codec.unseal(cell) for name, cell in whole.values.items()}
+    entries = reader.entries(cell for log in whole.writes.values() for cell in log)
+    refs = refs_in(map(reader.record, whole.checkpoints.values()), entries)
+    return values.keys() - reader.codec.names(refs, values)
+
+
+def _remove(reader: Reader, paths: Paths, places: list[str], conditions: list[Json]) -> Steps[None]:
+    for at in range(0, len(places), _REMOVALS_PER_COMMIT):
+        stamp = assign(paths.stamp + "/multi_register:trimmed", token_urlsafe(9))
+        removals = map(remove, places[at : at + _REMOVALS_PER_COMMIT])
+        yield from reader.requests.apply([*removals, stamp], conditions)

@@ -1,0 +1,168 @@
+"""Writing checkpoints and the results of tasks."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+from langgraph.checkpoint.base import WRITES_IDX_MAP, ChannelVersions, Checkpoint
+
+import rejoin
+from rejoin import Steps
+from rejoin.langgraph._requests import Json, assign, remove, unless_there
+from rejoin.langgraph._threads.cache import Known, Parent
+from rejoin.langgraph._threads.layout import MERGE_TASK, Entry, Paths, Record, key_of, rank_after
+from rejoin.langgraph._threads.reading import Reader
+from rejoin.langgraph._threads.values import Splitter
+
+_BATCH_BYTES = 1 << 20  # others wait while the node works on a request
+_BYTES_BESIDE_VALUE = 200
+_NO_PARENT = Parent("", {}, {}, [])
+
+
+class Writer:
+    def __init__(self, reader: Reader, name: str, *, wait: bool = True) -> None:
+        self.reader = reader
+        self.name = name
+        self._wait = wait
+
+    def put(
+        self,
+        thread: str,
+        namespace: str,
+        parents: list[str],
+        checkpoint: Checkpoint,
+        metadata: Mapping[str, Any],
+        new_versions: ChannelVersions,
+        abandoned: Sequence[str] = (),
+    ) -> Steps[None]:
+        """The checkpoint becomes an end, in place of its parents and the keys in `abandoned`.
+
+        The first of the parents is the newest.
+        """
+        keys = [key_of(namespace, parent) for parent in parents]
+        while True:
+            known = self.reader.cache.get(thread)
+            if keys and not (known and keys[0] in known.parents):
+                found = yield from self.reader.find(thread, namespace, parents[0])
+                known = found.known if found else None
+            known = known or (yield from self.refresh(thread))
+            parent = known.parents.get(keys[0], _NO_PARENT) if keys else _NO_PARENT
+            splitter = Splitter(self.reader.codec, known.names, known.under_way)
+            record = Record(
+                namespace,
+                rank_after(parent.rank, checkpoint["id"]),
+                parents,
+                self.name,
+                [entry for entry in parent.entries if entry[0] != self.name],
+                {field: value for field, value in checkpoint.items() if field != "channel_values"},
+                dict(metadata),
+                _refs(checkpoint, new_versions, parent, splitter.split),
+            )
+            operations = self._operations(known.paths, record, keys, abandoned)
+            if (yield from self._commit(thread, known, splitter, operations)):
+                known.note(record, [])
+                return
+
+    def _operations(
+        self, paths: Paths, record: Record, parents: list[str], abandoned: Sequence[str]
+    ) -> list[Json]:
+        try:
+            cell = self.reader.codec.encode(record)
+        except TypeError:
+            for name, value in record.metadata.items():  # to name the one
+                Splitter(self.reader.codec, {}, {}).split(value, f"metadata[{name!r}]")
+            raise
+        key = record.key
+        place = paths.checkpoint(key)
+        ends = [remove(paths.end(former)) for former in (*parents, *abandoned)]
+        ends.append(assign(paths.end(key), record.rank))
+        if len(parents) > 1:
+            mark = Entry(self.name, MERGE_TASK, "", [])
+            ends += (self._push(paths, parent, mark) for parent in parents)
+        return [unless_there(place, *ends), assign(place, cell)]
+
+    def put_writes(
+        self, thread: str, key: str, writes: Sequence[tuple[str, Any]], task: str, task_path: str
+    ) -> Steps[None]:
+        while True:
+            known = self.reader.cache.get(thread) or (yield from self.refresh(thread))
+            splitter = Splitter(self.reader.codec, known.names, known.under_way)
+            written = [
+                (WRITES_IDX_MAP.get(channel, index), channel, splitter.split(value, channel))
+                for index, (channel, value) in enumerate(writes)
+            ]
+            push = self._push(known.paths, key, Entry(self.name, task, task_path, written))
+            if (yield from self._commit(thread, known, splitter, [push])):
+                return
+
+    def _push(self, paths: Paths, key: str, entry: Entry) -> Json:
+        return {"op": "push", "path": paths.entries(key), "value": self.reader.codec.encode(entry)}
+
+    def refresh(self, thread: str) -> Steps[Known]:
+        (stamp,) = yield from self.reader.requests.read(Paths(thread).stamp)
+        return self.reader.cache.under(thread, stamp)
+
+    def _commit(
+        self, thread: str, known: Known, splitter: Splitter, operations: list[Json]
+    ) -> Steps[bool]:
+        """False where what was known holds no more."""
+        values = (assign(known.paths.value(name), cell) for name, cell in splitter.cells.items())
+        try:
+            yield from self.apply(known, values, operations)
+        except rejoin.Conflict:
+            yield from self.refresh(thread)
+            return False
+        self.reader.cache.add(known, {name: plain for plain, name in splitter.names.items()})
+        for plain in splitter.names:
+            known.under_way.pop(plain, None)
+        return True
+
+    def apply(self, known: Known, cells: Iterable[Json], last: list[Json]) -> Steps[None]:
+        """Writes the cells, in several commits where they are many, and then `last` in one."""
+        *early, final = _batches(cells)
+        final += last
+        for batch in (*early, final):
+            conditions = []
+            if known.is_born:
+                conditions.append({"path": known.paths.stamp, "equals": known.stamp})
+            else:
+                born = known.paths.stamp + "/multi_register:born"
+                batch.append(unless_there(born, assign(born, known.stamp["born"][0])))
+            wait = self._wait and batch is final
+            yield from self.reader.requests.apply(batch, conditions, wait=wait)
+            known.is_born = True
+
+
+def _refs(
+    checkpoint: Checkpoint,
+    new_versions: ChannelVersions,
+    parent: Parent,
+    split: Callable[[Any, str], Any],
+) -> dict[str, Any]:
+    """The parent's for the channels that have not changed."""
+    versions = checkpoint["channel_versions"]
+    refs = {
+        name: ref
+        for name, ref in parent.values.items()
+        if name not in new_versions
+        and name in versions
+        and versions[name] == parent.versions.get(name)
+    }
+    for name, value in checkpoint["channel_values"].items():
+        if name not in refs:
+            refs[name] = split(value, name)
+    return refs
+
+
+def _batches(cells: Iterable[Json]) -> Iterator[list[Json]]:
+    batch: list[Json] = []
+    total = 0
+    for operation in cells:
+        size = len(operation["value"]["$bytes"]) + _BYTES_BESIDE_VALUE
+        if batch and total + size > _BATCH_BYTES:
+            yield batch
+            batch, total = [], 0
+        batch.append(operation)
+        total += size
+    yield batch
