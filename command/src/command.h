@@ -38,6 +38,7 @@ void add_ls_command(CLI::App& app, int& exit_code);
 void add_set_command(CLI::App& app, int& exit_code);
 void add_import_command(CLI::App& app, int& exit_code);
 void add_remove_command(CLI::App& app, int& exit_code);
+void add_expire_command(CLI::App& app, int& exit_code);
 void add_watch_command(CLI::App& app, int& exit_code);
 void add_top_command(CLI::App& app, int& exit_code);
 void add_completion_command(CLI::App& app, int& exit_code);

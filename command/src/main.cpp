@@ -60,6 +60,7 @@ int run(int argc, char** argv) {
   add_set_command(app, exit_code);
   add_import_command(app, exit_code);
   add_remove_command(app, exit_code);
+  add_expire_command(app, exit_code);
   add_watch_command(app, exit_code);
   add_metrics_command(app, exit_code);
   add_health_command(app, exit_code);

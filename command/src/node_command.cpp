@@ -1,15 +1,19 @@
 // `rejoin node`: runs a node until it is told to stop.
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <cerrno>
 #include <chrono>
 #include <cstring>
 #include <iostream>
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 
 #include "command.h"
 #include "log_files.h"
@@ -72,12 +76,27 @@ void reload(node::Node& node, const std::string& config, const LogFiles& logs) {
   service_manager::say_ready();
 }
 
-int run_node(const std::string& config) {
+// The lock is kept until the process ends: who asks for it meanwhile waits, and then finds no node.
+Status stop_when_unlocked(const std::string& file) {
+  const int descriptor = ::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  if (descriptor < 0) return make_error(ErrorCode::io, std::strerror(errno), file);
+  std::thread([descriptor] {
+    while (::flock(descriptor, LOCK_EX) != 0 && errno == EINTR) {
+    }
+    ::kill(::getpid(), SIGTERM);
+  }).detach();
+  return {};
+}
+
+int run_node(const std::string& config, const std::string& lock_file) {
   auto options = node::NodeOptions::from_toml_file(config);
   if (!options) return fail(options.error());
 
   const LogFiles logs;
   NodeSignals signals;
+  if (!lock_file.empty()) {
+    if (auto watched = stop_when_unlocked(lock_file); !watched) return fail(watched.error());
+  }
   auto opened = node::Node::open(*std::move(options));
   if (!opened) return fail(opened.error());
   node::Node node = *std::move(opened);
@@ -130,6 +149,11 @@ void add_node_command(CLI::App& app, int& exit_code) {
       ->type_name("FILE");
   auto check = std::make_shared<bool>(false);
   command->add_flag("--check", *check, "Only say whether the config is right; start nothing");
+  auto lock_file = std::make_shared<std::string>();
+  command
+      ->add_option("--while-locked", *lock_file,
+                   "Stop once no other process holds a lock (flock) on this file")
+      ->type_name("FILE");
   command->footer(
       "Prints one line on stdout when it is ready, and its log on stderr. SIGINT, SIGTERM and the\n"
       "admin command `stop` end it cleanly: what was committed is written first. SIGHUP opens the\n"
@@ -150,8 +174,8 @@ void add_node_command(CLI::App& app, int& exit_code) {
       "  rejoin status --config examples/node.toml\n\n"
       "Exit codes: 0 stopped cleanly, or the config is right, 1 could not start or not write its\n"
       "last commits, or the config is wrong, 2 wrong usage.");
-  command->callback([config, check, &exit_code] {
-    exit_code = *check ? check_config(*config) : run_node(*config);
+  command->callback([config, check, lock_file, &exit_code] {
+    exit_code = *check ? check_config(*config) : run_node(*config, *lock_file);
   });
 }
 

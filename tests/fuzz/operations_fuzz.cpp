@@ -1,7 +1,7 @@
 // Operations that somebody asks for over the admin socket: on which document, the operations.
 #include <nlohmann/json.hpp>
 
-#include "doors/requests/admin_operations.h"
+#include "doors/operations/admin_operations.h"
 #include "fuzz.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/codec.h"
@@ -35,6 +35,11 @@ std::vector<std::string> seeds() {
          R"([{"op": "create", "path": "/a/a"}, {"op": "remove", "path": "/b"},
               {"op": "remove", "path": "/tree:x"}, {"op": "remove", "path": "/text:y"},
               {"op": "import", "path": "/a", "json": {"n": [{"a": 1}], "$tree": []}}])",
+         R"([{"op": "pop", "path": "/x"}, {"op": "splice", "path": "/y", "index": 0, "text": "ab"},
+              {"op": "create_node", "path": "/x", "name": "new"},
+              {"op": "expire", "path": "/a", "at_ms": 5}, {"op": "persist", "path": "/x"},
+              {"op": "when", "if": [{"path": "/", "from": -2, "each": "/x", "equals": {}}],
+               "ops": [], "else": [{"op": "delete", "path": "/a"}]}])",
          R"([{"op": "turn", "session": "s", "once": true, "turn": {"role": "assistant",
               "content": "Hm.", "id": "t1", "time": 7, "author": "a",
               "tool_calls": [{"id": "1", "name": "f", "arguments": "{}"}]}},

@@ -30,7 +30,7 @@ ROOT = pathlib.Path(__file__).parents[2]
 PATIENCE = 60  # seconds
 LEFT_OUT_MAX = 8  # blocks
 SCENARIO_PAGES = {"simulation.md", "scenario-keys.md"}
-LANGUAGES = {"", "sh", "toml", "admin", "cpp", "cmake"}
+LANGUAGES = {"", "sh", "toml", "admin", "cpp", "cmake", "python", "text"}
 FENCE = re.compile(r"^(?:<!-- (not run: .+) -->\n)?```(.*)\n((?s:.*?))^```$", re.MULTILINE)
 # What another node wrote may still be on its way.
 PROGRAM = """#!/bin/bash

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "doors/admin_commands.h"
-#include "doors/requests/admin_operations.h"
+#include "doors/operations/admin_operations.h"
 #include "nodes.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/transaction.h"

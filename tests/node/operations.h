@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "doors/requests/admin_operations.h"
+#include "doors/operations/admin_operations.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/transaction.h"

@@ -36,6 +36,9 @@ const std::string plain_ones[] = {
 
 // Whether it is read at all. Where it is, it is as parse_json() has it.
 bool is_read_alike(const std::string& line, PlainWrite& write) {
+  if (json request; read_plain_json(line, request)) {
+    EXPECT_EQ(request, must(parse_json(line))) << line;
+  }
   if (!read_plain_write(line, write)) return false;
   json wanted{{"author", ""}, {"note", ""}, {"id", nullptr}};
   const auto parsed = parse_json(line);

@@ -57,6 +57,8 @@ class StandingDecisions : public Memo {
   static const std::set<Dot>& of(const LogRef& log) {
     Store& store = *ViewAccess::store(log);
     const NodeIndex at = ViewAccess::node(log);
+    static const std::set<Dot> none;
+    if (at == no_node) return none;  // it has expired
     auto& memo = store.writes.memo<StandingDecisions>(at);
     std::vector<Step> changed;
     if (!memo.take_changed(changed)) memo.forget_all();

@@ -149,7 +149,7 @@ Result<bool> SessionRef::append_once(const Turn& turn) {
   const ListRef list = map_.list(turns_list);
   Store& store = *ViewAccess::store(list);
   const NodeIndex at = ViewAccess::node(list);
-  if (store.writes.memo<TurnIds>(at).contains(store, at, turn.id)) return false;
+  if (at != no_node && store.writes.memo<TurnIds>(at).contains(store, at, turn.id)) return false;
   if (auto ok = append(turn); !ok) return ok.error();
   return true;
 }

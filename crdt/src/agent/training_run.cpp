@@ -67,6 +67,7 @@ std::optional<Metric> read_metric(const MapView& metric, const std::string& name
 class MetricAims : public Memo {
  public:
   static bool have(const MapRef& metric, Aim aim) {
+    if (!metric.exists()) return false;
     auto& memo = ViewAccess::store(metric)->writes.memo<MetricAims>(ViewAccess::node(metric));
     std::vector<Step> changed;
     if (memo.take_changed(changed)) {

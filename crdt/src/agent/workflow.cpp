@@ -170,6 +170,7 @@ bool leads_to(const MapView& steps, std::string_view from, std::string_view to) 
 class AwaitedSteps : public Memo {
  public:
   static bool contain(const MapRef& steps, const std::string& name) {
+    if (!steps.exists()) return false;
     auto& memo = ViewAccess::store(steps)->writes.memo<AwaitedSteps>(ViewAccess::node(steps));
     std::vector<Step> changed;
     if (memo.take_changed(changed)) {

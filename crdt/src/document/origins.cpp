@@ -24,7 +24,7 @@ bool is_merely_there(const Node& container) {
 void add_origins(const Store& store, NodeIndex index, std::vector<Step>& steps,
                  std::vector<Origin>& out) {
   const Node& n = store.tree.node(index);
-  if (n.live == 0) return;
+  if (!store.expiries.lists(index)) return;
   // That a container exists is told where nothing is in it.
   const bool merely_exists = is_container(n.type) && n.type != Type::bounded_counter;
   const std::size_t begin = out.size();

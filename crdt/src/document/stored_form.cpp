@@ -173,6 +173,7 @@ Status load_cell(Store& store, std::string_view key, std::string_view bytes) {
   }
   store.cells.hash += store.cells.cell_hash(n);
   store.tree.count_live(index, false, store.tree.is_live(n));
+  store.expiries.tell(index);
   return {};
 }
 

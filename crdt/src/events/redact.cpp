@@ -6,7 +6,9 @@
 #include <vector>
 
 #include "cells/effect.h"
+#include "nodes/node_paths.h"
 #include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/reserved.h"
 
 namespace rejoin {
 namespace {
@@ -84,6 +86,19 @@ class Redacting {
 
 }  // namespace
 
+std::vector<Path> mirrored_places(std::span<const Step> steps, std::size_t depth) {
+  std::vector<Path> places;
+  if (depth == 0 || !is_hidden(steps) || steps.size() <= mirror_depth ||
+      steps.size() - mirror_depth < depth)
+    return places;
+  const auto within = steps.subspan(mirror_depth, depth);
+  const Path above(std::vector<Step>(within.begin(), within.end() - 1));
+  for (std::uint8_t type = 1; is_known_type(type); ++type) {
+    places.push_back(above.child(static_cast<Type>(type), within.back().key));
+  }
+  return places;
+}
+
 HiddenPlace HiddenPlace::of(const Path& path) { return {digest_of(path.steps()), path.depth()}; }
 
 bool HiddenPlace::covers(std::span<const Step> steps) const {
@@ -91,6 +106,11 @@ bool HiddenPlace::covers(std::span<const Step> steps) const {
 }
 
 bool HiddenPlace::covers_key(std::string_view key) const {
+  if (std::vector<Step> steps; decode_stored_key(key, steps)) {
+    for (const Path& place : mirrored_places(steps, depth)) {
+      if (covers(place.steps())) return true;
+    }
+  }
   Reader in(key);
   for (std::size_t i = 0; i < depth; ++i) {
     in.u8();

@@ -117,7 +117,7 @@ class Excerpting {
   void add_below(NodeIndex index, const Node& node) {
     if (node.type == Type::map) {
       store_.tree.for_each_child(index, [&](NodeIndex child) {
-        if (store_.tree.node(child).live > 0) add(child, store_.tree.node(child).key);
+        if (store_.expiries.lists(child)) add(child, store_.tree.node(child).key);
       });
     } else if (node.type == Type::list && node.first_child != no_node && node.extra &&
                node.extra->list) {
@@ -153,12 +153,27 @@ Result<Excerpt> Excerpt::of(const Document& document, const Path& path) {
   Store& store = *ViewAccess::store(document.root());
   store.writes.settle();
   const NodeIndex index = store.tree.find(path);
-  if (!path.is_root() && (index == no_node || store.tree.node(index).live == 0)) {
+  if (!path.is_root() && (index == no_node || !store.expiries.shows(index))) {
     return make_error(ErrorCode::not_found, "nothing is here", path.to_string());
   }
   Excerpting excerpting(store, true);
   excerpting.add(index, Value());
   return std::move(excerpting).take();
+}
+
+Excerpt Excerpt::of_view(const View& view) {
+  const NodeIndex index = ViewAccess::node(view);
+  REJOIN_ASSERT(index != no_node);
+  Excerpting excerpting(*ViewAccess::store(view), true);
+  excerpting.add(index, Value());
+  return std::move(excerpting).take();
+}
+
+std::size_t Excerpt::bytes() const {
+  std::size_t sum = 0;
+  for (const Cell& cell : cells_) sum += sizeof cell + cell.key.contents().size();
+  for (const Value& value : values_) sum += sizeof value + value.contents().size();
+  return sum;
 }
 
 Excerpt excerpt_of(Store& store, NodeIndex index) {

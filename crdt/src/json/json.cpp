@@ -8,12 +8,14 @@
 #include <set>
 #include <utility>
 
+#include "expiry/timetable.h"
 #include "json/compare.h"
 #include "json/excerpting.h"
 #include "json/types.h"
 #include "json/values.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/limits.h"
+#include "rejoin/crdt/reserved.h"
 #include "types/tree/tree_index.h"
 #include "types/view_access.h"
 #include "values/utf8.h"
@@ -48,6 +50,19 @@ struct Manner {
 
 Status write_map(MapRef map, const json& wanted, Manner manner);
 Status write_list(ListRef list, const json& wanted, Manner manner);
+
+// Where it has expired, it begins anew.
+Status make_way_at(const View& view) {
+  return make_way(*ViewAccess::store(view), ViewAccess::held_node(view));
+}
+
+// For a child of another type: the name keeps its expiry.
+Status give_way(const MapRef& map, const std::string& name, Type type) {
+  Store& store = *ViewAccess::store(map);
+  const NodeIndex child = store.tree.find_child(ViewAccess::node(map), type, Value(name));
+  if (Status status = remove_cells(store, child); !status.ok()) return status;
+  return Timetable(store).forget(map.path().child(type, name), true);
+}
 
 // Makes a container be there until it is removed, also with nothing in it.
 Status keep(const View& container) {
@@ -357,7 +372,7 @@ Status write_child(MapRef map, const std::string& name, const std::vector<Type>&
   if (shown != type || leaves_nothing) {
     for (const Type other : types) {
       if (other == type) continue;
-      if (Status status = map.remove(name, other); !status.ok()) return status;
+      if (Status status = give_way(map, name, other); !status.ok()) return status;
     }
   }
   return write_as(map, name, type, wanted, manner);
@@ -366,6 +381,9 @@ Status write_child(MapRef map, const std::string& name, const std::vector<Type>&
 // Any name of a map; the error says where.
 Status write_name(MapRef map, const std::string& name, bool is_new, const json& wanted,
                   Manner manner) {
+  if (ViewAccess::store(map)->expiries.is_any_due()) {
+    if (Status made = make_way_at(map.map(name)); !made.ok()) return made;
+  }
   const std::vector<Type> types = is_new ? std::vector<Type>() : types_named(map, name);
   Status status = write_child(map, name, types, wanted, manner);
   if (status.ok() || !status.error().where.empty()) return status;
@@ -376,6 +394,7 @@ Status write_name(MapRef map, const std::string& name, bool is_new, const json& 
 }
 
 Status write_map(MapRef map, const json& wanted, Manner manner) {
+  if (Status made = make_way_at(map); !made.ok()) return made;
   Store& store = *ViewAccess::store(map);
   const NodeIndex at = ViewAccess::node(map);
   if (!wanted.empty() && store.tree.depth_of(at) >= limits::path_depth_max) {
@@ -386,12 +405,12 @@ Status write_map(MapRef map, const json& wanted, Manner manner) {
   }
   // What the system keeps in a space stays, whether the JSON has it, as an export does, or not.
   const auto is_reserved = [&](const std::string& name) {
-    return at == NodeTree::root && name == "rejoin.erasures";
+    return at == NodeTree::root && (name == "rejoin.erasures" || is_hidden_name(name));
   };
   const std::uint32_t live = store.tree.node(at).live;
   const bool is_empty = live == (store.tree.is_live(store.tree.node(at)) ? 1u : 0u);
   // An element that is a list becomes a map by this.
-  bool stays = wanted.empty() || (live == 0 && manner.keep_containers) ||
+  bool stays = wanted.empty() || (!map.exists() && manner.keep_containers) ||
                store.cells.list_of_element(at) != no_node;
   if (manner.remove_missing && !is_empty) {
     for (const Child& child : map.children()) {
@@ -465,6 +484,7 @@ Status insert_json(Transaction& transaction, ListRef list, std::size_t index,
                    const nlohmann::json& elements) {
   REJOIN_ASSERT(elements.is_array());
   return whole_or_nothing(transaction, true, [&](Manner manner) {
+    if (Status made = make_way_at(list); !made.ok()) return made;
     if (manner.keep_containers && !list.exists() && index == 0) {
       if (Status status = keep(list); !status.ok()) return status;
     }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cells/element_key.h"
+#include "rejoin/crdt/reserved.h"
 #include "revert/changes.h"
 #include "types/counter_sum.h"
 
@@ -44,6 +45,12 @@ const Value& read_of(const std::vector<Given>& entries, Type type, bool removal_
 // What a counter was set to is part of it.
 Path shown(const Path& place) {
   return place.parent().type() == Type::counter ? place.parent() : place;
+}
+
+// Of all that is hidden, expiries alone are undone.
+bool is_of_expiry(const Path& path) {
+  return path.starts_with(Path().map(expiry_map).map(timetable_name)) &&
+         (path.type() == Type::map || path.steps().back().key == Value(""));
 }
 
 bool has(const std::vector<Given>& entries, const Dot& dot) {
@@ -431,6 +438,7 @@ class Reverting {
   }
 
   Store& store_;
+  Expiries::Suspension as_held_{store_.expiries};
   const Changes* changes_ = nullptr;  // those at hand
   Names names_;
   std::vector<Renewed> renewed_;
@@ -444,6 +452,7 @@ void find_changes(const Event& event, Past& past, bool redo) {
 std::vector<Path> places_to_revert(const Event& event) {
   std::vector<Path> written;
   for (const Path& path : paths_of(event)) {
+    if (is_hidden(path.steps()) && !is_of_expiry(path)) continue;
     // What lies in an element of a list may have come back in another one; marks are on a text.
     std::vector<Step> steps;
     for (const Step& step : path.steps()) {

@@ -19,6 +19,7 @@ void Cells::mark_dirty(NodeIndex index) {
 
 void Cells::mark_changed(NodeIndex index) {
   memos_.tell(index);
+  expiries_.tell(index);
   const Node& n = tree_.node(index);
   const bool is_of_counter = index != NodeTree::root && is_counter(tree_.parent_type(n));
   changed_.add(is_of_counter ? n.parent : index);

@@ -11,6 +11,7 @@
 #include "cells/element_id.h"
 #include "nodes/node_tree.h"
 #include "store/changed_nodes.h"
+#include "store/expiries.h"
 #include "store/memos.h"
 #include "store/subtree_removal.h"
 #include "store/undo_log.h"
@@ -20,8 +21,14 @@ namespace rejoin {
 
 class Cells {
  public:
-  Cells(NodeTree& tree, Writers& writers, Memos& memos, ChangedNodes& changed, UndoLog& undo)
-      : tree_(tree), writers_(writers), memos_(memos), changed_(changed), undo_(undo) {}
+  Cells(NodeTree& tree, Writers& writers, Memos& memos, ChangedNodes& changed, UndoLog& undo,
+        Expiries& expiries)
+      : tree_(tree),
+        writers_(writers),
+        memos_(memos),
+        changed_(changed),
+        undo_(undo),
+        expiries_(expiries) {}
 
   // Of the whole document. Whoever changes a sequence adds what that comes to.
   StateHash hash;
@@ -136,6 +143,7 @@ class Cells {
   Memos& memos_;
   ChangedNodes& changed_;
   UndoLog& undo_;
+  Expiries& expiries_;
 
   std::map<std::uint64_t, SubtreeRemoval> removals_;  // numbered as they came
   std::uint64_t next_removal_ = 0;

@@ -37,6 +37,7 @@ std::vector<Path> ChangedNodes::take() {
   }
   for (const NodeRef& ref : nodes_) tree_.node(ref.index).changed = false;
   nodes_.clear();
+  std::erase_if(tops, [](const Path& path) { return is_hidden(path.steps()); });
   std::sort(tops.begin(), tops.end());
   return tops;
 }

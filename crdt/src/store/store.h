@@ -11,6 +11,7 @@
 #include "nodes/node_tree.h"
 #include "store/cells.h"
 #include "store/changed_nodes.h"
+#include "store/expiries.h"
 #include "store/memos.h"
 #include "store/undo_log.h"
 #include "store/write_index.h"
@@ -25,14 +26,15 @@ class Store {
   Store(const Store&) = delete;
   Store& operator=(const Store&) = delete;
 
-  Writers writers;                                   // who wrote, and what was seen of them
-  NodeTree tree;                                     // where things are
-  WriteIndex written{tree, writers};                 // who wrote where
-  Memos memos{tree};                                 // what was worked out of them
-  ChangedNodes changed{tree};                        // for watchers
-  UndoLog undo;                                      // of the open transaction
-  Cells cells{tree, writers, memos, changed, undo};  // what is there
-  LocalWrites writes{*this};                         // how this replica changes it
+  Writers writers;                          // who wrote, and what was seen of them
+  NodeTree tree;                            // where things are
+  WriteIndex written{tree, writers};        // who wrote where
+  Memos memos{tree};                        // what was worked out of them
+  ChangedNodes changed{tree};               // for watchers
+  UndoLog undo;                             // of the open transaction
+  Expiries expiries{tree, memos, changed};  // what is held, and not shown
+  Cells cells{tree, writers, memos, changed, undo, expiries};  // what is there
+  LocalWrites writes{*this};                                   // how this replica changes it
 
   // While it is loaded: nodes below a list that did not have their element when they came.
   std::vector<NodeIndex> maybe_orphans;

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "expiry/timetable.h"
 #include "rejoin/crdt/assert.h"
 #include "store/store.h"
+#include "types/view_access.h"
 
 namespace rejoin {
 
@@ -19,7 +21,7 @@ std::vector<Child> MapView::children() const {
   if (i == no_node) return out;
   store_->tree.for_each_child(i, [&](NodeIndex c) {
     const Node& n = store_->tree.node(c);
-    if (n.live > 0) out.push_back({std::string(n.key.as_string()), n.type});
+    if (store_->expiries.lists(c)) out.push_back({std::string(n.key.as_string()), n.type});
   });
   std::sort(out.begin(), out.end());
   return out;
@@ -33,7 +35,7 @@ std::vector<Child> MapView::first_children(std::string_view prefix, std::size_t 
   store_->tree.for_each_child(i, [&](NodeIndex c) {
     const Node& n = store_->tree.node(c);
     const std::string_view name = n.key.as_string();
-    if (n.live == 0 || !name.starts_with(prefix)) return;
+    if (!name.starts_with(prefix) || !store_->expiries.lists(c)) return;
     if (out.size() == most) {
       if (std::pair(name, n.type) > std::pair(std::string_view(out[0].name), out[0].type)) return;
       std::pop_heap(out.begin(), out.end());
@@ -102,7 +104,7 @@ MapView MapView::at(const Path& path) const {
 
 NodeRef MapRef::child(Type type, std::string_view name) {
   REJOIN_ASSERT(store_ != nullptr && store_->writes.is_open());
-  const NodeIndex i = index();
+  const NodeIndex i = ViewAccess::held_node(*this);
   REJOIN_ASSERT(i != no_node);
   return store_->tree.ref(store_->tree.find_or_create_child(i, type, Value(name)));
 }
@@ -131,7 +133,7 @@ SetRef MapRef::set(std::string_view name, Type type) {
 
 MapRef MapRef::at(const Path& path) {
   REJOIN_ASSERT(store_ != nullptr && store_->writes.is_open());
-  NodeIndex i = index();
+  NodeIndex i = ViewAccess::held_node(*this);
   REJOIN_ASSERT(i != no_node);
   walk_to_map(path, [&](const Step& step) {
     i = store_->tree.find_or_create_child(i, step.type, step.key);
@@ -146,29 +148,26 @@ Dot MapRef::next_dot() const {
 
 Status MapRef::create() { return create_container(); }
 
+// Removals take what has expired, too: nothing is to bring it back.
 Status MapRef::remove(std::string_view name, Type type) {
+  REJOIN_ASSERT(store_ != nullptr);
+  Timetable timetable(*store_);
   Result<std::uint32_t> i = writable();
   if (!i.ok()) return i.error();
   const NodeIndex target = store_->tree.find_child(*i, type, Value(name));
-  if (target == no_node || store_->tree.node(target).live == 0) return {};
-  Status fits = store_->writes.check_writable(target);
-  if (!fits.ok()) return fits;
-  if (is_container(type)) {
-    store_->writes.remove_subtree(target, false);
-  } else if (is_counter(type)) {
-    return CounterRef(store_, store_->tree.ref(target)).reset();
-  } else {
-    store_->writes.remove_entries(target);
-  }
-  return {};
+  if (Status removed = remove_cells(*store_, target); !removed.ok()) return removed;
+  if (store_->expiries.by_time().empty()) return {};
+  return timetable.forget(path().child(type, name), false);
 }
 
 Status MapRef::clear() {
+  REJOIN_ASSERT(store_ != nullptr);
+  Timetable timetable(*store_);
   Result<std::uint32_t> i = writable();
   if (!i.ok()) return i.error();
   const Node& n = store_->tree.node(*i);
   if (n.live > (store_->tree.is_live(n) ? 1u : 0u)) store_->writes.remove_subtree(*i, true);
-  return {};
+  return timetable.forget(path(), true);
 }
 
 }  // namespace rejoin

@@ -1,3 +1,4 @@
+#include "expiry/timetable.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/types/cell.h"
@@ -9,16 +10,17 @@ namespace rejoin {
 std::uint32_t View::index() const {
   if (store_ == nullptr) return no_node;
   store_->writes.settle();
-  return store_->tree.resolve(node_);
+  const NodeIndex i = store_->tree.resolve(node_);
+  return store_->expiries.has_expired(i) ? no_node : i;
 }
 
 bool View::exists() const {
   const NodeIndex i = index();
-  return i != no_node && store_->tree.node(i).live > 0;
+  return i != no_node && store_->expiries.shows(i);
 }
 
 Path View::path() const {
-  const NodeIndex i = index();
+  const NodeIndex i = store_ == nullptr ? no_node : store_->tree.resolve(node_);
   REJOIN_ASSERT(i != no_node);
   return store_->tree.path_of(i);
 }
@@ -41,7 +43,7 @@ Status View::create_container() {
 
 std::size_t View::sequence_size() const {
   const NodeIndex i = store_ == nullptr ? no_node : store_->tree.resolve(node_);
-  return i == no_node ? 0 : store_->writes.sequence_size(i);
+  return i == no_node || store_->expiries.has_expired(i) ? 0 : store_->writes.sequence_size(i);
 }
 
 Result<std::uint32_t> View::writable_sequence() const {
@@ -49,6 +51,7 @@ Result<std::uint32_t> View::writable_sequence() const {
   REJOIN_ASSERT(store_ != nullptr && store_->writes.is_open());
   const NodeIndex i = store_->tree.resolve(node_);
   REJOIN_ASSERT(i != no_node);  // a reference outlived its transaction
+  if (Status made = make_way(*store_, i); !made.ok()) return std::move(made).error();
   Status status = store_->writes.check_writable(i);
   if (!status.ok()) return std::move(status).error();
   return i;

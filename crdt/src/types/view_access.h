@@ -9,6 +9,11 @@ struct ViewAccess : View {
   static Store* store(const View& view) { return view.*&ViewAccess::store_; }
   // no_node where nothing is there.
   static NodeIndex node(const View& view) { return (view.*&ViewAccess::index)(); }
+  // The same, also where it has expired.
+  static NodeIndex held_node(const View& view) {
+    store(view)->writes.settle();
+    return store(view)->tree.resolve(view.*&ViewAccess::node_);
+  }
 };
 
 }  // namespace rejoin

@@ -1,5 +1,6 @@
 #include "values/base64.h"
 
+#include <array>
 #include <cstdint>
 
 namespace rejoin {
@@ -8,18 +9,27 @@ namespace {
 constexpr std::string_view alphabet =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
+constexpr std::uint8_t no_base64_digit = 0xFF;
+constexpr auto base64_digits = [] {
+  std::array<std::uint8_t, 256> digits{};
+  digits.fill(no_base64_digit);
+  for (std::uint8_t i = 0; i < alphabet.size(); ++i)
+    digits[static_cast<std::uint8_t>(alphabet[i])] = i;
+  return digits;
+}();
+
 }  // namespace
 
 std::string base64_encode(std::string_view bytes) {
-  std::string text;
-  text.reserve((bytes.size() + 2) / 3 * 4);
+  std::string text((bytes.size() + 2) / 3 * 4, '=');
+  char* out = text.data();
   for (std::size_t i = 0; i < bytes.size(); i += 3) {
     std::uint32_t group = 0;
     for (std::size_t k = 0; k < 3; ++k) {
       group = group << 8 | (i + k < bytes.size() ? static_cast<std::uint8_t>(bytes[i + k]) : 0u);
     }
     for (std::size_t k = 0; k < 4; ++k) {
-      text += i + k <= bytes.size() ? alphabet[group >> (18 - 6 * k) & 63] : '=';
+      *out++ = i + k <= bytes.size() ? alphabet[group >> (18 - 6 * k) & 63] : '=';
     }
   }
   return text;
@@ -29,19 +39,19 @@ std::optional<std::string> base64_decode(std::string_view text) {
   if (text.size() % 4 != 0) return std::nullopt;
   std::size_t padding = 0;
   while (padding < 2 && padding < text.size() && text[text.size() - 1 - padding] == '=') ++padding;
-  std::string bytes;
-  bytes.reserve(text.size() / 4 * 3);
+  std::string bytes(text.size() / 4 * 3, '\0');
+  char* out = bytes.data();
   for (std::size_t i = 0; i < text.size(); i += 4) {
     std::uint32_t group = 0;
     for (std::size_t k = i; k < i + 4; ++k) {
       std::size_t digit = 0;
       if (k < text.size() - padding) {
-        digit = alphabet.find(text[k]);
-        if (digit == std::string_view::npos) return std::nullopt;
+        digit = base64_digits[static_cast<std::uint8_t>(text[k])];
+        if (digit == no_base64_digit) return std::nullopt;
       }
       group = group << 6 | static_cast<std::uint32_t>(digit);
     }
-    for (int shift = 16; shift >= 0; shift -= 8) bytes += static_cast<char>(group >> shift & 0xFF);
+    for (int shift = 16; shift >= 0; shift -= 8) *out++ = static_cast<char>(group >> shift & 0xFF);
   }
   // Bits under the padding must be zero, or two texts would mean the same bytes.
   for (std::size_t k = 0; k < padding; ++k) {

@@ -7,6 +7,7 @@
 #include "rejoin/crdt/agent/training_run.h"
 #include "rejoin/crdt/agent/windowed_counter.h"
 #include "rejoin/crdt/document.h"
+#include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/transaction.h"
 #include "rejoin/node/affinity.h"

@@ -10,6 +10,12 @@ void Changes::state(SpaceReplica& space) {
   spaces_[space].changed = true;
   clock(space);
   if (space.name == members_space) parts_.membership.changed();
+  parts_.expiry.changed(space);
+}
+
+void Changes::shown(SpaceReplica& space) {
+  spaces_[space].changed = true;
+  progressed(space);
 }
 
 void Changes::clock(SpaceReplica& space) {

@@ -13,6 +13,7 @@ class Changes : Part {
   Changes(Parts& parts, Context& context) : Part(parts, context) {}
 
   void state(SpaceReplica& space);  // and with it the clock
+  void shown(SpaceReplica& space);  // what readers see alone: something has expired
   // The clock, or what of it is durable.
   void clock(SpaceReplica& space);
   // What a peer holds, or whose ids are whose: only for those who wait.

@@ -117,6 +117,7 @@ Result<Committed> Parts::transact(SpaceReplica& space, const std::string& author
   }
   clocks.watch_own();
   own_ids.make_ready(space);
+  expiry.tell_time(space);
   const ReplicaId self = space.document.self();
   const Dot left_out{self, space.document.retired().get(self)};
   EventPtr event;
@@ -310,6 +311,7 @@ void Parts::tick() {
   clocks.watch_own();
   log.tick();
   membership.tick();
+  expiry.tick();
   for (std::uint32_t slot = 0; slot < peers.all().size(); ++slot) {
     const Peer& peer = peers.at(slot);
     if (idle.is_idle(peer)) {
@@ -324,7 +326,8 @@ void Parts::tick() {
 }
 
 Micros Parts::deadline() const {
-  Micros earliest = std::min({log.deadline(), membership.deadline(), timers.deadline()});
+  Micros earliest =
+      std::min({log.deadline(), membership.deadline(), expiry.deadline(), timers.deadline()});
   for (const Peer& peer : peers.all()) {
     const Micros of_talk = idle.is_idle(peer)
                                ? idle.deadline(peer)

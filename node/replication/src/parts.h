@@ -26,6 +26,7 @@
 #include "context.h"
 #include "garbage/census.h"
 #include "garbage/collection.h"
+#include "garbage/expiry.h"
 #include "garbage/retirement.h"
 #include "idle/idle_links.h"
 #include "membership/interest.h"
@@ -74,6 +75,7 @@ struct Parts {
   Census census;
   Collection collection;
   Retirement retirement;
+  Expiry expiry{*this, context};
   Sender sender;
   std::vector<HistoryMessage> history_inbox;
 

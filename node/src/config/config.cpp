@@ -9,15 +9,13 @@
 #include <utility>
 #include <vector>
 
+#include "config/history_bounds.h"
 #include "rejoin/node/text_file.h"
 
 namespace rejoin::node {
 namespace {
 
 constexpr std::size_t config_bytes_max = 16u << 20;
-// A window moves in steps of an eighth, and each needs a checkpoint.
-constexpr std::int64_t history_bytes_min = 1'000'000;
-constexpr std::int64_t history_days_max = 100'000;
 constexpr std::int64_t interval_ms_max = 2'147'483'647;  // 24 days
 constexpr std::int64_t absence_ms_max = std::int64_t{3650} * 24 * 3600 * 1000;
 

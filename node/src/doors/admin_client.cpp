@@ -22,7 +22,7 @@ ErrorCode code_named(std::string_view name) {
     const auto code = static_cast<ErrorCode>(number);
     if (to_string(code) == name) return code;
   }
-  return ErrorCode::io;
+  return name == "conflict" ? ErrorCode::busy : ErrorCode::io;
 }
 
 std::string text_of(const nlohmann::json& object, const char* key) {

@@ -8,6 +8,8 @@
 #include "doors/commands/admin_watch.h"
 #include "doors/commands/table.h"
 #include "doors/requests/json_fields.h"
+#include "doors/requests/json_line.h"
+#include "doors/requests/plain_write.h"
 #include "doors/requests/request_texts.h"
 #include "files/held_files.h"
 #include "rejoin/crdt/json.h"
@@ -67,11 +69,13 @@ bool takes_long(const json& request) {
 
 json answer_to(Runtime& runtime, std::string_view line, bool may_take_long, json& id,
                AdminSession& session) {
-  if (nests_too_deep(line)) {
+  json plain;
+  const bool is_plain = read_plain_json(line, plain);
+  if (!is_plain && nests_too_deep(line)) {
     id = id_of_malformed(line);
     return {{"error", error_json(make_error(ErrorCode::malformed, "the request nests too deep"))}};
   }
-  const auto parsed = parse_json(line);
+  const auto parsed = is_plain ? Result<json>(std::move(plain)) : parse_json(line);
   if (!parsed) {
     id = id_of_malformed(line);
     return {{"error",
@@ -92,7 +96,11 @@ json answer_to(Runtime& runtime, std::string_view line, bool may_take_long, json
 
 }  // namespace
 
-std::string admin_line(const json& json) { return json_text(json); }
+std::string admin_line(const json& json) {
+  std::string line;
+  append_json(line, json);
+  return line;
+}
 
 AdminSession::AdminSession() = default;
 AdminSession::~AdminSession() = default;

@@ -6,7 +6,7 @@
 
 #include "doors/admin_commands.h"
 #include "doors/commands/admin_values.h"
-#include "doors/requests/admin_operations.h"
+#include "doors/operations/admin_operations.h"
 #include "doors/requests/plain_write.h"
 #include "runtime/runtime.h"
 
@@ -29,10 +29,11 @@ bool take_plain_write(std::string_view& lines, PlainWrite& write) {
   return true;
 }
 
-Result<Committed> commit_plain_write(Runtime& runtime, const PlainWrite& write) {
+Result<Committed> commit_plain_write(Runtime& runtime, const PlainWrite& write,
+                                     OperationResults& results) {
   try {
     return runtime.transact(write.space, write.author, write.note, [&](Transaction& transaction) {
-      return apply_operations(transaction, write.operations);
+      return apply_operations(transaction, write.operations, results);
     });
   } catch (const std::exception& error) {  // of the JSON library, or out of memory
     return make_error(ErrorCode::invalid_argument, error.what());
@@ -40,7 +41,8 @@ Result<Committed> commit_plain_write(Runtime& runtime, const PlainWrite& write) 
 }
 
 // Neither a replica's id nor a token has anything that JSON escapes.
-void append_answer(std::string& said, const PlainWrite& write, Result<Committed> committed) {
+void append_answer(std::string& said, const PlainWrite& write, Result<Committed> committed,
+                   OperationResults results) {
   if (!committed) {
     said.append(R"({"error":)").append(admin_line(error_json(committed.error())));
   } else if (!committed->event) {
@@ -53,7 +55,11 @@ void append_answer(std::string& said, const PlainWrite& write, Result<Committed>
   if (!write.id.is_null()) said.append(R"(,"id":)").append(admin_line(write.id));
   if (committed) {
     const CausalToken token(write.space, std::move(committed->clock));
-    said.append(R"(,"ok":true,"token":")").append(token.to_string()).append("\"}\n");
+    said.append(R"(,"ok":true)");
+    if (!results.empty()) {
+      said.append(R"(,"results":)").append(admin_line(results_json(std::move(results))));
+    }
+    said.append(R"(,"token":")").append(token.to_string()).append("\"}\n");
   } else {
     said.append(R"(,"ok":false)").append("}\n");
   }
@@ -65,7 +71,9 @@ std::string answer_plain_writes(Runtime& runtime, std::string_view& lines) {
   std::string said;
   const auto due = std::chrono::steady_clock::now() + answers_held_max;
   for (PlainWrite write; take_plain_write(lines, write);) {
-    append_answer(said, write, commit_plain_write(runtime, write));
+    OperationResults results;
+    Result<Committed> committed = commit_plain_write(runtime, write, results);
+    append_answer(said, write, std::move(committed), std::move(results));
     if (std::chrono::steady_clock::now() >= due) break;
   }
   return said;

@@ -23,6 +23,7 @@ bool concerns(const Written& write, const Path& place) {
   static const Path undone = Path().child(Type::reg, undone_register);
   const bool is_removal = write.kind == Written::Kind::remove;
   if (write.path == undone || (is_removal && write.replaced.empty())) return false;
+  if (is_hidden(write.path.steps())) return false;
   if (write.path.starts_with(place)) return true;
   if (write.kind == Written::Kind::destroyed) {
     return std::ranges::count(write.places, place_hash(place)) > 0;

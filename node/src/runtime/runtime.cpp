@@ -8,6 +8,7 @@
 #include "monitoring/log.h"
 #include "monitoring/metrics_server.h"
 #include "rejoin/crdt/defaults.h"
+#include "rejoin/crdt/expiry.h"
 
 namespace rejoin::node {
 namespace {
@@ -21,6 +22,11 @@ bool is_pool_of_budget(const Document& document, const Path& counter) {
   const MapView budget = document.root().at(counter.parent());
   return (counter.depth() == 3 && counter.steps().front().key == Value("budgets")) ||
          budget.contains("grants", Type::map) || budget.contains("spent", Type::counter);
+}
+
+bool is_behind_time(const Document& document) {
+  const std::optional<WallTime> next = next_expiry(document);
+  return next && *next <= WallTime(std::chrono::milliseconds(time_now().wall_millis));
 }
 
 Error nothing_open(const std::string& space) {
@@ -161,11 +167,18 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
   }
 }
 
-void Runtime::read(const std::string& space,
-                   const std::function<void(const Document&)>& look) const {
-  const auto core = core_.read();
-  const SharedCore::CallersCode inside(core_);
-  look(core->document(space));
+void Runtime::read(const std::string& space, const std::function<void(const Document&)>& look) {
+  const auto show = [&](const SharedCore::Reader& core) {
+    const SharedCore::CallersCode inside(core_);
+    look(core->document(space));
+  };
+  if (const auto core = core_.read(); !is_behind_time(core->document(space))) return show(core);
+  // What has expired is not shown, however late the network thread wakes.
+  if (const auto core = core_.move(); !core.is_closing()) {
+    core->tick(time_now());
+    core.publish(true);
+  }
+  show(core_.read());
 }
 
 Status Runtime::wait(const std::string& space, const Goal& goal,

@@ -71,7 +71,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
                                      std::chrono::milliseconds timeout);
   Status answer_requests(const std::string& space, const AnswerRule& rule);
   void stop_answering(const std::string& space, const Path& counter);
-  void read(const std::string& space, const std::function<void(const Document&)>& look) const;
+  void read(const std::string& space, const std::function<void(const Document&)>& look);
   Status wait(const std::string& space, const Goal& goal, std::chrono::milliseconds timeout);
   std::uint64_t watch(const std::string& space, const Path& path, Watches::Callback on_change);
   void unwatch(std::uint64_t id);

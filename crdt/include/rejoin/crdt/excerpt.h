@@ -22,6 +22,10 @@ class Excerpt {
   // `not_found` when nothing is at the path; the root is always there. O(cells), with next to no
   // work for each; O(nodes log nodes) for a tree.
   static Result<Excerpt> of(const Document& document, const Path& path = {});
+  // Of the root, or of a view that exists (asserted); also within a transaction.
+  static Excerpt of_view(const View& view);
+  // About how much memory its JSON takes. O(cells).
+  std::size_t bytes() const;
   // As to_json() of json.h says it.
   nlohmann::json to_json() const;
 

@@ -8,6 +8,7 @@
 #include "types/check.h"
 #include "types/tree/tree_cells.h"
 #include "types/tree/tree_index.h"
+#include "types/view_access.h"
 
 namespace rejoin {
 
@@ -210,7 +211,7 @@ MapView TreeView::properties(std::string_view name) const {
 
 MapRef TreeRef::properties(std::string_view name) {
   REJOIN_ASSERT(store_ != nullptr && store_->writes.is_open() && !name.empty());
-  const NodeIndex tree = index();
+  const NodeIndex tree = ViewAccess::held_node(*this);
   REJOIN_ASSERT(tree != no_node);
   return {store_,
           store_->tree.ref(store_->tree.find_or_create_child(tree, Type::map, Value(name)))};

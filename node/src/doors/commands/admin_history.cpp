@@ -13,6 +13,7 @@
 #include "doors/requests/named_path.h"
 #include "history/queries.h"
 #include "rejoin/crdt/json.h"
+#include "rejoin/crdt/reserved.h"
 #include "runtime/runtime.h"
 
 namespace rejoin::node {
@@ -336,8 +337,9 @@ Result<json> answer_feed(Runtime& runtime, const std::string& space, JsonFields&
     if (step.event) {
       one = event_json(step.event);
       one["dependencies"] = clock_json(step.event->dependencies());
+      one["writes"] = json::array();
       for (const Written& write : writes_of(*step.event)) {
-        one["writes"].push_back(write_json(write));
+        if (!is_hidden(write.path.steps())) one["writes"].push_back(write_json(write));
       }
     } else {
       one["missing"] = {{"replica", step.missing->writer.to_string()},

@@ -15,6 +15,16 @@ namespace rejoin::node {
 
 using nlohmann::json;
 
+Result<json> answer_hello(Runtime& runtime, JsonFields& fields) {
+  constexpr int protocol = 2;  // grows when commands, fields or operations are added
+  if (auto taken = fields.finish(); !taken) return taken.error();
+  return json{{"protocol", protocol},
+              {"version", REJOIN_VERSION},
+              {"name", runtime.options().name},
+              {"pid", static_cast<std::int64_t>(::getpid())},
+              {"time_ms", time_now().wall_millis}};
+}
+
 Result<json> answer_status(Runtime& runtime, JsonFields& fields) {
   if (auto taken = fields.finish(); !taken) return taken.error();
   const NodeOptions& options = runtime.options();

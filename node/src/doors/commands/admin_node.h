@@ -9,6 +9,7 @@
 
 namespace rejoin::node {
 
+Result<nlohmann::json> answer_hello(Runtime& runtime, JsonFields& fields);
 Result<nlohmann::json> answer_status(Runtime& runtime, JsonFields& fields);
 Result<nlohmann::json> answer_traffic(Runtime& runtime, JsonFields& fields);
 Result<nlohmann::json> answer_metrics(Runtime& runtime, JsonFields& fields);

@@ -7,11 +7,14 @@
 #include <utility>
 #include <vector>
 
+#include "config/history_bounds.h"
 #include "doors/admin_commands.h"
 #include "doors/commands/admin_history.h"
 #include "doors/commands/admin_values.h"
 #include "doors/commands/admin_watch.h"
-#include "doors/requests/admin_operations.h"
+#include "doors/operations/admin_operations.h"
+#include "doors/operations/calls.h"
+#include "doors/reads/reading.h"
 #include "doors/requests/json_fields.h"
 #include "rejoin/crdt/excerpt.h"
 #include "rejoin/crdt/json.h"
@@ -23,6 +26,7 @@ namespace {
 using nlohmann::json;
 
 constexpr std::size_t children_max = 1000;
+constexpr std::size_t paths_a_read_max = 500'000;
 
 Status wait_for(Runtime& runtime, const CausalToken& token, std::chrono::milliseconds timeout) {
   Goal goal;
@@ -90,6 +94,72 @@ Result<json> reverted_json(Runtime& runtime, const std::string& space,
   return answer;
 }
 
+// The field "after"; an empty token where there is none.
+CausalToken after_of(JsonFields& fields, const std::string& space) {
+  if (!fields.has("after")) return {};
+  CausalToken after = token_of(fields, "after");
+  if (after.space() != space) {
+    fields.fail(make_error(ErrorCode::invalid_argument, "\"after\" is a token of another space"));
+  }
+  return after;
+}
+
+Status wait_until_after(Runtime& runtime, const CausalToken& after, Deadline deadline) {
+  return after.clock().empty() ? Status() : wait_for(runtime, after, left_until(deadline));
+}
+
+HistoryPolicy history_policy_of(JsonFields& fields) {
+  using Kind = HistoryPolicy::Kind;
+  static constexpr std::pair<std::string_view, Kind> kinds[] = {
+      {"none", Kind::none}, {"window", Kind::window}, {"full", Kind::full}};
+  if (const Kind kind = fields.choice("history", kinds); kind != Kind::window)
+    return kind == Kind::full;
+  const std::int64_t days = fields.integer("history_days", 0);
+  const std::int64_t bytes = fields.integer("history_bytes", 0);
+  if (days < 0 || days > history_days_max || (bytes == 0 ? days == 0 : bytes < history_bytes_min)) {
+    fields.fail(make_error(ErrorCode::invalid_argument,
+                           "a window needs history_days (1 to " + std::to_string(history_days_max) +
+                               "), history_bytes (at least " + std::to_string(history_bytes_min) +
+                               "), or both"));
+    return {};
+  }
+  return HistoryPolicy::window(std::chrono::days(days), static_cast<std::uint64_t>(bytes));
+}
+
+// The transaction of an `apply`, and what came of it.
+struct GuardedWrite {
+  const json& operations;
+  const json* conditions = nullptr;
+  std::optional<Call> call = {};
+
+  DoneCall done = {};
+  bool is_repeated = false;
+  std::optional<std::string> unmet = {};
+
+  Status operator()(Transaction& transaction) {
+    const MapRef root = transaction.root();
+    if (call) {
+      auto before = recall(root, *call);
+      if (!before) return before;
+      is_repeated = before->has_value();
+      if (is_repeated) {
+        done = std::move(**before);
+        return {};
+      }
+    }
+    if (conditions) {
+      auto judged = Reading().first_unmet(root, *conditions);
+      if (judged) unmet = *judged;
+      if (!judged || unmet) return judged;
+    }
+    const Dot first = root.next_dot();
+    if (auto applied = apply_operations(transaction, operations, done.results); !applied)
+      return applied;
+    if (!call || root.next_dot() == first) return {};
+    return remember(root, *call, done.results, static_cast<std::int64_t>(time_now().wall_millis));
+  }
+};
+
 // The last step of an author back, or again.
 Result<json> step(Runtime& runtime, JsonFields& fields, bool is_redo) {
   const std::string space = open_space_of(runtime, fields);
@@ -107,9 +177,10 @@ Result<json> step(Runtime& runtime, JsonFields& fields, bool is_redo) {
 
 Result<json> answer_open(Runtime& runtime, JsonFields& fields) {
   const std::string space = fields.string("space");
-  const bool durable = fields.boolean("durable");
+  SpaceOptions options{fields.boolean("durable")};
+  if (fields.has("history")) options.history = history_policy_of(fields);
   if (auto taken = fields.finish(); !taken) return taken.error();
-  if (auto opened = runtime.open_space(space, SpaceOptions{durable}); !opened) {
+  if (auto opened = runtime.open_space(space, options); !opened) {
     return opened.error();
   }
   return json::object();
@@ -177,6 +248,44 @@ Result<json> answer_export(Runtime& runtime, JsonFields& fields) {
   return json{{"json", (*subtree)->to_json()}};
 }
 
+Result<json> answer_read(Runtime& runtime, JsonFields& fields) {
+  const std::string space = open_space_of(runtime, fields);
+  std::vector<Query> queries;
+  for (const json& one : fields.array("paths")) {
+    queries.push_back(fields.take(parse_query(one, "path " + std::to_string(queries.size() + 1))));
+    if (queries.size() > paths_a_read_max) {
+      fields.fail(make_error(ErrorCode::limit_exceeded,
+                             "one read takes " + std::to_string(paths_a_read_max) + " paths"));
+    }
+    if (!fields.ok()) break;
+  }
+  const CausalToken after = after_of(fields, space);
+  const Deadline deadline = deadline_of(fields);
+  if (auto taken = fields.finish(); !taken) return taken.error();
+  if (auto shown = wait_until_after(runtime, after, deadline); !shown) return shown.error();
+
+  std::vector<Result<Finding>> findings;
+  Clock clock;
+  runtime.read(space, [&](const Document& document) {
+    Reading reading;
+    clock = document.clock();
+    for (const Query& query : queries) {
+      if (!findings.emplace_back(reading.find(document.root(), query))) return;
+    }
+  });
+  if (!findings.empty() && !findings.back()) return findings.back().error();
+  json answer;
+  answer["token"] = CausalToken(space, clock).to_string();
+  json& results = answer["results"] = json::array();
+  for (Result<Finding>& found : findings) {
+    json& result = results.emplace_back();
+    if (!found->type) continue;
+    result["type"] = to_string(*found->type);
+    result["value"] = std::move(*found).value();
+  }
+  return answer;
+}
+
 Result<json> answer_token(Runtime& runtime, JsonFields& fields) {
   const std::string space = open_space_of(runtime, fields);
   if (auto taken = fields.finish(); !taken) return taken.error();
@@ -217,27 +326,37 @@ Result<json> answer_wait_receipt(Runtime& runtime, JsonFields& fields) {
 
 Result<json> answer_apply(Runtime& runtime, JsonFields& fields) {
   const std::string space = open_space_of(runtime, fields);
-  const json& operations = fields.any("ops");
-  std::optional<CausalToken> after;
-  if (fields.has("after")) after = token_of(fields, "after");
+  GuardedWrite write{fields.any("ops")};
+  if (fields.has("if")) write.conditions = &fields.array("if");
+  if (fields.has("once")) write.call = call_of(fields);
+  const CausalToken after = after_of(fields, space);
   const bool defaults = fields.boolean("defaults");
   const CommitFields about = commit_fields(fields);
-  if (after && fields.ok() && after->space() != space) {
-    fields.fail(make_error(ErrorCode::invalid_argument, "\"after\" is a token of another space"));
+  if (defaults && (write.conditions || write.call)) {
+    fields.fail(
+        make_error(ErrorCode::invalid_argument,
+                   "defaults take neither \"if\" nor \"once\": they are written once anyway"));
   }
   if (auto taken = fields.finish(); !taken) return taken.error();
+  if (auto shown = wait_until_after(runtime, after, about.deadline); !shown) return shown.error();
 
-  if (after) {
-    if (auto shown = wait_for(runtime, *after, left_until(about.deadline)); !shown)
-      return shown.error();
-  }
-  const auto write = [&](Transaction& transaction) {
-    return apply_operations(transaction, operations);
-  };
-  const auto committed = defaults ? runtime.write_defaults(space, write)
-                                  : runtime.transact(space, about.author, about.note, write);
+  const auto committed = defaults
+                             ? runtime.write_defaults(space, std::ref(write))
+                             : runtime.transact(space, about.author, about.note, std::ref(write));
   if (!committed) return committed.error();
-  return committed_json(runtime, space, *committed, about);
+  if (write.unmet) {
+    return json{{"error",
+                 {{"code", "conflict"},
+                  {"message", "a condition does not hold, and nothing was written"},
+                  {"where", *write.unmet}}}};
+  }
+  json answer = committed_json(runtime, space, *committed, about);
+  if (!write.done.results.empty()) answer["results"] = results_json(std::move(write.done.results));
+  if (write.is_repeated) {
+    answer["dot"] = dot_json(write.done.event);
+    answer["repeated"] = true;
+  }
+  return answer;
 }
 
 Result<json> answer_revert(Runtime& runtime, JsonFields& fields) {

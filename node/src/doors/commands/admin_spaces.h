@@ -15,6 +15,7 @@ Result<nlohmann::json> answer_open(Runtime& runtime, JsonFields& fields);
 Result<nlohmann::json> answer_spaces(Runtime& runtime, JsonFields& fields);
 Result<nlohmann::json> answer_children(Runtime& runtime, JsonFields& fields);
 Result<nlohmann::json> answer_export(Runtime& runtime, JsonFields& fields);
+Result<nlohmann::json> answer_read(Runtime& runtime, JsonFields& fields);
 Result<nlohmann::json> answer_token(Runtime& runtime, JsonFields& fields);
 Result<nlohmann::json> answer_wait_token(Runtime& runtime, JsonFields& fields);
 Result<nlohmann::json> answer_wait_receipt(Runtime& runtime, JsonFields& fields);

@@ -126,6 +126,23 @@ std::vector<Value> JsonFields::values(const char* key) {
   return values;
 }
 
+std::vector<std::string> JsonFields::strings(const char* key) {
+  std::vector<std::string> all;
+  if (!has(key)) return all;
+  for (const nlohmann::json& item : array(key)) {
+    if (!item.is_string()) wrong(key, "an array of strings");
+    if (ok()) all.push_back(item.get<std::string>());
+  }
+  return all;
+}
+
+const nlohmann::json& JsonFields::array(const char* key) {
+  const nlohmann::json& field = any(key);
+  if (field.is_array()) return field;
+  wrong(key, "an array");
+  return null_json;
+}
+
 Path JsonFields::path(const char* key, Type last) {
   const std::string text = string(key);
   if (!ok()) return {};

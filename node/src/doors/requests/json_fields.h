@@ -6,6 +6,8 @@
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "rejoin/crdt/path.h"
@@ -34,7 +36,9 @@ class JsonFields {
   bool boolean(const char* key);
   bool boolean(const char* key, bool otherwise);
   Value value(const char* key);
-  std::vector<Value> values(const char* key);  // an array
+  std::vector<Value> values(const char* key);         // an array
+  std::vector<std::string> strings(const char* key);  // an array; empty when it is left out
+  const nlohmann::json& array(const char* key);
   // A path as Path::to_string writes it, `last` where its last step names no type. The second form:
   // the root when it is left out.
   Path path(const char* key, Type last);
@@ -43,6 +47,27 @@ class JsonFields {
   std::chrono::milliseconds timeout();
   // Any JSON; null when it is missing, which is an error.
   const nlohmann::json& any(const char* key);
+
+  // One of these words; the first when it is left out.
+  template <class Meaning, std::size_t count>
+  Meaning choice(const char* key, const std::pair<std::string_view, Meaning> (&words)[count]) {
+    if (!has(key)) return words[0].second;
+    const std::string said = string(key);
+    std::string all;
+    for (const auto& [word, meaning] : words) {
+      if (word == said) return meaning;
+      all.append(all.empty() ? "one of " : ", ").append(word);
+    }
+    wrong(key, all.c_str());
+    return words[0].second;
+  }
+  // What was made of a field, or its error as the field's.
+  template <class T>
+  T take(Result<T> made) {
+    if (made) return *std::move(made);
+    fail(std::move(made).error());
+    return {};
+  }
 
   void fail(Error error);
   bool ok() const { return !error_; }

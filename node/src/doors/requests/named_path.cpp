@@ -1,8 +1,14 @@
 #include "doors/requests/named_path.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace rejoin::node {
+
+bool is_below_maps(const Path& path) {
+  const auto is_a_map = [](const Step& step) { return step.type == Type::map; };
+  return path.is_root() || std::all_of(path.steps().begin(), path.steps().end() - 1, is_a_map);
+}
 
 Result<NamedPath> NamedPath::parse(std::string_view text) {
   auto as_map = Path::parse(text, Type::map);

@@ -11,6 +11,9 @@
 
 namespace rejoin::node {
 
+// Whether all steps but the last are maps.
+bool is_below_maps(const Path& path);
+
 // What a path names. Without a type in its last step that is whatever is under the name: of several
 // children the one that JSON shows.
 class NamedPath {

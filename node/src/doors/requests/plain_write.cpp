@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "doors/requests/json_line.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/value.h"
 
@@ -38,7 +39,7 @@ class PlainReader {
   bool string(std::string& into) {
     if (at_end() || rest_.front() != '"') return false;
     bool has_escapes = false;
-    std::size_t end = 1;
+    std::size_t end = 1 + unescaped_bytes(rest_.substr(1));
     for (; end < rest_.size() && rest_[end] != '"'; ++end) {
       if (static_cast<unsigned char>(rest_[end]) < ' ') return false;
       if (rest_[end] != '\\') continue;
@@ -133,6 +134,11 @@ class PlainReader {
 };
 
 }  // namespace
+
+bool read_plain_json(std::string_view line, json& request) {
+  PlainReader reader(line);
+  return valid_utf8_bytes(line) == line.size() && reader.value(request) && reader.at_end();
+}
 
 bool read_plain_write(std::string_view line, PlainWrite& write) {
   if (line.size() > plain_bytes_max || valid_utf8_bytes(line) != line.size()) return false;

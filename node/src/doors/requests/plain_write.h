@@ -20,5 +20,7 @@ struct PlainWrite {  // NOLINT(bugprone-exception-escape): making a null throws 
 // for wrong ones: what is wrong is for answer_admin_request() to say. The memory of what `write`
 // held before is used again, so operations that are like the last ones allocate nothing.
 bool read_plain_write(std::string_view line, PlainWrite& write);
+// Any request, as parse_json() reads it; false for deep ones and wrong ones.
+bool read_plain_json(std::string_view line, nlohmann::json& request);
 
 }  // namespace rejoin::node

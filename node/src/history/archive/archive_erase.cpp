@@ -10,6 +10,7 @@
 #include "history/archive/archived_space.h"
 #include "history/archive/file/archive_file.h"
 #include "rejoin/crdt/history.h"
+#include "rejoin/crdt/reserved.h"
 #include "storage/tail.h"
 
 namespace rejoin::node::history {
@@ -124,15 +125,21 @@ Result<EventPtr> without_erased(const ArchivedSpace& space, const EventPtr& even
       if (write.kind == Written::Kind::destroyed) paths.push_back(std::move(write.path));
     }
   }
+  const auto is_erased = [&](const Path& place) {
+    const auto [first, last] = space.erased_places.equal_range(HiddenPlace::of(place));
+    return std::any_of(first, last, [&](const auto& entry) { return covers(*entry.second); });
+  };
   std::set<HiddenPlace> gone;
   for (const Path& path : paths) {
+    const auto above = [&](std::size_t depth) {
+      const auto steps = std::span(path.steps()).first(depth);
+      return Path(std::vector<Step>(steps.begin(), steps.end()));
+    };
     for (const std::size_t depth : space.erased_depths) {
       if (depth > path.depth()) break;
-      const auto end = path.steps().begin() + static_cast<std::ptrdiff_t>(depth);
-      const HiddenPlace place = HiddenPlace::of(Path(std::vector<Step>(path.steps().begin(), end)));
-      const auto [first, last] = space.erased_places.equal_range(place);
-      if (std::any_of(first, last, [&](const auto& entry) { return covers(*entry.second); })) {
-        gone.insert(place);
+      if (is_erased(above(depth))) gone.insert(HiddenPlace::of(above(depth)));
+      if (std::ranges::any_of(mirrored_places(path.steps(), depth), is_erased)) {
+        gone.insert(HiddenPlace::of(above(mirror_depth + depth)));
       }
     }
   }

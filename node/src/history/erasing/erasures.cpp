@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/map.h"
 #include "rejoin/node/node.h"
 
@@ -54,6 +55,18 @@ Status check_place(const Path& path) {
   return {};
 }
 
+// What clients were given of it, and may ask for again.
+Status remove_from_results(MapRef root, const Path& path) {
+  MapRef calls = root.map(calls_map);
+  const std::string_view name = path.steps().back().key.as_string();
+  for (const Child& client : calls.children()) {
+    if (!MapView(calls).map(client.name).at(path.parent()).contains(name, Type::map)) continue;
+    if (auto gone = calls.map(client.name).at(path.parent()).remove(name, Type::map); !gone)
+      return gone;
+  }
+  return {};
+}
+
 }  // namespace
 
 bool has_erasures(const Document& document) {
@@ -97,6 +110,7 @@ Result<std::string> ask_to_erase(Transaction& transaction, const std::string& sp
   if (auto removed = parent.remove(last.key.as_string(), last.type); !removed) {
     return removed.error();
   }
+  if (auto gone = remove_from_results(transaction.root(), path); !gone) return gone.error();
   std::string id = dot.full_name();
   MapRef request = transaction.root().map(erasures_map).map(id);
   const std::pair<std::string_view, Value> fields[] = {

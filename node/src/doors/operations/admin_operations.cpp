@@ -1,33 +1,19 @@
-#include "doors/requests/admin_operations.h"
+#include "doors/operations/admin_operations.h"
 
 #include <algorithm>
 #include <array>
+#include <limits>
 #include <nlohmann/json.hpp>
 #include <string_view>
 #include <utility>
 
-#include "doors/requests/agent_operations.h"
+#include "doors/operations/scope.h"
 #include "doors/requests/json_fields.h"
 #include "doors/requests/named_path.h"
-#include "history/erasing/erasures.h"
 #include "rejoin/crdt/json.h"
 
 namespace rejoin::node {
 namespace {
-
-// Where operations are done: paths begin at the map.
-struct Scope {
-  Transaction& transaction;
-  MapRef map;
-  bool is_root;
-};
-
-// A cell and the map that it is a child of.
-struct Place {
-  MapRef parent;
-  std::string name;
-  Type type = Type::map;
-};
 
 bool is_register(Type type) {
   return type == Type::reg || type == Type::multi_register || type == Type::max_register ||
@@ -40,48 +26,6 @@ bool is_list_or_log(Type type) { return is_list(type) || type == Type::log; }
 bool is_counter(Type type) { return type == Type::counter; }
 bool is_map(Type type) { return type == Type::map; }
 bool is_any(Type type) { return type != Type::element; }
-
-// What the system keeps in a space is nobody else's to write.
-bool is_reserved(const Scope& scope, const Path& path) {
-  return scope.is_root && !path.is_root() && path.steps().front().key == Value(erasures_map);
-}
-
-Error reserved(const Path& path) {
-  return make_error(ErrorCode::invalid_argument, "that is what the system keeps for itself",
-                    path.to_string());
-}
-
-// The place that the field "path" names; `fits` says which types the operation is for.
-Place place_of(Scope& scope, JsonFields& fields, Type otherwise, bool (*fits)(Type)) {
-  Place place;
-  const Path path = fields.path("path", otherwise);
-  if (!fields.ok()) return place;
-  if (path.is_root()) {
-    fields.fail(make_error(ErrorCode::invalid_argument, "the path must name a child of the root"));
-    return place;
-  }
-  if (is_reserved(scope, path)) {
-    fields.fail(reserved(path));
-    return place;
-  }
-  const Step& last = path.steps().back();
-  const Path parent = path.parent();
-  const bool below_maps = std::all_of(parent.steps().begin(), parent.steps().end(),
-                                      [](const Step& step) { return step.type == Type::map; });
-  if (!below_maps || !last.key.is_string()) {
-    fields.fail(make_error(ErrorCode::wrong_type, "every step but the last must be a map",
-                           path.to_string()));
-  } else if (!fits(last.type)) {
-    fields.fail(make_error(ErrorCode::wrong_type,
-                           "the operation does not apply to a " + std::string(to_string(last.type)),
-                           path.to_string()));
-  } else {
-    place.parent = scope.map.at(parent);
-    place.name = std::string(last.key.as_string());
-    place.type = last.type;
-  }
-  return place;
-}
 
 // "value": one; "values": several.
 std::vector<Value> one_or_more(JsonFields& fields) {
@@ -101,9 +45,11 @@ const nlohmann::json& elements(JsonFields& fields, nlohmann::json& one) {
   return values;
 }
 
-// Negative numbers come out as huge ones, which the list refuses with its size.
-std::size_t position(JsonFields& fields, const char* key) {
-  return static_cast<std::size_t>(fields.integer(key));
+// With "from_end", negative ones count from there.
+std::size_t index_in(Place& list, JsonFields& fields, const char* key) {
+  const std::int64_t index = fields.integer(key);
+  const bool is_from_end = fields.boolean("from_end", false) && index < 0;
+  return static_cast<std::size_t>(index) + (is_from_end ? list.parent.list(list.name).size() : 0);
 }
 
 Status set_register(Scope& scope, JsonFields& fields) {
@@ -120,10 +66,14 @@ Status clear_register(Scope& scope, JsonFields& fields) {
 }
 
 Status add_to_counter(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::counter, is_counter);
+  Place place =
+      place_of(scope, fields, Type::counter, is_one_of<Type::counter, Type::bounded_counter>);
   const std::int64_t amount = fields.integer("amount", 1);
   if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.counter(place.name).add(amount);
+  if (is_counter(place.type)) return place.parent.counter(place.name).add(amount);
+  BoundedCounterRef counter = place.parent.bounded_counter(place.name);
+  const bool takes = amount < 0 && amount != std::numeric_limits<std::int64_t>::min();
+  return takes ? counter.decrement(-amount) : counter.increment(amount);
 }
 
 Status reset_counter(Scope& scope, JsonFields& fields) {
@@ -164,38 +114,70 @@ Status push_to_list(Scope& scope, JsonFields& fields) {
   const nlohmann::json& values = elements(fields, one);
   if (auto taken = fields.finish(); !taken) return taken;
   ListRef list = place.parent.list(place.name);
-  return insert_json(scope.transaction, list, list.size(), values);
+  return insert_json(scope.request.transaction, list, list.size(), values);
 }
 
 Status insert_into_list(Scope& scope, JsonFields& fields) {
   Place place = place_of(scope, fields, Type::list, is_list);
-  const std::size_t index = position(fields, "index");
+  const std::size_t index = index_in(place, fields, "index");
   nlohmann::json one;
   const nlohmann::json& values = elements(fields, one);
   if (auto taken = fields.finish(); !taken) return taken;
-  return insert_json(scope.transaction, place.parent.list(place.name), index, values);
+  return insert_json(scope.request.transaction, place.parent.list(place.name), index, values);
 }
 
 Status move_in_list(Scope& scope, JsonFields& fields) {
   Place place = place_of(scope, fields, Type::list, is_list);
-  const std::size_t from = position(fields, "from");
-  const std::size_t to = position(fields, "to");
+  const std::size_t from = index_in(place, fields, "from");
+  const std::size_t to = index_in(place, fields, "to");
   if (auto taken = fields.finish(); !taken) return taken;
   return place.parent.list(place.name).move(from, to);
 }
 
 Status erase_from_list(Scope& scope, JsonFields& fields) {
   Place place = place_of(scope, fields, Type::list, is_list);
-  const std::size_t index = position(fields, "index");
+  const std::size_t index = index_in(place, fields, "index");
   const std::size_t count = fields.has("count") ? position(fields, "count") : 1;
   if (auto taken = fields.finish(); !taken) return taken;
   return place.parent.list(place.name).remove(index, count);
 }
 
-Status create_map(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::map, is_map);
+Status pop_from_list(Scope& scope, JsonFields& fields) {
+  Place place = place_of(scope, fields, Type::list, is_list);
+  const std::int64_t index = fields.integer("index", -1);
   if (auto taken = fields.finish(); !taken) return taken;
+  ListRef list = place.parent.list(place.name);
+  OperationResult& result = scope.request.results.emplace_back();
+  if (list.size() == 0) return {};
+  const std::size_t at = static_cast<std::size_t>(index) + (index < 0 ? list.size() : 0);
+  if (at >= list.size()) {
+    return make_error(
+        ErrorCode::out_of_range,
+        "index " + std::to_string(index) + " in a list of " + std::to_string(list.size()),
+        list.path().to_string());
+  }
+  result.value["value"] = element_json(list, at);
+  result.source = list.path();
+  return list.remove(at);
+}
+
+Status create_container(Scope& scope, JsonFields& fields) {
+  Place place =
+      place_of(scope, fields, Type::map, is_one_of<Type::map, Type::list, Type::log, Type::text>);
+  if (auto taken = fields.finish(); !taken) return taken;
+  if (place.type == Type::list) return place.parent.list(place.name).create();
+  if (place.type == Type::log) return place.parent.log(place.name).create();
+  if (place.type == Type::text) return place.parent.text(place.name).create();
   return place.parent.map(place.name).create();
+}
+
+Status delete_name(Scope& scope, JsonFields& fields) {
+  Place place = place_of(scope, fields, Type::map, is_any);
+  if (auto taken = fields.finish(); !taken) return taken;
+  for (std::uint8_t type = 1; is_known_type(type); ++type) {
+    if (auto gone = place.parent.remove(place.name, static_cast<Type>(type)); !gone) return gone;
+  }
+  return {};
 }
 
 Status remove_child(Scope& scope, JsonFields& fields) {
@@ -209,8 +191,8 @@ Status import_json(Scope& scope, JsonFields& fields) {
   const nlohmann::json& json = fields.any("json");
   const bool remove_missing = fields.boolean("remove_missing", true);
   if (auto taken = fields.finish(); !taken) return taken;
-  if (is_reserved(scope, path)) return reserved(path);
-  return from_json(scope.transaction, scope.map, path, json, remove_missing);
+  if (auto free = check_not_reserved(scope, path); !free) return free;
+  return from_json(scope.request.transaction, scope.map, path, json, remove_missing);
 }
 
 // Whatever is at the path says `value` afterwards. Where nothing is, a register, a list or a map
@@ -223,7 +205,7 @@ Status put(Scope& scope, JsonFields& fields) {
   if (path.is_root()) {
     const nlohmann::json& value = fields.any("value");
     if (auto taken = fields.finish(); !taken) return taken;
-    return from_json(scope.transaction, scope.map, path, value, true);
+    return from_json(scope.request.transaction, scope.map, path, value, true);
   }
   const Type type = path.type();
   if (is_register(type)) return set_register(scope, fields);
@@ -259,23 +241,31 @@ Status put(Scope& scope, JsonFields& fields) {
   }
   const nlohmann::json& value = fields.any("value");
   if (auto taken = fields.finish(); !taken) return taken;
-  return put_json(scope.transaction, place.parent, place.name, value);
+  return put_json(scope.request.transaction, place.parent, place.name, value);
 }
 
-Status apply_all(Scope scope, const nlohmann::json& operations);
+Status apply_when(Scope& scope, JsonFields& fields) {
+  const nlohmann::json& conditions = fields.array("if");
+  const nlohmann::json& operations = fields.array("ops");
+  const nlohmann::json* otherwise = fields.has("else") ? &fields.array("else") : nullptr;
+  if (auto taken = fields.finish(); !taken) return taken;
+  const auto unmet = scope.request.reading.first_unmet(scope.map, conditions);
+  if (!unmet) return unmet;
+  if (!*unmet) return apply_all(scope, operations);
+  return otherwise ? apply_all(scope, *otherwise) : Status();
+}
 
 Status apply_within_element(Scope& scope, JsonFields& fields) {
   Place place = place_of(scope, fields, Type::list, is_list);
-  const std::size_t index = position(fields, "index");
+  const std::size_t index = index_in(place, fields, "index");
   const nlohmann::json& operations = fields.any("ops");
   if (auto taken = fields.finish(); !taken) return taken;
   Result<MapRef> map = place.parent.list(place.name).map(index);
   if (!map) return std::move(map).error();
-  return apply_all({scope.transaction, *map, false}, operations);
+  return apply_all({scope.request, *map, false}, operations);
 }
 
-using Operation = Status (*)(Scope&, JsonFields&);
-constexpr std::pair<std::string_view, Operation> known_operations[] = {
+constexpr NamedOperation known_operations[] = {
     {"set", set_register},
     {"clear", clear_register},
     {"add", add_to_counter},
@@ -289,37 +279,36 @@ constexpr std::pair<std::string_view, Operation> known_operations[] = {
     {"erase", erase_from_list},
     {"within", apply_within_element},
     {"put", put},
-    {"create", create_map},
+    {"create", create_container},
+    {"pop", pop_from_list},
+    {"delete", delete_name},
+    {"when", apply_when},
     {"remove", remove_child},
     {"import", import_json},
 };
 
-// False: nothing of the request is to be written, because it was before.
-Result<bool> apply_operation(Scope& scope, const nlohmann::json& json, std::size_t number) {
+Status apply_operation(Scope& scope, const nlohmann::json& json, std::size_t number) {
   JsonFields fields(json, "operation " + std::to_string(number));
   const std::string name = fields.string("op");
-  if (!fields.ok()) return fields.finish().error();
-  for (const auto& [known, operation] : known_operations) {
-    if (known != name) continue;
-    if (auto applied = operation(scope, fields); !applied) return applied.error();
-    return true;
-  }
-  if (scope.is_root) {
-    const auto outcome = apply_agent_operation(scope.transaction, name, fields);
-    if (!outcome) return outcome.error();
-    if (*outcome != AgentOutcome::not_ours) return *outcome == AgentOutcome::applied;
+  if (!fields.ok()) return fields.finish();
+  using Group = std::span<const NamedOperation>;
+  const Group groups[] = {known_operations, typed_operations(),
+                          scope.is_root ? expiry_operations() : Group(),
+                          scope.is_root ? agent_operations() : Group()};
+  for (const Group group : groups) {
+    const auto found = std::ranges::find(group, name, &NamedOperation::first);
+    if (found != group.end()) return found->second(scope, fields);
   }
   std::string all;
-  for (const auto& [known, operation] : known_operations) {
-    all += (all.empty() ? "" : ", ") + std::string(known);
-  }
-  for (const std::string_view known : agent_operation_names()) {
-    if (scope.is_root) all += ", " + std::string(known);
+  for (const Group group : groups) {
+    for (const auto& [known, operation] : group) all.append(all.empty() ? "" : ", ").append(known);
   }
   return make_error(ErrorCode::invalid_argument, "operation " + std::to_string(number) + ": \"" +
                                                      name + "\" is not known here; known are " +
                                                      all);
 }
+
+}  // namespace
 
 Status apply_all(Scope scope, const nlohmann::json& operations) {
   if (!operations.is_array()) {
@@ -327,20 +316,31 @@ Status apply_all(Scope scope, const nlohmann::json& operations) {
   }
   std::size_t number = 0;
   for (const nlohmann::json& operation : operations) {
-    const auto applied = apply_operation(scope, operation, ++number);
-    if (!applied) return applied.error();
-    if (!*applied) {
-      scope.transaction.rollback_to(0);
-      break;
-    }
+    if (auto applied = apply_operation(scope, operation, ++number); !applied) return applied;
+    if (scope.request.is_repeated) break;
   }
   return {};
 }
 
-}  // namespace
+Status apply_operations(Transaction& transaction, const nlohmann::json& operations,
+                        OperationResults& results) {
+  results.clear();
+  Applying request{transaction, results};
+  Status applied = apply_all({request, transaction.root(), true}, operations);
+  if (request.is_repeated) transaction.rollback_to(0);
+  if (request.is_repeated || !applied) results.clear();
+  return applied;
+}
 
 Status apply_operations(Transaction& transaction, const nlohmann::json& operations) {
-  return apply_all({transaction, transaction.root(), true}, operations);
+  OperationResults unread;
+  return apply_operations(transaction, operations, unread);
+}
+
+nlohmann::json results_json(OperationResults results) {
+  nlohmann::json all = nlohmann::json::array();
+  for (OperationResult& result : results) all.push_back(std::move(result.value));
+  return all;
 }
 
 }  // namespace rejoin::node

@@ -1,0 +1,86 @@
+// `rejoin expire`: gives, ends or shows the expiry of one thing in a running node.
+#include <CLI/CLI.hpp>
+#include <charconv>
+#include <iostream>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+
+#include "answer_fields.h"
+#include "command.h"
+#include "rejoin/node/time_text.h"
+#include "writing.h"
+
+namespace rejoin::command {
+namespace {
+
+struct ExpireOptions {
+  Writing writing;
+  std::optional<std::string> after;
+};
+
+// Without its path.
+nlohmann::json expiry_operation(std::string_view after) {
+  if (after == "never") return {{"op", "persist"}};
+  constexpr std::pair<std::string_view, std::int64_t> units_ms[] = {
+      {"ms", 1}, {"s", 1000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
+  std::uint32_t count = 0;
+  const auto [rest, error] = std::from_chars(after.data(), after.data() + after.size(), count);
+  for (const auto& [unit, ms] : units_ms) {
+    if (error == std::errc() && unit == std::string_view(rest, after.data() + after.size())) {
+      return {{"op", "expire"}, {"in_ms", count * ms}};
+    }
+  }
+  throw CLI::ValidationError("AFTER", "must be a whole number with ms, s, m, h or d, or never");
+}
+
+int run_expire(const ExpireOptions& options) {
+  using nlohmann::json;
+  json operation = options.after ? expiry_operation(*options.after) : json();
+  const Writing& writing = options.writing;
+  auto client = writing.place.node.connect();
+  if (!client) return fail(client.error());
+  const auto found = writing.place.request(*client, {{"path", writing.place.path}});
+  if (!found) return fail(found.error());
+  const std::string space = text_of(*found, "space"), path = text_of(*found, "path");
+  const json query = {{"path", path}, {"as", "expiry"}};
+  const auto answer =
+      client->call({{"command", "read"}, {"space", space}, {"paths", json::array({query})}});
+  if (!answer) return fail(answer.error());
+  const json& there = answer->at("results").at(0);
+  if (there.is_null())
+    return fail(make_error(ErrorCode::not_found, "nothing is there in space " + space, path));
+  if (options.after) {
+    operation["path"] = path;
+    return writing.commit(*client, space, json::array({operation}));
+  }
+  const json& time = there.at("value");
+  const std::string text = time.is_null() ? "never" : node::time_text(time.get<std::uint64_t>());
+  std::cout << (writing.as_json ? time.dump() : text) << std::endl;
+  return exit_done;
+}
+
+}  // namespace
+
+void add_expire_command(CLI::App& app, int& exit_code) {
+  CLI::App* command =
+      app.add_subcommand("expire", "Let what is at a path be gone after a time, or say when it is");
+  auto options = std::make_shared<ExpireOptions>();
+  options->writing.place.add_options(*command)->required();
+  command->add_option("after", options->after, "Such as 500ms, 90s, 15m, 12h, 30d; or never")
+      ->type_name("AFTER");
+  options->writing.add_options(*command);
+  command->footer(
+      std::string(
+          "From then on no node shows it; it is removed when all members' clocks agree.\n"
+          "Without AFTER, prints when it is gone (with --json in milliseconds since 1970).\n\n") +
+      names_help +
+      "Examples:\n"
+      "  rejoin expire --config node.toml /sessions/s1 30d\n"
+      "  rejoin expire --config node.toml /sessions/s1\n"
+      "  rejoin expire --config node.toml /sessions/s1 never\n\n"
+      "Exit codes: 0 done, 1 nothing is there, or no node answers, 2 wrong usage.");
+  command->callback([options, &exit_code] { exit_code = run_expire(*options); });
+}
+
+}  // namespace rejoin::command

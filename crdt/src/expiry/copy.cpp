@@ -1,0 +1,90 @@
+#include "expiry/copy.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "rejoin/crdt/codec.h"
+#include "types/view_access.h"
+
+namespace rejoin {
+namespace {
+
+class CellCopier : StoreWorker {
+ public:
+  using StoreWorker::StoreWorker;
+
+  Status copy(NodeIndex from, NodeIndex to) {
+    store_.writes.settle();
+    if (Status fits = store_.writes.check_writable(to); !fits) return fits;
+    const Type type = tree_.node(from).type;
+    if (type == Type::counter) return at<CounterRef>(to).add(at<CounterView>(from).value());
+    if (const auto value = at<RegisterView>(from).get()) {
+      if (type == Type::max_register || type == Type::min_register) {
+        return at<RegisterRef>(to).set(*value);
+      }
+      if (!at<RegisterView>(to).get()) {
+        store_.writes.put(to,
+                          type == Type::disable_flag ? Value(at<FlagView>(from).get()) : *value);
+      }
+    }
+    if (type == Type::log) return at<LogRef>(to).append(at<LogView>(from).values());
+    if (type == Type::text) return copy_text(at<TextView>(from), at<TextRef>(to));
+    return type == Type::list ? copy_list(at<ListView>(from), to) : copy_children(from, to);
+  }
+
+ private:
+  template <class Kind>
+  Kind at(NodeIndex index) {
+    return Kind(&store_, tree_.ref(index));
+  }
+
+  static Status copy_text(const TextView& from, TextRef to) {
+    if (Status done = to.insert(0, from.to_string()); !done) return done;
+    for (const TextSpan& span : from.spans()) {
+      for (const TextMark& mark : span.marks) {
+        Status done = to.mark(span.begin, span.end, mark.name, mark.value, Grow::nowhere);
+        if (!done) return done;
+      }
+    }
+    return {};
+  }
+
+  Status copy_list(const ListView& from, NodeIndex to) {
+    const std::vector<Value> values = from.values();
+    Dot element = store_.writes.next_dot();
+    if (Status done = at<ListRef>(to).insert(0, values); !done) return done;
+    for (std::size_t i = 0; i < values.size(); ++i, ++element.sequence) {
+      if (!values[i].is_null()) continue;
+      const Result<MapView> map = from.map(i);
+      if (!map) continue;
+      Status done = copy(ViewAccess::node(*map), store_.writes.element_map(to, element));
+      if (!done) return done;
+    }
+    return {};
+  }
+
+  Status copy_children(NodeIndex from, NodeIndex to) {
+    const bool are_accounts = tree_.node(from).type == Type::bounded_counter;
+    std::vector<NodeIndex> children;
+    tree_.for_each_child(from, [&](NodeIndex child) {
+      const Node& node = tree_.node(child);
+      if (are_accounts && !writers_.owns(Reader(node.key.contents()).replica())) return;
+      if (node.live > 0) children.push_back(child);
+    });
+    for (const NodeIndex child : children) {
+      const Step step{tree_.node(child).type, tree_.node(child).key};
+      if (Status done = copy(child, tree_.find_or_create_child(to, step.type, step.key)); !done) {
+        return done;
+      }
+    }
+    return {};
+  }
+};
+
+}  // namespace
+
+Status copy_cells(Store& store, NodeIndex from, NodeIndex to) {
+  return CellCopier(store).copy(from, to);
+}
+
+}  // namespace rejoin

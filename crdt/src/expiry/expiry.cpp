@@ -1,0 +1,88 @@
+#include "rejoin/crdt/expiry.h"
+
+#include <algorithm>
+
+#include "expiry/timetable.h"
+#include "rejoin/crdt/reserved.h"
+#include "types/view_access.h"
+
+namespace rejoin {
+namespace {
+
+Expiries& expiries_of(const View& view) { return ViewAccess::store(view)->expiries; }
+
+WallTime wall_time(std::int64_t millis) { return WallTime(std::chrono::milliseconds(millis)); }
+
+Status set_expiry(Transaction& transaction, const Path& path, std::int64_t until) {
+  const auto is_map = [](const Step& step) { return step.type == Type::map; };
+  if (path.is_root() || is_hidden(path.steps()) ||
+      !std::ranges::all_of(path.parent().steps(), is_map)) {
+    return make_error(ErrorCode::invalid_argument,
+                      "only a child of a map below maps can expire; name the one that holds it",
+                      path.to_string());
+  }
+  Store& store = *ViewAccess::store(transaction.root());
+  store.writes.settle();
+  const auto is_shown = [&](NodeIndex node) { return store.expiries.shows(node); };
+  if (std::ranges::none_of(store.expiries.named(path), is_shown)) return {};
+  return Timetable(store).set(path, until);
+}
+
+}  // namespace
+
+Status expire_at(Transaction& transaction, const Path& path, WallTime time) {
+  const std::int64_t until = time.time_since_epoch().count();
+  if (until < 0 || until > Lifetime::time_max) {
+    return make_error(ErrorCode::out_of_range, "an expiry must lie between 1970 and 9999",
+                      path.to_string());
+  }
+  return set_expiry(transaction, path, std::max<std::int64_t>(until, 1));
+}
+
+Status expire_after(Transaction& transaction, const Path& path, std::chrono::milliseconds span) {
+  const std::int64_t now = expiries_of(transaction.root()).now();
+  if (now == 0) {
+    return make_error(ErrorCode::invalid_argument,
+                      "there is no time to count from, in defaults or before set_time(); say at "
+                      "which time it expires",
+                      path.to_string());
+  }
+  return expire_at(transaction, path,
+                   wall_time(now + std::min<std::int64_t>(span.count(), Lifetime::time_max)));
+}
+
+Status persist(Transaction& transaction, const Path& path) {
+  return set_expiry(transaction, path, Lifetime::endless);
+}
+
+std::optional<WallTime> expiry_of(const View& view) {
+  if (!view.exists()) return std::nullopt;
+  const Expiries& expiries = expiries_of(view);
+  const Path path = view.path();
+  std::int64_t earliest = Lifetime::endless;
+  NodeIndex mirror = expiries.timetable();
+  for (const Step& step : path.steps()) {
+    mirror = expiries.below(mirror, step.key);
+    earliest = std::min(earliest, expiries.until(expiries.record_at(mirror)));
+    if (step.type != Type::map) break;
+  }
+  return earliest == Lifetime::endless ? std::nullopt : std::optional(wall_time(earliest));
+}
+
+bool set_time(Document& document, WallTime now) {
+  Store& store = *ViewAccess::store(document.root());
+  REJOIN_ASSERT(!store.writes.is_open());
+  return store.expiries.set_time(now.time_since_epoch().count());
+}
+
+bool has_expiries(const Document& document) {
+  return !expiries_of(document.root()).by_time().empty();
+}
+
+std::optional<WallTime> next_expiry(const Document& document) {
+  const Expiries& expiries = expiries_of(document.root());
+  const auto next = expiries.by_time().upper_bound({expiries.now(), no_node});
+  return next == expiries.by_time().end() ? std::nullopt : std::optional(wall_time(next->first));
+}
+
+}  // namespace rejoin

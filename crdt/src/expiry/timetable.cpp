@@ -1,0 +1,227 @@
+#include "expiry/timetable.h"
+
+#include <algorithm>
+
+#include "expiry/copy.h"
+#include "rejoin/crdt/reserved.h"
+
+namespace rejoin {
+namespace {
+
+// The mirror that has the expiries within a copy.
+std::string timetable_of_copy(const std::string& copy) { return copy + ".at"; }
+
+}  // namespace
+
+Status remove_cells(Store& store, NodeIndex index) {
+  store.writes.settle();
+  if (index == no_node || store.tree.node(index).live == 0) return {};
+  if (Status fits = store.writes.check_writable(index); !fits) return fits;
+  const Type type = store.tree.node(index).type;
+  if (is_container(type)) {
+    store.writes.remove_subtree(index, false);
+  } else if (is_counter(type)) {
+    const Expiries::Suspension as_held(store.expiries);
+    return CounterRef(&store, store.tree.ref(index)).reset();
+  } else {
+    store.writes.remove_entries(index);
+  }
+  return {};
+}
+
+// ---- Records ----
+
+NodeIndex Timetable::mirror_root(std::string_view name) {
+  return tree_.find_or_create(Path().map(expiry_map).map(name));
+}
+
+NodeIndex Timetable::make_maps(NodeIndex top, const Path& path) {
+  for (const Step& step : path.steps()) top = tree_.find_or_create_child(top, Type::map, step.key);
+  return top;
+}
+
+std::string Timetable::name_of(NodeIndex record) const {
+  return std::string(tree_.node(record).key.contents());
+}
+
+std::vector<NodeIndex> Timetable::records_below(NodeIndex mirror) const {
+  std::vector<NodeIndex> records, maps{mirror};
+  for (std::size_t i = 0; i < maps.size(); ++i) {
+    tree_.for_each_child(maps[i], [&](NodeIndex child) {
+      const Node& node = tree_.node(child);
+      if (node.live > 0 && node.type == Type::map) maps.push_back(child);
+      if (node.live > 0 && node.type == expiry_record_type) records.push_back(child);
+    });
+  }
+  return records;
+}
+
+Status Timetable::write(NodeIndex mirror, std::string_view name, const Lifetime& lifetime) {
+  return MapRef(&store_, tree_.ref(mirror)).reg(name, expiry_record_type).set(lifetime.encoded());
+}
+
+Status Timetable::set(const Path& path, std::int64_t until) {
+  const NodeIndex mirror = make_maps(mirror_root(timetable_name), path);
+  if (Status done = note_renewals(mirror); !done) return done;
+  std::int64_t since = expiries_.now();
+  if (const NodeIndex record = expiries_.record_at(mirror); record != no_node) {
+    for (const Entry& entry : std::get<Entries>(tree_.node(record).cell)) {
+      const Lifetime renewed = Lifetime::of(entry.value);
+      if (renewed.until > expiries_.now()) since = std::min(since, renewed.since);
+    }
+  }
+  return write(mirror, "", {since, until});
+}
+
+// ---- Setting aside ----
+
+Status Timetable::copy_named(const Path& path, NodeIndex from_top, NodeIndex to_top) {
+  for (const NodeIndex from : expiries_.named(path, from_top)) {
+    const NodeIndex map = make_maps(to_top, path.parent());
+    const NodeIndex to =
+        tree_.find_or_create_child(map, tree_.node(from).type, path.steps().back().key);
+    if (Status done = copy_cells(store_, from, to); !done) return done;
+  }
+  return {};
+}
+
+// Those below a mirror, not its own.
+Status Timetable::copy_expiries(NodeIndex mirror, NodeIndex to_top, bool of_vacant_names) {
+  for (const NodeIndex record : records_below(mirror)) {
+    if (tree_.node(record).parent == mirror || !name_of(record).empty()) continue;
+    const Path path = expiries_.mirrored_path(tree_.node(record).parent);
+    if (of_vacant_names && !expiries_.named(path).empty()) continue;
+    Lifetime latest{0, 0};
+    for (const Entry& entry : std::get<Entries>(tree_.node(record).cell)) {
+      latest = std::ranges::max(latest, Lifetime::of(entry.value), {}, &Lifetime::until);
+    }
+    if (Status done = write(make_maps(to_top, path), "", latest); !done) return done;
+  }
+  return {};
+}
+
+Status Timetable::set_aside(NodeIndex mirror) {
+  const std::size_t before = store_.writes.savepoint();
+  const Path path = expiries_.mirrored_path(mirror);
+  const std::string copy = store_.writes.next_dot().full_name();
+  Status done = note_renewals(mirror);
+  if (done)
+    done = write(mirror, copy, {expiries_.now(), expiries_.until(expiries_.record_at(mirror))});
+  if (done) done = copy_named(path, NodeTree::root, mirror_root(copy));
+  if (done) done = copy_expiries(mirror, mirror_root(timetable_of_copy(copy)), false);
+  if (done) done = remove_expired(mirror);
+  // A concurrent expiry of what was there must not take what is written now.
+  if (done) done = write(mirror, "", {expiries_.now(), Lifetime::endless});
+  if (done) return done;
+  store_.writes.rollback_to(before);
+  return make_error(done.error().code,
+                    "what has expired here cannot be set aside (" + done.error().message +
+                        "); remove it before writing there",
+                    path.to_string());
+}
+
+Lifetime Timetable::lifetime_of_copy(NodeIndex record) const {
+  Lifetime copy = Lifetime::of(std::get<Entries>(tree_.node(record).cell)[0].value);
+  const std::int64_t noted = copy.until = expiries_.until(record);
+  if (const NodeIndex expiry = expiries_.record_at(tree_.node(record).parent); expiry != no_node) {
+    for (const Entry& entry : std::get<Entries>(tree_.node(expiry).cell)) {
+      const Lifetime other = Lifetime::of(entry.value);
+      const bool is_renewal = other.since < noted;
+      if (is_renewal) copy.until = std::max(copy.until, other.until);
+    }
+  }
+  return copy;
+}
+
+bool Timetable::was_too_early(NodeIndex record) const {
+  const Lifetime copy = lifetime_of_copy(record);
+  return std::min(copy.since, expiries_.now()) < copy.until;
+}
+
+// Before an expiry is replaced: the copies that it renews stay renewed.
+Status Timetable::note_renewals(NodeIndex mirror) {
+  for (const NodeIndex record : expiries_.copies_at(mirror)) {
+    const Lifetime copy = lifetime_of_copy(record);
+    if (copy.until == expiries_.until(record)) continue;
+    if (Status done = write(mirror, name_of(record), copy); !done) return done;
+  }
+  return {};
+}
+
+Status Timetable::bring_back(NodeIndex record) {
+  const std::size_t before = store_.writes.savepoint();
+  const Path path = expiries_.mirrored_path(tree_.node(record).parent);
+  const std::string copy = name_of(record);
+  Status done = copy_expiries(make_maps(mirror_root(timetable_of_copy(copy)), path),
+                              expiries_.timetable(), true);
+  if (done) done = copy_named(path, mirror_root(copy), NodeTree::root);
+  if (done) done = remove_record(record);
+  if (!done) store_.writes.rollback_to(before);
+  return done;
+}
+
+// ---- Removing ----
+
+Status Timetable::remove_named(const Path& path, NodeIndex top) {
+  for (const NodeIndex node : expiries_.named(path, top)) {
+    if (Status done = remove_cells(store_, node); !done) return done;
+  }
+  return {};
+}
+
+Status Timetable::remove_record(NodeIndex record) {
+  if (expiries_.is_of_copy(record)) {
+    for (const std::string& name : {name_of(record), timetable_of_copy(name_of(record))}) {
+      if (Status done = remove_cells(store_, mirror_root(name)); !done) return done;
+    }
+  }
+  return remove_cells(store_, record);
+}
+
+// Copies that were set aside there have times of their own.
+Status Timetable::remove_expired(NodeIndex mirror) {
+  if (Status done = remove_named(expiries_.mirrored_path(mirror), NodeTree::root); !done)
+    return done;
+  std::vector<NodeIndex> records = records_below(mirror);
+  const auto is_of_copy = [&](NodeIndex record) { return expiries_.is_of_copy(record); };
+  if (std::erase_if(records, is_of_copy) == 0 && records.size() > 1) records = {mirror};
+  for (const NodeIndex record : records) {
+    if (Status done = remove_cells(store_, record); !done) return done;
+  }
+  return {};
+}
+
+Status Timetable::collect(NodeIndex record) {
+  const bool has_expired = name_of(record).empty() && expiries_.until(record) != Lifetime::endless;
+  return has_expired ? remove_expired(tree_.node(record).parent) : remove_record(record);
+}
+
+Status Timetable::forget(const Path& path, bool below_alone) {
+  if (expiries_.by_time().empty() || path.is_root()) return {};
+  const auto is_map = [](const Step& step) { return step.type == Type::map; };
+  if (!std::all_of(path.steps().begin(), path.steps().end() - 1, is_map)) return {};
+
+  std::vector<NodeIndex> gone;
+  NodeIndex mirror = expiries_.timetable();
+  for (const Step& step : path.steps()) {
+    mirror = expiries_.below(mirror, step.key);
+    if (mirror == no_node) break;
+    for (const NodeIndex record : expiries_.copies_at(mirror)) {
+      const NodeIndex map = make_maps(mirror_root(name_of(record)), path.parent());
+      gone.push_back(tree_.find_child(map, path.type(), path.steps().back().key));
+    }
+  }
+  if (mirror != no_node) {
+    const bool name_stays = below_alone || !expiries_.named(path).empty();
+    for (const NodeIndex record : records_below(mirror)) {
+      const bool is_below = tree_.node(record).parent != mirror && path.type() == Type::map;
+      if (is_below || !name_stays) gone.push_back(record);
+    }
+  }
+  for (const NodeIndex node : gone) {
+    if (Status done = remove_record(node); !done) return done;
+  }
+  return {};
+}
+
+}  // namespace rejoin

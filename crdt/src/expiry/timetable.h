@@ -1,0 +1,61 @@
+// What a transaction writes in the timetable of expiries (store/expiries.h), and in the copies of
+// what was set aside. It works on the state as it is held, expired or not.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "store/store.h"
+
+namespace rejoin {
+
+class Timetable : StoreWorker {
+ public:
+  explicit Timetable(Store& store)
+      : StoreWorker(store), expiries_(store.expiries), suspension_(store.expiries) {
+    store.writes.settle();
+  }
+
+  Status set(const Path& path, std::int64_t until);
+  // Moves what has expired into a copy, and leaves its name without an expiry. Whole or not at all,
+  // as is the next.
+  Status set_aside(NodeIndex mirror);
+  // Puts the copy of this record back, under what was written there since.
+  Status bring_back(NodeIndex record);
+  // When it was set aside, and when it expires with the renewals that have come since.
+  Lifetime lifetime_of_copy(NodeIndex record) const;
+  // Whether that copy had not expired after all.
+  bool was_too_early(NodeIndex record) const;
+
+  // Removes a record, and what has expired by it.
+  Status collect(NodeIndex record);
+  // What was at a path, or below it alone, was removed on purpose: so are its expiries and copies.
+  Status forget(const Path& path, bool below_alone);
+
+ private:
+  NodeIndex mirror_root(std::string_view name);
+  NodeIndex make_maps(NodeIndex top, const Path& path);
+  std::vector<NodeIndex> records_below(NodeIndex mirror) const;  // and at it
+  std::string name_of(NodeIndex record) const;
+  Status write(NodeIndex mirror, std::string_view name, const Lifetime& lifetime);
+  Status note_renewals(NodeIndex mirror);
+  Status copy_named(const Path& path, NodeIndex from_top, NodeIndex to_top);
+  Status copy_expiries(NodeIndex mirror, NodeIndex to_top, bool of_vacant_names);
+  Status remove_named(const Path& path, NodeIndex top);
+  Status remove_expired(NodeIndex mirror);
+  Status remove_record(NodeIndex record);
+
+  Expiries& expiries_;
+  Expiries::Suspension suspension_;
+};
+
+// Before a write at a node: where that has expired, it begins anew.
+inline Status make_way(Store& store, NodeIndex index) {
+  const NodeIndex mirror = store.expiries.expired_at(index);
+  return mirror == no_node ? Status() : Timetable(store).set_aside(mirror);
+}
+
+// Removes a child of a map with all below it, expired or not, and leaves the timetable alone.
+Status remove_cells(Store& store, NodeIndex index);
+
+}  // namespace rejoin

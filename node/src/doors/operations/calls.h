@@ -1,0 +1,40 @@
+// The last write of each client, so that it can be repeated without being done twice. It is noted
+// in the write's own event: no crash keeps the one without the other.
+//
+//   /rejoin.calls/register:<client>        its number, and how many results it had
+//                 map:<client>/<path>/<n>  its n-th result, under the path that this is content of
+//                 multi_register:          written when clients were last looked at to be forgotten
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "doors/operations/admin_operations.h"
+#include "doors/requests/json_fields.h"
+
+namespace rejoin::node {
+
+// A client is forgotten when it has not written for so long, and so many others have since.
+inline constexpr std::chrono::milliseconds calls_kept_for = std::chrono::hours(1);
+inline constexpr std::size_t calls_kept_min = 256;
+
+struct Call {
+  std::string client;
+  std::int64_t number = 0;
+};
+// The field "once".
+Call call_of(JsonFields& fields);
+
+struct DoneCall {
+  Dot event;
+  OperationResults results;
+};
+// Nothing where it was not done. `expired` where the client has made a later one.
+Result<std::optional<DoneCall>> recall(const MapView& root, const Call& call);
+// To be the last write of its transaction, whose dot names the event.
+Status remember(MapRef root, const Call& call, const OperationResults& results,
+                std::int64_t now_ms);
+
+}  // namespace rejoin::node

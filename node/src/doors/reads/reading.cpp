@@ -1,0 +1,285 @@
+#include "doors/reads/reading.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "doors/reads/typed_views.h"
+#include "rejoin/crdt/expiry.h"
+#include "rejoin/crdt/json.h"
+
+namespace rejoin::node {
+
+using nlohmann::json;
+
+namespace {
+constexpr std::size_t reading_bytes_max = 512u << 20;
+constexpr std::size_t bytes_a_look = 64;  // what a name or a query counts for
+
+// What a query for a type reads where nothing is, as the library's views do.
+std::optional<json> empty_value(const Query& query) {
+  if (!query.path.is_typed()) return std::nullopt;
+  if (query.as == Query::As::size) return json(0);
+  if (query.as != Query::As::value) return std::nullopt;
+  switch (query.path.path().type()) {
+    case Type::map:
+      return json::object();
+    case Type::list:
+    case Type::log:
+    case Type::set:
+    case Type::remove_wins_set:
+    case Type::multi_register:
+      return json::array();
+    case Type::text:
+      return json("");
+    case Type::counter:
+    case Type::bounded_counter:
+      return json(0);
+    case Type::enable_flag:
+    case Type::disable_flag:
+      return json(false);
+    default:
+      return std::nullopt;
+  }
+}
+
+bool reads_as(Finding found, const Query& query, const json& wanted) {
+  if (!found.type) {
+    const std::optional<json> empty = empty_value(query);
+    return empty && *empty == wanted;
+  }
+  const bool has_no_order = found.type == Type::set || found.type == Type::remove_wins_set;
+  const json value = std::move(found).value();
+  if (!has_no_order || !value.is_array() || !wanted.is_array()) return value == wanted;
+  const auto texts = [](const json& elements) {
+    std::set<std::string> all;
+    for (const json& element : elements) all.insert(json_text(element));
+    return all;
+  };
+  return texts(value) == texts(wanted);
+}
+}  // namespace
+
+// A child of a map, or the map itself where there is no name.
+struct Reading::Cell {
+  MapView parent;
+  std::optional<std::string_view> name = std::nullopt;
+  Type type = Type::map;
+
+  MapView map() const { return name ? parent.map(*name) : parent; }
+
+  View view() const {
+    switch (type) {
+      case Type::map:
+        return map();
+      case Type::list:
+        return parent.list(*name);
+      case Type::log:
+        return parent.log(*name);
+      case Type::text:
+        return parent.text(*name);
+      case Type::tree:
+        return parent.tree(*name);
+      case Type::counter:
+        return parent.counter(*name);
+      case Type::bounded_counter:
+        return parent.bounded_counter(*name);
+      case Type::set:
+      case Type::remove_wins_set:
+        return parent.set(*name, type);
+      case Type::enable_flag:
+      case Type::disable_flag:
+        return parent.flag(*name, type);
+      default:
+        return parent.reg(*name, type);
+    }
+  }
+
+  std::optional<std::size_t> size() const {
+    switch (type) {
+      case Type::list:
+        return parent.list(*name).size();
+      case Type::log:
+        return parent.log(*name).size();
+      case Type::text:
+        return parent.text(*name).size();
+      case Type::tree:
+        return parent.tree(*name).size();
+      case Type::set:
+      case Type::remove_wins_set:
+        return parent.set(*name, type).size();
+      default:
+        return std::nullopt;
+    }
+  }
+
+  std::optional<Cell> below(const NamedPath& named) const {
+    const Path& path = named.path();
+    if (path.is_root())
+      return name || parent.exists() || parent.path().is_root() ? std::optional(*this)
+                                                                : std::nullopt;
+    if (type != Type::map) return std::nullopt;
+    const MapView above = map().at(path.parent());
+    const std::string_view last = path.steps().back().key.contents();
+    for (std::uint8_t number = 1; is_known_type(number); ++number) {
+      const auto kind = static_cast<Type>(number);
+      if (named.is_typed() && kind != path.type()) continue;
+      if (above.contains(last, kind)) return Cell{above, last, kind};
+    }
+    return std::nullopt;
+  }
+};
+
+json Finding::value() && {
+  if (excerpt) return excerpt->to_json();
+  for (Finding& part : parts) {
+    json& place = plain.is_object() ? plain[part.name] : plain.emplace_back();
+    place = std::move(part).value();
+  }
+  return std::move(plain);
+}
+
+json element_json(const ListView& list, std::size_t index) {
+  const Value value = *list.at(index);
+  if (!value.is_null()) return value_to_json(value);
+  const Result<MapView> map = list.map(index);
+  return map ? Excerpt::of_view(*map).to_json() : json();
+}
+
+Result<Finding> Reading::find(const MapView& root, const Query& query) {
+  return find_from({root}, query);
+}
+
+Result<Finding> Reading::find_from(const Cell& start, const Query& query) {
+  if ((bytes_ += bytes_a_look) > reading_bytes_max) {
+    return make_error(ErrorCode::limit_exceeded, "one request may read 512 MiB; ask in parts",
+                      query.path.text());
+  }
+  Finding found;
+  const std::optional<Cell> cell = start.below(query.path);
+  if (!cell) return found;
+  found.type = cell->type;
+  if (Status described = describe(*cell, query, found); !described) return described.error();
+  return found;
+}
+
+void Reading::copy(const View& view, Finding& found) {
+  found.excerpt = Excerpt::of_view(view);
+  bytes_ += found.excerpt->bytes();
+}
+
+Status Reading::describe(const Cell& cell, const Query& query, Finding& found) {
+  using As = Query::As;
+  const auto misfit = [&] {
+    return make_error(ErrorCode::wrong_type,
+                      "that cannot be asked of a " + std::string(to_string(cell.type)),
+                      cell.view().path().to_string());
+  };
+  const bool is_part = query.slice != Slice() || query.picks_children();
+  const bool asks_for_part = query.as == As::value && is_part;
+  if (cell.type == Type::map && (asks_for_part || query.as == As::size || query.as == As::names)) {
+    return describe_children(cell.map(), query, found);
+  }
+  if (query.picks_children()) return misfit();
+  if (asks_for_part && (cell.type == Type::list || cell.type == Type::log)) {
+    describe_elements(cell, query.slice, found);
+    return {};
+  }
+  if (is_part && query.as != As::turns) return misfit();
+  switch (query.as) {
+    case As::type:
+      found.plain = to_string(cell.type);
+      return {};
+    case As::value:
+      copy(cell.view(), found);
+      return {};
+    case As::expiry:
+      if (const auto time = expiry_of(cell.view())) found.plain = time->time_since_epoch().count();
+      return {};
+    case As::size:
+      if (const auto size = cell.size()) found.plain = *size;
+      break;
+    case As::spans:
+      if (cell.type == Type::text) found.plain = spans_json(cell.parent.text(*cell.name));
+      break;
+    case As::rights:
+      if (cell.type == Type::bounded_counter)
+        found.plain = rights_json(cell.parent.bounded_counter(*cell.name));
+      break;
+    default:
+      if (cell.type == Type::map) found.plain = agent_view_json(cell.map(), query);
+  }
+  if (found.plain.is_null()) return misfit();
+  // These looked at all of it.
+  if (query.as != As::size || cell.type == Type::tree)
+    bytes_ += Excerpt::of_view(cell.view()).bytes();
+  return {};
+}
+
+Status Reading::describe_children(const MapView& map, const Query& query, Finding& found) {
+  std::vector<Child> children = map.children();
+  for (const Child& child : children) bytes_ += bytes_a_look + child.name.size();
+  std::erase_if(children, [&](const Child& child) {
+    return !child.name.starts_with(query.prefix) || (query.after && child.name <= *query.after) ||
+           (query.before && child.name >= *query.before);
+  });
+  // The first of a name is the one that is shown.
+  children.erase(std::ranges::unique(children, {}, &Child::name).begin(), children.end());
+  const auto [from, to] = query.slice.within(children.size());
+  if (query.as == Query::As::size) {
+    found.plain = to - from;
+    return {};
+  }
+  static const Query itself;
+  found.plain = query.as == Query::As::names ? json::array() : json::object();
+  for (Child& child : std::span(children).subspan(from, to - from)) {
+    if (query.as == Query::As::names) {
+      found.plain.push_back(std::move(child.name));
+      continue;
+    }
+    auto part = find_from({map, child.name, child.type}, query.each ? *query.each : itself);
+    if (!part) return part;
+    part->name = std::move(child.name);
+    if (part->type) found.parts.push_back(*std::move(part));
+  }
+  return {};
+}
+
+void Reading::describe_elements(const Cell& cell, const Slice& slice, Finding& found) {
+  const ListView list = cell.parent.list(*cell.name);
+  const LogView log = cell.parent.log(*cell.name);
+  const auto [from, to] = slice.within(*cell.size());
+  found.plain = json::array();
+  for (std::size_t i = from; i < to; ++i) {
+    const Value value = cell.type == Type::log ? log.at(i)->value : *list.at(i);
+    bytes_ += sizeof(Finding) + value.contents().size();
+    Finding& part = found.parts.emplace_back();
+    part.plain = value_to_json(value);
+    if (cell.type == Type::log || !value.is_null()) continue;
+    if (const Result<MapView> map = list.map(i)) copy(*map, part);
+  }
+}
+
+Result<std::optional<std::string>> Reading::first_unmet(const MapView& root,
+                                                        const json& conditions) {
+  std::optional<std::string> unmet;
+  std::size_t number = 0;
+  for (const json& condition : conditions) {
+    JsonFields fields(condition, "condition " + std::to_string(++number));
+    Query query = query_of(fields);
+    const json* wanted = fields.has("exists") ? nullptr : &fields.any("equals");
+    const bool must_exist = fields.boolean("exists", true);
+    if (auto taken = fields.finish(); !taken) return taken.error();
+    if (unmet) continue;
+    if (!wanted) query.as = Query::As::type;
+    auto found = find(root, query);
+    if (!found) return found.error();
+    if (wanted ? !reads_as(*std::move(found), query, *wanted)
+               : found->type.has_value() != must_exist) {
+      unmet = query.path.text();
+    }
+  }
+  return unmet;
+}
+
+}  // namespace rejoin::node
