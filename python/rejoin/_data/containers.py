@@ -47,13 +47,15 @@ class Place(Sized[Any, M]):
         self._refuse_async("await x[name].delete()")
         self._write(self[name]._removal())
 
-    def __contains__(self: Place[Sync], name: str) -> bool:
+    def __contains__(self: Place[Sync], name: object) -> bool:
         self._refuse_async("await x[name].exists()")
-        return self[name].exists()
+        if not self._is_map():
+            return name in self.value()
+        return isinstance(name, str) and name != "" and self[name].exists()
 
-    def __iter__(self: Place[Sync]) -> Iterator[str]:
+    def __iter__(self: Place[Sync]) -> Iterator[Any]:
         self._refuse_async("await x.keys()")
-        return iter(self.keys())
+        return iter(self.keys() if self._is_map() else self.value())
 
     @calls
     def get(self, name: str, default: Any = None) -> Steps[Any]:
@@ -108,6 +110,10 @@ class Place(Sized[Any, M]):
 
     def tree(self, name: str) -> Tree[M]:
         return Tree(*self._child("tree", name))
+
+    def _is_map(self) -> bool:
+        found = self._mode.run(self._read("type"))  # inside an element that is the value
+        return found is MISSING or (isinstance(found, dict) if self._inside else found == "map")
 
     def _child(self, kind: str, name: str) -> tuple[M, Json, str, Inside | None]:
         return self._mode, self._fields, f"{self._path}/{kind}:{escape(name)}", self._inside

@@ -12,6 +12,8 @@ def escape(name: str) -> str:
     """A name as it is written in a path."""
     if not isinstance(name, str):
         raise WrongType(f"a name must be a str, and {name!r} is of type {type(name).__name__}")
+    if name.isalnum():
+        return name
     return _SPECIAL.sub(lambda found: f"%{ord(found[0]):02X}", name)
 
 

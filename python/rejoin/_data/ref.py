@@ -222,7 +222,8 @@ class Ref(Handle[M], Generic[T_co, M]):
         return self._op("remove")
 
     def _write(self, operations: list[Json]) -> Any:
-        operations = self._from_root(operations)
+        if self._inside:
+            operations = self._from_root(operations)
         if isinstance(self._mode, Batch):
             self._mode.check_open()
             self._mode.operations += operations

@@ -40,6 +40,8 @@ def _pack(value: object, depth: int) -> Any:
     if isinstance(value, str):
         return value if value.isascii() else _checked(value)
     if value is None or isinstance(value, int):
+        if value and value.bit_length() > 1023:
+            raise LimitExceeded("the number is too large; keep it as a str")
         return value
     if isinstance(value, float):
         return value if math.isfinite(value) else {"$double": str(float(value))}

@@ -15,7 +15,7 @@ from rejoin._data.values import unpack
 from rejoin._link.connection import Connection
 from rejoin._link.modes import Async, Handle, M, Sync
 from rejoin._link.wire import Json, answer_of, line_of, milliseconds
-from rejoin.errors import Busy, Closed, ConnectionLost, Timeout
+from rejoin.errors import Busy, Closed, ConnectionLost, InvalidArgument, Timeout
 
 _BEGIN_SECONDS_MAX = 60
 
@@ -40,7 +40,8 @@ class Watch(Handle[M]):
     """
 
     def __init__(self, mode: M, request: Json, timeout: float | None) -> None:
-        milliseconds(timeout)  # refuses what is no time
+        if (milliseconds(timeout) or 0) >= 2**31:
+            raise InvalidArgument("it is at most 24 days; None waits for ever", "timeout")
         self._mode = mode
         self._request = request
         self._timeout = timeout
@@ -136,6 +137,6 @@ class Watch(Handle[M]):
         return error
 
 
-def _change_of(line: bytearray) -> Change:
+def _change_of(line: bytes) -> Change:
     told = answer_of(line)
     return Change(told["path"], unpack(told.get("value")), told.get("removed", False))

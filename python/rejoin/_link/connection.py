@@ -7,10 +7,12 @@ import os
 import select
 import socket
 import struct
+from collections import deque
 from contextlib import suppress
 
 SOCKET_PATH_BYTES_MAX = 107
 _CHUNK_BYTES = 1 << 16
+_LOOKS_BEFORE_WAITING = 4
 _CONNECT_TIMEOUT = struct.pack("ll", 10, 0)
 
 
@@ -26,8 +28,8 @@ class Connection:
             raise
         self._readable = select.poll()
         self._readable.register(self._socket, select.POLLIN)
-        self._received = bytearray()
-        self._searched = 0
+        self._lines: deque[bytes] = deque()
+        self._begun: list[bytes] = []  # the pieces of the next line
 
     def _connect(self, path: str) -> None:
         # Only a socket that blocks waits for room in the listener's backlog.
@@ -44,7 +46,7 @@ class Connection:
         self._socket.setblocking(False)
 
     def send(self, line: bytes, timeout: float) -> None:
-        rest = self._send_some(memoryview(line))
+        rest = self._send_some(line)
         while rest:
             writable = select.poll()
             writable.register(self._socket, select.POLLOUT)
@@ -53,23 +55,29 @@ class Connection:
             rest = self._send_some(rest)
 
     async def asend(self, line: bytes, timeout: float) -> None:
-        rest = self._send_some(memoryview(line))
+        rest = self._send_some(line)
         while rest:
             await self._ready(timeout, to_write=True)
             rest = self._send_some(rest)
 
-    def receive(self, timeout: float | None) -> bytearray:
-        while (line := self._take_line()) is None:
+    def receive(self, timeout: float | None) -> bytes:
+        while not self._lines:
             if not self._readable.poll(None if timeout is None else timeout * 1000):
                 raise TimeoutError
             self._receive_some()
-        return line
+        return self._lines.popleft()
 
-    async def areceive(self, timeout: float | None) -> bytearray:
-        while (line := self._take_line()) is None:
-            await self._ready(timeout, to_write=False)
+    async def areceive(self, timeout: float | None) -> bytes:
+        while not self._lines:
+            # Most answers are there sooner than the loop can be told to watch for them.
+            for _ in range(_LOOKS_BEFORE_WAITING):
+                await asyncio.sleep(0)
+                if self._readable.poll(0):
+                    break
+            else:
+                await self._ready(timeout, to_write=False)
             self._receive_some()
-        return line
+        return self._lines.popleft()
 
     def interrupt(self) -> None:
         """Wakes whoever waits for a line. Any thread may call it."""
@@ -83,27 +91,25 @@ class Connection:
         if hasattr(self, "_socket"):
             self.close()
 
-    def _send_some(self, data: memoryview) -> memoryview:
+    def _send_some(self, data: bytes | memoryview) -> bytes | memoryview:
         try:
-            return data[self._socket.send(data, socket.MSG_NOSIGNAL) :]
+            sent = self._socket.send(data, socket.MSG_NOSIGNAL)
         except BlockingIOError:
             return data
+        return b"" if sent == len(data) else memoryview(data)[sent:]
 
     def _receive_some(self) -> None:
         chunk = self._socket.recv(_CHUNK_BYTES)
         if not chunk:
             raise ConnectionResetError
-        self._received += chunk
-
-    def _take_line(self) -> bytearray | None:
-        end = self._received.find(b"\n", self._searched)
-        if end < 0:
-            self._searched = len(self._received)
-            return None
-        line = self._received[:end]
-        del self._received[: end + 1]
-        self._searched = 0
-        return line
+        lines = chunk.split(b"\n")
+        rest = lines.pop()
+        if lines and self._begun:
+            lines[0] = b"".join([*self._begun, lines[0]])
+            self._begun.clear()
+        if rest:
+            self._begun.append(rest)
+        self._lines += lines
 
     async def _ready(self, timeout: float | None, *, to_write: bool) -> None:
         loop = asyncio.get_running_loop()

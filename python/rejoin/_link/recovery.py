@@ -15,7 +15,7 @@ def is_repeatable(request: Json) -> bool:
     return request["command"] not in _WRITING_COMMANDS or "once" in request
 
 
-def is_stopping(line: bytearray) -> bool:
+def is_stopping(line: bytes) -> bool:
     """Whether an answer only says that the node is going: its write may stand or not."""
     if b'"code":"closed"' not in line:
         return False

@@ -41,7 +41,7 @@ def line_of(request: Json) -> bytes:
     return line
 
 
-def answer_of(line: bytearray) -> Json:
+def answer_of(line: bytes) -> Json:
     """Raises the error that the line tells."""
     answer: Json = _decode(line.decode())[0]
     if told := answer.get("error"):

@@ -46,6 +46,8 @@ def test_a_map_is_used_like_a_dict(space: Space) -> None:
     assert user.value() == {"name": "ada"}
     with pytest.raises(KeyError, match="/user/calls"):
         user["calls"].value()
+    user["tags"] = ["a", 2]
+    assert list(user["tags"]) == ["a", 2] and "a" in user["tags"] and 3 not in user["tags"]
 
 
 def test_a_list_does_what_pythons_does(space: Space) -> None:
