@@ -60,6 +60,7 @@ def sdist() -> Callable[[str], Path]:
             folder.parent.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(dir=folder.parent) as scratch:
                 pip = [sys.executable, "-m", "pip", "download", "--no-deps", "--no-binary", name]
+                pip.append("--no-build-isolation")  # all use hatchling, which is pinned here
                 subprocess.run([*pip, f"{name}=={version(name)}"], cwd=scratch, check=True)
                 (archive,) = Path(scratch).iterdir()
                 subprocess.run(["tar", "xf", archive], cwd=scratch, check=True)
