@@ -8,6 +8,7 @@ import asyncio
 import json
 import operator
 import random
+import signal
 import socket
 import statistics
 import tempfile
@@ -21,6 +22,7 @@ from typing import Annotated, Any, TypedDict
 
 import postgres
 from langchain_core.messages import AIMessage, HumanMessage
+from langgraph.checkpoint.base.id import uuid6
 from langgraph.checkpoint.postgres import PostgresSaver
 from langgraph.checkpoint.postgres.aio import AsyncPostgresSaver
 from langgraph.checkpoint.sqlite import SqliteSaver
@@ -103,7 +105,7 @@ def steps() -> None:
 
     with savers() as (three, _, _):
         for durability in "sync", "async":
-            times = race(partial(run, durability=durability), list(map(counting, three)), 150)
+            times = race(partial(run, durability=durability), list(map(counting, three)), 60)
             show(f"step of a counter, durability={durability}", "ms", [t / NODES for t in times])
 
 
@@ -118,7 +120,7 @@ def awaited_steps() -> None:
             AsyncPostgresSaver.from_conn_string(url),
         )
         three[1:] = (loop.run(each.__aenter__()) for each in opened)
-        times = race(run, list(map(counting, three)), 150)
+        times = race(run, list(map(counting, three)), 60)
         show("step of a counter, ainvoke, sync", "ms", [t / NODES for t in times])
         for each in opened:
             loop.run(each.__aexit__(None, None, None))
@@ -156,12 +158,15 @@ def listing() -> None:
         assert sum(len(state["messages"]) for state in states) == 2 * THREADS
 
     with savers() as (three, _, _):
-        for graph in (chatting(saver, 100) for saver in three):
-            for number in range(THREADS):
-                turn = {"messages": [HumanMessage(text(100))]}
-                graph.invoke(turn, thread(number), durability="exit")
-                if number == 1000:  # as autovacuum would, given time
-                    three[2].conn.execute("ANALYZE")
+        for saver in three:  # the checkpoint of one turn is the model of the others
+            chatting(saver, 100).invoke({"messages": [text(100)]}, thread(0), durability="exit")
+            _, model, metadata, *_ = saver.get_tuple(thread(0))
+            for number in range(1, THREADS):
+                for message in model["channel_values"]["messages"]:
+                    message.content = text(100)
+                config = {"configurable": {"thread_id": str(number), "checkpoint_ns": ""}}
+                checkpoint = {**model, "id": str(uuid6())}
+                saver.put(config, checkpoint, metadata, model["channel_versions"])
         three[2].conn.execute("VACUUM ANALYZE")
         show(f"ids of {THREADS} threads", "ms", race(ids, three, 21))
         show(f"list(None): {THREADS} threads of 2 messages", "ms", race(checkpoints, three, 9))
@@ -211,6 +216,7 @@ def client() -> None:
 
 
 if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the servers are stopped
     parts = {part.__name__: part for part in (steps, awaited_steps, turns, listing, client)}
     parser = argparse.ArgumentParser(prog="scripts/bench-python", description=__doc__)
     parser.add_argument("--only", action="append", choices=parts)

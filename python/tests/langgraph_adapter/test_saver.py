@@ -205,3 +205,10 @@ def test_wrong_calls_are_told_what_is_wrong(node: rejoin.Node, chat: Any) -> Non
         chat.saver.prune("thread", strategy="delete")
     with pytest.raises(rejoin.InvalidArgument, match="keep_latest"):
         chat.saver.prune(["t"], strategy="latest")
+
+
+def test_pruning_after_a_copied_checkpoint_keeps_delta_channels(chat: Any) -> None:
+    chat.say("one", "two")
+    chat.graph.update_state(chat.config, None, as_node="__copy__")
+    chat.saver.prune(["t"])
+    assert chat.words() == ["one", "two"]

@@ -34,13 +34,16 @@ async def test_the_saver_conforms_in_all_eight_capabilities(space: rejoin.Space)
 @pytest.mark.parametrize(
     ("package", "files", "passes"),
     [
-        ("langgraph", "pregel", 1),
-        ("langgraph", "time_travel* interruption interrupt_state strict_resume subgraph_pers*", 1),
-        ("langgraph", "delta*exit_mode delta*fork delta*order delta*subgraph delta*to_plain", 1),
-        ("langgraph", "pregel_async large_cases* checkpoint_migration", 1),
-        ("langgraph-checkpoint-sqlite", "store", 1),
+        ("langgraph", "pregel pregel_async large_cases* checkpoint_migration", 228),
+        (
+            "langgraph",
+            "time_travel* interruption interrupt_state strict_resume subgraph_pers*",
+            191,
+        ),
+        ("langgraph", "delta*exit_mode delta*fork delta*order delta*subgraph delta*to_plain", 165),
+        ("langgraph-checkpoint-sqlite", "store", 96),
     ],
-    ids=["pregel", "time_travel", "delta_channels", "more", "store"],
+    ids=["pregel", "time_travel", "delta_channels", "store"],
 )
 def test_langgraphs_own_tests_pass(
     package: str, files: str, passes: int, tmp_path: Path, sdist: Callable[[str], Path]
@@ -56,7 +59,6 @@ def test_langgraphs_own_tests_pass(
         "-q",
         "--tb=short",
         "--assert=plain",
-        "--durations=6",
     ]
     command += [f"-p{plugin}" for plugin in plugins]
     command += [

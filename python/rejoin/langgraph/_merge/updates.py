@@ -17,6 +17,7 @@ from typing import Any, TypeAlias
 from langchain_core.messages import BaseMessage, RemoveMessage
 from langgraph.channels import BaseChannel
 from langgraph.channels.binop import _get_overwrite
+from langgraph.channels.delta import DeltaChannel
 from langgraph.graph.message import REMOVE_ALL_MESSAGES
 
 Channel: TypeAlias = BaseChannel[Any, Any, Any]
@@ -58,7 +59,7 @@ def told_from(before: Channel, after: Channel) -> list[Any]:
 
 def updated(channel: Channel, updates: list[Any]) -> Channel:
     """A copy: reducers may change their arguments."""
-    value = value_of(channel)
+    value = value_of(channel) if isinstance(channel, DeltaChannel) else channel.checkpoint()
     copy = channel.from_checkpoint(deepcopy(value)) if channel.is_available() else channel.copy()
     try:
         for update in deepcopy(updates):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
@@ -10,12 +11,15 @@ from langgraph.checkpoint.base import CheckpointTuple
 
 from rejoin import Steps
 from rejoin.langgraph._requests import Json
-from rejoin.langgraph._threads.layout import Entry, Paths, Record, key_of
+from rejoin.langgraph._threads.layout import Paths, Record, key_of
 from rejoin.langgraph._threads.reading import Reader, refs_in
-from rejoin.langgraph._threads.values import Plain
+from rejoin.langgraph._threads.values import Plain, Ref
 
-_THREADS_PER_READ = 2000
+_VALUES_PER_READ = 10_000
 _CHECKPOINTS_PER_PAGE = 200
+
+_Row = tuple[str, str, str, Plain]  # rank, key, thread, record
+_Parts = tuple[Json, dict[str, Plain]]  # of a thread: entries by key, values by name
 
 
 class Listing:
@@ -32,62 +36,93 @@ class Listing:
         self._metadata = metadata or {}
         self._before = before["configurable"].get("checkpoint_id") if before else None
         self._left = float("inf") if limit is None else limit
-        self._rows: list[tuple[str, str, str, Record]] | None = None
+        self._rows: list[_Row] | None = None
+        self._sizes: dict[str, int] = {}  # how many checkpoints each thread has
 
     def page(self) -> Steps[Iterator[CheckpointTuple] | None]:
         """None at the end. A page is to be used up before the next is asked for."""
         if self._rows is None:
-            self._rows = yield from self._select()
+            self._rows = self._select((yield from self._cells()))
         count = int(min(self._left, _CHECKPOINTS_PER_PAGE, len(self._rows)))
         if count <= 0:
             return None
-        reader = self._reader
         rows = [self._rows.pop() for _ in range(count)]
-        paths = {thread: Paths(thread) for thread in {row[2] for row in rows}}
-        logs = yield from reader.requests.read(*(paths[row[2]].entries(row[1]) for row in rows))
-        page = [(r[2], r[3], reader.entries(log)) for r, log in zip(rows, logs, strict=True)]
-        refs: dict[str, list[Any]] = {thread: [] for thread in paths}
-        for thread, record, entries in page:
-            refs[thread] += refs_in([record], entries)
+        counts = Counter(thread for _, _, thread, _ in rows)
+        whole = {thread for thread in counts if counts[thread] == self._sizes.get(thread)}
+        parts = yield from self._all_of(whole)
+        parts |= yield from self._needed_by([row for row in rows if row[2] not in whole])
+        return self._tuples(rows, parts)
+
+    def _all_of(self, threads: set[str]) -> Steps[dict[str, _Parts]]:
+        if not threads:
+            return {}
+        unseal = self._reader.codec.unseal
+        found = yield from self._reader.requests.read(
+            *(path for paths in map(Paths, threads) for path in (paths.writes, paths.values))
+        )
+        return {
+            thread: (logs or {}, {name: unseal(cell) for name, cell in (cells or {}).items()})
+            for thread, logs, cells in zip(threads, found[::2], found[1::2], strict=True)
+        }
+
+    def _needed_by(self, rows: list[_Row]) -> Steps[dict[str, _Parts]]:
+        if not rows:
+            return {}
+        reader = self._reader
+        paths = {thread: Paths(thread) for _, _, thread, _ in rows}
+        logs: dict[str, Json] = {thread: {} for thread in paths}
+        refs: dict[str, list[Ref]] = {thread: [] for thread in paths}
         values: dict[str, dict[str, Plain]] = {thread: {} for thread in paths}
-        gone: set[tuple[str, str]] = set()
-        while missing := [
-            (thread, name)
-            for thread in paths
-            for name in reader.codec.names(refs[thread], values[thread])
-            if name not in values[thread] and (thread, name) not in gone
-        ]:
-            cells = yield from reader.requests.read(*(paths[t].value(n) for t, n in missing))
-            for (thread, name), cell in zip(missing, cells, strict=True):
+        found = yield from reader.requests.read(*(paths[t].entries(key) for _, key, t, _ in rows))
+        for (_, key, thread, plain), log in zip(rows, found, strict=True):
+            logs[thread][key] = log
+            refs[thread] += refs_in([self._record(plain)], reader.entries(log))
+        asked: set[tuple[str, str]] = set()
+        while (
+            missing := {(t, n) for t in paths for n in reader.codec.names(refs[t], values[t])}
+            - asked
+        ):
+            some = list(missing)[:_VALUES_PER_READ]
+            asked.update(some)
+            cells = yield from reader.requests.read(*(paths[t].value(name) for t, name in some))
+            for (thread, name), cell in zip(some, cells, strict=True):
                 if cell:
                     values[thread][name] = reader.codec.unseal(cell)
-                else:
-                    gone.add((thread, name))
-        return self._tuples(page, values)
+        return {thread: (logs[thread], values[thread]) for thread in paths}
 
-    def _tuples(
-        self, page: list[tuple[str, Record, list[Entry]]], values: dict[str, dict[str, Plain]]
-    ) -> Iterator[CheckpointTuple]:
-        for thread, record, entries in page:
+    def _tuples(self, rows: list[_Row], parts: dict[str, _Parts]) -> Iterator[CheckpointTuple]:
+        for _, key, thread, plain in rows:
+            logs, values = parts[thread]
+            record, entries = self._record(plain), self._reader.entries(logs.get(key))
             try:
-                made = self._reader.tuple_of(thread, record, entries, values[thread])
+                made = self._reader.tuple_of(thread, record, entries, values)
             except KeyError:
-                continue
+                if self._reader.codec.names(refs_in([record], entries), values) <= values.keys():
+                    raise
+                continue  # it lacks a value: its thread was deleted
             self._left -= 1
             yield made
 
-    def _select(self) -> Steps[list[tuple[str, str, str, Record]]]:
+    def _record(self, plain: Plain) -> Record:
+        return Record._make(self._reader.codec.loads(plain))
+
+    def _select(self, threads: Json) -> list[_Row]:
+        """Records are decoded again later: keeping them costs the garbage collector more."""
         rows = []
         bound, only = self._before, self._given.get("checkpoint_id")
-        for thread, cells in (yield from self._cells()).items():
+        wanted = self._metadata.items()
+        for thread, cells in threads.items():
+            if self._given.get("checkpoint_ns") is None:
+                self._sizes[thread] = len(cells)
             for key, cell in cells.items():
-                record = self._reader.record(cell)
+                plain = self._reader.codec.unseal(cell)
+                record = self._record(plain)
                 if bound and record.id == self._before:
                     bound = record.rank
-                if (not only or record.id == only) and all(
-                    record.metadata.get(name) == value for name, value in self._metadata.items()
-                ):
-                    rows.append((record.rank, key, thread, record))
+                if only and record.id != only:
+                    continue
+                if not wanted or all(record.metadata.get(name) == value for name, value in wanted):
+                    rows.append((record.rank, key, thread, plain))
         return sorted(row for row in rows if not bound or row[0] < bound)
 
     def _cells(self) -> Steps[Json]:
@@ -97,5 +132,6 @@ class Listing:
         if thread is not None:
             (cells,) = yield from read({"path": Paths(str(thread)).checkpoints, **within})
             return {str(thread): cells or {}}
-        (threads,) = yield from read({"path": "/checkpoints", "each": {"path": "/", **within}})
+        each = {"each": {"path": "/", **within}} if within else {}
+        (threads,) = yield from read({"path": "/checkpoints", **each})
         return threads or {}

@@ -111,6 +111,8 @@ def _records(reader: Reader, cells: Json | None) -> dict[str, Record]:
 
 def _needed(records: dict[str, Record], ends: Collection[str]) -> set[str]:
     """The ends, what their delta channels are made from, and all that a merge may ask for."""
+    counters = (each.metadata.get("counters_since_delta_snapshot") for each in records.values())
+    counted = {channel for channels in counters for channel in channels or ()}
     needed: set[str] = set()
     seen: set[str] = set()
     for key in ends:
@@ -119,7 +121,6 @@ def _needed(records: dict[str, Record], ends: Collection[str]) -> set[str]:
             needed.update(k for k, record in records.items() if record.namespace == namespace)
         seen.add(namespace)
         record = records.get(key)
-        counted = record.metadata.get("counters_since_delta_snapshot") or () if record else ()
         deltas = set(counted)
         while record:
             needed.add(record.key)

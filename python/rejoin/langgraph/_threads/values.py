@@ -42,7 +42,6 @@ class Codec:
     """Encrypts apart from serializing, since equal values are equal only before that."""
 
     def __init__(self, serde: SerializerProtocol) -> None:
-        self.serde = serde
         self._cipher = None
         if type(serde) is EncryptedSerializer:
             self._cipher, serde = serde.cipher, serde.serde
