@@ -186,10 +186,13 @@ def client() -> None:
 
         def compare(what: str, request: dict[str, Any], call: Callable[[Any], Any]) -> None:
             line = json.dumps({"space": "s", **request}).encode() + b"\n"
+            lines = iter(
+                [line.replace(b'"NUMBER"', b"%d" % (n + 1)) for n in range(calls * rounds)]
+            )
 
             def on_socket() -> None:
                 for _ in range(calls):
-                    bare.send(line)
+                    bare.send(next(lines))
                     assert b'"ok":true' in bare.recv(4096)
 
             def in_sync() -> None:
@@ -209,8 +212,10 @@ def client() -> None:
 
         path = "/s1/counter:calls"
         adding = {"command": "apply", "ops": [{"op": "add", "path": path}]}
-        compare("a write", adding, lambda s: s["s1"].counter("calls").add(1))
-        assert space["s1"].counter("calls").value() == 3 * calls * rounds
+        once = {**adding, "once": {"client": "bare-socket-", "number": "NUMBER"}}
+        for what, request in ("a write", once), ("a write, the socket's without `once`", adding):
+            compare(what, request, lambda s: s["s1"].counter("calls").add(1))
+        assert space["s1"].counter("calls").value() == 6 * calls * rounds
         reading = {"command": "read", "paths": [path]}
         compare("a read", reading, lambda s: s["s1"].counter("calls").value())
 
