@@ -31,6 +31,8 @@ class Place(Sized[Any, M]):
     """Whatever is under a name. It becomes a map when something is written below it."""
 
     def __getitem__(self, name: str) -> Place[M]:
+        if type(name) is str and name.isalnum():
+            return Place(self._mode, self._fields, f"{self._path}/{name}", self._inside)
         if isinstance(name, (int, slice)):
             raise WrongType(
                 f"a name must be a str, not {name!r}; for a list say .list(name)[index]", self.path

@@ -12,7 +12,9 @@ from contextlib import suppress
 
 SOCKET_PATH_BYTES_MAX = 107
 _CHUNK_BYTES = 1 << 16
-_LOOKS_BEFORE_WAITING = 4
+_IN_PLACE_SECONDS = 150e-6
+_IN_PLACE_IN_A_ROW_MAX = 15
+_FD_SETSIZE = 1024
 _CONNECT_TIMEOUT = struct.pack("ll", 10, 0)
 
 
@@ -28,6 +30,7 @@ class Connection:
             raise
         self._readable = select.poll()
         self._readable.register(self._socket, select.POLLIN)
+        self._in_place = 0
         self._lines: deque[bytes] = deque()
         self._begun: list[bytes] = []  # the pieces of the next line
 
@@ -67,15 +70,16 @@ class Connection:
             self._receive_some()
         return self._lines.popleft()
 
-    async def areceive(self, timeout: float | None) -> bytes:
+    async def areceive(self, timeout: float | None, *, soon: bool = False) -> bytes:
+        """A line that is expected `soon` is first waited for in place, as long as a wait through
+        the loop would keep that busy. Other tasks still get their turn every few calls."""
+        if soon and self._in_place < _IN_PLACE_IN_A_ROW_MAX and self._socket.fileno() < _FD_SETSIZE:
+            self._in_place += 1
+            if select.select([self._socket], (), (), _IN_PLACE_SECONDS)[0]:  # poll has only ms
+                self._receive_some()
         while not self._lines:
-            # Most answers are there sooner than the loop can be told to watch for them.
-            for _ in range(_LOOKS_BEFORE_WAITING):
-                await asyncio.sleep(0)
-                if self._readable.poll(0):
-                    break
-            else:
-                await self._ready(timeout, to_write=False)
+            self._in_place = 0
+            await self._ready(timeout, to_write=False)
             self._receive_some()
         return self._lines.popleft()
 

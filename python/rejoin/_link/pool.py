@@ -106,7 +106,7 @@ class Pool:
             connection = idle or await asyncio.to_thread(self.connect)
             try:
                 await connection.asend(line, patience)
-                said = await connection.areceive(patience)
+                said = await connection.areceive(patience, soon="wait" not in request)
                 if is_stopping(said):
                     await connection.areceive(patience)
             except BaseException as error:

@@ -58,6 +58,13 @@ async def test_more_tasks_than_connections_pop_each_element_once(space: Space) -
     assert sorted(await asyncio.gather(*(queue.pop(0) for _ in range(1000)))) == list(range(1000))
 
 
+async def test_quick_calls_in_a_row_let_other_tasks_run(space: Space) -> None:
+    other = asyncio.create_task(asyncio.sleep(0))
+    for _ in range(40):
+        await space.aio.token()
+    assert other.done()
+
+
 async def test_large_values_cross_in_both_modes(space: Space) -> None:
     large = "ä" * 2_000_000
     space["a"] = large
