@@ -113,6 +113,7 @@ TEST_F(ClientRequests, a_repeated_write_is_done_once_even_after_an_undo_and_show
   json first = apply(add, guarded);
   first["repeated"] = true;
   EXPECT_EQ(apply(add, guarded), first);
+  EXPECT_EQ(apply(add, once(2)), first);
   EXPECT_EQ(shown(), R"({"n":1})");
   EXPECT_EQ(ask("apply", R"("ops": [])" + once(1)).error().code, ErrorCode::expired);
   for (const char* command : {"children", "history", "why", "feed"}) {

@@ -15,6 +15,7 @@
 #include "doors/admin_commands.h"
 #include "doors/operations/admin_operations.h"
 #include "nodes.h"
+#include "rejoin/crdt/agent/budget.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/transaction.h"
 #include "runtime/runtime.h"
@@ -61,7 +62,63 @@ json put_object(std::size_t i) {
   return {{"op", "put"}, {"path", place("", i)}, {"value", {{"a", i}, {"b", {1, 2}}}}};
 }
 
+// An operation with these fields, and its number for each #.
+std::function<json(std::size_t)> op(const char* name, const std::string& fields) {
+  return [=](std::size_t i) {
+    std::string text;
+    for (const char c : fields) text += c == '#' ? std::to_string(i) : std::string(1, c);
+    json operation = json::parse("{" + text + "}");
+    operation["op"] = name;
+    return operation;
+  };
+}
+std::function<json(std::size_t)> both(const auto& first, const auto& second) {
+  return [=](std::size_t i) {
+    return json{{"op", "when"}, {"if", json::array()}, {"ops", {first(i), second(i)}}};
+  };
+}
+
+const std::string a_node = R"("path": "/t", "name": "n#")";
+const std::string a_worker = R"("session": "s", "step": "s#", "worker": "w")";
+const auto expire = op("expire", R"("path": "/m/k#", "at_ms": 1#)");
+const auto splice = op("splice", R"("path": "/t", "text": "ab")");
+const auto create_node = op("create_node", a_node);
+const auto plan = op("plan", R"("session": "s", "step": "s#")");
+const auto claim = op("claim", a_worker + R"(, "for_ms": 9000000)");
+const auto fund = op("fund", R"("path": "/b", "amount": 1)");
+const auto grant = op("grant", R"("path": "/b", "amount": 1, "for_ms": 9000000)");
+const auto transfer =
+    op("transfer", R"("path": "/b/pool", "amount": 1, "to": ")" + std::string(32, 'a') + '"');
+
 const Operation operations[] = {
+    {"pop", op("pop", R"("path": "/l")"), push_map},
+    {"delete", op("delete", R"("path": "/m/k#")"), both(&set, expire)},
+    {"when", op("when", R"("if": [{"path": "/m/k#", "equals": #}], "ops": [])"), set},
+    {"expire", expire, set},
+    {"persist", op("persist", R"("path": "/m/k#")"), both(&set, expire)},
+    {"splice", splice},
+    {"mark", op("mark", R"("path": "/t#", "begin": 0, "end": 1, "name": "b", "value": 1)"),
+     op("splice", R"("path": "/t#", "text": "ab")")},
+    {"create_node", create_node},
+    {"move_node", op("move_node", a_node), create_node},
+    {"remove_node", op("remove_node", a_node), create_node},
+    {"within_node", op("within_node", a_node + R"(, "ops": [{"op": "add", "path": "/n"}])"),
+     create_node},
+    {"bound", op("bound", R"("path": "/b#", "value": 1)")},
+    {"transfer", transfer, fund},
+    {"ask", op("ask", R"("path": "/b/pool", "amount": 1#)"), both(fund, transfer)},
+    {"summarize", op("summarize", R"("session": "s#", "content": "c")"),
+     op("turn", R"("session": "s#", "turn": )" + turn(0).dump())},
+    {"plan", plan},
+    {"claim", claim, plan},
+    {"complete", op("complete", a_worker + R"(, "attempt": 1, "value": 1)"), both(plan, claim)},
+    {"fail", op("fail", a_worker + R"(, "attempt": 1, "value": 1)"), both(plan, claim)},
+    {"decide", op("decide", R"("session": "s", "question": "q#", "choice": "c", "author": "a")")},
+    {"fund", fund},
+    {"grant", grant, fund},
+    {"spend", op("spend", R"("path": "/b", "grant": "", "amount": 1)"), both(fund, grant)},
+    {"close_grant", op("close_grant", R"("path": "/b", "grant": "")"), both(fund, grant)},
+    {"reclaim", op("reclaim", R"("path": "/b#")"), op("fund", R"("path": "/b#", "amount": 1)")},
     {"set", set},
     {"clear",
      [](std::size_t i) {
@@ -182,7 +239,9 @@ Growth growth_of(const Operation& operation) {
           [operation](std::size_t n) {
             Document document{ReplicaId::from_words(1, 1)};
             must(apply(document, 1, many(operation.before, n)));
-            const json requested = many(operation.make, n);
+            json requested = many(operation.make, n);
+            const auto grants = agent::BudgetView(document.root().map("b")).grants();
+            for (std::size_t i = 0; i < grants.size(); ++i) requested[i]["grant"] = grants[i].id;
             return seconds_of([&] { must(apply(document, 2, requested)); });
           },
           in_proportion};
@@ -275,6 +334,11 @@ json of_space(const FullNode&) { return {{"space", "s"}}; }
 const Command commands[] = {
     {"status"},
     {"commands"},
+    {"hello"},
+    {"read",
+     [](const FullNode&) {
+       return json::parse(R"({"space": "s", "paths": ["/m/k3", {"path": "/l", "from": -2}]})");
+     }},
     {"traffic"},
     {"metrics"},
     {"health"},

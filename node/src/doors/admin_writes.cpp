@@ -6,7 +6,7 @@
 
 #include "doors/admin_commands.h"
 #include "doors/commands/admin_values.h"
-#include "doors/operations/admin_operations.h"
+#include "doors/operations/guarded_write.h"
 #include "doors/requests/plain_write.h"
 #include "runtime/runtime.h"
 
@@ -30,11 +30,14 @@ bool take_plain_write(std::string_view& lines, PlainWrite& write) {
 }
 
 Result<Committed> commit_plain_write(Runtime& runtime, const PlainWrite& write,
-                                     OperationResults& results) {
+                                     GuardedWrite& guarded) {
   try {
-    return runtime.transact(write.space, write.author, write.note, [&](Transaction& transaction) {
-      return apply_operations(transaction, write.operations, results);
-    });
+    if (!write.once.is_null()) {
+      auto call = call_of(write.once);
+      if (!call) return call.error();
+      guarded.call = *std::move(call);
+    }
+    return runtime.transact(write.space, write.author, write.note, std::ref(guarded));
   } catch (const std::exception& error) {  // of the JSON library, or out of memory
     return make_error(ErrorCode::invalid_argument, error.what());
   }
@@ -42,13 +45,13 @@ Result<Committed> commit_plain_write(Runtime& runtime, const PlainWrite& write,
 
 // Neither a replica's id nor a token has anything that JSON escapes.
 void append_answer(std::string& said, const PlainWrite& write, Result<Committed> committed,
-                   OperationResults results) {
+                   GuardedWrite& guarded) {
   if (!committed) {
     said.append(R"({"error":)").append(admin_line(error_json(committed.error())));
-  } else if (!committed->event) {
+  } else if (!committed->event && !guarded.is_repeated) {
     said.append(R"({"dot":null)");
   } else {
-    const Dot dot = committed->event->id();
+    const Dot dot = guarded.is_repeated ? guarded.done.event : committed->event->id();
     said.append(R"({"dot":{"replica":")").append(dot.replica.to_string());
     said.append(R"(","sequence":)").append(std::to_string(dot.sequence)).append("}");
   }
@@ -56,7 +59,8 @@ void append_answer(std::string& said, const PlainWrite& write, Result<Committed>
   if (committed) {
     const CausalToken token(write.space, std::move(committed->clock));
     said.append(R"(,"ok":true)");
-    if (!results.empty()) {
+    if (guarded.is_repeated) said.append(R"(,"repeated":true)");
+    if (OperationResults& results = guarded.done.results; !results.empty()) {
       said.append(R"(,"results":)").append(admin_line(results_json(std::move(results))));
     }
     said.append(R"(,"token":")").append(token.to_string()).append("\"}\n");
@@ -71,9 +75,9 @@ std::string answer_plain_writes(Runtime& runtime, std::string_view& lines) {
   std::string said;
   const auto due = std::chrono::steady_clock::now() + answers_held_max;
   for (PlainWrite write; take_plain_write(lines, write);) {
-    OperationResults results;
-    Result<Committed> committed = commit_plain_write(runtime, write, results);
-    append_answer(said, write, std::move(committed), std::move(results));
+    GuardedWrite guarded{write.operations};
+    Result<Committed> committed = commit_plain_write(runtime, write, guarded);
+    append_answer(said, write, std::move(committed), guarded);
     if (std::chrono::steady_clock::now() >= due) break;
   }
   return said;

@@ -13,7 +13,7 @@
 #include "doors/commands/admin_values.h"
 #include "doors/commands/admin_watch.h"
 #include "doors/operations/admin_operations.h"
-#include "doors/operations/calls.h"
+#include "doors/operations/guarded_write.h"
 #include "doors/reads/reading.h"
 #include "doors/requests/json_fields.h"
 #include "rejoin/crdt/excerpt.h"
@@ -125,40 +125,6 @@ HistoryPolicy history_policy_of(JsonFields& fields) {
   }
   return HistoryPolicy::window(std::chrono::days(days), static_cast<std::uint64_t>(bytes));
 }
-
-// The transaction of an `apply`, and what came of it.
-struct GuardedWrite {
-  const json& operations;
-  const json* conditions = nullptr;
-  std::optional<Call> call = {};
-
-  DoneCall done = {};
-  bool is_repeated = false;
-  std::optional<std::string> unmet = {};
-
-  Status operator()(Transaction& transaction) {
-    const MapRef root = transaction.root();
-    if (call) {
-      auto before = recall(root, *call);
-      if (!before) return before;
-      is_repeated = before->has_value();
-      if (is_repeated) {
-        done = std::move(**before);
-        return {};
-      }
-    }
-    if (conditions) {
-      auto judged = Reading().first_unmet(root, *conditions);
-      if (judged) unmet = *judged;
-      if (!judged || unmet) return judged;
-    }
-    const Dot first = root.next_dot();
-    if (auto applied = apply_operations(transaction, operations, done.results); !applied)
-      return applied;
-    if (!call || root.next_dot() == first) return {};
-    return remember(root, *call, done.results, static_cast<std::int64_t>(time_now().wall_millis));
-  }
-};
 
 // The last step of an author back, or again.
 Result<json> step(Runtime& runtime, JsonFields& fields, bool is_redo) {
@@ -328,7 +294,7 @@ Result<json> answer_apply(Runtime& runtime, JsonFields& fields) {
   const std::string space = open_space_of(runtime, fields);
   GuardedWrite write{fields.any("ops")};
   if (fields.has("if")) write.conditions = &fields.array("if");
-  if (fields.has("once")) write.call = call_of(fields);
+  if (fields.has("once")) write.call = fields.take(call_of(fields.any("once")));
   const CausalToken after = after_of(fields, space);
   const bool defaults = fields.boolean("defaults");
   const CommitFields about = commit_fields(fields);

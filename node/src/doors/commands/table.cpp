@@ -61,7 +61,6 @@ std::vector<Command> make_table() {
       {"watch", {space, path, optional("values", "boolean", true)}, "", answer_watch},
       {"hold_files", {}, "name, cluster, version, directory, files, ephemeral", answer_hold_files},
 
-      {"hello", {}, "protocol, version, name, pid, time_ms", plain<answer_hello>},
       {"status",
        {},
        "name, cluster, version, pid, listen, directory, metrics, set_aside_store, storage_error, "
@@ -71,6 +70,7 @@ std::vector<Command> make_table() {
       {"traffic", {}, "a count of each kind", plain<answer_traffic>},
       {"metrics", {}, "text", plain<answer_metrics>},
       {"health", {}, "healthy, reasons, remarks", plain<answer_health>},
+      {"hello", {}, "protocol, version, name, pid, time_ms", plain<answer_hello>},
       {"commands", {}, "commands", answer_commands},
       {"stop", {}, "", plain<answer_stop>},
       {"link", {{"peer", "text"}, {"up", "boolean"}}, "", plain<answer_link>},

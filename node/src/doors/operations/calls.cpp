@@ -26,9 +26,12 @@ void recall_results(const MapView& mirror, OperationResults& results) {
   }
 }
 
-Status remember_results(MapRef mirror, const OperationResults& results) {
+Status remember_results(MapRef calls, const std::string& client, const OperationResults& results) {
+  if (calls.contains(client, Type::map)) {
+    if (auto removed = calls.remove(client, Type::map); !removed) return removed;
+  }
   for (std::size_t i = 0; i < results.size(); ++i) {
-    MapRef map = mirror;
+    MapRef map = calls.map(client);
     for (const Step& step : results[i].source.steps()) {
       map = map.map(step.key.contents());
       if (step.type != Type::map) break;
@@ -65,13 +68,13 @@ Status forget_old_clients(MapRef calls, std::int64_t now_ms) {
 
 }  // namespace
 
-Call call_of(JsonFields& fields) {
-  JsonFields parts(fields.any("once"), "once");
+Result<Call> call_of(const nlohmann::json& once) {
+  JsonFields parts(once, "once");
   Call call{parts.string("client"), parts.integer("number")};
   if (call.client.empty() || call.client.size() > client_bytes_max) {
     parts.fail(make_error(ErrorCode::invalid_argument, "once: \"client\" must have 1 to 64 bytes"));
   }
-  if (auto taken = parts.finish(); !taken) fields.fail(taken.error());
+  if (auto taken = parts.finish(); !taken) return taken.error();
   return call;
 }
 
@@ -98,8 +101,7 @@ Result<std::optional<DoneCall>> recall(const MapView& root, const Call& call) {
 Status remember(MapRef root, const Call& call, const OperationResults& results,
                 std::int64_t now_ms) {
   MapRef calls = root.map(calls_map);
-  if (auto removed = calls.remove(call.client, Type::map); !removed) return removed;
-  if (auto kept = remember_results(calls.map(call.client), results); !kept) return kept;
+  if (auto kept = remember_results(calls, call.client, results); !kept) return kept;
   std::string bytes;
   Writer out(bytes);
   out.zigzag(call.number);

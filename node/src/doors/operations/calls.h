@@ -25,7 +25,7 @@ struct Call {
   std::int64_t number = 0;
 };
 // The field "once".
-Call call_of(JsonFields& fields);
+Result<Call> call_of(const nlohmann::json& once);
 
 struct DoneCall {
   Dot event;

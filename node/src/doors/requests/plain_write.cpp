@@ -146,6 +146,7 @@ bool read_plain_write(std::string_view line, PlainWrite& write) {
   write.author.clear();
   write.note.clear();
   write.id = nullptr;
+  write.once = nullptr;
   std::string command;
   bool has_operations = false;
   PlainReader reader(line);
@@ -153,6 +154,7 @@ bool read_plain_write(std::string_view line, PlainWrite& write) {
     if (name == "command") return reader.string(command) && command == "apply";
     if (name == "space") return reader.string(write.space);
     if (name == "id") return reader.value(write.id);
+    if (name == "once") return reader.value(write.once) && write.once.is_object();
     if (name == "author") return reader.string(write.author);
     if (name == "note") return reader.string(write.note);
     if (name != "ops") return false;

@@ -14,6 +14,7 @@ struct PlainWrite {  // NOLINT(bugprone-exception-escape): making a null throws 
   std::string note;
   nlohmann::json operations;
   nlohmann::json id;
+  nlohmann::json once;  // null where there is none
 };
 
 // Its fields are as parse_json() reads them. False for other requests, for large or deep ones, and
