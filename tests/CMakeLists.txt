@@ -29,6 +29,15 @@ if(TARGET PkgConfig::rdkafka)
   rejoin_tests(kafka rejoin::node nlohmann_json::nlohmann_json PkgConfig::rdkafka)
 endif()
 
+# `rejoin sim plan` against two real nodes, in real time.
+find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+add_test(NAME plan.real_nodes_have_the_simulated_delays_and_bytes
+         COMMAND ${Python3_EXECUTABLE} ${rejoin_SOURCE_DIR}/scripts/bench-plan
+                 ${rejoin_SOURCE_DIR}/simulation/scenarios/edge_link --seconds 36
+                 --program $<TARGET_FILE:rejoin_cli>)
+set_tests_properties(plan.real_nodes_have_the_simulated_delays_and_bytes
+                     PROPERTIES TIMEOUT 300 LABELS plan SKIP_RETURN_CODE 77)
+
 add_subdirectory(fuzz)
 add_subdirectory(package)
 add_subdirectory(mutants)
