@@ -29,11 +29,12 @@ if(TARGET PkgConfig::rdkafka)
   rejoin_tests(kafka rejoin::node nlohmann_json::nlohmann_json PkgConfig::rdkafka)
 endif()
 
-# `rejoin sim plan` against two real nodes, in real time.
+# `rejoin sim plan` against two real nodes, in real time. The delay is long beside what a busy
+# machine adds to it.
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 add_test(NAME plan.real_nodes_have_the_simulated_delays_and_bytes
          COMMAND ${Python3_EXECUTABLE} ${rejoin_SOURCE_DIR}/scripts/bench-plan
-                 ${rejoin_SOURCE_DIR}/simulation/scenarios/edge_link --seconds 36
+                 ${rejoin_SOURCE_DIR}/simulation/scenarios/edge_link --seconds 36 --delay-ms 150
                  --program $<TARGET_FILE:rejoin_cli>)
 set_tests_properties(plan.real_nodes_have_the_simulated_delays_and_bytes
                      PROPERTIES TIMEOUT 300 LABELS plan SKIP_RETURN_CODE 77)
