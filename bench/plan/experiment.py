@@ -39,5 +39,5 @@ class Commit:
 class Figures:
     delays: dict[str, list[float]]  # by way, in seconds: the PERCENTILES
     ip_bytes: dict[str, int]  # by way
-    header_bytes: dict[str, int]  # among those, of TCP and IP
+    overhead: dict[str, int]  # among those: headers, and what TCP repeats
     agreed_after: float | None  # the end of the cut

@@ -70,7 +70,8 @@ class Direction:
         self.cut = cut or (0, 0)
         self.leaves, self.room = -1.0, 0  # the opportunity that is being filled
         self.under_way: deque[tuple[float, bytes]] = deque()
-        self.ip_bytes = self.header_bytes = 0
+        self.ip_bytes = self.overhead = 0
+        self.streams: dict[int, tuple[int, int]] = {}  # by ports: first sequence, bytes since
 
     def is_cut(self, now: float) -> bool:
         return self.cut[0] <= now < self.cut[1]
@@ -81,10 +82,18 @@ class Direction:
                 if packet[0] >> 4 == 4 and not self.is_cut(now):  # IPv6 looks for routers
                     self.enqueue(packet, now)
 
-    def enqueue(self, packet: bytes, now: float) -> None:
-        tcp_at = 4 * (packet[0] & 15)
-        self.header_bytes += tcp_at + 4 * (packet[tcp_at + 12] >> 4)
+    def count(self, packet: bytes) -> None:
+        segment = packet[4 * (packet[0] & 15) :]
+        ports, sequence = struct.unpack_from("!II", segment)
+        payload = len(segment) - 4 * (segment[12] >> 4)
+        first, sent = self.streams.get(ports, (sequence, 0))
+        end = max(sent, (sequence + payload - first) % 2**32)
+        self.streams[ports] = first, end
         self.ip_bytes += len(packet)
+        self.overhead += len(packet) - min(payload, end - sent)
+
+    def enqueue(self, packet: bytes, now: float) -> None:
+        self.count(packet)
         while self.leaves < now:
             self.leaves, self.room = next(self.opportunities), OPPORTUNITY_BYTES
         self.room -= len(packet)

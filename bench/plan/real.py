@@ -62,7 +62,7 @@ def figures_of(
         _, end = experiment.cut
         agreed_after = max([0.0] + [shown - end for written, shown in all_turns if written < end])
     ip_bytes = {way: link[way].ip_bytes for way in WAYS}
-    return Figures(delays, ip_bytes, {way: link[way].header_bytes for way in WAYS}, agreed_after)
+    return Figures(delays, ip_bytes, {way: link[way].overhead for way in WAYS}, agreed_after)
 
 
 def replay(experiment: Experiment, commits: list[Commit], folder: Path) -> Figures:

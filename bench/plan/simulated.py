@@ -77,7 +77,7 @@ def simulate(experiment: Experiment, folder: Path) -> tuple[list[Commit], Figure
     commits = [Commit(float(at), node) for at, node in lines]
     tables = json.loads(written_by("plan", "--json"))["tables"]
     pairs = {row["from"]: row for row in tables["delays_by_pair"]}
-    delays, ip_bytes, headers = {}, {}, {}
+    delays, ip_bytes, overhead = {}, {}, {}
     for way, (writer, _) in WAYS.items():
         turns = sum(commit.node == writer for commit in commits)
         if turns == 0:
@@ -89,6 +89,6 @@ def simulate(experiment: Experiment, folder: Path) -> tuple[list[Commit], Figure
             row["bytes"] for row in tables["bytes_by_link"] if row["from"] == writer
         )
         kinds = {row["kind"]: row for row in tables["bytes_by_kind"] if row["from"] == writer}
-        headers[way] = kinds["tcp_ip"]["bytes"]
+        overhead[way] = kinds["tcp_ip"]["bytes"]
     agreed_after = tables["cuts"][0]["took_s"] if experiment.cut else None
-    return commits, Figures(delays, ip_bytes, headers, agreed_after)
+    return commits, Figures(delays, ip_bytes, overhead, agreed_after)
