@@ -34,7 +34,8 @@ endif()
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 add_test(NAME plan.real_nodes_have_the_simulated_delays_and_bytes
          COMMAND ${Python3_EXECUTABLE} ${rejoin_SOURCE_DIR}/scripts/bench-plan
-                 ${rejoin_SOURCE_DIR}/simulation/scenarios/edge_link --seconds 36 --delay-ms 150
+                 ${rejoin_SOURCE_DIR}/simulation/scenarios/edge_link
+                 --seconds 34 --delay-ms 200 --every-ms 2000
                  --program $<TARGET_FILE:rejoin_cli>)
 set_tests_properties(plan.real_nodes_have_the_simulated_delays_and_bytes
                      PROPERTIES TIMEOUT 300 LABELS plan SKIP_RETURN_CODE 77)
