@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "measure/histogram.h"
+#include "rejoin/simulation/link_trace.h"
 
 namespace rejoin::simulation {
 namespace plan_test {
@@ -91,6 +92,17 @@ TEST(Plan, all_links_of_a_place_wait_for_its_one_radio) {
   EXPECT_GT(first, 0.2);
   EXPECT_NEAR(second - 0.1, 2 * (first - 0.1), 0.05);
   EXPECT_TRUE(way(tables, "shop1", "shop2").is_null());
+}
+
+TEST(Plan, a_gap_in_one_direction_holds_up_the_other) {
+  Scenario scenario = shops("kept_at = 'cloud'");
+  scenario.deployment->agents[0].every = 1s;
+  EXPECT_LT(way(tables_of(scenario), "shop1", "eu").at("p99_s"), 0.2);
+  std::string lines;  // nothing for 3 s of 30
+  for (int ms = 3'000; ms <= 30'000; ms += 5) lines += std::to_string(ms) + '\n';
+  scenario.deployment->providers["near"].down = {
+      "gaps", std::make_shared<LinkTrace>(LinkTrace::parse(lines, "gaps").value())};
+  EXPECT_GT(way(tables_of(scenario), "shop1", "eu").at("p99_s"), 1);
 }
 
 TEST(Plan, nodes_behind_one_radio_talk_without_it_and_pay_together) {
