@@ -97,6 +97,17 @@ TEST(Deployment, recorded_sessions_reach_their_keepers_through_faults) {
   }
 }
 
+TEST(Deployment, nodes_that_start_together_settle_as_one_cluster) {
+  Scenario scenario =
+      Scenario::from_toml("nodes = 12\nduration = '70m'\nworkload.clients = 0").value().deployed();
+  for (const Topology topology : {Topology::star, Topology::line, Topology::overlay}) {
+    scenario.topology = topology;
+    for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+      EXPECT_EQ(run(scenario, {.seed = seed}).failure, "") << seed;
+    }
+  }
+}
+
 TEST(Deployment, the_limit_of_steps_tells_idle_talk_from_a_storm) {
   Scenario scenario = Scenario::from_toml(R"(
     duration = "1h"

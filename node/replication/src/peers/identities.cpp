@@ -60,6 +60,10 @@ bool Identities::meet(const Peer& peer, const transport::Introduction& theirs) {
                "'; correct the address at which they met");
     return false;
   }
+  // It may have answered a hello from before this node followed another. Left at that, each of the
+  // two would settle with a number of its own, and they would refuse each other for ever.
+  const std::uint64_t own = options().badge->cluster;
+  if (own != 0 && theirs.cluster != 0 && theirs.cluster != own) peers_[peer].introduced = false;
   look_for_copies(peer, theirs);
   // Either of the two, as its turn comes.
   const State& state = peers_[peer];
