@@ -205,14 +205,15 @@ TEST(Plan, a_wrong_clock_wins_only_against_a_write_that_did_not_see_it) {
 }
 
 TEST(Plan, each_kind_of_goal_is_met_or_fails_the_run_and_says_by_how_much) {
-  const std::string faults = fault("partition", "2m", "4m") + fault("disk_loss", "4m", "1s");
+  const std::string before =
+      fault("partition", "2m", "4m") + fault("disk_loss", "4m", "1s") + "[[goal]]\n";
   for (const auto& [met, missed] : std::map<std::string, std::string>{
            {"visible_within = '9s'\nwhile_connected = true", "visible_within = '9s'\nshare = 0.8"},
            {"bytes_a_day = '1 GB'", "bytes_a_day = '1MB'\nat = 'shop'"},
            {"agree_within = '1m'", "agree_within = '100ms'"},
            {"lost_commits = 100", "lost_commits = 0"}}) {
-    EXPECT_EQ(run(shops(faults + "[[goal]]\n" + met), {.seed = 1}).failure, "");
-    const RunResult result = run(shops(faults + "[[goal]]\n" + missed), {.seed = 1});
+    EXPECT_EQ(run(shops(before + met), {.seed = 1}).failure, "");
+    const RunResult result = run(shops(before + missed), {.seed = 1});
     EXPECT_EQ(result.promise, Promise::goal) << missed;
     EXPECT_THAT(result.failure, HasSubstr(" too much"));
   }

@@ -121,6 +121,7 @@ std::string conclusion(const Study& study, const Histogram& times) {
 
 Result<Report> compare(const std::vector<Scenario>& scenarios, const PlanOptions& options) {
   std::vector<Scenario> all;
+  all.reserve(scenarios.size());
   for (const Scenario& scenario : scenarios) all.push_back(scenario.deployed());
   if (all.size() == 1) all = with_each_provider(all[0]);
   if (all.size() < 2) {

@@ -66,8 +66,8 @@ std::string direction_text(const LinkTrace* recording, std::uint64_t bandwidth) 
     if (gap > std::chrono::seconds(1)) in_gaps += gap;
   }
   const auto bytes = static_cast<double>(recording->opportunities() * LinkTrace::opportunity_bytes);
-  const std::string text = size_text(bytes * std::chrono::seconds(1) / recording->period()) +
-                           "/s with gaps of up to " + time_text(recording->longest(1));
+  std::string text = size_text(bytes * std::chrono::seconds(1) / recording->period()) +
+                     "/s with gaps of up to " + time_text(recording->longest(1));
   if (in_gaps == Duration(0)) return text;
   return text + " (" + share_text(1.0 * in_gaps / recording->period()) +
          " of the time in gaps over 1 s)";

@@ -6,15 +6,14 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
 #include <filesystem>
 
 namespace rejoin::simulation {
 
 Status check_writable(const std::string& path) {
   const auto refused = [&](int reason) -> Status {
-    return make_error(ErrorCode::io, std::string("cannot be written: ") + std::strerror(reason),
-                      path);
+    return make_error(ErrorCode::io,
+                      "cannot be written: " + std::generic_category().message(reason), path);
   };
   if (path.empty()) return {};
   std::error_code ignored;

@@ -14,7 +14,7 @@ namespace rejoin::simulation {
 
 // Where a scenario's recordings are looked for, the nearest first.
 inline std::vector<std::filesystem::path> recording_folders(const std::string& scenario_file) {
-  const char* data = std::getenv("REJOIN_DATA");
+  const char* data = std::getenv("REJOIN_DATA");  // NOLINT(concurrency-mt-unsafe): nobody sets it
   std::vector<std::filesystem::path> folders{
       std::filesystem::path(scenario_file).parent_path(),
       std::filesystem::path(data != nullptr ? data : "../shared/data")};
