@@ -7,7 +7,9 @@ from functools import lru_cache
 from itertools import groupby
 from typing import Any, TypeAlias
 
+from langgraph.channels.delta import DeltaChannel
 from langgraph.checkpoint.base import CheckpointTuple
+from langgraph.constants import START
 from langgraph.pregel import Pregel
 from langgraph.pregel._checkpoint import channels_from_checkpoint, empty_checkpoint
 
@@ -78,7 +80,7 @@ class Ancestry:
             # given counts twice, although LangGraph has one id for it.
             result = [(write.channel, join(write.value, parent.known.values)) for write in writes]
             origin: object = result
-            if step.metadata.get("source") != "loop":
+            if step.metadata.get("source") != "loop" or self._began_anew(step, channel):
                 origin = step.id
             elif task == COMMAND_TASK or not writes[0].task_path:
                 origin = writes[0].writer
@@ -94,6 +96,13 @@ class Ancestry:
     def load(self, at: str) -> CheckpointTuple:
         record, entries, _, known = self._find(at)
         return self._saver._reader.tuple_of(self._thread, record, entries, known.values)
+
+    def _began_anew(self, step: Record, channel: str) -> bool:
+        """With `durability="exit"` and a new input, which drops the tasks of the parent."""
+        if isinstance(self._graph.channels[channel], DeltaChannel):
+            return False  # it consists of what is stored at the parent
+        before = self.records[step.parents[0]].metadata.get("step", -1)
+        return step.metadata.get("step", -1) > before + 1 and self.changes(step, START)
 
     def _channels(self, at: str | None) -> Mapping[str, Channel]:
         if at is None:
