@@ -1,14 +1,25 @@
 # What all targets share: language level, warnings, sanitizers, and the functions that declare them.
 include(RejoinUnits)
+set(REJOIN_COMPONENTS "" CACHE STRING
+    "The libraries to build, with those below them: crdt, transport, replication, node, simulation; empty: all")
+if(NOT DEFINED REJOIN_SHARED)
+  set(REJOIN_SHARED ${BUILD_SHARED_LIBS})
+endif()
 # As a part of another project (FetchContent, add_subdirectory) it is the libraries alone.
-option(REJOIN_BUILD_PROGRAM "Build the command line, rejoin" ${PROJECT_IS_TOP_LEVEL})
-option(REJOIN_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
+set(rejoin_is_whole OFF)
+if(PROJECT_IS_TOP_LEVEL AND NOT REJOIN_COMPONENTS)
+  set(rejoin_is_whole ON)
+endif()
+option(REJOIN_BUILD_PROGRAM "Build the command line, rejoin" ${rejoin_is_whole})
+option(REJOIN_BUILD_TESTS "Build the tests" ${rejoin_is_whole})
 option(REJOIN_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
-option(REJOIN_BUILD_BENCH "Build the benchmarks" OFF)
-option(REJOIN_BUILD_FUZZERS "Build the tests' fuzz targets for libFuzzer too, and all so that it sees them (clang)" OFF)
-option(REJOIN_MUTANTS "Build the bugs of simulation/mutants.toml in, for scripts/mutants alone" OFF)
-set(REJOIN_SANITIZE "" CACHE STRING "Sanitizers to build with: address;undefined, or thread")
-set(REJOIN_TUNE "" CACHE STRING "For scripts/build-tuned alone: learn, or use")
+if(PROJECT_IS_TOP_LEVEL)
+  option(REJOIN_BUILD_BENCH "Build the benchmarks" OFF)
+  option(REJOIN_BUILD_FUZZERS "Build the tests' fuzz targets for libFuzzer too, and all so that it sees them (clang)" OFF)
+  option(REJOIN_MUTANTS "Build the bugs of simulation/mutants.toml in, for scripts/mutants alone" OFF)
+  set(REJOIN_SANITIZE "" CACHE STRING "Sanitizers to build with: address;undefined, or thread")
+  set(REJOIN_TUNE "" CACHE STRING "For scripts/build-tuned alone: learn, or use")
+endif()
 # Seconds after which a test counts as hanging.
 set(REJOIN_TEST_DEADLINE 600)
 if(REJOIN_SANITIZE)
@@ -20,16 +31,17 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${rejoin_BINARY_DIR}/bin)
-set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-if(NOT CMAKE_BUILD_TYPE)
-  set(CMAKE_BUILD_TYPE Release)
-endif()
-
-# Paths relative to the build folder let two checkouts share what ccache holds.
-find_program(CCACHE ccache)
-if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${rejoin_SOURCE_DIR}
-                                  CCACHE_NOHASHDIR=1 ${CCACHE})
+if(PROJECT_IS_TOP_LEVEL)
+  set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+  if(NOT CMAKE_BUILD_TYPE)
+    set(CMAKE_BUILD_TYPE Release)
+  endif()
+  # Paths relative to the build folder let two checkouts share what ccache holds.
+  find_program(CCACHE ccache)
+  if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${rejoin_SOURCE_DIR}
+                                    CCACHE_NOHASHDIR=1 ${CCACHE})
+  endif()
 endif()
 
 # Compiles our own code with warnings as errors, and under the sanitizers that were asked for.
@@ -84,7 +96,19 @@ function(rejoin_library component)
     file(CONFIGURE OUTPUT ${sources} CONTENT "")
   endif()
   rejoin_units(units 110000 ${sources})
-  add_library(rejoin_${component} STATIC ${units})
+  if(REJOIN_SHARED)
+    add_library(rejoin_${component} SHARED ${units})
+    # Without DEFINE_SYMBOL the objects are those of the static library.
+    set_target_properties(
+      rejoin_${component} PROPERTIES DEFINE_SYMBOL "" VERSION ${PROJECT_VERSION}
+                                     SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+    set_property(TARGET rejoin_${component} APPEND PROPERTY INSTALL_RPATH $ORIGIN)
+  else()
+    add_library(rejoin_${component} STATIC ${units})
+    if(NOT PROJECT_IS_TOP_LEVEL AND NOT REJOIN_INSTALL)  # built when something links it
+      set_target_properties(rejoin_${component} PROPERTIES EXCLUDE_FROM_ALL ON)
+    endif()
+  endif()
   add_library(rejoin::${component} ALIAS rejoin_${component})
   target_include_directories(
     rejoin_${component} PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>

@@ -1,4 +1,4 @@
-# `cmake --install`: libraries, public headers, and the CMake package that finds them.
+# `cmake --install`: libraries, public headers, and what CMake and pkg-config find them by.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 set(rejoin_package_folder ${CMAKE_INSTALL_LIBDIR}/cmake/rejoin)
@@ -6,10 +6,17 @@ set(rejoin_package_folder ${CMAKE_INSTALL_LIBDIR}/cmake/rejoin)
 # One export a component, so that who needs rejoin::crdt alone need not have the rest's dependencies.
 function(rejoin_install_library component)
   if(NOT REJOIN_INSTALL)
+    if(REJOIN_SHARED)  # the programs that the parent installs do not run without it
+      install(TARGETS rejoin_${component} LIBRARY NAMELINK_SKIP)
+    endif()
     return()
   endif()
   set_target_properties(rejoin_${component} PROPERTIES EXPORT_NAME ${component})
-  install(TARGETS rejoin_${component} EXPORT rejoin-${component} ARCHIVE COMPONENT development)
+  install(TARGETS rejoin_${component} EXPORT rejoin-${component} ARCHIVE COMPONENT development
+          LIBRARY COMPONENT development)
+  if(REJOIN_SHARED AND REJOIN_BUILD_PROGRAM)
+    install(TARGETS rejoin_${component} LIBRARY COMPONENT program NAMELINK_SKIP)
+  endif()
   install(
     EXPORT rejoin-${component}
     NAMESPACE rejoin::
@@ -24,6 +31,26 @@ function(rejoin_install_library component)
   endif()
 endfunction()
 
+# rejoin-crdt.pc and so on, and rejoin.pc for the node. They hold wherever the prefix is moved.
+function(rejoin_install_pkg_config)
+  set(folder ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig)
+  file(RELATIVE_PATH headers ${folder} ${CMAKE_INSTALL_FULL_INCLUDEDIR})
+  set(requires nlohmann_json)
+  foreach(component IN LISTS rejoin_components)
+    if(NOT REJOIN_SHARED)
+      string(APPEND requires " ${rejoin_${component}_modules}")
+    endif()
+    set(file ${rejoin_BINARY_DIR}/rejoin-${component}.pc)
+    configure_file(${rejoin_SOURCE_DIR}/cmake/rejoin.pc.in ${file} @ONLY)
+    install(FILES ${file} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
+    if(component STREQUAL "node")
+      install(FILES ${file} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig RENAME rejoin.pc
+              COMPONENT development)
+    endif()
+    set(requires rejoin-${component})
+  endforeach()
+endfunction()
+
 function(rejoin_install_package)
   if(NOT REJOIN_INSTALL)
     return()
@@ -35,6 +62,8 @@ function(rejoin_install_package)
                                    COMPATIBILITY SameMinorVersion)
   install(
     FILES ${rejoin_BINARY_DIR}/rejoinConfig.cmake ${rejoin_BINARY_DIR}/rejoinConfigVersion.cmake
+          ${rejoin_SOURCE_DIR}/cmake/RejoinComponents.cmake
     DESTINATION ${rejoin_package_folder}
     COMPONENT development)
+  rejoin_install_pkg_config()
 endfunction()

@@ -33,7 +33,7 @@ add_executable(rejoin_cli ${command_units} ${CMAKE_CURRENT_BINARY_DIR}/story_htm
 set_target_properties(rejoin_cli PROPERTIES OUTPUT_NAME rejoin)
 target_include_directories(rejoin_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src)
 target_compile_definitions(rejoin_cli PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
-target_link_libraries(rejoin_cli PRIVATE rejoin_demo rejoin_page rejoin::node rejoin::simulation CLI11::CLI11 PkgConfig::systemd PkgConfig::ncursesw PkgConfig::utf8proc
+target_link_libraries(rejoin_cli PRIVATE rejoin_demo rejoin_page rejoin::node rejoin::simulation CLI11::CLI11 PkgConfig::ncursesw PkgConfig::utf8proc
                                          nlohmann_json::nlohmann_json Threads::Threads)
 rejoin_compile_options(rejoin_cli)
 if(TARGET PkgConfig::rdkafka)
@@ -41,5 +41,9 @@ if(TARGET PkgConfig::rdkafka)
   target_link_libraries(rejoin_cli PRIVATE PkgConfig::rdkafka)
 else()
   target_sources(rejoin_cli PRIVATE src/kafka/no_publisher.cpp)
+endif()
+if(REJOIN_SHARED)
+  file(RELATIVE_PATH libraries ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
+  set_property(TARGET rejoin_cli APPEND PROPERTY INSTALL_RPATH $ORIGIN/${libraries})
 endif()
 install(TARGETS rejoin_cli COMPONENT program)

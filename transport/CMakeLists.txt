@@ -11,6 +11,8 @@ target_sources(rejoin_transport PRIVATE ${schema_sources} ${schema_headers})
 target_include_directories(rejoin_transport SYSTEM PRIVATE ${CAPNPC_OUTPUT_DIR})
 
 # For those who look at messages below the codec: tests. The code itself is in rejoin_transport.
-add_library(rejoin_schema INTERFACE)
-target_include_directories(rejoin_schema SYSTEM INTERFACE ${CAPNPC_OUTPUT_DIR})
-target_link_libraries(rejoin_schema INTERFACE rejoin::transport CapnProto::capnp)
+if(REJOIN_BUILD_TESTS OR REJOIN_BUILD_BENCH)
+  add_library(rejoin_schema INTERFACE)
+  target_include_directories(rejoin_schema SYSTEM INTERFACE ${CAPNPC_OUTPUT_DIR})
+  target_link_libraries(rejoin_schema INTERFACE rejoin::transport CapnProto::capnp)
+endif()

@@ -28,6 +28,8 @@ int fail(const Error& error);
 
 void add_node_command(CLI::App& app, int& exit_code);
 void add_keys_command(CLI::App& app, int& exit_code);
+void add_access_command(CLI::App& app, int& exit_code);
+void add_console_command(CLI::App& app, int& exit_code);
 void add_status_command(CLI::App& app, int& exit_code);
 void add_members_command(CLI::App& app, int& exit_code);
 void add_best_node_command(CLI::App& app, int& exit_code);

@@ -37,6 +37,12 @@ void add_demo_command(CLI::App& app, int& exit_code) {
                    "Spread the play over at least this time, so that one can watch")
       ->capture_default_str()
       ->check(CLI::Range(0.0, 3600.0));
+  CLI::Option* console = command->add_flag(
+      "--console", options->console,
+      "Then play a cut in which writes lose against others, open the console in a\n"
+      "browser, and leave the nodes running until Ctrl-C");
+  command->add_flag("--print", options->print_link, "Print the console's link, and open no browser")
+      ->needs(console);
   command->footer(
       "The last line is \"converged: 3 nodes, S sessions, T turns, hash H\" and the exit code 0 "
       "when\n"
@@ -45,6 +51,7 @@ void add_demo_command(CLI::App& app, int& exit_code) {
       "the same state again; otherwise it says what differs, and the exit code is 1.\n\n"
       "Examples:\n"
       "  rejoin demo\n"
+      "  rejoin demo --console\n"
       "  rejoin demo --input trajectories.jsonl.gz --report demo.html\n"
       "  rejoin demo --keep /tmp/demo && rejoin audit verify /tmp/demo/tokyo/store");
   command->callback([options, &exit_code] {

@@ -42,6 +42,7 @@ int run(int argc, char** argv) {
       "watch\n"
       "  rejoin health --config node.toml    whether all is well, for supervisors\n"
       "  rejoin top --config node.toml       the same as it goes, with rates\n"
+      "  rejoin console --config node.toml   sessions, history and the cluster in a browser\n"
       "  rejoin members --config node.toml   who belongs to its cluster, and who is alive\n"
       "  rejoin backup --config node.toml F  all that it keeps, for `rejoin restore`\n"
       "  rejoin sim FILE --seed 7            run a scenario in the simulator\n"
@@ -51,6 +52,8 @@ int run(int argc, char** argv) {
   int exit_code = exit_done;
   add_node_command(app, exit_code);
   add_keys_command(app, exit_code);
+  add_access_command(app, exit_code);
+  add_console_command(app, exit_code);
   add_status_command(app, exit_code);
   add_members_command(app, exit_code);
   add_best_node_command(app, exit_code);

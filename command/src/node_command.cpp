@@ -1,8 +1,10 @@
 // `rejoin node`: runs a node until it is told to stop.
 #include <fcntl.h>
+#include <malloc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -17,6 +19,8 @@
 
 #include "command.h"
 #include "log_files.h"
+#include "rejoin/node/certificate.h"
+#include "rejoin/node/downgrade.h"
 #include "rejoin/node/key_file.h"
 #include "rejoin/node/node.h"
 #include "service_manager.h"
@@ -88,10 +92,17 @@ Status stop_when_unlocked(const std::string& file) {
   return {};
 }
 
+// What one thread frees serves all, and large blocks go back to the system at once.
+void make_malloc_frugal() {
+  ::mallopt(M_ARENA_MAX, 1);
+  ::mallopt(M_MMAP_THRESHOLD, 128 << 10);
+}
+
 int run_node(const std::string& config, const std::string& lock_file) {
   auto options = node::NodeOptions::from_toml_file(config);
   if (!options) return fail(options.error());
 
+  if (options->memory_max > 0) make_malloc_frugal();
   const LogFiles logs;
   NodeSignals signals;
   if (!lock_file.empty()) {
@@ -127,6 +138,11 @@ int check_config(const std::string& config) {
     const auto keys = node::read_key_file(options->key_file);
     if (!keys) return fail(keys.error());
   }
+  if (const node::HttpConfig& http = options->http;
+      !http.listen.empty() && !http.key_file.empty()) {
+    const Status usable = node::check_certificate(http.certificate_file, http.key_file);
+    if (!usable) return fail(usable.error());
+  }
   std::string spaces;
   for (const node::SpaceConfig& space : options->spaces) {
     spaces += (spaces.empty() ? "" : ", ") + space.name;
@@ -136,6 +152,21 @@ int check_config(const std::string& config) {
             << ", store " << (options->directory.empty() ? "none" : options->directory)
             << ", spaces " << (spaces.empty() ? "none" : spaces) << ", peers "
             << options->peers.size() << std::endl;
+  return exit_done;
+}
+
+int downgrade_node(const std::string& config) {
+  const auto options = node::NodeOptions::from_toml_file(config);
+  if (!options) return fail(options.error());
+  const std::string& directory = options->directory;
+  struct stat store {};
+  if (::stat((directory + "/rejoin.db").c_str(), &store) == 0 && store.st_uid != ::geteuid()) {
+    return fail("the store in " + directory +
+                " is another user's, who could not read it afterwards: run this as that user");
+  }
+  if (auto done = node::downgrade_store(directory); !done) return fail(done.error());
+  std::cout << "rejoin: the store in " << directory
+            << " has format 2 now, which the first release reads" << std::endl;
   return exit_done;
 }
 
@@ -149,6 +180,11 @@ void add_node_command(CLI::App& app, int& exit_code) {
       ->type_name("FILE");
   auto check = std::make_shared<bool>(false);
   command->add_flag("--check", *check, "Only say whether the config is right; start nothing");
+  auto downgrade = std::make_shared<bool>(false);
+  command
+      ->add_flag("--downgrade", *downgrade,
+                 "Rewrite the stopped node's store for the release before; start nothing")
+      ->excludes("--check");
   auto lock_file = std::make_shared<std::string>();
   command
       ->add_option("--while-locked", *lock_file,
@@ -157,9 +193,9 @@ void add_node_command(CLI::App& app, int& exit_code) {
   command->footer(
       "Prints one line on stdout when it is ready, and its log on stderr. SIGINT, SIGTERM and the\n"
       "admin command `stop` end it cleanly: what was committed is written first. SIGHUP opens the\n"
-      "log anew, where that is a file, and reads the config again: peers, keys and log_level take\n"
-      "effect at once, and the log names what needs a restart. Under systemd it says when it is\n"
-      "ready and that it is alive (examples/rejoin.service).\n\n"
+      "log anew, where that is a file, and reads the config again: peers, keys, access rules, the\n"
+      "certificate and log_level take effect at once, and the log names what needs a restart.\n"
+      "Under systemd it says when it is ready and that it is alive (examples/rejoin.service).\n\n"
       "A config file needs little:\n"
       "  name = \"frankfurt\"\n"
       "  listen = \"tcp://127.0.0.1:7000\"\n"
@@ -174,8 +210,10 @@ void add_node_command(CLI::App& app, int& exit_code) {
       "  rejoin status --config examples/node.toml\n\n"
       "Exit codes: 0 stopped cleanly, or the config is right, 1 could not start or not write its\n"
       "last commits, or the config is wrong, 2 wrong usage.");
-  command->callback([config, check, lock_file, &exit_code] {
-    exit_code = *check ? check_config(*config) : run_node(*config, *lock_file);
+  command->callback([config, check, downgrade, lock_file, &exit_code] {
+    exit_code = *check       ? check_config(*config)
+                : *downgrade ? downgrade_node(*config)
+                             : run_node(*config, *lock_file);
   });
 }
 

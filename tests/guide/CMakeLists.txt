@@ -1,9 +1,9 @@
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 
-add_test(NAME guide.the_commands_of_docs_operating_do_what_it_says
-         COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/operating_test.py
+add_test(NAME guide.the_commands_of_docs_deploying_do_what_it_says
+         COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/deploying_test.py
                  $<TARGET_FILE:rejoin_cli>)
-set_tests_properties(guide.the_commands_of_docs_operating_do_what_it_says
+set_tests_properties(guide.the_commands_of_docs_deploying_do_what_it_says
                      PROPERTIES TIMEOUT 300 LABELS guide)
 
 set(snippets_test ${CMAKE_CURRENT_SOURCE_DIR}/snippets_test.py)

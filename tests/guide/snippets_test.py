@@ -8,6 +8,7 @@ A fenced block is taken by its language:
   toml    is a right config, or a scenario that runs. A first line `# x.toml` names its file
   admin   requests on an admin socket (->), and answers that have the same fields (<-)
   cpp     compiles, as a file where it includes anything, otherwise as the body of a function
+  bash, ts, go   are run by tests/doors/test_page.py
 A line `<!-- not run: REASON -->` before a block leaves it out.
 """
 from __future__ import annotations
@@ -30,7 +31,7 @@ ROOT = pathlib.Path(__file__).parents[2]
 PATIENCE = 60  # seconds
 LEFT_OUT_MAX = 8  # blocks
 SCENARIO_PAGES = {"simulation.md", "scenario-keys.md"}
-LANGUAGES = {"", "sh", "toml", "admin", "cpp", "cmake", "python", "text"}
+LANGUAGES = {"", "sh", "toml", "admin", "cpp", "cmake", "python", "text", "bash", "ts", "go"}
 FENCE = re.compile(r"^(?:<!-- (not run: .+) -->\n)?```(.*)\n((?s:.*?))^```$", re.MULTILINE)
 # What another node wrote may still be on its way.
 PROGRAM = """#!/bin/bash
@@ -215,9 +216,13 @@ class Guide:
         named = re.match(r"# (\S+\.toml)\n", block.text)
         file = self.folder / (named[1] if named else "snippet.toml")
         is_scenario = block.page in SCENARIO_PAGES
-        is_whole = is_scenario or re.search(r"^name *=", block.text, re.MULTILINE)
+        before_tables = f"\n{block.text}".partition("\n[")[0]
+        is_whole = is_scenario or re.search(r"^name *=", before_tables, re.MULTILINE)
         begin = "" if is_whole else 'name = "x"\n'
         file.write_text(begin + self.made_local(block.text))
+        for key in re.findall(r'^key_file = "(/.*?)"', file.read_text(), re.MULTILINE):
+            if key.startswith(f"{self.folder}/etc/"):
+                assert self.run(f"mkdir -p {os.path.dirname(key)}; rejoin keys {key}") == 0
         command = "sim run" if is_scenario else "node --check --config"
         code = self.run(f"rejoin {command} {file}")
         assert code == 0, f"the exit code is {code}"

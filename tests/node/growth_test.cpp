@@ -335,6 +335,12 @@ const Command commands[] = {
     {"status"},
     {"commands"},
     {"hello"},
+    {"whoami"},
+    {"ticket", {[](const FullNode&) { return json::object(); }}, true},
+    {"load_access",
+     [](const FullNode&) {
+       return json{{"config", "name = 'a'"}};
+     }},
     {"read",
      [](const FullNode&) {
        return json::parse(R"({"space": "s", "paths": ["/m/k3", {"path": "/l", "from": -2}]})");
@@ -396,6 +402,13 @@ const Command commands[] = {
     {"feed",
      [](const FullNode& node) {
        return json{{"space", "s"}, {"cursor", node.token()}};
+     }},
+    {"sessions", of_space},
+    {"writers", of_space},
+    {"branches", [](const FullNode&) { return at("/m/register:k3"); }},
+    {"preview_revert",
+     [](const FullNode& node) {
+       return json{{"space", "s"}, {"event", node.event()}};
      }},
     {"revert",
      [](const FullNode& node) {

@@ -5,7 +5,7 @@ add_test(
   COMMAND
     ${CMAKE_COMMAND} -D build=${CMAKE_BINARY_DIR} -D consumer=${CMAKE_CURRENT_SOURCE_DIR}/consumer -D
     scratch=${CMAKE_CURRENT_BINARY_DIR} -D generator=${CMAKE_GENERATOR} -D
-    cxx=${CMAKE_CXX_COMPILER} -D c=${CMAKE_C_COMPILER} -P
+    cxx=${CMAKE_CXX_COMPILER} -D c=${CMAKE_C_COMPILER} -D "sanitized=$<BOOL:${REJOIN_SANITIZE}>" -P
     ${CMAKE_CURRENT_SOURCE_DIR}/install_and_consume.cmake)
 set_tests_properties(package.an_out_of_tree_project_builds_against_the_installed_package
                      PROPERTIES TIMEOUT 300 LABELS package)

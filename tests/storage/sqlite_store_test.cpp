@@ -422,6 +422,12 @@ TEST(SqliteStore, copy_whose_files_lie_far_apart_opens_what_goes_together) {
   for (int i = 0; i < 100; ++i) {
     ASSERT_TRUE(store->write(one_record("s", std::string(1000, 'x'))).ok());
     ASSERT_TRUE(store->write(one_record("s", std::string(1000, 'y'))).ok());
+    // Commits are let go only as snapshots end, on a thread of their own.
+    for (auto held = store->hold(); !held.ok(); held = store->hold()) {
+      ASSERT_EQ(held.error().code, ErrorCode::busy) << held.error().to_string();
+      std::this_thread::yield();
+    }
+    store->release();
   }
   for (const auto& [name, bytes] : files_of(original.path())) write_whole(copy.file(name), bytes);
   write_whole(copy.file("rejoin.db"), snapshot);

@@ -82,11 +82,11 @@ std::string quoted(const std::string& text) {
 
 }  // namespace
 
-Result<std::unique_ptr<Cluster>> Cluster::start(const std::string& directory) {
+Result<std::unique_ptr<Cluster>> Cluster::start(const std::string& directory, bool serves_http) {
   Status outcome;
   for (int attempt = 0; attempt < attempts_at_ports; ++attempt) {
     std::unique_ptr<Cluster> cluster(new Cluster());
-    outcome = cluster->write_configurations(directory);
+    outcome = cluster->write_configurations(directory, serves_http);
     for (std::size_t i = 0; i < region_count && outcome; ++i) {
       outcome = cluster->launch(static_cast<Region>(i));
     }
@@ -104,7 +104,7 @@ Cluster::~Cluster() {
   for (std::size_t i = 0; i < region_count; ++i) kill(static_cast<Region>(i));
 }
 
-Status Cluster::write_configurations(const std::string& directory) {
+Status Cluster::write_configurations(const std::string& directory, bool serves_http) {
   std::array<PortProbe, region_count> probes;
   for (std::size_t i = 0; i < region_count; ++i) {
     if (!probes[i].open()) return system_error("no free port on 127.0.0.1");
@@ -132,6 +132,7 @@ Status Cluster::write_configurations(const std::string& directory) {
       config << region_names[peer] << " = \"tcp://127.0.0.1:" << nodes_[peer].port << "\"\n";
     }
     config << "\n[[spaces]]\nname = " << quoted(space_name) << "\nhistory = \"full\"\n";
+    if (serves_http) config << "\n[http]\nlisten = \"127.0.0.1:0\"\n";
     config.close();
     if (problem || !config) {
       return make_error(ErrorCode::io, "cannot be written to; choose another folder with --keep",
@@ -192,8 +193,12 @@ std::array<std::string, region_count> Cluster::stores() const {
   return stores;
 }
 
+std::string Cluster::admin_socket(Region region) const {
+  return nodes_[region].directory + "/admin.sock";
+}
+
 Result<node::AdminClient> Cluster::connect(Region region) const {
-  return node::AdminClient::connect(nodes_[region].directory + "/admin.sock");
+  return node::AdminClient::connect(admin_socket(region));
 }
 
 void Cluster::kill(Region region) {

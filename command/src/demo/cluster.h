@@ -22,16 +22,18 @@ inline constexpr const char* space_name = "sessions";
 class Cluster {
  public:
   // Returns when all three answer. Errors say what the process that failed wrote last.
-  static Result<std::unique_ptr<Cluster>> start(const std::string& directory);
+  static Result<std::unique_ptr<Cluster>> start(const std::string& directory,
+                                                bool serves_http = false);
   ~Cluster();
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
   std::array<std::string, region_count> stores() const;  // where each node keeps what it has
+  std::string admin_socket(Region region) const;
   Result<node::AdminClient> connect(Region region) const;
 
   void kill(Region region);       // -9
-  Status restart(Region region);  // after kill(); returns when it answers
+  Status restart(Region region);  // after kill() or stop(); returns when it answers
   // Cuts or restores a region's links to all others.
   Status set_links(Region region, bool up);
   // Asks all to end, and waits. An error names who had to be killed, or did not end well.
@@ -45,7 +47,7 @@ class Cluster {
   };
 
   Cluster() = default;
-  Status write_configurations(const std::string& directory);
+  Status write_configurations(const std::string& directory, bool serves_http);
   Status launch(Region region);
   Status await_answer(Region region);
   std::string last_words(Region region) const;

@@ -27,7 +27,9 @@
 #include "demo/report/page.h"
 #include "demo/report/story.h"
 #include "demo/report/table.h"
+#include "demo/rivals.h"
 #include "demo/verify.h"
+#include "page/browser.h"
 #include "rejoin/node/replace_file.h"
 
 namespace rejoin::demo {
@@ -443,6 +445,38 @@ Result<bool> play_and_report(const DemoOptions& options, std::vector<InputSessio
   return converged;
 }
 
+Status open_console(const Cluster& cluster, bool print_link) {
+  auto client = cluster.connect(frankfurt);
+  if (!client) return client.error();
+  const auto ticket = client->call({{"command", "ticket"}, {"name", "console"}});
+  if (!ticket) return ticket.error();
+  const std::string url = ticket->value("url", "");
+  const bool opens = !print_link && command::open_in_browser(url);
+  std::cout << (opens ? "opening " : "open in a browser: ") << url << std::endl;
+  return {};
+}
+
+// The nodes were stopped for the audit.
+Status serve_console(const DemoOptions& options, Cluster& cluster) {
+  std::cout << "\ntokyo is cut off once more, and three customers are served on both sides ..."
+            << std::endl;
+  for (std::size_t i = 0; i < region_count; ++i) {
+    if (auto ok = cluster.restart(static_cast<Region>(i)); !ok) return ok;
+  }
+  if (auto ok = await_peers(cluster); !ok) return ok;
+  if (auto ok = play_rivals(cluster); !ok) return ok;
+  if (interrupted) return interruption();
+  std::error_code problem;
+  std::cout << "healed. In the console, search for an answer, such as \"" << rival_answer
+            << "\"\nThe nodes run until Ctrl-C. A link lets in once; for another one:\n  "
+            << std::filesystem::read_symlink("/proc/self/exe", problem).string()
+            << " console --print --socket " << cluster.admin_socket(frankfurt) << "\n"
+            << std::endl;
+  if (auto ok = open_console(cluster, options.print_link); !ok) return ok;
+  while (!interrupted) std::this_thread::sleep_for(look_interval);
+  return cluster.stop();
+}
+
 }  // namespace
 
 Result<bool> run_demo(const DemoOptions& options) {
@@ -456,9 +490,13 @@ Result<bool> run_demo(const DemoOptions& options) {
   const CatchInterrupts catch_interrupts;
   const auto folder = Folder::make(options.keep);
   if (!folder) return folder.error();
-  const auto cluster = Cluster::start((*folder)->path());
+  const auto cluster = Cluster::start((*folder)->path(), options.console);
   if (!cluster) return cluster.error();
-  return play_and_report(options, *std::move(sessions), **cluster);
+  auto converged = play_and_report(options, *std::move(sessions), **cluster);
+  if (converged && options.console) {
+    if (auto ok = serve_console(options, **cluster); !ok) return ok.error();
+  }
+  return converged;
 }
 
 }  // namespace rejoin::demo

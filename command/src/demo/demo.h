@@ -12,8 +12,10 @@ struct DemoOptions {
   std::string input;             // a JSONL file; empty: the sample
   std::size_t sessions_max = 0;  // 0: all
   std::string report = "rejoin-demo.html";
-  std::string keep;    // a folder for the nodes' stores and logs; empty: a temporary one
-  double seconds = 6;  // at least so long, so that one can watch
+  std::string keep;         // a folder for the nodes' stores and logs; empty: a temporary one
+  double seconds = 6;       // at least so long, so that one can watch
+  bool console = false;     // the nodes go on afterwards, until Ctrl-C
+  bool print_link = false;  // to the console, and open no browser
 };
 
 // Plays, checks and reports on stdout. True when all nodes agreed with what was written; an error

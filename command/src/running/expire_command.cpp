@@ -1,6 +1,5 @@
 // `rejoin expire`: gives, ends or shows the expiry of one thing in a running node.
 #include <CLI/CLI.hpp>
-#include <charconv>
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -8,6 +7,7 @@
 
 #include "answer_fields.h"
 #include "command.h"
+#include "duration.h"
 #include "rejoin/node/time_text.h"
 #include "writing.h"
 
@@ -22,15 +22,7 @@ struct ExpireOptions {
 // Without its path.
 nlohmann::json expiry_operation(std::string_view after) {
   if (after == "never") return {{"op", "persist"}};
-  constexpr std::pair<std::string_view, std::int64_t> units_ms[] = {
-      {"ms", 1}, {"s", 1000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
-  std::uint32_t count = 0;
-  const auto [rest, error] = std::from_chars(after.data(), after.data() + after.size(), count);
-  for (const auto& [unit, ms] : units_ms) {
-    if (error == std::errc() && unit == std::string_view(rest, after.data() + after.size())) {
-      return {{"op", "expire"}, {"in_ms", count * ms}};
-    }
-  }
+  if (const auto time = typed_duration(after)) return {{"op", "expire"}, {"in_ms", time->count()}};
   throw CLI::ValidationError("AFTER", "must be a whole number with ms, s, m, h or d, or never");
 }
 

@@ -103,4 +103,15 @@ std::size_t NodePool::memory_bytes() const {
   return bytes;
 }
 
+std::size_t NodePool::bytes_saved() const {
+  std::size_t bytes = 0;
+  const std::lock_guard guard(unpacking_);
+  for (std::size_t i = 0; i < packed_.size(); ++i) {
+    if (chunks_[i].load() != idle) continue;
+    bytes +=
+        sizeof(Node) * chunk_size + packed_[i].nodes.plain_bytes - packed_[i].nodes.bytes.size();
+  }
+  return bytes;
+}
+
 }  // namespace rejoin

@@ -36,6 +36,7 @@ class NodePool {
   void set_loading(bool loading);
   bool is_loading() const { return loading_; }
   std::size_t memory_bytes() const;
+  std::size_t bytes_saved() const;  // by packing
 
   // ---- While nobody else uses the pool ----
 

@@ -43,6 +43,8 @@ class LocalWrites {
   void end();  // with nothing written
   std::size_t size() const;
   HybridTime time() const;  // of the open one
+  std::vector<Written> so_far();
+  bool as_first_release = false;  // of the open one (hosting.h)
   // Of the next write; waiting edits take theirs first.
   Dot next_dot() {
     settle();

@@ -13,6 +13,7 @@ namespace rejoin {
 void LocalWrites::begin(TransactionOptions options) {
   undo_.open();
   event_->clear();
+  as_first_release = false;
   event_->options = std::move(options);
   event_->first = writers_[writers_.own()].clock + 1;
   (void)savepoint();

@@ -6,6 +6,7 @@
 
 #include "core_impl.h"
 #include "rejoin/crdt/assert.h"
+#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/limits.h"
 
 namespace rejoin::node {
@@ -20,6 +21,11 @@ struct Overloaded : F... {
 };
 template <class... F>
 Overloaded(F...) -> Overloaded<F...>;
+
+bool knows(const CoreOptions& options, const transport::Body& body) {
+  if (std::holds_alternative<transport::Census>(body)) return options.takes_census;
+  return options.takes_pieces || !std::holds_alternative<transport::Piece>(body);
+}
 
 }  // namespace
 
@@ -124,6 +130,7 @@ Result<Committed> Parts::transact(SpaceReplica& space, const std::string& author
   {
     Transaction transaction = space.document.begin(
         TransactionOptions{context.clock.tick(context.now.wall_millis), author, note});
+    if (peers.has_earlier()) write_as_first_release(transaction);
     if (Status status = write(transaction); !status.ok()) {
       transaction.abort();
       return status.error();
@@ -254,6 +261,9 @@ void Parts::take(const std::string& from, transport::Message& message) {
   if (neighbours.standing(*peer) == Standing::none) return neighbours.tell_parted(*peer);
   // That it took us was lost on the way.
   if (neighbours.standing(*peer) == Standing::candidate) neighbours.become(*peer);
+  if (!knows(options, message.body)) {
+    return context.malformed(from, "", "its kind is none that this node said it takes");
+  }
   peers.heard(*peer);
   dispatch(*peer, message);
 }
@@ -310,6 +320,7 @@ void Parts::tick() {
   const Micros now = context.now.monotonic;
   clocks.watch_own();
   log.tick();
+  window.tick();
   membership.tick();
   expiry.tick();
   for (std::uint32_t slot = 0; slot < peers.all().size(); ++slot) {
@@ -326,8 +337,8 @@ void Parts::tick() {
 }
 
 Micros Parts::deadline() const {
-  Micros earliest =
-      std::min({log.deadline(), membership.deadline(), expiry.deadline(), timers.deadline()});
+  Micros earliest = std::min({log.deadline(), window.deadline(), membership.deadline(),
+                              expiry.deadline(), timers.deadline()});
   for (const Peer& peer : peers.all()) {
     const Micros of_talk = idle.is_idle(peer)
                                ? idle.deadline(peer)
@@ -421,6 +432,10 @@ void Core::checkpoint(const std::string& space, bool whole) {
   SpaceReplica* replica = impl_->spaces.find(space);
   if (replica && replica->durable) impl_->log.checkpoint(*replica, whole);
 }
+
+void Core::sync_now() { impl_->window.end(); }
+
+void Core::set_room(std::size_t bytes) { impl_->room.set(bytes); }
 
 std::size_t Core::pack_idle() { return impl_->idle_memory.free_some(); }
 

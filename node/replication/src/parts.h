@@ -40,7 +40,9 @@
 #include "space/idle_memory.h"
 #include "space/log.h"
 #include "space/own_ids.h"
+#include "space/room.h"
 #include "space/spaces.h"
+#include "space/sync_window.h"
 #include "timers.h"
 #include "transfers/sources.h"
 #include "transfers/transfers.h"
@@ -55,6 +57,8 @@ struct Parts {
   Changes changes;
   Spaces spaces;
   Log log;
+  SyncWindow window{*this, context};
+  Room room{*this, context};
   IdleMemory idle_memory{*this, context};
   OwnIds own_ids;
   Peers peers;

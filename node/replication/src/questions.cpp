@@ -80,6 +80,7 @@ SpaceStatus Core::status(const std::string& space, Now now) const {
       there.applied = holding->applied();
       there.durable = holding->durable();
       there.carries = !holding->lacks();
+      there.replica = holding->writes_as();
     }
     const auto clock = std::ranges::find(clocks, peer.name, &ClockFlaw::node);
     there.trouble = clock != clocks.end() ? clock->what : impl_->identities.trouble_with(peer, now);
@@ -200,6 +201,16 @@ std::vector<ClockFlaw> Core::wrong_clocks(Now now) const { return impl_->clocks.
 std::vector<std::string> Core::repaired_clocks(Now now) const {
   return impl_->clocks.repaired(now);
 }
+
+std::vector<std::string> Core::earlier_peers() const {
+  std::vector<std::string> names;
+  for (const Peer& peer : impl_->peers.all()) {
+    if (impl_->peers.is_earlier(peer)) names.push_back(peer.name);
+  }
+  return names;
+}
+
+std::map<std::string, std::size_t> Core::room_wanted() const { return impl_->room.wanted(); }
 
 // ---- For tests ----
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "doors/doors.h"
 #include "doors/requests/named_path.h"
 #include "history/queries.h"
 #include "monitoring/metrics.h"
@@ -313,7 +314,7 @@ Status Node::connect(const std::string& peer, const std::string& endpoint) {
 }
 
 Status Node::reload(const Result<NodeOptions>& options) {
-  return runtime_->peers().reload(options);
+  return runtime_->peers().reload(options, std::bind_front(&Doors::take_up, &runtime_->doors()));
 }
 
 void Node::set_link(const std::string& peer, bool up) { runtime_->network().set_link(peer, up); }
@@ -330,7 +331,8 @@ std::vector<std::string> Node::health() const { return flaws_of(*runtime_); }
 bool Node::responds(std::chrono::milliseconds within) const {
   return runtime_->network().responds(within);
 }
-std::string Node::metrics_address() const { return runtime_->metrics_address(); }
+std::string Node::metrics_address() const { return runtime_->doors().metrics_address(); }
+std::string Node::http_url() const { return runtime_->doors().http_url(); }
 
 void Node::on_stop_request(std::function<void()> handler) {
   runtime_->on_stop_request(std::move(handler));

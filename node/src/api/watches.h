@@ -24,7 +24,7 @@ class Watches {
  public:
   using Callback = std::function<void(const ChangeNotice&)>;
 
-  explicit Watches(Log log) : log_(std::move(log)) {}
+  explicit Watches(OperatorLog log) : log_(std::move(log)) {}
   ~Watches() { stop(); }
   void start();
   // Delivers what is due, then ends the thread and forgets all watchers. Not from a callback.
@@ -61,7 +61,7 @@ class Watches {
   void write_lines(std::unique_lock<std::mutex>& guard);
   void call_next(std::unique_lock<std::mutex>& guard);
 
-  Log log_;
+  OperatorLog log_;
   mutable std::mutex mutex_;
   std::condition_variable due_;
   std::condition_variable call_ended_;

@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "config/history_bounds.h"
+#include "config/quantities.h"
+#include "rejoin/node/access_token.h"
 #include "rejoin/node/text_file.h"
 
 namespace rejoin::node {
@@ -116,6 +118,20 @@ class TableReader {
     } else {
       wrong(*node, key, "a whole number, at least " + std::to_string(least));
     }
+  }
+
+  // In UTC where it names no zone; a day means its beginning.
+  void moment(const std::string& key, std::optional<std::chrono::sys_seconds>& into) {
+    using namespace std::chrono;
+    const toml::node* node = find(key);
+    if (node == nullptr) return;
+    std::optional<toml::date_time> said = node->value<toml::date_time>();
+    if (const auto date = node->value<toml::date>()) said.emplace(*date);
+    if (!said) return wrong(*node, key, "a time without quotes, such as 2027-01-31T18:00:00Z");
+    into = sys_days(year(said->date.year) / said->date.month / said->date.day) +
+           hours(said->time.hour) + minutes(said->time.minute) +
+           std::chrono::seconds(said->time.second) -
+           minutes(said->offset ? said->offset->minutes : 0);
   }
 
   void path(const std::string& key, Type last, Path& into) {
@@ -263,6 +279,44 @@ void read_metrics(TableReader& top, Parsing& parsing, NodeOptions& options) {
   reader.reject_unknown_keys();
 }
 
+void read_http(TableReader& top, Parsing& parsing, HttpConfig& into) {
+  const toml::node* node = top.find("http");
+  if (node == nullptr) return;
+  const toml::table* table = node->as_table();
+  if (table == nullptr) return top.wrong(*node, "http", "a table, [http]");
+  TableReader reader(*table, "http.", parsing);
+  reader.string("listen", into.listen);
+  reader.strings("hosts", into.hosts);
+  reader.strings("origins", into.origins);
+  reader.file("certificate_file", into.certificate_file);
+  reader.file("key_file", into.key_file);
+  reader.integer("connections_max", 0, into.connections_max);
+  reader.milliseconds("client_timeout_ms", into.client_timeout);
+  reader.reject_unknown_keys();
+}
+
+void read_access(TableReader& top, Parsing& parsing, NodeOptions& options) {
+  top.tables("access", "one [[access]] table for each token", [&](const toml::table& table) {
+    TableReader reader(table, access_key(options.access.size()), parsing);
+    AccessRule& rule = options.access.emplace_back();
+    std::string may = "read";
+    reader.string("name", rule.name);
+    reader.string("token_hash", rule.token_hash);
+    reader.strings("spaces", rule.spaces);
+    if (table.contains("paths")) rule.paths.clear();
+    reader.strings("paths", rule.paths);
+    reader.string("may", may);
+    reader.moment("expires", rule.expires);
+    reader.reject_unknown_keys();
+    const auto* known = std::ranges::find(permission_names, may);
+    if (known == permission_names.end()) {
+      return reader.fail(table.get("may")->source(), "may",
+                         "expected \"read\", \"write\" or \"operate\"");
+    }
+    rule.may = static_cast<Permission>(known - permission_names.begin());
+  });
+}
+
 void read_answers(TableReader& space, const std::string& prefix, Parsing& parsing,
                   SpaceConfig& into) {
   const char* expected = "one [[spaces.answers]] table for each bounded counter";
@@ -340,6 +394,30 @@ void read_carried(TableReader& top, Parsing& parsing, NodeOptions& options) {
   });
 }
 
+void read_device_bounds(TableReader& top, NodeOptions& options) {
+  if (const toml::node* node = top.find("memory_max")) {
+    const auto bytes = node->is_integer() ? node->value<std::int64_t>()
+                                          : parse_bytes(node->value_or(std::string_view()));
+    if (!bytes || *bytes < 0) {
+      return top.fail(node->source(), "memory_max",
+                      "expected bytes, or a whole number of MB, MiB, GB or GiB, such as \"48MB\"");
+    }
+    options.memory_max = static_cast<std::uint64_t>(*bytes);
+  }
+  top.milliseconds("sync_every_ms", options.sync_every, sync_every_max.count());
+  const toml::node* node = top.find("sync_every");
+  if (node == nullptr) return;
+  const auto time = parse_milliseconds(node->value_or(std::string_view()));
+  if (!time) {
+    return top.fail(node->source(), "sync_every",
+                    "expected a whole number of ms, s, m or h, such as \"5m\"");
+  }
+  if (options.sync_every.count() > 0) {
+    return top.fail(node->source(), "sync_every", "says what sync_every_ms says; leave one out");
+  }
+  options.sync_every = std::chrono::milliseconds(*time);
+}
+
 // Of the two, the one that a file leaves out follows the other where its default will not do.
 void fit_timeout_to_exchanges(TableReader& top, const toml::table& table, NodeOptions& options) {
   constexpr auto intervals = defaults::peer_timeout / defaults::exchange_interval;
@@ -393,6 +471,7 @@ Result<NodeOptions> NodeOptions::from_toml(std::string_view text, const std::str
   std::int64_t link_bytes_per_second = 0;
   top.integer("link_bytes_per_second", 0, link_bytes_per_second);
   options.link_bytes_per_second = static_cast<std::uint64_t>(link_bytes_per_second);
+  read_device_bounds(top, options);
   top.string("log_level", options.log_level);
   top.string("log_format", options.log_format);
   top.file("key_file", options.key_file);
@@ -400,6 +479,8 @@ Result<NodeOptions> NodeOptions::from_toml(std::string_view text, const std::str
   read_keys(top, parsing, options);
   read_overlay(top, parsing, options);
   read_metrics(top, parsing, options);
+  read_http(top, parsing, options.http);
+  read_access(top, parsing, options);
   read_spaces(top, parsing, options);
   read_carried(top, parsing, options);
   top.reject_unknown_keys();
@@ -416,8 +497,13 @@ Result<NodeOptions> NodeOptions::from_toml(std::string_view text, const std::str
 
 Result<NodeOptions> NodeOptions::from_toml_file(const std::string& path) {
   const auto text = read_text(path, config_bytes_max);
-  if (text) return from_toml(*text, path);
-  Error error = text.error();
+  Result<NodeOptions> options = text ? from_toml(*text, path) : Result<NodeOptions>(text.error());
+  if (options) return options;
+  Error error = options.error();
+  if (error.message.find("unknown key; known here") != std::string::npos) {
+    error.message += "; if the file is for a newer release than " REJOIN_VERSION
+                     ", upgrade first, or leave the key out";
+  }
   constexpr std::string_view unreadable = "cannot be read";
   if (error.message.starts_with(unreadable)) {
     error.message.replace(0, unreadable.size(), "cannot read the config file");

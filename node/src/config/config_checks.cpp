@@ -1,9 +1,6 @@
 // What node options must be like, whether they came from a file or from a program.
-#include <arpa/inet.h>
-
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 #include <set>
 #include <string>
@@ -50,26 +47,6 @@ Check check_endpoint(const std::string& option, const std::string& endpoint) {
                 "\"" + endpoint + "\" is no endpoint; expected one like tcp://10.0.0.7:7000"};
   }
   return {};
-}
-
-// "127.0.0.1:9464", "[::1]:9464"
-Check check_metrics(const NodeOptions& options) {
-  const std::string& listen = options.metrics_listen;
-  if (listen.empty()) return {};
-  const std::size_t colon = listen.rfind(':');
-  std::string host = listen.substr(0, colon);
-  const bool in_brackets = host.size() > 2 && host.front() == '[' && host.back() == ']';
-  if (in_brackets) host = host.substr(1, host.size() - 2);
-  in6_addr address;
-  const bool is_address = inet_pton(in_brackets ? AF_INET6 : AF_INET, host.c_str(), &address) == 1;
-  std::uint16_t port = 0;
-  const char* end = listen.data() + listen.size();
-  const char* begin = colon == std::string::npos ? end : listen.data() + colon + 1;
-  const auto [stopped, code] = std::from_chars(begin, end, port);
-  if (is_address && begin != end && stopped == end && code == std::errc()) return {};
-  return Flaw{"metrics.listen", "\"" + listen +
-                                    "\" is no address and port; expected one like "
-                                    "127.0.0.1:9464 or [::1]:9464"};
 }
 
 Check check_keys(const NodeOptions& options) {
@@ -212,7 +189,6 @@ Check check(const NodeOptions& options) {
   if (auto flaw = check_keys(options)) return flaw;
   if (auto flaw = check_members(options)) return flaw;
   if (auto flaw = check_overlay(options)) return flaw;
-  if (auto flaw = check_metrics(options)) return flaw;
   if (auto flaw = check_spaces(options)) return flaw;
   if (auto flaw = check_carried(options)) return flaw;
   const std::pair<const char*, std::chrono::milliseconds> intervals[] = {
@@ -225,6 +201,13 @@ Check check(const NodeOptions& options) {
       {"acknowledge_within_ms", options.acknowledge_within}};
   for (const auto& [option, interval] : intervals) {
     if (interval.count() < 1) return Flaw{option, "must be at least 1"};
+  }
+  if (options.memory_max != 0 && options.memory_max < memory_max_min) {
+    return Flaw{"memory_max", "must be 0, for no bound, or at least " +
+                                  std::to_string(memory_max_min / 1'000'000) + " MB"};
+  }
+  if (options.sync_every.count() < 0 || options.sync_every > sync_every_max) {
+    return Flaw{"sync_every", "must be between 0, for at once, and an hour"};
   }
   const std::uint64_t budget = options.link_bytes_per_second;
   if (budget != 0 && (budget < link_bytes_per_second_min || budget > link_bytes_per_second_max)) {
@@ -248,11 +231,19 @@ Status validate(const NodeOptions& options) {
   if (auto flaw = check(options)) {
     return make_error(ErrorCode::invalid_argument, flaw->what, flaw->option);
   }
+  return validate_doors(options);
+}
+
+Status validate_name(const std::string& option, const std::string& name) {
+  if (auto flaw = check_name(option, name)) {
+    return make_error(ErrorCode::invalid_argument, flaw->what, option);
+  }
   return {};
 }
 
 std::string space_key(std::size_t index) { return "spaces[" + std::to_string(index) + "]."; }
 std::string carry_key(std::size_t index) { return "carry[" + std::to_string(index) + "]."; }
+std::string access_key(std::size_t index) { return "access[" + std::to_string(index) + "]."; }
 std::string answer_key(const std::string& space, std::size_t index) {
   return space + "answers[" + std::to_string(index) + "].";
 }

@@ -2,25 +2,20 @@
 #pragma once
 
 #include <atomic>
-#include <chrono>
-#include <list>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <thread>
 
-#include "doors/unix_socket.h"
+#include "doors/listener.h"
 #include "rejoin/crdt/result.h"
 
 namespace rejoin::node {
 
 struct AdminSession;
-class AdminWatch;
 class Runtime;
 
-// A Unix domain socket and a thread for each connection to it. What the lines mean is decided in
-// admin_commands.h. There is always room for one more: who has been idle longest makes it, and what
-// takes long may be asked by some at a time only.
+// Lines on a Unix domain socket. What they mean is decided in admin_commands.h. What takes long may
+// be asked by some at a time only.
 class AdminServer {
  public:
   // `address_in_use` when another process listens there; a file that a killed one left is replaced.
@@ -31,31 +26,14 @@ class AdminServer {
   AdminServer& operator=(const AdminServer&) = delete;
 
  private:
-  using Time = std::chrono::steady_clock;
-  static constexpr Time::time_point at_work = Time::time_point::max();
-  struct Connection {
-    Descriptor socket;
-    std::thread thread;
-    std::atomic<Time::time_point> idle_since{Time::now()};
-    std::atomic<bool> ended{false};
-    bool sent_away = false;  // of the accepting thread
-  };
-
-  AdminServer(std::string path, Descriptor listener, Descriptor stop_event, Runtime& runtime);
-  void accept_all();
-  bool make_room();
-  void serve(Connection& self);
-  std::string answer(Connection& self, std::string_view& lines, AdminSession& session);
-  void stream(int descriptor, AdminWatch& watch);
-  void join_ended(bool all);
+  AdminServer(std::string path, Runtime& runtime) : path_(std::move(path)), runtime_(runtime) {}
+  void serve(Visit& visit);
+  std::string answer(Visit& visit, std::string_view& lines, AdminSession& session);
 
   std::string path_;
-  Descriptor listener_;
-  Descriptor stop_event_;  // readable once the server ends
   Runtime& runtime_;
-  std::atomic<int> requests_{0};       // that are being answered, and watches
-  std::list<Connection> connections_;  // of the accepting thread, and of the destructor after it
-  std::thread thread_;
+  std::atomic<int> requests_{0};  // that are being answered, and watches
+  std::unique_ptr<Listener> listener_;
 };
 
 }  // namespace rejoin::node

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "doors/access/caller.h"
 #include "doors/commands/admin_values.h"
 #include "doors/commands/admin_watch.h"
 #include "doors/commands/table.h"
@@ -41,18 +42,41 @@ bool nests_too_deep(std::string_view text) {
   return false;
 }
 
-Result<json> run_command(Runtime& runtime, const json& request, AdminSession& session) {
+// Takes "timeout_ms", also of a command that has none.
+Status wait_until_shown(Runtime& runtime, const CausalToken& token, JsonFields& fields) {
+  const auto timeout =
+      fields.has("timeout_ms") ? fields.timeout() : std::chrono::milliseconds(timeout_ms_default);
+  if (!fields.ok()) return fields.finish();
+  if (token.clock().empty() || !runtime.core().ask(&Core::has_space, token.space())) return {};
+  Goal shown;
+  shown.clock = token.clock();
+  return runtime.wait(token.space(), shown, timeout);
+}
+
+Result<json> run_command(Runtime& runtime, const Command& command, json& request,
+                         AdminSession& session) {
+  if (session.caller) {
+    session.objection = session.caller->objection_to(command, request);
+    if (session.objection) return make_error(ErrorCode::invalid_argument, *session.objection);
+    session.caller->sign(command, request);
+  }
+  JsonFields fields(request, "request", command.defaults);
+  for (const char* key : {"command", "id"}) {
+    if (fields.has(key)) fields.any(key);
+  }
+  if (session.after && command.takes("space")) {
+    if (auto there = wait_until_shown(runtime, *session.after, fields); !there)
+      return there.error();
+  }
+  return command.run(runtime, fields, session);
+}
+
+Result<json> run_named(Runtime& runtime, json& request, AdminSession& session) {
   JsonFields about(request, "request");
   const std::string name = about.string("command");
   if (!about.ok()) return about.finish().error();
-  const Command* command = find_command(name);
-  if (command != nullptr) {
-    JsonFields fields(request, "request", command->defaults);
-    for (const char* key : {"command", "id"}) {
-      if (fields.has(key)) fields.any(key);
-    }
-    return command->run(runtime, fields, session);
-  }
+  if (const Command* command = find_command(name))
+    return run_command(runtime, *command, request, session);
   std::string all;
   for (const Command& one : command_table())
     all += (all.empty() ? "" : ", ") + std::string(one.name);
@@ -67,31 +91,21 @@ bool takes_long(const json& request) {
          (timeout != request.end() && timeout->is_number() && *timeout > timeout_ms_default);
 }
 
-json answer_to(Runtime& runtime, std::string_view line, bool may_take_long, json& id,
-               AdminSession& session) {
-  json plain;
-  const bool is_plain = read_plain_json(line, plain);
-  if (!is_plain && nests_too_deep(line)) {
-    id = id_of_malformed(line);
-    return {{"error", error_json(make_error(ErrorCode::malformed, "the request nests too deep"))}};
-  }
-  const auto parsed = is_plain ? Result<json>(std::move(plain)) : parse_json(line);
-  if (!parsed) {
-    id = id_of_malformed(line);
-    return {{"error",
-             error_json(make_error(ErrorCode::malformed, "the request is " + parsed.error().message,
-                                   parsed.error().where))}};
-  }
-  const json& request = *parsed;
-  if (request.is_object() && request.contains("id")) id = request["id"];
-  if (!may_take_long && takes_long(request)) {
-    return {{"error", error_json(make_error(ErrorCode::busy,
-                                            "too many requests wait or watch at this node; end "
-                                            "one, or ask for less than 10 s"))}};
-  }
-  Result<json> answer = run_command(runtime, request, session);
-  if (!answer) return {{"error", error_json(answer.error())}};
-  return *std::move(answer);
+Result<json> answer_to(Runtime& runtime, json& request, bool may_take_long,
+                       AdminSession& session) try {
+  if (may_take_long || !takes_long(request)) return run_named(runtime, request, session);
+  return make_error(
+      ErrorCode::busy,
+      "too many requests wait or watch at this node; end one, or ask for less than 10 s");
+} catch (const std::exception& error) {  // of the JSON library, or out of memory
+  return make_error(ErrorCode::invalid_argument, error.what());
+}
+
+json whole_answer(Result<json> outcome, json id) {
+  json answer = outcome ? *std::move(outcome) : json{{"error", error_json(outcome.error())}};
+  answer["ok"] = !answer.contains("error");
+  if (!id.is_null()) answer["id"] = std::move(id);
+  return answer;
 }
 
 }  // namespace
@@ -105,18 +119,38 @@ std::string admin_line(const json& json) {
 AdminSession::AdminSession() = default;
 AdminSession::~AdminSession() = default;
 
+std::function<Status(const Event&)> AdminSession::event_check() {
+  return [this](const Event& event) -> Status {
+    if (caller) objection = caller->objection_to(event);
+    if (objection) return make_error(ErrorCode::invalid_argument, *objection);
+    return {};
+  };
+}
+
+Result<json> parse_request(std::string_view text) try {
+  if (json plain; read_plain_json(text, plain)) return plain;
+  if (nests_too_deep(text)) return make_error(ErrorCode::malformed, "the request nests too deep");
+  auto request = parse_json(text);
+  if (request) return request;
+  return make_error(ErrorCode::malformed, "the request is " + request.error().message,
+                    request.error().where);
+} catch (const std::exception& error) {
+  return make_error(ErrorCode::invalid_argument, error.what());
+}
+
+json answer_request(Runtime& runtime, json request, bool may_take_long, AdminSession& session) {
+  session.objection.reset();
+  Result<json> outcome = answer_to(runtime, request, may_take_long, session);
+  json answer = whole_answer(std::move(outcome), member_of(request, "id"));
+  if (session.objection) answer["error"]["code"] = "forbidden";
+  return answer;
+}
+
 std::string answer_admin_request(Runtime& runtime, std::string_view line, bool may_take_long,
                                  AdminSession& session) {
-  json id;
-  json answer;
-  try {
-    answer = answer_to(runtime, line, may_take_long, id, session);
-  } catch (const std::exception& error) {  // of the JSON library, or out of memory
-    answer = {{"error", error_json(make_error(ErrorCode::invalid_argument, error.what()))}};
-  }
-  answer["ok"] = !answer.contains("error");
-  if (!id.is_null()) answer["id"] = std::move(id);
-  return admin_line(answer);
+  auto request = parse_request(line);
+  if (!request) return admin_line(whole_answer(request.error(), id_of_malformed(line)));
+  return admin_line(answer_request(runtime, *std::move(request), may_take_long, session));
 }
 
 std::string admin_refusal(std::string_view code, std::string_view message) {

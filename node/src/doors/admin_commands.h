@@ -1,15 +1,20 @@
-// What the requests on the admin socket do: see docs/admin.md.
+// What requests do, at whichever door: see docs/admin.md.
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <nlohmann/json_fwd.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
+
+#include "rejoin/node/node.h"
 
 namespace rejoin::node {
 
 class AdminWatch;
+class Caller;
 class HeldFiles;
 class Runtime;
 
@@ -19,6 +24,12 @@ struct AdminSession {
   ~AdminSession();
   std::unique_ptr<AdminWatch> watch;  // its lines follow the answer
   std::unique_ptr<HeldFiles> held_files;
+
+  std::shared_ptr<const Caller> caller;  // null: the owner
+  std::optional<std::string> objection;  // of his rule, to the last request
+  std::optional<CausalToken> after;      // of the request's space: waited for before it runs
+  // For commands that undo an event: fails where the caller may not.
+  std::function<Status(const Event&)> event_check();
 };
 
 inline constexpr std::size_t admin_request_bytes_max = 16u << 20;
@@ -27,6 +38,10 @@ inline constexpr std::size_t admin_request_bytes_max = 16u << 20;
 // keeps the calling thread, and is refused unless it `may_take_long`.
 std::string answer_admin_request(Runtime& runtime, std::string_view line, bool may_take_long,
                                  AdminSession& session);
+// Its two halves. What the caller's rule does not allow has the code `forbidden`.
+Result<nlohmann::json> parse_request(std::string_view text);
+nlohmann::json answer_request(Runtime& runtime, nlohmann::json request, bool may_take_long,
+                              AdminSession& session);
 // As it is written on the connection, without the line's end.
 std::string admin_line(const nlohmann::json& json);
 // The answer to a request that was not read.

@@ -26,6 +26,7 @@ Result<std::unique_ptr<HeldFiles>> HeldFiles::begin(Runtime& runtime) {
     files->with_history_ = true;
     return {};
   };
+  runtime.end_sync_window(std::chrono::seconds(3));
   Status held = runtime.disk().between_batches(hold);
   for (; is_written_anew; held = runtime.disk().between_batches(hold)) {
     is_written_anew = false;

@@ -37,6 +37,10 @@ Status Histories::open(bool make, bool in_doubt) {
   history::ArchiveOptions archived;
   archived.directory = options_.directory;
   archived.in_doubt = in_doubt;
+  if (options_.sync_every.count() > 0) archived.stored_bytes_min = 512u << 10;
+  if (options_.memory_max > 0) {
+    archived.cache_bytes = std::min<std::size_t>(archived.cache_bytes, options_.memory_max / 64);
+  }
   auto archive = history::Archive::open(archived);
   if (!archive) return archive.error();
   archive_ = std::move(*archive);

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <set>
 
+#include "runtime/device/unset_clock.h"
 #include "runtime/runtime.h"
 
 namespace rejoin::node {
@@ -57,7 +58,8 @@ void find_peer_flaws(Runtime& runtime, std::vector<std::string>& out) {
       const auto age = ages.find({space.name, peer.name});
       least = std::min(least, age == ages.end() ? std::chrono::microseconds{0} : age->second);
     }
-    if (least != std::chrono::microseconds::max() && least > runtime.options().acknowledge_within) {
+    const auto patience = runtime.options().acknowledge_within + runtime.options().sync_every;
+    if (least != std::chrono::microseconds::max() && least > patience) {
       out.push_back("no peer that is heard has all writes of space " + space.name + " since " +
                     seconds_text(least));
     }
@@ -119,6 +121,13 @@ std::vector<std::string> flaws_of(Runtime& runtime) {
   }
   find_peer_flaws(runtime, out);
   find_key_flaws(runtime, out);
+  if (std::string full = runtime.memory().flaw(*runtime.core().read()); !full.empty()) {
+    out.push_back(std::move(full));
+  }
+  if (const Now now = time_now(); is_clock_unset(now)) {
+    out.push_back(unset_clock_text(now));
+    return out;
+  }
   for (const ClockFlaw& clock : runtime.core().ask(&Core::wrong_clocks, time_now())) {
     if (clock.node == runtime.options().name) out.push_back(clock.what);
   }
@@ -132,6 +141,11 @@ std::vector<std::string> remarks_of(Runtime& runtime) {
   }
   std::ranges::move(runtime.core().ask(&Core::repaired_clocks, time_now()),
                     std::back_inserter(out));
+  if (const auto earlier = runtime.core().ask(&Core::earlier_peers); !earlier.empty()) {
+    out.push_back(
+        "an earlier release runs at " + listed({earlier.begin(), earlier.end()}) +
+        ": until it is upgraded, nothing expires there, and setting a counter adds the difference");
+  }
   return out;
 }
 

@@ -84,7 +84,8 @@ Telling telling_of(Notice::Kind kind) {
 
 }  // namespace
 
-Log::Log(const std::string& node_name, const std::string& level_name, const std::string& format)
+OperatorLog::OperatorLog(const std::string& node_name, const std::string& level_name,
+                         const std::string& format)
     : logger_(std::make_shared<spdlog::logger>(node_name,
                                                std::make_shared<spdlog::sinks::stderr_sink_mt>())),
       as_json_(format == "json") {
@@ -93,14 +94,14 @@ Log::Log(const std::string& node_name, const std::string& level_name, const std:
   set_level(level_name);
 }
 
-void Log::operator()(const LogEntry& entry) const {
+void OperatorLog::operator()(const LogEntry& entry) const {
   const auto level = static_cast<spdlog::level::level_enum>(entry.level);
   if (!logger_->should_log(level)) return;
   logger_->log(entry.time, spdlog::source_loc{}, level,
                plain_text(as_json_ ? json_line(logger_->name(), entry) : entry.message));
 }
 
-void Log::set_level(const std::string& level_name) {
+void OperatorLog::set_level(const std::string& level_name) {
   logger_->set_level(spdlog::level::from_str(level_name));
 }
 

@@ -32,11 +32,12 @@ struct LogEntry {
 };
 
 // Thread-safe. A line that nobody takes is lost, and nothing else.
-class Log {
+class OperatorLog {
  public:
   // `level_name`: trace, debug, info, warn, error or off. `format`: text or json
   // (docs/operating.md).
-  Log(const std::string& node_name, const std::string& level_name, const std::string& format);
+  OperatorLog(const std::string& node_name, const std::string& level_name,
+              const std::string& format);
   void operator()(const LogEntry& entry) const;
   void set_level(const std::string& level_name);
 

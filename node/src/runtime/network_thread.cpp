@@ -63,8 +63,8 @@ Result<transport::ZmqOptions> keys_of(const NodeOptions& options) {
 }
 
 NetworkThread::NetworkThread(const NodeOptions& options, SharedCore& core, Contacts& contacts,
-                             Watches& watches)
-    : options_(options), core_(core), contacts_(contacts), watches_(watches) {}
+                             Watches& watches, MemoryBound& memory)
+    : options_(options), core_(core), contacts_(contacts), watches_(watches), memory_(memory) {}
 
 Status NetworkThread::open_transport() {
   auto zmq = keys_of(options_);
@@ -149,6 +149,7 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
     last = ends_;
     contacts_.note(not_found, key_troubles);
     deadline_ = awake;
+    if (looks_around || !inbox.empty()) memory_.look(*core);
     if (!core.is_closing()) take_in(*core, inbox);
     for (const std::string& peer : transport_->take_disconnected()) core->doubt(peer, time_now());
     take_history_(*core, core->take_history());

@@ -21,6 +21,7 @@
 #include "rejoin/node/core.h"
 #include "rejoin/node/node.h"
 #include "rejoin/transport/zmq_transport.h"
+#include "runtime/device/memory_bound.h"
 #include "runtime/peers/contacts.h"
 #include "runtime/shared_core.h"
 #include "runtime/spare_memory.h"
@@ -43,7 +44,8 @@ class NetworkThread {
   using TakeHistory = std::function<void(Core&, std::vector<HistoryMessage>)>;
 
   // `options` are those of the node; who its peers are may change on this thread.
-  NetworkThread(const NodeOptions& options, SharedCore& core, Contacts& contacts, Watches& watches);
+  NetworkThread(const NodeOptions& options, SharedCore& core, Contacts& contacts, Watches& watches,
+                MemoryBound& memory);
   ~NetworkThread() { end(); }
   NetworkThread(const NetworkThread&) = delete;
   NetworkThread& operator=(const NetworkThread&) = delete;
@@ -94,6 +96,7 @@ class NetworkThread {
   SharedCore& core_;
   Contacts& contacts_;
   Watches& watches_;
+  MemoryBound& memory_;
   TakeHistory take_history_;
   std::string listen_endpoint_;
 

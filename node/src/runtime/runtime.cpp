@@ -4,9 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "doors/admin.h"
 #include "monitoring/log.h"
-#include "monitoring/metrics_server.h"
 #include "rejoin/crdt/defaults.h"
 #include "rejoin/crdt/expiry.h"
 
@@ -84,7 +82,7 @@ Result<Committed> Runtime::transact(const std::string& space, const std::string&
   const std::optional<SpaceOptions> options = core->space_options(space);
   if (!options) return nothing_open(space);
   const SharedCore::CallersCode inside(core_);
-  auto committed = core->transact(space, author, note, write, time_now());
+  auto committed = commit_for_caller(core, space, author, note, write);
   // A durable commit leaves when it has been written; the disk thread wakes the network then.
   if (committed && committed->event) core.publish(!options->durable);
   return committed;
@@ -97,6 +95,9 @@ Result<Committed> Runtime::write_defaults(const std::string& space,
   if (!*event) return transact(space, "", "", [](Transaction&) { return Status(); });
   const auto core = core_.move();
   if (core.is_closing()) return node_stopped();
+  if (core->has_space(space) && core->document(space).seen((*event)->writer()) == 0) {
+    if (auto room = memory_.check_room(*core); !room) return room.error();
+  }
   auto committed = core->take_up(space, *event, time_now());
   if (committed && committed->event) core.publish(true);
   return committed;
@@ -148,13 +149,14 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
       const auto core = core_.move();
       if (core.is_closing()) return node_stopped();
       const auto commit = [&](const std::function<Status(Transaction&)>& change) {
-        return core->transact(space, author, note, change, time_now());
+        return commit_for_caller(core, space, author, note, change);
       };
       std::optional<Result<Committed>> outcome =
           decrement.step(core->document(space), time_now().monotonic, commit);
       if (!outcome && std::chrono::steady_clock::now() >= deadline) {
         outcome = decrement.give_up(commit);
       }
+      if (!outcome) core->sync_now();  // its request is to leave
       core.publish(!core->space_options(space)->durable);
       if (outcome) return *std::move(outcome);
       if (decrement.needs_step(core->document(space))) continue;
@@ -184,6 +186,7 @@ void Runtime::read(const std::string& space, const std::function<void(const Docu
 Status Runtime::wait(const std::string& space, const Goal& goal,
                      std::chrono::milliseconds timeout) {
   const auto deadline = std::chrono::steady_clock::now() + std::min(timeout, longest_wait);
+  if (timeout.count() > 0) end_sync_window_for(space, goal);
   Waits::Waiter waiter(space, goal);
   {
     const auto core = core_.read();
@@ -223,11 +226,16 @@ void Runtime::publish(const SharedCore::Mover& core, bool send_soon) {
   take_notices(core);
   while (answer_requests(core)) {
     take_notices(core);  // an answer is a commit like others
+    core->sync_now();    // for which somebody waits
     send_soon = true;
   }
   if (!options_.directory.empty()) {
+    if (core.is_closing()) core->sync_now();
     // Null while one is being written.
-    if (auto batch = core->take_batch()) disk_.write(std::move(batch));
+    if (auto batch = core->take_batch()) {
+      memory_.note_batch(*core, *batch);
+      disk_.write(std::move(batch));
+    }
   }
   if (send_soon) {
     network_.wake();
@@ -339,8 +347,6 @@ std::vector<AffinityCandidate> Runtime::nodes_for(std::string_view session,
     network_.make_sure_of(asked);
   }
 }
-
-std::string Runtime::metrics_address() const { return metrics_ ? metrics_->address() : ""; }
 
 void Runtime::on_stop_request(std::function<void()> handler) {
   std::lock_guard guard(stop_handler_mutex_);

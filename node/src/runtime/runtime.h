@@ -6,10 +6,11 @@
 //   shared_core.h       the core and its lock
 //   network_thread.h    owns the transport: receives, ticks the core, sends what it gives out
 //   disk_thread.h       writes one batch after the other, with no lock held
+//   device/             little memory, a clock that is not set, a sync window
 //   peers/              whom the node ought to hear, and changing that
 //
 // Other threads: one calls watchers and writes the log (api/watches.h), two look after histories
-// and erasures, each admin connection and each request for metrics has one. Callers run
+// and erasures, each connection to a door has one. Callers run
 // transactions and reads themselves, under the core's lock.
 #pragma once
 
@@ -32,6 +33,7 @@
 #include "rejoin/node/core.h"
 #include "rejoin/node/node.h"
 #include "rejoin/node/rights.h"
+#include "runtime/device/memory_bound.h"
 #include "runtime/disk_thread.h"
 #include "runtime/network_thread.h"
 #include "runtime/peers/contacts.h"
@@ -40,8 +42,7 @@
 
 namespace rejoin::node {
 
-class AdminServer;
-class MetricsServer;
+class Doors;
 
 // Whoever moved the core publishes before letting go of its lock: that hands the next batch to the
 // disk thread, notices to watchers, log and waiting threads, and wakes the network thread when
@@ -85,10 +86,12 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
     Dot event;  // that was undone, or done again
     bool redone = false;
   };
+  using EventCheck = std::function<Status(const Event&)>;  // whether it may be turned
   Result<RevertCommit> revert(const std::string& space, const Dot& event, const std::string& author,
-                              const std::string& note);
+                              const std::string& note, const EventCheck& check = {});
   Result<RevertCommit> step(const std::string& space, bool redo, std::span<const Path> places,
-                            const std::string& author, const std::string& note);
+                            const std::string& author, const std::string& note,
+                            const EventCheck& check = {});
   struct EraseCommit {
     Committed committed;
     std::string id;
@@ -102,6 +105,10 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   const SharedCore& core() const { return core_; }
   NetworkThread& network() { return network_; }
   DiskThread& disk() { return disk_; }
+  const MemoryBound& memory() const { return memory_; }
+  // Has what `sync_every` keeps back written, and waits for that.
+  void end_sync_window(std::chrono::milliseconds patience);
+  Doors& doors() { return *doors_; }
   PeerChanges& peers() { return peer_changes_; }
   const std::string& set_aside_store() const { return set_aside_store_; }
 
@@ -113,8 +120,6 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   LagAges::Ages lag_ages(const std::vector<SpaceStatus>& spaces);
   std::vector<AffinityCandidate> nodes_for(std::string_view session,
                                            const std::optional<std::string>& region);
-  // Where the metrics are served; empty: nowhere.
-  std::string metrics_address() const;
 
   // What an admin's request to stop does; without one it is refused.
   void on_stop_request(std::function<void()> handler);
@@ -124,10 +129,13 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   explicit Runtime(NodeOptions options);
   Status start();
   Result<std::unique_ptr<SqliteStorage>> open_store();
-  Status open_doors();
   void wait_for_own_id(const std::string& space);
+  void end_sync_window_for(const std::string& space, const Goal& goal);
 
   // All with the core's lock held.
+  Result<Committed> commit_for_caller(const SharedCore::Mover& core, const std::string& space,
+                                      const std::string& author, const std::string& note,
+                                      const std::function<Status(Transaction&)>& write);
   void publish(const SharedCore::Mover& core, bool send_soon);
   void take_notices(const SharedCore::Mover& core);
   bool answer_requests(const SharedCore::Mover& core);
@@ -139,21 +147,21 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Status scrub_storage(const std::set<std::string>& spaces);
   Result<RevertCommit> turn(const history::Archive& archive, const std::string& space,
                             const EventPtr& event, bool redo, const std::string& author,
-                            const std::string& note);
+                            const std::string& note, const EventCheck& check);
 
   NodeOptions options_;  // who the peers are may change (PeerChanges)
   std::string set_aside_store_;
   Waits waits_;
   Watches watches_;
   LagAges lag_ages_;
+  MemoryBound memory_{options_.memory_max, watches_};
   SharedCore core_;
   Contacts contacts_;
   Histories histories_;
   DiskThread disk_;
   NetworkThread network_;
   PeerChanges peer_changes_;
-  std::unique_ptr<AdminServer> admin_;
-  std::unique_ptr<MetricsServer> metrics_;
+  const std::unique_ptr<Doors> doors_;
 
   // Under the core's lock.
   RightsAnswers answers_;

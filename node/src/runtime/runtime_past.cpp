@@ -39,7 +39,8 @@ Result<std::shared_ptr<const history::Archive>> Runtime::archive_of(const std::s
 // ---- Undoing ----
 
 Result<Runtime::RevertCommit> Runtime::revert(const std::string& space, const Dot& event,
-                                              const std::string& author, const std::string& note) {
+                                              const std::string& author, const std::string& note,
+                                              const EventCheck& check) {
   auto archive = archive_of(space);
   if (!archive) return archive.error();
   auto found = (*archive)->event(space, event);
@@ -48,18 +49,18 @@ Result<Runtime::RevertCommit> Runtime::revert(const std::string& space, const Do
     return make_error(ErrorCode::not_found, "no event " + event.full_name() + " is known here",
                       "space " + space);
   }
-  return turn(**archive, space, *found, false, author, note);
+  return turn(**archive, space, *found, false, author, note, check);
 }
 
 Result<Runtime::RevertCommit> Runtime::step(const std::string& space, bool redo,
                                             std::span<const Path> places, const std::string& author,
-                                            const std::string& note) {
+                                            const std::string& note, const EventCheck& check) {
   auto archive = archive_of(space);
   if (!archive) return archive.error();
   auto found = redo ? history::last_undone(**archive, space, author, places)
                     : history::last_done(**archive, space, author, places);
   if (!found) return found.error();
-  if (*found) return turn(**archive, space, *found, redo, author, note);
+  if (*found) return turn(**archive, space, *found, redo, author, note, check);
   const std::string who = author.empty() ? "who gives no name" : "\"" + author + "\"";
   return make_error(ErrorCode::not_found,
                     redo ? "nothing was undone by " + who + " since the last write"
@@ -71,10 +72,11 @@ Result<Runtime::RevertCommit> Runtime::step(const std::string& space, bool redo,
 Result<Runtime::RevertCommit> Runtime::turn(const history::Archive& archive,
                                             const std::string& space, const EventPtr& event,
                                             bool redo, const std::string& author,
-                                            const std::string& note) {
+                                            const std::string& note, const EventCheck& check) {
   auto found = history::undoable(archive, space, event, redo);
   if (!found) return found.error();
   const Event& other = *found->event;
+  if (auto allowed = check ? check(other) : Status(); !allowed) return allowed.error();
   RevertCommit outcome;
   outcome.event = other.id();
   outcome.redone = found->redo;

@@ -4,12 +4,11 @@
 #include <utility>
 
 #include "config/config.h"
-#include "doors/admin.h"
+#include "doors/doors.h"
 #include "files/owner_only.h"
 #include "monitoring/log.h"
-#include "monitoring/metrics.h"
-#include "monitoring/metrics_server.h"
 #include "rejoin/node/sqlite_storage.h"
+#include "runtime/device/unset_clock.h"
 #include "runtime/peers/badge_file.h"
 #include "runtime/runtime.h"
 #include "runtime/spare_memory.h"
@@ -45,6 +44,9 @@ CoreOptions core_options(const NodeOptions& options) {
   core.link_bytes_per_second = options.link_bytes_per_second;
   core.badge = load_badge(options.directory);
   core.carried = options.carried;
+  core.marks_replica_ids = true;
+  core.sync_every = options.sync_every;
+  fit_to_memory(options.memory_max, core);
   std::random_device device;
   core.random_seed[0] = random_word(device);
   core.random_seed[1] = random_word(device);
@@ -73,7 +75,7 @@ Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options) {
 
 Runtime::Runtime(NodeOptions options)
     : options_(std::move(options)),
-      watches_(Log(options_.name, options_.log_level, options_.log_format)),
+      watches_(OperatorLog(options_.name, options_.log_level, options_.log_format)),
       core_(core_options(options_),
             [this](const SharedCore::Mover& core, bool send_soon) { publish(core, send_soon); }),
       contacts_(options_, watches_),
@@ -87,8 +89,10 @@ Runtime::Runtime(NodeOptions options)
                    core->persisted(ticket, outcome, time_now());
                    core.publish(true);
                  }}),
-      network_(options_, core_, contacts_, watches_),
-      peer_changes_(options_, core_, contacts_, network_, watches_) {}
+      network_(options_, core_, contacts_, watches_, memory_),
+      peer_changes_(options_, core_, contacts_, network_, watches_),
+      doors_(std::make_unique<Doors>(*this,
+                                     [this](LogEntry entry) { watches_.log(std::move(entry)); })) {}
 
 Runtime::~Runtime() { stop(); }
 
@@ -110,6 +114,9 @@ Status Runtime::start() {
     return recalled;
   if (auto opened = network_.open_transport(); !opened) return opened;
 
+  if (const Now now = time_now(); is_clock_unset(now)) {
+    watches_.log({log_warn, "clock_unset", unset_clock_text(now)});
+  }
   watches_.start();
   if (*store) disk_.start(*std::move(store));
   {
@@ -128,22 +135,7 @@ Status Runtime::start() {
   });
   started_at_ = std::chrono::steady_clock::now();
   just_started_ = true;
-  return open_doors();
-}
-
-Status Runtime::open_doors() {
-  if (!options_.admin_socket.empty()) {
-    auto admin = AdminServer::open(options_.admin_socket, *this);
-    if (!admin) return admin.error();
-    admin_ = std::move(*admin);
-  }
-  if (!options_.metrics_listen.empty()) {
-    auto metrics =
-        MetricsServer::open(options_.metrics_listen, [this] { return metrics_text(*this); });
-    if (!metrics) return metrics.error();
-    metrics_ = std::move(*metrics);
-  }
-  return {};
+  return doors_->open();
 }
 
 // Null without a directory.
@@ -153,6 +145,8 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
   SqliteOptions sqlite;
   sqlite.directory = options_.directory;
   sqlite.without_spoiled_commits = options_.set_aside_damaged_store;
+  sqlite.has_sync_window = options_.sync_every.count() > 0;
+  fit_to_memory(options_.memory_max, sqlite);
 
   std::vector<StoredSpace> stored;
   const auto open_and_load = [&]() -> Status {
@@ -177,6 +171,11 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
     outcome = open_and_load();
   }
   if (!outcome) return outcome.error();
+  if (store->migrated_from() != 0) {
+    watches_.log({log_info, "store_migrated",
+                  "took the store over from format " + std::to_string(store->migrated_from()) +
+                      "; the release before reads it again after `rejoin node --downgrade`"});
+  }
   const std::string doubt = store->doubt();
   if (!doubt.empty()) {
     watches_.log({log_warn, "store_in_doubt",
@@ -221,8 +220,7 @@ void Runtime::stop() {
   histories_.end_upkeep();
   waits_.close();
   histories_.end_waits();
-  admin_.reset();
-  metrics_.reset();
+  doors_->close();
   watches_.stop();
   network_.close_transport();
   disk_.close();

@@ -91,9 +91,11 @@ std::string unused_path(const std::string& directory, std::size_t file) {
   return commits_path(directory, file) + ".unused";
 }
 
-Result<CommitFiles> read_commit_files(sqlite3_vfs* vfs, const std::string& directory) {
+Result<CommitFiles> read_commit_files(sqlite3_vfs* vfs, const std::string& directory,
+                                      std::size_t unread) {
   CommitFiles out;
   for (std::size_t i = 0; i < commit_files; ++i) {
+    if (i == unread) continue;
     auto file = File::open_to_read(vfs, commits_path(directory, i));
     if (!file.ok()) return std::move(file).error();
     if (*file == nullptr) continue;
@@ -195,7 +197,7 @@ Status CommitLog::append(std::string frame) {
   std::size_t size = std::max(size_, end);
   has_remains_ = true;
   auto written = file.write(frame, end_);
-  if (written.ok() && end > size_) {
+  if (written.ok() && end > size_ && grows_ahead_) {
     const std::size_t wanted =
         (end + std::clamp(end, growth_min, growth_max)) / growth_min * growth_min;
     // There may be room for the commit alone.

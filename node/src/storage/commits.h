@@ -44,7 +44,9 @@ struct FoundCommits {
   bool has_others() const { return is_other[0] || is_other[1]; }
 };
 using CommitFiles = std::array<std::string, commit_files>;  // what is in them
-Result<CommitFiles> read_commit_files(sqlite3_vfs* vfs, const std::string& directory);
+// `unread`: the number of one that is not needed.
+Result<CommitFiles> read_commit_files(sqlite3_vfs* vfs, const std::string& directory,
+                                      std::size_t unread = commit_files);
 // Those beyond `from`, up to a commit.
 FoundCommits find_commits(CommitFiles files, Position from, std::int64_t until);
 Result<FoundCommits> find_commits(sqlite3_vfs* vfs, const std::string& directory, Position from,
@@ -60,6 +62,8 @@ class CommitLog {
   // succeeds; otherwise nothing of it is kept.
   static std::string begin_frame();
   Status append(std::string frame);
+  // From now on files do not grow in advance: syncs are slower, and less is written.
+  void grow_as_needed() { grows_ahead_ = false; }
   // From now on commits go to the other file, whose own are lost.
   void turn();
   // The commits of the other file go now. False when there is nothing to be had.
@@ -82,6 +86,7 @@ class CommitLog {
   bool has_remains_ = false;  // of what failed, behind the end
   Position last_;
   std::int64_t file_begins_at_ = 0;
+  bool grows_ahead_ = true;
   bool has_other_ = true;  // commits in the other file, perhaps
 };
 

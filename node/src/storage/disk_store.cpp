@@ -130,7 +130,9 @@ Status DiskStore::recognize() {
     return make_error(ErrorCode::unsupported_version,
                       "the store has format " + std::to_string(*version) +
                           ", and this program knows formats up to " +
-                          std::to_string(format_version) + ": use a newer one",
+                          std::to_string(format_version) +
+                          ": a newer release wrote it; start that one, or let its `rejoin node "
+                          "--downgrade` take the store back",
                       path_);
   }
   if (*version < oldest_format_version) {
@@ -285,6 +287,10 @@ std::string DiskStore::doubt_of(const std::optional<Acknowledged>& acknowledged,
   }
   // Once SQLite has read an older store's log, nothing shows how that ended.
   if (had_write_ahead_log_) return "an older version wrote it, and did not end cleanly";
+  if (options_.has_sync_window && !is_older) {
+    return "the node did not stop cleanly, and with sync_every it keeps writes that nobody waits "
+           "for in memory for a while";
+  }
   const bool is_exact = boot_ != 0 && acknowledged->boot == boot_;
   if (is_exact || !found.has_torn_end) return {};
   return "the machine stopped while a commit was written";
@@ -304,6 +310,7 @@ Status DiskStore::go_on(const FoundCommits& found) {
   auto log = CommitLog::open(vfs_, options_.directory, found);
   if (!log.ok()) return std::move(log).error();
   log_ = *std::move(log);
+  if (options_.has_sync_window) log_->grow_as_needed();
   loaded_ = true;
   return {};
 }
@@ -317,25 +324,6 @@ void DiskStore::keep_unused(const FoundCommits& found) const {
     if (!file.ok() || !(*file)->truncate(0).ok()) continue;
     if ((*file)->write(found.contents[i], 0).ok()) (void)(*file)->sync();
   }
-}
-
-// Takes a store of an older format over where it is: its database gets what is in SQLite's log, and
-// is a snapshot from then on.
-Status DiskStore::modernize() {
-  sqlite3_db_config(connection_->handle(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, nullptr);
-  auto mode = connection_->query_text("PRAGMA journal_mode=DELETE");
-  if (!mode.ok()) return std::move(mode).error();
-  if (*mode != "delete") {
-    return make_error(ErrorCode::io,
-                      "the write-ahead log of the store cannot be taken over (journal mode " +
-                          *mode + "); check the disk, and try again",
-                      path_);
-  }
-  const std::string sql =
-      "PRAGMA synchronous=FULL;PRAGMA user_version=" + std::to_string(format_version);
-  if (auto status = connection_->execute(sql.c_str()); !status.ok()) return status;
-  format_ = format_version;
-  return {};
 }
 
 Status DiskStore::acknowledge(bool sync, bool closed) {

@@ -44,6 +44,8 @@ class DiskStore {
   Status write(const PersistBatch& batch);
   // Leaves nothing of what was deleted in its files: writes all of them anew.
   Status scrub();
+  // Leaves it in format 2. After a crash at any moment it has all, in the one format or the other.
+  Status downgrade();
 
   // The files, and how much of them, that have all that was written until now. Leaves them as they
   // are, so that another process can copy them: until release(), or earlier where commits since
@@ -55,6 +57,7 @@ class DiskStore {
   const std::string& path() const { return path_; }
   std::int64_t format() const { return format_; }         // as of open() or load()
   std::int64_t commits() const { return last_.commits; }  // as of the last load() or write
+  std::int64_t migrated_from() const { return migrated_from_; }
   // True when it is not certain that every acknowledged write is here: see tail.h.
   bool uncertain() const { return !doubted_.empty(); }
   // Why, and what is missing, as of the first load(); empty when it was certain.
@@ -83,7 +86,8 @@ class DiskStore {
 
   // ---- Snapshots ----
   // Of everything up to a commit. Uses nothing of the store but its files: on a thread of its own.
-  static Status write_snapshot(const SqliteOptions& options, sqlite3_vfs* vfs, Position until);
+  static Status write_snapshot(const SqliteOptions& options, sqlite3_vfs* vfs, Position until,
+                               std::size_t unread_file = commit_files);
   void begin_snapshot();
   void end_snapshot(bool wait);
   Status write_snapshot_now();
@@ -99,6 +103,7 @@ class DiskStore {
   std::unique_ptr<CommitLog> log_;
 
   std::int64_t format_ = 0;
+  std::int64_t migrated_from_ = 0;
   bool had_write_ahead_log_ = false;
   bool loaded_ = false;
   bool judged_ = false;

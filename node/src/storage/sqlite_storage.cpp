@@ -53,4 +53,8 @@ void SqliteStorage::release_files() { impl_->store->release(); }
 
 const std::string& SqliteStorage::doubt() const { return impl_->store->doubt(); }
 
+std::int64_t SqliteStorage::migrated_from() const { return impl_->store->migrated_from(); }
+
+Status SqliteStorage::downgrade() { return impl_->store->downgrade(); }
+
 }  // namespace rejoin::node

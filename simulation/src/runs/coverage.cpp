@@ -41,6 +41,7 @@ constexpr const char* run_states[] = {
     "receipts",
     "requests for rights answered",
     "spaces found at peers",
+    "starts of the first release",
     "starts refused by the disk",
     "storage failures noticed",
     "stores set aside",

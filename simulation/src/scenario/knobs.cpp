@@ -124,6 +124,12 @@ const std::vector<Knob>& knobs_in_order() {
        [](CoreOptions& o, std::uint64_t v) {
          if (o.overlay) o.overlay->remove_dead_after = micros(v);
        }},
+      {"sync_every",
+       true,
+       {0, 0},
+       [](CoreOptions& o, std::uint64_t v) { o.sync_every = micros(v); }},
+      // Of the host, not of one process: draw_upgrade_time().
+      {"upgraded_after", true, {0, 0}, [](CoreOptions&, std::uint64_t) {}},
   };
   return knobs;
 }
@@ -201,6 +207,16 @@ void draw_core_options(const Scenario& scenario, const Random& random, CoreOptio
       knob.set(options, own.draw(knob.wild));
     }
   }
+}
+
+Duration draw_upgrade_time(const Scenario& scenario, Random& random) {
+  const auto named = scenario.core.find("upgraded_after");
+  return named == scenario.core.end() ? Duration(0) : micros(random.draw(named->second));
+}
+
+void leave_out_capabilities(CoreOptions& options) {
+  options.takes_pieces = options.takes_census = options.metered = false;
+  options.idle_interval = options.sync_every = Duration(0);
 }
 
 }  // namespace rejoin::simulation

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "runs/counter_names.h"
+#include "scenario/knobs.h"
 
 namespace rejoin::simulation {
 
@@ -93,6 +94,10 @@ bool Host::start() {
   last_time_ = last_time_on_disk_;
   ++life_;
   node::CoreOptions options = options_.core;
+  if (services_.queue.now() < options_.upgraded_after) {
+    leave_out_capabilities(options);
+    services_.observer.count("starts of the first release", 1);
+  }
   Random ids = random_.fork(life_);
   for (auto& word : options.random_seed) word = ids.next();
   core_ = std::make_unique<node::Core>(std::move(options), local_now());

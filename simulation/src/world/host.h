@@ -64,6 +64,7 @@ struct HostOptions {
   std::int64_t drift_ppm = 0;
   // Looks at a space when the core says that it changed, as a real node does, not after each input.
   bool trusts_notices = false;
+  Duration upgraded_after{0};  // a process that starts earlier is of the first release
 };
 
 // Drives a Core as the runtime does: each input is followed by sending what it wants to send,

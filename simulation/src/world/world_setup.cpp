@@ -112,6 +112,7 @@ void World::make_hosts() {
     options.wall_skew = options_random.draw(scenario_.clocks.skew);
     const auto drift = static_cast<std::int64_t>(options_random.draw(scenario_.clocks.drift_ppm));
     options.drift_ppm = options_random.coin() ? drift : -drift;
+    options.upgraded_after = draw_upgrade_time(scenario_, options_random);
     hosts_.push_back(std::make_unique<Host>(i, std::move(options), *services_,
                                             random_.fork(for_hosts).fork(label)));
   }

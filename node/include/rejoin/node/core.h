@@ -35,6 +35,9 @@ struct Now {
   std::uint64_t wall_millis = 0;
 };
 
+// A wall clock that shows less, a day in 2001, has not been set since the machine started.
+inline constexpr std::uint64_t set_clock_millis_min = 1'000'000'000'000;
+
 // How long things take where nobody says otherwise.
 namespace defaults {
 inline constexpr std::chrono::seconds exchange_interval{1};
@@ -179,6 +182,12 @@ struct CoreOptions {
   bool metered = false;
   std::vector<std::string> metered_peers = {};
   std::chrono::microseconds metered_idle_interval = defaults::metered_idle_interval;
+  // Off: this node says that it knows no census, and is taken for one of the first release.
+  bool takes_census = true;
+  // What is written, here or by peers, waits for up to so long, and goes to the disk as one batch;
+  // own writes leave only then. 0: at once. See Core::sync_now.
+  std::chrono::microseconds sync_every{0};
+  bool marks_replica_ids = false;  // new ones tell whose they are (rejoin/crdt/name_mark.h)
 };
 
 struct SpaceOptions {
@@ -262,6 +271,8 @@ struct PeerStatus {
   bool carries = true;    // false: it said that it does not have this space
   std::string trouble;    // why it is not heard, where that is known, or what is wrong with it
   bool idle = false;      // nothing changes, and it said that it would be silent
+  // Under which it writes there; nil until it has said so.
+  ReplicaId replica = {};
 
   bool was_heard() const { return alive || silent_millis > 0; }  // ever
 };
@@ -374,6 +385,11 @@ class Core {
   // The next batch brings a checkpoint of this space, if it is durable, however short its log is;
   // with `whole`, one of all cells and not only of those that changed since the last.
   void checkpoint(const std::string& space, bool whole);
+  // Somebody waits: all that is here comes with the next batch, whatever `sync_every` says.
+  void sync_now();
+  // About so many bytes of memory may be used for what peers send, until the next call. What does
+  // not fit is dropped, and comes again by exchange. At first there is no bound.
+  void set_room(std::size_t bytes);
   // From now on also talks to this peer of its own accord (beginning with a Hello). Nothing when it
   // is a peer already.
   void add_peer(const std::string& peer, Now now);
@@ -427,6 +443,10 @@ class Core {
   // right for less than an hour.
   std::vector<ClockFlaw> wrong_clocks(Now now) const;
   std::vector<std::string> repaired_clocks(Now now) const;
+  // Peers whose last hello was that of the first release.
+  std::vector<std::string> earlier_peers() const;
+  // Spaces that lack what did not fit (set_room), and about how many bytes that would take.
+  std::map<std::string, std::size_t> room_wanted() const;
   const CoreCounters& counters() const;
   const CoreOptions& options() const;
   // Whether a write is safe here, and at which peers; of a clock, all that it includes.

@@ -48,6 +48,34 @@ struct OverlayConfig {
   friend bool operator==(const OverlayConfig&, const OverlayConfig&) = default;
 };
 
+// The door for browsers and for programs in any language (docs/http.md).
+struct HttpConfig {
+  std::string listen = {};  // address and port; port 0 picks a free one. Empty: no such door
+  std::vector<std::string> hosts = {};    // names of this node, beside its addresses and localhost
+  std::vector<std::string> origins = {};  // other sites whose pages may call it
+  std::string certificate_file = {};      // PEM. With it and `key_file` the door speaks TLS alone
+  std::string key_file = {};
+  std::int64_t connections_max = 256;
+  std::chrono::milliseconds client_timeout{10000};  // to say a request, or to read on
+
+  friend bool operator==(const HttpConfig&, const HttpConfig&) = default;
+};
+
+// Each includes those before it.
+enum class Permission : std::uint8_t { read, write, operate };
+
+// What the holder of a token may do. The admin socket is its owner's, and asks for none.
+struct AccessRule {
+  std::string name = {};                 // the author of what is written with it
+  std::string token_hash = {};           // of rejoin/node/access_token.h
+  std::vector<std::string> spaces = {};  // a * at the end stands for any rest
+  std::vector<std::string> paths = {"/"};
+  Permission may = Permission::read;
+  std::optional<std::chrono::sys_seconds> expires = {};
+
+  friend bool operator==(const AccessRule&, const AccessRule&) = default;
+};
+
 // As in the TOML file that `rejoin node --config` reads (docs/configuration.md): same names (times
 // with the suffix _ms), same defaults.
 struct NodeOptions {
@@ -97,6 +125,12 @@ struct NodeOptions {
   // Bytes cost money on all links, or on those to these peers: idle, they have an exchange an hour.
   bool metered = false;
   std::vector<std::string> metered_peers = {};
+  HttpConfig http = {};
+  std::vector<AccessRule> access = {};
+  // Bytes of memory beyond which the node refuses to take more in; 0: no bound.
+  std::uint64_t memory_max = 0;
+  // Writes that nobody waits for go to the disk together, so often; 0: at once.
+  std::chrono::milliseconds sync_every{0};
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;
@@ -352,6 +386,7 @@ class Node {
 
   Result<Space> open_space(const std::string& name, SpaceOptions options = {});
   std::string listen_endpoint() const;
+  std::string http_url() const;  // such as "http://127.0.0.1:7080"; empty without that door
   // Dials a peer, which becomes one of ours if it was not; or dials it at another endpoint from now
   // on.
   Status connect(const std::string& peer, const std::string& endpoint);
@@ -369,10 +404,11 @@ class Node {
   // is asked first: a round trip, or `peer_timeout` where it has vanished.
   std::vector<AffinityCandidate> nodes_for(
       std::string_view session, const std::optional<std::string>& region = std::nullopt) const;
-  // Takes up `peers`, `keys`, `further_keys`, what `key_file` has now, and `log_level`, while it
-  // runs: connections are made and ended as it takes, and the others go on. The log names what else
-  // is different; that takes a node anew. Given an error (of from_toml_file, say), or options that
-  // cannot work, it logs that, returns it, and goes on as it was.
+  // Takes up `peers`, `keys`, `further_keys`, what `key_file` has now, `access`, the certificate of
+  // `http` and `log_level`, while it runs: connections are made and ended as it takes, and the
+  // others go on. The log names what else is different; that takes a node anew. Given an error (of
+  // from_toml_file, say), or options that cannot work, it logs that, returns it, and goes on as it
+  // was.
   Status reload(const Result<NodeOptions>& options);
   // Cuts or restores the link to a peer, both ways, for tests and demonstrations.
   void set_link(const std::string& peer, bool up);

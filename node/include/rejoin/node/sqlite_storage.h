@@ -26,6 +26,11 @@ struct SqliteOptions {
   // A disk that has spoiled acknowledged commits is `corrupt`; so it is opened with those before
   // them. What follows is kept in a file beside it.
   bool without_spoiled_commits = false;
+  // It is written anew at the latest when they take so much. That, and a start, reads them whole.
+  std::size_t vacuum_bytes_max = 256u << 20;
+  // Commits come long after their writes were shown (NodeOptions::sync_every). So a store that was
+  // not closed is in doubt, and its files do not grow in advance, which writes each byte twice.
+  bool has_sync_window = false;
 };
 
 // One of a store's files, as it is at some moment.
@@ -63,6 +68,11 @@ class SqliteStorage : public Storage {
   // Why load() could not tell whether the last acknowledged writes are all there, and what may be
   // missing; empty when it could.
   const std::string& doubt() const;
+  // The format from which load() took the store over; 0: it had the present one.
+  std::int64_t migrated_from() const;
+  // Leaves the files in format 2, and is the last call. See downgrade.h, which looks at the
+  // contents.
+  Status downgrade();
 
  private:
   struct Impl;

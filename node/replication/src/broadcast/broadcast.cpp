@@ -96,6 +96,8 @@ Broadcast::Outcome Broadcast::apply(SpaceReplica& space, const EventPtr& event, 
     ++counters().events_waiting_dropped;
     return Outcome::refused;
   }
+  const bool is_next = event->first() == space.document.seen(event->writer()) + 1;
+  if (is_next && !parts_.room.take(space, *event)) return Outcome::refused;
   const Dot left_out{event->writer(), space.document.retired().get(event->writer())};
   const Result<Applied> applied = space.document.apply(*event);
   if (!applied.ok()) {

@@ -137,6 +137,9 @@ transport::Summary Exchange::summary_for(const Peer& peer) {
 }
 
 void Exchange::send_summary(const Peer& peer) {
+  if (parts_.window.puts_off(peer, parts_.log.last_gate())) {
+    return parts_.sender.send(peer, transport::Digests{}, 0);  // of no space: a sign of life
+  }
   transport::Summary summary = summary_for(peer);
   summary.pause = parts_.idle.offer(peer);
   parts_.sender.send(peer, summary, parts_.log.last_gate());
@@ -204,6 +207,7 @@ std::vector<std::uint32_t> Exchange::list_unagreed(const Peer& peer) {
 }
 
 void Exchange::send_digests(const Peer& peer) {
+  if (parts_.window.puts_off(peer, parts_.log.last_gate())) return;
   State& state = peers_[peer];
   const Micros pause = std::max(std::min(options().resend_after, options().exchange_interval / 2),
                                 parts_.sender.pause_on_thin_link(peer));
@@ -262,6 +266,7 @@ void Exchange::agree(SpaceReplica& space, const Peer& peer, std::uint64_t their_
   refresh(space);
   links_.at(space, peer).agreed = true;
   parts_.reports.note_agreement(space, peer);
+  parts_.room.note_agreement(space);
   const Clock& clock_here = space.document.clock();
   const Clock& durable = space.durable_part();
   Holding& holding = parts_.holdings.at(space, peer);

@@ -44,6 +44,12 @@ void Reports::ask_again(SpaceReplica& space, const Peer& peer) {
 }
 
 void Reports::send(SpaceReplica& space, const Peer& peer, bool want_reply, bool gap) {
+  Link& link = links_.at(space, peer);
+  link.is_put_off = !gap && parts_.window.puts_off(peer, space.gate());
+  if (link.is_put_off || !parts_.room.may_report(space, peer)) {
+    link.asked_at = Micros{-1};
+    return;
+  }
   parts_.broadcast.note_reported(space, peer);
   const Document& document = space.document;
   parts_.sender.send(
@@ -52,6 +58,14 @@ void Reports::send(SpaceReplica& space, const Peer& peer, bool want_reply, bool 
                              want_reply, gap, parts_.peers.view(), document.retired_hash(),
                              links_.at(space, peer).puzzling, document.self()},
       space.gate());
+}
+
+// As questions: an answer that comes so late would count as a round trip.
+void Reports::make_up(const Peer& peer) {
+  for (const auto& space : parts_.spaces.all()) {
+    const Link* link = links_.find(*space, peer);
+    if (link && link->is_put_off && parts_.hears(peer, *space)) send(*space, peer, true);
+  }
 }
 
 // ---- Answering ----

@@ -33,6 +33,8 @@ class Reports : Part {
   void note_agreement(const SpaceReplica& space, const Peer& peer);
   // Equal clocks, unequal states.
   void note_divergence(const SpaceReplica& space, const Peer& peer, const StateHash& theirs);
+  // Sends those that the sync window put off.
+  void make_up(const Peer& peer);
   void forget(const Peer& peer) { links_.drop(peer); }
 
  private:
@@ -43,7 +45,8 @@ class Reports : Part {
   };
   struct Link {
     Micros asked_at{-1};  // our last report that wants a reply; negative: none, or it was answered
-    bool deferred = false;  // to be asked when another peer has answered
+    bool deferred = false;    // to be asked when another peer has answered
+    bool is_put_off = false;  // until the sync window ends
     Micros gap_reported_at{-1};
     Micros gap_due = never;
     bool puzzling = false;      // it cannot be told what its last report left out

@@ -49,7 +49,10 @@ Status Membership::recall(const std::vector<std::string>& members) {
   if (!space) return make_error(ErrorCode::not_found, "no such space is open here", members_space);
   heard_.insert(members.begin(), members.end());
   const auto patience = std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after);
-  const Value until(static_cast<std::int64_t>(context_.now.wall_millis) + patience.count());
+  const std::uint64_t wall = context_.now.wall_millis;
+  const std::uint64_t from =
+      wall < set_clock_millis_min ? std::max(wall, context_.clock.last().millis()) : wall;
+  const Value until(static_cast<std::int64_t>(from) + patience.count());
   const auto written =
       parts_.transact(*space, options().name, "may not know all", [&](Transaction& t) {
         return t.root().reg(complete_from_name, Type::max_register).set(until);

@@ -44,8 +44,9 @@ struct Peer {
   // The process that answered a challenge of ours last; 0: none yet. It alone is listened to. A
   // challenge is drawn after the last one was answered, so no earlier process can know it.
   std::uint64_t incarnation = 0;
-  std::uint64_t challenge = 0;  // not answered yet; 0: none
-  Micros challenged_at{-1};     // when it was sent by itself, or drawn; negative: never
+  std::uint64_t challenge = 0;       // not answered yet; 0: none
+  Micros challenged_at{-1};          // when it was sent by itself, or drawn; negative: never
+  bool is_of_first_release = false;  // by its last hello
 
   RoundTrip round_trip;
 };

@@ -90,7 +90,7 @@ const Peer& Peers::reuse(Peer& peer, const std::string& name) {
 void Peers::send_hello(const Peer& peer, transport::Hello hello) {
   if (options().badge) hello.self = parts_.identities.introduction_to(peer);
   hello.takes_pieces = options().takes_pieces;
-  hello.takes_census = true;
+  hello.takes_census = options().takes_census;
   parts_.sender.send_to_stranger(peer.name, hello);
 }
 
@@ -141,7 +141,9 @@ void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::He
     send_hello(peer, {.challenge = confirmed ? 0 : challenge_for(peer), .answer = hello.challenge});
   }
   if (!confirmed) return;
-  parts_.census.set_takes_part(peer, hello.takes_census);
+  parts_.census.set_takes_part(peer, hello.takes_census && options().takes_census);
+  peer.is_of_first_release = !hello.takes_census;
+  has_met_earlier_ |= peer.is_of_first_release;
   if (parts_.neighbours.standing(peer) == Standing::candidate) parts_.neighbours.ask(peer);
   if (parts_.neighbours.standing(peer) == Standing::neighbour) heard(peer);
   if (hello.self) parts_.clocks.note(peer, hello.self->clock, answered);
@@ -219,6 +221,17 @@ void Peers::refresh_view() {
   if (names.empty()) return;
   view_ = hash_bytes(bytes).low;
   parts_.idle.stir_all();
+}
+
+bool Peers::is_earlier(const Peer& peer) const {
+  // An overlay's former neighbour may have been upgraded since.
+  const bool may_return = peer.belongs && !parts_.membership.has_overlay();
+  return peer.is_of_first_release && (peer.alive || may_return);
+}
+
+bool Peers::has_earlier() const {
+  return has_met_earlier_ &&
+         std::ranges::any_of(all_, [&](const Peer& peer) { return is_earlier(peer); });
 }
 
 // ---- Who is heard ----

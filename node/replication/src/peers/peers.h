@@ -54,6 +54,9 @@ class Peers : Part {
   std::uint64_t view() const { return view_; }
   bool shares_view(std::uint64_t their_view) const;
   void refresh_view();
+  // It runs the first release, and is heard or may come back.
+  bool is_earlier(const Peer& peer) const;
+  bool has_earlier() const;
 
   // ---- Who is heard ----
   void note_message(const Peer& peer) { own(peer).last_message = now(); }
@@ -87,6 +90,7 @@ class Peers : Part {
   boost::container::flat_map<std::string, std::uint32_t> slots_;
   std::uint64_t incarnation_ = 0;
   std::uint64_t view_ = 0;
+  bool has_met_earlier_ = false;
   Micros together_since_ = never;
 };
 

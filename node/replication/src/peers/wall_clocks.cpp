@@ -77,7 +77,19 @@ std::vector<ClockFlaw> WallClocks::wrong(Now at) const {
   for (const Peer& peer : parts_.peers.all()) {
     if (peer.alive && peers_[peer].base) clocks.push_back({peer.name, *peers_[peer].base});
   }
-  return judge(std::move(clocks), options().clock_ahead_max);
+  // Clocks that were never set have no vote, however many of them agree.
+  const auto is_unset = [&](const ShownClock& shown) {
+    return shown.base < clock_base(set_clock_millis_min, at.monotonic);
+  };
+  std::vector<ShownClock> set = clocks;
+  std::erase_if(set, is_unset);
+  if (set.empty()) return judge(std::move(clocks), options().clock_ahead_max);
+  std::vector<ClockFlaw> flaws = judge(std::move(set), options().clock_ahead_max);
+  for (const ShownClock& shown : clocks) {
+    if (!is_unset(shown)) continue;
+    flaws.push_back({shown.node, "the clock of " + shown.node + " has not been set", true});
+  }
+  return flaws;
 }
 
 // Says which are wrong, and which are no more.
@@ -123,6 +135,7 @@ void WallClocks::tell(const std::string& node, bool is_right, const std::string&
 }
 
 void WallClocks::confirm() {
+  if (context_.now.wall_millis < set_clock_millis_min) return;
   if (!context_.clock.confirm(context_.now.wall_millis)) return;
   // A start later shall not go on from what was written before, either.
   for (const auto& space : parts_.spaces.all()) {

@@ -46,6 +46,7 @@ void Sender::send(const Peer& peer, transport::Body body, Position gate) {
   const char* kind = transport::kind_name(body);
   REJOIN_ASSERT(peer.incarnation != 0);
   parts_.idle.note_message(peer, body);
+  parts_.window.end_for(gate);
   const Outflow::Stream stream = stream_of(body);
   const auto* events = std::get_if<transport::Events>(&body);
   const bool goes_on = events && events->events.size() == 1;

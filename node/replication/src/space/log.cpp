@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "parts.h"
 #include "rejoin/crdt/assert.h"
 
 namespace rejoin::node {
@@ -14,12 +15,15 @@ constexpr Micros storage_pause_max = std::chrono::seconds(5);
 void Log::add(SpaceReplica& space, SpaceRecord record) {
   last_gate_ = queue_.add(std::move(record));
   space.set_gate(last_gate_);
+  note_record(true);
 }
 
 void Log::add(SpaceReplica& space, RecordKind kind, std::string bytes) {
   spaces_[space].log_bytes += bytes.size();
   queue_.add(LogRecord{space.name, kind, std::move(bytes), space.history.is_kept()});
   join_batch(space);
+  // After a transfer its sender waits for the word that it is kept.
+  note_record(kind == RecordKind::delta || space.name == members_space);
 }
 
 void Log::add_own(SpaceReplica& space, const EventPtr& event) {
@@ -38,6 +42,12 @@ void Log::checkpoint(SpaceReplica& space, bool whole) {
   spaces_[space].checkpoint_due = true;
   spaces_[space].whole_checkpoint_due |= whole;
   join_batch(space);
+  note_record(true);
+}
+
+void Log::note_record(bool is_urgent) {
+  parts_.window.note_record(queue_.bytes());
+  if (is_urgent) parts_.window.end();
 }
 
 void Log::join_batch(SpaceReplica& space) {
@@ -50,6 +60,8 @@ std::shared_ptr<const PersistBatch> Log::take_batch() {
     return std::exchange(may_retry_, false) ? queue_.flight() : nullptr;
   }
   if (!queue_.has_next() && queued_.empty()) return nullptr;
+  if (parts_.window.is_open()) return nullptr;
+  parts_.window.note_batch(queue_.end());
   std::vector<CheckpointRecord> checkpoints;
   for (SpaceReplica* space : std::exchange(queued_, {})) {
     State& state = spaces_[*space];

@@ -58,6 +58,7 @@ class Log : Part {
     bool whole_checkpoint_due = false;
     bool queued = false;  // it has something for the next batch
   };
+  void note_record(bool is_urgent);
   void join_batch(SpaceReplica& space);
 
   PersistQueue queue_;

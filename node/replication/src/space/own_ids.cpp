@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "parts.h"
+#include "rejoin/crdt/name_mark.h"
 
 namespace rejoin::node {
 
@@ -14,7 +15,8 @@ constexpr Micros same_id_interval = std::chrono::minutes(1);
 
 ReplicaId OwnIds::draw() {
   const std::uint64_t high = context_.random.next();
-  return ReplicaId::from_words(high, context_.random.next());
+  const ReplicaId id = ReplicaId::from_words(high, context_.random.next());
+  return options().marks_replica_ids ? with_name_mark(id, options().name) : id;
 }
 
 void OwnIds::replace(SpaceReplica& space, const std::string& reason, Heir heir) {

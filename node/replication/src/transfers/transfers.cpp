@@ -60,6 +60,7 @@ void Transfers::start(SpaceReplica& space, const Peer& peer, std::string bytes, 
   links_.at(space, peer).outgoing = std::make_unique<OutgoingTransfer>(
       ++last_, std::move(bytes), std::move(has_then), space.gate(), options().chunk_bytes,
       options().chunk_window, now());
+  parts_.window.end_for(space.gate());
   count(space, peer);
 }
 
@@ -276,6 +277,14 @@ void Transfers::on_chunk(const Peer& peer, transport::Chunk& message) {
     }
     return;
   }
+  if (!parts_.room.may_fit(space, message.total_bytes)) {
+    // Its sender is to end it, and to begin anew at the next report.
+    Link& link = links_.at(space, peer);
+    link.incoming.reset();
+    link.completed = std::max(link.completed, message.transfer);
+    return parts_.sender.send(
+        peer, transport::ChunkAck{message.space, message.transfer, message.total_bytes}, 0);
+  }
   IncomingTransfer* const transfer = transfer_of(space, peer, message);
   if (!transfer) return;
   if (transfer->total != message.total_bytes) {
@@ -326,6 +335,7 @@ void Transfers::join(SpaceReplica& space, const Peer& peer, std::string bytes) {
     return;
   }
   if (tells_nothing(space, peer, *delta)) return;
+  if (!parts_.room.take(space, *delta)) return;
   if (delta->scope == Delta::Scope::cells &&
       !parts_.comparisons.say_what_it_judges(space, peer, *delta)) {
     return parts_.reports.ask_again(space, peer);

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "doors/commands/history_values.h"
 #include "doors/requests/clock_json.h"
 #include "doors/requests/json_fields.h"
-#include "doors/requests/named_path.h"
 #include "history/queries.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/reserved.h"
@@ -21,7 +21,6 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::int64_t limit_max = 100'000;
 constexpr std::int64_t feed_timeout_ms_max = 60'000;
 constexpr std::string_view before_prefix = "before:";
 
@@ -82,72 +81,6 @@ Result<Clock> version_of(Runtime& runtime, const history::Archive& archive,
                         "\"before:\" and an event, or a causal token of this space");
 }
 
-// The field "path", or the root. Without a type in its last step: what is there now, or a map.
-Path place_of(Runtime& runtime, const std::string& space, JsonFields& fields) {
-  auto path = NamedPath::parse(fields.string("path"));
-  if (!path) {
-    if (fields.ok()) fields.fail(path.error());
-    return {};
-  }
-  if (!fields.ok() || path->is_typed()) return path->path();
-  Path place = path->path();
-  runtime.read(space, [&](const Document& document) {
-    if (auto found = path->find(document)) place = *std::move(found);
-  });
-  return place;
-}
-
-json event_json(const EventPtr& event) {
-  if (!event) return nullptr;
-  return {{"event", event->id().full_name()},
-          {"time_ms", event->time().millis()},
-          {"author", event->author()},
-          {"note", event->note()}};
-}
-
-json names_of(const std::vector<Dot>& dots) {
-  json names = json::array();
-  for (const Dot& dot : dots) names.push_back(dot.full_name());
-  return names;
-}
-
-json write_json(const Written& write) {
-  json out{{"write", to_string(write.kind)}, {"path", write.path.to_string()}};
-  switch (write.kind) {
-    case Written::Kind::put:
-      out["value"] = value_to_json(write.values.front());
-      break;
-    case Written::Kind::add:
-      out["total"] = write.total;
-      break;
-    case Written::Kind::insert:
-      if (write.values.empty()) {
-        out["text"] = write.text;
-      } else {
-        for (const Value& value : write.values) out["values"].push_back(value_to_json(value));
-      }
-      break;
-    case Written::Kind::erase: {
-      Sequence count = 0;
-      for (const Written::Range& range : write.erased) count += range.count;
-      out["count"] = count;
-      break;
-    }
-    case Written::Kind::move:
-      out["element"] = write.element.full_name();
-      break;
-    case Written::Kind::destroyed:  // below that path
-    case Written::Kind::remove:
-    case Written::Kind::remove_below:
-    case Written::Kind::reset:
-      break;
-  }
-  if (write.kind != Written::Kind::remove_below && !write.replaced.empty()) {
-    out["replaced"] = names_of(write.replaced);
-  }
-  return out;
-}
-
 // The event of a write; where it has left the window, that is said.
 void put_writer(const EventPtr& event, const Dot& dot, const std::optional<HistoryStart>& start,
                 json& out) {
@@ -177,15 +110,6 @@ json reason_json(const Reason& reason, const std::optional<HistoryStart>& start)
 
 void put_start(const std::optional<HistoryStart>& start, json& answer) {
   if (start) answer["begins_ms"] = start->time.millis();
-}
-
-std::int64_t limit_of(JsonFields& fields) {
-  const std::int64_t limit = fields.integer("limit");
-  if (fields.ok() && (limit < 1 || limit > limit_max)) {
-    fields.fail(make_error(ErrorCode::out_of_range,
-                           "\"limit\" must be between 1 and " + std::to_string(limit_max)));
-  }
-  return limit;
 }
 
 json parsed(const std::string& text) { return text.empty() ? json() : *parse_json(text); }
@@ -308,6 +232,7 @@ Result<json> answer_diff(Runtime& runtime, const std::string& space, JsonFields&
 }
 
 Result<json> answer_feed(Runtime& runtime, const std::string& space, JsonFields& fields) {
+  const NamedPath named = fields.take(NamedPath::parse(fields.string("path")));
   const std::string text = fields.string("cursor");
   const std::int64_t limit = limit_of(fields);
   const std::int64_t timeout_ms = fields.integer("timeout_ms");
@@ -339,8 +264,12 @@ Result<json> answer_feed(Runtime& runtime, const std::string& space, JsonFields&
       one["dependencies"] = clock_json(step.event->dependencies());
       one["writes"] = json::array();
       for (const Written& write : writes_of(*step.event)) {
-        if (!is_hidden(write.path.steps())) one["writes"].push_back(write_json(write));
+        const bool takes_all =
+            write.kind == Written::Kind::remove_below && named.path().starts_with(write.path);
+        if (is_hidden(write.path.steps()) || !(takes_all || named.covers(write.path))) continue;
+        one["writes"].push_back(write_json(write));
       }
+      if (one["writes"].empty() && !named.path().is_root()) continue;
     } else {
       one["missing"] = {{"replica", step.missing->writer.to_string()},
                         {"first", step.missing->first},
@@ -349,7 +278,8 @@ Result<json> answer_feed(Runtime& runtime, const std::string& space, JsonFields&
     one["cursor"] = CausalToken(space, step.cursor).to_string();
     steps.push_back(std::move(one));
   }
-  return json{{"steps", std::move(steps)}};
+  if (!feed->steps.empty()) cursor = feed->steps.back().cursor;
+  return json{{"steps", std::move(steps)}, {"cursor", CausalToken(space, cursor).to_string()}};
 }
 
 }  // namespace rejoin::node

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "doors/commands/admin_values.h"
+#include "doors/doors.h"
 #include "files/held_files.h"
 #include "monitoring/metrics.h"
 
@@ -16,7 +17,7 @@ namespace rejoin::node {
 using nlohmann::json;
 
 Result<json> answer_hello(Runtime& runtime, JsonFields& fields) {
-  constexpr int protocol = 2;  // grows when commands, fields or operations are added
+  constexpr int protocol = 3;  // grows when commands, fields or operations are added
   if (auto taken = fields.finish(); !taken) return taken.error();
   return json{{"protocol", protocol},
               {"version", REJOIN_VERSION},
@@ -42,7 +43,8 @@ Result<json> answer_status(Runtime& runtime, JsonFields& fields) {
               {"pid", static_cast<std::int64_t>(::getpid())},
               {"listen", runtime.network().listen_endpoint()},
               {"directory", options.directory},
-              {"metrics", runtime.metrics_address()},
+              {"metrics", runtime.doors().metrics_address()},
+              {"http", runtime.doors().http_url()},
               {"set_aside_store", runtime.set_aside_store()},
               {"storage_error", storage.error},
               {"storage", storage_json(storage)},

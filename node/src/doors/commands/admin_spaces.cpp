@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "config/history_bounds.h"
+#include "doors/access/caller.h"
 #include "doors/admin_commands.h"
 #include "doors/commands/admin_history.h"
 #include "doors/commands/admin_values.h"
@@ -127,14 +128,15 @@ HistoryPolicy history_policy_of(JsonFields& fields) {
 }
 
 // The last step of an author back, or again.
-Result<json> step(Runtime& runtime, JsonFields& fields, bool is_redo) {
+Result<json> step(Runtime& runtime, JsonFields& fields, AdminSession& session, bool is_redo) {
   const std::string space = open_space_of(runtime, fields);
   const NamedPath named = named_path_of(fields);
   const CommitFields about = commit_fields(fields);
   if (auto taken = fields.finish(); !taken) return taken.error();
   const std::vector<Path> places = named.places();
-  return reverted_json(runtime, space,
-                       runtime.step(space, is_redo, places, about.author, about.note), about);
+  return reverted_json(
+      runtime, space,
+      runtime.step(space, is_redo, places, about.author, about.note, session.event_check()), about);
 }
 
 }  // namespace
@@ -152,10 +154,11 @@ Result<json> answer_open(Runtime& runtime, JsonFields& fields) {
   return json::object();
 }
 
-Result<json> answer_spaces(Runtime& runtime, JsonFields& fields) {
+Result<json> answer_spaces(Runtime& runtime, JsonFields& fields, AdminSession& session) {
   if (auto taken = fields.finish(); !taken) return taken.error();
   json all = json::array();
   for (const auto& [name, options] : spaces_of(runtime)) {
+    if (session.caller && !session.caller->reaches_space(name)) continue;
     all.push_back({{"name", name}, {"durable", options.durable}});
   }
   return json{{"spaces", std::move(all)}};
@@ -325,7 +328,7 @@ Result<json> answer_apply(Runtime& runtime, JsonFields& fields) {
   return answer;
 }
 
-Result<json> answer_revert(Runtime& runtime, JsonFields& fields) {
+Result<json> answer_revert(Runtime& runtime, JsonFields& fields, AdminSession& session) {
   const std::string space = open_space_of(runtime, fields);
   const std::string name = fields.string("event");
   const CommitFields about = commit_fields(fields);
@@ -338,16 +341,17 @@ Result<json> answer_revert(Runtime& runtime, JsonFields& fields) {
                           "`history` gives it");
   }
   wait_for_version(runtime, space, name, left_until(about.deadline));
-  return reverted_json(runtime, space, runtime.revert(space, *event, about.author, about.note),
-                       about);
+  return reverted_json(
+      runtime, space,
+      runtime.revert(space, *event, about.author, about.note, session.event_check()), about);
 }
 
-Result<json> answer_undo(Runtime& runtime, JsonFields& fields) {
-  return step(runtime, fields, false);
+Result<json> answer_undo(Runtime& runtime, JsonFields& fields, AdminSession& session) {
+  return step(runtime, fields, session, false);
 }
 
-Result<json> answer_redo(Runtime& runtime, JsonFields& fields) {
-  return step(runtime, fields, true);
+Result<json> answer_redo(Runtime& runtime, JsonFields& fields, AdminSession& session) {
+  return step(runtime, fields, session, true);
 }
 
 Result<json> answer_erase(Runtime& runtime, JsonFields& fields) {

@@ -79,6 +79,12 @@ AdminWatch::AdminWatch(Runtime& runtime, std::string space, NamedPath path, bool
 
 AdminWatch::~AdminWatch() { runtime_.unwatch(id_); }
 
+void AdminWatch::tell_all() {
+  std::lock_guard guard(changes_->mutex);
+  changes_->all = true;
+  ::eventfd_write(event_.get(), 1);
+}
+
 // Of what changed only the place is noted: so what waits for a slow reader is bounded.
 std::string AdminWatch::take_lines() {
   std::uint64_t count = 0;

@@ -27,6 +27,8 @@ class AdminWatch {
   // A line, with its end, for each thing that changed since the last call: as all of them are now.
   // May be empty.
   std::string take_lines();
+  // As if all that is watched had changed.
+  void tell_all();
 
  private:
   struct Changes;

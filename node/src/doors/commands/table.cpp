@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <string>
 
+#include "doors/access/commands.h"
 #include "doors/commands/admin_history.h"
 #include "doors/commands/admin_node.h"
 #include "doors/commands/admin_spaces.h"
 #include "doors/commands/admin_values.h"
+#include "doors/views/views.h"
 
 namespace rejoin::node {
 namespace {
@@ -18,7 +20,7 @@ Result<json> plain(Runtime& runtime, JsonFields& fields, AdminSession&) {
   return answer(runtime, fields);
 }
 
-// A command of admin_history.h, of the space that the request names.
+// A command of admin_history.h or views.h, of the space that the request names.
 template <auto answer>
 Result<json> look_back(Runtime& runtime, JsonFields& fields, AdminSession&) {
   const std::string space = open_space_of(runtime, fields);
@@ -36,8 +38,10 @@ Result<json> answer_commands(Runtime&, JsonFields& fields, AdminSession&) {
       if (!field.otherwise.is_null()) one["otherwise"] = field.otherwise;
       takes.push_back(std::move(one));
     }
-    all.push_back(
-        {{"command", command.name}, {"fields", std::move(takes)}, {"answers", command.answers}});
+    all.push_back({{"command", command.name},
+                   {"does", command.does},
+                   {"fields", std::move(takes)},
+                   {"answers", command.answers}});
   }
   return json{{"commands", std::move(all)}};
 }
@@ -58,46 +62,133 @@ const CommandField wait = optional("wait", "safety");
 
 std::vector<Command> make_table() {
   std::vector<Command> table{
-      {"watch", {space, path, optional("values", "boolean", true)}, "", answer_watch},
-      {"hold_files", {}, "name, cluster, version, directory, files, ephemeral", answer_hold_files},
+      {"watch",
+       Needs::read,
+       "Tells what changes at or below a path",
+       {space, path, optional("values", "boolean", true)},
+       "",
+       answer_watch},
+      {"hold_files",
+       Needs::owner,
+       "Keeps the store's files as they are, for a backup",
+       {},
+       "name, cluster, version, directory, files, ephemeral",
+       answer_hold_files},
 
       {"status",
+       Needs::operate,
+       "What the node holds, and how far its peers are",
        {},
-       "name, cluster, version, pid, listen, directory, metrics, set_aside_store, storage_error, "
+       "name, cluster, version, pid, listen, directory, metrics, http, set_aside_store, "
+       "storage_error, "
        "storage, wrong_clocks, repaired_clocks, links_down, keys_unchecked, refused, spaces, "
        "spaces_elsewhere, counters, traffic",
        plain<answer_status>},
-      {"traffic", {}, "a count of each kind", plain<answer_traffic>},
-      {"metrics", {}, "text", plain<answer_metrics>},
-      {"health", {}, "healthy, reasons, remarks", plain<answer_health>},
-      {"hello", {}, "protocol, version, name, pid, time_ms", plain<answer_hello>},
-      {"commands", {}, "commands", answer_commands},
-      {"stop", {}, "", plain<answer_stop>},
-      {"link", {{"peer", "text"}, {"up", "boolean"}}, "", plain<answer_link>},
-      {"connect", {{"peer", "text"}, {"endpoint", "text"}}, "", plain<answer_connect>},
-      {"members", {}, "all_members, members", plain<answer_members>},
+      {"traffic",
+       Needs::operate,
+       "Counts of messages and bytes",
+       {},
+       "a count of each kind",
+       plain<answer_traffic>},
+      {"metrics",
+       Needs::operate,
+       "The metrics, in the text format of Prometheus",
+       {},
+       "text",
+       plain<answer_metrics>},
+      {"health",
+       Needs::operate,
+       "Whether all is well, and why not",
+       {},
+       "healthy, reasons, remarks",
+       plain<answer_health>},
+      {"hello",
+       Needs::token,
+       "Which node this is, and its version",
+       {},
+       "protocol, version, name, pid, time_ms",
+       plain<answer_hello>},
+      {"commands", Needs::token, "This table", {}, "commands", answer_commands},
+      {"stop", Needs::everything, "Stops the process cleanly", {}, "", plain<answer_stop>},
+      {"link",
+       Needs::everything,
+       "Cuts or restores the link to a peer",
+       {{"peer", "text"}, {"up", "boolean"}},
+       "",
+       plain<answer_link>},
+      {"connect",
+       Needs::everything,
+       "Dials a peer",
+       {{"peer", "text"}, {"endpoint", "text"}},
+       "",
+       plain<answer_connect>},
+      {"members",
+       Needs::operate,
+       "Who belongs to the cluster, and who is alive",
+       {},
+       "all_members, members",
+       plain<answer_members>},
       {"best_node",
+       Needs::token,
+       "Where a session is best worked on",
        {{"session", "text"}, optional("region", "text")},
        "nodes",
        plain<answer_best_node>},
-      {"remove_member", {{"member", "text"}, author}, "", plain<answer_remove_member>},
+      {"remove_member",
+       Needs::everything,
+       "Takes a member out of the cluster",
+       {{"member", "text"}, author},
+       "",
+       plain<answer_remove_member>},
+
+      {"whoami",
+       Needs::token,
+       "The rule of the caller's token",
+       {},
+       "name, may, spaces, paths, expires_ms",
+       answer_whoami},
+      {"ticket",
+       Needs::owner,
+       "A link that opens the console once",
+       {optional("name", "text", "console"), optional("read_only", "boolean", false)},
+       "url",
+       plain<answer_ticket>},
+      {"load_access",
+       Needs::owner,
+       "Takes up the access rules of a configuration",
+       {{"config", "text"}},
+       "",
+       plain<answer_load_access>},
 
       {"open",
+       Needs::operate,
+       "Opens a space, or finds it open",
        {space, optional("durable", "boolean", true), optional("history", "text"),
         optional("history_days", "integer"), optional("history_bytes", "integer")},
        "",
        plain<answer_open>},
-      {"spaces", {}, "spaces", plain<answer_spaces>},
+      {"spaces", Needs::token, "The spaces that are open", {}, "spaces", answer_spaces},
       {"children",
+       Needs::read,
+       "Names and types of a map's children",
        {space, path, optional("prefix", "text", ""), optional("after", "text")},
        "children, more",
        plain<answer_children>},
-      {"export", {space, path}, "json", plain<answer_export>},
+      {"export",
+       Needs::read,
+       "What is at a path, as JSON",
+       {space, path},
+       "json",
+       plain<answer_export>},
       {"read",
+       Needs::read,
+       "Answers several queries, all of one moment",
        {space, {"paths", "queries"}, optional("after", "token"), timeout},
        "results, token",
        plain<answer_read>},
       {"apply",
+       Needs::write,
+       "Commits operations as one event",
        {space,
         {"ops", "operations"},
         optional("if", "conditions"),
@@ -111,43 +202,112 @@ std::vector<Command> make_table() {
        "dot, token, results, repeated",
        plain<answer_apply>},
       {"revert",
+       Needs::write,
+       "Undoes an event",
        {space, {"event", "event"}, author, note, wait, timeout},
        "dot, token, event, redone, cells, kept",
-       plain<answer_revert>},
+       answer_revert},
       {"undo",
+       Needs::write,
+       "Undoes the author's last event at a path",
        {space, path, author, note, wait, timeout},
        "dot, token, event, redone, cells, kept",
-       plain<answer_undo>},
+       answer_undo},
       {"redo",
+       Needs::write,
+       "Does again what the author undid last",
        {space, path, author, note, wait, timeout},
        "dot, token, event, redone, cells, kept",
-       plain<answer_redo>},
+       answer_redo},
       {"erase",
+       Needs::write,
+       "Has all members destroy what stands and ever stood at a path",
        {space, {"path", "path"}, author, note, wait, timeout},
        "dot, token, erasure",
        plain<answer_erase>},
-      {"erasures", {space}, "erasures", plain<answer_erasures>},
-      {"token", {space}, "token", plain<answer_token>},
-      {"wait_token", {{"token", "token"}, timeout}, "", plain<answer_wait_token>},
+      {"erasures",
+       Needs::read,
+       "Requests to destroy content, and how far they are",
+       {space},
+       "erasures",
+       plain<answer_erasures>},
+      {"token",
+       Needs::token,
+       "A causal token of what the node shows",
+       {space},
+       "token",
+       plain<answer_token>},
+      {"wait_token",
+       Needs::token,
+       "Waits until the node shows all that a causal token stands for",
+       {{"token", "token"}, timeout},
+       "",
+       plain<answer_wait_token>},
       {"wait_receipt",
+       Needs::token,
+       "Waits until a write is as safe as asked",
        {space, optional("dot", "dot"), optional("token", "token"), {"wait", "safety"}, timeout},
        "",
        plain<answer_wait_receipt>},
 
       {"history",
+       Needs::read,
+       "The events that wrote at a path, the newest first",
        {space, path, limit, optional("until", "version", ""), timeout},
        "events, begins_ms",
        look_back<answer_history>},
-      {"why", {space, path}, "reasons, begins_ms", look_back<answer_why>},
-      {"at", {space, path, {"version", "version"}, timeout}, "json, token", look_back<answer_at>},
+      {"why",
+       Needs::read,
+       "Which events made a value what it is",
+       {space, path},
+       "reasons, begins_ms",
+       look_back<answer_why>},
+      {"at",
+       Needs::read,
+       "What was at a path at an earlier version",
+       {space, path, {"version", "version"}, timeout},
+       "json, token",
+       look_back<answer_at>},
       {"diff",
+       Needs::read,
+       "What differs between two versions",
        {space, path, {"from", "version"}, optional("to", "version", "now"), timeout},
        "differences",
        look_back<answer_diff>},
       {"feed",
-       {space, optional("cursor", "token", ""), limit, optional("timeout_ms", "integer", 0)},
-       "steps",
+       Needs::read,
+       "All events, in an order that keeps causes first",
+       {space, path, optional("cursor", "token", ""), limit, optional("timeout_ms", "integer", 0)},
+       "steps, cursor",
        look_back<answer_feed>},
+
+      {"sessions",
+       Needs::read,
+       "Lists and searches sessions, a part at a time",
+       {space, optional("path", "path", "/sessions"), optional("text", "text", ""),
+        optional("tool", "text", ""), optional("step", "text", ""),
+        optional("since_ms", "integer", 0), optional("recent", "boolean", false),
+        optional("cursor", "text"), limit},
+       "sessions, looked_at, next",
+       look_back<answer_sessions>},
+      {"writers",
+       Needs::read,
+       "Which node wrote under which replica id",
+       {space, path},
+       "nodes",
+       look_back<answer_writers>},
+      {"branches",
+       Needs::read,
+       "What was written concurrently, and what lost",
+       {space, path, optional("limit", "integer", 2000)},
+       "forks, looked_at, more, missing",
+       look_back<answer_branches>},
+      {"preview_revert",
+       Needs::write,
+       "What undoing an event would change",
+       {space, {"event", "event"}},
+       "event, redone, cells, changes, kept",
+       answer_preview_revert},
   };
   for (Command& command : table) {
     for (const CommandField& field : command.fields) {
@@ -158,6 +318,20 @@ std::vector<Command> make_table() {
 }
 
 }  // namespace
+
+Permission permission_for(Needs needs) {
+  if (needs <= Needs::read) return Permission::read;
+  return needs == Needs::write ? Permission::write : Permission::operate;
+}
+
+const CommandField* Command::takes(std::string_view field) const {
+  const auto found = std::ranges::find(fields, field, &CommandField::name);
+  return found == fields.end() ? nullptr : &*found;
+}
+
+bool Command::only_reads() const {
+  return needs <= Needs::read || (needs == Needs::operate && fields.empty());
+}
 
 const std::vector<Command>& command_table() {
   static const std::vector<Command> table = make_table();

@@ -9,6 +9,7 @@
 
 #include "doors/requests/json_fields.h"
 #include "rejoin/crdt/result.h"
+#include "rejoin/node/node.h"
 
 namespace rejoin::node {
 
@@ -22,12 +23,28 @@ struct CommandField {
   nlohmann::json otherwise = nullptr;  // null: nothing stands in its place
 };
 
+// Of an access rule. A space that the request names must be the rule's as well.
+enum class Needs {
+  token,  // any
+  read,   // these three: at all places that the request names (access/places.h)
+  write,
+  operate,
+  everything,  // to operate, in all spaces and paths
+  owner,       // no rule will do
+};
+Permission permission_for(Needs needs);
+
 struct Command {
   const char* name;
+  Needs needs;
+  const char* does;
   std::vector<CommandField> fields;
   const char* answers;  // the names of what is beside "ok"
   Result<nlohmann::json> (*run)(Runtime&, JsonFields&, AdminSession&);
   nlohmann::json defaults = nlohmann::json::object();  // of `fields`
+
+  const CommandField* takes(std::string_view field) const;  // null where it does not
+  bool only_reads() const;
 };
 
 const std::vector<Command>& command_table();

@@ -25,6 +25,12 @@ bool is_int64(const nlohmann::json& number) {
 
 }  // namespace
 
+const nlohmann::json& member_of(const nlohmann::json& object, std::string_view key) {
+  static const nlohmann::json none;
+  const auto found = object.find(key);
+  return found == object.end() ? none : *found;
+}
+
 JsonFields::JsonFields(const nlohmann::json& object, std::string what)
     : JsonFields(object, std::move(what), no_defaults) {}
 

@@ -18,6 +18,9 @@ namespace rejoin::node {
 
 inline constexpr std::int64_t timeout_ms_default = 10'000;
 
+// Null where it is missing, or `object` is none.
+const nlohmann::json& member_of(const nlohmann::json& object, std::string_view key);
+
 // Takes the fields one by one. The first that is missing or of the wrong type is remembered, and
 // later calls give empty values: take everything, then look at finish(). The object must outlive
 // it.

@@ -71,6 +71,7 @@ Status Archive::store() {
   std::vector<ArchivedSpace*> due;
   for (const auto& [name, space] : spaces_) {
     // A gap is written at once: where in the order it is, the store's log does not say.
+    if (space->new_gaps.empty() && space->newest_bytes < options_.stored_bytes_min) continue;
     if (space->newest.size() >= chunk_events || space->newest_bytes >= chunk_bytes ||
         !space->new_gaps.empty()) {
       due.push_back(space.get());

@@ -50,6 +50,9 @@ struct ArchiveOptions {
   std::string vfs = {};
   // Its files may be of different times: copied one after the other while a node wrote to them.
   bool in_doubt = false;
+  std::size_t cache_bytes = 32u << 20;
+  // store() waits for so many bytes of events: each time it changes a page for every place.
+  std::size_t stored_bytes_min = 0;
 };
 
 std::string archive_path(const std::string& directory);

@@ -25,12 +25,15 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"exchange_interval_ms", now.exchange_interval == wanted.exchange_interval},
       {"peer_timeout_ms", now.peer_timeout == wanted.peer_timeout},
       {"idle_interval_ms", now.idle_interval == wanted.idle_interval},
+      {"memory_max", now.memory_max == wanted.memory_max},
+      {"sync_every", now.sync_every == wanted.sync_every},
       {"metered", now.metered == wanted.metered && now.metered_peers == wanted.metered_peers},
       {"member_away_after_ms", now.member_away_after == wanted.member_away_after},
       {"forget_after_ms", now.forget_after == wanted.forget_after},
       {"clock_ahead_max_ms", now.clock_ahead_max == wanted.clock_ahead_max},
       {"link_bytes_per_second", now.link_bytes_per_second == wanted.link_bytes_per_second},
       {"acknowledge_within_ms", now.acknowledge_within == wanted.acknowledge_within},
+      {"http", now.http == wanted.http},
       {"metrics", now.metrics_listen == wanted.metrics_listen},
       {"log_format", now.log_format == wanted.log_format}};
   std::string names;
@@ -84,9 +87,9 @@ Status PeerChanges::remove_member(const std::string& member, const std::string& 
   });
 }
 
-Status PeerChanges::reload(const Result<NodeOptions>& options) {
+Status PeerChanges::reload(const Result<NodeOptions>& options, const TakeUp& doors) {
   const std::lock_guard only_one(reload_mutex_);
-  Status outcome = options ? take_up(*options) : Status(options.error());
+  Status outcome = options ? take_up(*options, doors) : Status(options.error());
   if (!outcome) {
     watches_.log({log_error, "config_refused",
                   "goes on as it was configured before: " + outcome.error().to_string()});
@@ -94,10 +97,11 @@ Status PeerChanges::reload(const Result<NodeOptions>& options) {
   return outcome;
 }
 
-Status PeerChanges::take_up(const NodeOptions& wanted) {
+Status PeerChanges::take_up(const NodeOptions& wanted, const TakeUp& doors) {
   if (auto valid = validate(wanted); !valid) return valid;
   const auto keys = keys_of(wanted);
   if (!keys) return keys.error();
+  if (auto taken = doors(wanted); !taken) return taken;
   const std::string later = needs_restart(options_, wanted);
   Status taken = network_.ask([&](transport::ZmqTransport& transport) -> Status {
     const bool had_keys = !options_.key_file.empty(), will_have = !wanted.key_file.empty();
@@ -114,7 +118,7 @@ Status PeerChanges::take_up(const NodeOptions& wanted) {
   if (!taken) return taken;
   watches_.set_log_level(wanted.log_level);
   watches_.log({log_info, "config_read",
-                "took up peers, keys and log_level of the configuration" +
+                "took up peers, keys, access and log_level of the configuration" +
                     (later.empty() ? "" : "; to take effect, these need a restart: " + later)});
   return {};
 }

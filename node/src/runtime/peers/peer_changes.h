@@ -17,13 +17,14 @@ class PeerChanges {
               Watches& watches);
 
   Status connect(const std::string& peer, const std::string& endpoint);
-  // Node::reload.
-  Status reload(const Result<NodeOptions>& options);
+  // Node::reload. `doors` takes up their part of options that are valid, or nothing.
+  using TakeUp = std::function<Status(const NodeOptions&)>;
+  Status reload(const Result<NodeOptions>& options, const TakeUp& doors);
   // Node::remove_member.
   Status remove_member(const std::string& member, const std::string& author);
 
  private:
-  Status take_up(const NodeOptions& wanted);
+  Status take_up(const NodeOptions& wanted, const TakeUp& doors);
   void take_up_peers(transport::ZmqTransport& transport, const NodeOptions& wanted);
 
   NodeOptions& options_;

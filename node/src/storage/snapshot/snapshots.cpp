@@ -12,14 +12,15 @@
 namespace rejoin::node::sqlite {
 namespace {
 
-// Commits take at most half as much as the snapshot that they follow, or so much.
+// While the files are held, commits may take so much more than the snapshot that they follow.
 constexpr std::uint64_t commits_bytes_max = 256u << 20;
 // A store up to this size is made one file when it is closed.
 constexpr std::uint64_t quickly_written_bytes = 64u << 20;
 
 }  // namespace
 
-Status DiskStore::write_snapshot(const SqliteOptions& options, sqlite3_vfs* vfs, Position until) {
+Status DiskStore::write_snapshot(const SqliteOptions& options, sqlite3_vfs* vfs, Position until,
+                                 std::size_t unread_file) {
   const std::string path = database_path(options.directory);
   const int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE;
   auto connection = Connection::open(path, flags, options.vfs);
@@ -28,14 +29,16 @@ Status DiskStore::write_snapshot(const SqliteOptions& options, sqlite3_vfs* vfs,
   if (!configured.ok()) return configured;
   auto root = read_root(**connection);
   if (!root.ok()) return std::move(root).error();
-  auto found = find_commits(vfs, options.directory, {root->commits, root->link}, until.commits);
-  if (!found.ok()) return std::move(found).error();
-  if (found->last != until) {
+  auto files = read_commit_files(vfs, options.directory, unread_file);
+  if (!files.ok()) return std::move(files).error();
+  const FoundCommits found =
+      find_commits(*std::move(files), {root->commits, root->link}, until.commits);
+  if (found.last != until) {
     return (*connection)->corrupt("commits that were written cannot be read again");
   }
   auto writer = SnapshotWriter::open(vfs, path, until, options.log_row_bytes_max);
   if (!writer.ok()) return std::move(writer).error();
-  if (auto scanned = scan_changed(**connection, *found, **writer); !scanned.ok()) return scanned;
+  if (auto scanned = scan_changed(**connection, found, **writer); !scanned.ok()) return scanned;
   connection->reset();
   return (*writer)->finish();
 }
@@ -66,19 +69,21 @@ void DiskStore::begin_snapshot() {
     release();
   }
   if (snapshot_.valid() || log_->bytes() < options_.vacuum_bytes_min) return;
-  const std::size_t due = std::max<std::size_t>(options_.vacuum_bytes_min,
-                                                std::min(size_of(path_) / 2, commits_bytes_max));
+  const std::size_t due =
+      std::max<std::size_t>(options_.vacuum_bytes_min,
+                            std::min<std::size_t>(size_of(path_) / 2, options_.vacuum_bytes_max));
   if (log_->bytes() < std::max(due, wait_until_bytes_)) return;
   if (!check_room().ok()) {
     wait_until_bytes_ = log_->bytes() + due / 4;
     return;
   }
   snapshot_until_ = last_;
+  const std::size_t unread = is_other_copied() ? log_->other_file() : commit_files;
   // What is in the other file stays until now for those who copy the files one after the other.
   if (log_->file_begins_at() <= snapshot_commits_) log_->turn();
   const bool beside = has_real_files(vfs_);
-  const auto write = [options = options_, vfs = vfs_, until = last_, beside] {
-    Status written = write_snapshot(options, vfs, until);
+  const auto write = [options = options_, vfs = vfs_, until = last_, beside, unread] {
+    Status written = write_snapshot(options, vfs, until, unread);
     if (!beside) return written;
     give_back_memory_of_thread(4 * commit_bytes(options.directory));
     give_back_spare_memory();

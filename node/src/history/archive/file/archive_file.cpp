@@ -93,10 +93,11 @@ Status ArchiveFile::connect(const ArchiveOptions& options) {
   auto opened = sqlite::Connection::open(path, flags, options.vfs);
   if (!opened.ok()) return std::move(opened).error();
   connection = *std::move(opened);
+  const std::string cache = "PRAGMA cache_size=-" + std::to_string(options.cache_bytes >> 10);
   // The lock is taken with the first read. The log's index, and what SQLite puts aside, are kept in
   // memory: files for these would lie in /var/tmp.
   std::vector<const char*> settings = {"PRAGMA locking_mode=EXCLUSIVE", "PRAGMA mmap_size=0",
-                                       "PRAGMA cell_size_check=ON",     "PRAGMA cache_size=-32768",
+                                       "PRAGMA cell_size_check=ON",     cache.c_str(),
                                        "PRAGMA trusted_schema=OFF",     "PRAGMA temp_store=MEMORY"};
   if (options.read_only) {
     settings.push_back("PRAGMA query_only=ON");
@@ -135,7 +136,7 @@ Status ArchiveFile::connect(const ArchiveOptions& options) {
                           (*version < format_version
                                ? "; move the file away, and the events are asked for at other "
                                  "members that keep the history"
-                               : ""),
+                               : ": a newer release wrote it; start that one"),
                       path);
   }
   return {};

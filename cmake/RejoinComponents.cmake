@@ -1,0 +1,72 @@
+# The components, and what each stands on: for the build, and for find_package(rejoin).
+
+# Sets rejoin_components to those that are named and those below them, or to all where none is named;
+# rejoin_components_error where one does not exist.
+function(rejoin_choose_components)
+  set(order crdt transport replication node simulation)  # each needs those before it
+  set(count -1)
+  set(error "")
+  foreach(component IN LISTS ARGN)
+    list(FIND order ${component} at)
+    if(at LESS 0)
+      list(JOIN order ", " names)
+      set(error "there is no component \"${component}\"; choose from ${names}")
+    elseif(at GREATER_EQUAL count)
+      math(EXPR count "${at} + 1")
+    endif()
+  endforeach()
+  list(SUBLIST order 0 ${count} chosen)
+  set(rejoin_components ${chosen} PARENT_SCOPE)
+  set(rejoin_components_error "${error}" PARENT_SCOPE)
+endfunction()
+
+# rejoin_find(target package [argument...]) takes the target where the project has it already, looks as
+# rejoin_find_mode says (REQUIRED, QUIET), and adds to rejoin_missing what is not found.
+macro(rejoin_find target package)
+  if(NOT TARGET ${target})
+    find_package(${package} ${rejoin_find_mode} ${ARGN})
+  endif()
+  if(NOT TARGET ${target})
+    list(APPEND rejoin_missing ${package})
+  endif()
+endmacro()
+
+macro(rejoin_find_module name module)
+  if(PKG_CONFIG_FOUND AND NOT TARGET PkgConfig::${name})
+    pkg_check_modules(${name} ${rejoin_find_mode} QUIET IMPORTED_TARGET ${module})
+  endif()
+  if(NOT TARGET PkgConfig::${name})
+    list(APPEND rejoin_missing ${module})
+  endif()
+endmacro()
+
+macro(rejoin_find_what_headers_need)
+  rejoin_find(Boost::container Boost COMPONENTS container)
+  rejoin_find(nlohmann_json::nlohmann_json nlohmann_json)
+endmacro()
+
+macro(rejoin_find_what_libraries_need)
+  find_package(PkgConfig ${rejoin_find_mode})
+  rejoin_find(OpenSSL::Crypto OpenSSL COMPONENTS Crypto)
+  rejoin_find_module(xxhash libxxhash)
+  rejoin_find_module(zstd libzstd)
+  if("transport" IN_LIST rejoin_components)
+    enable_language(C)  # CapnProto's CMake file needs it
+    rejoin_find(CapnProto::capnp CapnProto)
+    rejoin_find(cppzmq cppzmq)
+  endif()
+  if("node" IN_LIST rejoin_components)
+    rejoin_find(OpenSSL::SSL OpenSSL COMPONENTS SSL)
+    rejoin_find(SQLite::SQLite3 SQLite3)
+    rejoin_find(spdlog::spdlog spdlog)
+    rejoin_find(tomlplusplus::tomlplusplus tomlplusplus)
+    rejoin_find(ZLIB::ZLIB ZLIB)
+    rejoin_find(Threads::Threads Threads)
+    rejoin_find_module(prometheus prometheus-cpp-core)
+  endif()
+endmacro()
+
+# The same by the names of pkg-config.
+set(rejoin_crdt_modules "libcrypto libxxhash libzstd")
+set(rejoin_transport_modules "capnp libzmq")
+set(rejoin_node_modules "libssl sqlite3 spdlog tomlplusplus zlib prometheus-cpp-core")

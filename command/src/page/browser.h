@@ -1,0 +1,38 @@
+// The user's browser.
+#pragma once
+
+#include <fcntl.h>
+#include <signal.h>
+#include <spawn.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <string>
+
+namespace rejoin::command {
+
+// By $BROWSER, or by xdg-open on a desktop; does not wait for it. False where there is none.
+inline bool open_in_browser(std::string url) {
+  const char* named = std::getenv("BROWSER");
+  if (!named && !std::getenv("DISPLAY") && !std::getenv("WAYLAND_DISPLAY")) return false;
+  std::string program = named ? named : "xdg-open";
+  char* const arguments[] = {program.data(), url.data(), nullptr};
+  posix_spawn_file_actions_t files;
+  posix_spawn_file_actions_init(&files);
+  for (const int standard : {0, 1, 2})
+    posix_spawn_file_actions_addopen(&files, standard, "/dev/null", O_RDWR, 0);
+  // Ctrl-C is not to end it, nor is it to block the signals that this process does.
+  sigset_t none;
+  sigemptyset(&none);
+  posix_spawnattr_t apart;
+  posix_spawnattr_init(&apart);
+  posix_spawnattr_setsigmask(&apart, &none);
+  posix_spawnattr_setflags(&apart, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
+  pid_t child = 0;
+  const int failure = posix_spawnp(&child, program.c_str(), &files, &apart, arguments, environ);
+  posix_spawnattr_destroy(&apart);
+  posix_spawn_file_actions_destroy(&files);
+  return failure == 0;
+}
+
+}  // namespace rejoin::command

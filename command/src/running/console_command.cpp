@@ -1,0 +1,60 @@
+// `rejoin console`: opens a running node's console in a browser, with a link that works once.
+#include <CLI/CLI.hpp>
+#include <cstdlib>
+#include <iostream>
+#include <memory>
+
+#include "answer_fields.h"
+#include "command.h"
+#include "page/browser.h"
+#include "running_node.h"
+
+namespace rejoin::command {
+namespace {
+
+struct ConsoleOptions {
+  RunningNode node;
+  std::string name = "console";
+  bool read_only = false;
+  bool print = false;
+};
+
+int run_console(const ConsoleOptions& options) {
+  const auto answer = options.node.call(
+      {{"command", "ticket"}, {"name", options.name}, {"read_only", options.read_only}});
+  if (!answer) return fail(answer.error());
+  const std::string url = text_of(*answer, "url");
+  std::cout << url << std::endl;
+  if (!options.print && !open_in_browser(url)) {
+    std::cerr << "rejoin: no browser here; open the link within 10 minutes. It works once\n";
+  }
+  return exit_done;
+}
+
+}  // namespace
+
+void add_console_command(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("console", "Open a running node's console in a browser");
+  auto options = std::make_shared<ConsoleOptions>();
+  for (const char* variable : {"USER", "SUDO_USER"}) {
+    if (const char* user = std::getenv(variable); user && *user) options->name = user;
+  }
+  options->node.add_options(*command);
+  command
+      ->add_option("--author", options->name, "Of what is written there; otherwise your user name")
+      ->type_name("NAME");
+  command->add_flag("--read-only", options->read_only, "Let it read all spaces, and nothing else");
+  command->add_flag("--print", options->print, "Only print the link");
+  command->footer(
+      "The node needs [http] with listen = \"127.0.0.1:7080\", say, in its config. The link works\n"
+      "once, within 10 minutes; that browser is then let in for 12 hours, or until the node "
+      "stops.\n"
+      "On a server, forward the port first: ssh -L 7080:127.0.0.1:7080 SERVER.\n\n"
+      "Examples:\n"
+      "  rejoin console --config node.toml\n"
+      "  rejoin console --config node.toml --print --read-only\n\n"
+      "Exit codes: 0 done, 1 no node answers, or it serves no HTTP, 2 wrong usage.");
+  command->callback([options, &exit_code] { exit_code = run_console(*options); });
+}
+
+}  // namespace rejoin::command

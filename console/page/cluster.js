@@ -1,0 +1,215 @@
+// The view "cluster": the members as this node knows them, and its own health.
+import { me } from "./access.js";
+import { alarms } from "./alarms.js";
+import { ask, pause } from "./api.js";
+import { h, spelledOut, svg } from "./dom.js";
+import { count, counted, duration, moment, size } from "./format.js";
+import { panel } from "./panel.js";
+import { linkTo } from "./route.js";
+import { badge, card, empty, facts, hint, link, row, table } from "./widgets.js";
+import { giveColours, hueOf, nodeChip } from "./writers.js";
+
+const LOOK_EVERY_MS = 1500;
+const DRAWN_MAX = 12;
+/** @type {Record<string, string>} */
+const TONES = {
+  connected: "good",
+  alive: "good",
+  suspected: "warn",
+  "cut by hand": "bad",
+  "not heard": "bad",
+  dead: "bad",
+};
+
+/** @typedef {ReturnType<typeof othersOf>[number]} Member */
+
+/** @param {Answers["status"]} status @param {Answers["members"]["all_members"]} members */
+function othersOf(status, members) {
+  const peers = status.spaces.flatMap((space) => space.peers);
+  const names = [...new Set([...peers, ...members].map(({ name }) => name))].filter((name) => name !== status.name);
+  return names.sort().map((name) => {
+    const links = peers.filter((peer) => peer.name === name);
+    const peer = links.at(0);
+    const member = members.find((one) => one.name === name);
+    const heard = peer && (peer.alive ? "connected" : "not heard");
+    const state = status.links_down.includes(name) ? "cut by hand" : (heard ?? member?.life ?? "unknown");
+    const lag = links.reduce((sum, one) => sum + (one.carries ? one.lag : 0), 0);
+    return { name, state, tone: TONES[state] ?? "", lag, peer, trouble: peer?.trouble, region: member?.region };
+  });
+}
+
+/** What this page has seen of members, the newest first. @type {[number, string][]} */
+const journal = [];
+/** @type {Map<string, string> | undefined} */
+let lastStates;
+
+/** @param {Member[]} others */
+function noteChanges(others) {
+  const states = new Map(others.map(({ name, state }) => [name, state]));
+  const before = lastStates ?? states;
+  for (const name of new Set([...before.keys(), ...states.keys()])) {
+    const [was, is] = [before.get(name), states.get(name)];
+    if (was !== is) journal.unshift([Date.now(), `${name}: ${was ? (is ?? "left") : "joined"}`]);
+  }
+  journal.splice(20);
+  lastStates = states;
+}
+
+/** This node in the middle, and its links. @param {string} self @param {Member[]} others */
+function picture(self, others) {
+  const around = others
+    .filter(({ peer }) => peer)
+    .slice(0, DRAWN_MAX)
+    .map((member, i, all) => {
+      const angle = Math.PI * (1 + (2 * i) / all.length);
+      return { ...member, x: 150 * Math.cos(angle), y: 85 * Math.sin(angle) };
+    });
+  /** @param {{name: string, x: number, y: number}} node */
+  const circle = ({ name, x, y }) => [
+    svg("circle", { cx: x, cy: y, r: name === self ? 18 : 13, "--hue": hueOf(name) }),
+    svg("text", { x, y: y + 36 }, spelledOut(name).slice(0, 16)),
+  ];
+  const viewBox = around.length > 2 ? "-210 -110 420 240" : "-210 -45 420 105";
+  return svg(
+    "svg",
+    { class: "links", viewBox, role: "img", "aria-label": "This node's links" },
+    around.map(({ x, y, tone, lag }) => [
+      svg("line", { x2: x, y2: y, class: tone }),
+      lag > 0 && svg("text", { x: x / 2, y: y / 2 - 8 }, `${count(lag)} behind`),
+    ]),
+    [...around, { name: self, x: 0, y: 0 }].map(circle),
+  );
+}
+
+/** @param {Peer} peer */
+function lastHeard({ idle, silent_ms }) {
+  if (idle) return "idle";
+  return silent_ms === null ? "never" : `${duration(silent_ms)} ago`;
+}
+
+/** @param {string} title @param {string} figure @param {string} words */
+const tile = (title, figure, words, isBad = false) =>
+  h("div", "card tile", hint(title), h("b", isBad ? "bad" : "", figure), hint(words));
+
+async function load() {
+  const [status, health, members] = await Promise.all([ask("status"), ask("health"), ask("members")]);
+  const asked = Date.now();
+  const { time_ms } = await ask("hello");
+  const others = othersOf(status, members.all_members);
+  giveColours([status.name, ...others.map(({ name }) => name)]);
+  noteChanges(others);
+  return { status, health, others, skew: Math.max(asked - time_ms, time_ms - Date.now(), 0) };
+}
+
+/** @param {Awaited<ReturnType<typeof load>>} data */
+function tiles({ status, others, skew }) {
+  const { storage, traffic, wrong_clocks } = status;
+  const there = others.filter(({ tone }) => tone === "good").length;
+  return h(
+    "div",
+    "tiles",
+    tile(
+      "Nodes",
+      `${there + 1} of ${others.length + 1}`,
+      "known to be there",
+      others.some(({ tone }) => tone === "bad"),
+    ),
+    tile("Lag", counted(Math.max(0, ...others.map(({ lag }) => lag)), "write"), "of the peer that lacks most"),
+    tile(
+      "Disk",
+      size(storage.file_bytes),
+      status.storage_error ? "refuses writes" : `${duration(storage.writing_ms / (storage.commits || 1))} a commit`,
+      Boolean(status.storage_error),
+    ),
+    tile(
+      "Clocks",
+      wrong_clocks.length > 0 ? `${wrong_clocks.length} wrong` : "agree",
+      skew < 1000 ? "this one with your browser's" : `this one is ${duration(skew)} off your browser's`,
+      wrong_clocks.length > 0,
+    ),
+    tile("Sent", size(traffic.bytes_sent), `${size(traffic.bytes_received)} received`),
+  );
+}
+
+/** @param {Awaited<ReturnType<typeof load>>} data */
+function draw(data) {
+  const { status, health, others } = data;
+  return [
+    row(
+      h("h1", "", "Cluster ", h("bdi", "", status.cluster)),
+      health.healthy ? badge("this node is healthy", "good") : badge("this node is not healthy", "bad"),
+    ),
+    alarms(health, others),
+    tiles(data),
+    h(
+      "div",
+      "halves",
+      card(
+        "Members",
+        table(
+          ["Node", "State", "Heard", "Lacks"],
+          [
+            [nodeChip(status.name), badge("this node"), "", ""],
+            ...others.map(({ name, region, state, tone, peer, lag }) => [
+              row(nodeChip(name), region),
+              badge(state, tone),
+              peer ? lastHeard(peer) : "no link",
+              peer && counted(lag, "write"),
+            ]),
+          ],
+        ),
+      ),
+      card("Links of this node", picture(status.name, others)),
+      card(
+        "Spaces",
+        table(
+          ["Space", "Kept", "Cells", "Tombstones", "Hash"],
+          status.spaces.map((space) => [
+            link(linkTo("state", { space: space.name }), space.name, "item name"),
+            space.durable ? "on disk" : "in memory",
+            count(space.cells),
+            count(space.touches),
+            h("code", "", space.hash.slice(0, 8)),
+          ]),
+        ),
+      ),
+      card(
+        "This node",
+        facts([
+          ["Version", status.version],
+          ["Listens at", status.listen],
+          ["Directory", status.directory],
+        ]),
+      ),
+    ),
+    card(
+      "Coming and going",
+      journal.length > 0
+        ? facts(journal.map(([time, what]) => [moment(time), what]))
+        : hint("Nobody came or went while this view was open."),
+    ),
+  ];
+}
+
+/** @param {Scope} scope @returns {View} */
+export function mount({ signal }) {
+  if (me.may !== "operate") {
+    return {
+      element: empty(
+        "This view is for operators",
+        `Your token may ${me.may}. The cluster is shown to one that may operate.`,
+      ),
+      show() {},
+    };
+  }
+  const element = h("div", "page");
+  const refresh = panel(element, load, draw);
+  async function keepLooking() {
+    while (!signal.aborted) {
+      if (!document.hidden) await refresh();
+      await pause(LOOK_EVERY_MS);
+    }
+  }
+  pause(LOOK_EVERY_MS).then(keepLooking);
+  return { element, show: refresh };
+}

@@ -1,0 +1,46 @@
+// The keyboard.
+import { dialog } from "./dialog.js";
+import { h } from "./dom.js";
+import { facts } from "./widgets.js";
+
+const KEYS = [
+  ["1 … 5", "sessions, time, branches, state, cluster"],
+  ["/", "search, or go to a path"],
+  ["j k", "the next item, the one before"],
+  ["Enter", "open it"],
+  ["← →", "move the slider"],
+  ["Ctrl Enter", "confirm a dialog"],
+  ["Esc", "leave a field or a dialog"],
+  ["?", "this list"],
+];
+
+export const showKeys = () => dialog("Keys", facts(KEYS.map(([key, does]) => [h("kbd", "", key), does])));
+
+/** @param {string} selector */
+const shown = (selector) =>
+  /** @type {HTMLElement[]} */ ([...document.querySelectorAll(selector)]).filter((one) => one.offsetParent);
+
+/** @param {number} step */
+function move(step) {
+  const items = shown("main .item");
+  const at = items.findIndex((item) => item === document.activeElement);
+  items[at < 0 ? 0 : at + step]?.focus();
+}
+
+export function listenToKeys() {
+  addEventListener("keydown", (event) => {
+    const { key, target } = event;
+    if (event.ctrlKey || event.metaKey || event.altKey || event.isComposing || document.querySelector("dialog[open]"))
+      return;
+    if (target instanceof HTMLElement && target.matches("input:not([type=range]), select")) {
+      if (key === "Escape") target.blur();
+      else if (key === "ArrowDown" && target.matches("input")) move(1);
+      else return;
+    } else if (/^[1-5]$/.test(key)) shown(".top nav a")[Number(key) - 1].click();
+    else if (key === "/") shown("main input[type=search]")[0]?.focus();
+    else if (key === "j" || key === "k") move(key === "j" ? 1 : -1);
+    else if (key === "?") showKeys();
+    else return;
+    event.preventDefault();
+  });
+}

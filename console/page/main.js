@@ -1,0 +1,90 @@
+// Gets in, and shows the view that the address names.
+import { homePath, me } from "./access.js";
+import { ask, connection, hasToken, keepToken, Refusal } from "./api.js";
+import { fill } from "./dom.js";
+import { applyTheme, frame } from "./frame.js";
+import { explain } from "./panel.js";
+import { linkHere, route } from "./route.js";
+import { empty } from "./widgets.js";
+
+/** @type {Map<string, () => Promise<{mount: (scope: Scope) => View}>>} */
+const VIEWS = new Map(
+  Object.entries({
+    sessions: () => import("./sessions.js"),
+    time: () => import("./time.js"),
+    branches: () => import("./branches.js"),
+    state: () => import("./state.js"),
+    cluster: () => import("./cluster.js"),
+  }),
+);
+
+/** @param {string} problem */
+const signIn = async (problem) => (await import("./sign-in.js")).signIn(problem);
+
+const ticketInAddress = () => new URLSearchParams(location.hash.slice(1)).get("ticket");
+
+/** @param {string} node @param {string[]} spaces */
+function run(node, spaces) {
+  const { main, update } = frame(node, spaces);
+  /** @type {{key: string, life: AbortController, view?: View}} */
+  let shown = { key: "", life: new AbortController() };
+
+  async function show() {
+    if (!main.isConnected || ticketInAddress()) return;
+    const space = route().params.space ?? (spaces.includes("sessions") ? "sessions" : spaces[0]);
+    if (space !== route().params.space) history.replaceState(null, "", linkHere({ space }));
+    update();
+    const { view: name, params } = route();
+    const path = params.path || homePath();
+    const key = JSON.stringify([name, space, path]);
+    if (key === shown.key) return shown.view?.show(params);
+
+    shown.life.abort();
+    shown = { key, life: new AbortController() };
+    const { signal } = shown.life;
+    const code = await VIEWS.get(name)?.();
+    if (signal.aborted) return;
+    if (!code) return fill(main, empty("There is no such view", "Choose one of the five."));
+    if (!space && name !== "cluster") {
+      return fill(main, empty("No space to look at", "None is open at this node, or your token reaches none."));
+    }
+    shown.view = code.mount({ space, path, signal });
+    fill(main, shown.view.element);
+    shown.view.show(route().params); // the node answers while the page is laid out
+    main.scrollTop = 0;
+    main.focus();
+  }
+
+  addEventListener("hashchange", show);
+  addEventListener("written", show);
+  connection.addEventListener("unknown-token", () => shown.life.abort());
+  show();
+}
+
+async function start() {
+  const ticket = ticketInAddress();
+  if (ticket) {
+    history.replaceState(null, "", location.pathname);
+    const login = await ask("login", { ticket }).catch(() => null);
+    if (login) keepToken(login.token);
+  }
+  if (!hasToken()) return signIn(ticket ? "This link was used before, or is too old." : "");
+  connection.addEventListener("unknown-token", () => signIn("The node does not know this token, or no longer."));
+  const [who, { name }, { spaces }] = await Promise.all([ask("whoami"), ask("hello"), ask("spaces")]);
+  Object.assign(me, who);
+  run(
+    name,
+    spaces.map((space) => space.name),
+  );
+}
+
+/** @param {unknown} error */
+function startFailed(error) {
+  if (error instanceof Refusal && error.status === 401) return;
+  fill(document.body, explain(error));
+  setTimeout(() => start().catch(startFailed), 3000);
+}
+
+applyTheme();
+addEventListener("hashchange", () => ticketInAddress() && location.reload());
+start().catch(startFailed);

@@ -1,0 +1,52 @@
+// The view "sessions": the list, and beside it the one that is chosen.
+import { mayRead } from "./access.js";
+import { follow } from "./api.js";
+import { fill, h } from "./dom.js";
+import { SESSIONS, sessionPath } from "./paths.js";
+import { sessionList } from "./session-list.js";
+import { empty } from "./widgets.js";
+
+/** @param {Scope} scope @returns {View} */
+export function mount({ space, signal }) {
+  const list = sessionList(space, signal);
+  const reader = h("div", "reader");
+  const element = h("div", "sessions", list.element, reader);
+  /** @type {{id?: string, life: AbortController, refresh?: () => Promise<void>} | undefined} */
+  let open;
+  signal.addEventListener("abort", () => open?.life.abort());
+  if (mayRead(SESSIONS))
+    follow({ space, path: SESSIONS, signal }, () => Promise.all([list.refresh(), open?.refresh?.()]));
+
+  /** @param {string | undefined} id */
+  async function choose(id) {
+    open?.life.abort();
+    open = { id, life: new AbortController() };
+    if (id === undefined) {
+      return fill(
+        reader,
+        empty(
+          "Choose a session",
+          "Or search for something that was said. Each turn tells where it was written, what led to it, and what lost against it.",
+        ),
+      );
+    }
+    const scope = { space, path: sessionPath(id), signal: open.life.signal };
+    const { conversation } = await import("./conversation.js");
+    if (scope.signal.aborted) return;
+    const session = conversation(scope, id);
+    open.refresh = session.refresh;
+    fill(reader, session.element);
+    if (!mayRead(SESSIONS)) follow(scope, session.refresh);
+    session.refresh();
+  }
+
+  return {
+    element,
+    show(params) {
+      element.classList.toggle("reading", params.id !== undefined);
+      list.show(params);
+      if (open && open.id === params.id) open.refresh?.();
+      else choose(params.id);
+    },
+  };
+}

@@ -1,0 +1,205 @@
+// The view "state": a map's children, or one value with its editor and why it is so.
+import { mayWrite } from "./access.js";
+import { ask, follow, ifKnown } from "./api.js";
+import { h } from "./dom.js";
+import { deleteButton, editor, offerNewChild } from "./editors.js";
+import { counted, moment } from "./format.js";
+import { panel } from "./panel.js";
+import { childOf, parentOf, pathText, stepsOf } from "./paths.js";
+import { placeHeader } from "./place.js";
+import { adjust, linkHere, linkTo, route } from "./route.js";
+import { elementView, valueView } from "./values.js";
+import { badge, button, card, empty, hint, link, row, some, table } from "./widgets.js";
+import { byline, learnWriters } from "./writers.js";
+
+const PAGE = 100;
+
+/** @param {string} type */
+const isScalar = (type) => /register|counter|flag/.test(type);
+
+/** @param {string} space @param {string} path */
+async function loadMap(space, path) {
+  const { prefix, after } = route().params;
+  const { children, more } = await ask("children", { space, path, prefix, after });
+  // Those of one name stay together.
+  const page = children
+    .filter(({ name }, i) => i < PAGE || name === children[PAGE - 1].name)
+    .map((child) => ({ ...child, path: childOf(path, child.type, child.name) }));
+  const paths = page.map((child) => ({
+    path: child.path,
+    as: child.type === "map" ? "type" : isScalar(child.type) ? "value" : "size",
+  }));
+  const results = paths.length > 0 ? (await ask("read", { space, paths })).results : [];
+  return {
+    children: page.map((child, i) => ({ ...child, value: results[i]?.value })),
+    more: more || children.length > page.length,
+  };
+}
+
+/** @param {Scope} scope @param {string} type @param {number} from */
+async function loadValue(scope, type, from) {
+  const { space, path } = scope;
+  const isPaged = type === "list" || type === "log";
+  /** @type {Fields[]} */
+  const paths = isPaged
+    ? [
+        { path, from, to: from + PAGE },
+        { path, as: "size" },
+      ]
+    : [{ path }];
+  if (type === "bounded_counter") paths.push({ path, as: "rights" });
+  const [{ results }, why, nodes] = await Promise.all([
+    ask("read", { space, paths }),
+    ifKnown(ask("why", { space, path })),
+    learnWriters(scope),
+  ]);
+  const [value, second] = results.map((result) => result?.value);
+  const reasons = why?.reasons.filter(
+    ({ at, count = 1 }) => !isPaged || at === undefined || (at + count > from && at < from + PAGE),
+  );
+  return {
+    value: type === "enable_flag" ? Boolean(value) : value,
+    size: isPaged ? second : 0,
+    rights: isPaged ? undefined : second,
+    reasons,
+    nodes,
+  };
+}
+
+/** @param {Scope} scope */
+async function load(scope) {
+  const { space } = scope;
+  const last = stepsOf(scope.path).at(-1);
+  const [found] = (await ask("read", { space, paths: [{ path: scope.path, as: "expiry" }] })).results;
+  // A flag that is off leaves nothing.
+  const type = found?.type ?? (last?.type === "enable_flag" ? last.type : undefined);
+  if (!type) return null;
+  const path = last ? childOf(parentOf(scope.path), type, last.name) : "/";
+  const from = Math.max(parseInt(route().params.from ?? "") || 0, 0);
+  const map = type === "map" ? await loadMap(space, path) : undefined;
+  const content = map ? undefined : await loadValue({ ...scope, path }, type, from);
+  if (content && content.value === undefined) return null;
+  return { space, path, type, from, map, expiry: found?.value, value: undefined, ...content };
+}
+
+/** @param {Awaited<ReturnType<typeof loadMap>>} map */
+function mapView({ children, more }) {
+  if (children.length === 0) return hint(route().params.prefix ? "No name begins so." : "It is empty.");
+  return [
+    table(
+      ["Name", "Type", "Value"],
+      children.map(({ name, type, path, value }) => [
+        link(linkTo("state", { path }), h("bdi", "", name || "(no name)"), "item name"),
+        badge(type),
+        isScalar(type)
+          ? valueView(value)
+          : h("span", "hint", type === "map" ? "…" : counted(value ?? 0, type === "text" ? "character" : "item")),
+      ]),
+    ),
+    row(
+      route().params.after !== undefined && link(linkHere({ after: undefined }), "First page", "button"),
+      more && link(linkHere({ after: children.at(-1)?.name }), "Next page", "button"),
+    ),
+  ];
+}
+
+/** @param {Reason} reason @param {string} path */
+function reasonView(reason, path) {
+  const isBelow = stepsOf(reason.path).length > stepsOf(path).length;
+  const type = stepsOf(reason.path).at(-1)?.type ?? "";
+  const hasValue = type.endsWith("register") || (reason.value !== null && type !== "element");
+  return h(
+    "div",
+    "entry stack tight",
+    h(
+      "div",
+      "",
+      h("bdi", "key", isBelow ? pathText(reason.path, path) : reason.at),
+      " ",
+      hasValue && elementView(reason.value),
+      reason.values && h("span", "hint", ` and ${reason.values.length - 1} more`),
+    ),
+    byline(reason.by, path),
+    reason.overwrote?.map((former) =>
+      h(
+        "div",
+        "nested",
+        h("div", "", h("span", "hint", "overwrote "), "value" in former && valueView(former.value)),
+        byline(former.by, path),
+      ),
+    ),
+  );
+}
+
+/** @param {Reason[] | undefined} reasons @param {string} path @param {string} type */
+function whyView(reasons, path, type) {
+  if (!reasons) return hint("This node has no history of it.");
+  return [
+    type.endsWith("register") &&
+      reasons.length > 1 &&
+      h(
+        "p",
+        "notice warn",
+        "These were written concurrently. ",
+        link(linkTo("branches", { path }), "See which rule decided"),
+      ),
+    some(reasons, (reason) => reasonView(reason, path), 20),
+  ];
+}
+
+/** @param {Scope} scope @returns {View} */
+export function mount(scope) {
+  const body = h("div", "stack");
+  const prefix = h("input", {
+    type: "search",
+    placeholder: "Names that begin with…",
+    "aria-label": "Names that begin with",
+    hidden: true,
+  });
+  prefix.onchange = () => adjust({ prefix: prefix.value || undefined, after: undefined });
+
+  const refresh = panel(
+    body,
+    () => load(scope),
+    (cell) => {
+      prefix.hidden = !cell?.map;
+      const adder = mayWrite(scope.path) && button("New value", () => offerNewChild(scope.space, scope.path), "small");
+      if (!cell) {
+        const mayBeMap = ["", "map"].includes(stepsOf(scope.path).at(-1)?.type ?? "");
+        return empty(
+          "Nothing is here",
+          link(linkTo("time", { path: scope.path }), "Its history"),
+          " tells whether something was. ",
+          mayBeMap && adder,
+        );
+      }
+      const { path, type, from } = cell;
+      const head = [
+        row(type, !!cell.expiry && badge(`expires ${moment(cell.expiry)}`, "warn")),
+        row(cell.map && adder, path !== "/" && deleteButton(cell)),
+      ];
+      if (cell.map) return card(head, mapView(cell.map));
+      return h(
+        "div",
+        "halves",
+        card(
+          head,
+          editor(cell),
+          row(
+            from > 0 && link(linkHere({ from: String(Math.max(from - PAGE, 0)) }), "Previous page", "button"),
+            from + PAGE < cell.size && link(linkHere({ from: String(from + PAGE) }), "Next page", "button"),
+          ),
+        ),
+        card("Why", whyView(cell.reasons, path, type)),
+      );
+    },
+  );
+  follow(scope, refresh);
+  return {
+    element: h("div", "page", placeHeader("state", scope), prefix, body),
+    show(params) {
+      prefix.value = params.prefix ?? "";
+      refresh();
+    },
+  };
+}

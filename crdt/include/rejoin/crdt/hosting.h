@@ -1,0 +1,28 @@
+// For whoever hosts documents with little memory, or beside replicas of an earlier release.
+// Threads: as for the document.
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include "rejoin/crdt/transaction.h"
+
+namespace rejoin {
+
+// What the open transaction would commit. O(its bytes).
+std::vector<Written> writes_so_far(Transaction& transaction);
+
+// The first release cannot read a counter that was set. For the rest of this transaction
+// CounterRef::set() adds the difference, as that release did: concurrent ones then add up.
+void write_as_first_release(Transaction& transaction);
+
+// Estimates, in bytes. O(cells / 64).
+struct LatentMemory {
+  std::size_t packed = 0;  // that the document grows by when all its cells are looked at
+  std::size_t vacant = 0;  // that it keeps of removed cells, for new ones
+};
+LatentMemory latent_memory(const Document& document);
+// The size of a delta's body once it is unpacked. O(parts).
+std::size_t unpacked_bytes(const Delta& delta);
+
+}  // namespace rejoin

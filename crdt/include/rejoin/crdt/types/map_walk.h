@@ -1,0 +1,20 @@
+// Going through a large map in parts, between which the document may change.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "rejoin/crdt/types/map.h"
+
+namespace rejoin {
+
+// The names of at most `most` maps in `map`: the first ones, or those behind the map `after`. The
+// order is this replica's own. New children come in front, so a walk meets once every map that is
+// there all the time. Nothing where `after` is gone. O(children that it passes).
+std::optional<std::vector<std::string>> next_maps(const MapView& map,
+                                                  const std::optional<std::string>& after,
+                                                  std::size_t most);
+
+}  // namespace rejoin

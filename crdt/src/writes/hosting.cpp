@@ -1,0 +1,54 @@
+#include "rejoin/crdt/hosting.h"
+
+#include <zstd.h>
+
+#include <algorithm>
+
+#include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/limits.h"
+#include "store/store.h"
+#include "types/view_access.h"
+#include "writes/open_event.h"
+
+namespace rejoin {
+
+std::vector<Written> LocalWrites::so_far() {
+  settle();
+  close_sequence_effect();
+  if (event_->writes == 0) return {};
+  Event draft;
+  draft.writer_ = writers_.self();
+  draft.first_ = event_->first;
+  draft.last_ = writers_[writers_.own()].clock;
+  for (const ReplicaIndex named : event_->replicas) draft.replicas_.push_back(writers_.id(named));
+  Writer out(draft.bytes_);
+  out.varint(event_->writes);
+  out.raw(event_->effects);
+  return writes_of(draft);
+}
+
+std::vector<Written> writes_so_far(Transaction& transaction) {
+  return ViewAccess::store(transaction.root())->writes.so_far();
+}
+
+void write_as_first_release(Transaction& transaction) {
+  ViewAccess::store(transaction.root())->writes.as_first_release = true;
+}
+
+LatentMemory latent_memory(const Document& document) {
+  NodeTree& tree = ViewAccess::store(document.root())->tree;
+  return {tree.pool().bytes_saved(), (tree.pool().size() - tree.size()) * sizeof(Node)};
+}
+
+std::size_t unpacked_bytes(const Delta& delta) {
+  std::size_t bytes = 0;
+  for (const std::string_view body : delta.bodies()) {
+    const std::uint64_t size = body.starts_with('\1')
+                                   ? ZSTD_getFrameContentSize(body.data() + 1, body.size() - 1)
+                                   : body.size();
+    bytes += std::min<std::uint64_t>(size, limits::delta_bytes_max);
+  }
+  return bytes;
+}
+
+}  // namespace rejoin

@@ -1,0 +1,17 @@
+// The way back to the release before this one (docs/upgrading.md).
+#pragma once
+
+#include <string>
+
+#include "rejoin/crdt/result.h"
+
+namespace rejoin::node {
+
+// Rewrites the store of a node that does not run, so that the first release opens it with all that
+// it holds. This release still does, too, also after a crash on the way. O(store and history).
+//
+// `unsupported_version` names what that release could not read, and the store stays as it is;
+// `not_found`, `busy`, `corrupt` and `disk_full` as of any store.
+Status downgrade_store(const std::string& directory);
+
+}  // namespace rejoin::node

@@ -1,0 +1,41 @@
+// Whether there is memory for what peers send (Core::set_room).
+#pragma once
+
+#include <limits>
+#include <map>
+#include <string>
+
+#include "tables.h"
+
+namespace rejoin::node {
+
+// What is refused is not acknowledged, so it stays at the peer. Who the members are always fits.
+class Room : Part {
+ public:
+  Room(Parts& parts, Context& context) : Part(parts, context) {}
+
+  void set(std::size_t bytes) { bytes_ = bytes; }
+  // Each is true, and counts it, when it fits.
+  bool take(const SpaceReplica& space, const Event& event);
+  bool take(const SpaceReplica& space, const Delta& delta);
+  // Before a transfer of so many bytes is received.
+  bool may_fit(const SpaceReplica& space, std::size_t transfer_bytes);
+  // A report makes the peer send again what was refused: false for most while that would not fit.
+  bool may_report(const SpaceReplica& space, const Peer& peer);
+  // The space has all that a peer has.
+  void note_agreement(const SpaceReplica& space) { wanted_.erase(space.name); }
+  const std::map<std::string, std::size_t>& wanted() const { return wanted_; }
+
+ private:
+  static constexpr std::size_t unbounded = std::numeric_limits<std::size_t>::max();
+  bool is_bounded(const SpaceReplica& space) const {
+    return bytes_ != unbounded && space.name != members_space;
+  }
+  bool fits(const SpaceReplica& space, std::size_t bytes);
+  bool take(const SpaceReplica& space, std::size_t bytes);
+
+  std::size_t bytes_ = unbounded;
+  std::map<std::string, std::size_t> wanted_;  // by space: for what was refused last
+};
+
+}  // namespace rejoin::node

@@ -1,0 +1,108 @@
+#include "rejoin/node/downgrade.h"
+
+#include <filesystem>
+#include <utility>
+
+#include "history/keep.h"
+#include "rejoin/crdt/codec.h"
+#include "storage/disk_store.h"
+
+namespace rejoin::node {
+namespace {
+
+// The first release takes a cell below a counter for damage.
+Status check_known_to_first_release(const Path& path, const std::string& holder,
+                                    const char* remedy) {
+  if (path.depth() < 2 || path.steps()[path.depth() - 2].type != Type::counter) return {};
+  return make_error(ErrorCode::unsupported_version,
+                    "there is no way back: " + holder + " has a counter that was set, " +
+                        path.parent().to_string() + ", which the first release cannot read; " +
+                        remedy);
+}
+
+Path path_of_stored_cell(std::string_view key) {
+  std::vector<Step> steps;
+  for (Reader in(key); !in.at_end();) {
+    const auto type = static_cast<Type>(in.u8());
+    steps.push_back({type, Value::decode(in).value()});
+  }
+  return Path(std::move(steps));
+}
+
+Status check_cells_for_downgrade(StoredSpace& space) {
+  Status status;
+  space.document.make_all_dirty();
+  space.document.take_dirty([&](const Document::StoredCell& cell) {
+    if (!status || cell.bytes.empty()) return;
+    status = check_known_to_first_release(
+        path_of_stored_cell(cell.key), "the space " + space.name,
+        "remove it while all members run, or restore a copy from before the upgrade");
+  });
+  return status;
+}
+
+Status check_history_for_downgrade(const history::Archive& archive, const std::string& space) {
+  const auto check = [&](const std::vector<EventPtr>& events) -> Status {
+    for (const EventPtr& event : events) {
+      for (const Path& path : paths_of(*event)) {
+        auto known = check_known_to_first_release(path, "the history of " + space,
+                                                  "move history.db away to go back without it");
+        if (!known) return known;
+      }
+    }
+    return {};
+  };
+  const auto all = archive.beyond(space, {});
+  if (!all) return all.error();
+  for (const history::ChunkId id : all->chunks) {
+    const auto events = archive.chunk(space, id);
+    if (!events) return events.error();
+    if (auto known = check(*events); !known) return known;
+  }
+  return check(all->newest);
+}
+
+CheckpointRecord checkpoint_of(StoredSpace& space, bool is_archived) {
+  Document& document = space.document;
+  CheckpointRecord record{space.name, document.header(), {}, space.last_time, document.hash(),
+                          false,      is_archived};
+  document.take_dirty(
+      [&](Document::StoredCell cell) { record.dirty_cells.push_back(std::move(cell)); });
+  return record;
+}
+
+}  // namespace
+
+Status downgrade_store(const std::string& directory) {
+  if (directory.empty() || sqlite::size_of(sqlite::database_path(directory)) == 0) {
+    return make_error(ErrorCode::not_found, "there is no store that this user can read", directory);
+  }
+  auto storage = SqliteStorage::open({.directory = directory});
+  if (!storage) return storage.error();
+  auto spaces = (*storage)->load();
+  if (!spaces) return spaces.error();
+  std::unique_ptr<history::Archive> archive;
+  if (std::filesystem::exists(history::archive_path(directory))) {
+    auto opened =
+        history::Archive::open({.directory = directory, .in_doubt = !(*storage)->doubt().empty()});
+    if (!opened) return opened.error();
+    archive = *std::move(opened);
+  }
+  // Checkpoints take the place of the logs, so that cells are all there is to be read.
+  PersistBatch batch;
+  for (StoredSpace& space : *spaces) {
+    const bool is_archived = archive && archive->has_space(space.name);
+    batch.checkpoints.push_back(checkpoint_of(space, is_archived));
+    if (auto known = check_cells_for_downgrade(space); !known) return known;
+    if (!is_archived) continue;
+    if (auto begun = history::begin(*archive, space); !begun) return begun;
+    if (auto known = check_history_for_downgrade(*archive, space.name); !known) return known;
+  }
+  if (archive) {
+    if (auto kept = history::keep(*archive, batch); !kept) return kept.error();
+  }
+  if (auto written = (*storage)->write(batch); !written) return written;
+  return (*storage)->downgrade();
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,108 @@
+// What [metrics], [http] and [[access]] must be like.
+#include <algorithm>
+#include <set>
+
+#include "config/config.h"
+#include "doors/http/tcp_socket.h"
+#include "rejoin/crdt/chain.h"
+
+namespace rejoin::node {
+namespace {
+
+constexpr std::int64_t http_connections_max = 10'000;
+
+Status wrong_option(const std::string& option, const std::string& what) {
+  return make_error(ErrorCode::invalid_argument, what, option);
+}
+
+Status check_listen(const std::string& option, const std::string& listen, const std::string& port) {
+  if (listen.empty() || is_address_and_port(listen)) return {};
+  return wrong_option(option, "\"" + listen +
+                                  "\" is no address and port; expected one like 127.0.0.1:" + port +
+                                  " or [::1]:" + port);
+}
+
+Status check_http(const HttpConfig& http) {
+  if (auto valid = check_listen("http.listen", http.listen, "7080"); !valid) return valid;
+  if (http.certificate_file.empty() != http.key_file.empty()) {
+    return wrong_option(http.key_file.empty() ? "http.certificate_file" : "http.key_file",
+                        "TLS takes both certificate_file and key_file");
+  }
+  for (const std::string& host : http.hosts) {
+    if (!host.empty() && host.find_first_of(":/* ") == std::string::npos) continue;
+    return wrong_option("http.hosts",
+                        "\"" + host + "\" is no name like node.example.org, without a port");
+  }
+  for (const std::string& origin : http.origins) {
+    const std::size_t scheme = origin.find("://");
+    if (scheme != std::string::npos && origin.find_first_of("/* ", scheme + 3) == std::string::npos)
+      continue;
+    return wrong_option(
+        "http.origins",
+        "\"" + origin + "\" is no origin like https://app.example.org, without a path");
+  }
+  if (http.connections_max < 2 || http.connections_max > http_connections_max) {
+    return wrong_option("http.connections_max",
+                        "must be between 2 and " + std::to_string(http_connections_max));
+  }
+  if (http.client_timeout.count() < 1)
+    return wrong_option("http.client_timeout_ms", "must be at least 1");
+  return {};
+}
+
+Status check_rule_path(const std::string& option, const std::string& text) {
+  const auto path = Path::parse(text);
+  if (text.empty()) return wrong_option(option, "a path is empty; \"/\" is the whole space");
+  if (!path) return wrong_option(option, "\"" + text + "\": " + path.error().message);
+  const auto is_name = [](const Step& step) { return step.type == Type::map; };
+  if (std::ranges::all_of(path->steps(), is_name) && text.find('*') == std::string::npos) return {};
+  return wrong_option(option, "\"" + text +
+                                  "\" must be whole names, such as /sessions/s1, without types or "
+                                  "a *; all that is below belongs to it");
+}
+
+Status check_rule(const std::string& key, const AccessRule& rule) {
+  if (auto valid = validate_name(key + "name", rule.name); !valid) return valid;
+  const std::string kind = "sha256:";
+  const auto digest =
+      Digest::parse(rule.token_hash.substr(std::min(kind.size(), rule.token_hash.size())));
+  if (!digest || kind + digest->to_string() != rule.token_hash) {  // it may be the token: not shown
+    return wrong_option(
+        key + "token_hash",
+        "expected \"sha256:\" and 64 of 0-9 and a-f, as `rejoin access new` makes it");
+  }
+  if (rule.spaces.empty() && rule.may != Permission::operate) {
+    return wrong_option(key + "spaces", "names no space; \"*\" stands for all");
+  }
+  for (const std::string& space : rule.spaces) {
+    if (auto valid = validate_name(key + "spaces", space); !valid) return valid;
+    if (space.find('*') < space.size() - 1) {
+      return wrong_option(key + "spaces", "\"" + space + "\": a * may stand at the end only");
+    }
+  }
+  if (rule.paths.empty())
+    return wrong_option(key + "paths", "names no path; \"/\" is the whole space");
+  for (const std::string& path : rule.paths) {
+    if (auto valid = check_rule_path(key + "paths", path); !valid) return valid;
+  }
+  return {};
+}
+
+}  // namespace
+
+Status validate_doors(const NodeOptions& options) {
+  if (auto valid = check_listen("metrics.listen", options.metrics_listen, "9464"); !valid)
+    return valid;
+  std::set<std::string_view> hashes;
+  for (const AccessRule& rule : options.access) {
+    const std::string key = access_key(hashes.size());
+    if (auto valid = check_rule(key, rule); !valid) return valid;
+    if (!hashes.insert(rule.token_hash).second) {
+      return wrong_option(key + "token_hash",
+                          "is that of another rule; each needs a token of its own");
+    }
+  }
+  return check_http(options.http);
+}
+
+}  // namespace rejoin::node

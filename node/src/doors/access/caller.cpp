@@ -1,0 +1,106 @@
+#include "doors/access/caller.h"
+
+#include <algorithm>
+
+#include "doors/access/places.h"
+#include "doors/commands/table.h"
+#include "doors/operations/calls.h"
+#include "rejoin/crdt/chain.h"
+#include "rejoin/crdt/reserved.h"
+#include "rejoin/node/access_token.h"
+
+namespace rejoin::node {
+namespace {
+
+using nlohmann::json;
+
+// That of the field "space", or of the causal token where the command has no such field.
+std::optional<std::string> space_named(const Command& command, const json& request) {
+  const bool by_token = !command.takes("space");
+  const json& said = member_of(request, by_token ? "token" : "space");
+  if (!said.is_string()) return {};
+  if (!by_token) return said.get<std::string>();
+  const auto token = CausalToken::parse(said.get_ref<const std::string&>());
+  return token ? std::optional(token->space()) : std::nullopt;
+}
+
+}  // namespace
+
+Caller::Caller(AccessRule rule) : rule_(std::move(rule)) {
+  for (const std::string& path : rule_.paths) paths_.push_back(*Path::parse(path));
+}
+
+bool Caller::reaches_space(std::string_view space) const {
+  // Who writes there says who gets all the others.
+  if (space == members_space) return runs_the_node();
+  return std::ranges::any_of(rule_.spaces, [&](std::string_view his) {
+    return his.ends_with('*') ? space.starts_with(his.substr(0, his.size() - 1)) : space == his;
+  });
+}
+
+bool Caller::runs_the_node() const {
+  return rule_.may == Permission::operate && std::ranges::count(rule_.spaces, "*") > 0 &&
+         reaches(Path());
+}
+
+bool Caller::reaches(const Path& path) const {
+  return std::ranges::any_of(paths_, [&](const Path& his) {
+    return his.is_root() || (path.depth() >= his.depth() && path.starts_with(his.parent()) &&
+                             path.steps()[his.depth() - 1].key == his.steps().back().key);
+  });
+}
+
+Objection Caller::objection_to(const Command& command, const json& request) const {
+  const std::string name = command.name;
+  if (command.needs == Needs::owner) return name + " is for the admin socket alone";
+  if (const Permission needed = permission_for(command.needs); rule_.may < needed) {
+    return name + " needs a rule that may " +
+           std::string(permission_names[static_cast<std::size_t>(needed)]);
+  }
+  if (command.needs == Needs::everything && !runs_the_node()) {
+    return name + " needs a rule for all spaces and paths";
+  }
+  if (const json& author = member_of(request, "author");
+      !author.is_null() && author != "" && author != rule_.name) {
+    return "the author of what this token writes is " + rule_.name + "; leave \"author\" out";
+  }
+  if (member_of(request, "defaults") == true && rule_.may < Permission::operate) {
+    return "defaults have no author, and need a rule that may operate";
+  }
+  return objection_to_places(command, request);
+}
+
+Objection Caller::objection_to_places(const Command& command, const json& request) const {
+  const auto space = space_named(command, request);
+  if (!space) return {};  // a command that is about one does nothing without it
+  if (!reaches_space(*space)) return "the space \"" + *space + "\" is outside of the token's rule";
+  if (command.needs == Needs::token || reaches(Path())) return {};
+  Objection objection;
+  for_each_place(command, request, [&](const Path& path) {
+    if (!objection && !reaches(path)) {
+      objection = "the path " + path.to_string() + " is outside of the token's rule";
+    }
+  });
+  return objection;
+}
+
+Objection Caller::objection_to(const Event& event) const {
+  for (const Path& place : places_to_revert(event)) {
+    const std::span<const Step> steps = place.steps();
+    const auto meant = steps.subspan(is_hidden(steps) ? std::min(mirror_depth, steps.size()) : 0);
+    if (!reaches(Path({meant.begin(), meant.end()}))) {
+      return "the event wrote outside of the token's rule";
+    }
+  }
+  return {};
+}
+
+void Caller::sign(const Command& command, json& request) const {
+  if (command.takes("author")) request["author"] = rule_.name;
+  if (!request.contains("once")) return;
+  if (const auto call = call_of(request["once"])) {
+    request["once"]["client"] = sha256(rule_.name + '\n' + call->client).to_string();
+  }
+}
+
+}  // namespace rejoin::node

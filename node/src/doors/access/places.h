@@ -1,0 +1,18 @@
+// Where in its space a request reads or writes, told from its words alone.
+#pragma once
+
+#include <functional>
+#include <nlohmann/json_fwd.hpp>
+
+#include "rejoin/crdt/path.h"
+
+namespace rejoin::node {
+
+struct Command;
+
+// The request touches nothing but what has the name of one of these, of whatever type, and what is
+// below. The root stands for all that cannot be told.
+void for_each_place(const Command& command, const nlohmann::json& request,
+                    const std::function<void(const Path&)>& visit);
+
+}  // namespace rejoin::node

@@ -1,0 +1,41 @@
+#include "doors/http/console_files.h"
+
+#include <algorithm>
+
+#include "doors/http/exchange.h"
+#include "files/base64url.h"
+#include "rejoin/crdt/chain.h"
+
+namespace rejoin::node {
+namespace {
+
+// What lets a browser take the page's own element of this name, and no other.
+std::string source_of(const std::string& element) {
+  const std::size_t begin = console_page.find('>', console_page.find("<" + element)) + 1;
+  const std::size_t end = console_page.find("</" + element, begin);
+  std::string hash = base64url_encode(sha256(console_page.substr(begin, end - begin)).view());
+  std::ranges::replace(hash, '-', '+');
+  std::ranges::replace(hash, '_', '/');
+  return element + "-src 'sha256-" + hash + "='; ";
+}
+
+}  // namespace
+
+void send_console_page(HttpExchange& exchange) {
+  static const std::string policy =
+      source_of("script") + source_of("style") +
+      "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+  static const std::string etag = '"' + sha256(console_page).to_string() + '"';
+  exchange.add_header("Content-Security-Policy", policy);
+  exchange.add_header("Cache-Control", "no-cache");
+  exchange.add_header("ETag", etag);
+  exchange.answer(exchange.header("If-None-Match") == etag ? 304 : 200, "text/html; charset=utf-8",
+                  console_page);
+}
+
+void send_console_logo(HttpExchange& exchange) {
+  exchange.add_header("Cache-Control", "max-age=86400");
+  exchange.answer(200, "image/svg+xml", console_logo);
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,206 @@
+#include "runtime/device/memory_bound.h"
+
+#include <malloc.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <fstream>
+#include <utility>
+
+#include "history/erasing/erasures.h"
+#include "monitoring/log.h"
+#include "rejoin/crdt/hosting.h"
+#include "rejoin/crdt/reserved.h"
+#include "runtime/spare_memory.h"
+
+namespace rejoin::node {
+namespace {
+
+// In sixteenths of memory_max. Peers are refused later than callers, so that their removals still
+// come. The rest is for what takes memory for a moment: checkpoints, snapshots, transfers.
+constexpr std::size_t full_for_callers = 10;
+constexpr std::size_t full_for_peers = 11;
+constexpr std::size_t transfers_up_to = 14;
+constexpr std::size_t reusable_max = 1;
+// Parsed and written, a request of small values takes some fifty times its size.
+constexpr std::size_t request_part = 256;
+// A cell is in a checkpoint and its commit, and a snapshot reads and writes former ones meanwhile.
+constexpr std::size_t rewritten_copies = 8;
+constexpr std::size_t large_cell_bytes = 4096;
+
+constexpr std::chrono::milliseconds survey_interval{1000};
+constexpr std::chrono::milliseconds survey_interval_when_full{100};
+constexpr std::chrono::seconds warning_stands_for{5};
+
+std::string whole_megabytes(std::size_t bytes) {
+  return std::to_string((bytes + 999'999) / 1'000'000) + " MB";
+}
+
+std::size_t allocated_bytes() {
+#if __GLIBC_PREREQ(2, 33)
+  const auto heap = ::mallinfo2();
+  return heap.uordblks + heap.hblkhd;
+#else
+  const auto heap = ::mallinfo();
+  return std::size_t{static_cast<unsigned>(heap.uordblks)} + static_cast<unsigned>(heap.hblkhd);
+#endif
+}
+
+struct Resident {
+  std::size_t all = 0;
+  std::size_t of_files = 0;
+};
+
+Resident resident_memory() {
+  std::size_t mapped = 0, all = 0, of_files = 0;
+  if (!(std::ifstream("/proc/self/statm") >> mapped >> all >> of_files)) return {allocated_bytes()};
+  const auto page = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
+  return {all * page, of_files * page};
+}
+
+std::size_t excess(std::size_t bytes, std::size_t over) { return bytes - std::min(bytes, over); }
+
+bool is_removal(const Written& write) {
+  using Kind = Written::Kind;
+  if (write.kind != Kind::put) {
+    return write.kind == Kind::remove || write.kind == Kind::remove_below ||
+           write.kind == Kind::erase || write.kind == Kind::reset;
+  }
+  if (write.path.depth() < 2) return false;
+  const Type parent = write.path.steps()[write.path.depth() - 2].type;
+  return parent == Type::remove_wins_set && write.values.front() == Value(false);
+}
+
+// What a removal brings with it, and expiries, which are removals to come.
+bool is_bookkeeping(const Written& write) {
+  const auto& steps = write.path.steps();
+  return is_hidden(steps) || (!steps.empty() && steps.front().key.contents() == erasures_map);
+}
+
+}  // namespace
+
+void fit_to_memory(std::size_t memory_max, CoreOptions& core) {
+  if (memory_max == 0) return;
+  const auto bound = [&](std::size_t& bytes, std::size_t part) {
+    bytes = std::min(bytes, memory_max / part);
+  };
+  bound(core.persist_queue_bytes_max, 16);
+  bound(core.recent_bytes_max, 64);
+  bound(core.waiting_bytes_max, 64);
+  bound(core.gated_bytes_max, 64);
+  bound(core.checkpoint_log_bytes, 128);
+  bound(core.part_bytes, 256);
+  core.outgoing_transfers_max = 1;
+}
+
+void fit_to_memory(std::size_t memory_max, SqliteOptions& store) {
+  if (memory_max == 0) return;
+  store.vacuum_bytes_max = std::min(store.vacuum_bytes_max, memory_max / 16);
+  store.vacuum_bytes_min = std::min(store.vacuum_bytes_min, store.vacuum_bytes_max);
+}
+
+bool MemoryBound::is_full() const { return used_ > max_ / 16 * full_for_callers; }
+
+void MemoryBound::measure(const Core& core) {
+  used_ = excess(resident_memory().all + latent_, reusable_);
+  const auto now = std::chrono::steady_clock::now();
+  if (now - surveyed_at_ < (is_full() ? survey_interval_when_full : survey_interval)) return;
+  surveyed_at_ = now;
+  latent_ = reusable_ = 0;
+  for (const std::string& space : core.spaces()) {
+    const LatentMemory latent = latent_memory(core.document(space));
+    latent_ += latent.packed;
+    reusable_ += latent.vacant;
+  }
+  for (const auto& [space, last] : rewritten_) {
+    if (core.document(space).cell_count() < last.cells) continue;
+    latent_ += rewritten_copies * excess(last.bytes, max_ / 16);
+  }
+  used_ = resident_memory().all + latent_;
+  if (is_full()) {
+    // Removals leave gaps in pages that cannot be given back.
+    give_back_spare_memory();
+    const Resident resident = resident_memory();
+    reusable_ += excess(resident.all - resident.of_files, allocated_bytes());
+    used_ = resident.all + latent_;
+  }
+  reusable_ = std::min(reusable_, max_ / 16 * reusable_max);
+  used_ = excess(used_, reusable_);
+}
+
+Status MemoryBound::check_room(const Core& core) {
+  if (max_ == 0) return {};
+  measure(core);
+  if (!is_full()) return {};
+  const std::string refusal = flaw(core);
+  tell(refusal);
+  return make_error(ErrorCode::limit_exceeded, refusal);
+}
+
+void MemoryBound::look(Core& core) {
+  if (max_ == 0) return;
+  measure(core);
+  core.set_room(used_ > max_ / 16 * full_for_peers ? 0 : max_ / 16 * transfers_up_to - used_);
+  tell(flaw(core));
+}
+
+void MemoryBound::tell(const std::string& refusal) {
+  const auto now = std::chrono::steady_clock::now();
+  if (!refusal.empty()) {
+    warned_at_ = now;
+    if (!std::exchange(has_warned_, true)) watches_.log({log_error, "memory_full", refusal});
+  } else if (has_warned_ && now - warned_at_ >= warning_stands_for) {
+    has_warned_ = false;
+    watches_.log({log_info, "memory_free", "there is memory for new writes again"});
+  }
+}
+
+void MemoryBound::note_batch(const Core& core, const PersistBatch& batch) {
+  if (max_ == 0 || batch.checkpoints.empty()) return;
+  // What a transfer brought is written once.
+  const std::uint64_t joined = core.counters().deltas_joined;
+  if (std::exchange(deltas_joined_, joined) != joined) return;
+  for (const CheckpointRecord& checkpoint : batch.checkpoints) {
+    if (checkpoint.whole) continue;
+    std::size_t bytes = 0;
+    for (const Document::StoredCell& cell : checkpoint.dirty_cells) {
+      if (cell.bytes.size() >= large_cell_bytes) bytes += cell.bytes.size();
+    }
+    rewritten_[checkpoint.space] = {bytes, core.document(checkpoint.space).cell_count()};
+    surveyed_at_ = {};
+  }
+}
+
+std::size_t MemoryBound::request_bytes_max() const {
+  return max_ == 0 ? SIZE_MAX : max_ / request_part;
+}
+
+Status MemoryBound::check_request(std::size_t bytes) const {
+  if (bytes <= request_bytes_max()) return {};
+  return make_error(ErrorCode::limit_exceeded,
+                    "the request is too long for a memory_max of " + whole_megabytes(max_) +
+                        ": send at most " + std::to_string(request_bytes_max()) + " bytes at once");
+}
+
+std::string MemoryBound::flaw(const Core& core) const {
+  const auto wanted = core.room_wanted();
+  if (!is_full() && wanted.empty()) return {};
+  const std::string used =
+      "the node needs " + whole_megabytes(used_) + " of its memory_max of " + whole_megabytes(max_);
+  if (is_full()) {
+    return used + " and the rest to work in, so it takes no writes but removals" +
+           (wanted.empty() ? "" : ", and none of peers") +
+           ": remove something at this node, or raise memory_max";
+  }
+  const auto& [space, bytes] = *wanted.begin();
+  return used + ", and " + whole_megabytes(bytes) + " more to take in what peers have of space " +
+         space + ": remove something there, or raise memory_max";
+}
+
+bool only_removes(Transaction& transaction) {
+  return std::ranges::all_of(writes_so_far(transaction), [](const Written& write) {
+    return is_removal(write) || is_bookkeeping(write);
+  });
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,66 @@
+// Keeps the process below NodeOptions::memory_max (docs/small-devices.md).
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "api/watches.h"
+#include "rejoin/node/core.h"
+#include "rejoin/node/sqlite_storage.h"
+
+namespace rejoin::node {
+
+// Makes buffers as small as that bound needs them. 0: nothing changes.
+void fit_to_memory(std::size_t memory_max, CoreOptions& core);
+void fit_to_memory(std::size_t memory_max, SqliteOptions& store);
+
+// What counts is the resident memory of the process as if no cell were packed: a peer that lacks
+// everything has all of them unpacked, and a node is to take no more than it can hand on.
+//
+// Whoever passes the core holds its lock, exclusively but for flaw().
+class MemoryBound {
+ public:
+  MemoryBound(std::size_t memory_max, Watches& watches) : max_(memory_max), watches_(watches) {}
+
+  // Whether callers may add anything now; `limit_exceeded` says why not.
+  Status check_room(const Core& core);
+  // Tells the core how much room there is for what peers send, and the log what has changed.
+  void look(Core& core);
+  // A checkpoint copies each cell that changed, whole: room is kept for long lists that keep
+  // growing.
+  void note_batch(const Core& core, const PersistBatch& batch);
+  void note_removal(const std::string& space) { rewritten_.erase(space); }
+  // How long a request may be. Any thread.
+  std::size_t request_bytes_max() const;
+  Status check_request(std::size_t bytes) const;
+  // For the node's health; empty while nothing is refused.
+  std::string flaw(const Core& core) const;
+
+ private:
+  void measure(const Core& core);
+  bool is_full() const;
+  void tell(const std::string& refusal);  // the log, where that is news
+
+  const std::size_t max_;
+  Watches& watches_;
+  std::size_t used_ = 0;
+  std::size_t latent_ = 0;    // to unpack all cells, and to write the next checkpoints
+  std::size_t reusable_ = 0;  // resident, but free
+  std::chrono::steady_clock::time_point surveyed_at_;  // when these two were found
+  struct Rewritten {
+    std::size_t bytes;  // of large cells in a space's last checkpoint
+    std::size_t cells;  // that the space had then
+  };
+  std::map<std::string, Rewritten> rewritten_;
+  std::uint64_t deltas_joined_ = 0;  // at the last checkpoint
+  bool has_warned_ = false;
+  std::chrono::steady_clock::time_point warned_at_;
+};
+
+// Whether the transaction does nothing but take something away.
+bool only_removes(Transaction& transaction);
+
+}  // namespace rejoin::node

@@ -1,0 +1,41 @@
+// What a node does for want of memory, of a clock, or of a disk that bears a sync for each write.
+#include "runtime/device/unset_clock.h"
+#include "runtime/runtime.h"
+
+namespace rejoin::node {
+
+Result<Committed> Runtime::commit_for_caller(const SharedCore::Mover& core,
+                                             const std::string& space, const std::string& author,
+                                             const std::string& note,
+                                             const std::function<Status(Transaction&)>& write) {
+  const Now now = time_now();
+  const Status room = memory_.check_room(*core);
+  if (room && !is_clock_unset(now)) return core->transact(space, author, note, write, now);
+  const auto checked = [&](Transaction& transaction) -> Status {
+    if (auto written = write(transaction); !written) return written;
+    if (!room && !only_removes(transaction)) return room;
+    if (!room && transaction.size() > 0) memory_.note_removal(space);
+    return is_clock_unset(now) ? check_expiries(transaction, now) : Status();
+  };
+  return core->transact(space, author, note, checked, now);
+}
+
+void Runtime::end_sync_window_for(const std::string& space, const Goal& goal) {
+  if (options_.sync_every.count() == 0 || goal.kind == Goal::Kind::shown) return;
+  const auto core = core_.move();
+  if (core.is_closing() || core->durable_here(space, goal.clock)) return;
+  core->sync_now();
+  core.publish(false);
+}
+
+void Runtime::end_sync_window(std::chrono::milliseconds patience) {
+  if (options_.sync_every.count() == 0) return;
+  for (const std::string& space : core_.ask(&Core::spaces)) {
+    Goal all;
+    all.kind = Goal::Kind::durable;
+    all.clock = core_.read()->document(space).clock();
+    if (!wait(space, all, patience)) return;
+  }
+}
+
+}  // namespace rejoin::node

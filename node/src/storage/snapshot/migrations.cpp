@@ -1,0 +1,60 @@
+// How a store goes from one format to another, in its place.
+#include <utility>
+
+#include "storage/disk_store.h"
+
+namespace rejoin::node::sqlite {
+
+// Takes a store of an older format over where it is: its database gets what is in SQLite's log, and
+// is a snapshot from then on.
+Status DiskStore::modernize() {
+  sqlite3_db_config(connection_->handle(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, nullptr);
+  auto mode = connection_->query_text("PRAGMA journal_mode=DELETE");
+  if (!mode.ok()) return std::move(mode).error();
+  if (*mode != "delete") {
+    return make_error(ErrorCode::io,
+                      "the write-ahead log of the store cannot be taken over (journal mode " +
+                          *mode + "); check the disk, and try again",
+                      path_);
+  }
+  const std::string sql =
+      "PRAGMA synchronous=FULL;PRAGMA user_version=" + std::to_string(format_version);
+  if (auto status = connection_->execute(sql.c_str()); !status.ok()) return status;
+  migrated_from_ = std::exchange(format_, format_version);
+  return {};
+}
+
+// A snapshot that has all commits is a store of format 2 but for two numbers. They change last, in
+// one transaction: until then the first release refuses the store.
+Status DiskStore::downgrade() {
+  if (!loaded_) {
+    if (auto status = load(); !status.ok()) return status;
+  }
+  if (auto status = write_snapshot_now(); !status.ok()) return status;
+  if (auto status = log_->clear(); !status.ok()) return status;
+  loaded_ = false;
+  log_.reset();
+  for (std::size_t i = 0; i < commit_files; ++i) {
+    (void)remove_file(vfs_, commits_path(options_.directory, i));
+  }
+  const std::string acknowledged =
+      Acknowledged{.commits = last_.commits, .boot = boot_, .uncertain = uncertain()}
+          .encode_for_format_2();
+  Status status = acknowledged_->write(acknowledged, 0);
+  if (status.ok()) status = acknowledged_->truncate(acknowledged.size());
+  if (status.ok()) status = acknowledged_->sync();
+  if (status.ok()) status = connect();
+  if (!status.ok()) return status;
+  auto root = read_root(*connection_);
+  if (!root.ok()) return std::move(root).error();
+  root->link = static_cast<std::uint64_t>(root->log.rows);  // the number of the last of them
+  const std::string sql =
+      "PRAGMA synchronous=EXTRA;BEGIN IMMEDIATE;UPDATE root SET last_lsn=" +
+      std::to_string(root->link) + ", checksum=" + std::to_string(root->checksum()) +
+      ";PRAGMA user_version=" + std::to_string(last_version_with_log) + ";COMMIT";
+  status = connection_->execute(sql.c_str());
+  connection_.reset();
+  return status;
+}
+
+}  // namespace rejoin::node::sqlite

@@ -1,0 +1,37 @@
+"""The programs of docs/http.md, as they stand there."""
+
+import os
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+from http_client import HTTP, Client
+from real_nodes import PATIENCE, PROGRAM, ROOT, Node
+
+PAGE = (ROOT / "docs/http.md").read_text()
+
+
+@pytest.mark.parametrize(
+    ("language", "command"), [("bash", "bash -e a.sh"), ("ts", "node a.mjs"), ("go", "go run a.go")]
+)
+def test_it_writes_and_reads_that_again(folder: Path, language: str, command: str) -> None:
+    def block(language: str) -> str:
+        return re.findall(rf"```{language}\n(.*?)```", PAGE, re.DOTALL)[0]
+
+    words = command.split()
+    if not shutil.which(words[0]):
+        pytest.skip(f"{words[0]} is not installed")
+    with Node(folder, "node", '[[spaces]]\nname = "sessions"\n' + HTTP) as node:
+        (folder / words[-1]).write_text(
+            block(language).replace("http://127.0.0.1:7080", Client(node).url)
+        )
+        environment = os.environ | {"PATH": f"{Path(PROGRAM).parent}:{os.environ['PATH']}"}
+        said = subprocess.check_output(
+            ["bash", "-ec", block("sh") + command],
+            cwd=folder,
+            env=environment,
+            timeout=3 * PATIENCE,
+        )
+    assert b"dark" in said

@@ -1,0 +1,118 @@
+"""Nodes with one space, `s`, that keep their addresses through restarts."""
+
+import json
+import os
+import socket
+import subprocess
+from collections.abc import Iterable, Iterator
+from itertools import islice
+from pathlib import Path
+from typing import Any
+
+from real_nodes import PATIENCE, PROGRAM, Node, wait_until
+
+Json = dict[str, Any]
+DURABLE = {"durable": True}
+
+
+def put(path: str, value: Any) -> Json:
+    return {"op": "put", "path": path, "value": value}
+
+
+class Member(Node):
+    endpoint = ""
+
+    def write(self, *ops: Json, **fields: Any) -> Json:
+        return self.ask("apply", space="s", ops=ops, timeout_ms=int(PATIENCE * 900), **fields)
+
+    def try_write(self, *ops: Json, **fields: Any) -> Json:
+        return self.answer("apply", space="s", ops=ops, **fields)
+
+    def write_each(self, ops: Iterable[Json]) -> Iterator[Json]:
+        """A commit for each, sent some at a time; gives the answers."""
+        left = iter(ops)
+        with socket.socket(socket.AF_UNIX) as door, door.makefile("rb") as answers:
+            door.settimeout(PATIENCE)
+            door.connect(str(self.socket))
+            while some := list(islice(left, 50)):
+                requests = ({"command": "apply", "space": "s", "ops": [op]} for op in some)
+                door.sendall("".join(json.dumps(one) + "\n" for one in requests).encode())
+                yield from [json.loads(answers.readline()) for _ in some]
+
+    def sync(self) -> None:
+        token = self.ask("token", space="s")["token"]
+        self.ask("wait_receipt", space="s", token=token, wait=DURABLE, timeout_ms=100_000)
+
+    def get(self, path: str = "/") -> Any:
+        return self.ask("export", space="s", path=path)["json"]
+
+    def space(self) -> Json:
+        return next(one for one in self.ask("status")["spaces"] if one["name"] == "s")
+
+    def health(self, part: str = "reasons") -> str:
+        return "\n".join(self.ask("health")[part])
+
+    def memory(self, field: str) -> int:
+        """Bytes, by a name in /proc/PID/status."""
+        assert self.process
+        status = Path(f"/proc/{self.process.pid}/status").read_text()
+        return int(status.split(field + ":")[1].split()[0]) * 1024
+
+    def start_as(self, program: str) -> None:
+        self.program = program
+        self.start()
+
+    def run(self, *flags: str, program: str = PROGRAM) -> subprocess.CompletedProcess[str]:
+        command = [program, "node", "--config", str(self.config_file), *flags]
+        return subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE)
+
+    def refusal(self, *flags: str, program: str = PROGRAM) -> str:
+        """The one line with which `rejoin node` gives up."""
+        ended = self.run(*flags, program=program)
+        assert ended.returncode == 1 and ended.stderr.count("\n") == 1, ended
+        return ended.stderr
+
+
+class Fleet:
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        self.members: list[Member] = []
+
+    def __enter__(self) -> "Fleet":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for member in self.members:
+            member.kill()
+
+    def add(self, name: str, keys: str = "", program: str = PROGRAM, space: str = "") -> Member:
+        """Starts one that dials all before it. `space` has further keys of `s`."""
+        # On a loopback address of its own, nobody else takes the port during a restart.
+        host = f"127.{1 + os.getpid() % 250}.0.{2 + len(self.members)}"
+        peers = "".join(f'{one.name} = "{one.endpoint}"\n' for one in self.members)
+        rest = f'{keys}\n[peers]\n{peers}[[spaces]]\nname = "s"\n{space}\n'
+        member = Member(self.folder, name, f'listen = "tcp://{host}:*"\n{rest}', program)
+        self.members.append(member)
+        member.endpoint = member.start().ask("status")["listen"]
+        member.configure(f'listen = "{member.endpoint}"\n{rest}')
+        return member
+
+    def meet(self) -> None:
+        def hears_all(member: Member) -> bool:
+            return sum(peer["alive"] for peer in member.space()["peers"]) == len(self.members) - 1
+
+        wait_until(lambda: all(map(hears_all, self.members)), "all to hear each other")
+
+    def agree(self) -> None:
+        """Until all keep the same; none has met anything that it did not understand."""
+
+        def keep_the_same() -> bool:
+            spaces = [member.space() for member in self.members]
+            first = spaces[0]["clock"]
+            return all(one["clock"] == one["durable_clock"] == first for one in spaces)
+
+        wait_until(keep_the_same, "equal clocks")
+        assert len({member.space()["hash"] for member in self.members}) == 1
+        for member in self.members:
+            counters = member.ask("status")["counters"]
+            assert counters["divergences"] == counters["messages_malformed"] == 0, member.log()

@@ -1,0 +1,108 @@
+"""Nodes as processes of their own, for the tests that pytest runs."""
+
+import json
+import os
+import signal
+import socket
+import subprocess
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, TypeVar
+
+ROOT = Path(__file__).resolve().parent.parent
+PROGRAM = os.environ.get("REJOIN_PROGRAM", str(ROOT / "build/release/bin/rejoin"))
+PATIENCE = 120.0  # seconds after which something counts as hanging
+
+T = TypeVar("T")
+
+
+def wait_until(holds: Callable[[], T], what: str = "the condition") -> T:
+    """What `holds` gives, once that is true."""
+    end = time.monotonic() + PATIENCE
+    while not (found := holds()):
+        assert time.monotonic() < end, f"waited in vain for {what}"
+        time.sleep(0.02)
+    return found
+
+
+class Node:
+    """A node in `folder`/`name`. `config` is TOML for all but its name and directory."""
+
+    def __init__(self, folder: Path, name: str, config: str = "", program: str = PROGRAM) -> None:
+        self.name = name
+        self.program = program
+        self.directory = folder / name
+        self.socket = self.directory / "admin.sock"
+        self.config_file = folder / f"{name}.toml"
+        self.log_file = folder / f"{name}.log"
+        self.process: subprocess.Popen[bytes] | None = None
+        self.configure(config)
+
+    def __enter__(self) -> "Node":
+        return self.start()
+
+    def __exit__(self, *_: object) -> None:
+        self.kill()
+
+    def configure(self, config: str) -> None:
+        own = f'name = "{self.name}"\ndirectory = "{self.directory}"\n'
+        self.config_file.write_text(own + config)
+
+    def start(self) -> "Node":
+        command = [self.program, "node", "--config", str(self.config_file)]
+        with self.log_file.open("ab") as log:
+            self.process = subprocess.Popen(command, stdout=log, stderr=log)
+        wait_until(self._answers, f"the start of {self.name}")
+        return self
+
+    def _answers(self) -> bool:
+        assert self.process and self.process.poll() is None, self.log()
+        try:
+            return bool(self.ask("spaces"))
+        except OSError:
+            return False
+
+    def stop(self) -> None:
+        assert self.process
+        self.process.terminate()
+        assert self.process.wait(PATIENCE) == 0, self.log()
+
+    def kill(self) -> None:
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+    def reload(self) -> None:
+        """Returns when the node has taken up its configuration, or refused it."""
+
+        def count() -> int:
+            return self.log().count("took up") + self.log().count("as it was configured")
+
+        assert self.process
+        before = count()
+        self.process.send_signal(signal.SIGHUP)
+        wait_until(lambda: count() > before, "the reload")
+
+    def log(self) -> str:
+        return self.log_file.read_text(errors="replace")
+
+    def answer(self, command: str, **fields: Any) -> dict[str, Any]:
+        """The admin socket's answer, be it an error."""
+        with socket.socket(socket.AF_UNIX) as door:
+            door.settimeout(PATIENCE)
+            door.connect(str(self.socket))
+            door.sendall(json.dumps({"command": command, **fields}).encode() + b"\n")
+            with door.makefile("rb") as lines:
+                line = lines.readline()
+        if not line:
+            raise ConnectionResetError(f"{self.name} gave no answer")
+        return json.loads(line)
+
+    def ask(self, command: str, **fields: Any) -> dict[str, Any]:
+        answer = self.answer(command, **fields)
+        assert answer["ok"], answer
+        return answer
+
+    def dial(self, other: "Node") -> None:
+        self.ask("connect", peer=other.name, endpoint=other.ask("status")["listen"])

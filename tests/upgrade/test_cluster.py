@@ -1,0 +1,122 @@
+"""Nodes of a release and of this build in one cluster."""
+
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from fleet import Fleet, Member, put
+from real_nodes import PROGRAM, wait_until
+
+QUICK = "exchange_interval_ms = 200\npeer_timeout_ms = 60000\n"
+
+
+class Client:
+    """Writes at one node without end, each time until a peer has it on its disk."""
+
+    def __init__(self, node: Member, pool: ThreadPoolExecutor, end: threading.Event) -> None:
+        self.node = node
+        self.restarts = 0  # odd during one
+        self.acknowledged: list[int] = []
+        self.longest_pause = 0.0
+        self.work = pool.submit(self.write, end)
+
+    def write(self, end: threading.Event) -> None:
+        number, last, own = 0, time.monotonic(), f"/{self.node.name}"
+        while not end.wait(0.01):
+            number += 1
+            restarts = self.restarts
+            try:
+                self.node.write(
+                    {"op": "push", "path": f"{own}/log:numbers", "value": number},
+                    {"op": "add", "path": "/writes"},
+                    wait={"peers": 1},
+                )
+            except (OSError, AssertionError):
+                if restarts == self.restarts and restarts % 2 == 0:
+                    raise
+                continue
+            self.acknowledged.append(number)
+            self.longest_pause = max(self.longest_pause, time.monotonic() - last)
+            last = time.monotonic()
+
+
+def go_on(clients: list[Client]) -> None:
+    goals = [(client, len(client.acknowledged) + 5) for client in clients]
+    wait_until(lambda: all(len(c.acknowledged) >= n or c.work.done() for c, n in goals), "writes")
+    for client in clients:
+        if client.work.done():
+            client.work.result()
+
+
+@pytest.mark.parametrize("links", ["", "[overlay]"], ids=["peers", "overlay"])
+def test_five_nodes_are_upgraded_under_load_and_go_back(
+    fleet: Fleet, released: str, links: str
+) -> None:
+    nodes = [fleet.add(name, QUICK + links, released, 'history = "full"') for name in "abcde"]
+    fleet.meet()
+    end = threading.Event()
+    with ThreadPoolExecutor(len(nodes)) as pool:
+        clients = [Client(node, pool, end) for node in nodes]
+        try:
+            go_on(clients)
+            for program in PROGRAM, released:
+                for client in clients:
+                    node = client.node
+                    client.restarts += 1
+                    node.kill() if node.name == "c" else node.stop()
+                    go_on([other for other in clients if other is not client])
+                    if program == released:
+                        node.run("--downgrade").check_returncode()
+                    node.start_as(program)
+                    client.restarts += 1
+                    assert not node.ask("status")["set_aside_store"]
+                    node.write(put("/restarted", node.name), wait={"peers": 4})
+                    go_on(clients)
+                print("longest pauses, s:", [round(one.longest_pause, 2) for one in clients])
+        finally:
+            end.set()
+    fleet.agree()
+    state = nodes[0].get()
+    for client in clients:
+        client.work.result()
+        numbers = state[client.node.name]["numbers"]
+        assert numbers == sorted(set(numbers)) and set(numbers) >= set(client.acknowledged)
+    assert state["writes"] == sum(len(state[node.name]["numbers"]) for node in nodes)
+
+
+def test_half_an_upgrade_converges_and_says_who_is_left(fleet: Fleet, released: str) -> None:
+    old, new = fleet.add("old", QUICK, released), fleet.add("new", QUICK)
+    old.write({"op": "add", "path": "/stock", "amount": 3}, wait={"peers": 1})
+    assert "an earlier release runs at old" in new.health("remarks")
+
+    new.ask("link", peer="old", up=False)
+    old.write(put("/there", 1))
+    new.write(put("/stock", 10), put("/grid", [[1], []]), put("/large", 2**70))
+    expiry = {"op": "expire", "path": "/brief", "in_ms": 3_600_000}
+    new.write(put("/brief", 1), expiry, once={"client": "k", "number": 1})
+    new.ask("link", peer="old", up=True)
+    fleet.agree()
+    assert old.get("/stock") == 10
+
+    old.stop()
+    old.start_as(PROGRAM)
+    everything = {"there": 1, "stock": 10, "grid": [[1], []], "large": 2**70, "brief": 1}
+    assert old.get() == new.get() == everything
+    wait_until(lambda: not new.health("remarks"))
+
+
+def test_a_sync_window_is_no_silence_to_the_release(fleet: Fleet, released: str) -> None:
+    old = fleet.add("old", QUICK, released)
+    new = fleet.add("new", 'peer_timeout_ms = 500\nexchange_interval_ms = 50\nsync_every = "1h"')
+    fleet.meet()
+
+    def is_heard_within_a_window() -> bool:
+        new.write({"op": "add", "path": "/n"})
+        time.sleep(0.5)
+        silent_ms = old.space()["peers"][0]["silent_ms"]
+        return silent_ms < 250 and new.space()["clock"] != new.space()["durable_clock"]
+
+    wait_until(is_heard_within_a_window)
+    new.sync()
+    fleet.agree()
