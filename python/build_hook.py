@@ -26,6 +26,8 @@ class AddProgram(BuildHookInterface):
         stripped = f"{self._scratch.name}/rejoin"
         subprocess.run(["strip", "-o", stripped, program], check=True)
         build_data["force_include"][stripped] = "rejoin/bin/rejoin"
+        if notices := os.environ.get("REJOIN_WHEEL_NOTICES"):
+            build_data["extra_metadata"][notices] = "NOTICES"
         build_data["pure_python"] = False
         build_data["tag"] = "py3-none-" + sysconfig.get_platform().replace("-", "_")
 

@@ -1,0 +1,10 @@
+# The static program and nothing else. scripts/image makes the context and builds it.
+FROM scratch
+COPY usr /usr
+COPY node.toml /etc/rejoin/node.toml
+COPY --chown=65532:65532 state /var/lib/
+USER 65532:65532
+ENV PATH=/usr/bin
+VOLUME /var/lib/rejoin
+ENTRYPOINT ["/usr/bin/rejoin"]
+CMD ["node", "--config", "/etc/rejoin/node.toml"]

@@ -1,0 +1,34 @@
+# rejoin_static: the objects of the program, linked with the archives of all libraries.
+
+# Debian has no archives of these. spdlog and toml++ have all their code in their headers.
+file(GLOB_RECURSE sources ${REJOIN_PROMETHEUS_SOURCE}/core/src/*.cc)
+add_library(rejoin_unarchived STATIC spdlog.cpp toml.cpp ${sources})
+target_compile_options(rejoin_unarchived PRIVATE -O1 -ffunction-sections)
+
+# librdkafka needs Cyrus SASL, which loads its mechanisms as shared libraries.
+add_executable(
+  rejoin_static host_lookup.cpp ${rejoin_SOURCE_DIR}/command/src/kafka/no_publisher.cpp
+                "$<FILTER:$<TARGET_OBJECTS:rejoin_cli>,EXCLUDE,/src/kafka/[a-z_]*publisher>")
+add_dependencies(rejoin_static rejoin_cli)
+target_include_directories(rejoin_static PRIVATE ${rejoin_SOURCE_DIR}/command/src
+                                                 ${rejoin_SOURCE_DIR}/crdt/include)
+rejoin_compile_options(rejoin_static)
+# As files: their targets would bring the shared libraries along.
+foreach(library demo page simulation node transport crdt)
+  target_link_libraries(rejoin_static PRIVATE $<TARGET_FILE:rejoin_${library}>)
+endforeach()
+target_link_libraries(
+  rejoin_static PRIVATE rejoin_unarchived -lcapnp -lkj -lzmq -lsodium -lpgm -lnorm -lprotokit -lbsd
+                        -lsqlite3 -lssl -lcrypto -lxxhash -lzstd -lz -lncursesw -ltinfo -lutf8proc)
+target_link_options(rejoin_static PRIVATE -static-pie LINKER:--gc-sections
+                    LINKER:--dependency-file=${CMAKE_CURRENT_BINARY_DIR}/linked.txt)
+
+# Kerberos cannot be linked statically. ZeroMQ calls it for sockets that are set to GSSAPI: ours never
+# are, and a peer that offers it is refused before.
+foreach(
+  symbol
+  GSS_C_NT_HOSTBASED_SERVICE GSS_C_NT_USER_NAME gss_accept_sec_context gss_acquire_cred
+  gss_delete_sec_context gss_display_name gss_import_name gss_init_sec_context gss_release_buffer
+  gss_release_cred gss_release_name gss_unwrap gss_wrap)
+  target_link_options(rejoin_static PRIVATE LINKER:--defsym=${symbol}=abort)
+endforeach()
