@@ -17,9 +17,10 @@ rejoin_compile_options(rejoin_static)
 foreach(library demo page simulation node transport crdt)
   target_link_libraries(rejoin_static PRIVATE $<TARGET_FILE:rejoin_${library}>)
 endforeach()
+# libbsd, for ZeroMQ's strlcpy, comes after the C library: it has its own getentropy, among others.
 target_link_libraries(
-  rejoin_static PRIVATE rejoin_unarchived -lcapnp -lkj -lzmq -lsodium -lpgm -lnorm -lprotokit -lbsd
-                        -lsqlite3 -lssl -lcrypto -lxxhash -lzstd -lz -lncursesw -ltinfo -lutf8proc)
+  rejoin_static PRIVATE rejoin_unarchived -lcapnp -lkj -lzmq -lsodium -lpgm -lnorm -lprotokit -lsqlite3
+                        -lssl -lcrypto -lxxhash -lzstd -lz -lncursesw -ltinfo -lutf8proc -l:libc.a -lbsd)
 target_link_options(rejoin_static PRIVATE -static-pie LINKER:--gc-sections
                     LINKER:--dependency-file=${CMAKE_CURRENT_BINARY_DIR}/linked.txt)
 
