@@ -16,6 +16,8 @@ const ADVICE = [
   [/^keys cannot be checked/, "Remove the cause that is named, such as a limit on open files."],
   [/^no peer that is heard/, "See whether the peers have this space, and whether their disks are well."],
   [/^its network thread/, "The process hangs or gets no processor. Restart it if that lasts."],
+  [/^the node needs/, "Reads go on, and peers keep what it cannot take. A higher memory_max needs a restart."],
+  [/^an earlier release/, "Upgrade the nodes that are named, one after the other. All go on meanwhile."],
   [/clock/, "See that the time is right there: it decides between concurrent writes."],
 ];
 

@@ -42,17 +42,20 @@ function othersOf(status, members) {
 const journal = [];
 /** @type {Map<string, string> | undefined} */
 let lastStates;
+let lastLook = 0;
 
 /** @param {Member[]} others */
 function noteChanges(others) {
   const states = new Map(others.map(({ name, state }) => [name, state]));
   const before = lastStates ?? states;
+  const when = Date.now() - lastLook > 4 * LOOK_EVERY_MS ? `, at some time after ${moment(lastLook)}` : "";
   for (const name of new Set([...before.keys(), ...states.keys()])) {
     const [was, is] = [before.get(name), states.get(name)];
-    if (was !== is) journal.unshift([Date.now(), `${name}: ${was ? (is ?? "left") : "joined"}`]);
+    if (was !== is) journal.unshift([Date.now(), `${name}: ${was ? (is ?? "left") : "joined"}${when}`]);
   }
   journal.splice(20);
   lastStates = states;
+  lastLook = Date.now();
 }
 
 /** This node in the middle, and its links. @param {string} self @param {Member[]} others */

@@ -5,7 +5,7 @@ import { counted, moment } from "./format.js";
 import { panel } from "./panel.js";
 import { pathText, stepsOf } from "./paths.js";
 import { linkHere, linkTo, route } from "./route.js";
-import { loadSession, TURNS_SHOWN } from "./session-data.js";
+import { areAlike, loadSession, TURNS_SHOWN } from "./session-data.js";
 import { prose, turnText, valueView, writeView } from "./values.js";
 import { badge, card, empty, facts, hint, link, row, some } from "./widgets.js";
 import { hueOf, nodeChip, nodeOf } from "./writers.js";
@@ -56,7 +56,7 @@ function turnView(session, turn) {
       contestsOf(session, turn).map(({ conflict, outcome }) =>
         badge(`${outcome}: ${stepsOf(conflict.path).at(-1)?.name}`, outcome),
       ),
-      h("span", "when", moment(turn.by?.time_ms ?? turn.time)),
+      h("span", "when", moment(turn.by?.time_ms ?? turn.time, Boolean(session.forks?.length))),
       node && nodeChip(node),
     ),
     turn.content && prose(turn.content),
@@ -64,28 +64,36 @@ function turnView(session, turn) {
   );
 }
 
+/** @param {Turn} turn */
+const gist = (turn) => h("bdi", "gist", turnText(turn).slice(0, 200));
+
 /** @param {PlacedTurn} turn */
 const turnLine = (turn) =>
   link(
     turnLink(turn),
     [
       row(h("b", "", `Turn ${turn.number}`), h("bdi", "hint", turn.role), turn.by && nodeChip(nodeOf(turn.by))),
-      h("bdi", "gist", turnText(turn).slice(0, 200)),
+      gist(turn),
     ],
     "line",
   );
 
-/** What the writer had seen, back to the last question; and what it had not. @param {Session} session @param {PlacedTurn} turn */
-function causes({ turns, known }, turn) {
+/** What the writer had seen, and what it had not. @param {string} path @param {Session} session @param {PlacedTurn} turn */
+function causes(path, { turns, known, led }, turn) {
   if (!known || !turn.by) return null;
-  const { time_ms } = turn.by;
+  const { time_ms, event: own } = turn.by;
   const events = new Set(known.map(({ event }) => event));
-  const seen = turns.filter((one) => one.number < turn.number && one.by && events.has(one.by.event));
-  const led = seen.slice(seen.findLastIndex((one) => one.role === "user"));
+  /** @param {Turn} then */
+  function causeLine(then) {
+    const now = turns.findLast((one) => one.number < turn.number && areAlike(one, then));
+    if (now) return turnLine(now);
+    const head = row(h("bdi", "hint", then.role), badge("changed or removed since", "warn"));
+    return link(linkTo("time", { path, at: own }), [head, gist(then)], "line");
+  }
   const reach = known.length < 5 * TURNS_SHOWN ? 0 : known[known.length - 1].time_ms;
   const unseen = turns.filter(({ by }) => by && !events.has(by.event) && by.time_ms > reach && by.time_ms <= time_ms);
   return [
-    led.length > 0 && card("What led to it", some(led, turnLine, 8)),
+    led.length > 0 && card("What led to it", some(led, causeLine, 8)),
     unseen.length > 0 && card(`Said by then, but not heard at ${nodeOf(turn.by)}`, some(unseen, turnLine, 8)),
   ];
 }
@@ -114,7 +122,7 @@ function aboutTurn(path, session, turn, drawConflict) {
       by && own.length === 0 && hint("No write in this session is known to have lost against this turn."),
     ),
     own.map(({ conflict, outcome }) => card(HEADINGS[outcome], drawConflict(conflict))),
-    causes(session, turn),
+    causes(path, session, turn),
     writes.length > 0 &&
       card("Written with it", facts(writes.map((write) => [pathText(write.path, path), writeView(write)]))),
   ];
@@ -212,6 +220,7 @@ export function conversation(scope, id) {
     /** @type {DrawConflict} */
     const drawConflict = (conflict) => conflictView(scope, conflict, outcomes, source);
     const turn = session.turns.find(({ number }) => number === session.chosen);
+    const { event } = route().params;
     scrollAfterDrawing(session.chosen);
     return [
       h(
@@ -227,6 +236,14 @@ export function conversation(scope, id) {
           !!session.forks?.length &&
             link(linkTo("branches", { path }), counted(session.forks.length, "fork"), "button wide"),
         ),
+        event &&
+          !session.chosen &&
+          h(
+            "p",
+            "notice warn",
+            "No turn here is of that event: it wrote none, or its turn was undone, edited or removed. ",
+            link(linkTo("time", { path, at: event }), "See what it wrote"),
+          ),
         turnsView(session),
       ),
       h(

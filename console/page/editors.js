@@ -5,7 +5,7 @@ import { fill, h } from "./dom.js";
 import { integerInput, nameInput, parentInput, textInput, valueInput } from "./inputs.js";
 import { kindOf, same } from "./json.js";
 import { childOf, pathText } from "./paths.js";
-import { elementView, prose, valueView } from "./values.js";
+import { elementView, placeOf, prose, valueView } from "./values.js";
 import { button, facts, field, hint, row, select, some } from "./widgets.js";
 
 /**
@@ -168,7 +168,7 @@ function elementActions(cell, value, index) {
 const sequence = (cell) => [
   [...cell.value].map((value, i) =>
     entry(
-      [h("span", "key", cell.from + i), " ", elementView(value)],
+      [h("span", "key", placeOf(value, cell.from + i)), " ", elementView(value)],
       cell.type === "list" && elementActions(cell, value, cell.from + i),
     ),
   ),
@@ -291,11 +291,10 @@ export function offerNewChild(space, map) {
   }
   function run() {
     const path = childOf(map, type.value, String(name.read()));
-    return write(space, [{ path, ...TYPES[type.value].make(input?.read()) }], [{ path, exists: false }]).catch(
-      (error) => {
-        throw error.code === "conflict" ? new Error("That name is taken.") : error;
-      },
-    );
+    const isFree = { path: childOf(map, "", String(name.read())), exists: false };
+    return write(space, [{ path, ...TYPES[type.value].make(input?.read()) }], [isFree]).catch((error) => {
+      throw error.code === "conflict" ? new Error("That name is taken.") : error;
+    });
   }
   type.onchange = askForValue;
   askForValue();

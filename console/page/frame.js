@@ -79,13 +79,7 @@ export function frame(node, spaces) {
     h(
       "header",
       "top",
-      h(
-        "span",
-        "brand",
-        logo(),
-        h("b", "wide", "Rejoin"),
-        h("bdi", { title: "The node that you ask" }, node),
-      ),
+      h("span", "brand", logo(), h("b", "wide", "Rejoin"), h("bdi", { title: "The node that you ask" }, node)),
       h(
         "nav",
         { "aria-label": "Views" },
@@ -98,7 +92,7 @@ export function frame(node, spaces) {
         { class: "quiet", title: "Light or dark", onclick: switchTheme },
         icon("M20 14A8 8 0 1 1 10 4a7 7 0 0 0 10 10"),
       ),
-      button("Keys", showKeys, "quiet wide"),
+      button("Shortcuts", showKeys, "quiet wide"),
       h(
         "button",
         { class: "quiet", title: "Your token", onclick: showToken },

@@ -14,7 +14,7 @@ const KEYS = [
   ["?", "this list"],
 ];
 
-export const showKeys = () => dialog("Keys", facts(KEYS.map(([key, does]) => [h("kbd", "", key), does])));
+export const showKeys = () => dialog("Shortcuts", facts(KEYS.map(([key, does]) => [h("kbd", "", key), does])));
 
 /** @param {string} selector */
 const shown = (selector) =>
@@ -25,6 +25,16 @@ function move(step) {
   const items = shown("main .item");
   const at = items.findIndex((item) => item === document.activeElement);
   items[at < 0 ? 0 : at + step]?.focus();
+}
+
+/** @param {KeyboardEvent} event */
+function slide(event) {
+  const [slider] = shown("main input[type=range]");
+  if (!(slider instanceof HTMLInputElement) || slider === event.target) return;
+  event.preventDefault();
+  slider.focus();
+  slider.valueAsNumber += event.key === "ArrowLeft" ? -1 : 1;
+  slider.dispatchEvent(new Event("input"));
 }
 
 export function listenToKeys() {
@@ -40,6 +50,7 @@ export function listenToKeys() {
     else if (key === "/") shown("main input[type=search]")[0]?.focus();
     else if (key === "j" || key === "k") move(key === "j" ? 1 : -1);
     else if (key === "?") showKeys();
+    else if (key === "ArrowLeft" || key === "ArrowRight") return slide(event);
     else return;
     event.preventDefault();
   });

@@ -59,7 +59,13 @@ function draw({ space, path }, { at, from, event, pinned, replays, differences, 
     ),
     differences &&
       card(
-        compares ? `Difference from ${moment(pinned?.time_ms, true) || from}` : "What it changed",
+        compares
+          ? `Difference from ${pinned ? `what ${nodeOf(pinned)} saw at ${moment(pinned.time_ms, true)}` : from}`
+          : "What it changed",
+        event &&
+          pinned &&
+          nodeOf(event) !== nodeOf(pinned) &&
+          hint(`These are two nodes' views: a − may be something that ${nodeOf(event)} had not heard yet.`),
         differences.length === 0 && hint("Nothing reads differently."),
         some(differences, (change) => changeView(pointerText(change.path) || pathText(path, path), change)),
       ),

@@ -22,9 +22,9 @@ function unescaped(name) {
   }
 }
 
-/** @param {string} path @param {string} type @param {string} name */
+/** @param {string} path @param {string} type empty: any @param {string} name */
 export const childOf = (path, type, name) =>
-  `${path === "/" ? "" : path}/${type}:${name.replace(/[/:%\p{Cc}]/gu, encodeURIComponent)}`;
+  `${path === "/" ? "" : path}/${type && `${type}:`}${name.replace(/[/:%\p{Cc}]/gu, encodeURIComponent)}`;
 
 /** @param {string} path */
 export const parentOf = (path) => stepsOf(path).at(-2)?.path ?? "/";

@@ -67,14 +67,18 @@ function marked(text, sought) {
   return at < 0 ? text : [text.slice(0, at), h("mark", "", text.slice(at, end)), text.slice(end)];
 }
 
+/** @param {SessionLine} line */
+const linkToFind = ({ id, match }) =>
+  linkHere({ id, turn: match?.turn === undefined ? undefined : String(match.turn + 1), event: undefined });
+
 /** @param {SessionLine} line @param {Params} params */
-function lineView({ id, title, turns, time_ms, match }, params) {
-  const turn = match?.turn === undefined ? undefined : String(match.turn + 1);
+function lineView(line, params) {
+  const { id, title, turns, time_ms, match } = line;
   return h(
     "a",
     {
       class: "item line",
-      href: linkHere({ id, turn, event: undefined }),
+      href: linkToFind(line),
       "data-key": id,
       "aria-current": id === params.id,
     },
@@ -90,7 +94,11 @@ function lineView({ id, title, turns, time_ms, match }, params) {
 
 function filterControls() {
   const controls = {
-    q: h("input", { type: "search", placeholder: "Search answers, tool calls, ids", "aria-label": "Search sessions" }),
+    q: h("input", {
+      type: "search",
+      placeholder: "Search answers, tools, authors, ids",
+      "aria-label": "Search sessions",
+    }),
     hours: select("Last turn", [
       ["", "Any time"],
       ["1", "Last hour"],
@@ -117,17 +125,34 @@ export function sessionList(space, signal) {
   const controls = filterControls();
   const progress = h("p", { class: "hint progress", role: "status" });
   const lines = h("div", "lines");
+  const filled = () => Object.fromEntries(controls.map(([name, one]) => [name, one.value || undefined]));
   let typing = 0;
+  let opensFirst = false;
   function oninput() {
+    opensFirst = false;
     clearTimeout(typing);
     typing = setTimeout(() => {
       typing = 0;
-      if (!signal.aborted) adjust(Object.fromEntries(controls.map(([name, one]) => [name, one.value || undefined])));
+      if (!signal.aborted) adjust(filled());
     }, 150);
+  }
+  /** @param {Event} event */
+  function onkeydown(event) {
+    if (!(event instanceof KeyboardEvent) || event.key !== "Enter" || event.isComposing) return;
+    opensFirst = event.target instanceof HTMLInputElement;
+    openFirstFind();
+  }
+  /** Enter may come before the search has begun. */
+  function openFirstFind() {
+    const isOfTheFields = search.key === new Search(space, filled()).key;
+    const [first] = search.found.values();
+    if (!opensFirst || !isOfTheFields || !first) return;
+    opensFirst = false;
+    location.assign(linkToFind(first));
   }
   const filters = h(
     "div",
-    { class: "filters", role: "search", oninput },
+    { class: "filters", role: "search", oninput, onkeydown },
     controls.map(([, one]) => one),
   );
   const element = h("div", "list", mayRead(SESSIONS) && [filters, progress], lines);
@@ -147,6 +172,7 @@ export function sessionList(space, signal) {
     const { params } = route();
     fill(progress, search.progress());
     redraw(lines, [[...search.found.values()].map((line) => lineView(line, params)), ending()]);
+    if (opensFirst) openFirstFind();
   }
 
   /** @param {number} least how many to find */

@@ -8,7 +8,7 @@ import { panel } from "./panel.js";
 import { childOf, parentOf, pathText, stepsOf } from "./paths.js";
 import { placeHeader } from "./place.js";
 import { adjust, linkHere, linkTo, route } from "./route.js";
-import { elementView, valueView } from "./values.js";
+import { elementView, placeOf, valueView } from "./values.js";
 import { badge, button, card, empty, hint, link, row, some, table } from "./widgets.js";
 import { byline, learnWriters } from "./writers.js";
 
@@ -114,7 +114,7 @@ function reasonView(reason, path) {
     h(
       "div",
       "",
-      h("bdi", "key", isBelow ? pathText(reason.path, path) : reason.at),
+      h("bdi", "key", isBelow ? pathText(reason.path, path) : placeOf(reason.value, reason.at)),
       " ",
       hasValue && elementView(reason.value),
       reason.values && h("span", "hint", ` and ${reason.values.length - 1} more`),

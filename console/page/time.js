@@ -9,15 +9,26 @@ import { pathText } from "./paths.js";
 import { placeHeader } from "./place.js";
 import { adjust, linkHere, route } from "./route.js";
 import { turnOf, turnText } from "./values.js";
-import { empty, hint, link, row } from "./widgets.js";
+import { badge, empty, hint, link, row } from "./widgets.js";
 import { learnWriters, nodeChip, nodeOf } from "./writers.js";
 
 const EVENTS = 200;
 
 /** @typedef {Answers["history"]["events"]} Events */
 
-/** @param {Events[number]} event @param {string} path */
-function eventLine(event, path) {
+/** The events that stand undone, as the notes of the others say. @param {Events} events the oldest first */
+function undoneOf(events) {
+  const undone = new Set();
+  for (const { note } of events) {
+    const [, verb, event] = /^(reverts|restores) ([0-9a-f]{32}:\d+)/.exec(note) ?? [];
+    if (verb === "reverts") undone.add(event);
+    else undone.delete(event);
+  }
+  return undone;
+}
+
+/** @param {Events[number]} event @param {string} path @param {boolean} isUndone */
+function eventLine(event, path, isUndone) {
   const turn = event.writes.find((write) => write.path.endsWith("/list:turns"))?.values?.[0];
   const gist = turn
     ? turnText(turnOf(turn))
@@ -25,7 +36,12 @@ function eventLine(event, path) {
   return h(
     "a",
     { class: "item line", href: linkHere({ at: event.event }), "aria-current": event.event === route().params.at },
-    row(nodeChip(nodeOf(event)), h("bdi", "", event.author), h("span", "when", moment(event.time_ms, true))),
+    row(
+      nodeChip(nodeOf(event)),
+      h("bdi", "", event.author),
+      isUndone && badge("undone", "warn"),
+      h("span", "when", moment(event.time_ms, true)),
+    ),
     h("bdi", "gist", gist.slice(0, 200)),
   );
 }
@@ -96,6 +112,10 @@ export function mount(scope) {
   const line = timeline();
   const list = h("div", "lines boxed");
   const detail = momentPanel(scope);
+  // On a narrow screen it stands above the list.
+  list.onclick = ({ target }) => {
+    if (target instanceof Element && target.closest(".item")) line.element.scrollIntoView({ block: "nearest" });
+  };
 
   async function load() {
     const limit = parseInt(route().params.events ?? "") || EVENTS;
@@ -110,6 +130,7 @@ export function mount(scope) {
 
   const refresh = panel(list, load, ({ events, begins, limit }) => {
     line.show(events);
+    const undone = undoneOf(events);
     return [
       events.length === 0
         ? empty("Nothing was written here", "Of something that is gone, name the type: /users/register:ada.")
@@ -118,7 +139,7 @@ export function mount(scope) {
             { class: "item line name", href: linkHere({ at: undefined }), "aria-current": !route().params.at },
             "Now",
           ),
-      events.toReversed().map((event) => eventLine(event, path)),
+      events.toReversed().map((event) => eventLine(event, path, undone.has(event.event))),
       events.length === limit
         ? link(linkHere({ events: String(2 * limit) }), "Older events", "button more")
         : !!begins && h("div", "line", hint(`This node's history begins at ${moment(begins)}.`)),

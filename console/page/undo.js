@@ -19,7 +19,12 @@ const previewView = ({ changes, kept, redone }) => [
   ),
   some(changes, (change) => changeView(pathText(change.path), change)),
   some(kept, ({ path, reason }) =>
-    h("p", "notice warn", h("bdi", "name", path === "/" ? "All" : pathText(path)), ` stays: ${reason}.`),
+    h(
+      "p",
+      "notice warn",
+      path === "/" ? "Nothing changes" : [h("bdi", "name", pathText(path)), " stays"],
+      `: ${reason}.`,
+    ),
   ),
 ];
 

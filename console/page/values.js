@@ -59,7 +59,7 @@ function nested(value, depth) {
         h(
           "div",
           "",
-          h("bdi", "key", name),
+          h("bdi", "key", Array.isArray(value) ? placeOf(one, Number(name)) : name),
           " ",
           Array.isArray(value) ? elementView(one, depth + 1) : valueView(one, depth + 1),
         ),
@@ -68,10 +68,19 @@ function nested(value, depth) {
   return depth < 3 ? draw() : unfolder(counted(entries.length, "item"), draw);
 }
 
+/** @param {unknown} value */
+function asTurn(value) {
+  const turn = typeof value === "string" && value.startsWith("{") && turnOf(value);
+  return turn && turn.role !== "unknown" && turn;
+}
+
+/** Its index; a turn is counted as in its conversation. @param {unknown} value @param {number} [index] */
+export const placeOf = (value, index) => (index !== undefined && asTurn(value) ? `Turn ${index + 1}` : index);
+
 /** An element of a list; a turn as what was said. @param {unknown} value */
 export function elementView(value, depth = 0) {
-  const turn = typeof value === "string" && value.startsWith("{") && turnOf(value);
-  if (!turn || turn.role === "unknown") return valueView(value, depth);
+  const turn = asTurn(value);
+  if (!turn) return valueView(value, depth);
   return h("span", "", badge(turn.role), " ", prose(turnText(turn), "", 400));
 }
 
@@ -90,7 +99,7 @@ export function writeView(write) {
     case "insert":
       return write.values ? some(write.values, (one) => h("div", "", elementView(one)), 5) : valueView(write.text);
     case "add":
-      return ["counted; its own total is ", valueView(write.total)];
+      return ["counted, ", valueView(write.total), " in all by this writer"];
     case "erase":
       return `removed ${counted(write.count ?? 0, type === "text" ? "character" : "element")}`;
     case "remove":

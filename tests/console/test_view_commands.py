@@ -30,7 +30,7 @@ def test_search_finds_what_was_said_and_not_how_it_is_recorded(node: Node) -> No
     call = {"name": "book", "arguments": '{"seat": "12C"}'}
     write(
         node,
-        turn("a", "user", "Hello", time=1000),
+        turn("a", "user", "Hello", time=1000, author="Noor"),
         turn("a", "assistant", "é" * 99 + ' a "Window" seat' + "é" * 99, time=2000),
         turn("b", "assistant", "", tool_calls=[call], time=3000),
         {"op": "step", "session": "b", "step": "pay", "status": "failed"},
@@ -41,6 +41,7 @@ def test_search_finds_what_was_said_and_not_how_it_is_recorded(node: Node) -> No
     assert (line["title"], line["turns"], line["match"]["turn"]) == ("Hello", 2, 1)
     assert line["match"]["text"].strip("…é") == ' a "Window" seat'
     assert search(node, text="content") == []
+    assert search(node, text="noor") == ["a"]
     assert sorted(search(node, text="book")) == ["b", "foreign"]
     assert search(node, text="ada über мИР οδος") == search(node, text="FOREIGN") == ["foreign"]
     for fields in ({"text": "12c"}, {"tool": "book"}, {"step": "failed"}, {"since_ms": 2001}):

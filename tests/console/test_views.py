@@ -1,5 +1,6 @@
 """Each view's main task in a browser, against three nodes of which one was cut off."""
 
+import random
 import re
 from collections.abc import Callable
 from pathlib import Path
@@ -68,6 +69,59 @@ def test_sessions_are_found_read_and_followed_by_keyboard(
     expect(page.locator(".turn[aria-current] .call")).to_have_text("book 12A")
     page.keyboard.press("3")
     expect(page.locator(".crumbs")).to_contain_text("trip")
+
+
+def test_each_turn_of_one_event_can_be_chosen(node: Node, page: Page, visit: Visit) -> None:
+    write(node, turn("a", "user", "Why?"), turn("a", "assistant", "Because."))
+    visit("sessions?id=a")
+    page.get_by_role("link", name="Turn 2").click()
+    expect(page.locator(".turn[aria-current]")).to_contain_text("Because.")
+    expect(page.locator(".card", has_text="What led to it")).to_contain_text("Why?")
+
+
+def test_what_led_to_a_turn_is_what_its_writer_saw(node: Node, page: Page, visit: Visit) -> None:
+    write(node, turn("a", "system", "Be brief."))
+    asked = write(node, turn("a", "user", "Cancel it."))
+    write(node, turn("a", "assistant", "It is cancelled."))
+    node.ask("revert", space=SPACE, event=asked)
+    visit("sessions?id=a&turn=2")
+    led = page.locator(".card", has_text="What led to it")
+    expect(led).to_contain_text(re.compile("changed or removed since.*Cancel it."))
+    visit(f"sessions?id=a&turn=2&event={asked}")
+    expect(page.locator(".reader .notice")).to_contain_text("undone, edited or removed")
+    expect(page.locator(".turn[aria-current]")).to_have_count(0)
+    page.locator(".reader .notice a").click()
+    expect(page.locator("ins")).to_contain_text("Cancel it.")
+    expect(page.locator(".line[aria-current]")).to_contain_text("undone")
+    expect(page.locator(".snapshot")).to_contain_text(re.compile("Turn 2 user Cancel it."))
+
+
+def test_enter_opens_the_first_find_and_arrows_slide(
+    trip: Cluster, page: Page, visit: Visit
+) -> None:
+    visit("sessions")
+    expect(page.locator(".list .line")).to_have_count(2)
+    page.keyboard.type("/aisle it\n")
+    expect(page.locator(".turn[aria-current]")).to_contain_text("Aisle it is.")
+    page.keyboard.press("Escape")
+    page.keyboard.press("2")
+    expect(page.get_by_role("slider")).to_be_visible()
+    page.keyboard.press("ArrowLeft")
+    expect(page.locator(".line[aria-current]")).to_contain_text("By the window.")
+
+
+def test_a_difference_across_a_cut_names_both_sides(
+    trip: Cluster, page: Page, visit: Visit
+) -> None:
+    page.set_viewport_size({"width": 360, "height": 640})
+    visit("time?path=/sessions/trip")
+    page.locator(".line", has_text="Aisle it is.").click()
+    expect(page.get_by_text("Compare from here")).to_be_in_viewport()
+    page.get_by_text("Compare from here").click()
+    page.locator(".line[href*=from]", has_text="By the window.").click()
+    expect(page.locator(".card", has_text="Difference")).to_contain_text(
+        re.compile("what virginia saw.*tokyo had not heard")
+    )
 
 
 def test_long_lists_and_long_sessions_come_in_parts(node: Node, page: Page, visit: Visit) -> None:
@@ -192,6 +246,28 @@ def test_each_type_is_edited_by_its_own_operations(node: Node, page: Page, visit
             page.locator("dialog :focus").fill(typed)
         confirm(page)
         assert value(node, made["path"]) == wanted
+
+
+def test_a_name_is_taken_by_a_value_of_any_type(node: Node, page: Page, visit: Visit) -> None:
+    write(node, op("push", "/list:a%3Ab", value=1))
+    visit("state")
+    press(page, "New value")
+    page.get_by_label("Name", exact=True).fill("a:b")
+    press(page, "Create")
+    expect(page.locator("dialog")).to_contain_text("That name is taken")
+
+
+def test_a_node_without_memory_is_told_what_to_do(node: Node, page: Page, visit: Visit) -> None:
+    node.stop()
+    node.configure('memory_max = "40MB"\n' + config())
+    node.start()
+    noise = random.Random(1)
+    for i in range(1000):
+        grow = op("set", f"/v{i}", value=noise.randbytes(50_000).hex())
+        if not node.answer("apply", space="plain", ops=[grow])["ok"]:
+            break
+    visit("cluster")
+    expect(page.locator(".alarm", has_text="memory_max")).to_contain_text("Reads go on")
 
 
 def test_the_cluster_shows_a_cut_and_says_what_to_do(

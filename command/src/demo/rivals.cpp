@@ -78,7 +78,8 @@ class RivalPlay {
  private:
   std::vector<Json> requests_of(const Exchange& exchange) {
     std::vector<Json> requests;
-    const auto say = [&](std::string_view author, const Json& turn) {
+    const auto say = [&](std::string_view author, Json turn) {
+      turn["author"] = author;
       const Json operation = {{"op", "turn"}, {"session", exchange.session}, {"turn", turn}};
       requests.push_back({{"command", "apply"},
                           {"space", space_name},

@@ -127,9 +127,13 @@ SessionFilter::Copy SessionFilter::copy(const MapView& sessions, const std::stri
 json SessionFilter::find_text(const Copy& session) const {
   for (std::size_t i = 0; i < session.turns.size(); ++i) {
     if (!may_hold(session.turns[i], recorded_text_)) continue;
-    const std::string words = words_of(agent::decode_turn(session.turns[i]));
+    const agent::Turn turn = agent::decode_turn(session.turns[i]);
+    const std::string words = words_of(turn);
     if (const auto at = find_in_any_case(words, text_)) {
       return {{"turn", i}, {"text", snippet(words, *at)}};
+    }
+    if (find_in_any_case(turn.author, text_)) {
+      return {{"turn", i}, {"text", snippet(turn.author + ": " + words)}};
     }
   }
   for (const Value& value : session.preferences) {
