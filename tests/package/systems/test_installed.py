@@ -11,8 +11,7 @@ from pathlib import Path
 import deploying_test
 import pytest
 from debian import PACKAGES, System, bootstrap, download
-from http_client import HTTP
-from real_nodes import ROOT, Node, wait_until
+from real_nodes import ROOT, wait_until
 
 Boot = Callable[..., System]
 CONFIG = "--config /etc/rejoin/node.toml"
@@ -141,22 +140,6 @@ def test_the_static_program_finds_hosts_and_encrypts_on_an_older_glibc(boot: Boo
     assert ".so" not in system.says("cat /proc/$(<pid)/maps")
     assert 'rejoin_peer_up{peer="a"} 1' in system.says("rejoin metrics -c b.toml")
     system.run("rejoin sim partition_heal")
-
-
-def test_the_static_program_serves_https_to_a_token_that_it_made(tmp_path: Path) -> None:
-    (file,) = PACKAGES.glob("rejoin-*-linux-*.tar.gz")
-    subprocess.run(["tar", "-C", tmp_path, "--strip-components=1", "-xf", file], check=True)
-    program, key, certificate = (str(tmp_path / name) for name in ("bin/rejoin", "key", "pem"))
-    make = ["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=a"]
-    make += ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate]
-    subprocess.run(make, check=True)
-    tls = f'{HTTP}certificate_file = "{certificate}"\nkey_file = "{key}"\n'
-    with Node(tmp_path, "a", tls, program) as node:
-        new = [program, "access", "new", "ada", "--space", "*", "--config", node.config_file]
-        token = subprocess.check_output(new, text=True).strip()
-        curl = ["curl", "--cacert", certificate, "-H", f"Authorization: Bearer {token}"]
-        said = subprocess.check_output([*curl, node.ask("status")["http"] + "/v1/whoami"])
-    assert json.loads(said)["name"] == "ada"
 
 
 def test_the_image_runs_a_node_whose_data_are_in_its_volume() -> None:

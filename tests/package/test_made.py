@@ -1,0 +1,36 @@
+"""Packages can be made, and their programs work on this machine. systems/ installs them."""
+
+import json
+import subprocess
+from pathlib import Path
+
+from http_client import HTTP
+from real_nodes import ROOT, Node
+
+
+def serves_https_to_a_token_that_it_made(program: Path, folder: Path) -> bool:
+    key, certificate = folder / "key", folder / "pem"
+    make = ["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=a"]
+    make += ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate]
+    subprocess.run(make, check=True)
+    tls = f'{HTTP}certificate_file = "{certificate}"\nkey_file = "{key}"\n'
+    with Node(folder, "a", tls, str(program)) as node:
+        new = [program, "access", "new", "ada", "--space", "*", "--config", node.config_file]
+        token = subprocess.check_output(new, text=True).strip()
+        curl = ["curl", "--cacert", certificate, "-H", f"Authorization: Bearer {token}"]
+        said = subprocess.check_output([*curl, node.ask("status")["http"] + "/v1/whoami"])
+    return json.loads(said)["name"] == "ada"
+
+
+def test_the_tar_file(tmp_path: Path) -> None:
+    subprocess.run([ROOT / "scripts/tarball", "--out", tmp_path], check=True)
+    (file,) = tmp_path.glob("*.tar.gz")
+    subprocess.run(["tar", "-C", tmp_path, "--strip-components=1", "-xf", file], check=True)
+    assert serves_https_to_a_token_that_it_made(tmp_path / "bin/rejoin", tmp_path)
+
+
+def test_the_deb(tmp_path: Path) -> None:
+    subprocess.run([ROOT / "scripts/deb", "--out", tmp_path], check=True)
+    (file,) = tmp_path.glob("rejoin_*.deb")
+    subprocess.run(["dpkg-deb", "--extract", file, tmp_path], check=True)
+    assert serves_https_to_a_token_that_it_made(tmp_path / "usr/bin/rejoin", tmp_path)
