@@ -21,6 +21,7 @@ def put(path: str, value: Any) -> Json:
 
 class Member(Node):
     endpoint = ""
+    not_for_it = 0  # messages that it could not read, and that were for its former process
 
     def write(self, *ops: Json, **fields: Any) -> Json:
         return self.ask("apply", space="s", ops=ops, timeout_ms=int(PATIENCE * 900), **fields)
@@ -57,6 +58,11 @@ class Member(Node):
         assert self.process
         status = Path(f"/proc/{self.process.pid}/status").read_text()
         return int(status.split(field + ":")[1].split()[0]) * 1024
+
+    def check_understanding(self) -> None:
+        counters = self.ask("status")["counters"]
+        assert counters["divergences"] == 0, self.log()
+        assert counters["messages_malformed"] == self.not_for_it, self.log()
 
     def start_as(self, program: str) -> None:
         self.program = program
@@ -114,5 +120,4 @@ class Fleet:
         wait_until(keep_the_same, "equal clocks")
         assert len({member.space()["hash"] for member in self.members}) == 1
         for member in self.members:
-            counters = member.ask("status")["counters"]
-            assert counters["divergences"] == counters["messages_malformed"] == 0, member.log()
+            member.check_understanding()

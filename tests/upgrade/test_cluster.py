@@ -49,6 +49,16 @@ def go_on(clients: list[Client]) -> None:
             client.work.result()
 
 
+def note_what_was_for_its_former_process(node: Member) -> None:
+    """Until a peer has met the process that went back, it may send what only the newer one knew.
+
+    The release looks at the kind before the receiver. All peers have met it when this is called.
+    """
+    node.not_for_it = node.ask("status")["counters"]["messages_malformed"]
+    life = node.log().rpartition(" is ready at ")[2]
+    assert life.count("malformed message") == life.count("a body of unknown kind"), life
+
+
 @pytest.mark.parametrize("links", ["", "[overlay]"], ids=["peers", "overlay"])
 def test_five_nodes_are_upgraded_under_load_and_go_back(
     fleet: Fleet, released: str, links: str
@@ -63,6 +73,7 @@ def test_five_nodes_are_upgraded_under_load_and_go_back(
             for program in PROGRAM, released:
                 for client in clients:
                     node = client.node
+                    node.check_understanding()
                     client.restarts += 1
                     node.kill() if node.name == "c" else node.stop()
                     go_on([other for other in clients if other is not client])
@@ -72,6 +83,8 @@ def test_five_nodes_are_upgraded_under_load_and_go_back(
                     client.restarts += 1
                     assert not node.ask("status")["set_aside_store"]
                     node.write(put("/restarted", node.name), wait={"peers": 4})
+                    if program == released:
+                        note_what_was_for_its_former_process(node)
                     go_on(clients)
                 print("longest pauses, s:", [round(one.longest_pause, 2) for one in clients])
         finally:
