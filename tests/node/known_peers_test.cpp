@@ -54,6 +54,23 @@ TEST(KnownPeers, what_is_kept_is_there_again) {
               ElementsAre(Pair("b", known_since + 1), Pair("c", known_since + 3)));
 }
 
+TEST(KnownPeers, a_sync_window_spares_the_flash_the_times_but_not_the_names) {
+  constexpr std::uint64_t minute = 60'000;
+  const auto saves_a_day = [&](std::chrono::minutes sync_every) {
+    KnownPeers peers("", sync_every);
+    peers.up("b", known_since);
+    int saves = 0;
+    for (std::uint64_t time = 0; time < minute * 60 * 24; time += minute) {
+      saves += peers.take_changes(known_since + time, false).has_value();
+    }
+    peers.up("c", known_since + minute * 60 * 24);
+    EXPECT_TRUE(peers.take_changes(known_since + minute * 60 * 24, false));
+    return saves;
+  };
+  EXPECT_EQ(saves_a_day(std::chrono::minutes(0)), 144);
+  EXPECT_EQ(saves_a_day(std::chrono::minutes(5)), 5);
+}
+
 TEST(KnownPeers, a_file_that_is_none_of_ours_is_nobody) {
   for (const char* text : {"", "[1]", "{\"b\": -1, \"\": 3, \"c\": \"x\"}", "{\"b\": 1"}) {
     TempDirectory directory;

@@ -22,7 +22,7 @@ std::vector<std::string> shown_spaces(const Core& core) {
 }
 
 Contacts::Contacts(const NodeOptions& options, Watches& watches)
-    : options_(options), watches_(watches), known_(options.directory) {}
+    : options_(options), watches_(watches), known_(options.directory, options.sync_every) {}
 
 Status Contacts::recall_members(Core& core, Now now) const {
   const auto is_written = [&](const std::string& space) {

@@ -11,14 +11,16 @@ namespace rejoin::node {
 namespace {
 
 constexpr std::size_t peers_max = 1000;
-// A node that is killed is wrong by no more about when the others were last heard.
-constexpr std::uint64_t save_interval_ms = 10 * 60 * 1000;
+constexpr std::chrono::milliseconds save_interval_min = std::chrono::minutes(10);
+// Replacing the file costs the flash more than the sync at the end of a window.
+constexpr int sync_windows_a_save = 60;
 
 std::string known_peers_file(const std::string& directory) { return directory + "/peers.json"; }
 
 }  // namespace
 
-KnownPeers::KnownPeers(const std::string& directory) {
+KnownPeers::KnownPeers(const std::string& directory, std::chrono::milliseconds sync_every)
+    : save_interval_ms_(std::max(save_interval_min, sync_windows_a_save * sync_every).count()) {
   if (directory.empty()) return;
   std::ifstream file(known_peers_file(directory));
   const auto kept = nlohmann::json::parse(file, nullptr, false);
@@ -71,7 +73,7 @@ std::map<std::string, std::uint64_t> KnownPeers::heard_at(std::uint64_t now) con
 }
 
 std::optional<std::string> KnownPeers::take_changes(std::uint64_t now, bool is_last) {
-  if (!names_changed_ && !is_last && now - saved_at_ < save_interval_ms) return std::nullopt;
+  if (!names_changed_ && !is_last && now - saved_at_ < save_interval_ms_) return std::nullopt;
   const bool any_up = std::ranges::any_of(peers_, [](const auto& one) { return one.second.is_up; });
   if (!names_changed_ && !times_changed_ && !any_up) return std::nullopt;
   names_changed_ = times_changed_ = false;

@@ -1,6 +1,7 @@
 // Who belongs here although this node may not hear it now.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -16,7 +17,7 @@ namespace rejoin::node {
 // are those of the wall clock, in milliseconds.
 class KnownPeers {
  public:
-  explicit KnownPeers(const std::string& directory);
+  explicit KnownPeers(const std::string& directory, std::chrono::milliseconds sync_every = {});
 
   void up(const std::string& peer, std::uint64_t now);
   void down(const std::string& peer, std::uint64_t now);
@@ -38,6 +39,8 @@ class KnownPeers {
   };
   void make_room();
 
+  // A node that is killed is wrong by no more about when the others were last heard.
+  std::uint64_t save_interval_ms_;
   std::map<std::string, Peer> peers_;
   bool names_changed_ = false;  // is kept at once
   bool times_changed_ = false;  // is kept with the next ones
