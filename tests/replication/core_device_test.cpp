@@ -1,6 +1,8 @@
 // Nodes with a sync window, and with little memory. The world checks the gate at every message.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "core_world.h"
 
 namespace rejoin::node::worlds {

@@ -13,8 +13,10 @@ namespace rejoin::command {
 
 // By $BROWSER, or by xdg-open on a desktop; does not wait for it. False where there is none.
 inline bool open_in_browser(std::string url) {
+  // NOLINTBEGIN(concurrency-mt-unsafe): nobody sets them
   const char* named = std::getenv("BROWSER");
   if (!named && !std::getenv("DISPLAY") && !std::getenv("WAYLAND_DISPLAY")) return false;
+  // NOLINTEND(concurrency-mt-unsafe)
   std::string program = named ? named : "xdg-open";
   char* const arguments[] = {program.data(), url.data(), nullptr};
   posix_spawn_file_actions_t files;

@@ -37,6 +37,7 @@ void add_console_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("console", "Open a running node's console in a browser");
   auto options = std::make_shared<ConsoleOptions>();
   for (const char* variable : {"USER", "SUDO_USER"}) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): nobody sets them
     if (const char* user = std::getenv(variable); user && *user) options->name = user;
   }
   options->node.add_options(*command);

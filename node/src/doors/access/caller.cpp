@@ -61,7 +61,7 @@ Objection Caller::objection_to(const Command& command, const json& request) cons
     return name + " needs a rule for all spaces and paths";
   }
   if (const json& author = member_of(request, "author");
-      !author.is_null() && author != "" && author != rule_.name) {
+      !author.is_null() && author != json("") && author != rule_.name) {
     return "the author of what this token writes is " + rule_.name + "; leave \"author\" out";
   }
   if (member_of(request, "defaults") == true && rule_.may < Permission::operate) {

@@ -32,6 +32,7 @@ std::vector<Previewed> places_to_preview(const Event& event) {
     if (!is_hidden(path.steps())) paths.insert(std::move(path));
   }
   std::vector<Previewed> places;
+  places.reserve(paths.size());
   for (const Path& path : paths) places.push_back({path});
   return places;
 }

@@ -10,7 +10,7 @@
 
 namespace rejoin::node::history {
 
-struct SeenEvent {
+struct SeenEvent {  // NOLINT(bugprone-exception-escape): moving a clock throws nothing
   EventPtr event;
   Clock seen;  // by its writer, with the event itself
 

@@ -9,7 +9,7 @@ Result<Committed> Runtime::commit_for_caller(const SharedCore::Mover& core,
                                              const std::string& note,
                                              const std::function<Status(Transaction&)>& write) {
   const Now now = time_now();
-  const Status room = memory_.check_room(*core);
+  Status room = memory_.check_room(*core);
   if (room && !is_clock_unset(now)) return core->transact(space, author, note, write, now);
   const auto checked = [&](Transaction& transaction) -> Status {
     if (auto written = write(transaction); !written) return written;
