@@ -258,14 +258,13 @@ def test_a_name_is_taken_by_a_value_of_any_type(node: Node, page: Page, visit: V
 
 
 def test_a_node_without_memory_is_told_what_to_do(node: Node, page: Page, visit: Visit) -> None:
+    noise = random.Random(1)
+    for i in range(40):  # far too much: at its bound a node is full, and not, in turn
+        grow = op("set", f"/v{i}", value=noise.randbytes(500_000).hex())
+        node.ask("apply", space="plain", ops=[grow], wait={"durable": True}, timeout_ms=60_000)
     node.stop()
     node.configure('memory_max = "40MB"\n' + config())
     node.start()
-    noise = random.Random(1)
-    for i in range(1000):
-        grow = op("set", f"/v{i}", value=noise.randbytes(50_000).hex())
-        if not node.answer("apply", space="plain", ops=[grow])["ok"]:
-            break
     visit("cluster")
     expect(page.locator(".alarm", has_text="memory_max")).to_contain_text("Reads go on")
 
