@@ -157,6 +157,14 @@ class TableReader {
     }
   }
 
+  // Null where the key is missing, or is no table.
+  const toml::table* table(const std::string& key, const std::string& expected) {
+    const toml::node* node = find(key);
+    if (node == nullptr) return nullptr;
+    if (!node->is_table()) wrong(*node, key, expected);
+    return node->as_table();
+  }
+
   // Calls each(table) for every table of a list, [[key]].
   template <class Each>
   void tables(const std::string& key, const std::string& expected, const Each& each) {
@@ -207,12 +215,8 @@ class TableReader {
 
 // A table of name = "endpoint".
 void read_peers(TableReader& top, Parsing& parsing, NodeOptions& options) {
-  const toml::node* node = top.find("peers");
-  if (node == nullptr) return;
-  const toml::table* names = node->as_table();
-  if (names == nullptr) {
-    return top.wrong(*node, "peers", "a table of name = \"endpoint\", such as [peers]");
-  }
+  const toml::table* names = top.table("peers", "a table of name = \"endpoint\", such as [peers]");
+  if (names == nullptr) return;
   TableReader reader(*names, "peers.", parsing);
   for (const auto& [key, value] : *names) {
     const std::string name(key.str());
@@ -233,12 +237,8 @@ void read_peers(TableReader& top, Parsing& parsing, NodeOptions& options) {
 
 // A table of name = "public key", or a list of them while one is changed.
 void read_keys(TableReader& top, Parsing& parsing, NodeOptions& options) {
-  const toml::node* node = top.find("keys");
-  if (node == nullptr) return;
-  const toml::table* names = node->as_table();
-  if (names == nullptr) {
-    return top.wrong(*node, "keys", "a table of name = \"public key\", such as [keys]");
-  }
+  const toml::table* names = top.table("keys", "a table of name = \"public key\", such as [keys]");
+  if (names == nullptr) return;
   TableReader reader(*names, "keys.", parsing);
   for (const auto& [key, value] : *names) {
     const std::string name(key.str());
@@ -255,10 +255,8 @@ void read_keys(TableReader& top, Parsing& parsing, NodeOptions& options) {
 }
 
 void read_overlay(TableReader& top, Parsing& parsing, NodeOptions& options) {
-  const toml::node* node = top.find("overlay");
-  if (node == nullptr) return;
-  const toml::table* overlay = node->as_table();
-  if (overlay == nullptr) return top.wrong(*node, "overlay", "a table, [overlay]");
+  const toml::table* overlay = top.table("overlay", "a table, [overlay]");
+  if (overlay == nullptr) return;
   options.overlay.emplace();
   TableReader reader(*overlay, "overlay.", parsing);
   reader.string("advertise", options.overlay->advertise);
@@ -270,20 +268,16 @@ void read_overlay(TableReader& top, Parsing& parsing, NodeOptions& options) {
 }
 
 void read_metrics(TableReader& top, Parsing& parsing, NodeOptions& options) {
-  const toml::node* node = top.find("metrics");
-  if (node == nullptr) return;
-  const toml::table* metrics = node->as_table();
-  if (metrics == nullptr) return top.wrong(*node, "metrics", "a table, [metrics]");
+  const toml::table* metrics = top.table("metrics", "a table, [metrics]");
+  if (metrics == nullptr) return;
   TableReader reader(*metrics, "metrics.", parsing);
   reader.string("listen", options.metrics_listen);
   reader.reject_unknown_keys();
 }
 
 void read_http(TableReader& top, Parsing& parsing, HttpConfig& into) {
-  const toml::node* node = top.find("http");
-  if (node == nullptr) return;
-  const toml::table* table = node->as_table();
-  if (table == nullptr) return top.wrong(*node, "http", "a table, [http]");
+  const toml::table* table = top.table("http", "a table, [http]");
+  if (table == nullptr) return;
   TableReader reader(*table, "http.", parsing);
   reader.string("listen", into.listen);
   reader.strings("hosts", into.hosts);
