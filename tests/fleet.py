@@ -15,10 +15,6 @@ Json = dict[str, Any]
 DURABLE = {"durable": True}
 
 
-def put(path: str, value: Any) -> Json:
-    return {"op": "put", "path": path, "value": value}
-
-
 class Member(Node):
     endpoint = ""
     not_for_it = 0  # messages that it could not read, and that were for its former process

@@ -4,7 +4,10 @@ import hashlib
 import http.client
 import json
 import socket
+import ssl
+import subprocess
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode, urlsplit
 
@@ -27,8 +30,12 @@ def rule(name: str, may: str, spaces: str = "*", paths: str = "/") -> str:
     )
 
 
-def put(path: str, value: Any) -> dict[str, Any]:
-    return {"op": "put", "path": path, "value": value}
+def make_certificate(folder: Path) -> ssl.SSLContext:
+    """Writes certificate.pem and key.pem, for localhost. Gives what trusts it."""
+    command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a"
+    command += " -addext subjectAltName=DNS:localhost -keyout key.pem -out certificate.pem"
+    subprocess.run(command.split(), cwd=folder, check=True, capture_output=True)
+    return ssl.create_default_context(cafile=folder / "certificate.pem")
 
 
 def query(fields: dict[str, Any]) -> str:

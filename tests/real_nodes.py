@@ -26,6 +26,10 @@ def wait_until(holds: Callable[[], T], what: str = "the condition") -> T:
     return found
 
 
+def put(path: str, value: Any) -> dict[str, Any]:
+    return {"op": "put", "path": path, "value": value}
+
+
 class Node:
     """A node in `folder`/`name`. `config` is TOML for all but its name and directory."""
 

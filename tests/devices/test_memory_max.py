@@ -7,8 +7,8 @@ import socket
 from collections.abc import Iterator
 
 import pytest
-from fleet import DURABLE, Fleet, Json, Member, put
-from real_nodes import wait_until
+from fleet import DURABLE, Fleet, Json, Member
+from real_nodes import put, wait_until
 
 BOUND = 64_000_000
 QUICK = "exchange_interval_ms = 100\n"

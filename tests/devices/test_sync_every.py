@@ -3,8 +3,8 @@
 import subprocess
 
 import pytest
-from fleet import DURABLE, Fleet, Member, put
-from real_nodes import PROGRAM, wait_until
+from fleet import DURABLE, Fleet, Member
+from real_nodes import PROGRAM, put, wait_until
 
 HOURLY = 'sync_every = "1h"'
 

@@ -3,8 +3,8 @@
 from pathlib import Path
 
 import pytest
-from fleet import DURABLE, Fleet, put
-from real_nodes import wait_until
+from fleet import DURABLE, Fleet
+from real_nodes import put, wait_until
 
 
 def test_nothing_is_lost_and_the_right_clock_is_not_blamed(fleet: Fleet) -> None:

@@ -8,8 +8,8 @@ from urllib.parse import quote
 import jsonschema
 import openapi_spec_validator
 import pytest
-from http_client import HTTP, SPACE, Client, put, rule
-from real_nodes import Node
+from http_client import HTTP, SPACE, Client, rule
+from real_nodes import Node, put
 
 EVENTS = "text/event-stream"
 

@@ -9,8 +9,8 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from http_client import HTTP, SPACE, Client, heard, put, rule
-from real_nodes import PROGRAM, Node, wait_until
+from http_client import HTTP, SPACE, Client, heard, make_certificate, rule
+from real_nodes import PROGRAM, Node, put, wait_until
 
 CONFIG = SPACE + rule("root", "operate") + HTTP
 WRITE = json.dumps({"space": "s", "ops": [put("/a", 1)]}).encode()
@@ -122,13 +122,6 @@ def test_a_small_device_refuses_a_body_that_would_not_fit(folder: Path) -> None:
         assert b" 413 " in answer_to(
             client, client.head("POST /v1/apply", "Content-Length: 250001")
         )
-
-
-def make_certificate(folder: Path) -> ssl.SSLContext:
-    command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a"
-    command += " -addext subjectAltName=DNS:localhost -keyout key.pem -out certificate.pem"
-    subprocess.run(command.split(), cwd=folder, check=True, capture_output=True)
-    return ssl.create_default_context(cafile=folder / "certificate.pem")
 
 
 def test_tls_with_a_certificate_that_is_renewed(folder: Path) -> None:

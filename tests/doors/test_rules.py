@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from http_client import HTTP, SPACE, Client, Reply, put, query, rule
-from real_nodes import Node
+from http_client import HTTP, SPACE, Client, Reply, query, rule
+from real_nodes import Node, put
 
 RULES = {
     "root": ("operate", "*", "/"),

@@ -6,8 +6,8 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from http_client import HTTP, SPACE, Client, heard, put, rule, token_of
-from real_nodes import PROGRAM, Node, wait_until
+from http_client import HTTP, SPACE, Client, heard, rule, token_of
+from real_nodes import PROGRAM, Node, put, wait_until
 
 
 def rejoin(node: Node, *words: str, **env: str) -> subprocess.CompletedProcess[str]:

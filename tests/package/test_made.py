@@ -4,16 +4,15 @@ import json
 import subprocess
 from pathlib import Path
 
-from http_client import HTTP
+from http_client import HTTP, make_certificate
 from real_nodes import ROOT, Node
 
 
 def serves_https_to_a_token_that_it_made(program: Path, folder: Path) -> bool:
-    key, certificate = folder / "key", folder / "pem"
-    make = ["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=a"]
-    make += ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate]
-    subprocess.run(make, check=True)
-    tls = f'{HTTP}certificate_file = "{certificate}"\nkey_file = "{key}"\n'
+    make_certificate(folder)
+    certificate = folder / "certificate.pem"
+    tls = f'{HTTP}certificate_file = "{certificate}"\nkey_file = "{folder}/key.pem"\n'
+    tls += 'hosts = ["localhost"]\n'
     with Node(folder, "a", tls, str(program)) as node:
         new = [program, "access", "new", "ada", "--space", "*", "--config", node.config_file]
         token = subprocess.check_output(new, text=True).strip()

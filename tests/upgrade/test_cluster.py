@@ -5,8 +5,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from fleet import Fleet, Member, put
-from real_nodes import PROGRAM, wait_until
+from fleet import Fleet, Member
+from real_nodes import PROGRAM, put, wait_until
 
 QUICK = "exchange_interval_ms = 200\npeer_timeout_ms = 60000\n"
 

@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from fleet import DURABLE, Fleet, put
-from real_nodes import PROGRAM, wait_until
+from fleet import DURABLE, Fleet
+from real_nodes import PROGRAM, put, wait_until
 
 
 @pytest.fixture

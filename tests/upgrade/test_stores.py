@@ -6,8 +6,8 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from fleet import DURABLE, Fleet, Json, Member, put
-from real_nodes import PROGRAM, wait_until
+from fleet import DURABLE, Fleet, Json, Member
+from real_nodes import PROGRAM, put, wait_until
 
 FULL = 'history = "full"'
 
