@@ -219,8 +219,19 @@ class RecordedSessions : public testing::Test {
       EXPECT_TRUE(eventually([&] {
         return must(region.space->missing_history()).empty() &&
                must(region.space->version_until(HybridTime{~std::uint64_t{0}})) == log.all();
-      })) << region.name();
+      })) << region.name()
+          << " " << reach_of(*region.space) << ", not " << log.all().to_string();
     }
+  }
+
+  static std::string reach_of(const Space& space) {
+    std::string told = "has " + space.token().clock().to_string() + ", a history up to " +
+                       must(space.version_until(HybridTime{~std::uint64_t{0}})).to_string();
+    for (const MissingWrites& missing : must(space.missing_history())) {
+      told += " without " + missing.writer.to_string() + ":" + std::to_string(missing.first) +
+              ".." + std::to_string(missing.last);
+    }
+    return told;
   }
 
   // Of a whole space or one session at a version, at all nodes; it is the same, and what the log

@@ -145,6 +145,35 @@ TEST_F(HistoryArchive, a_time_has_what_was_seen_by_then_from_a_clock_that_was_ah
   EXPECT_EQ(until(3500), clock_of(events));
 }
 
+// From the year 6429 on a time has its highest bit set, which is a sign to SQLite.
+TEST_F(HistoryArchive, times_of_all_years_keep_their_order_in_memory_and_in_the_file) {
+  constexpr std::uint64_t half = std::uint64_t{1} << 63;
+  constexpr std::uint64_t end = ~std::uint64_t{0};
+  Document writer(ReplicaId::from_words(1, 7));
+  std::vector<EventPtr> events;
+  for (const std::uint64_t first : {std::uint64_t{1000}, half - 50, end - 100}) {
+    for (std::uint64_t i = 0; i < 100; ++i) {  // several chunks
+      Transaction transaction = writer.begin({HybridTime{first + i}, "ann", ""});
+      ASSERT_TRUE(transaction.root().counter("writes").add(1).ok());
+      events.push_back(transaction.commit());
+    }
+  }
+  auto archive = filled(events);
+  const auto check = [&] {
+    const auto until = [&](HybridTime time) {
+      return version_until(*archive, space, time).value();
+    };
+    EXPECT_EQ(until(HybridTime{999}), Clock());
+    for (const EventPtr& event : events) {
+      ASSERT_EQ(until(event->time()), clock_of({event})) << event->time().to_string();
+    }
+    EXPECT_EQ(until(HybridTime{end}), clock_of(events));
+  };
+  check();
+  ASSERT_TRUE(archive->store_all(space).ok());
+  check();
+}
+
 // A clock leaves out ids that were retired when it was taken; what is in it depends on what they
 // wrote.
 TEST_F(HistoryArchive, a_version_has_what_it_depends_on_although_its_clock_does_not_name_it) {

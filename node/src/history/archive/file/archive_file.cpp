@@ -170,8 +170,10 @@ Status ArchiveFile::prepare() {
       {&s.seen_span,
        "SELECT last FROM spans WHERE writer = ? AND last < ? AND seen IS NOT NULL "
        "ORDER BY last DESC LIMIT 1"},
+      // Times have no sign: those that SQLite takes for negative are the latest.
       {&s.span_until,
-       "SELECT last FROM spans WHERE writer = ? AND time <= ? ORDER BY last DESC LIMIT 1"},
+       "SELECT last FROM spans WHERE writer = ?1 AND (time < 0, time) <= (?2 < 0, ?2) "
+       "ORDER BY last DESC LIMIT 1"},
       {&s.gaps, "SELECT first, last, chunk FROM gaps WHERE writer = ? ORDER BY last"},
       {&s.stale, "SELECT first, next FROM stale WHERE writer = ?"},
       {&s.cut, "SELECT last, link, anew, unseen FROM cuts WHERE writer = ?"},
