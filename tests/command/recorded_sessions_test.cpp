@@ -332,8 +332,9 @@ class RecordedSessions : public testing::Test {
                 difference.before.empty() ? json() : json::parse(difference.before));
       EXPECT_NE(difference.before, difference.after);
       if (difference.after.empty()) {
-        state[at.parent_pointer()].erase(at.back());
-        if (state[at.parent_pointer()].empty()) state.erase(at.parent_pointer().back());
+        const json::json_pointer above = at.parent_pointer();
+        state[above].erase(at.back());
+        if (!above.empty() && state[above].empty()) state.erase(above.back());
       } else {
         state[at] = json::parse(difference.after);
       }
@@ -400,6 +401,12 @@ TEST_F(RecordedSessions, written_in_three_regions_are_looked_back_at) {
   const SessionLog log = load();
   converge(log);
   check_exports(log);
+
+  // Back to before a session began, which only few of the points below come to.
+  constexpr std::size_t handed_on = region_names.size();
+  for (const LoggedTurn* turn : log.turns_of(handed_on, log.all())) {
+    if (turn->note == "turn 0") check_diff(log, tokyo, handed_on, turn->seen, turn->before);
+  }
 
   std::mt19937 random(8);
   Versions versions(log, space(frankfurt), random);
