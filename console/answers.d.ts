@@ -97,10 +97,13 @@ interface Answers {
   diff: { differences: Change[] };
   health: { healthy: boolean; reasons: string[]; remarks: string[] };
   hello: { name: string; version: string; time_ms: number };
-  history: { events: (PastEvent & { writes: Write[] })[]; begins_ms?: number };
+  history: { events: (PastEvent & { writes: Write[]; undoes?: string; redoes?: string })[]; begins_ms?: number };
   link: object;
   login: { token: string };
-  members: { all_members: { name: string; endpoint: string; region: string; life: string }[] };
+  members: {
+    all_members: { name: string; endpoint: string; region: string; life: string }[];
+    changes: { time_ms: number; name: string; what: string }[];
+  };
   preview_revert: { redone: boolean; cells: number; changes: Change[]; kept: { path: string; reason: string }[] };
   read: { results: ({ type: string; value: any } | null)[] };
   remove_member: object;

@@ -20,6 +20,8 @@ const TONES = {
   "not heard": "bad",
   dead: "bad",
 };
+/** As the table of members says it. @type {Record<string, string>} */
+const CHANGES = { heard: "connected", silent: "not heard" };
 
 /** @typedef {ReturnType<typeof othersOf>[number]} Member */
 
@@ -36,26 +38,6 @@ function othersOf(status, members) {
     const lag = links.reduce((sum, one) => sum + (one.carries ? one.lag : 0), 0);
     return { name, state, tone: TONES[state] ?? "", lag, peer, trouble: peer?.trouble, region: member?.region };
   });
-}
-
-/** What this page has seen of members, the newest first. @type {[number, string][]} */
-const journal = [];
-/** @type {Map<string, string> | undefined} */
-let lastStates;
-let lastLook = 0;
-
-/** @param {Member[]} others */
-function noteChanges(others) {
-  const states = new Map(others.map(({ name, state }) => [name, state]));
-  const before = lastStates ?? states;
-  const when = Date.now() - lastLook > 4 * LOOK_EVERY_MS ? `, at some time after ${moment(lastLook)}` : "";
-  for (const name of new Set([...before.keys(), ...states.keys()])) {
-    const [was, is] = [before.get(name), states.get(name)];
-    if (was !== is) journal.unshift([Date.now(), `${name}: ${was ? (is ?? "left") : "joined"}${when}`]);
-  }
-  journal.splice(20);
-  lastStates = states;
-  lastLook = Date.now();
 }
 
 /** This node in the middle, and its links. @param {string} self @param {Member[]} others */
@@ -100,8 +82,7 @@ async function load() {
   const { time_ms } = await ask("hello");
   const others = othersOf(status, members.all_members);
   giveColours([status.name, ...others.map(({ name }) => name)]);
-  noteChanges(others);
-  return { status, health, others, skew: Math.max(asked - time_ms, time_ms - Date.now(), 0) };
+  return { status, health, others, changes: members.changes, skew: Math.max(asked - time_ms, time_ms - Date.now(), 0) };
 }
 
 /** @param {Awaited<ReturnType<typeof load>>} data */
@@ -136,7 +117,7 @@ function tiles({ status, others, skew }) {
 
 /** @param {Awaited<ReturnType<typeof load>>} data */
 function draw(data) {
-  const { status, health, others } = data;
+  const { status, health, others, changes } = data;
   return [
     row(
       h("h1", "", "Cluster ", h("bdi", "", status.cluster)),
@@ -187,9 +168,9 @@ function draw(data) {
     ),
     card(
       "Coming and going",
-      journal.length > 0
-        ? facts(journal.map(([time, what]) => [moment(time), what]))
-        : hint("Nobody came or went while this view was open."),
+      changes.length > 0
+        ? facts(changes.map(({ time_ms, name, what }) => [moment(time_ms), `${name}: ${CHANGES[what] ?? what}`]))
+        : hint("Nobody came or went since this node started."),
     ),
   ];
 }

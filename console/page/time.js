@@ -16,13 +16,12 @@ const EVENTS = 200;
 
 /** @typedef {Answers["history"]["events"]} Events */
 
-/** The events that stand undone, as the notes of the others say. @param {Events} events the oldest first */
+/** The events that stand undone. @param {Events} events the oldest first */
 function undoneOf(events) {
   const undone = new Set();
-  for (const { note } of events) {
-    const [, verb, event] = /^(reverts|restores) ([0-9a-f]{32}:\d+)/.exec(note) ?? [];
-    if (verb === "reverts") undone.add(event);
-    else undone.delete(event);
+  for (const { undoes, redoes } of events) {
+    if (undoes) undone.add(undoes);
+    if (redoes) undone.delete(redoes);
   }
   return undone;
 }

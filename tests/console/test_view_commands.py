@@ -162,3 +162,31 @@ def test_a_writer_is_named_while_it_is_away_and_after_a_restart(cluster: Cluster
     cluster.tokyo.kill()
     cluster.frankfurt.stop()
     assert cluster.frankfurt.start().ask("writers", space=SPACE)["nodes"] == {event[:32]: "tokyo"}
+
+
+def test_a_node_knows_who_came_and_went_while_nobody_asked(cluster: Cluster) -> None:
+    node = cluster.frankfurt
+
+    def changes(name: str) -> list[str]:
+        return [one["what"] for one in node.ask("members")["changes"] if one["name"] == name]
+
+    wait_until(lambda: {"joined", "heard"} <= set(changes("tokyo")) & set(changes("virginia")))
+    cluster.tokyo.kill()
+    wait_until(lambda: changes("tokyo")[0] == "silent")
+    cluster.virginia.kill()
+    node.ask("remove_member", member="tokyo")
+    assert changes("tokyo")[:2] == ["left", "silent"]
+    assert changes("frankfurt") == []
+    node.stop()
+    assert node.start().ask("members")["changes"] == []
+
+
+def test_history_names_what_an_event_undid_whatever_its_note_says(node: Node) -> None:
+    first = write(node, op("set", "/k", value=1))
+    write(node, op("add", "/n"), note=f"reverts {first}")
+    node.ask("revert", space=SPACE, event=first, note="a slip")
+    undoing = node.ask("history", space=SPACE)["events"][0]["event"]
+    node.ask("revert", space=SPACE, event=undoing)
+    events = node.ask("history", space=SPACE)["events"]
+    told = [(one.get("undoes"), one.get("redoes")) for one in events]
+    assert told == [(None, first), (first, None), (None, None), (None, None)]

@@ -96,6 +96,18 @@ def test_what_led_to_a_turn_is_what_its_writer_saw(node: Node, page: Page, visit
     expect(page.locator(".snapshot")).to_contain_text(re.compile("Turn 2 user Cancel it."))
 
 
+def test_an_event_is_marked_undone_by_what_was_done_not_by_notes(
+    node: Node, page: Page, visit: Visit
+) -> None:
+    stays = write(node, turn("a", "user", "It stays."))
+    goes = write(node, turn("a", "user", "It goes."), note=f"reverts {stays}")
+    node.ask("revert", space=SPACE, event=goes, note="a slip")
+    visit("time")
+    expect(page.locator(".line", has=page.locator(".badge.warn"))).to_have_text(
+        [re.compile("undone.*It goes.")]
+    )
+
+
 def test_enter_opens_the_first_find_and_arrows_slide(
     trip: Cluster, page: Page, visit: Visit
 ) -> None:
@@ -283,8 +295,9 @@ def test_the_cluster_shows_a_cut_and_says_what_to_do(
     confirm(page)
     expect(tokyo).to_contain_text(re.compile("connected.*0 writes"))
     expect(page.locator(".alarm", has_text="virginia is not heard")).to_contain_text("See whether")
+    page.reload()  # the node remembers, not the page
     expect(page.locator(".card", has_text="Coming and going")).to_contain_text(
-        "virginia: not heard"
+        re.compile("virginia: not heard.*virginia: joined")
     )
 
 

@@ -247,6 +247,7 @@ void Runtime::publish(const SharedCore::Mover& core, bool send_soon) {
 void Runtime::take_notices(const SharedCore::Mover& core) {
   const std::uint64_t now = time_now().wall_millis;
   for (const Notice& notice : core->take_notices()) {
+    member_changes_.note(*core, notice, now);
     switch (notice.kind) {
       case Notice::Kind::changed:
         watches_.changed(notice.space, notice.paths);

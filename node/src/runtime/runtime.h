@@ -30,6 +30,7 @@
 #include "history/erasing/erasing.h"
 #include "history/histories.h"
 #include "monitoring/health.h"
+#include "monitoring/member_changes.h"
 #include "rejoin/node/core.h"
 #include "rejoin/node/node.h"
 #include "rejoin/node/rights.h"
@@ -106,6 +107,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   NetworkThread& network() { return network_; }
   DiskThread& disk() { return disk_; }
   const MemoryBound& memory() const { return memory_; }
+  const MemberChanges& member_changes() const { return member_changes_; }
   // Has what `sync_every` keeps back written, and waits for that.
   void end_sync_window(std::chrono::milliseconds patience);
   Doors& doors() { return *doors_; }
@@ -154,6 +156,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Waits waits_;
   Watches watches_;
   LagAges lag_ages_;
+  MemberChanges member_changes_;
   MemoryBound memory_{options_.memory_max, watches_};
   SharedCore core_;
   Contacts contacts_;

@@ -126,6 +126,7 @@ Status Runtime::start() {
       core->set_endpoint(advertised.empty() ? network_.listen_endpoint() : advertised, time_now());
     }
     core->tick(time_now());  // reads who the members are
+    member_changes_.begin(*core);
     has_started_ = true;
     histories_.look_again();
     for (const std::string& name : core->spaces()) look_for_erasures(core, name);

@@ -14,6 +14,7 @@
 #include "history/queries.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/reserved.h"
+#include "rejoin/crdt/revert.h"
 #include "runtime/runtime.h"
 
 namespace rejoin::node {
@@ -156,6 +157,9 @@ Result<json> answer_history(Runtime& runtime, const std::string& space, JsonFiel
   json events = json::array();
   for (const PastEvent& entry : *past) {
     json event = event_json(entry.event);
+    if (const auto undoing = undoing_of(*entry.event)) {
+      event[undoing->undoes ? "undoes" : "redoes"] = undoing->event.full_name();
+    }
     for (const Written& write : entry.writes) event["writes"].push_back(write_json(write));
     events.push_back(std::move(event));
   }

@@ -110,7 +110,13 @@ Result<json> answer_members(Runtime& runtime, JsonFields& fields) {
                    {"neighbour", member.neighbour},
                    {"life", member.is_watched ? transport::life_name(member.life) : "unknown"}});
   }
-  return json{{"members", runtime.options().overlay ? all : json::array()}, {"all_members", all}};
+  json changes = json::array();
+  for (const auto& [time_ms, name, what] : runtime.member_changes().last()) {
+    changes.push_back({{"time_ms", time_ms}, {"name", name}, {"what", what}});
+  }
+  return json{{"members", runtime.options().overlay ? all : json::array()},
+              {"all_members", all},
+              {"changes", std::move(changes)}};
 }
 
 Result<json> answer_best_node(Runtime& runtime, JsonFields& fields) {

@@ -126,7 +126,7 @@ std::vector<Command> make_table() {
        Needs::operate,
        "Who belongs to the cluster, and who is alive",
        {},
-       "all_members, members",
+       "all_members, members, changes",
        plain<answer_members>},
       {"best_node",
        Needs::token,
