@@ -12,6 +12,7 @@
 #include <sstream>
 
 #include "full_disk.h"
+#include "metric_samples.h"
 #include "monitoring/counters.h"
 #include "nodes.h"
 #include "temp_directory.h"
@@ -23,18 +24,6 @@ using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
 constexpr SpaceOptions in_memory{.durable = false};
-
-// Of each sample ("name" or "name{labels}") its value.
-std::map<std::string, double> samples(const Node& node) {
-  std::map<std::string, double> all;
-  std::istringstream text(node.metrics());
-  for (std::string line; std::getline(text, line);) {
-    if (line.starts_with("#")) continue;
-    const std::size_t space = line.rfind(' ');
-    all[line.substr(0, space)] = std::stod(line.substr(space + 1));
-  }
-  return all;
-}
 
 double sample(const Node& node, const std::string& name) {
   const auto all = samples(node);

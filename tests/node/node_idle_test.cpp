@@ -1,6 +1,7 @@
 // Real nodes whose link is idle for an hour, unless something wakes it.
 #include <gtest/gtest.h>
 
+#include "metric_samples.h"
 #include "nodes.h"
 #include "thin_link.h"
 
@@ -25,8 +26,23 @@ class NodeIdle : public ::testing::Test {
     const auto peers = space.status().peers;
     return peers.empty() ? PeerStatus{} : peers.front();
   }
+  // Of both nodes, with any labels.
+  double total(const std::string& metric) const {
+    double sum = 0;
+    for (const Node* node : {&hub, &shop}) {
+      for (const auto& [name, value] : samples(*node)) sum += name.starts_with(metric) ? value : 0;
+    }
+    return sum;
+  }
+  // Both ends may be idle while a last summary is under way, which would be a sign of life.
+  bool is_at_rest() const {
+    const double ended =
+        total("rejoin_received_messages_total") + total("rejoin_network_dropped_messages_total");
+    return peer_of(at_hub).idle && peer_of(at_shop).idle &&
+           total("rejoin_sent_messages_total") == ended;
+  }
   void SetUp() override {
-    ASSERT_TRUE(eventually([&] { return peer_of(at_hub).idle && peer_of(at_shop).idle; }));
+    ASSERT_TRUE(eventually([&] { return is_at_rest(); }));
   }
 
   Node hub = open("hub", {});
