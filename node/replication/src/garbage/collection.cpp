@@ -114,7 +114,10 @@ void Collection::collect(SpaceReplica& space) {
   bool is_ripe = false;
   if (waits) {
     std::optional<StableClock::Kept> kept = census.take_kept(space);
-    if (auto reported = kept_by_all(space)) kept = std::move(reported);
+    // The last report of a member that is now unreachable must not hide a later stability round.
+    auto reported = kept_by_all(space);
+    const bool is_outdated = reported && counted && reported->confirmed_at < counted->confirmed_at;
+    if (reported && !is_outdated) kept = std::move(reported);
     const Micros complete_from = parts_.membership.complete_from();
     if (complete_from > now()) kept.reset();
     is_ripe = state.stable.advance(kept, options().forget_after);
