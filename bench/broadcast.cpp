@@ -1,6 +1,8 @@
 // How an event spreads through a large cluster with an overlay, in the simulator: when it reaches
 // the nodes, how often it comes twice, and what is said beside it; and the same after some of the
 // nodes died at once. Not a matter of the machine's time.
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
@@ -186,6 +188,13 @@ void print(Phase& phase, std::size_t others) {
   std::cout << '\n';
 }
 
+void print_cost(std::ostream& out) {
+  rusage used{};
+  ::getrusage(RUSAGE_SELF, &used);
+  out << used.ru_utime.tv_sec + used.ru_stime.tv_sec << " CPU seconds and " << used.ru_maxrss / 1024
+      << " MB\n";
+}
+
 }  // namespace
 
 // broadcast [NODES [DYING]]
@@ -203,6 +212,11 @@ int main(int argc, char** argv) {
   simulation::RunOptions options;
   options.seed = 1;
   options.workload = [&] { return std::make_unique<Spread>(phases, nodes - dying); };
+  options.progress = [next = Duration(0)](Duration now) mutable {
+    if (now < next) return;
+    next = now + seconds(10);
+    print_cost(std::cerr << now / seconds(1) << " s simulated: ");
+  };
   const Scenario scenario = scenario_of(nodes, dying);
   if (auto valid = scenario.validate(); !valid.ok()) {
     std::cerr << valid.error().to_string() << '\n';
@@ -212,5 +226,6 @@ int main(int argc, char** argv) {
   std::cout << nodes << " nodes, " << dying << " of which die at once; every link 50 ms\n";
   for (Phase& phase : phases) print(phase, nodes - dying - 1);
   std::cout << (result.ok ? "all agreed in the end\n" : "failed: " + result.failure + '\n');
+  print_cost(std::cout << "the simulation took ");
   return result.ok ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -53,9 +53,15 @@ function(rejoin_compile_options target)
     ${target} PRIVATE -Wall -Wextra -Wpedantic -Wnon-virtual-dtor
                       $<$<BOOL:${PROJECT_IS_TOP_LEVEL}>:-Werror> -ffp-contract=off)
   # In a unit, what is local to one file would count as shadowed in the next.
-  target_compile_options(${target} PRIVATE $<IF:$<BOOL:${REJOIN_UNITS}>,-Wshadow=local,-Wshadow>)
+  if(NOT REJOIN_UNITS)
+    target_compile_options(${target} PRIVATE -Wshadow)
+  else()
+    target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wshadow=local>)
+  endif()
   # GCC 12 sees overlapping copies in "literal" + std::string() where there are none (its bug 105651).
   target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)
+  # Clang 19 reports a deprecated call inside std::stable_sort of libstdc++ 12.
+  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
   # Position-independent code may otherwise not inline a function that another library could replace.
   target_compile_options(${target} PRIVATE -fno-semantic-interposition)
   # The libraries alone are worth the time that more takes to compile.
@@ -73,14 +79,16 @@ function(rejoin_compile_options target)
       target_link_options(${target} INTERFACE -flto=auto -w)
     endif()
   endif()
-  if(REJOIN_MUTANTS)
-    target_compile_definitions(${target} PRIVATE REJOIN_MUTANTS)
-  endif()
   if(REJOIN_SANITIZE)
     list(JOIN REJOIN_SANITIZE "," kinds)
     target_compile_options(${target} PRIVATE -fsanitize=${kinds} -fno-omit-frame-pointer
                                              -fno-sanitize-recover=all)
     target_link_options(${target} PUBLIC -fsanitize=${kinds})
+    # Optimising instrumented code triples its compile time. That pays off only where the tests
+    # spend their time.
+    if(NOT REJOIN_BUILD_FUZZERS AND NOT target MATCHES "^(rejoin_crdt|rejoin_replication|crdt_history)$")
+      target_compile_options(${target} PRIVATE -O0)
+    endif()
   endif()
   # libFuzzer is to see the code under test, and what the tests do beside it as little as possible.
   if(REJOIN_BUILD_FUZZERS AND NOT folder MATCHES "^${rejoin_SOURCE_DIR}/tests")

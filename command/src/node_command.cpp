@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <sys/file.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -98,11 +99,20 @@ void make_malloc_frugal() {
   ::mallopt(M_MMAP_THRESHOLD, 128 << 10);
 }
 
+// Each peer needs a descriptor, and the usual soft limit is 1,024.
+void raise_open_file_limit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  ::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
 int run_node(const std::string& config, const std::string& lock_file) {
   auto options = node::NodeOptions::from_toml_file(config);
   if (!options) return fail(options.error());
 
   if (options->memory_max > 0) make_malloc_frugal();
+  raise_open_file_limit();
   const LogFiles logs;
   NodeSignals signals;
   if (!lock_file.empty()) {

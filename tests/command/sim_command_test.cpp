@@ -162,7 +162,7 @@ TEST_F(SimCommandTest, shrink_writes_a_smaller_scenario_that_fails_alike_with_it
                                 HasSubstr("rejoin sim replay " + path("small.toml"))));
   EXPECT_THAT(
       text_of("small.toml"),
-      AllOf(HasSubstr("seed = 2\n"), HasSubstr("format = 1\n"), HasSubstr("breaks = \"rest\"\n"),
+      AllOf(HasSubstr("seed = 2\n"), HasSubstr("format = 2\n"), HasSubstr("breaks = \"rest\"\n"),
             Not(HasSubstr("[[fault]]")), Not(HasSubstr("random_fault"))));
 
   const Finished again = run({"sim", "replay", path("small.toml")});
@@ -180,7 +180,7 @@ TEST_F(SimCommandTest, shrink_writes_a_smaller_scenario_that_fails_alike_with_it
 TEST_F(SimCommandTest, replay_says_when_a_run_no_longer_breaks_what_its_file_states) {
   const std::string mended =
       file("mended.toml",
-           "name = \"mended\"\nformat = 1\nseed = 1\nbreaks = \"token\"\nduration = \"1s\"\n");
+           "name = \"mended\"\nformat = 2\nseed = 1\nbreaks = \"token\"\nduration = \"1s\"\n");
   const Finished ran = run({"sim", "replay", mended});
   EXPECT_EQ(ran.exit_code, 1);
   EXPECT_THAT(ran.err, AllOf(HasSubstr("\"token\""), HasSubstr("passes")));

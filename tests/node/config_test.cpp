@@ -250,7 +250,7 @@ TEST(Config, an_overlay_is_read_and_what_cannot_work_is_refused) {
             "node.toml:3: overlay.neighbours: must be between 1 and 64");
   EXPECT_EQ(refusal("name = \"a\"\n[overlay]\nseeds = 1"),
             "node.toml:3: overlay.seeds: unknown key; valid keys: advertise, region, leaf, "
-            "neighbours, remove_dead_after_ms");
+            "neighbours, leaves_max, remove_dead_after_ms");
   EXPECT_EQ(refusal("name = \"a\"\n[overlay]\nregion = \"a\\u0007b\""),
             "node.toml:3: overlay.region: contains control characters");
 }

@@ -123,7 +123,7 @@ TEST_F(NodeJoining, one_with_the_name_of_another_node_is_told) {
   ASSERT_TRUE(knows(a, 2));
   const Node twin = must(Node::open(options_of("b", &a)));
   EXPECT_TRUE(is_told(twin, "two processes are running under this node's name"));
-  EXPECT_TRUE(knows(twin, 1));
+  EXPECT_TRUE(knows(twin, 2));  // and it is served meanwhile
 }
 
 }  // namespace node_joining_test

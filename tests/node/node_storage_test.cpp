@@ -60,7 +60,7 @@ TEST(NodeStorage, nothing_is_acknowledged_when_the_files_are_gone) {
   must(lost.wait_durable(patience));
 }
 
-TEST(NodeStorage, a_restart_keeps_state_and_replica_id) {
+TEST(NodeStorage, a_restart_keeps_the_state_and_writes_under_a_successor_id) {
   TempDirectory directory;
   ReplicaId id;
   StateHash hash;
@@ -77,7 +77,10 @@ TEST(NodeStorage, a_restart_keeps_state_and_replica_id) {
   EXPECT_EQ(get(space, "k"), Value("v"));
   EXPECT_EQ(space.status().replica, id);
   EXPECT_EQ(space.status().hash, hash);
-  EXPECT_EQ(must(set(space, "k", "w")).dot().sequence, 2u);
+  const Dot next = must(set(space, "k", "w")).dot();
+  EXPECT_EQ(next.sequence, 1u);
+  EXPECT_NE(next.replica, id);
+  EXPECT_TRUE(next.replica.is_kin_of(id));
 }
 
 TEST(NodeStorage, an_ephemeral_space_begins_anew) {

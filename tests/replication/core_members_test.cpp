@@ -188,7 +188,8 @@ TEST_F(CoreMembers, two_of_one_name_on_two_disks_are_both_told_and_keep_their_id
   w.add("twin", {"a"}, called("b"));
   w.run_for(minutes(2));
   for (const char* name : {"b", "twin"}) {
-    EXPECT_THAT(told(name, Notice::Kind::rejected), HasSubstr("under this node's name")) << name;
+    EXPECT_THAT(told(name, Notice::Kind::name_doubled), HasSubstr("under this node's name"))
+        << name;
     EXPECT_EQ(told(name, Notice::Kind::disk_copied), "") << name;
   }
 }

@@ -438,7 +438,7 @@ TEST_F(CoreOverlay, events_travel_along_a_tree) {
   start(40);
   ASSERT_TRUE(w.run_until([&] { return settled() && names_of_members("n7").size() == 40; }));
   ASSERT_TRUE(w.converge(members_space));
-  w.run_for(seconds(10));
+  w.run_for(seconds(40));  // members withdraw the spaces that they listed while others were joining
   const auto sum = [&](std::uint64_t CoreCounters::*counter) {
     std::uint64_t total = 0;
     for (const std::string& name : running()) total += w.core(name).counters().*counter;

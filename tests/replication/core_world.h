@@ -19,6 +19,7 @@
 #include "rejoin/node/core.h"
 #include "rejoin/node/storage.h"
 #include "rejoin/transport/message.h"
+#include "rejoin/transport/routes.h"
 
 namespace rejoin::node::worlds {
 
@@ -119,7 +120,8 @@ class World {
                   const std::string& space = "s");
   Committed put(const std::string& name, const std::string& key, const Value& value,
                 const std::string& space = "s");
-  void deliver(const std::string& from, const std::string& to, const std::string& bytes);
+  void deliver(const std::string& from, const std::string& to, const std::string& bytes,
+               std::uint64_t process = 0);
   void crash(const std::string& name);
   void start(const std::string& name);
   void cut(const std::string& a, const std::string& b) {
@@ -180,8 +182,8 @@ class World {
   std::map<std::pair<microseconds, std::uint64_t>, Packet> packets_;
   std::map<std::pair<std::string, std::string>, microseconds> last_arrival_;
   std::map<std::pair<std::string, std::string>, microseconds> free_at_;
-  // Which machine was heard last by another under a name: as a ROUTER has it.
-  std::map<std::pair<std::string, std::string>, std::string> routes_;
+  // Machines that run under the name of another one, by process.
+  std::map<std::uint64_t, std::string> copies_;
 };
 
 // ---- What tests of several files do ----
@@ -426,7 +428,7 @@ inline void World::drain(const std::string& name) {
     ++messages_sent[{name, send.kind}];
     trace = hash_bytes(name + send.to + send.bytes, trace).low;
     if (tap && !tap(name, send)) continue;
-    deliver(name, send.to, send.bytes);
+    deliver(name, send.to, send.bytes, send.process);
   }
   for (Notice& notice : outputs.notices) {
     if (notice.kind == Notice::Kind::changed || notice.kind == Notice::Kind::progress) continue;
@@ -447,9 +449,9 @@ inline void World::drain(const std::string& name) {
 }
 
 inline void World::deliver(const std::string& from, const std::string& name,
-                           const std::string& bytes) {
-  const auto route = routes_.find({from, name});
-  const std::string& to = route == routes_.end() ? name : route->second;
+                           const std::string& bytes, std::uint64_t process) {
+  const auto copy = copies_.find(process);
+  const std::string& to = copy == copies_.end() ? name : copy->second;
   if (!machines.contains(to)) return;
   const int copies = dice.chance(network.duplication) ? 2 : 1;
   for (int i = 0; i < copies; ++i) {
@@ -494,9 +496,7 @@ inline void World::step(microseconds limit) {
     if (!to.core || cuts.contains({packet.from, packet.to})) continue;
     const auto sender = machines.find(packet.from);  // some are made up
     const std::string name = sender == machines.end() ? packet.from : sender->second.options.name;
-    if (name != packet.from || routes_.contains({packet.to, name})) {
-      routes_[{packet.to, name}] = packet.from;
-    }
+    if (name != packet.from) copies_[transport::process_of(packet.bytes)] = packet.from;
     to.core->receive(name, packet.bytes, now_of(packet.to));
     drain(packet.to);
   }

@@ -15,6 +15,7 @@
 #include "../recorded_data.h"
 #include "network/network.h"
 #include "rejoin/simulation/run.h"
+#include "test_endpoints.h"
 #include "world/event_queue.h"
 #include "world/trace.h"
 
@@ -88,17 +89,24 @@ class Link : public ::testing::Test {
  protected:
   Network& network() {
     if (!network_) {
-      network_ = std::make_unique<Network>(options_, std::vector<std::string>{"a", "b"},
-                                           Random(seed_), queue_, schedule_, trace_,
-                                           [this](NodeIndex, NodeIndex to, std::string) {
-                                             (to == 1 ? at_b_ : at_a_).push_back(queue_.now());
-                                             return true;
-                                           });
+      scenario_.nodes = {"a", "b"};
+      nodes_.on_message = [this](NodeIndex, NodeIndex to, const std::string&) {
+        (to == 1 ? at_b_ : at_a_).push_back(queue_.now());
+      };
+      network_ =
+          std::make_unique<Network>(scenario_, Random(seed_), queue_, schedule_, trace_, nodes_);
     }
     return *network_;
   }
   void send(NodeIndex from, std::size_t bytes) {
     network().send(from, 1 - from, std::string(bytes, 'x'), "test");
+  }
+  // Sends a message that takes `bytes` on the link, with its framing and packet headers.
+  void occupy(NodeIndex from, std::size_t bytes) {
+    std::size_t payload = bytes;
+    while (Traffic::on_the_wire(payload) > bytes) --payload;
+    ASSERT_EQ(Traffic::on_the_wire(payload), bytes);
+    send(from, payload);
   }
   void run() {
     while (!queue_.empty()) queue_.pop()();
@@ -111,7 +119,9 @@ class Link : public ::testing::Test {
     options_.links.push_back(link);
   }
 
-  NetworkOptions options_;
+  Scenario scenario_;
+  NetworkOptions& options_ = scenario_.network;
+  TestEndpoints nodes_;
   std::uint64_t seed_ = 1;
   EventQueue queue_;
   PrioritySchedule schedule_{queue_};
@@ -122,11 +132,11 @@ class Link : public ::testing::Test {
 
 TEST_F(Link, carries_1500_bytes_at_each_recorded_opportunity_and_one_way_alone) {
   use("10\n20\n20\n100\n");
-  send(0, 1'000);
-  send(0, 500);    // fills the first opportunity
-  send(0, 1);      // needs the second
-  send(0, 3'000);  // what is left of it, the third, and one byte at 100 ms
-  send(1, 9'000);  // not recorded
+  occupy(0, 1'000);
+  occupy(0, 500);    // fills the first opportunity
+  occupy(0, 201);    // needs the second
+  occupy(0, 2'800);  // what is left of it, the third, and one byte at 100 ms
+  send(1, 9'000);    // not recorded
   run();
   EXPECT_EQ(at_b_, (std::vector<Duration>{milliseconds(10), milliseconds(10), milliseconds(20),
                                           milliseconds(100)}));
@@ -145,7 +155,7 @@ TEST_F(Link, what_nobody_used_of_an_opportunity_is_gone) {
 TEST_F(Link, drops_what_comes_when_the_queue_is_full) {
   use("10\n");
   options_.queue_bytes = 3'000;
-  for (int i = 0; i < 4; ++i) send(0, 1'500);  // the third finds 3,000 bytes, the fourth too many
+  for (int i = 0; i < 4; ++i) occupy(0, 1'500);  // the third finds 3,000 bytes, the fourth more
   run();
   EXPECT_EQ(at_b_, (std::vector<Duration>{milliseconds(10), milliseconds(20), milliseconds(30)}));
   EXPECT_EQ(network().counters().lost, 1u);
@@ -160,13 +170,13 @@ TEST_F(Link, recordings_end_with_the_faults) {
 }
 
 TEST_F(Link, recordings_that_stay_do_not_end_with_the_faults) {
-  use("1000\n");
+  use("100\n");
   options_.links[0].stays = true;
-  send(0, 1'500);
+  occupy(0, 1'500);
   network().calm();
-  send(0, 1'500);
+  occupy(0, 1'500);
   run();
-  EXPECT_EQ(at_b_, (std::vector<Duration>{milliseconds(1'000), milliseconds(2'000)}));
+  EXPECT_EQ(at_b_, (std::vector<Duration>{milliseconds(100), milliseconds(200)}));
 }
 
 TEST_F(Link, draws_each_direction_for_itself_where_links_are_asymmetric) {
@@ -181,7 +191,7 @@ TEST_F(Link, draws_each_direction_for_itself_where_links_are_asymmetric) {
     send(0, 10);
     send(1, 10);
     run();
-    return at_a_ != at_b_;
+    return std::chrono::abs(at_a_.at(0) - at_b_.at(0)) > Duration(1);  // delays are rounded
   };
   EXPECT_FALSE(differ(false));
   EXPECT_TRUE(differ(true));

@@ -3,11 +3,11 @@
 
 #include <gtest/gtest.h>
 
-#include <functional>
 #include <string>
 #include <vector>
 
 #include "network/network.h"
+#include "test_endpoints.h"
 
 namespace rejoin::simulation {
 namespace priority_schedule_test {
@@ -23,16 +23,16 @@ std::string order_of_arrivals(std::uint64_t seed, bool by_priority, std::uint64_
   Trace trace(nullptr, false, nullptr);
   std::string order;
   int hop = 0;
-  NetworkOptions options;
-  options.delay = Range<Duration>::of(milliseconds(20));
+  Scenario scenario;
+  scenario.network.delay = Range<Duration>::of(milliseconds(20));
   Network* network = nullptr;
-  const auto deliver = [&](NodeIndex from, NodeIndex to, const std::string& bytes) {
+  TestEndpoints nodes;
+  nodes.on_message = [&](NodeIndex from, NodeIndex to, const std::string& bytes) {
     order += bytes;
     if (bytes == "p" && ++hop < hops) network->send(to, from, "p", "ping");
     if (bytes == "c") network->send(to, from, "r", "answer");
-    return true;
   };
-  Network made(options, {"a", "b", "c"}, Random(seed), queue, schedule, trace, deliver);
+  Network made(scenario, Random(seed), queue, schedule, trace, nodes);
   network = &made;
   if (by_priority) {
     schedule.begin({0, 1, 2}, {milliseconds(1), hops + 2, changes}, Random(seed));

@@ -26,6 +26,7 @@ TEST_P(Regression, runs_as_its_file_says) {
   const auto scenario = Scenario::from_toml_file(GetParam());
   ASSERT_TRUE(scenario.ok()) << scenario.error().to_string();
   ASSERT_TRUE(scenario->seed.has_value()) << GetParam() << " carries no seed";
+  ASSERT_EQ(scenario->format, replay_format) << "shrink it again against its mutant";
   RunOptions options;
   options.seed = *scenario->seed;
   const RunResult result = run(*scenario, options);

@@ -138,8 +138,8 @@ TEST(Scenario, is_written_so_that_it_reads_as_the_same) {
 }
 
 TEST(Scenario, of_one_run_says_its_format_and_another_one_is_refused) {
-  expect_error("seed = 7\n", {"x.toml:1", "format = 1"});
-  expect_error("format = 2\nseed = 7\n", {"x.toml:1", "format 2", "format 1", "version"});
+  expect_error("seed = 7\n", {"x.toml:1", "format = 2"});
+  expect_error("format = 3\nseed = 7\n", {"x.toml:1", "format 3", "format 2", "version"});
   expect_error("breaks = \"everything\"\n", {"x.toml:1", "certificate", "silence"});
   expect_error("[workload]\nsteps = [\"1-2\"]\n", {"x.toml:2", "workload.steps", "\"2:5-9\""});
   expect_error("[workload]\nsteps = [\"1:9-2\"]\n", {"x.toml:2", "workload.steps"});

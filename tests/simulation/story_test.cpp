@@ -116,10 +116,17 @@ TEST(Story, ends_with_what_failed_and_the_promise_that_broke) {
 
 TEST(Story, a_long_one_keeps_faults_and_the_last_of_the_rest_and_says_so) {
   const Recorded whole(three_nodes(), true);
-  const std::size_t lines_max = whole.story.size() - 2;
+  // The nodes' entries in the member list come before the first write of the workload.
+  const auto through_first_write =
+      static_cast<std::ptrdiff_t>(whole.find({"ada writes", "reads 1"})) + 1;
+  const auto omitted = static_cast<std::size_t>(
+      std::count_if(whole.story.begin(), whole.story.begin() + through_first_write, [](auto& line) {
+        return line.kind == StoryLine::Kind::write || line.kind == StoryLine::Kind::learn;
+      }));
+  const std::size_t lines_max = whole.story.size() - omitted;
   const Recorded cut(three_nodes(), true, lines_max);
   EXPECT_EQ(cut.story.size(), lines_max + 1);  // and the note
-  EXPECT_LT(cut.find({"2 writes", "omitted"}), cut.story.size());
+  EXPECT_LT(cut.find({std::to_string(omitted) + " writes", "omitted"}), cut.story.size());
   EXPECT_LT(cut.find({"b is partitioned"}), cut.story.size());
   EXPECT_EQ(cut.find({"ada writes", "reads 1"}), cut.story.size());  // the earliest went
   EXPECT_LT(cut.find({"ada writes", "reads 3"}), cut.story.size());

@@ -101,6 +101,26 @@ TEST(ZmqTransportWithKeys, a_member_under_anothers_name_is_refused) {
   EXPECT_EQ(a->counters().messages_received, 0u);
 }
 
+TEST(ZmqTransportWithKeys, a_refused_name_does_not_displace_its_owner) {
+  const Identity a_identity{"a"}, b_identity{"b"}, c_identity{"c"};
+  auto a = opened(secured(a_identity, {&b_identity, &c_identity}));
+  auto b = opened(secured(b_identity, {&a_identity}));
+  ASSERT_TRUE(b->dial("a", a->listen_endpoint()).ok());
+  ASSERT_TRUE(arrives(*b, "a", *a, "the real b"));
+  Identity impostor = c_identity;
+  impostor.name = "b";
+  auto c = opened(secured(impostor, {&a_identity}));
+  ASSERT_TRUE(c->dial("a", a->listen_endpoint()).ok());
+  ASSERT_TRUE(eventually([&] {
+    c->send("a", "I am b");
+    (void)a->receive(5ms);
+    return a->counters().messages_refused > 0;
+  }));
+  ASSERT_TRUE(a->send("b", "for the real b"));
+  EXPECT_EQ(next(*b), "a: for the real b");
+  EXPECT_TRUE(a->take_disconnected().empty());
+}
+
 TEST(ZmqTransportWithKeys, a_server_with_another_key_than_expected_hears_nothing) {
   const Identity a_identity{"a"}, b_identity{"b"}, false_a{"a"};
   auto impostor = opened(secured(false_a, {&b_identity}));

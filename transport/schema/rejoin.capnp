@@ -65,6 +65,7 @@ struct Introduction {
   takesPieces @7 :Bool;       # as in Hello
   clock @8 :UInt64;           # what its wall clock shows, in ms since the Unix epoch; 0: not said
   takesCensus @9 :Bool;       # as in Hello
+  nameInUse @10 :Bool;        # the sender knows another running process with the receiver's name
 }
 
 struct Summary {

@@ -40,7 +40,8 @@ Result<Body> read(wire::Introduction::Reader in) {
                                          .settled = in.getSettled(),
                                          .owns_ids = in.getOwnsIds(),
                                          .copied = in.getCopied(),
-                                         .clock = in.getClock()},
+                                         .clock = in.getClock(),
+                                         .name_in_use = in.getNameInUse()},
                     .takes_pieces = in.getTakesPieces(),
                     .takes_census = in.getTakesCensus()});
 }

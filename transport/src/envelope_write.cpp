@@ -29,6 +29,7 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
     introduction.setTakesPieces(body.takes_pieces);
     introduction.setTakesCensus(body.takes_census);
     introduction.setClock(body.self->clock);
+    introduction.setNameInUse(body.self->name_in_use);
     return;
   }
   auto hello = out.initHello();

@@ -15,7 +15,7 @@
 namespace rejoin::transport {
 namespace {
 
-constexpr int backlog = 128;
+constexpr int backlog = SOMAXCONN;
 constexpr int picks_max = 20;  // of a port that is free at all addresses
 
 struct SocketAddress {

@@ -46,9 +46,11 @@ struct ZmqTransport::Impl {
   Status dial(const std::string& peer, const std::string& endpoint);
   void hang_up(const std::string& peer);
 
-  bool send(const std::string& peer, const std::string& bytes, bool both_ways);
-  bool send_dialled(const std::string& peer, const std::string& bytes);
-  bool send_back(const std::string& peer, const std::string& bytes);
+  bool send(const std::string& peer, std::uint64_t process, const std::string& bytes,
+            bool both_ways);
+  bool send_back(Routes::Connection connection, const std::string& bytes);
+  // Returns the name of the sender of a message from the ROUTER, or nothing if it is refused.
+  std::optional<std::string> admit(const zmq::message_t& routing_id, zmq::message_t& message);
 
   void poll(std::chrono::steady_clock::duration timeout);
   Status set_keys(const ZmqOptions& wanted);
@@ -79,7 +81,14 @@ struct ZmqTransport::Impl {
   Router router;                                        // the same: a null handle
   std::map<std::string, KeyTroubles::Refusal> refused;  // by the router itself
   std::map<std::string, Dealer> peers;
-  std::map<int, std::string> dialled_in;  // who spoke on a connection, by its file descriptor
+  // Incoming connections, by file descriptor. An entry stays until a send to it fails or its
+  // descriptor is reused, because a report that it has closed can arrive after the reuse.
+  struct Accepted {
+    std::string routing_id;
+    std::string name;
+  };
+  std::map<Routes::Connection, Accepted> dialled_in;
+  Routes routes;
   std::set<std::string> disconnected;
 
   std::atomic<bool> woken{false};

@@ -50,7 +50,8 @@ Status ZmqTransport::Impl::set_keys(const ZmqOptions& wanted) {
   if (listener && !(is_same_node && keeps_all)) {
     // Ends all connections of those who dialled in: who may will come again.
     router = listening_router(context, changed, *listener);
-    for (const auto& [descriptor, peer] : std::exchange(dialled_in, {})) note_disconnected(peer);
+    for (const auto& [socket, peer] : std::exchange(dialled_in, {})) note_disconnected(peer.name);
+    routes = {};
   }
   options = std::move(changed);
   authenticator->set_names(now);
@@ -114,9 +115,8 @@ std::string ZmqTransport::Impl::key_trouble(const std::string& name, const Deale
 void ZmqTransport::Impl::read_router_monitor() {
   while (const auto event = next_event(router.monitor)) {
     if (event->number == ZMQ_EVENT_DISCONNECTED) {
-      // The entry stays: the descriptor may be that of the next connection already.
-      const auto found = dialled_in.find(event->value);
-      if (found != dialled_in.end()) note_disconnected(found->second);
+      const auto found = dialled_in.find(static_cast<Routes::Connection>(event->value));
+      if (found != dialled_in.end()) note_disconnected(found->second.name);
     } else if (event->value == ZMQ_PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH) {
       note_refused(has_keys(options)
                        ? "a node without keys tried to connect, but this node uses keys"

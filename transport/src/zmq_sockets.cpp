@@ -185,7 +185,6 @@ Router listening_router(zmq::context_t& context, const ZmqOptions& options,
   zmq::socket_t& socket = router.socket;
   socket = zmq::socket_t(context, zmq::socket_type::router);
   configure(socket, options, keepalive_accepted_s);
-  socket.set(zmq::sockopt::router_handover, true);   // a peer that comes again replaces itself
   socket.set(zmq::sockopt::router_mandatory, true);  // to hear that a peer is absent
   // Even without keys and an authenticator: having a domain refuses those who speak ZMTP
   // before 3.0, at whose names libzmq 4.3.4 aborts when their connection is just going.
@@ -202,6 +201,15 @@ Router listening_router(zmq::context_t& context, const ZmqOptions& options,
   router.monitor =
       monitor_of(context, socket, ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_DISCONNECTED);
   listener.attach(socket);
+  // Peers present their name as the routing id, but each connection needs an id of its own. In raw
+  // mode a ROUTER generates the ids. The listeners copied the options at bind time, so they still
+  // speak ZMTP. Turning the mode off again keeps the generated ids, and only stops an empty message
+  // from closing its connection. The name is read from the connection's metadata instead.
+  for (const int is_raw : {1, 0}) {
+    if (zmq_setsockopt(socket.handle(), ZMQ_ROUTER_RAW, &is_raw, sizeof is_raw) != 0) {
+      throw zmq::error_t();
+    }
+  }
   return router;
 }
 
@@ -216,6 +224,7 @@ Dealer& Dealer::operator=(Dealer&& other) noexcept {
   std::swap(failed, other.failed);
   std::swap(since, other.since);
   std::swap(heard_at, other.heard_at);
+  std::swap(process, other.process);
   std::swap(failures, other.failures);
   return *this;
 }
@@ -228,6 +237,7 @@ bool Dealer::read_monitor() {
     const bool was_connected = std::exchange(connected, false);
     failed = !was_connected;
     was_lost |= was_connected;
+    if (was_connected) process = any_process;
     switch (event->number) {
       case ZMQ_EVENT_HANDSHAKE_SUCCEEDED:
         connected = true;

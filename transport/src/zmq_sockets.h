@@ -11,6 +11,7 @@
 
 #include "listener.h"
 #include "rejoin/crdt/result.h"
+#include "rejoin/transport/routes.h"
 #include "rejoin/transport/zmq_transport.h"
 
 namespace rejoin::transport {
@@ -83,6 +84,7 @@ struct Dealer {
   bool failed = false;                             // the present way led nowhere
   std::chrono::steady_clock::time_point since;     // connected, lost or dialled
   std::chrono::steady_clock::time_point heard_at;  // the peer, by whichever connection
+  std::uint64_t process = any_process;             // at the far end, once it has sent a message
   Failures failures;
 
   // Takes in what the monitor has to tell. Does not wait. True: a connection has ended.

@@ -134,11 +134,17 @@ void ZmqTransport::Impl::redial(const std::string& name, Dealer& peer, const Way
 
 // ---- Messages ----
 
-bool ZmqTransport::Impl::send(const std::string& peer, const std::string& bytes, bool both_ways) {
+bool ZmqTransport::Impl::send(const std::string& peer, std::uint64_t process,
+                              const std::string& bytes, bool both_ways) {
   // One that is too long would cost the connection: the receiver cuts it.
   const bool fits = bytes.size() <= message_bytes_max;
-  bool sent = fits && send_dialled(peer, bytes);
-  if (fits && (!sent || both_ways)) sent |= send_back(peer, bytes);
+  const auto found = peers.find(peer);
+  Dealer* const dealer =
+      found != peers.end() && found->second.socket.handle() ? &found->second : nullptr;
+  const Routes::Route route = routes.find(peer, process, dealer ? dealer->process : any_process);
+  bool sent = fits && dealer && route.try_outgoing &&
+              zmq_send(dealer->socket.handle(), bytes.data(), bytes.size(), ZMQ_DONTWAIT) >= 0;
+  if (fits && route.incoming && (!sent || both_ways)) sent |= send_back(*route.incoming, bytes);
   if (!sent) {
     messages_dropped.fetch_add(1, std::memory_order_relaxed);
     return false;
@@ -148,18 +154,43 @@ bool ZmqTransport::Impl::send(const std::string& peer, const std::string& bytes,
   return true;
 }
 
-bool ZmqTransport::Impl::send_dialled(const std::string& peer, const std::string& bytes) {
-  const auto found = peers.find(peer);
-  return found != peers.end() && found->second.socket.handle() &&
-         zmq_send(found->second.socket.handle(), bytes.data(), bytes.size(), ZMQ_DONTWAIT) >= 0;
+bool ZmqTransport::Impl::send_back(Routes::Connection connection, const std::string& bytes) {
+  const std::string& id = dialled_in.at(connection).routing_id;
+  // The ROUTER decides at the first part whether the peer is there and has room for the message.
+  if (zmq_send(router.socket.handle(), id.data(), id.size(), ZMQ_DONTWAIT | ZMQ_SNDMORE) >= 0) {
+    return zmq_send(router.socket.handle(), bytes.data(), bytes.size(), ZMQ_DONTWAIT) >= 0;
+  }
+  if (errno == EHOSTUNREACH) {
+    note_disconnected(dialled_in.at(connection).name);
+    routes.close(connection);
+    dialled_in.erase(connection);
+  }
+  return false;
 }
 
-bool ZmqTransport::Impl::send_back(const std::string& peer, const std::string& bytes) {
-  if (!router.socket.handle() || peer.empty()) return false;
-  // The ROUTER decides at the first part whether the peer is there and has room for the message.
-  return zmq_send(router.socket.handle(), peer.data(), peer.size(), ZMQ_DONTWAIT | ZMQ_SNDMORE) >=
-             0 &&
-         zmq_send(router.socket.handle(), bytes.data(), bytes.size(), ZMQ_DONTWAIT) >= 0;
+std::optional<std::string> ZmqTransport::Impl::admit(const zmq::message_t& routing_id,
+                                                     zmq::message_t& message) {
+  const char* const claimed = zmq_msg_gets(message.handle(), "Identity");
+  if (claimed == nullptr || !is_valid_name(claimed)) return std::nullopt;
+  std::string name = claimed;
+  bool is_authorized = true;
+  if (has_keys(options)) {
+    const char* holder = zmq_msg_gets(message.handle(), "User-Id");
+    is_authorized = holder && key_holder(options, name) == holder;
+    if (holder && !is_authorized) {
+      note_refused("the node with the key of " + std::string(holder) + " identifies itself as " +
+                   name);
+    }
+  }
+  const auto connection = static_cast<Routes::Connection>(zmq_msg_get(message.handle(), ZMQ_SRCFD));
+  const auto known = dialled_in.find(connection);
+  if (known != dialled_in.end() && known->second.routing_id != routing_id.to_string_view()) {
+    routes.close(connection);
+    dialled_in.erase(known);
+  }
+  if (!routes.admit(connection, name, is_authorized, message.to_string_view())) return std::nullopt;
+  if (!dialled_in.contains(connection)) dialled_in[connection] = {routing_id.to_string(), name};
+  return name;
 }
 
 void ZmqTransport::Impl::rebuild_poll_items() {
@@ -235,25 +266,16 @@ std::optional<std::size_t> ZmqTransport::Impl::take_one(std::size_t item) {
   bool usable = true;
   std::size_t parts = 1;
   if (!came_by_router) {
-    incoming.from = watched[item].peer->first;
+    auto& [name, dealer] = *watched[item].peer;
+    incoming.from = name;
+    if (dealer.process == any_process) dealer.process = process_of(part.to_string_view());
   } else {
-    // The ROUTER puts the sender's routing id before what it sent. An id that ZeroMQ made up, for
-    // one who gave none, begins with a zero.
-    incoming.from = part.to_string();
-    usable = is_valid_name(incoming.from) && part.more();
-    if (part.more() && zmq_msg_recv(part.handle(), socket, ZMQ_DONTWAIT) < 0) return std::nullopt;
-    if (has_keys(options)) {
-      // This is of what a member says under another's name. What is sent to that name it gets all
-      // the same, until the other one dials in again; members may read all spaces of their cluster
-      // anyway.
-      const char* holder = zmq_msg_gets(part.handle(), "User-Id");
-      const bool is_its_key = holder && key_holder(options, incoming.from) == holder;
-      if (usable && holder && !is_its_key) {
-        note_refused("the node with the key of " + std::string(holder) + " identifies itself as " +
-                     incoming.from);
-      }
-      usable = usable && is_its_key;
-    }
+    // The ROUTER puts the connection's routing id before the message.
+    const zmq::message_t routing_id = std::move(part);
+    if (zmq_msg_recv(part.handle(), socket, ZMQ_DONTWAIT) < 0) return std::nullopt;
+    const std::optional<std::string> name = admit(routing_id, part);
+    usable = name.has_value();
+    incoming.from = name.value_or("");
   }
   const std::size_t bytes = part.size();
   if (usable && !part.more()) incoming.bytes = part.to_string();
@@ -264,7 +286,6 @@ std::optional<std::size_t> ZmqTransport::Impl::take_one(std::size_t item) {
   if (usable && parts == 1) {
     messages_received.fetch_add(1, std::memory_order_relaxed);
     bytes_received.fetch_add(bytes, std::memory_order_relaxed);
-    if (came_by_router) dialled_in[zmq_msg_get(part.handle(), ZMQ_SRCFD)] = incoming.from;
     if (const auto dealer = peers.find(incoming.from); dealer != peers.end()) {
       dealer->second.heard_at = std::chrono::steady_clock::now();
     }
@@ -336,11 +357,16 @@ std::map<std::string, std::string> ZmqTransport::not_found() const {
 }
 
 bool ZmqTransport::send(const std::string& peer, const std::string& bytes) {
-  return impl_->send(peer, bytes, false);
+  return impl_->send(peer, any_process, bytes, false);
+}
+
+bool ZmqTransport::send_to_process(const std::string& peer, std::uint64_t process,
+                                   const std::string& bytes) {
+  return impl_->send(peer, process, bytes, false);
 }
 
 bool ZmqTransport::send_both_ways(const std::string& peer, const std::string& bytes) {
-  return impl_->send(peer, bytes, true);
+  return impl_->send(peer, any_process, bytes, true);
 }
 
 std::optional<Incoming> ZmqTransport::receive(std::chrono::microseconds timeout) {

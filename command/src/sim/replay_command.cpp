@@ -6,6 +6,7 @@
 #include <memory>
 #include <sstream>
 
+#include "rejoin/simulation/console.h"
 #include "rejoin/simulation/trace_file.h"
 #include "sim/sim.h"
 
@@ -75,6 +76,9 @@ int replay(const ReplayArguments& arguments) {
     if (!found.ok()) return fail(found.error());
     scenario = *std::move(found);
   }
+  simulation::print_warnings(scenario);
+  const bool is_same_run = scenario.format == simulation::replay_format;
+  if (!is_same_run) scenario.breaks.reset();
   if (!arguments.seed.empty()) scenario.seed = parse_seed(arguments.seed);
   if (!scenario.seed) scenario.seed = 1;
   const auto from = simulation::parse_duration(arguments.from);
@@ -95,7 +99,7 @@ int replay(const ReplayArguments& arguments) {
                : replay_command(scenario, options.seed);
   remember_run(command);
   const RunResult result = simulation::run_apart(scenario, options);
-  if (is_trace && arguments.seed.empty()) {
+  if (is_trace && is_same_run && arguments.seed.empty()) {
     const std::string replayed = lines.str();
     if (const std::size_t line = first_difference(without_failure_message(trace.lines),
                                                   without_failure_message(replayed))) {
@@ -127,8 +131,8 @@ void add_sim_replay(CLI::App& sim, int& exit_code) {
                    "Start the timeline at this time, such as 9h (default: show the end)")
       ->needs(story);
   command->footer(
-      "A trace is compared with the new run byte for byte. Files from another format version are\n"
-      "rejected because their seeds produce different runs.\n\n"
+      "A trace is compared with the new run byte for byte. A file of an earlier format is run\n"
+      "with a warning, and not compared, because its seed now gives a different run.\n\n"
       "Exit codes: 0 the run passed, 1 it failed or the file cannot be replayed, 2 usage error.");
   command->callback([arguments, &exit_code] { exit_code = replay(*arguments); });
 }

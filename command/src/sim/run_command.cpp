@@ -152,6 +152,7 @@ int run_many(const Scenario& scenario, CampaignOptions options, const RunArgumen
 int run(const RunArguments& arguments) {
   const auto scenario = simulation::find_scenario(arguments.scenario);
   if (!scenario.ok()) return fail(scenario.error());
+  simulation::print_warnings(*scenario);
   const CampaignOptions campaign = parse_seeds(arguments, *scenario);
   if (!can_write(arguments.json)) return exit_failed;
   if (campaign.first_seed == campaign.last_seed) {

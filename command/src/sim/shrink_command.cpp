@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "duration_option.h"
+#include "rejoin/simulation/console.h"
 #include "rejoin/simulation/shrink.h"
 #include "sim/sim.h"
 
@@ -52,6 +53,7 @@ std::string comment(const simulation::Shrunk& shrunk) {
 int shrink(const ShrinkArguments& arguments) {
   auto scenario = simulation::find_scenario(arguments.scenario);
   if (!scenario.ok()) return fail(scenario.error());
+  simulation::print_warnings(*scenario);
   if (arguments.seed.empty() && !scenario->seed) {
     throw CLI::ValidationError("--seed: specify the failing seed");
   }

@@ -134,6 +134,7 @@ NodeIndex NodeTree::new_node(NodeIndex parent, Type type, const Value& key, cons
   n.type = type;
   n.key = key;
   if (is_counter(type)) n.cell.emplace<CounterEntries>();
+  had_bounded_counter_ |= type == Type::bounded_counter;
   if (parent != no_node) {
     Node& p = node(parent);
     n.next_sibling = p.first_child;

@@ -26,6 +26,8 @@ class NodeTree {
   NodeIndex end() const { return end_; }
   std::size_t size() const { return in_use_; }
   std::size_t memory_bytes() const;
+  // Whether it has had a bounded counter since it was created or loaded.
+  bool had_bounded_counter() const { return had_bounded_counter_; }
   NodePool& pool() { return pool_; }  // which packs what nobody looks at
 
   // -- by path --
@@ -107,6 +109,7 @@ class NodeTree {
   std::vector<Slot> table_;
   std::size_t table_used_ = 0;
   std::vector<NodeIndex> doomed_;
+  bool had_bounded_counter_ = false;
 };
 
 }  // namespace rejoin

@@ -35,6 +35,10 @@ void write_as_first_release(Transaction& transaction) {
   ViewAccess::store(transaction.root())->writes.as_first_release = true;
 }
 
+bool may_hold_rights(const Document& document) {
+  return ViewAccess::store(document.root())->tree.had_bounded_counter();
+}
+
 LatentMemory latent_memory(const Document& document) {
   NodeTree& tree = ViewAccess::store(document.root())->tree;
   return {tree.pool().bytes_saved(), (tree.pool().size() - tree.size()) * sizeof(Node)};

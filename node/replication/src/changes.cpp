@@ -9,7 +9,11 @@ namespace rejoin::node {
 void Changes::state(SpaceReplica& space) {
   spaces_[space].changed = true;
   clock(space);
-  if (space.name == members_space) parts_.membership.changed();
+  if (space.name == members_space) {
+    parts_.membership.changed();
+    parts_.succession.look_for_rivals();
+  }
+  parts_.own_ids.changed(space);
   parts_.expiry.changed(space);
 }
 

@@ -8,6 +8,7 @@
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/limits.h"
+#include "rejoin/transport/routes.h"
 
 namespace rejoin::node {
 
@@ -85,6 +86,7 @@ Status Parts::open(StoredSpace& stored) {
     own_ids.replace(space, "the store may have lost the last writes made under the old id",
                     OwnIds::Heir::yes);
   }
+  if (space.name == members_space) succession.start();
   own_ids.review(space);
   changes.state(space);
   if (peers.all().empty()) retirement.look_soon(space);
@@ -209,7 +211,8 @@ const char* Parts::receive(const std::string& from, std::string_view bytes) {
     return kind;
   }
   if (decoded.error().code == ErrorCode::unsupported_version) {
-    identities.reject(from, ErrorCode::unsupported_version, decoded.error().message);
+    identities.reject(from, transport::process_of_other_version, ErrorCode::unsupported_version,
+                      decoded.error().message);
   } else {
     context.malformed(from, "", decoded.error().message);
   }
@@ -229,7 +232,7 @@ void Parts::take(const std::string& from, transport::Message& message) {
     return;
   }
   if (message.cluster != options.cluster) {
-    return identities.reject(from, ErrorCode::invalid_argument,
+    return identities.reject(from, message.incarnation, ErrorCode::invalid_argument,
                              "'" + from + "' belongs to cluster '" + message.cluster + "', '" +
                                  options.name + "' to cluster '" + options.cluster + "'");
   }
@@ -239,19 +242,16 @@ void Parts::take(const std::string& from, transport::Message& message) {
     return;
   }
   if (message.incarnation == 0) return context.malformed(from, "", "its incarnation is 0");
-  const Peer* peer = peers.find_or_add(from);
+  const Peer* peer = peers.find_or_add(from, message.incarnation);
   if (!peer) return;
   peers.note_message(*peer);
-  idle.note_message(*peer, message.body);
-  if (options.badge && message.incarnation != peer->incarnation) {
-    identities.note_rival(*peer, message.incarnation);
-  }
+  if (message.incarnation == peer->incarnation) idle.note_message(*peer, message.body);
   if (const auto* hello = std::get_if<transport::Hello>(&message.body)) {
     return peers.on_hello(*peer, message.incarnation, *hello);
   }
   const bool confirmed = message.incarnation == peer->incarnation;
   const bool for_us = message.receiver == peers.incarnation();
-  if (!confirmed) peers.challenge_in_time(*peer);
+  if (!confirmed) peers.challenge_in_time(*peer, message.incarnation);
   if (!confirmed || !for_us) {
     ++context.counters.messages_stale;
     return;
@@ -297,7 +297,8 @@ void Parts::dispatch(const Peer& peer, transport::Message& message) {
 // Histories are only passed on.
 template <class Body>
 void Parts::on_history(const Peer& peer, Body& body) {
-  const bool wanted = find_for(peer, body.space) && history_inbox.size() < history_inbox_max;
+  const bool wanted =
+      !peer.is_twin && find_for(peer, body.space) && history_inbox.size() < history_inbox_max;
   if (wanted) history_inbox.push_back({peer.name, std::move(body)});
 }
 
@@ -334,13 +335,20 @@ void Parts::tick() {
     }
     sender.tick(peer);
   }
+  // Each can make the other due: a review requests the claim, and a won claim needs a review.
+  while (std::min(own_ids.deadline(), succession.deadline()) <= now) {
+    own_ids.tick();
+    succession.tick();
+  }
   while (timers.deadline() <= now) run(*spaces.all()[timers.first()]);
 }
 
 Micros Parts::deadline() const {
-  Micros earliest = std::min({log.deadline(), window.deadline(), membership.deadline(),
-                              expiry.deadline(), timers.deadline()});
+  Micros earliest =
+      std::min({log.deadline(), window.deadline(), membership.deadline(), expiry.deadline(),
+                timers.deadline(), own_ids.deadline(), succession.deadline()});
   for (const Peer& peer : peers.all()) {
+    if (peers.is_dormant(peer)) continue;
     const Micros of_talk = idle.is_idle(peer)
                                ? idle.deadline(peer)
                                : std::min(exchange.deadline(peer), peers.deadline(peer));
@@ -358,6 +366,7 @@ void Parts::run(SpaceReplica& space) {
   retirement.run(space);
   collection.run(space);
   for (const Peer& peer : peers.all()) {
+    if (peers.is_dormant(peer)) continue;
     holdings.at(space, peer);
     also(transfers.run(space, peer));
     if (!peer.alive || !hears(peer, space)) {

@@ -42,6 +42,7 @@
 #include "space/own_ids.h"
 #include "space/room.h"
 #include "space/spaces.h"
+#include "space/succession.h"
 #include "space/sync_window.h"
 #include "timers.h"
 #include "transfers/sources.h"
@@ -61,6 +62,7 @@ struct Parts {
   Room room{*this, context};
   IdleMemory idle_memory{*this, context};
   OwnIds own_ids;
+  Succession succession{*this, context};
   Peers peers;
   Identities identities;
   WallClocks clocks;

@@ -65,7 +65,12 @@ SpaceStatus Core::status(const std::string& space, Now now) const {
     const bool belongs = peer.belongs && !impl_->membership.has_overlay();
     const bool is_sought = impl_->membership.entries().size() <= 1 &&
                            std::ranges::count(options().peers, peer.name) > 0;
-    if (!peer.configured && !peer.alive && !belongs && !is_sought) continue;
+    // A leaf that no hub accepts shows their reasons.
+    const bool is_refusing = impl_->membership.has_overlay() &&
+                             impl_->peers.together_since() == never &&
+                             !impl_->identities.trouble_with(peer, now).empty();
+    if (!peer.configured && !peer.alive && !belongs && !is_sought && !is_refusing) continue;
+    if (peer.is_twin) continue;
     PeerStatus there;
     there.name = peer.name;
     there.alive = peer.alive;
@@ -114,7 +119,7 @@ std::vector<std::string> Core::durable_at(const std::string& space, const Dot& d
   const bool retired = replica->document.retired().includes(dot);
   for (const Peer& peer : impl_->peers.all()) {
     const Holding* holding = impl_->holdings.find(*replica, peer);
-    if (!holding) continue;
+    if (!holding || peer.is_twin) continue;
     const Clock& kept = holding->durable();
     if (retired ? !holding->may_lack_retired() : kept.includes(dot)) names.push_back(peer.name);
   }
@@ -123,7 +128,9 @@ std::vector<std::string> Core::durable_at(const std::string& space, const Dot& d
 
 std::vector<std::string> Core::durable_at(const std::string& space, const Clock& writes) const {
   std::vector<std::string> names;
-  for (const Peer& peer : impl_->peers.all()) names.push_back(peer.name);
+  for (const Peer& peer : impl_->peers.all()) {
+    if (!peer.is_twin) names.push_back(peer.name);
+  }
   for (const auto& [replica, sequence] : writes) {
     const std::vector<std::string> holders = durable_at(space, Dot{replica, sequence});
     std::erase_if(names, [&](const std::string& name) {
@@ -139,7 +146,7 @@ std::vector<std::string> Core::heard(const std::string& space) const {
   const SpaceReplica* replica = impl_->spaces.find(space);
   std::vector<const Peer*> heard;
   for (const Peer& peer : impl_->peers.all()) {
-    const bool is_known = replica && impl_->holdings.find(*replica, peer);
+    const bool is_known = replica && !peer.is_twin && impl_->holdings.find(*replica, peer);
     if (peer.alive && is_known && impl_->hears(peer, *replica)) heard.push_back(&peer);
   }
   std::ranges::stable_sort(heard, std::ranges::greater{}, &Peer::last_heard);
@@ -182,14 +189,17 @@ std::vector<AffinityCandidate> Core::affinity_candidates() const {
     return candidates;
   }
   candidates.push_back({options().name, "", true});
-  for (const Peer& peer : impl_->peers.all()) candidates.push_back({peer.name, "", peer.alive});
+  for (const Peer& peer : impl_->peers.all()) {
+    if (!peer.is_twin) candidates.push_back({peer.name, "", peer.alive});
+  }
   return candidates;
 }
 
 std::vector<std::string> Core::neighbours() const {
   std::vector<std::string> names;
   for (const Peer& peer : impl_->peers.all()) {
-    if (peer.configured && impl_->neighbours.standing(peer) == Standing::neighbour) {
+    if (peer.configured && !peer.is_twin &&
+        impl_->neighbours.standing(peer) == Standing::neighbour) {
       names.push_back(peer.name);
     }
   }
@@ -200,6 +210,14 @@ std::vector<ClockFlaw> Core::wrong_clocks(Now now) const { return impl_->clocks.
 
 std::vector<std::string> Core::repaired_clocks(Now now) const {
   return impl_->clocks.repaired(now);
+}
+
+std::vector<std::string> Core::peer_problems(Now now) const {
+  std::vector<std::string> problems = impl_->identities.duplicate_names();
+  if (std::string limit = impl_->neighbours.leaf_limit_problem(now); !limit.empty()) {
+    problems.push_back(std::move(limit));
+  }
+  return problems;
 }
 
 std::vector<std::string> Core::earlier_peers() const {

@@ -285,6 +285,7 @@ void read_overlay(TableReader& top, Parsing& parsing, NodeOptions& options) {
   reader.string("region", options.overlay->region);
   reader.boolean("leaf", options.overlay->leaf);
   reader.integer("neighbours", 1, options.overlay->neighbours);
+  reader.integer("leaves_max", 0, options.overlay->leaves_max);
   reader.milliseconds("remove_dead_after_ms", options.overlay->remove_dead_after, absence_ms_max);
   reader.reject_unknown_keys();
 }

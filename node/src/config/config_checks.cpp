@@ -116,6 +116,7 @@ Check check_overlay(const NodeOptions& options) {
     return Flaw{"overlay.leaf",
                 "a leaf needs at least one peer to connect to; add a [peers] table"};
   }
+  if (overlay.leaves_max < 0) return Flaw{"overlay.leaves_max", "must not be negative"};
   if (overlay.neighbours < 1 || overlay.neighbours > 64) {
     return Flaw{"overlay.neighbours", "must be between 1 and 64"};
   }

@@ -120,6 +120,7 @@ std::vector<std::string> flaws_of(Runtime& runtime) {
                   std::to_string(divergences) + " times; see the log for the space and peer");
   }
   find_peer_flaws(runtime, out);
+  std::ranges::move(runtime.core().ask(&Core::peer_problems, time_now()), std::back_inserter(out));
   find_key_flaws(runtime, out);
   if (std::string full = runtime.memory().flaw(*runtime.core().read()); !full.empty()) {
     out.push_back(std::move(full));

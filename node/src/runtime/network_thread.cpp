@@ -167,13 +167,7 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
   if (looks_around) look_around();
   keep_badge(badge);
   for (const Dial& wanted : dials) dial(wanted);
-  for (const Send& send : outbox) {
-    if (std::string_view(send.kind) == "reject") {
-      transport_->send_both_ways(send.to, send.bytes);
-    } else {
-      transport_->send(send.to, send.bytes);
-    }
-  }
+  for (const Send& send : outbox) transport_->send_to_process(send.to, send.process, send.bytes);
   keep_known_peers(known_peers);
   if (looks_around || pack_at_ <= time_now().monotonic) pack_idle_cells();
   wake_at_ = std::min(wake_at_, pack_at_);

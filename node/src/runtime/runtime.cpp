@@ -60,8 +60,8 @@ Status Runtime::open_space(const std::string& name, SpaceOptions options) {
   return {};
 }
 
-// Members that are there confirm the replica id of a space that was loaded within a few round
-// trips. A write before that would take a new one.
+// Reachable members confirm this node's escrow rights within a few round trips of a restart. A
+// write before that could not use them.
 void Runtime::wait_for_own_id(const std::string& space) {
   const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
       started_at_ + own_id_wait - std::chrono::steady_clock::now());

@@ -9,6 +9,7 @@
 #include "files/owner_only.h"
 #include "monitoring/log.h"
 #include "rejoin/node/sqlite_storage.h"
+#include "rejoin/node/startup.h"
 #include "runtime/device/unset_clock.h"
 #include "runtime/peers/badge_file.h"
 #include "runtime/runtime.h"
@@ -21,33 +22,9 @@ std::uint64_t random_word(std::random_device& device) {
   return std::uint64_t{device()} << 32 | device();
 }
 
-CoreOptions core_options(const NodeOptions& options) {
-  CoreOptions core;
-  core.name = options.name;
-  core.cluster = options.cluster;
-  for (const auto& [name, endpoint] : options.peers) core.peers.push_back(name);
-  core.members = options.members;
-  if (options.overlay) {
-    core.overlay = OverlayOptions{};
-    core.overlay->region = options.overlay->region;
-    core.overlay->leaf = options.overlay->leaf;
-    core.overlay->neighbours = static_cast<std::size_t>(options.overlay->neighbours);
-    core.overlay->remove_dead_after = options.overlay->remove_dead_after;
-  }
-  core.exchange_interval = options.exchange_interval;
-  core.peer_timeout = options.peer_timeout;
-  core.idle_interval = options.idle_interval;
-  core.metered = options.metered;
-  core.metered_peers = options.metered_peers;
-  core.member_away_after = options.member_away_after;
-  core.forget_after = options.forget_after;
-  core.clock_ahead_max = options.clock_ahead_max;
-  core.link_bytes_per_second = options.link_bytes_per_second;
+CoreOptions options_of_process(const NodeOptions& options) {
+  CoreOptions core = core_options(options);
   core.badge = load_badge(options.directory);
-  core.carried = options.carried;
-  core.marks_replica_ids = true;
-  core.sync_every = options.sync_every;
-  fit_to_memory(options.memory_max, core);
   std::random_device device;
   core.random_seed[0] = random_word(device);
   core.random_seed[1] = random_word(device);
@@ -78,7 +55,7 @@ Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options) {
 Runtime::Runtime(NodeOptions options)
     : options_(std::move(options)),
       watches_(OperatorLog(options_.name, options_.log_level, options_.log_format)),
-      core_(core_options(options_),
+      core_(options_of_process(options_),
             [this](const SharedCore::Mover& core, bool send_soon) { publish(core, send_soon); }),
       contacts_(options_, watches_),
       histories_(options_, core_, watches_),
@@ -110,10 +87,12 @@ Status Runtime::start() {
       if (auto added = answers_.add(space.name, rule); !added) return added;
     }
   }
-  if (auto opened = open_space(members_space, {!options_.directory.empty()}); !opened)
+  std::vector<std::string> known;
+  for (const auto& [name, heard_at] : contacts_.known().heard_at(time_now().wall_millis)) {
+    known.push_back(name);
+  }
+  if (auto opened = open_member_list(*core_.move(), *store != nullptr, known, time_now()); !opened)
     return opened;
-  if (auto recalled = contacts_.recall_members(*core_.move(), time_now()); !recalled)
-    return recalled;
   if (auto opened = network_.open_transport(); !opened) return opened;
 
   if (const Now now = time_now(); is_clock_unset(now)) {
@@ -126,11 +105,8 @@ Status Runtime::start() {
   if (*store) disk_.start(*std::move(store));
   {
     const auto core = core_.move();
-    if (options_.overlay && !options_.overlay->leaf) {
-      const std::string& advertised = options_.overlay->advertise;
-      core->set_endpoint(advertised.empty() ? network_.listen_endpoint() : advertised, time_now());
-    }
-    core->tick(time_now());  // reads who the members are
+    const std::string advertised = options_.overlay ? options_.overlay->advertise : "";
+    join_cluster(*core, advertised.empty() ? network_.listen_endpoint() : advertised, time_now());
     member_changes_.begin(*core);
     has_started_ = true;
     histories_.look_again();

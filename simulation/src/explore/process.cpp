@@ -37,6 +37,7 @@ Process::Process(const Scope& scope, const KeySpace& keys, MessageTable& message
   Scenario named;
   named.buggify.clear();
   named.core = scope.core;
+  options_.idle_interval = node::defaults::idle_interval;
   draw_core_options(named, Random(0), options_);
   for (NodeIndex i = 0; i < scope.nodes.size(); ++i) {
     index_of_[scope.nodes[i]] = i;

@@ -10,7 +10,8 @@ namespace {
 bool keeps_apart(FaultKind kind) {
   return is_of_two(kind) || kind == FaultKind::partition || kind == FaultKind::crash ||
          kind == FaultKind::disk_loss || kind == FaultKind::pause ||
-         kind == FaultKind::other_version || kind == FaultKind::disk_failure;
+         kind == FaultKind::other_version || kind == FaultKind::disk_failure ||
+         kind == FaultKind::memory_pressure;
 }
 
 }  // namespace

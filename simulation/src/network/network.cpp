@@ -4,26 +4,20 @@
 #include <utility>
 
 #include "rejoin/crdt/hash.h"
+#include "world/streams.h"
 
 namespace rejoin::simulation {
 
 namespace {
 
-// How long after the faults' end a message from before may still arrive.
-constexpr Duration stalled_max = std::chrono::seconds(10);
-
-// As ZmqOptions have it by default, which is less patient than a node: a heartbeat every so often,
-// and so long without anything complete after one ends the connection. Its answer is in the stream,
-// behind what is under way.
-constexpr Duration heartbeat_interval = std::chrono::seconds(2);
-constexpr Duration heartbeat_timeout = 3 * heartbeat_interval;
-// Without them: for so long TCP repeats what is not acknowledged.
+// The transport's timeouts: TCP_USER_TIMEOUT, and ZmqOptions::redial_after_ms.
 constexpr Duration undelivered_max = std::chrono::seconds(8);
+constexpr Duration silence_max = std::chrono::seconds(10);
 constexpr Duration dial_pause_max = std::chrono::seconds(4);  // while nobody answers
 constexpr Duration within_a_place{500};
 constexpr Duration reconnect_after = std::chrono::milliseconds(50);
 // TCP's handshake and ZeroMQ's: so many ways, and so many bytes each way.
-constexpr int handshake_ways = 4, handshake_ways_with_keys = 10;
+constexpr int handshake_ways = 10;
 constexpr std::uint64_t handshake_bytes = 200;
 // ZeroMQ's high-water mark. Bytes are bounded by NetworkOptions::queue_bytes.
 constexpr std::size_t waiting_messages_max = 1'000;
@@ -61,17 +55,19 @@ void spoil(std::string& bytes, Random& random) {
 
 }  // namespace
 
-Network::Network(const NetworkOptions& options, std::vector<std::string> names, Random random,
-                 EventQueue& queue, PrioritySchedule& schedule, Trace& trace, Deliver deliver)
-    : options_(options),
-      names_(std::move(names)),
-      random_(random),
+Network::Network(const Scenario& scenario, const Random& random, EventQueue& queue,
+                 PrioritySchedule& schedule, Trace& trace, Endpoints& endpoints)
+    : options_(scenario.network),
+      names_(scenario.nodes),
+      random_(random.fork(for_network)),
       queue_(queue),
       schedule_(schedule),
       trace_(trace),
-      deliver_(std::move(deliver)),
+      endpoints_(endpoints),
+      radios_(scenario, random.fork(for_radios)),
       links_(names_.size()),
       blocked_(names_.size()) {
+  if (scenario.deployment) traffic_.emplace(scenario);
   slow_ = random_.draw(options_.slow);
   loss_ = random_.draw(options_.loss);
   duplicate_ = random_.draw(options_.duplicate);
@@ -113,8 +109,8 @@ Range<Duration> Network::median_delay(NodeIndex from, NodeIndex to) const {
   if (const auto stated = stated_.find(index_of(from, to)); stated != stated_.end()) {
     if (stated->second.delay) return *stated->second.delay;
   }
-  if (real_ && real_->radios.are_in_one_place(from, to)) return Range<Duration>::of(within_a_place);
-  const auto by_radio = real_ ? real_->radios.delay(from, to) : std::nullopt;
+  if (radios_.are_in_one_place(from, to)) return Range<Duration>::of(within_a_place);
+  const auto by_radio = radios_.delay(from, to);
   const auto region_from = options_.region.find(names_[from]);
   const auto region_to = options_.region.find(names_[to]);
   if (region_from == options_.region.end() || region_to == options_.region.end()) {
@@ -128,13 +124,6 @@ Range<Duration> Network::median_delay(NodeIndex from, NodeIndex to) const {
 void Network::calm() {
   calm_ = true;
   slow_ = loss_ = duplicate_ = reorder_ = corrupt_ = Share{0};
-  if (real_) return;
-  // Connections that stalled are made anew: nobody waits behind a message from before, and what is
-  // still under way on them after a while is lost. (The queue of a recorded link stays.)
-  for (auto& of_sender : links_) {
-    for (auto& [to, line] : of_sender) line.last_arrival = queue_.now();
-  }
-  calmed_at_ = queue_.now();
 }
 
 void Network::begin_drip(NodeIndex from, NodeIndex to, std::uint64_t bytes_per_second) {
@@ -147,46 +136,62 @@ void Network::end_drip(NodeIndex from, NodeIndex to) {
   if (--link(from, to).drips == 0) reconnect(from, to);
 }
 
+void Network::block(NodeIndex from, NodeIndex to) {
+  blocked_[from].resize(names_.size());
+  if (blocked_[from][to]++ > 0) return;
+  if (Link* line = find(from, to)) line->survives_until = queue_.now() + undelivered_max;
+}
+
 void Network::unblock(NodeIndex from, NodeIndex to) {
   if (--blocked_[from][to] > 0) return;
-  if (!real_) return reconnect(from, to);
+  const Link* line = find(from, to);
+  if (line == nullptr || queue_.now() < line->survives_until) return;
   Random random = Luck(random_of(from, to)).at(queue_.now());
   reconnect(from, to, Duration(random.between_signed(0, dial_pause_max.count())));
 }
 
+void Network::crash(NodeIndex node) {
+  for (auto& [peer, line] : links_[node]) {
+    line.crashed_connection = line.connection;
+    line.crashed_at = queue_.now();
+  }
+  disconnect(node);
+}
+
+void Network::unplug(NodeIndex node) {
+  disconnect(node);
+  for (NodeIndex other = 0; other < names_.size(); ++other) {
+    for (Link* line : {find(node, other), find(other, node)}) {
+      if (line != nullptr) line->plugged_in_with = line->connection;
+    }
+  }
+}
+
 void Network::reconnect(NodeIndex from, NodeIndex to, Duration dialled_after) {
   for (const auto& [a, b] : {std::pair(from, to), std::pair(to, from)}) {
-    const auto found = links_[a].find(b);
-    if (found == links_[a].end()) continue;  // they have never talked
-    Link& line = found->second;
+    if (find(a, b) == nullptr) continue;
+    Link& line = *find(a, b);
     const std::uint64_t rate = rate_of(line);
     const Duration greeting(
         rate == 0 ? 0 : static_cast<std::int64_t>(handshake_bytes * 1'000'000 / rate));
     ++line.connection;
-    const int ways = real_ ? handshake_ways_with_keys : handshake_ways;
     line.connected_at =
-        queue_.now() + dialled_after + reconnect_after + ways * line.median + greeting;
+        queue_.now() + dialled_after + reconnect_after + handshake_ways * line.median + greeting;
     line.free_at = line.last_arrival = queue_.now();
     line.waiting.clear();
-    if (!real_) continue;
     line.tcp.reset();
-    real_->traffic.disconnected({a, b});
+    if (traffic_) traffic_->disconnected({a, b});
     queue_.at(line.connected_at, [this, node = a, peer = b] {
-      if (!blocked(peer, node)) real_->lost_connection(node, peer);
+      if (!blocked(peer, node)) return endpoints_.lost_connection(node, peer);
+      link(peer, node).survives_until = {};  // the node notices when the link returns
     });
   }
 }
 
-void Network::miss_heartbeats(NodeIndex from, NodeIndex to, Duration since, Duration until) {
-  const Link& line = link(from, to);
-  const auto heartbeats = (since - line.connected_at) / heartbeat_interval + 1;
-  const Duration given_up = line.connected_at + heartbeats * heartbeat_interval + heartbeat_timeout;
-  if (until > given_up) cut_at(given_up, from, to);
-}
-
-void Network::cut_at(Duration time, NodeIndex from, NodeIndex to) {
-  queue_.at(time, [this, from, to, connection = link(from, to).connection] {
+void Network::cut_at(Duration time, NodeIndex from, NodeIndex to, Timeout timeout) {
+  queue_.at(time, [this, from, to, timeout, connection = link(from, to).connection] {
     if (connection != link(from, to).connection) return;
+    if (timeout == Timeout::silent && endpoints_.considers_reachable(to, from)) return;
     if (trace_.enabled()) {
       trace_.line(queue_.now(), "silent " + names_[from] + '>' + names_[to] + ", reconnects");
     }
@@ -226,16 +231,16 @@ std::optional<Duration> Network::departure(Link& link, std::uint64_t bytes) cons
 
 std::optional<Duration> Network::stall(NodeIndex from, NodeIndex to, Duration time) {
   const Link& line = link(from, to);
-  const auto of_radios = real_->radios.stall(from, to, time);
+  const auto of_radios = radios_.stall(from, to, time);
   if (line.recording == nullptr || (calm_ && !line.stays)) return of_radios;
   return std::max(of_radios.value_or(Duration(0)), line.recording->stall(time));
 }
 
-std::optional<Duration> Network::real_departure(NodeIndex from, NodeIndex to, std::uint64_t bytes) {
+std::optional<Duration> Network::tcp_departure(NodeIndex from, NodeIndex to, std::uint64_t bytes) {
   const Duration now = queue_.now(), none{0};
   Link& line = link(from, to);
   const auto queue_up = [&](std::uint64_t some) {
-    const auto on_link = departure(line, some), by_radio = real_->radios.pass(from, to, some, now);
+    const auto on_link = departure(line, some), by_radio = radios_.pass(from, to, some, now);
     return on_link && by_radio ? std::max(on_link, by_radio) : std::nullopt;
   };
   const auto departs = queue_up(Traffic::on_the_wire(bytes));
@@ -247,11 +252,13 @@ std::optional<Duration> Network::real_departure(NodeIndex from, NodeIndex to, st
   const Duration gap = stall(from, to, released).value_or(none);
   const Duration leaves = std::max(*departs, released + gap), arrives = leaves + line.median;
   const Duration gap_back = stall(to, from, arrives).value_or(none);
-  if (gap + gap_back > undelivered_max) cut_at(released + undelivered_max, from, to);
+  if (gap + gap_back > undelivered_max) {
+    cut_at(released + undelivered_max, from, to, Timeout::undelivered);
+  }
   const auto packet = std::min(Traffic::on_the_wire(bytes), LinkTrace::opportunity_bytes);
   for (auto repeats = line.tcp->acknowledged_at(arrives + gap_back + back); repeats > 0;
        --repeats) {
-    if (queue_up(packet)) real_->traffic.repeated({from, to}, packet, now);
+    if (queue_up(packet) && traffic_) traffic_->repeated({from, to}, packet, now);
   }
   return leaves;
 }
@@ -274,7 +281,7 @@ void Network::send(NodeIndex from, NodeIndex to, std::string bytes, const char* 
   const bool reordered = random.chance(reorder_);
   const bool duplicated = random.chance(duplicate_);
   const bool spoiled = random.chance(corrupt_);
-  const bool cut = blocked(from, to) || (real_ && !real_->is_up(to));
+  const bool cut = blocked(from, to) || !endpoints_.is_listening(to);
   if (cut || lost) {
     ++counters_.lost;
     trace(cut ? "cut" : "lose", from, to, bytes, kind);
@@ -283,9 +290,8 @@ void Network::send(NodeIndex from, NodeIndex to, std::string bytes, const char* 
     }
     return;
   }
-  const auto departs = queue_.now() < line.connected_at ? std::nullopt
-                       : real_                          ? real_departure(from, to, bytes.size())
-                                                        : departure(line, bytes.size());
+  const auto departs =
+      queue_.now() < line.connected_at ? std::nullopt : tcp_departure(from, to, bytes.size());
   if (!departs) {
     ++counters_.lost;
     trace("full", from, to, bytes, kind);
@@ -297,49 +303,55 @@ void Network::send(NodeIndex from, NodeIndex to, std::string bytes, const char* 
   if (reordered) {
     arrival += draw_delay(line, random);
   } else {
+    if (!held && arrival - *departs - line.median > undelivered_max) {
+      cut_at(*departs + undelivered_max, from, to, Timeout::undelivered);
+    }
     arrival = std::max(held ? *departs : arrival, line.last_arrival);
-    if (!real_) miss_heartbeats(from, to, std::max(queue_.now(), line.last_arrival), arrival);
+    const Duration gives_up = std::max(queue_.now(), line.last_arrival) + silence_max;
+    if (arrival > gives_up) cut_at(gives_up, from, to, Timeout::silent);
     line.last_arrival = arrival;
   }
-  if (real_) real_->traffic.sent({from, to}, kind, bytes.size(), queue_.now(), arrival);
+  if (traffic_) traffic_->sent({from, to}, kind, bytes.size(), queue_.now(), arrival);
   if (duplicated) {
     ++counters_.duplicated;
+    const std::size_t again = recorder == nullptr ? 0 : recorder->sent_again(recorded);
     queue_.at(arrival + draw_delay(line, random),
-              arrival_of(from, to, bytes, kind, false,
-                         recorder == nullptr ? 0 : recorder->sent_again(recorded)));
+              arrival_of({from, to, bytes, kind, *departs, false, false, again}));
   }
   if (spoiled) {
     ++counters_.corrupted;
     spoil(bytes, random);
   }
-  auto arrive = arrival_of(from, to, std::move(bytes), kind, spoiled, recorded);
+  auto arrive =
+      arrival_of({from, to, std::move(bytes), kind, *departs, !reordered, spoiled, recorded});
   held ? schedule_.hold({from, to}, arrival, std::move(arrive))
        : queue_.at(arrival, std::move(arrive));
 }
 
-EventQueue::Action Network::arrival_of(NodeIndex from, NodeIndex to, std::string bytes,
-                                       const char* kind, bool spoiled, std::size_t recorded) {
-  const bool from_before = !calm_;
-  return [this, from, to, bytes = std::move(bytes), kind, spoiled, recorded, from_before,
-          connection = link(from, to).connection]() mutable {
+EventQueue::Action Network::arrival_of(Packet sent) {
+  const Link& line = link(sent.from, sent.to);
+  return [this, &line, connection = line.connection, packet = std::move(sent)]() mutable {
     Recorder* const recorder = trace_.recorder();
-    const bool abandoned =
-        from_before && calm_ && !real_ && queue_.now() > calmed_at_ + stalled_max;
-    if (blocked(from, to) || abandoned || connection != link(from, to).connection) {
+    const bool had_left =
+        connection == line.crashed_connection && packet.departs <= line.crashed_at;
+    const bool survives = connection == line.connection || had_left || !packet.is_in_order;
+    if (!survives || connection < line.plugged_in_with || blocked(packet.from, packet.to)) {
       ++counters_.lost;
-      trace("cut", from, to, bytes, kind);
-      if (recorder != nullptr) recorder->ended(recorded, Recording::Fate::cut);
+      trace("cut", packet.from, packet.to, packet.bytes, packet.kind);
+      if (recorder != nullptr) recorder->ended(packet.recorded, Recording::Fate::cut);
       return;
     }
-    trace(spoiled ? "spoiled" : "deliver", from, to, bytes, kind);
-    if (recorder != nullptr) recorder->handling(static_cast<std::ptrdiff_t>(recorded));
-    const bool received = deliver_(from, to, std::move(bytes));
+    trace(packet.spoiled ? "spoiled" : "deliver", packet.from, packet.to, packet.bytes,
+          packet.kind);
+    if (recorder != nullptr) recorder->handling(static_cast<std::ptrdiff_t>(packet.recorded));
+    const bool received =
+        endpoints_.deliver(packet.from, packet.to, connection, std::move(packet.bytes));
     ++(received ? counters_.delivered : counters_.lost);
     if (recorder == nullptr) return;
     recorder->handling(-1);
-    recorder->ended(recorded, !received ? Recording::Fate::refused
-                              : spoiled ? Recording::Fate::damaged
-                                        : Recording::Fate::delivered);
+    recorder->ended(packet.recorded, !received        ? Recording::Fate::refused
+                                     : packet.spoiled ? Recording::Fate::damaged
+                                                      : Recording::Fate::delivered);
   };
 }
 

@@ -1,8 +1,8 @@
-// Links between nodes. Two nodes have one connection, as ZeroMQ makes it over TCP: each direction
-// is one stream, in which a message arrives when all before it have; what waits for the link is
-// bounded; ZeroMQ's heartbeats are in the stream as well, so a connection on which nothing complete
-// arrives for too long is cut; and a cut loses what is under way and takes a new connection. On top
-// of that links may lose, repeat, reorder and spoil single messages.
+// Links between nodes. Two nodes have one connection, as ZeroMQ makes it over TCP with CURVE. Each
+// direction is an ordered stream with a bounded queue. A connection survives a short outage, and is
+// reset when TCP cannot deliver for 8 seconds or an unreachable peer stays silent for 10. A reset
+// loses the data in flight and requires a new handshake. In addition, links may lose, duplicate,
+// reorder and corrupt single messages, all of which the protocol must tolerate.
 #pragma once
 
 #include <cstdint>
@@ -40,37 +40,44 @@ struct NetworkCounters {
   std::uint64_t reconnected = 0;  // because nothing complete arrived for too long
 };
 
+// The nodes, as the network sees them.
+class Endpoints {
+ public:
+  virtual ~Endpoints() = default;
+  // Passes a message to its receiver. Returns false if the receiver is down.
+  virtual bool deliver(NodeIndex from, NodeIndex to, std::uint64_t connection,
+                       std::string bytes) = 0;
+  virtual bool is_listening(NodeIndex node) const = 0;
+  virtual bool considers_reachable(NodeIndex node, NodeIndex peer) const = 0;
+  virtual void lost_connection(NodeIndex node, NodeIndex peer) = 0;
+};
+
 class Network {
  public:
-  // Gives a message to its receiver; false when it is down.
-  using Deliver = std::function<bool(NodeIndex from, NodeIndex to, std::string bytes)>;
+  Network(const Scenario& scenario, const Random& random, EventQueue& queue,
+          PrioritySchedule& schedule, Trace& trace, Endpoints& endpoints);
 
-  Network(const NetworkOptions& options, std::vector<std::string> names, Random random,
-          EventQueue& queue, PrioritySchedule& schedule, Trace& trace, Deliver deliver);
-
-  // Connections as real nodes have them: without heartbeats, through radios, and counted.
-  struct Real {
-    Radios radios;
-    Traffic traffic;
-    std::function<bool(NodeIndex)> is_up;
-    std::function<void(NodeIndex node, NodeIndex peer)> lost_connection;
-  };
-  void make_real(Real real) { real_ = std::move(real); }  // before anything is sent
-  const Traffic& traffic() const { return real_->traffic; }
+  // Measured only in a deployment.
+  const Traffic& traffic() const { return *traffic_; }
+  // The number of the current connection, which increases with every reset.
+  std::uint64_t connection(NodeIndex from, NodeIndex to) { return link(from, to).connection; }
 
   void send(NodeIndex from, NodeIndex to, std::string bytes, const char* kind);
 
-  // One direction of a link. Counted: blocked twice, it opens when unblocked twice, with a new
-  // connection. What is under way while it is blocked is lost.
-  void block(NodeIndex from, NodeIndex to) {
-    blocked_[from].resize(names_.size());
-    ++blocked_[from][to];
-  }
+  // Blocks one direction of a link, and loses what arrives meanwhile. Calls nest.
+  void block(NodeIndex from, NodeIndex to);
   void unblock(NodeIndex from, NodeIndex to);
-  // What is under way from and to the node is lost.
+  bool blocked(NodeIndex from, NodeIndex to) const {
+    return !blocked_[from].empty() && blocked_[from][to] > 0;
+  }
+  // Resets the node's connections.
   void disconnect(NodeIndex node) {
     for (NodeIndex other = 0; other < names_.size(); ++other) reconnect(node, other);
   }
+  // The same when its process ends. Messages that have already left the node still arrive.
+  void crash(NodeIndex node);
+  // The same when it changes its name. No earlier message from or to it arrives.
+  void unplug(NodeIndex node);
   // So many bytes a second; whoever begins last decides. When all have ended there is a new
   // connection.
   void begin_drip(NodeIndex from, NodeIndex to, std::uint64_t bytes_per_second);
@@ -95,15 +102,21 @@ class Network {
     std::uint64_t drip = 0;        // and their bytes a second
     std::uint64_t connection = 0;  // what was sent on an earlier one is lost
     Duration connected_at{0};      // nothing can be sent before
+    // On the connection that a crash ended, what had left by then still arrives.
+    std::optional<std::uint64_t> crashed_connection;
+    Duration crashed_at{0};
+    std::uint64_t plugged_in_with = 0;  // the first connection since unplug()
+    Duration survives_until{0};         // while blocked
     std::deque<Duration> waiting;  // for a thin link: when each will have left
     const LinkTrace* recording = nullptr;
     bool stays = false;            // the recording, when all is calm
     LinkQueue queue;               // of the recording
-    std::optional<TcpSender> tcp;  // of a real connection over a recording
+    std::optional<TcpSender> tcp;  // over a recording
   };
   std::size_t index_of(NodeIndex from, NodeIndex to) const { return from * names_.size() + to; }
-  bool blocked(NodeIndex from, NodeIndex to) const {
-    return !blocked_[from].empty() && blocked_[from][to] > 0;
+  Link* find(NodeIndex from, NodeIndex to) {  // null if they have never communicated
+    const auto found = links_[from].find(to);
+    return found == links_[from].end() ? nullptr : &found->second;
   }
   Link& link(NodeIndex from, NodeIndex to) {
     const auto found = links_[from].find(to);
@@ -118,18 +131,25 @@ class Network {
   std::uint64_t rate_of(const Link& link) const { return link.drips > 0 ? link.drip : bandwidth_; }
   // When the last of these bytes has left; nothing when the queue is full.
   std::optional<Duration> departure(Link& link, std::uint64_t bytes) const;
-  // The same on a real connection, which ends where TCP cannot deliver for long.
-  std::optional<Duration> real_departure(NodeIndex from, NodeIndex to, std::uint64_t bytes);
+  // The same with TCP's headers, radios and retransmissions.
+  std::optional<Duration> tcp_departure(NodeIndex from, NodeIndex to, std::uint64_t bytes);
   std::optional<Duration> stall(NodeIndex from, NodeIndex to, Duration time);
-  void cut_at(Duration time, NodeIndex from, NodeIndex to);
+  enum class Timeout { undelivered, silent };
+  void cut_at(Duration time, NodeIndex from, NodeIndex to, Timeout timeout);
   // The connection between them is lost with all that is under way on it, and made anew.
   void reconnect(NodeIndex from, NodeIndex to, Duration dialled_after = {});
-  // Nothing complete arrives from one between these times: its receiver may cut the connection.
-  void miss_heartbeats(NodeIndex from, NodeIndex to, Duration since, Duration until);
   Duration draw_delay(const Link& link, Random& random);
   // What it does when the message arrives.
-  EventQueue::Action arrival_of(NodeIndex from, NodeIndex to, std::string bytes, const char* kind,
-                                bool spoiled, std::size_t recorded);
+  struct Packet {
+    NodeIndex from, to;
+    std::string bytes;
+    const char* kind;
+    Duration departs;
+    bool is_in_order;  // otherwise it outlives its connection
+    bool spoiled;
+    std::size_t recorded;
+  };
+  EventQueue::Action arrival_of(Packet packet);
   void trace(const char* what, NodeIndex from, NodeIndex to, const std::string& bytes,
              const char* kind);
 
@@ -139,7 +159,9 @@ class Network {
   EventQueue& queue_;
   PrioritySchedule& schedule_;
   Trace& trace_;
-  Deliver deliver_;
+  Endpoints& endpoints_;
+  Radios radios_;
+  std::optional<Traffic> traffic_;
   // By sender, then receiver. Most pairs of a large cluster never talk, and few are ever cut off:
   // nothing is kept of the others.
   std::vector<std::unordered_map<NodeIndex, Link>> links_;
@@ -154,9 +176,7 @@ class Network {
   Share slow_, loss_, duplicate_, reorder_, corrupt_;
   std::uint64_t bandwidth_ = 0;
   bool calm_ = false;
-  Duration calmed_at_{0};
   NetworkCounters counters_;
-  std::optional<Real> real_;
 };
 
 }  // namespace rejoin::simulation

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "rejoin/crdt/hash.h"
+#include "rejoin/node/node.h"
 #include "scenario/places.h"
 
 namespace rejoin::simulation {
@@ -43,7 +44,14 @@ void add_random_links(Neighbours& all, const Scenario& scenario, const Random& r
 
 Neighbours reached_by(const Scenario& scenario) {
   Neighbours all(scenario.nodes.size());
+  for (NodeIndex node = 0; node < all.size() && !scenario.configs.empty(); ++node) {
+    const auto& peers = scenario.configs.at(scenario.nodes[node]).content->peers;
+    for (NodeIndex other = 0; other < all.size(); ++other) {
+      if (other != node && peers.contains(scenario.nodes[other])) all[node].push_back(other);
+    }
+  }
   for (const Group& group : scenario.deployment->groups) {
+    if (group.reaches.empty()) continue;
     const std::set<NodeIndex> reached = nodes_called(scenario, group.reaches);
     for (const NodeIndex node : nodes_called(scenario, group.nodes)) {
       all[node].assign(reached.begin(), reached.end());
@@ -63,13 +71,15 @@ void add_stated_links(Neighbours& all, const Scenario& scenario) {
 }  // namespace
 
 bool has_stated_links(const Scenario& scenario) {
+  if (!scenario.configs.empty()) return scenario.topology != Topology::overlay;
   return scenario.deployment &&
          std::ranges::any_of(scenario.deployment->groups,
                              [](const Group& group) { return !group.reaches.empty(); });
 }
 
 Neighbours dialled_by(const Scenario& scenario, const Random& random) {
-  return has_stated_links(scenario) ? reached_by(scenario) : neighbours_of(scenario, random);
+  const bool is_stated = has_stated_links(scenario) || !scenario.configs.empty();
+  return is_stated ? reached_by(scenario) : neighbours_of(scenario, random);
 }
 
 std::size_t seeds_of(const Scenario& scenario) {

@@ -12,6 +12,7 @@ Result<bool> PlanCommand::run() const {
   for (const std::string& name : scenarios) {
     auto found = find_scenario(name);
     if (!found) return found.error();
+    print_warnings(*found);
     all.push_back(*std::move(found));
   }
   if (all.empty()) return make_error(ErrorCode::invalid_argument, "specify a scenario");

@@ -34,7 +34,7 @@ Result<TraceFile> read_trace(std::string_view text, const std::string& source) {
                       source);
   }
   const std::string format(take_line(text).substr(head.size()));
-  if (format != std::to_string(replay_format)) {
+  if (format != "1" && format != std::to_string(replay_format)) {
     return make_error(ErrorCode::unsupported_version,
                       "the trace has format " + format + ", but this build replays format " +
                           std::to_string(replay_format) +

@@ -7,6 +7,11 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <set>
+
+#include "rejoin/node/node.h"
+#include "rejoin/node/plain_text.h"
+#include "rejoin/simulation/scenario.h"
 
 namespace rejoin::simulation {
 
@@ -26,6 +31,23 @@ Status check_writable(const std::string& path) {
   ::close(file);
   ::unlink(beside.c_str());
   return {};
+}
+
+void print_warnings(const Scenario& scenario) {
+  std::set<std::string> warnings;
+  if (scenario.format < replay_format) {
+    warnings.insert(scenario.source + " has format " + std::to_string(scenario.format) +
+                    "; this build has format " + std::to_string(replay_format) +
+                    ", in which its seed gives a different run");
+  }
+  for (const auto& [name, config] : scenario.configs) {
+    for (const std::string& text : config.content->warnings) {
+      warnings.insert(config.file + ": " + text);
+    }
+  }
+  for (const std::string& text : warnings) {
+    std::fprintf(stderr, "warning: %s\n", node::plain_text(text).c_str());
+  }
 }
 
 RunProgress::RunProgress() : is_terminal_(::isatty(STDERR_FILENO) != 0) {}

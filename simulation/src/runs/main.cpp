@@ -195,6 +195,7 @@ int main(int argc, const char* const* argv, const WorkloadMaker& workload) {
   if (Status out = check_writable(wanted->out); !out.ok()) return failed_with(out.error());
   const auto scenario = find_scenario(wanted->scenario);
   if (!scenario.ok()) return failed_with(scenario.error());
+  print_warnings(*scenario);
   if (wanted->command == "campaign") return run_many(program, *wanted, *scenario, workload);
   if (wanted->command == "shrink") return make_small(program, *wanted, *scenario, workload);
   return run_once(program, *wanted, *scenario, workload);

@@ -23,6 +23,7 @@ class Shrinker {
   Result<Shrunk> shrink(const Scenario& scenario, std::uint64_t seed) {
     at_.scenario = scenario;
     at_.scenario.seed = seed;
+    at_.scenario.format = replay_format;
     at_.scenario.expects.clear();
     at_.result = run(at_.scenario);
     if (at_.result.ok) {
@@ -253,6 +254,7 @@ class Shrinker {
     std::erase(s.nodes, node);
     std::erase(s.evicted, node);
     std::erase(s.carriers, node);
+    s.configs.erase(node);
     s.network.region.erase(node);
     if (s.deployment) {
       for (Group& group : s.deployment->groups) std::erase(group.nodes, node);
@@ -269,7 +271,8 @@ class Shrinker {
     });
     std::erase_if(s.planned, [&](PlannedFault& fault) {
       const bool named = std::erase(fault.nodes, node) > 0;
-      const bool one_end = is_of_two(fault.kind) && named;
+      const bool one_end = (is_of_two(fault.kind) && named) ||
+                           (fault.kind == FaultKind::clone && fault.nodes.size() < 2);
       const bool no_side =
           fault.kind == FaultKind::partition && fault.nodes.size() >= s.nodes.size();
       return fault.nodes.empty() || one_end || no_side;
@@ -339,6 +342,7 @@ class Shrinker {
     try_to([&](Scenario& s) { s.leaves.clear(); });
     try_to([&](Scenario& s) { s.topology = Topology::mesh; });
     try_to([&](Scenario& s) { s.workload.ephemeral_space = false; });
+    try_to([&](Scenario& s) { s.workload.expiry = false; });
     try_to([&](Scenario& s) { s.workload.large_bytes = Range<std::uint64_t>::of(0); });
     try_to([&](Scenario& s) { s.workload.keys = Range<std::uint64_t>::of(1); });
     try_to([&](Scenario& s) { s.workload.value_bytes = Range<std::uint64_t>::of(1); });

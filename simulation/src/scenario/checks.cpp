@@ -10,6 +10,7 @@
 #include "scenario/deployment_checks.h"
 #include "scenario/knobs.h"
 #include "scenario/places.h"
+#include "scenario/read_configs.h"
 
 namespace rejoin::simulation {
 
@@ -128,9 +129,14 @@ Status Scenario::validate() const {
     }
     if (!names.insert(node).second) return wrong("nodes: duplicate name \"" + node + "\"");
   }
+  if (const std::string why = why_no_configs(*this); !why.empty()) return wrong(why);
   for (const auto& fault : planned) {
     for (const auto& node : fault.nodes) {
       if (!names.contains(node)) return wrong("fault.nodes: " + no_node(node));
+    }
+    if (fault.kind == FaultKind::clone && std::set(fault.nodes.begin(), fault.nodes.end()).size() <
+                                              std::max<std::size_t>(2, fault.nodes.size())) {
+      return wrong("fault.nodes: a clone fault requires the original and at least one other node");
     }
     if (is_of_two(fault.kind) && fault.nodes.size() != 2) {
       return wrong("fault.nodes: a " + std::string(to_string(fault.kind)) +

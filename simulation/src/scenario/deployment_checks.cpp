@@ -32,12 +32,13 @@ std::string two_apart(const Scenario& scenario, const Neighbours& all, std::set<
 std::string why_not_connected(const Scenario& scenario) {
   if (has_stated_links(scenario) && (scenario.topology != Topology::mesh ||
                                      !scenario.joins.empty() || !scenario.leaves.empty())) {
-    return "group.reaches: defines the links, so it cannot be combined with topology, join or "
-           "leave";
+    return std::string(scenario.configs.empty() ? "group.reaches" : "config") +
+           ": defines the links, so it cannot be combined with topology, join or leave";
   }
   const Neighbours all = neighbours_of(scenario, Random(0));
   if (auto two = two_apart(scenario, all, nodes_called_or_all(scenario, {})); !two.empty()) {
-    return "group.reaches: there is no route between " + two;
+    const std::string key = scenario.configs.empty() ? "group.reaches" : "config";
+    return key + ": there is no route between " + two;
   }
   for (const Agents& agents : scenario.deployment->agents) {
     if (agents.kept_at.empty()) continue;

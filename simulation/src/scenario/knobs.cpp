@@ -4,6 +4,7 @@
 #include <functional>
 #include <vector>
 
+#include "rejoin/node/startup.h"
 #include "runs/amounts.h"
 #include "scenario/toml_reader.h"
 
@@ -114,7 +115,7 @@ const std::vector<Knob>& knobs_in_order() {
       {"metered", false, {0, 0}, [](CoreOptions& o, std::uint64_t v) { o.metered = v > 0; }},
       {"neighbours",
        false,
-       {5, 5},
+       {2, 6},
        [](CoreOptions& o, std::uint64_t v) {
          if (o.overlay) o.overlay->neighbours = std::max<std::size_t>(1, size(v));
        }},
@@ -126,12 +127,33 @@ const std::vector<Knob>& knobs_in_order() {
        }},
       {"sync_every",
        true,
-       {0, 0},
+       {0, 2 * s},
        [](CoreOptions& o, std::uint64_t v) { o.sync_every = micros(v); }},
       // Of the host, not of one process: draw_upgrade_time().
       {"upgraded_after", true, {0, 0}, [](CoreOptions&, std::uint64_t) {}},
+      {"leaves_max",
+       false,
+       {1, 4},
+       [](CoreOptions& o, std::uint64_t v) {
+         if (o.overlay) o.overlay->leaves_max = v == 0 ? SIZE_MAX : size(v);
+       }},
+      // Last, because it lowers other options.
+      {"memory_max",
+       false,
+       {16 * mib, 256 * mib},
+       [](CoreOptions& o, std::uint64_t v) { node::fit_to_memory(size(v), o); }},
   };
   return knobs;
+}
+
+// Limits a value that the scenario did not ask for, so that it cannot make a correct run fail.
+std::uint64_t feasible(std::string_view knob, std::uint64_t drawn, const Scenario& scenario) {
+  if (knob == "sync_every" && scenario.workload.shown_within > Duration(0)) return 0;
+  if (knob != "leaves_max" || scenario.leaf_nodes == 0) return drawn;
+  // Leave a place for every leaf, even if all others connect to as many hubs as they can.
+  constexpr std::uint64_t neighbours_max = 6;
+  const std::uint64_t hubs = scenario.nodes.size() - scenario.leaf_nodes;
+  return std::max(drawn, (scenario.leaf_nodes - 1) * std::min(neighbours_max, hubs) / hubs + 1);
 }
 
 }  // namespace
@@ -172,7 +194,7 @@ void read_core_options(TomlTable& table, CoreKnobs& core) {
                     static_cast<std::uint64_t>(std::max<std::int64_t>(0, range.high.count()))};
     } else {
       Range<std::uint64_t> range;
-      if (name.find("bytes") == std::string::npos) {
+      if (name.find("bytes") == std::string::npos && name != "memory_max") {
         table.read(name, range);
       } else {
         table.read_bytes(name, range, name.ends_with("per_second") ? bandwidth_form : size_form);
@@ -200,7 +222,6 @@ void check_exchange_interval(TomlTable& table, const CoreKnobs& core) {
 void draw_core_options(const Scenario& scenario, const Random& random, CoreOptions& options) {
   // A day is longer than most runs.
   if (!scenario.deployment) options.forget_after = std::chrono::seconds(2);
-  options.idle_interval = node::defaults::idle_interval;
   for (std::size_t i = 0; i < knobs_in_order().size(); ++i) {
     const Knob& knob = knobs_in_order()[i];
     Random own = random.fork(i);
@@ -208,7 +229,7 @@ void draw_core_options(const Scenario& scenario, const Random& random, CoreOptio
     if (named != scenario.core.end()) {
       knob.set(options, own.draw(named->second));
     } else if (scenario.buggify.contains(knob.name) && own.coin()) {
-      knob.set(options, own.draw(knob.wild));
+      knob.set(options, feasible(knob.name, own.draw(knob.wild), scenario));
     }
   }
 }

@@ -5,6 +5,7 @@
 #include "rejoin/simulation/link_trace.h"
 #include "rejoin/simulation/recorded_sessions.h"
 #include "scenario/deployment_checks.h"
+#include "scenario/read_configs.h"
 #include "scenario/read_recorded.h"
 
 namespace rejoin::simulation {
@@ -132,7 +133,7 @@ void read_groups(TomlTable& top, Scenario& scenario, TomlProblems& problems) {
 void read_deployment(TomlTable& top, Scenario& scenario, TomlProblems& problems) {
   bool is_one = false;
   top.read("deployment", is_one);
-  for (const char* key : {"provider", "group", "agents", "goal"}) {
+  for (const char* key : {"provider", "group", "agents", "goal", "config"}) {
     is_one |= top.node(key) != nullptr;
   }
   if (!is_one) return;
@@ -149,6 +150,7 @@ void read_deployment(TomlTable& top, Scenario& scenario, TomlProblems& problems)
     }
   }
   read_groups(top, scenario, problems);
+  read_configs(top, scenario, problems);
   const auto has_radio = [](const Group& group) { return !group.providers.empty(); };
   if (!deployment.providers.empty() && std::ranges::none_of(deployment.groups, has_radio) &&
       !scenario.seed) {

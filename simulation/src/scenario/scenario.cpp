@@ -44,7 +44,7 @@ void read_nodes(TomlTable& top, Scenario& scenario) {
 void read_replay(TomlTable& top, Scenario& scenario) {
   std::uint64_t format = replay_format;
   top.read("format", format);
-  if (format != replay_format) {
+  if (format == 0 || format > replay_format) {
     top.problem("format", "format: the file has format " + std::to_string(format) +
                               ", but this build replays format " + std::to_string(replay_format) +
                               ", in which the same seed produces a different run; replay it with "
@@ -58,6 +58,7 @@ void read_replay(TomlTable& top, Scenario& scenario) {
     std::uint64_t seed = 0;
     top.read("seed", seed);
     scenario.seed = seed;
+    scenario.format = format;
   } else {
     top.node("seed");
   }
@@ -235,6 +236,7 @@ void read_workload(TomlTable table, WorkloadOptions& workload) {
   table.read("large_every", workload.large_every);
   table.read("shown_within", workload.shown_within);
   table.read("token_wait", workload.token_wait);
+  table.read("expiry", workload.expiry);
   std::vector<std::string> names;
   table.read("types", names);
   for (const auto& name : names) {
@@ -426,6 +428,7 @@ Scenario Scenario::deployed() const {
   Scenario real = *this;
   real.deployment.emplace();
   if (buggify == standard.buggify) real.buggify.clear();
+  real.workload.expiry = false;
   if (evicted.empty()) real.list_members = false;
   if (network.slow == standard.network.slow) real.network.slow = {};
   if (converge_within == standard.converge_within) real.converge_within = std::chrono::hours(1);

@@ -185,8 +185,7 @@ void write_clocks(Table table, const ClockOptions& clocks) {
   table.differing("drift_ppm", clocks.drift_ppm, standard.drift_ppm);
 }
 
-void write_workload(Table table, const WorkloadOptions& workload) {
-  static const WorkloadOptions standard;
+void write_workload(Table table, const WorkloadOptions& workload, const WorkloadOptions& standard) {
   table.differing("clients", workload.clients, standard.clients);
   table.differing("think", workload.think, standard.think);
   table.differing("writes", workload.writes, standard.writes);
@@ -200,6 +199,7 @@ void write_workload(Table table, const WorkloadOptions& workload) {
   table.differing("large_every", workload.large_every, standard.large_every);
   table.differing("shown_within", workload.shown_within, standard.shown_within);
   table.differing("token_wait", workload.token_wait, standard.token_wait);
+  table.differing("expiry", workload.expiry, standard.expiry);
   if (!workload.types.empty()) {
     std::vector<std::string_view> names;
     for (const Type type : workload.types) names.push_back(to_string(type));
@@ -313,12 +313,16 @@ std::string Scenario::to_toml() const {
   const Scenario standard = deployment ? Scenario().deployed() : Scenario();
   write_top(Table(out, ""), *this, standard);
   if (deployment) write_deployment(out, *deployment);
+  Table files(out, "[config]");
+  for (const auto& [node, config] : configs) {
+    files.line(toml_text(node).c_str(), toml_text(config.file));
+  }
   write_network(Table(out, "[network]"), network, standard.network);
   write_regions(Table(out, "[network.region]"), network);
   for (const auto& link : network.links) write_link(Table(out, "[[link]]"), link);
   write_disk(Table(out, "[disk]"), disk);
   write_clocks(Table(out, "[clocks]"), clocks);
-  write_workload(Table(out, "[workload]"), workload);
+  write_workload(Table(out, "[workload]"), workload, standard.workload);
   if (liveness) write_liveness(Table(out, "[liveness]"), *liveness);
   if (turnover) write_turnover(Table(out, "[turnover]"), *turnover);
   write_core(Table(out, "[core]"), core);

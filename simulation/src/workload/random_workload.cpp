@@ -24,6 +24,7 @@ std::vector<Workload::Space> RandomWorkload::spaces() const {
   std::vector<Space> spaces{{"main", true}};
   if (options_.ephemeral_space) spaces.push_back({"passing", false});
   if (options_.large_bytes.high > 0) spaces.push_back({large_space, true});
+  if (options_.expiry) spaces.push_back({expiring_space, true});
   return spaces;
 }
 
@@ -62,6 +63,7 @@ void RandomWorkload::start(Cluster& cluster) {
     large_every_ = random.draw(options_.large_every);
     cluster.after(random.exponential(large_every_), [this] { write_large(1); });
   }
+  start_expiring();
 }
 
 void RandomWorkload::step(Client& client) {
@@ -147,6 +149,7 @@ std::optional<Dot> RandomWorkload::commit(Client& client, bool signs, std::vecto
         if (signs) return transaction.root().map("clients").reg(client.register_name()).set(mark);
         return {};
       });
+  if (!committed.ok() && committed.error().code == ErrorCode::busy) return std::nullopt;
   if (!committed.ok()) {
     cluster_->fail(Promise::accepted_writes, "a transaction at " +
                                                  cluster_->node_name(client.node) +
@@ -186,7 +189,7 @@ void RandomWorkload::write_large(std::uint64_t step) {
         return transaction.root().reg("value" + std::to_string(step)).set(Value::bytes(bytes));
       });
   cluster_->count("large values written");
-  if (committed.ok()) return;
+  if (committed.ok() || committed.error().code == ErrorCode::busy) return;
   cluster_->fail(Promise::accepted_writes, "a large value at " + cluster_->node_name(node) +
                                                " was rejected: " + committed.error().to_string());
 }
@@ -299,6 +302,9 @@ void RandomWorkload::check_pairs(NodeIndex node, const std::string& space) {
 void RandomWorkload::lost(NodeIndex, const std::string& space, const ReplicaId& writer,
                           Sequence kept) {
   state(space).oracle->lose(writer, kept);
+  std::erase_if(expiring_, [&](const Expiring& entry) {
+    return entry.dot.replica == writer && entry.dot.sequence > kept;
+  });
   auto& recent = state(space).recent;
   std::erase_if(recent, [&](const auto& asked) {
     return asked.dot.replica == writer && asked.dot.sequence > kept;
@@ -310,6 +316,9 @@ void RandomWorkload::lost(NodeIndex, const std::string& space, const ReplicaId& 
 }
 
 std::optional<std::string> RandomWorkload::wrong_state(NodeIndex node, const std::string& space) {
+  if (space == expiring_space) {
+    if (auto wrong = wrong_expiry(node)) return wrong;
+  }
   const Document& document = cluster_->document(node, space);
   auto wrong = state(space).oracle->compare(document);
   if (!wrong) return std::nullopt;

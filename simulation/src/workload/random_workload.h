@@ -20,6 +20,8 @@
 
 namespace rejoin::simulation {
 
+inline constexpr const char* expiring_space = "expiring";
+
 class RandomWorkload final : public Workload {
  public:
   explicit RandomWorkload(const WorkloadOptions& options) : options_(options) {}
@@ -100,6 +102,9 @@ class RandomWorkload final : public Workload {
   std::optional<HistoryChecker::WriteNumber> remember(Client& client, const std::vector<Op>& ops,
                                                       std::optional<std::int64_t> mark);
   void write_large(std::uint64_t step);
+  void start_expiring();
+  void write_expiring(std::uint64_t step);
+  std::optional<std::string> wrong_expiry(NodeIndex node) const;
   void expect_shown(NodeIndex writer, const std::string& space, const Dot& dot);
   void ask_receipts(Client& client);
   bool ask_receipt(const std::string& space, const SpaceState::Asked& asked);
@@ -123,6 +128,12 @@ class RandomWorkload final : public Workload {
   Duration large_every_{0};
   std::uint64_t writes_max_ = 1;
   std::map<std::pair<NodeIndex, LeafIndex>, std::int64_t> keeps_;  // who answers, but for so many
+  struct Expiring {
+    std::string key;
+    Dot dot;
+    Duration deadline;
+  };
+  std::vector<Expiring> expiring_;  // the entries that are written only once
   Duration ask_again_after_{0};
   std::uint64_t next_purchase_ = 1;
 };

@@ -53,6 +53,14 @@ std::string_view to_string(FaultKind kind) {
       return "priority_schedule";
     case FaultKind::disk_copy:
       return "disk_copy";
+    case FaultKind::clone:
+      return "clone";
+    case FaultKind::rollback:
+      return "rollback";
+    case FaultKind::impostor:
+      return "impostor";
+    case FaultKind::memory_pressure:
+      return "memory_pressure";
   }
   return "unknown";
 }

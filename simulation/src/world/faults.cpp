@@ -75,10 +75,12 @@ void Faults::start() {
         case FaultKind::disk_copy:
           copy_disk(index_of(fault.nodes[0]), index_of(fault.nodes[1]), fault.lasts);
           break;
+        case FaultKind::clone:
         case FaultKind::priority_schedule: {
           std::vector<NodeIndex> nodes;
           for (const auto& name : fault.nodes) nodes.push_back(index_of(name));
-          prioritize(nodes, fault.lasts);
+          fault.kind == FaultKind::clone ? clone(nodes, fault.lasts)
+                                         : prioritize(nodes, fault.lasts);
           break;
         }
         default:
@@ -91,6 +93,9 @@ void Faults::start() {
             if (fault.kind == FaultKind::other_version) change_version(node, fault.lasts);
             if (fault.kind == FaultKind::clock_jump) jump(node, fault.jump);
             if (fault.kind == FaultKind::bit_flip) flip_bit(node);
+            if (fault.kind == FaultKind::rollback) roll_back(node, fault.lasts);
+            if (fault.kind == FaultKind::impostor) impersonate(node, fault.lasts);
+            if (fault.kind == FaultKind::memory_pressure) limit_memory(node, fault.lasts);
             if (is_of_a_disk(fault.kind)) spoil_disk(node, fault.kind, fault.lasts);
           }
       }
@@ -175,6 +180,18 @@ void Faults::strike(Recurring& recurring) {
       break;
     case FaultKind::bit_flip:
       flip_bit(node);
+      break;
+    case FaultKind::clone:
+      clone(draw_clones(random), lasts);
+      break;
+    case FaultKind::rollback:
+      roll_back(node, lasts);
+      break;
+    case FaultKind::impostor:
+      impersonate(node, lasts);
+      break;
+    case FaultKind::memory_pressure:
+      limit_memory(node, lasts);
       break;
   }
 }
@@ -423,7 +440,7 @@ void Faults::stop_process(NodeIndex node, bool keep_disk, Duration lasts) {
 }
 
 void Faults::copy_disk(NodeIndex node, NodeIndex from, Duration lasts) {
-  if (!hosts_[node]->up() || !targets_.copy_disk(node, from)) return;
+  if (!hosts_[node]->up() || !targets_.clones().copy_disk(node, from)) return;
   begin({FaultKind::disk_copy, {}, lasts, {hosts_[node]->name(), hosts_[from]->name()}, {}},
         [this, node] {
           if (!hosts_[node]->up()) targets_.restart(node);

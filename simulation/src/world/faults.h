@@ -13,6 +13,8 @@
 #include "network/priority_schedule.h"
 #include "rejoin/simulation/random.h"
 #include "rejoin/simulation/scenario.h"
+#include "world/clones.h"
+#include "world/connections.h"
 #include "world/event_queue.h"
 #include "world/host.h"
 #include "world/trace.h"
@@ -25,8 +27,8 @@ class FaultTargets {
   virtual ~FaultTargets() = default;
   virtual void crash(NodeIndex node, bool keep_disk) = 0;  // a node that is up
   virtual void restart(NodeIndex node) = 0;                // a node that is down
-  // A crash after which the node has a copy of another one's disk. False: it cannot be copied now.
-  virtual bool copy_disk(NodeIndex node, NodeIndex from) = 0;
+  virtual Clones& clones() = 0;
+  virtual Connections& connections() = 0;
   virtual void began(std::uint64_t id, const PlannedFault& fault) = 0;  // one that lasts
   virtual void ended(std::uint64_t id) = 0;
 };
@@ -78,6 +80,13 @@ class Faults {
   void block_both(NodeIndex a, NodeIndex b, bool block);
   void stop_process(NodeIndex node, bool keep_disk, Duration lasts);
   void copy_disk(NodeIndex node, NodeIndex from, Duration lasts);
+  // ---- fleet_faults.cpp ----
+  std::vector<NodeIndex> draw_clones(Random& random) const;
+  void clone(const std::vector<NodeIndex>& nodes, Duration lasts);
+  void roll_back(NodeIndex node, Duration lasts);
+  void impersonate(NodeIndex node, Duration lasts);
+  void limit_memory(NodeIndex node, Duration lasts);
+
   void pause(NodeIndex node, Duration lasts);
   void jump(NodeIndex node, Duration by);
   void spoil_disk(NodeIndex node, FaultKind kind, Duration lasts);

@@ -16,22 +16,6 @@ constexpr std::uint64_t idle_message_bytes_max = 400;
 constexpr Duration look_interval_min = std::chrono::milliseconds(250);
 constexpr int looks_max = 1'000;
 
-// Of a host that was just started. It may have written its entry among the members anew at once,
-// which is not on its disk yet.
-std::pair<Clock, StateHash> state_at_start(Host& host, const std::string& space) {
-  const auto state_of = [](const Document& document) {
-    return std::pair(document.clock_with_retired(), document.hash());
-  };
-  if (space != node::members_space ||
-      host.document(space).clock_with_retired() == host.space(space).on_disk) {
-    return state_of(host.document(space));
-  }
-  const auto stored = host.disk().look();
-  if (!stored.ok()) return {};
-  const auto found = std::ranges::find(*stored, space, &node::StoredSpace::name);
-  return found == stored->end() ? std::pair<Clock, StateHash>() : state_of(found->document);
-}
-
 std::vector<Host*> keepers_of(const Workload::Space& space, std::vector<Host*> hosts) {
   std::erase_if(hosts, [&](const Host* host) { return !space.is_at(host->index()); });
   return hosts;
@@ -49,6 +33,8 @@ void Healing::begin() {
     heal_all();
   }
 }
+
+void Healing::restart_deadline() { limit_began_ = world_.queue_.now(); }
 
 // Those whose disk could not be read until now.
 void Healing::start_all(const std::vector<Host*>& hosts) {
@@ -68,8 +54,11 @@ void Healing::heal_all() {
       alive.join(host->document(space.name).clock_with_retired());
   }
   world_.queue_.after(Duration(0), [this] { check_agreement(); });
-  world_.queue_.after(converge_within_, [this] {
-    if (phase_ == Phase::converging) {
+  world_.queue_.after(converge_within_, [this, began = phase_began_] {
+    if (phase_ == Phase::converging && phase_began_ == began) {
+      if (agree(world_.all_hosts())) {
+        world_.fail(Promise::good_faith, world_.clones_.unreported_duplicate());
+      }
       world_.fail(Promise::convergence,
                   "the nodes have not converged " +
                       std::to_string(converge_within_.count() / 1'000'000) +
@@ -139,6 +128,12 @@ std::string Healing::disagreement(const std::vector<Host*>& hosts) const {
 
 void Healing::check_agreement() {
   if (phase_ != Phase::converging || !agree(world_.all_hosts())) return;
+  if (!world_.clones_.unreported_duplicate().empty()) {
+    return world_.queue_.after(look_interval_min, [this] { check_agreement(); });
+  }
+  bool any_renamed = false;
+  for (const Host* host : world_.all_hosts()) any_renamed |= world_.clones_.rename(host->index());
+  if (any_renamed) return heal_all();
   phase_ = Phase::settling;
   world_.result_.converged_after = world_.queue_.now() - phase_began_;
   world_.moment("agreed");
@@ -157,7 +152,8 @@ void Healing::check_agreement() {
   }
   // Real nodes take days to collect their garbage.
   if (world_.scenario_.deployment) return check_end();
-  check_settled(world_.queue_.now() + converge_within_);
+  restart_deadline();
+  check_settled();
 }
 
 // Whom the host takes for a member, or for dead, and should not; empty when there is nobody.
@@ -216,8 +212,24 @@ std::string Healing::outgrown_clock() const {
   return {};
 }
 
+// An expired entry is removed once every member's clock has passed its deadline.
+std::string Healing::uncollected_expiry() const {
+  const std::vector<Host*> hosts = world_.all_hosts();
+  const auto is_exact = [](const Host* host) { return host->clock_error() == Duration(0); };
+  if (!std::ranges::all_of(hosts, is_exact)) return {};
+  for (const Host* host : hosts) {
+    for (const auto& [space, view] : host->spaces()) {
+      if (!awaits_collection(host->document(space), host->member_name())) continue;
+      return "expired entries are not removed at " + host->name() + " in " + space;
+    }
+  }
+  return {};
+}
+
 std::string Healing::unsettled() const {
+  if (!agree(world_.all_hosts())) return disagreement(world_.all_hosts());
   const bool all_are_there = are_all_members_there();
+  if (auto wrong = all_are_there ? uncollected_expiry() : ""; !wrong.empty()) return wrong;
   if (auto wrong = all_are_there ? outgrown_clock() : ""; !wrong.empty()) return wrong;
   if (auto wrong = rights_out_of_reach(); !wrong.empty()) return wrong;
   for (const Host* host : world_.all_hosts()) {
@@ -249,7 +261,8 @@ std::string Healing::unsettled() const {
   return {};
 }
 
-void Healing::check_settled(Duration deadline) {
+void Healing::check_settled() {
+  phase_ = Phase::settling;
   world_.members_.take_out_the_gone();
   const std::string why_not = unsettled();
   if (why_not.empty()) {
@@ -259,19 +272,20 @@ void Healing::check_settled(Duration deadline) {
     for (const Host* host : world_.all_hosts()) {
       quiet_within = std::max(quiet_within, host->core_options().transfer_timeout);
     }
-    listen(Phase::idle, world_.all_hosts(), world_.queue_.now() + quiet_within,
-           [this] { check_end(); });
-  } else if (world_.queue_.now() >= std::max(deadline, damage_showed_at_ + converge_within_)) {
+    restart_deadline();
+    listen(Phase::idle, world_.all_hosts(), quiet_within,
+           [this, began = limit_began_] { limit_began_ == began ? check_end() : check_settled(); });
+  } else if (world_.queue_.now() >= limit_began_ + converge_within_) {
     world_.fail(Promise::rest, "the cluster does not become quiescent: " + why_not);
   } else {
     world_.queue_.after(std::max(look_interval_min, converge_within_ / looks_max),
-                        [this, deadline] { check_settled(deadline); });
+                        [this] { check_settled(); });
   }
 }
 
 // Listens for a while: idle nodes may say nothing but the fixed exchange. Whoever still repeats an
 // answer or ends a transfer is given time until the deadline.
-void Healing::listen(Phase phase, const std::vector<Host*>& hosts, Duration deadline,
+void Healing::listen(Phase phase, const std::vector<Host*>& hosts, Duration limit,
                      const std::function<void()>& then) {
   phase_ = phase;
   Duration longest{0};
@@ -281,15 +295,15 @@ void Healing::listen(Phase phase, const std::vector<Host*>& hosts, Duration dead
   const Duration listened = idle_exchanges * longest;
   idle_kinds_.clear();
   idle_bytes_ = idle_messages_ = 0;
-  world_.queue_.after(listened, [this, phase, hosts, deadline, listened, then] {
+  world_.queue_.after(listened, [this, phase, hosts, limit, listened, then] {
     const std::string noise = idle_noise(hosts, listened);
     if (noise.empty()) {
       then();
-    } else if (world_.queue_.now() >= deadline) {
+    } else if (world_.queue_.now() >= limit_began_ + limit) {
       world_.fail(phase == Phase::idle ? Promise::silence : Promise::progress,
                   "converged peers are not idle" + who_is_alone() + ": " + noise);
     } else {
-      listen(phase, hosts, deadline, then);
+      listen(phase, hosts, limit, then);
     }
   });
 }
@@ -339,7 +353,8 @@ void Healing::check_end() {
   phase_ = Phase::done;
 }
 
-// The last word: what the disks hold is what was agreed.
+// The last word: what the disks hold is what was agreed. The state is compared as it was loaded,
+// before the new process writes anything, so the comparison is exact for every space.
 void Healing::restart_from_disk() {
   for (Host* host : world_.all_hosts()) {
     std::map<std::string, std::pair<Clock, StateHash>> before;
@@ -353,7 +368,8 @@ void Healing::restart_from_disk() {
     if (world_.failed()) return;
     if (host->disk_betrayals() != betrayals) continue;  // damage that nobody had met
     for (const auto& [name, state] : before) {
-      if (state_at_start(*host, name) == state) continue;
+      const Host::SpaceView& view = host->space(name);
+      if (std::pair(view.on_disk, view.loaded) == state) continue;
       world_.fail(Promise::durability, host->name() + "'s disk holds a different state of " + name +
                                            " from the converged one");
       return;

@@ -27,9 +27,14 @@ class Healing {
   // Some host's clock did.
   void clock_moved();
   void overhear(NodeIndex from, NodeIndex to, const node::Send& send);
-  // A fault may show long after all have ended, and takes a restart: the time to come to rest
-  // begins anew.
-  void damage_showed(Duration now) { damage_showed_at_ = now; }
+  // Starts the time limit for quiescence again, after one of the two events that give the cluster
+  // work after all faults have ended. Each happens a bounded number of times:
+  // - A flipped bit is found. The restart is a fault, and discards the node's pending stable
+  // clocks,
+  //   so it needs the same time as the end of any other. The store is quarantined or rewritten, so
+  //   it happens once per node.
+  // - A TTL ends, which makes the node vote for the removal: once per entry and process.
+  void restart_deadline();
 
  private:
   enum class Phase {
@@ -45,6 +50,7 @@ class Healing {
   bool draw_core();
   void heal_core();
   void check_core(Duration deadline);
+  Duration collection_time() const;
   std::string core_lags() const;  // why; empty when it does not
   std::string who_is_alone() const;
   void heal_all();
@@ -59,9 +65,11 @@ class Healing {
   std::string outgrown_clock() const;
   std::string rights_out_of_reach() const;
   std::string unsettled() const;  // why the cluster is not at rest yet; empty when it is
-  void check_settled(Duration deadline);
-  // Calls `then` once the hosts, who agree, say nothing but the fixed exchange; until `deadline`.
-  void listen(Phase phase, const std::vector<Host*>& hosts, Duration deadline,
+  std::string uncollected_expiry() const;
+  void check_settled();
+  // Calls `then` once the hosts, who agree, say nothing but the fixed exchange. They have `limit`
+  // from limit_began_.
+  void listen(Phase phase, const std::vector<Host*>& hosts, Duration limit,
               const std::function<void()>& then);
   std::string idle_noise(const std::vector<Host*>& hosts, Duration listened) const;
   void check_end();
@@ -70,7 +78,7 @@ class Healing {
   World& world_;
   Phase phase_ = Phase::storm;
   Duration phase_began_{0};
-  Duration damage_showed_at_{0};
+  Duration limit_began_{0};  // of the time limit for quiescence or silence
   Duration converge_within_{0};
   std::map<std::string, Clock> alive_at_heal_;  // what some node knew then, by space
   // Who is healed first, in which state the others are meanwhile, and what must get through.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "rejoin/node/startup.h"
 #include "runs/counter_names.h"
 #include "scenario/knobs.h"
 
@@ -34,6 +35,7 @@ Host::Host(NodeIndex index, HostOptions options, HostServices& services, Random 
                       [this] { return disk_luck_.at(services_.queue.now()); })) {
   sync_median_ = random_.draw(options_.disk.sync);
   wall_skew_ = options_.wall_skew;
+  options_.core.badge = complete(options_.core.badge.value_or(node::Badge{}));
   boot_ = Duration(static_cast<std::int64_t>(random_.between(0, 1'000'000'000)));
   for (const auto& space : services_.spaces) {
     if (!space.is_at(index_)) continue;
@@ -107,6 +109,8 @@ bool Host::start() {
   const bool uncertain = disk_->uncertain();
   for (auto& space : *stored) {
     const std::string space_name = space.name;
+    spaces_.at(space_name).loaded = space.document.hash();
+    if (has_new_image_) borrowed_.insert(space.replica);
     if (auto status = core_->open_space(std::move(space), local_now()); !status.ok()) {
       services_.observer.broken(Promise::durability, name() + " cannot open its stored space " +
                                                          space_name + ": " +
@@ -114,17 +118,18 @@ bool Host::start() {
       return true;
     }
   }
+  has_new_image_ = false;
+  Status opened;
   for (const auto& space : declared_) {
-    const bool is_carried = !options_.core.carried.empty() && space.name != node::members_space;
-    if (core_->has_space(space.name) || is_carried) continue;
-    node::SpaceOptions space_options;
-    space_options.durable = space.durable;
-    if (auto status = core_->open_space(space.name, space_options, local_now()); !status.ok()) {
-      services_.observer.broken(
-          Promise::invariants,
-          name() + " cannot open a new space " + space.name + ": " + status.error().to_string());
-      return true;
-    }
+    const bool is_carried = !options_.core.carried.empty();
+    if (!opened.ok() || is_carried || space.name == node::members_space) continue;
+    opened = core_->open_space(space.name, {space.durable}, local_now());
+  }
+  if (opened.ok()) opened = node::open_member_list(*core_, true, {}, local_now());
+  if (!opened.ok()) {
+    services_.observer.broken(Promise::invariants,
+                              name() + " cannot open a new space: " + opened.error().to_string());
+    return true;
   }
   trace("start " + name() + (uncertain ? " uncertain" : ""));
   if (Recorder* recorder = services_.trace.recorder()) {
@@ -133,7 +138,7 @@ bool Host::start() {
          uncertain ? "starts; its last writes may not have reached the disk" : "starts");
   }
   for (auto& [space_name, space] : spaces_) find_document(space_name, space);
-  core_->tick(local_now());
+  node::join_cluster(*core_, "sim://" + member_name(), local_now());
   pump();
   return true;
 }
@@ -147,13 +152,6 @@ void Host::find_document(const std::string& name, SpaceView& space) {
 bool Host::has_all_spaces() const {
   return std::ranges::all_of(declared_,
                              [&](const auto& space) { return core_->has_space(space.name); });
-}
-
-bool Host::may_write() const {
-  return std::ranges::none_of(spaces_, [](const auto& entry) {
-    const SpaceView& space = entry.second;
-    return !space.forgotten_after.replica.is_nil() && space.forgotten_after.replica == space.writer;
-  });
 }
 
 void Host::crash(bool keep_disk) {
@@ -182,6 +180,7 @@ void Host::crash(bool keep_disk) {
     space.clock = space.on_disk;
     space.retired.reset();
     space.document = nullptr;
+    space.next_expiry.reset();
   }
   trace(std::string(keep_disk ? "crash " : "disk_loss ") + name());
 }
@@ -190,7 +189,7 @@ void Host::lose_disk() {
   disk_->wipe();
   ++disks_lost_;
   for (auto& [name, space] : spaces_) space.on_disk = Clock();
-  if (options_.core.badge) options_.core.badge->store = random_.fork(life_).next() | 1;
+  forget_badge();
   last_time_on_disk_ = HybridTime();
 }
 
@@ -198,20 +197,7 @@ void Host::become(const std::string& member) {
   lose_disk();
   services_.former_names.insert(std::exchange(options_.core.name, member));
   services_.index_of[member] = index_;
-  services_.network.disconnect(index_);
-}
-
-void Host::copy_disk(const Host& from) {
-  for (auto& [name, space] : spaces_) {
-    const SpaceView& there = from.spaces_.at(name);
-    space.clock = space.on_disk = there.on_disk;
-    space.ever_on_disk.join(there.on_disk);
-    if (there.writer != space.writer) borrowed_.insert(there.writer);
-  }
-  borrowed_.insert(from.borrowed_.begin(), from.borrowed_.end());  // its disk may have them still
-  last_time_ = last_time_on_disk_ = from.last_time_on_disk_;
-  options_.core.badge = from.options_.core.badge;
-  trace("disk_copy " + name() + " of " + from.name());
+  services_.network.unplug(index_);
 }
 
 void Host::pause(bool recorded) {
@@ -283,6 +269,16 @@ void Host::doubt(const std::string& peer) {
   pump();
 }
 
+void Host::set_room(std::size_t bytes) {
+  room_ = bytes;
+  if (up()) core_->set_room(bytes);
+}
+
+bool Host::accepts_key_of(const Host& peer) const {
+  return options_.has_key == peer.options_.has_key &&
+         (options_.keys.empty() || options_.keys.contains(peer.member_name()));
+}
+
 void Host::free_idle_memory() {
   while (up() && !paused_ && core_->pack_idle() > 0) {
   }
@@ -319,32 +315,22 @@ bool Host::answer_requests() {
 // Everything the core wants after an input. The observer hears of changes last, when the core is at
 // rest, and may call back (transact) then.
 void Host::pump() {
-  do {
-    pump_once();
-  } while (may_write() && answer_requests());
-  set_timer();
+  Duration deadline = pump_once();
+  while (answer_requests()) deadline = pump_once();
+  set_timer(deadline);
   look_for_changes();
 }
 
-void Host::pump_once() {
+Duration Host::pump_once() {
+  core_->set_room(room_);
   node::Outputs outputs = core_->take();
-  for (auto& send : outputs.sends) {
-    const auto to = services_.index_of.find(send.to);
-    if (to == services_.index_of.end()) {
-      services_.observer.broken(Promise::invariants,
-                                name() + " sends to " + send.to + ", which is not a known node");
-      return;
-    }
-    services_.observer.sending(*this, to->second, send);
-    if (services_.former_names.contains(send.to)) continue;
-    services_.network.send(index_, to->second, std::move(send.bytes), send.kind);
-  }
-  if (options_.core.badge) options_.core.badge = core_->badge();  // kept beside the store
+  for (auto& send : outputs.sends) services_.observer.send(*this, std::move(send));
+  if (options_.core.badge != core_->badge()) options_.core.badge = core_->badge();
   if (outputs.batch) {
     if (writing_) {
       services_.observer.broken(Promise::invariants,
                                 name() + " produced a batch while another was being written");
-      return;
+      return outputs.deadline;
     }
     begin_writing(std::move(outputs.batch));
   }
@@ -360,6 +346,7 @@ void Host::pump_once() {
       space->second.is_noticed = true;
     }
   }
+  return outputs.deadline;
 }
 
 void Host::begin_writing(std::shared_ptr<const node::PersistBatch> batch) {
@@ -439,7 +426,8 @@ void Host::note_durable(const Writing& writing) {
 void Host::look_for_changes() {
   for (auto& [space_name, space] : spaces_) {
     const bool is_noticed = std::exchange(space.is_noticed, false) || !space.retired;
-    if (options_.trusts_notices && !is_noticed) continue;
+    // The clock of the member list has an entry per member, and is too long to compare each time.
+    if (!is_noticed && (options_.trusts_notices || space_name == node::members_space)) continue;
     find_document(space_name, space);
     if (space.document == nullptr) continue;
     const Document& document = *space.document;
@@ -449,15 +437,10 @@ void Host::look_for_changes() {
         services_.observer.writes_as(*this, space_name, space.writer);
       }
     }
-    const Dot& forgotten = space.forgotten_after;
-    if (forgotten.replica == space.writer && !forgotten.replica.is_nil() &&
-        document.clock_with_retired().get(forgotten.replica) > forgotten.sequence) {
-      services_.observer.broken(Promise::durability,
-                                name() + " keeps writing as " + forgotten.replica.short_name() +
-                                    " in " + space_name +
-                                    ", although it knows that its disk lost its own writes after " +
-                                    std::to_string(forgotten.sequence));
-      return;
+    if (is_noticed) {
+      const auto deadline = std::exchange(space.next_expiry, next_expiry(document));
+      const WallTime wall{std::chrono::milliseconds(local_now().wall_millis)};
+      if (deadline && *deadline <= wall) services_.observer.expired(*this);
     }
     if (document.retired_hash() == space.retired && document.clock() == space.named) continue;
     space.named = document.clock();
@@ -495,8 +478,7 @@ void Host::check_write(const std::string& space, const Event& event) {
   if (declared != declared_.end() && declared->durable) last_time_ = time;
 }
 
-void Host::set_timer() {
-  const Duration deadline = core_->next_deadline();
+void Host::set_timer(Duration deadline) {
   if (deadline == Duration::max()) return;
   const Duration now = services_.queue.now();
   const Duration when = std::max(virtual_time_of(deadline), now + Duration(1));

@@ -17,6 +17,7 @@
 #include "network/luck.h"
 #include "network/network.h"
 #include "network/priority_schedule.h"
+#include "rejoin/crdt/expiry.h"
 #include "rejoin/node/core.h"
 #include "rejoin/node/rights.h"
 #include "rejoin/simulation/random.h"
@@ -36,7 +37,9 @@ class HostObserver {
   virtual void clock_moved(Host& host, const std::string& space) = 0;
   // The process writes under this id in this space from now on.
   virtual void writes_as(Host& host, const std::string& space, const ReplicaId& replica) = 0;
-  virtual void sending(Host& from, NodeIndex to, const node::Send& send) = 0;
+  virtual void send(Host& from, node::Send send) = 0;
+  // The TTL of an entry has ended on this host.
+  virtual void expired(Host& host) = 0;
   virtual void answered(Host& host, const node::RightsAnswers::Answer& answer) = 0;
   virtual void notice(Host& host, const node::Notice& notice) = 0;
   // The store turned out to be damaged while the process uses it: whoever runs it restarts it.
@@ -59,6 +62,9 @@ struct HostServices {
 
 struct HostOptions {
   node::CoreOptions core;  // with `carried` the node opens no space by itself
+  bool listens = true;     // otherwise peers reach it only over the connections that it opens
+  bool has_key = true;
+  std::set<std::string> keys = {};  // the nodes whose keys it accepts; empty: all
   DiskOptions disk;
   Duration wall_skew{0};
   std::int64_t drift_ppm = 0;
@@ -80,11 +86,19 @@ class Host {
     Clock on_disk;       // what a restart would show now, if the disk does not lie
     Clock ever_on_disk;  // the same, over all disks that this host ever had
     ReplicaId writer;
-    // After this write under this id the disk had acknowledged others that it lost, and the store
-    // cannot tell: who went on under the id would use dots twice. Nil when there is none.
-    Dot forgotten_after;
+    StateHash loaded;  // of the state that the process found on its disk
+    std::optional<WallTime> next_expiry;
     const Document* document = nullptr;  // of the process that runs; null: not open
     bool is_noticed = false;             // since it was last looked at
+  };
+
+  // A copy of a disk, with what the run knows about its contents.
+  struct Image {
+    std::shared_ptr<const Disk> disk;
+    std::map<std::string, Clock> on_disk;
+    node::Badge badge;
+    HybridTime last_time;
+    std::uint64_t latest_wall_millis;
   };
 
   Host(NodeIndex index, HostOptions options, HostServices& services, Random random);
@@ -126,8 +140,20 @@ class Host {
   void crash(bool keep_disk);
   // Of one that is down: another member, with an empty disk, starts here next.
   void become(const std::string& member);
-  // Of a process that is gone with its store: has a copy of the other one's from now on.
-  void copy_disk(const Host& from);
+  // The disk must be copyable.
+  Image image() const;
+  // These require that the process is down.
+  void install(const Image& image);
+  void forget_badge();
+  // Uses the other host's configuration, and therefore its name, until restore_config().
+  void copy_config(const Host& from);
+  void restore_config();
+  bool has_copied_config() const { return own_options_.has_value(); }
+  bool listens() const { return options_.listens; }
+  bool accepts_key_of(const Host& peer) const;
+  // How much memory is available for the data that peers send.
+  void set_room(std::size_t bytes);
+  bool is_writing() const { return unacknowledged_.has_value(); }
   // `recorded`: as a fault of its own.
   void pause(bool recorded = true);
   void resume();
@@ -144,9 +170,6 @@ class Host {
   std::uint64_t disks_lost() const { return disks_lost_; }
   // How often the disk gave back less than it had acknowledged, because it lied or was damaged.
   std::uint64_t disk_betrayals() const { return disk_betrayals_; }
-  // False while the node goes on under a replica id of which its disk lost acknowledged writes. It
-  // will learn from its peers that it must not; clients keep away until then.
-  bool may_write() const;
 
   // What the runtime does when a connection is lost, and from time to time.
   void doubt(const std::string& peer);
@@ -179,8 +202,10 @@ class Host {
   };
 
   void lose_disk();
+  node::Badge complete(const node::Badge& badge);
+  void take_config(HostOptions options);
   void pump();
-  void pump_once();
+  Duration pump_once();  // returns the next deadline
   bool answer_requests();
   void begin_writing(std::shared_ptr<const node::PersistBatch> batch);
   void finish_writing();
@@ -191,13 +216,14 @@ class Host {
   void find_document(const std::string& name, SpaceView& space);
   void look_for_changes();
   void check_write(const std::string& space, const Event& event);
-  void set_timer();
+  void set_timer(Duration deadline);
   Duration virtual_time_of(Duration monotonic) const;
   void trace(const std::string& text);
   void mark(Recording::MarkKind kind, const std::string& text);
 
   NodeIndex index_;
   HostOptions options_;
+  std::optional<HostOptions> own_options_;  // while it uses another host's
   const std::string name_ = options_.core.name;
   HostServices& services_;
   Random random_;
@@ -212,6 +238,8 @@ class Host {
   std::vector<Workload::Space> declared_;  // for this node
   std::map<std::string, SpaceView> spaces_;
   std::set<ReplicaId> borrowed_;  // ids of another host that came with a copy of its disk
+  bool has_new_image_ = false;    // that has not been loaded yet
+  std::size_t room_ = SIZE_MAX;
   std::optional<Writing> writing_;
   std::optional<Writing> unacknowledged_;  // the last batch, until it is durable
   Duration timer_at_ = Duration::max();

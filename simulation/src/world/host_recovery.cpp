@@ -68,10 +68,9 @@ bool Host::judge(Result<std::vector<node::StoredSpace>>& stored, bool lied) {
     view.on_disk = found;
     // Where the id is lost, too, it cannot know any more what it wrote under that.
     forgets_itself |= kept == by_name.end() || !kept->second->replica.is_kin_of(view.writer);
-    if (kept == by_name.end()) continue;
-    const ReplicaId& writer = kept->second->replica;
-    const Sequence last = found.get(writer);
-    if (view.ever_on_disk.get(writer) > last) view.forgotten_after = {writer, last};
+    // A node that has lost its own claim on its escrow rights takes it for a clone's.
+    forgets_itself |= space.name == node::members_space &&
+                      view.ever_on_disk.get(view.writer) > found.get(view.writer);
   }
   if (forgets_itself) ++disks_lost_;
   betrayed(doubted ? "acknowledged writes lost in doubt" : "acknowledged writes lost unnoticed");

@@ -53,7 +53,6 @@ void Healing::heal_core() {
   world_.moment("a core goes on alone" + who_is_alone());
   for (const Host* host : core_) {
     for (const auto& space : world_.services_->spaces) {
-      // Who does not know yet that its disk lied may not write, and hears it from others.
       if (world_.failed() || !world_.reachable(host->index()) || !world_.is_of_workload(space.name))
         continue;
       if (const auto dot = world_.workload_->write_at(host->index(), space.name)) {
@@ -98,20 +97,33 @@ std::string Healing::core_lags() const {
   return agree(core_) ? "" : disagreement(core_);
 }
 
+// A slow node relays stability rounds to the partitioned ones, so the core collects garbage before
+// it is silent. Without a slow node no round completes, and a waiting round sends nothing.
+//
+// Collection has two stages: the removals and unused ids become stable, and then the clock without
+// those ids does. Let F be forget_after, and P the pause between rounds, which is the larger of F /
+// 4 and four exchange intervals (census.cpp). Each stage waits at most P for the round that finds
+// the clock, F + F / 64 until it is due for confirmation (stable_clock.cpp), and P for the round
+// that confirms it. The messages of the rounds count towards converge_within.
+Duration Healing::collection_time() const {
+  Duration longest{0};
+  if (std::ranges::none_of(absent_, [](const auto& one) { return one.second == Absence::slow; })) {
+    return longest;
+  }
+  for (const Host* host : world_.all_hosts()) {
+    const Duration grace = host->core_options().forget_after;
+    const Duration pause = std::max(grace / 4, 4 * host->core_options().exchange_interval);
+    longest = std::max(longest, 2 * (grace + grace / 64 + 2 * pause));
+  }
+  return longest;
+}
+
 void Healing::check_core(Duration deadline) {
   const std::string lag = core_lags();
   if (lag.empty()) {
     world_.moment("the core agrees");
-    // Through a slow node a census reaches those who are cut off. Garbage is then collected before
-    // the core is silent: what was removed, then what retired ids left, each in up to one and a
-    // half times `forget_after`.
-    Duration collecting{0};
-    if (std::ranges::any_of(absent_, [](const auto& one) { return one.second == Absence::slow; })) {
-      for (const Host* host : world_.all_hosts()) {
-        collecting = std::max(collecting, 3 * host->core_options().forget_after);
-      }
-    }
-    listen(Phase::core_idle, core_, world_.queue_.now() + converge_within_ + collecting, [this] {
+    restart_deadline();
+    listen(Phase::core_idle, core_, converge_within_ + collection_time(), [this] {
       world_.count("cores that went on alone", 1);
       world_.faults_->end_absences();
       if (!world_.failed()) heal_all();

@@ -22,7 +22,7 @@ void for_each_bounded_counter(const MapView& map,
 // nobody. What was held on a disk that is lost, or by a node that left, went with it: nobody knows
 // how much of it was used. Nor does anybody of two nodes that ran on copies of one disk.
 std::string Healing::rights_out_of_reach() const {
-  if (world_.all_hosts()[0]->core_options().badge) return {};  // disks are copied
+  if (world_.clones_.any_copied()) return {};
   std::string found;
   for (const auto& space : world_.services_->spaces) {
     if (!space.durable) continue;
@@ -32,7 +32,13 @@ std::string Healing::rights_out_of_reach() const {
         if (writer == world_.writers_.end() || world_.members_.has_left(writer->second.host))
           continue;
         const Host& host = *world_.hosts_[writer->second.host];
-        if (writer->second.disks_lost != host.disks_lost()) continue;
+        // A node that has lost its claim continues the lineage until a peer shows it that claim.
+        const bool is_lineage_lost = std::ranges::any_of(world_.writers_, [&](const auto& other) {
+          return other.second.host == host.index() &&
+                 other.second.disks_lost != host.disks_lost() &&
+                 other.first.is_kin_of(holder.replica);
+        });
+        if (is_lineage_lost) continue;
         if (host.document(space.name).owns(holder.replica)) continue;
         found = std::to_string(holder.rights) + " rights at " + counter.path().to_string() +
                 " in " + space.name + " belong to " + holder.replica.short_name() +

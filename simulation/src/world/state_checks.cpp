@@ -117,8 +117,10 @@ void StateChecks::check_peers_claims(Host& host) {
   for (const auto& space : world_.services_->spaces) {
     if (!space.durable || !host.core().has_space(space.name)) continue;
     for (const auto& peer : host.core().status(space.name, host.local_now()).peers) {
-      const Host& there = *world_.hosts_[world_.services_->index_of.at(peer.name)];
-      if (there.space(space.name).ever_on_disk.includes(peer.durable)) continue;
+      const auto had_it = [&](const Host& there) {
+        return there.space(space.name).ever_on_disk.includes(peer.durable);
+      };
+      if (world_.clones_.any_named(peer.name, had_it)) continue;
       world_.fail(Promise::receipt, host.name() + " believes that " + peer.name + " has more of " +
                                         space.name + " durable than its disk ever had");
       return;

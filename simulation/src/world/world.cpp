@@ -12,8 +12,6 @@ namespace rejoin::simulation {
 
 namespace {
 
-// A process tells another once a second of its own clock that it refuses its messages.
-constexpr Duration refusal_pause_min = std::chrono::milliseconds(500);
 constexpr std::uint64_t steps_a_progress = 8'192;
 
 }  // namespace
@@ -97,33 +95,18 @@ void World::fail(const std::string& check, const std::string& what) {
   result_.check = check;
 }
 
-bool World::deliver(NodeIndex from, NodeIndex to, std::string bytes) {
-  Host& receiver = *hosts_[to];
-  if (hosts_[from]->other_version() == receiver.other_version()) {
-    return receiver.receive(hosts_[from]->member_name(), std::move(bytes));
-  }
-  versions_differed_ = true;
-  // Each sees a version that is not its own.
-  const auto message = transport::decode(bytes);
-  if (message.ok()) bytes = transport::encode(*message, transport::protocol_version + 1);
-  const auto refused = [&] {
-    return receiver.up() ? receiver.core().counters().messages_rejected : 0;
-  };
-  const std::uint64_t before = refused();
-  const bool received = receiver.receive(hosts_[from]->member_name(), std::move(bytes));
-  if (received && message.ok() && !receiver.paused() && refused() == before) {
-    fail(Promise::good_faith, receiver.name() + " accepted a message from " + node_name(from) +
-                                  ", which uses another protocol version");
-  }
-  return received;
-}
-
 Result<node::Committed> World::transact(NodeIndex node, const std::string& space,
                                         const std::string& author,
                                         const std::function<Status(Transaction&)>& write) {
   auto committed = hosts_[node]->transact(space, author, write);
   if (committed.ok() && committed->event != nullptr) {
     note_commit(*hosts_[node], space, *committed->event);
+  }
+  if (!committed.ok() && committed.error().code == ErrorCode::busy) {
+    count("commits refused as busy", 1);
+    if (!hosts_[node]->is_writing()) {
+      fail(Promise::accepted_writes, node_name(node) + " is busy, although its disk is idle");
+    }
   }
   return committed;
 }
@@ -175,22 +158,15 @@ void World::answered(Host& host, const node::RightsAnswers::Answer& answer) {
 
 void World::sending(Host& from, NodeIndex to, const node::Send& send) {
   healing_.overhear(from.index(), to, send);
-  if (std::string_view(send.kind) == "reject") check_refusal(from.index(), to);
   auto known = std::find_if(sent_kinds_.begin(), sent_kinds_.end(),
                             [&](const auto& sent) { return sent.first == send.kind; });
   if (known == sent_kinds_.end()) known = sent_kinds_.insert(known, {send.kind, 0});
   ++known->second;
 }
 
-// Otherwise two nodes that refuse each other's refusals would never stop.
-void World::check_refusal(NodeIndex from, NodeIndex to) {
-  const auto [last, first] = refused_at_.try_emplace({from, to}, now());
-  if (!first && now() - last->second < refusal_pause_min) {
-    fail(Promise::good_faith, node_name(from) + " notified " + node_name(to) + " twice within " +
-                                  std::to_string((now() - last->second).count() / 1'000) +
-                                  " ms that it rejects its messages");
-  }
-  last->second = now();
+void World::expired(Host&) {
+  count("entries expired", 1);
+  healing_.restart_deadline();
 }
 
 // With a copy of a disk its ids may go over to another node, but two never write under one.
@@ -199,7 +175,7 @@ void World::writes_as(Host& host, const std::string& space, const ReplicaId& rep
       writers_.try_emplace(replica, Writer{host.index(), space, host.disks_lost()});
   const Host& former = *hosts_[found->second.host];
   const bool is_free = !former.up() || former.document(space).self() != replica;
-  if (has_disk_copies() && is_free) found->second.host = host.index();
+  if (clones_.any_copied() && is_free) found->second.host = host.index();
   if (!is_new && (found->second.host != host.index() || found->second.space != space)) {
     fail(Promise::invariants, host.name() + " took the replica ID " + replica.short_name() +
                                   " in " + space + ", which is in use elsewhere");
@@ -215,8 +191,8 @@ void World::crash(NodeIndex node, bool keep_disk) {
   const std::uint64_t betrayals = host.disk_betrayals();
   host.crash(keep_disk);
   note_losses(host);
-  if (scenario_.deployment) network_->disconnect(node);
-  std::erase_if(refused_at_, [&](const auto& refusal) { return refusal.first.first == node; });
+  network_->crash(node);
+  connections_.process_ended(node);
   workload_->crashed(node);
   if (keep_disk) {
     check_disk(host, betrayals);
@@ -236,26 +212,12 @@ void World::crash(NodeIndex node, bool keep_disk) {
   }
 }
 
-bool World::copy_disk(NodeIndex node, NodeIndex from) {
-  Host& host = *hosts_[node];
-  Host& original = *hosts_[from];
-  if (!original.up() || !original.disk().is_copyable() || !host.disk().is_copyable()) return false;
-  const auto is_at_one = [&](const auto& space) { return space.is_at(node) != space.is_at(from); };
-  if (std::ranges::any_of(services_->spaces, is_at_one)) return false;
-  crash(node, false);
-  host.disk().copy(original.disk());
-  host.copy_disk(original);
-  return true;
-}
-
 void World::restart(NodeIndex node) {
   if (members_.has_left(node)) return;
   Host& host = *hosts_[node];
   const std::uint64_t betrayals = host.disk_betrayals();
-  if (meter_) {
-    network_->disconnect(node);  // connections take their time
-    meter_->cuts().look_soon();
-  }
+  network_->disconnect(node);  // the new process needs new connections
+  if (meter_) meter_->cuts().look_soon();
   const bool started = host.start();
   if (failed()) return;
   check_disk(host, betrayals);
@@ -278,7 +240,7 @@ void World::check_disk(Host& host, std::uint64_t betrayals_before) {
 // What an operator does who sees that the node cannot write any more.
 void World::store_damaged(Host& host) {
   count("damage found while writing", 1);
-  healing_.damage_showed(now());
+  healing_.restart_deadline();
   queue_.after(Duration(0), [this, node = host.index()] {
     if (!hosts_[node]->up()) return;
     crash(node, true);
@@ -329,7 +291,7 @@ void World::notice(Host& host, const node::Notice& notice) {
         fail(Promise::good_faith, describe("received a malformed message"));
       break;
     case Kind::rejected:
-      if (!network_->corrupts() && !versions_differed_) {
+      if (!network_->corrupts() && !connections_.may_reject()) {
         fail(Promise::good_faith, describe("was rejected"));
       }
       break;
@@ -361,6 +323,8 @@ void World::notice(Host& host, const node::Notice& notice) {
       fail(Promise::good_faith, describe("reports digests that never match"));
       break;
     case Kind::name_doubled:
+      count("duplicate names reported", 1);
+      if (clones_.was_shared(notice.peer)) break;
       fail(Promise::good_faith, describe("mistakes one peer for two processes with the same name"));
       break;
     case Kind::space_opened:
@@ -389,12 +353,16 @@ std::vector<std::string> World::durable_at(NodeIndex node, const std::string& sp
   Host& host = *hosts_[node];
   auto peers = host.core().durable_at(space, dot);
   for (const auto& peer : peers) {
-    const Host& there = *hosts_[services_->index_of.at(peer)];
-    if (is_durable(space) && !there.space(space).ever_on_disk.includes(dot)) {
+    const auto had_it = [&](const Host& there) {
+      return there.space(space).ever_on_disk.includes(dot);
+    };
+    if (is_durable(space) && !clones_.any_named(peer, had_it)) {
       fail(Promise::receipt, host.name() + " reported that " + dot.to_string() + " in " + space +
                                  " is durable at " + peer + ", whose disk never had it");
     }
   }
+  // Workloads identify hosts by name.
+  std::erase_if(peers, [&](const std::string& peer) { return clones_.was_shared(peer); });
   return peers;
 }
 

@@ -11,7 +11,9 @@
 #include "network/network.h"
 #include "network/priority_schedule.h"
 #include "rejoin/simulation/run.h"
+#include "world/clones.h"
 #include "world/commits.h"
+#include "world/connections.h"
 #include "world/event_queue.h"
 #include "world/faults.h"
 #include "world/healing.h"
@@ -45,9 +47,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   NodeIndex node_index(const std::string& name) const override {
     return services_->index_of.at(name);
   }
-  bool reachable(NodeIndex node) const override {
-    return up(node) && !hosts_[node]->paused() && hosts_[node]->may_write();
-  }
+  bool reachable(NodeIndex node) const override { return up(node) && !hosts_[node]->paused(); }
   bool up(NodeIndex node) const override {
     return hosts_[node]->up() && hosts_[node]->has_all_spaces();
   }
@@ -86,6 +86,8 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   }
 
  private:
+  friend class Clones;
+  friend class Connections;
   friend class Healing;
   friend class MemberChanges;
   friend class StateChecks;
@@ -98,7 +100,10 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
 
   // ---- HostObserver ----
   void clock_moved(Host& host, const std::string& space) override;
-  void sending(Host& from, NodeIndex to, const node::Send& send) override;
+  void send(Host& from, node::Send message) override {
+    connections_.send(from, std::move(message));
+  }
+  void expired(Host& host) override;
   void answered(Host& host, const node::RightsAnswers::Answer& answer) override;
   void writes_as(Host& host, const std::string& space, const ReplicaId& replica) override;
   void notice(Host& host, const node::Notice& notice) override;
@@ -106,7 +111,8 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   void broken(Promise promise, const std::string& what) override { fail(promise, what); }
   // ---- FaultTargets ----
   void crash(NodeIndex node, bool keep_disk) override;
-  bool copy_disk(NodeIndex node, NodeIndex from) override;
+  Clones& clones() override { return clones_; }
+  Connections& connections() override { return connections_; }
   void restart(NodeIndex node) override;
   void began(std::uint64_t id, const PlannedFault& fault) override {
     if (meter_) meter_->cuts().began(id, fault);
@@ -115,12 +121,13 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
     if (meter_) meter_->cuts().ended(id);
   }
 
-  bool has_disk_copies() const;
+  void sending(Host& from, NodeIndex to, const node::Send& send);
   bool is_durable(const std::string& space) const;
   static bool is_of_workload(const std::string& space) { return space != node::members_space; }
   // Tells the workload when the disk gave back less than it had acknowledged before.
   void check_disk(Host& host, std::uint64_t betrayals_before);
   // ---- world_setup.cpp ----
+  node::NodeOptions config_of(NodeIndex node, const std::vector<NodeIndex>& peers) const;
   void make_hosts();
   void deploy();
   void free_idle_memory();
@@ -128,10 +135,8 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   void note_commit(const Host& host, const std::string& space, const Event& event);
   void note_losses(const Host& host);
   void moment(const std::string& text);
-  bool deliver(NodeIndex from, NodeIndex to, std::string bytes);
   void step();
   std::vector<Host*> all_hosts() const;  // but those that left
-  void check_refusal(NodeIndex from, NodeIndex to);
   void finish();
 
   const Scenario& scenario_;
@@ -152,14 +157,13 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   std::unique_ptr<Faults> faults_;
   std::map<ReplicaId, Writer> writers_;
   std::vector<std::pair<const char*, std::uint64_t>> sent_kinds_;  // few, and found by address
-  bool versions_differed_ = false;  // of two nodes that talked with each other, at any time
-  // When a process last told another that it refuses its messages.
-  std::map<std::pair<NodeIndex, NodeIndex>, Duration> refused_at_;
   std::optional<StepLimit> step_limit_;
   Commits commits_;
   std::unique_ptr<Meter> meter_;  // of a deployment
   Measurements measured_;
   RunResult result_;
+  Connections connections_{*this, scenario_.nodes.size()};
+  Clones clones_{*this};
   MemberChanges members_{*this};
   StateChecks checks_{*this};
   Healing healing_{*this};

@@ -3,6 +3,9 @@
 #include <limits>
 
 #include "network/topology.h"
+#include "rejoin/node/node.h"
+#include "rejoin/node/startup.h"
+#include "rejoin/transport/zmq_transport.h"
 #include "scenario/knobs.h"
 #include "workload/agents_workload.h"
 #include "world/streams.h"
@@ -38,21 +41,16 @@ World::World(const Scenario& scenario, const RunOptions& options)
       trace_(options.trace, options.hash_trace, recorder_.get()) {
   result_.seed = options.seed;
   workload_ = workload_of(scenario, options);
-  network_ = std::make_unique<Network>(scenario.network, scenario.nodes, random_.fork(for_network),
-                                       queue_, schedule_, trace_,
-                                       [this](NodeIndex from, NodeIndex to, std::string bytes) {
-                                         return deliver(from, to, std::move(bytes));
-                                       });
+  network_ = std::make_unique<Network>(scenario, random_, queue_, schedule_, trace_, connections_);
   services_ = std::make_unique<HostServices>(
       HostServices{queue_, schedule_, *network_, trace_, *this, workload_->spaces(), {}});
-  if (members_.are_found_out()) {
-    services_->spaces.push_back({.name = node::members_space, .durable = true});
-  }
+  services_->spaces.push_back({.name = node::members_space, .durable = true});
   for (NodeIndex i = 0; i < scenario.nodes.size(); ++i) services_->index_of[scenario.nodes[i]] = i;
   make_hosts();
   faults_ = std::make_unique<Faults>(scenario, random_.fork(for_faults), queue_, *network_,
                                      schedule_, trace_, hosts_, *this);
   if (scenario.deployment) deploy();
+  free_idle_memory();
   for (const auto& space : services_->spaces) {
     if (space.nodes.empty() || scenario.deployment) continue;
     fail(Promise::workload, "only some nodes host " + space.name + ": set deployment = true");
@@ -61,10 +59,36 @@ World::World(const Scenario& scenario, const RunOptions& options)
 
 World::~World() = default;
 
-bool World::has_disk_copies() const {
-  const auto is_copy = [](const auto& fault) { return fault.kind == FaultKind::disk_copy; };
-  return std::ranges::any_of(scenario_.planned, is_copy) ||
-         std::ranges::any_of(scenario_.random, is_copy);
+// The node.toml that an operator would write for this node, unless the scenario names one.
+node::NodeOptions World::config_of(NodeIndex node, const std::vector<NodeIndex>& peers) const {
+  const std::string& name = scenario_.nodes[node];
+  node::NodeOptions config;
+  if (!scenario_.configs.empty()) {
+    config = *scenario_.configs.at(name).content;
+    config.peers.clear();
+    config.carried.clear();  // the workload determines the spaces
+  } else if (scenario_.topology == Topology::overlay) {
+    config.overlay.emplace().leaf = members_.is_leaf(node);
+    if (config.overlay->leaf) config.listen.clear();
+    const auto region = scenario_.network.region.find(name);
+    if (region != scenario_.network.region.end()) config.overlay->region = region->second;
+  } else if (!members_.are_found_out() && scenario_.nodes.size() <= members_named_max) {
+    config.members = scenario_.nodes;
+  }
+  config.name = name;
+  std::erase_if(config.members, [&](const std::string& member) {
+    return std::ranges::count(scenario_.evicted, member) > 0;
+  });
+  for (const NodeIndex peer : peers) {
+    if (members_.is_dialled_at_first(peer)) config.peers[scenario_.nodes[peer]] = "";
+  }
+  if (std::ranges::count(scenario_.carriers, name) > 0) {
+    for (const auto& space : services_->spaces) {
+      if (!space.is_at(node)) continue;
+      config.carried.push_back({.pattern = space.name, .durable = space.durable});
+    }
+  }
+  return config;
 }
 
 void World::make_hosts() {
@@ -72,24 +96,23 @@ void World::make_hosts() {
   const std::vector<Place> places = places_of(scenario_);
   std::uint64_t links = 0;
   Duration exchange_interval = Duration::max();
+  // A run starts with a new cluster, or with one that has long been settled. A partition at the
+  // start of a long run would split a new one permanently, as it would in production.
+  Random identity = random_.fork(for_badges);
+  const bool is_long = scenario_.duration >= node::CoreOptions().settle_after;
+  const bool is_settled = !scenario_.deployment && (identity.coin() || is_long);
+  const node::Badge founder{.cluster = is_settled ? identity.next() | 1 : 0, .settled = is_settled};
   for (NodeIndex i = 0; i < scenario_.nodes.size(); ++i) {
     const std::uint64_t label = label_of(scenario_.nodes[i]);
     Random options_random = random_.fork(for_options).fork(label);
+    const node::NodeOptions config = config_of(i, neighbours[i]);
     HostOptions options;
-    options.core.name = scenario_.nodes[i];
-    if (scenario_.topology == Topology::overlay) {
-      options.core.overlay = node::OverlayOptions{};
-      const auto region = scenario_.network.region.find(scenario_.nodes[i]);
-      if (region != scenario_.network.region.end()) options.core.overlay->region = region->second;
-      options.core.overlay->leaf = members_.is_leaf(i);
-    } else if (!members_.are_found_out() && scenario_.nodes.size() <= members_named_max) {
-      options.core.members = scenario_.nodes;
-    }
-    std::erase_if(options.core.members, [&](const std::string& name) {
-      return std::ranges::find(scenario_.evicted, name) != scenario_.evicted.end();
-    });
-    for (const NodeIndex j : neighbours[i]) {
-      if (members_.is_dialled_at_first(j)) options.core.peers.push_back(scenario_.nodes[j]);
+    options.core = node::core_options(config);
+    if (!members_.joins_later(i)) options.core.badge = founder;
+    options.listens = !config.listen.empty();
+    options.has_key = scenario_.configs.empty() || !config.key_file.empty();
+    if (!config.keys.contains(transport::any_node)) {
+      for (const auto& [name, key] : config.keys) options.keys.insert(name);
     }
     draw_core_options(scenario_, options_random, options.core);
     options.core.metered |= places[i].declared != nullptr && places[i].declared->metered;
@@ -97,16 +120,6 @@ void World::make_hosts() {
              : has_stated_links(scenario_) ? 2 * neighbours[i].size()
                                            : neighbours[i].size();
     exchange_interval = std::min(exchange_interval, options.core.exchange_interval);
-    if (has_disk_copies() || scenario_.deployment) {
-      Random badges = random_.fork(for_badges).fork(label);
-      options.core.badge = node::Badge{badges.next() | 1, badges.next() | 1, false};
-    }
-    if (std::ranges::find(scenario_.carriers, scenario_.nodes[i]) != scenario_.carriers.end()) {
-      for (const auto& space : services_->spaces) {
-        if (!space.is_at(i)) continue;
-        options.core.carried.push_back({.pattern = space.name, .durable = space.durable});
-      }
-    }
     options.disk = scenario_.disk;
     options.trusts_notices = scenario_.deployment.has_value();
     options.wall_skew = options_random.draw(scenario_.clocks.skew);
@@ -120,21 +133,19 @@ void World::make_hosts() {
 }
 
 void World::deploy() {
-  network_->make_real({Radios(scenario_, random_.fork(for_radios)), Traffic(scenario_),
-                       [this](NodeIndex node) { return hosts_[node]->up(); },
-                       [this](NodeIndex node, NodeIndex peer) {
-                         hosts_[node]->doubt(hosts_[peer]->member_name());
-                       }});
   Scenario ways = scenario_;
   if (ways.topology == Topology::overlay) ways.topology = Topology::mesh;
   meter_ = std::make_unique<Meter>(scenario_, hosts_, *services_, commits_,
                                    neighbours_of(ways, random_.fork(for_topology)));
-  free_idle_memory();
 }
 
 void World::free_idle_memory() {
   for (const auto& host : hosts_) host->free_idle_memory();
-  queue_.after(std::chrono::minutes(1), [this] { free_idle_memory(); });
+  // Real nodes do it every second, which would dominate a long run.
+  constexpr int times_max = 1'440;
+  const Duration pause =
+      std::max<Duration>(std::chrono::seconds(1), scenario_.duration / times_max);
+  queue_.after(pause, [this] { free_idle_memory(); });
 }
 
 }  // namespace rejoin::simulation

@@ -16,6 +16,10 @@ std::vector<Written> writes_so_far(Transaction& transaction);
 // CounterRef::set() adds the difference, as that release did: concurrent ones then add up.
 void write_as_first_release(Transaction& transaction);
 
+// False if the document has had no bounded counter or budget since it was created or loaded, so
+// that Document::inherit() would change nothing. O(1).
+bool may_hold_rights(const Document& document);
+
 // Estimates, in bytes. O(cells / 64).
 struct LatentMemory {
   std::size_t packed = 0;  // that the document grows by when all its cells are looked at

@@ -71,7 +71,8 @@ struct OverlayOptions {
   bool leaf = false;
   std::size_t neighbours =
       5;  // that are sought; up to three times as many are taken, leaves beside
-  std::size_t leaves_max = 32;  // that are taken as neighbours
+  // The most leaves that are accepted as neighbours. By default there is no limit.
+  std::size_t leaves_max = SIZE_MAX;
   // A neighbour that was not heard for CoreOptions::peer_timeout is suspected. If it has not denied
   // that by then it is dead.
   std::chrono::microseconds refute_within = defaults::refute_within;
@@ -164,11 +165,10 @@ struct CoreOptions {
   std::size_t gated_bytes_max = 4u << 20;           // messages that wait for the disk
   std::size_t digests_per_message = 512;
   std::size_t strangers_max = 64;  // nodes that talk to us and are no peers of ours
-  // Storage may have forgotten writes without anybody noticing: a disk that lies about its cache, a
-  // directory restored from a copy. A space that was loaded therefore writes under its old replica
-  // id only when every other member has confirmed to hold nothing newer of it; a commit before that
-  // takes a new id. Off: the old id is used at once, which saves an entry in every clock for each
-  // such restart, and makes such a loss a divergence.
+  // A store may be a clone, a restored snapshot, or on a disk that lost acknowledged writes. Each
+  // process therefore writes under new replica ids, and uses the escrow rights of the store's
+  // earlier ids only after the other members have confirmed it. Off: the stored ids are used at
+  // once, which saves a clock entry per restart, but then such a store loses writes and diverges.
   bool confirm_replica_ids = true;
   std::uint64_t random_seed[2] = {0, 0};  // for replica ids and the incarnation
   // Long messages cross in pieces where the peer takes them as well, and what is short overtakes
@@ -201,6 +201,8 @@ struct Send {
   std::string to;
   std::string bytes;
   const char* kind;  // kind_name of the body, for counters and traces
+  // Which of the processes named `to` it is for (rejoin/transport/routes.h); 0: any.
+  std::uint64_t process = 0;
 };
 
 // Something the application or the operator should hear.
@@ -360,10 +362,9 @@ class Core {
   const Document& document(const std::string& space) const;  // asserts that it is open
   // Whether what is read there now is all that a causal token stands for, or more.
   bool shows(const std::string& space, const Clock& token) const;
-  // Whether the next commit can use what belongs to this node there: its rights in bounded
-  // counters, say. False as long as it would take a new replica id and leave them behind until
-  // members have confirmed the old one (CoreOptions::confirm_replica_ids). A `progress` notice
-  // tells the end of that.
+  // False from a restart until the first commit, while the node's escrow rights in the space await
+  // confirmation by other members (CoreOptions::confirm_replica_ids). A `progress` notice follows
+  // the confirmation.
   bool keeps_replica_id(const std::string& space) const;
 
   // ---- Inputs ----
@@ -443,6 +444,8 @@ class Core {
   // right for less than an hour.
   std::vector<ClockFlaw> wrong_clocks(Now now) const;
   std::vector<std::string> repaired_clocks(Now now) const;
+  // Describes the duplicate node names and the leaf limit that currently affect this node.
+  std::vector<std::string> peer_problems(Now now) const;
   // Peers whose last hello was that of the first release.
   std::vector<std::string> earlier_peers() const;
   // Spaces that lack what did not fit (set_room), and about how many bytes that would take.

@@ -44,6 +44,7 @@ struct OverlayConfig {
   bool leaf = false;           // cannot be dialled
   std::int64_t neighbours = 5;
   std::chrono::milliseconds remove_dead_after{0};  // 0: members are taken out by hand only
+  std::int64_t leaves_max = 0;                     // leaves that may connect; 0: no limit
 
   friend bool operator==(const OverlayConfig&, const OverlayConfig&) = default;
 };

@@ -187,13 +187,25 @@ void Broadcast::note_durable_there(const SpaceReplica& space, const Peer& peer,
   measuring.sample = Dot{};
 }
 
+// In a large overlay a node has a dozen neighbours, and acknowledges every event to each of them.
+// Waiting longer there lets one acknowledgement cover several events.
+Micros Broadcast::announce_delay() const {
+  return parts_.membership.has_full_mesh() ? options().relay_delay / 4
+                                           : options().relay_delay * 5 / 2;
+}
+
+Micros Broadcast::relay_wait(const Peer& peer) const {
+  return announce_delay() + (options().relay_delay - options().relay_delay / 4) +
+         2 * peer.round_trip.estimate();
+}
+
 void Broadcast::acknowledge_to_others(SpaceReplica& space) {
   for (const Peer& peer : parts_.peers.all()) {
     if (!peer.alive || !parts_.holdings.find(space, peer) || !parts_.hears(peer, space)) continue;
     Link& link = links_.at(space, peer);
     if (link.ack_wanted || link.ack_due != never) continue;
     // Soon enough to keep them from relaying to us what we have.
-    link.ack_due = now() + options().relay_delay / 4;
+    link.ack_due = now() + announce_delay();
     parts_.timers.hurry(space, link.ack_due);
   }
 }

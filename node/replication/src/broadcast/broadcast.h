@@ -37,9 +37,7 @@ class Broadcast : Part {
   Micros relay(SpaceReplica& space, const Peer& peer);
   void rest(const SpaceReplica& space, const Peer& peer) { links_.at(space, peer).ack_due = never; }
   // How long after an event's arrival it should have reached the peer by another way.
-  Micros relay_wait(const Peer& peer) const {
-    return options().relay_delay + 2 * peer.round_trip.estimate();
-  }
+  Micros relay_wait(const Peer& peer) const;
 
   Delivery& delivery(const SpaceReplica& space, const Peer& peer) {
     return links_.at(space, peer).delivery;
@@ -63,6 +61,7 @@ class Broadcast : Part {
   }
 
  private:
+  Micros announce_delay() const;
   struct Link {
     Delivery delivery;
 

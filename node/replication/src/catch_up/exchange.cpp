@@ -84,7 +84,6 @@ void Exchange::tick(const Peer& peer) {
 }
 
 void Exchange::exchange(const Peer& peer) {
-  parts_.own_ids.review_all();
   State& state = peers_[peer];
   const Micros interval = options().exchange_interval;
   state.next =
@@ -278,7 +277,9 @@ void Exchange::agree(SpaceReplica& space, const Peer& peer, std::uint64_t their_
   parts_.holdings.share_clocks(space, peer);
   // It is to be said again when they do.
   if (!parts_.peers.shares_view(their_view)) peers_[peer].agreed_view = 0;
-  if (!holding.writes_as().is_kin_of(space.document.self())) parts_.own_ids.confirm(space, peer);
+  if (!holding.writes_as().is_kin_of(space.document.self())) {
+    parts_.own_ids.confirm(space, peer, durable);
+  }
   parts_.changes.progressed(space);
 }
 
@@ -300,6 +301,7 @@ void Exchange::set_lacks(SpaceReplica& space, const Peer& peer, bool lacks) {
     state.lacking.push_back(space.index);
     parts_.interest.note_rare(space);
     parts_.census.note_lacks(space, peer);
+    if (space.name == members_space) parts_.own_ids.review_soon();
     parts_.own_ids.review(space);
   } else {
     std::erase(state.lacking, space.index);

@@ -10,6 +10,9 @@ namespace rejoin::node {
 
 namespace {
 constexpr int pause_intervals = 4;  // before it is tried again
+// Each start adds an id, and a short-lived process never sees one become stable. A node that has no
+// peers and more ids than this therefore retires its own without waiting.
+constexpr std::size_t lone_clock_entries_max = 8;
 }  // namespace
 
 // ---- What others leave out ----
@@ -195,12 +198,16 @@ void Retirement::retire(SpaceReplica& space) {
   }
   // Of others nothing is to be found out here.
   if (!state.has_strangers) state.due = never;
+  const bool is_lone = parts_.peers.all().empty() && parts_.membership.is_alone() &&
+                       clock_here.size() > lone_clock_entries_max;
   Clock gone;
   for (const auto& entry : clock_here) {
     const auto& [id, last] = entry;
     if (may_go(entry) && (parts_.collection.stable(space).get(id) == last)) {
       gone.set(id, last);
     }
+    const bool is_own = id.is_kin_of(space.document.self()) && space.durable_part().get(id) == last;
+    if (is_lone && is_own && may_go(entry)) gone.set(id, last);
   }
   retire(space, gone);
 }

@@ -139,6 +139,7 @@ void Membership::take_up(std::vector<std::string> names) {
   parts_.peers.refresh_view();
   parts_.census.members_changed();
   if (has_overlay()) tell_members_apart();
+  parts_.succession.look_again();
   for (const auto& open : parts_.spaces.all()) {
     parts_.own_ids.review(*open);
     parts_.collection.look_soon(*open);
@@ -217,8 +218,10 @@ Status Membership::remove(const std::string& member, const std::string& author) 
   }
   const bool is_self = member == options().name;
   const auto written =
-      parts_.transact(*space, author, is_self ? "leaves" : "is taken out",
-                      [&](Transaction& t) { return t.root().remove(member, Type::reg); });
+      parts_.transact(*space, author, is_self ? "leaves" : "is taken out", [&](Transaction& t) {
+        if (Status gone = Succession::remove_claims(t, member); !gone) return gone;
+        return t.root().remove(member, Type::reg);
+      });
   if (!written.ok()) return written.error();
   if (is_self) leaving_ = true;
   if (!has_overlay()) read_members();  // who asks next sees it

@@ -28,12 +28,14 @@ class Membership : Part {
   bool is_listed() const { return is_listed_; }
   // Who is waited for: the members; until one was met, the peers.
   const std::vector<std::string>& names() const {
-    return is_listed_ || options().members.size() > 1 ? options().members : witnesses();
+    const bool is_first_of_overlay = has_overlay() && !options().members.empty();
+    return is_listed_ || options().members.size() > 1 || is_first_of_overlay ? options().members
+                                                                             : options().peers;
   }
   // Who is asked after a start whether it holds more of this node's writes.
   const std::vector<std::string>& witnesses() const {
-    return is_listed_ || (has_overlay() && !options().members.empty()) ? options().members
-                                                                       : options().peers;
+    return is_listed_ || (has_overlay() && options().members.size() > 1) ? options().members
+                                                                         : options().peers;
   }
   // Until then there may be members that hold data, and have not shown yet.
   Micros complete_from() const { return complete_from_; }

@@ -22,6 +22,12 @@ constexpr int probe_intervals = 10;
 constexpr int refusals_max = 8;
 constexpr std::size_t referred_max = 64;
 constexpr std::size_t referred_at_once = 4;
+// A hub accepts this many leaves before it starts referring them to other hubs.
+constexpr std::size_t leaves_before_referring = 32;
+// A leaf that has a neighbour waits this many exchange intervals before it asks a full hub again.
+constexpr int full_hub_intervals = 60;
+// Longer than a refused leaf waits between attempts.
+constexpr Micros leaf_limit_reported_for = std::chrono::minutes(2);
 
 }  // namespace
 
@@ -114,8 +120,10 @@ void Neighbours::seek() {
   Membership& membership = parts_.membership;
   if (membership.is_leaving()) return;
   const Micros pause = candidate_intervals * options().exchange_interval;
+  const bool is_isolated = count(false, false) == 0;
   std::erase_if(tried_, [&](const auto& entry) {
-    if (now() - entry.second < pause) return false;
+    const bool is_postponed = entry.second > now();
+    if (now() - entry.second < pause && !(is_postponed && is_isolated)) return false;
     // Not before what it was told last has left.
     const Peer* peer = parts_.peers.find(entry.first);
     if (!peer || standing(*peer) == Standing::none) dials_.push_back(Dial{entry.first, "", true});
@@ -219,7 +227,8 @@ void Neighbours::ask(const Peer& peer) {
   parts_.sender.send(
       peer,
       transport::Neighbour{transport::Neighbour::Step::ask,
-                           is_other_part || peers_[peer].urgent || refusals_ >= refusals_max,
+                           is_other_part || peers_[peer].urgent ||
+                               refusals_ >= (options().overlay->leaf ? 1 : refusals_max),
                            options().overlay->leaf, options().overlay->endpoint},
       0);
 }
@@ -232,8 +241,7 @@ void Neighbours::on_neighbour(const Peer& peer, const transport::Neighbour& mess
     case Step::ask: {
       bool room = !options().overlay->leaf && !parts_.membership.is_leaving();
       if (room && state.standing != Standing::neighbour) {
-        room = message.leaf ? count(true, false) < options().overlay->leaves_max
-                            : count(false, false) < most();
+        room = message.leaf ? accepts_leaf(peer, message.urgent) : count(false, false) < most();
         if (!room && !message.leaf) {
           const Peer* spared = message.urgent ? &draw() : parts_.interest.spared_for_carrier(peer);
           if (spared) part(*spared, true);
@@ -250,16 +258,62 @@ void Neighbours::on_neighbour(const Peer& peer, const transport::Neighbour& mess
       if (state.standing == Standing::none) return tell_parted(peer);
       return become(peer);
     case Step::refuse:
-    case Step::part:
+    case Step::part: {
       for (const auto& other : message.others) {
         if (referred_.size() >= referred_max) break;
         referred_[other.name] = other.endpoint;
       }
       if (message.step == Step::refuse && state.standing != Standing::candidate) return;
       if (state.standing == Standing::none) return;
-      if (count(false, false) == 0) ++refusals_;
-      return part(peer, false);
+      const bool is_isolated = count(false, false) == 0;
+      if (is_isolated) ++refusals_;
+      part(peer, false);
+      if (message.step == Step::refuse && options().overlay->leaf && !is_isolated) {
+        tried_[peer.name] += full_hub_intervals * options().exchange_interval;
+      }
+    }
   }
+}
+
+bool Neighbours::accepts_leaf(const Peer& leaf, bool is_urgent) {
+  const OverlayOptions& overlay = *options().overlay;
+  const std::size_t leaves = count(true, false);
+  if (leaves >= overlay.leaves_max) {
+    refused_leaf_ = leaf.name;
+    refused_leaf_at_ = now();
+    if (limit("leaves_max", leaf_limit_reported_for)) {
+      notice(Notice::Kind::rejected, "", leaf.name, leaf_limit_problem(context_.now));
+    }
+    Micros& told_at = peers_[leaf].refused_at;
+    if (told_at >= Micros{0} && now() - told_at < notice_interval) return false;
+    told_at = now();
+    parts_.sender.send_to_stranger(
+        leaf.name, leaf.incarnation,
+        transport::Reject{ErrorCode::limit_exceeded,
+                          "'" + options().name + "' has reached its limit of " +
+                              std::to_string(overlay.leaves_max) + " leaves (overlay.leaves_max)"});
+    return false;
+  }
+  if (is_urgent || leaves < leaves_before_referring) return true;
+  // With many hubs, the seeds would otherwise serve every leaf. Each takes twice its share.
+  const auto& members = parts_.membership.entries();
+  const auto known = static_cast<std::size_t>(std::ranges::count_if(
+      members, [](const auto& member) { return MemberEntry(member.second).leaf; }));
+  const std::size_t hubs = members.size() - known;
+  return leaves * hubs <= 2 * std::max(known, leaves) * overlay.neighbours;
+}
+
+std::string Neighbours::leaf_limit_problem(Now at) const {
+  if (refused_leaf_.empty() || at.monotonic - refused_leaf_at_ >= leaf_limit_reported_for)
+    return "";
+  return "refused the leaf '" + refused_leaf_ + "' because this node has reached its limit of " +
+         std::to_string(options().overlay->leaves_max) +
+         " leaves; raise overlay.leaves_max, or add a hub";
+}
+
+void Neighbours::copy_standing(const Peer& from, const Peer& to) {
+  if (!options().overlay || standing(from) != Standing::neighbour) return;
+  peers_[to] = State(peers_[from]);
 }
 
 void Neighbours::become(const Peer& peer) {

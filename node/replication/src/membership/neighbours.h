@@ -35,6 +35,10 @@ class Neighbours : Part {
   void part(const Peer& peer, bool tell);
   void tell_parted(const Peer& peer);
   void lost(const Peer& peer);  // it is silent
+  // A twin continues where its process was before another one replaced it.
+  void copy_standing(const Peer& from, const Peer& to);
+  // Names the limit if it has recently kept a leaf out; otherwise empty.
+  std::string leaf_limit_problem(Now at) const;
 
   // Neighbours that are leaves, or are none.
   std::size_t count(bool leaves, bool candidates) const;
@@ -49,6 +53,7 @@ class Neighbours : Part {
     std::string endpoint;  // as it said, or who named it
     Micros candidate_since{0};
     Micros parted_at{-1};  // when it was told that it is no neighbour; negative: never
+    Micros refused_at{-1};  // when it was told about leaves_max
   };
   std::size_t wanted() const;
   const Peer& draw() const;
@@ -60,6 +65,7 @@ class Neighbours : Part {
   void seek_earlier_name();
   void seek_referred(std::size_t have, std::size_t wanted);
   void make_candidate(const std::string& name, const std::string& endpoint);
+  bool accepts_leaf(const Peer& leaf, bool is_urgent);
   void turn_away(const Peer& peer, transport::Neighbour::Step step);
 
   PerPeer<State> peers_;
@@ -70,6 +76,8 @@ class Neighbours : Part {
   int seed_rounds_ = 0;                          // the same: how often options.peers were asked
   Micros next_seeds_{0};                         // when they are asked again
   std::vector<Dial> dials_;
+  std::string refused_leaf_;  // the last one that leaves_max kept out
+  Micros refused_leaf_at_{0};
 };
 
 }  // namespace rejoin::node

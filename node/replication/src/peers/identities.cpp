@@ -1,6 +1,7 @@
 #include "peers/identities.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "parts.h"
@@ -10,10 +11,9 @@ namespace rejoin::node {
 namespace {
 constexpr Micros alarm_interval = std::chrono::minutes(1);
 constexpr Micros flaws_told_for = std::chrono::minutes(1);
-// Two processes are alive when the second was heard in so many exchange intervals after the first
-// time, and the other one meanwhile.
-constexpr int rival_intervals = 3;
-constexpr char doubled_flaw[] = "two processes are running under this name; stop one of them";
+// A new cluster number travels one link per exchange interval, and must reach all nodes first.
+constexpr int settle_intervals_min = 20;
+constexpr char rename_advice[] = "; stop one of them, or give each its own name";
 }  // namespace
 
 transport::Introduction Identities::introduction_to(const Peer& peer) const {
@@ -24,23 +24,31 @@ transport::Introduction Identities::introduction_to(const Peer& peer) const {
   // The two may never hear each other.
   const State& state = peers_[peer];
   const bool is_elsewhere = std::ranges::any_of(parts_.peers.all(), [&](const Peer& other) {
-    return other.slot != peer.slot && peers_[other].store == state.store;
+    const State& there = peers_[other];
+    return other.slot != peer.slot && there.store == state.store &&
+           (there.owns_ids || !state.owns_ids);
   });
-  if (is_elsewhere || state.shares_disk) self.copied = state.store;
+  if (is_elsewhere) self.copied = state.store;
+  self.name_in_use = parts_.peers.processes_named_as(peer) > 1;
   return self;
 }
 
 void Identities::introduce_anew() {
-  parts_.idle.stir_all();
-  for (const Peer& peer : parts_.peers.all()) {
-    peers_[peer].introduced = false;
-    parts_.peers.void_challenge(peer);  // its answer would not say that it has heard
-  }
+  for (const Peer& peer : parts_.peers.all()) introduce_anew(peer);
 }
 
-void Identities::note_store(const Peer& peer, const transport::Introduction& theirs) {
-  State& state = peers_[peer];
-  if (std::exchange(state.store, theirs.store) != theirs.store) state.shares_disk = false;
+void Identities::introduce_anew(const Peer& peer) {
+  parts_.idle.stir(peer);
+  peers_[peer].introduced = false;
+  parts_.peers.void_challenge(peer);  // its answer would not say that it has heard
+}
+
+void Identities::note_store(const Peer& peer, const transport::Introduction& theirs,
+                            bool is_of_peer) {
+  if (is_of_peer) {
+    peers_[peer].store = theirs.store;
+    peers_[peer].owns_ids = theirs.owns_ids;
+  }
   // Said at once: the other one may have changed before it is listened to.
   if (!options().badge || theirs.store == 0 || theirs.store != options().badge->store ||
       !parts_.own_ids.are_all_certain() || !limit("copied " + peer.name, alarm_interval)) {
@@ -52,49 +60,55 @@ void Identities::note_store(const Peer& peer, const transport::Introduction& the
              "ids. Start new nodes with empty directories, not with copies");
 }
 
-bool Identities::meet(const Peer& peer, const transport::Introduction& theirs) {
-  if (!belongs_with(theirs)) {
-    reject(peer.name, ErrorCode::invalid_argument,
-           "'" + peer.name + "' and '" + options().name +
-               "' belong to two different clusters that are both named '" + options().cluster +
-               "'; correct the peer address that connects them");
-    return false;
-  }
+// Two that are settled do not belong together: they would have met long ago.
+bool Identities::admits(const Peer& peer, std::uint64_t process,
+                        const transport::Introduction& theirs) {
+  const std::optional<Badge>& own = options().badge;
+  if (!own || theirs.cluster == own->cluster || !theirs.settled || !own->settled) return true;
+  reject(peer.name, process, ErrorCode::invalid_argument,
+         "'" + peer.name + "' and '" + options().name +
+             "' belong to two different clusters that are both named '" + options().cluster +
+             "'; correct the peer address that connects them");
+  return false;
+}
+
+void Identities::meet(const Peer& peer, const transport::Introduction& theirs) {
+  follow_cluster(theirs);
   // It may have answered a hello from before this node followed another. Left at that, each of the
   // two would settle with a number of its own, and they would refuse each other for ever.
   const std::uint64_t own = options().badge->cluster;
   if (own != 0 && theirs.cluster != 0 && theirs.cluster != own) peers_[peer].introduced = false;
   look_for_copies(peer, theirs);
-  // Either of the two, as its turn comes.
-  const State& state = peers_[peer];
-  if (theirs.store != state.present_store && trouble_with(peer, context_.now) == doubled_flaw) {
-    tell_doubled(peer);
+  const bool was_reported = std::exchange(peers_[peer].reports_our_name, theirs.name_in_use);
+  // The report may have been overtaken by its withdrawal. The answer to a new challenge is current.
+  if (theirs.name_in_use && !was_reported) introduce_anew(peer);
+  if (theirs.name_in_use && limit("own name doubled", alarm_interval)) {
+    notice(Notice::Kind::name_doubled, "", options().name,
+           "'" + peer.name + "' reports that two processes are running under this node's name" +
+               rename_advice);
   }
-  return true;
 }
 
 // ---- Clusters ----
 
 // Of two that meet one follows the other, until all that belong together say the same: whoever is
-// settled is followed, and otherwise the lesser number. Two that are settled do not belong
-// together: they would have met long ago.
-bool Identities::belongs_with(const transport::Introduction& theirs) {
+// settled is followed, and otherwise the lesser number.
+void Identities::follow_cluster(const transport::Introduction& theirs) {
   Badge& own = *context_.options.badge;
   const bool is_same = theirs.cluster == own.cluster;
-  if (!is_same && theirs.settled && own.settled) return false;
   const bool follows = is_same ? theirs.settled && !own.settled
                                : theirs.settled || (!own.settled && theirs.cluster < own.cluster);
-  if (theirs.cluster == 0 || !follows) return true;
+  if (theirs.cluster == 0 || !follows) return;
   own.cluster = theirs.cluster;
   own.settled = theirs.settled;
   introduce_anew();
-  return true;
 }
 
 void Identities::settle_cluster() {
   const Micros since = parts_.peers.together_since();
   if (!options().badge || options().badge->settled || since == never ||
-      now() - since < options().settle_after) {
+      now() - since <
+          std::max(options().settle_after, settle_intervals_min * options().exchange_interval)) {
     return;
   }
   context_.options.badge->settled = true;
@@ -141,58 +155,49 @@ void Identities::take_own_disk(const Peer& peer, const std::string& reason) {
          reason +
              " or a copy of it. This node is switching to new replica ids. Start new nodes with "
              "empty directories, not with copies");
-  for (const auto& space : parts_.spaces.all()) {
-    if (!space->durable) continue;
-    parts_.own_ids.replace(*space, "another node uses a copy of the data directory",
-                           OwnIds::Heir::no);
-  }
+  parts_.own_ids.start_new_lineage("another node uses a copy of the data directory");
 }
 
 // ---- Two processes of one name ----
 
-void Identities::note_rival(const Peer& peer, std::uint64_t incarnation) {
-  State& state = peers_[peer];
-  if (state.rival != incarnation) {
-    state.rival = incarnation;
-    state.rival_since = state.rival_heard = now();
-    state.rival_intervals = 0;
-    return;
+void Identities::note_twins(const Peer& twin, bool was_added) {
+  // The first twin and the last one change what all the others must be told.
+  const bool is_news_to_all = parts_.peers.processes_named_as(twin) <= 2;
+  for (const Peer& peer : parts_.peers.all()) {
+    if (peer.name != twin.name || peer.incarnation == 0) continue;
+    if (!is_news_to_all && peer.slot != twin.slot) continue;
+    introduce_anew(peer);
+    parts_.peers.challenge(peer);
   }
-  // Messages of one that has ended may come late, one or the other.
-  if (now() - state.rival_heard < options().exchange_interval) return;
-  state.rival_heard = now();
-  if (++state.rival_intervals >= rival_intervals && peer.alive &&
-      peer.last_heard > state.rival_since) {
-    note_doubled(peer);
+  if (!was_added || !limit("doubled " + twin.name, alarm_interval)) return;
+  notice(Notice::Kind::name_doubled, "", twin.name,
+         std::string("two processes are running under this name") + rename_advice);
+}
+
+std::vector<std::string> Identities::duplicate_names() const {
+  std::map<std::string, std::string> by_name;
+  for (const Peer& peer : parts_.peers.all()) {
+    if (!peer.alive) continue;
+    if (peers_[peer].reports_our_name) {
+      by_name[options().name] =
+          "'" + peer.name + "' reports that another process is running under this node's name '" +
+          options().name + "'" + rename_advice;
+    }
+    if (!peer.is_twin || by_name.contains(peer.name)) continue;
+    if (const std::size_t count = parts_.peers.processes_named_as(peer); count > 1) {
+      by_name[peer.name] = std::to_string(count) + " processes are running under the name '" +
+                           peer.name + "'" + rename_advice;
+    }
   }
-}
-
-void Identities::note_return(const Peer& peer) {
-  note_doubled(peer);
-  State& state = peers_[peer];
-  state.shares_disk = state.store != 0 && state.store == state.former_store;
-  if (state.shares_disk) parts_.peers.challenge(peer);
-}
-
-void Identities::note_doubled(const Peer& peer) {
-  note_flaw(peer, doubled_flaw);
-  tell_doubled(peer);
-  if (!limit("doubled " + peer.name, alarm_interval)) return;
-  notice(Notice::Kind::name_doubled, "", peer.name,
-         "their messages alternate; stop one of them, or give it its own name and directory");
-}
-
-void Identities::tell_doubled(const Peer& peer) {
-  if (!limit("reject " + peer.name, notice_interval)) return;
-  parts_.sender.send_to_stranger(
-      peer.name, transport::Reject{ErrorCode::invalid_argument,
-                                   "two processes are running under this node's name; stop one of "
-                                   "them, or give it its own name and directory"});
+  std::vector<std::string> texts;
+  for (auto& [name, text] : by_name) texts.push_back(std::move(text));
+  return texts;
 }
 
 // ---- What is told of a peer ----
 
-void Identities::reject(const std::string& to, ErrorCode code, std::string reason) {
+void Identities::reject(const std::string& to, std::uint64_t process, ErrorCode code,
+                        std::string reason) {
   if (reason.size() > transport::reject_reason_bytes_max) {
     reason.resize(transport::reject_reason_bytes_max);
     while (!is_valid_utf8(reason)) reason.pop_back();
@@ -201,11 +206,12 @@ void Identities::reject(const std::string& to, ErrorCode code, std::string reaso
   if (!limit("reject " + to, notice_interval)) return;
   notice(Notice::Kind::rejected, "", to, reason);
   note_refusal(to, reason);
-  parts_.sender.send_to_stranger(to, transport::Reject{code, reason});
+  parts_.sender.send_to_stranger(to, process, transport::Reject{code, reason});
 }
 
 void Identities::note_refusal(const std::string& name, const std::string& why) {
-  if (const Peer* peer = parts_.peers.find(name)) peers_[*peer].refusal = why;
+  const Peer* peer = parts_.peers.find(name);
+  if (peer && (why.empty() || !peer->alive)) peers_[*peer].refusal = why;
 }
 
 void Identities::note_flaw(const Peer& peer, const std::string& what) {
@@ -216,6 +222,12 @@ void Identities::note_flaw(const Peer& peer, const std::string& what) {
 std::string Identities::trouble_with(const Peer& peer, Now at) const {
   const State& state = peers_[peer];
   if (!state.flaw.empty() && at.monotonic - state.flaw_at < flaws_told_for) return state.flaw;
+  if (parts_.peers.processes_named_as(peer) > 1) {
+    return std::string("two processes are running under this name") + rename_advice;
+  }
+  if (peer.alive && state.reports_our_name) {
+    return std::string("two processes are running under this node's name") + rename_advice;
+  }
   return peer.alive ? "" : state.refusal;
 }
 

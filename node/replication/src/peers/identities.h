@@ -4,7 +4,7 @@
 
 #include <cstdint>
 #include <string>
-#include <utility>
+#include <vector>
 
 #include "tables.h"
 
@@ -28,27 +28,21 @@ class Identities : Part {
   void settle_cluster();
 
   // ---- What others say ----
-  void note_store(const Peer& peer, const transport::Introduction& theirs);
-  // A hello of the peer's present process, or of one that has just answered. False: it is not to be
-  // talked with.
-  bool meet(const Peer& peer, const transport::Introduction& theirs);
+  // Returns false, and rejects the process, if it belongs to another cluster.
+  bool admits(const Peer& peer, std::uint64_t process, const transport::Introduction& theirs);
+  // `is_of_peer` is false if the hello may be from another process than the peer's running one.
+  void note_store(const Peer& peer, const transport::Introduction& theirs, bool is_of_peer);
+  // A hello of the peer's present process, or of one that has just answered.
+  void meet(const Peer& peer, const transport::Introduction& theirs);
 
   // ---- Processes of one name ----
-  void note_former(const Peer& peer, std::uint64_t incarnation) {
-    State& state = peers_[peer];
-    state.former = incarnation;
-    state.former_store = std::exchange(state.present_store, state.store);
-  }
-  bool was_listened_to(const Peer& peer, std::uint64_t incarnation) const {
-    return peers_[peer].former == incarnation;
-  }
-  // A message of a process that is not the one that is listened to.
-  void note_rival(const Peer& peer, std::uint64_t incarnation);
-  // A process that was listened to before is back: it and the present one are both alive.
-  void note_return(const Peer& peer);
+  // One of them was added or has gone: tells the other processes with its name.
+  void note_twins(const Peer& twin, bool was_added);
+  std::vector<std::string> duplicate_names() const;
 
   // ---- What is told of a peer ----
-  void reject(const std::string& to, ErrorCode code, std::string reason);
+  void reject(const std::string& to, std::uint64_t process, ErrorCode code, std::string reason);
+  // Does nothing while the peer is reachable, because the refusal then concerns another process.
   void note_refusal(const std::string& peer, const std::string& why);  // empty: it is heard
   void note_flaw(const Peer& peer, const std::string& what);
   // Why it is not heard, or what is wrong with it.
@@ -56,24 +50,18 @@ class Identities : Part {
 
  private:
   struct State {
-    std::uint64_t store = 0;   // the disk of whichever process of this name spoke last
-    bool introduced = false;   // it has heard what we say of ourselves now
-    std::uint64_t former = 0;  // the process that was listened to before the present one
-    std::uint64_t former_store = 0, present_store = 0;  // their disks
-    std::uint64_t rival = 0;                            // another that talks to us beside it
-    Micros rival_since{0};
-    Micros rival_heard{0};
-    int rival_intervals = 0;   // in which it was heard since
-    bool shares_disk = false;  // they run on one disk, or a copy
+    std::uint64_t store = 0;
+    bool owns_ids = false;
+    bool introduced = false;        // it has heard what we say of ourselves now
+    bool reports_our_name = false;  // it knows another process with this node's name
     std::string refusal;       // why it is not talked to
     std::string flaw;          // what was wrong with it last, and when
     Micros flaw_at{0};
   };
-  bool belongs_with(const transport::Introduction& theirs);
+  void introduce_anew(const Peer& peer);
+  void follow_cluster(const transport::Introduction& theirs);
   void look_for_copies(const Peer& peer, const transport::Introduction& theirs);
   void take_own_disk(const Peer& peer, const std::string& reason);
-  void note_doubled(const Peer& peer);
-  void tell_doubled(const Peer& peer);
 
   PerPeer<State> peers_;
   std::string former_owner_;

@@ -33,6 +33,9 @@ struct Peer {
   // process may have lost anything.
   std::uint32_t epoch = 1;
 
+  // A further running process with the name of another peer, such as a clone. It is served like any
+  // peer, but Peers::find(name) does not return it, so it never speaks for the member.
+  bool is_twin = false;
   bool configured = false;  // we talk to it of our own accord; others only while they talk to us
   bool heard = false;       // ever
   bool belongs = false;  // is told of also while it is silent: it was heard, and not removed since
@@ -44,6 +47,7 @@ struct Peer {
   // The process that answered a challenge of ours last; 0: none yet. It alone is listened to. A
   // challenge is drawn after the last one was answered, so no earlier process can know it.
   std::uint64_t incarnation = 0;
+  Micros confirmed_at{0};
   std::uint64_t challenge = 0;       // not answered yet; 0: none
   Micros challenged_at{-1};          // when it was sent by itself, or drawn; negative: never
   bool is_of_first_release = false;  // by its last hello

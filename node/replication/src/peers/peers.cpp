@@ -31,28 +31,41 @@ const Peer& Peers::add(const std::string& name, bool configured) {
     Peer* oldest = nullptr;
     for (Peer& peer : all_) {
       const bool is_silent = now() - peer.last_message >= options().peer_timeout;
-      if (parts_.neighbours.standing(peer) != Standing::none || !is_silent) continue;
+      if (parts_.neighbours.standing(peer) != Standing::none || !is_silent || peer.is_twin)
+        continue;
       if (!oldest || peer.last_message < oldest->last_message) oldest = &peer;
     }
     if (oldest) return reuse(*oldest, name);
   }
-  Peer& peer = all_.emplace_back();
-  peer.slot = static_cast<std::uint32_t>(all_.size() - 1);
-  context_.peer_places = static_cast<std::uint32_t>(all_.size());
+  Peer& peer = new_slot();
   reuse(peer, name);
   peer.configured = configured;
   if (configured) context_.options.peers.push_back(name);
   return peer;
 }
 
-const Peer* Peers::find_or_add(const std::string& name) {
-  if (const Peer* known = find(name)) return known;
+Peer& Peers::new_slot() {
+  Peer& peer = all_.emplace_back();
+  peer.slot = static_cast<std::uint32_t>(all_.size() - 1);
+  context_.peer_places = static_cast<std::uint32_t>(all_.size());
+  return peer;
+}
+
+const Peer* Peers::find_or_add(const std::string& name, std::uint64_t process) {
+  const Peer* known = find(name, process);
+  if (known && known->is_twin) {
+    const Peer* first = find(name);
+    if (first && is_running(*first)) return known;
+    release_twin(own(*known));  // so that it can take the name over
+    known = first;
+  }
+  if (known) return known;
   std::size_t strangers = 0;
   Peer* oldest = nullptr;
   for (Peer& peer : all_) {
     const bool has_dialled_in = !parts_.membership.has_overlay() && all_.size() < peers_max &&
                                 parts_.membership.entries().contains(peer.name);
-    if (peer.configured || has_dialled_in) continue;
+    if (peer.configured || has_dialled_in || peer.is_twin) continue;
     ++strangers;
     if (!peer.alive && (!oldest || peer.last_message < oldest->last_message)) oldest = &peer;
   }
@@ -69,15 +82,16 @@ const Peer* Peers::find_or_add(const std::string& name) {
   return is_answering ? nullptr : &reuse(*oldest, name);
 }
 
-const Peer& Peers::reuse(Peer& peer, const std::string& name) {
-  slots_.erase(peer.name);
+const Peer& Peers::reuse(Peer& peer, const std::string& name, bool is_twin) {
+  if (!is_twin) slots_.erase(peer.name);
   Peer fresh;
+  fresh.is_twin = is_twin;
   fresh.name = name;
   fresh.slot = peer.slot;
   fresh.tenure = peer.tenure + 1;
   fresh.epoch = peer.epoch + 1;
   peer = std::move(fresh);
-  slots_.emplace(name, peer.slot);
+  if (!is_twin) slots_.emplace(name, peer.slot);
   parts_.membership.meet(peer);
   parts_.sender.meet(peer);
   parts_.exchange.meet(peer);
@@ -86,11 +100,11 @@ const Peer& Peers::reuse(Peer& peer, const std::string& name) {
 
 // ---- Which process is listened to ----
 
-void Peers::send_hello(const Peer& peer, transport::Hello hello) {
+void Peers::send_hello(const Peer& peer, std::uint64_t process, transport::Hello hello) {
   if (options().badge) hello.self = parts_.identities.introduction_to(peer);
   hello.takes_pieces = options().takes_pieces;
   hello.takes_census = options().takes_census;
-  parts_.sender.send_to_stranger(peer.name, hello);
+  parts_.sender.send_to_stranger(peer.name, process, hello);
 }
 
 std::uint64_t Peers::challenge_for(Peer& peer) {
@@ -99,14 +113,15 @@ std::uint64_t Peers::challenge_for(Peer& peer) {
   return peer.challenge;
 }
 
-void Peers::challenge(const Peer& peer) {
-  send_hello(peer, {.challenge = challenge_for(own(peer))});
+void Peers::challenge(const Peer& peer, std::uint64_t process) {
+  send_hello(peer, peer.is_twin ? peer.incarnation : process,
+             {.challenge = challenge_for(own(peer))});
   own(peer).challenged_at = now();
 }
 
-void Peers::challenge_in_time(const Peer& peer) {
+void Peers::challenge_in_time(const Peer& peer, std::uint64_t process) {
   if (peer.challenged_at < Micros{0} || now() - peer.challenged_at >= resend_after(peer)) {
-    challenge(peer);
+    challenge(peer, process);
   }
 }
 
@@ -115,29 +130,31 @@ void Peers::void_challenge(const Peer& peer) {
 }
 
 void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello) {
-  Peer& peer = own(from);
   Identities& identities = parts_.identities;
-  const bool answered = hello.answer != 0 && (hello.answer == peer.challenge);
-  if (hello.self) identities.note_store(peer, *hello.self);
+  if (hello.self && !identities.admits(from, sender, *hello.self)) return;
+  const bool answered = hello.answer != 0 && (hello.answer == from.challenge);
+  const bool is_new_twin = answered && runs_beside(from, sender);
+  Peer& peer = own(is_new_twin ? add_twin(from, sender) : from);
   if (answered) {
-    peer.challenge = 0;
-    peer.round_trip.sample(now() - peer.challenged_at);
+    own(from).challenge = 0;
+    peer.round_trip.sample(now() - from.challenged_at);
     identities.note_introduced(peer);
   }
-  if (options().badge && hello.self && (answered || sender == peer.incarnation) &&
-      !identities.meet(peer, *hello.self)) {
-    return;
-  }
-  if (answered) {
-    const bool is_back = options().badge && identities.was_listened_to(peer, sender);
-    confirm(peer, sender);
-    if (is_back) identities.note_return(peer);
-  }
+  const bool is_trusted = answered || sender == peer.incarnation;
+  if (hello.self) identities.note_store(peer, *hello.self, is_trusted || !peer.alive);
+  if (options().badge && hello.self && is_trusted) identities.meet(peer, *hello.self);
+  // The process that this one replaces may be a clone that is still running.
+  const std::uint64_t replaced =
+      is_running(peer) && peer.incarnation != sender ? peer.incarnation : 0;
+  if (answered) confirm(peer, sender);
+  if (answered && replaced != 0 && options().badge) challenge(peer, replaced);
+  if (is_new_twin) identities.note_twins(peer, true);
   const bool confirmed = sender == peer.incarnation;
   if (confirmed) parts_.sender.set_takes_pieces(peer, hello.takes_pieces);
   if (hello.challenge != 0) {
     // The other side first learns who we are, and then hears the rest.
-    send_hello(peer, {.challenge = confirmed ? 0 : challenge_for(peer), .answer = hello.challenge});
+    send_hello(peer, sender,
+               {.challenge = confirmed ? 0 : challenge_for(peer), .answer = hello.challenge});
   }
   if (!confirmed) return;
   parts_.census.set_takes_part(peer, hello.takes_census && options().takes_census);
@@ -155,7 +172,8 @@ void Peers::confirm(const Peer& which, std::uint64_t seen) {
     forget(peer);  // it may have lost anything
     peer.alive = false;
   }
-  parts_.identities.note_former(peer, std::exchange(peer.incarnation, seen));
+  note_replaced(peer, std::exchange(peer.incarnation, seen));
+  peer.confirmed_at = now();
   parts_.sender.begin_anew(peer);
   refresh_view();
   for (const auto& space : parts_.spaces.all()) {
@@ -180,6 +198,7 @@ void Peers::forget(const Peer& peer) {
 
 void Peers::leave(const Peer& which) {
   Peer& peer = own(which);
+  if (peer.is_twin) return release_twin(peer);
   peer.alive = peer.configured = false;
   forget(peer);
   peer.incarnation = peer.challenge = 0;
@@ -191,6 +210,7 @@ void Peers::stop_listening(const Peer& which) {
   Peer& peer = own(which);
   peer.challenge = 0;
   if (peer.incarnation == 0) return;
+  if (peer.is_twin) return release_twin(peer);
   forget(peer);
   peer.incarnation = 0;
   refresh_view();
@@ -247,7 +267,7 @@ void Peers::heard(const Peer& which) {
   together_since_ = std::min(together_since_, now());
   parts_.sender.let_flow(peer);
   parts_.identities.note_refusal(peer.name, "");
-  notice(Notice::Kind::peer_up, "", peer.name, "");
+  if (!peer.is_twin) notice(Notice::Kind::peer_up, "", peer.name, "");
   parts_.exchange.greet(peer);
   parts_.retirement.greet(peer);
   for (const auto& space : parts_.spaces.all()) parts_.census.greet(*space, peer);
@@ -260,6 +280,8 @@ void Peers::gone(Peer& peer) {
   parts_.sender.cut(peer);
   parts_.broadcast.stop_measuring(peer);
   if (std::ranges::none_of(all_, &Peer::alive)) together_since_ = never;
+  if (peer.is_twin) return release_twin(peer);
+  if (has_twins()) parts_.identities.note_twins(peer, false);
   notice(Notice::Kind::peer_down, "", peer.name,
          "no message received for " +
              std::to_string(

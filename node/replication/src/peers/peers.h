@@ -11,9 +11,11 @@
 #include <boost/container/flat_map.hpp>
 #include <deque>
 #include <string>
+#include <vector>
 
 #include "context.h"
 #include "peers/peer.h"
+#include "tables.h"
 
 namespace rejoin::node {
 
@@ -24,19 +26,25 @@ class Peers : Part {
   const std::deque<Peer>& all() const { return all_; }  // by slot
   const Peer& at(std::uint32_t slot) const { return all_[slot]; }
   const Peer* find(const std::string& name) const;
+  // The twin with this incarnation, if there is one; otherwise as above.
+  const Peer* find(const std::string& name, std::uint64_t process) const;
+  // Whether the slot has nothing to do: in an overlay, a former neighbour or a stranger.
+  bool is_dormant(const Peer& peer) const {
+    return !peer.alive && !peer.configured && peer.incarnation == 0 && options().overlay;
+  }
 
   // ---- Who there is ----
   const Peer& add(const std::string& name, bool configured);
   // One that talks to us; null when too many strangers do.
-  const Peer* find_or_add(const std::string& name);
+  const Peer* find_or_add(const std::string& name, std::uint64_t process);
   void set_configured(const Peer& peer, bool configured) { own(peer).configured = configured; }
   void stop_counting(const Peer& peer) { own(peer).belongs = false; }
 
   // ---- Which process is listened to ----
   std::uint64_t incarnation() const { return incarnation_; }  // our own
-  void challenge(const Peer& peer);
-  // As challenge(), unless one is under way.
-  void challenge_in_time(const Peer& peer);
+  void challenge(const Peer& peer) { challenge(peer, peer.alive ? peer.incarnation : 0); }
+  // Challenges one process with the peer's name, unless a challenge is under way.
+  void challenge_in_time(const Peer& peer, std::uint64_t process);
   // Its answer would not say what is new.
   void void_challenge(const Peer& peer);
   void on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello);
@@ -58,6 +66,11 @@ class Peers : Part {
   bool is_earlier(const Peer& peer) const;
   bool has_earlier() const;
 
+  // ---- Several processes with one name (twins.cpp) ----
+  // How many confirmed processes use the peer's name.
+  std::size_t processes_named_as(const Peer& peer) const;
+  bool has_twins() const { return !twins_.empty(); }
+
   // ---- Who is heard ----
   void note_message(const Peer& peer) { own(peer).last_message = now(); }
   void heard(const Peer& peer);
@@ -78,9 +91,16 @@ class Peers : Part {
  private:
   Peer& own(const Peer& peer) { return all_[peer.slot]; }
   // Gives the place of one who is silent to another.
-  const Peer& reuse(Peer& peer, const std::string& name);
+  const Peer& reuse(Peer& peer, const std::string& name, bool is_twin = false);
+  Peer& new_slot();
+  void challenge(const Peer& peer, std::uint64_t process);
+  bool is_running(const Peer& peer) const;
+  void note_replaced(const Peer& peer, std::uint64_t process);
+  bool runs_beside(const Peer& peer, std::uint64_t process) const;
+  const Peer& add_twin(const Peer& of, std::uint64_t process);
+  void release_twin(Peer& twin);
   std::uint64_t challenge_for(Peer& peer);  // the one that is not answered yet, or a new one
-  void send_hello(const Peer& peer, transport::Hello hello);
+  void send_hello(const Peer& peer, std::uint64_t process, transport::Hello hello);
   void gone(Peer& peer);
   // When to ask one whether it is there, before it is suspected; `never` when it was asked.
   Micros probe_due(const Peer& peer) const;
@@ -88,6 +108,8 @@ class Peers : Part {
 
   std::deque<Peer> all_;
   boost::container::flat_map<std::string, std::uint32_t> slots_;
+  boost::container::flat_map<std::uint64_t, std::uint32_t> twins_;  // slots, by incarnation
+  PerPeer<std::vector<std::uint64_t>> replaced_;  // the latest processes that had the name before
   std::uint64_t incarnation_ = 0;
   std::uint64_t view_ = 0;
   bool has_met_earlier_ = false;

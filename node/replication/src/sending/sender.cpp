@@ -51,15 +51,16 @@ void Sender::send(const Peer& peer, transport::Body body, Position gate) {
   const auto* events = std::get_if<transport::Events>(&body);
   const bool goes_on = events && events->events.size() == 1;
   std::string bytes = encode(peer.incarnation, std::move(body));
-  if (!outbox_.add({Send{peer.name, std::move(bytes), kind}, stream, goes_on}, gate,
-                   parts_.log.durable())) {
+  if (!outbox_.add({Send{peer.name, std::move(bytes), kind, peer.incarnation}, stream, goes_on},
+                   gate, parts_.log.durable())) {
     ++counters().messages_kept_back;
   }
 }
 
-void Sender::send_to_stranger(const std::string& name, transport::Body body) {
+void Sender::send_to_stranger(const std::string& name, std::uint64_t process,
+                              transport::Body body) {
   const char* kind = transport::kind_name(body);
-  outbox_.add({Send{name, encode(0, std::move(body)), kind}}, 0, parts_.log.durable());
+  outbox_.add({Send{name, encode(0, std::move(body)), kind, process}}, 0, parts_.log.durable());
 }
 
 // ---- Out ----
@@ -75,7 +76,7 @@ void Sender::leave(const Peer& peer, Send message, std::string_view content,
 void Sender::take(std::vector<Send>& leaving) {
   for (Outgoing& message : outbox_.take()) {
     Send& send = message.send;
-    const Peer* peer = parts_.peers.find(send.to);
+    const Peer* peer = parts_.peers.find(send.to, send.process);
     if (!peer) {
       leaving.push_back(std::move(send));
       continue;
@@ -99,14 +100,15 @@ void Sender::take(std::vector<Send>& leaving) {
       auto next = state.out.next(now());
       if (!next) break;
       if (auto* whole = std::get_if<Outflow::Whole>(&*next)) {
-        leave(peer, Send{peer.name, std::move(whole->bytes), whole->kind}, whole->kind, leaving);
+        leave(peer, Send{peer.name, std::move(whole->bytes), whole->kind, peer.incarnation},
+              whole->kind, leaving);
         continue;
       }
       auto& piece = std::get<transport::Piece>(*next);
       const char* content = state.out.kind_of(piece.message);
       leave(peer,
             Send{peer.name, encode(peer.incarnation, std::move(piece)),
-                 transport::kind_name(transport::Piece{})},
+                 transport::kind_name(transport::Piece{}), peer.incarnation},
             content, leaving);
     }
     if (state.skipped && !state.out.is_waiting()) {
@@ -120,7 +122,7 @@ void Sender::on_piece(const Peer& peer, transport::Piece& piece) {
   Inflow::Taken taken =
       peers_[peer].in.take(std::move(piece), options().incoming_transfer_bytes_max, now());
   const char* kind = transport::kind_name(taken.answer);
-  outbox_.add({Send{peer.name, encode(peer.incarnation, taken.answer), kind}}, 0,
+  outbox_.add({Send{peer.name, encode(peer.incarnation, taken.answer), kind, peer.incarnation}}, 0,
               parts_.log.durable());
   if (!taken.message) return;
   Result<transport::Message> whole = transport::decode(*taken.message);

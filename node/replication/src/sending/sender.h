@@ -29,8 +29,8 @@ class Sender : Part {
   // To the peer's present process. `gate`: SpaceReplica::gate() where it says anything about a
   // space's state, of several Log::last_gate(); 0 where it reveals nothing of our own.
   void send(const Peer& peer, transport::Body body, Position gate);
-  // To whoever has that name.
-  void send_to_stranger(const std::string& name, transport::Body body);
+  // To a process that need not be confirmed; 0: any process with that name.
+  void send_to_stranger(const std::string& name, std::uint64_t process, transport::Body body);
   // Everything up to there has become durable.
   void open_gate(Position durable) { outbox_.release(durable); }
   // What has passed the gate, and may cross now.

@@ -1,6 +1,9 @@
-// Under which id this node writes in each space, and whether anybody may hold more of what it wrote
-// than is here: the storage may have lost writes that others have seen, or somebody may run on a
-// copy of the disk.
+// The replica id under which this node writes in each space, and when it may use the escrow rights
+// of its earlier ids.
+//
+// A process never writes under an id that it loaded from disk. The disk may be a clone or a
+// restored snapshot, and no peer can tell whether another copy of it is writing under that id right
+// now.
 #pragma once
 
 #include <set>
@@ -21,6 +24,8 @@ class OwnIds : Part {
     no,   // somebody else may go on under the old one
   };
   void replace(SpaceReplica& space, const std::string& reason, Heir heir);
+  // Leaves the rights of all durable spaces to another process that has a copy of the store.
+  void start_new_lineage(const std::string& reason);
   void was_loaded(SpaceReplica& space);
   // Before a write: it may need another id.
   void make_ready(SpaceReplica& space);
@@ -32,11 +37,14 @@ class OwnIds : Part {
   bool give_up(SpaceReplica& space, const Peer& peer);
 
   // The peer holds no more than is here of what this node wrote before it was started.
-  void confirm(SpaceReplica& space, const Peer& peer);
-  // Whether anybody is left who may hold more.
+  // `durable` is what it has on disk.
+  void confirm(SpaceReplica& space, const Peer& peer, const Clock& durable);
+  // Inherits the rights of earlier ids if it is safe by now.
   void review(SpaceReplica& space);
-  // The same in all spaces, now and then: time ends some doubts.
-  void review_all();
+  void review_soon() { review_at_ = now(); }  // all spaces
+  void changed(const SpaceReplica& space);
+  void tick();
+  Micros deadline() const { return review_at_; }
 
   bool is_in_doubt(const SpaceReplica& space) const { return spaces_[space].in_doubt; }
   bool are_all_certain() const;
@@ -44,26 +52,16 @@ class OwnIds : Part {
   bool keeps(const SpaceReplica& space) const;
 
  private:
-  // What may be known of the id that a space writes under.
-  enum class Identity {
-    fresh,        // drawn in this incarnation: nobody can hold more of it than we do
-    confirmed,    // loaded; every other member has said that it holds nothing newer
-    unconfirmed,  // loaded; the storage may have lost writes that others have seen
-  };
   struct State {
-    Identity identity = Identity::fresh;
-    // Others may hold more of what this node wrote before it was started than is here; but for
-    // those who have said that they do not. Until nobody may, what belonged to its ids is not used.
-    bool in_doubt = false;
+    bool has_loaded_id = false;
+    bool awaits_rights = false;  // earlier ids may hold rights that have not been inherited
+    bool in_doubt = false;       // and a confirmation that is needed for them is missing
     std::set<std::string> confirmed_by;
   };
-  // Of that member. `for_good`: a write under the old id must never be made twice. Otherwise rights
-  // may come to be used twice, by a disk that lied and a member that is away for very long.
-  bool may_hold_more(const SpaceReplica& space, const std::string& member, bool for_good) const;
-  bool anybody_may_hold_more(const SpaceReplica& space, bool for_good) const;
+  void switch_to(SpaceReplica& space, const ReplicaId& id);
 
   PerSpace<State> spaces_;
-  bool has_doubts_ = false;  // in some space
+  Micros review_at_ = never;
 };
 
 }  // namespace rejoin::node

@@ -54,6 +54,7 @@ Status Spaces::open(const std::string& name, const SpaceOptions& wanted) {
   SpaceReplica& space = add(name, wanted.durable, Document(id));
   if (wanted.history) space.history = *wanted.history;
   if (wanted.durable) parts_.log.add(space, SpaceRecord{name, id});
+  if (name == members_space) parts_.succession.start();
   return {};
 }
 

@@ -79,20 +79,6 @@ bool is_bookkeeping(const Written& write) {
 
 }  // namespace
 
-void fit_to_memory(std::size_t memory_max, CoreOptions& core) {
-  if (memory_max == 0) return;
-  const auto bound = [&](std::size_t& bytes, std::size_t part) {
-    bytes = std::min(bytes, memory_max / part);
-  };
-  bound(core.persist_queue_bytes_max, 16);
-  bound(core.recent_bytes_max, 64);
-  bound(core.waiting_bytes_max, 64);
-  bound(core.gated_bytes_max, 64);
-  bound(core.checkpoint_log_bytes, 128);
-  bound(core.part_bytes, 256);
-  core.outgoing_transfers_max = 1;
-}
-
 void fit_to_memory(std::size_t memory_max, SqliteOptions& store) {
   if (memory_max == 0) return;
   store.vacuum_bytes_max = std::min(store.vacuum_bytes_max, memory_max / 16);

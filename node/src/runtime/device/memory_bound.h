@@ -14,7 +14,6 @@
 namespace rejoin::node {
 
 // Makes buffers as small as that bound needs them. 0: nothing changes.
-void fit_to_memory(std::size_t memory_max, CoreOptions& core);
 void fit_to_memory(std::size_t memory_max, SqliteOptions& store);
 
 // What counts is the resident memory of the process as if no cell were packed: a peer that lacks

@@ -7,6 +7,7 @@
 #include <random>
 
 #include "rejoin/node/replace_file.h"
+#include "rejoin/node/startup.h"
 
 namespace rejoin::node {
 namespace {
@@ -31,13 +32,6 @@ std::uint64_t number_in(const json& object, const char* key) {
   return error == std::errc() && stop == text.data() + text.size() ? number : 0;
 }
 
-std::uint64_t drawn() {
-  std::random_device device;
-  std::uint64_t number = 0;
-  while (number == 0) number = std::uint64_t{device()} << 32 | device();
-  return number;
-}
-
 }  // namespace
 
 Badge load_badge(const std::string& directory) {
@@ -53,10 +47,10 @@ Badge load_badge(const std::string& directory) {
       const auto owner = kept.find("owner");
       if (owner != kept.end() && owner->is_string()) badge.owner = *owner;
     }
-    if (badge.store == 0) badge.store = drawn();
   }
-  if (badge.cluster == 0) badge.cluster = drawn();
-  return badge;
+  std::random_device device;
+  return complete_badge(badge, !directory.empty(),
+                        [&] { return std::uint64_t{device()} << 32 | device(); });
 }
 
 Status save_badge(const std::string& directory, const Badge& badge) {

@@ -24,20 +24,6 @@ std::vector<std::string> shown_spaces(const Core& core) {
 Contacts::Contacts(const NodeOptions& options, Watches& watches)
     : options_(options), watches_(watches), known_(options.directory, options.sync_every) {}
 
-Status Contacts::recall_members(Core& core, Now now) const {
-  const auto is_written = [&](const std::string& space) {
-    return !core.document(space).clock().empty();
-  };
-  if (options_.overlay || is_written(members_space) ||
-      std::ranges::none_of(core.spaces(), is_written)) {
-    return {};
-  }
-  std::vector<std::string> names = options_.members;
-  for (const auto& [name, endpoint] : options_.peers) names.push_back(name);
-  for (const auto& [name, heard_at] : known_.heard_at(now.wall_millis)) names.push_back(name);
-  return core.recall_members(names, now);
-}
-
 void Contacts::note(const std::map<std::string, std::string>& not_found,
                     const transport::KeyTroubles& keys) {
   for (const auto& [peer, reason] : not_found) {

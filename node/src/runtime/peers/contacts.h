@@ -30,8 +30,6 @@ class Contacts {
   Contacts(const NodeOptions& options, Watches& watches);
 
   KnownPeers& known() { return known_; }
-  // At the start, where a store has data and knows no members.
-  Status recall_members(Core& core, Now now) const;
   // What the transport says now. The log tells what is new of it.
   void note(const std::map<std::string, std::string>& not_found,
             const transport::KeyTroubles& keys);

@@ -72,8 +72,8 @@ struct Goal {
   friend bool operator==(const Goal&, const Goal&) = default;
 };
 
-// A scenario that has one, even an empty one, runs as real nodes do: with their options and their
-// connections, and until they agree.
+// A scenario that has one, even an empty one, runs as real nodes do: with production options,
+// measured traffic, and until they agree.
 struct Deployment {
   std::map<std::string, Provider> providers = {};
   std::vector<Group> groups = {};

@@ -20,6 +20,10 @@
 #include "rejoin/simulation/promise.h"
 #include "rejoin/simulation/random.h"
 
+namespace rejoin::node {
+struct NodeOptions;
+}
+
 namespace rejoin::simulation {
 
 // `overlay`: the nodes know some of the first, and find the others themselves
@@ -127,6 +131,8 @@ struct WorkloadOptions {
   Range<Duration> large_every{Duration(10'000'000), Duration(30'000'000)};  // mean time between two
   // What clients write must be shown at all nodes that are up within this time; 0: not demanded.
   Duration shown_within{0};
+  // Half of the runs also write entries with a TTL, to a space of their own, "expiring".
+  bool expiry = true;
 
   bool writes_type(Type type) const { return types.empty() || types.contains(type); }
   // Step 0, a client's arrival, happens for those that take any.
@@ -159,8 +165,16 @@ enum class FaultKind {
   // The store is lost, and the node comes back with a copy of another one's, which goes on. Model
   // stores alone are copied.
   disk_copy,
+  // The first node is stopped, and the others start from its disk image, most of them under its
+  // name. They get their own names back when the fault ends. Model stores only.
+  clone,
+  // A snapshot of the disk is taken, and later restored twice. Model stores only.
+  rollback,
+  // A device with the wrong key, or from another cluster, connects under the node's name.
+  impostor,
+  memory_pressure,  // the node has almost no memory for the data that its peers send
 };
-inline constexpr int fault_kinds = 18;
+inline constexpr int fault_kinds = 22;
 // Those of a moment, which do not last.
 constexpr bool is_momentary(FaultKind kind) {
   return kind == FaultKind::clock_jump || kind == FaultKind::bit_flip;
@@ -243,7 +257,7 @@ std::set<std::string> all_core_knobs();  // their names
 
 // What a seed means: raised whenever the simulator draws otherwise, so that the same scenario and
 // seed give another run.
-inline constexpr std::uint64_t replay_format = 1;
+inline constexpr std::uint64_t replay_format = 2;
 
 inline constexpr std::size_t nodes_max = 10'000;
 
@@ -294,6 +308,11 @@ struct Scenario {
   std::uint64_t leaf_nodes = 0;  // of an overlay: so many after the first three cannot be dialled
   std::optional<Turnover> turnover = {};
   std::optional<Deployment> deployment = {};
+  // Of a deployment: the node.toml of every node, by node name. They determine the links and the
+  // protocol options; `core` overrides them.
+  std::map<std::string, Recorded<node::NodeOptions>> configs = {};
+  // The format that the file with the seed was written in. An earlier one gives a different run.
+  std::uint64_t format = replay_format;
 
   // The same with a deployment, and with what real nodes have in the place of every default that is
   // there to find bugs. Files that tell of a deployment have these defaults.

@@ -21,8 +21,8 @@ struct TraceFile {
   Scenario scenario;  // with its seed
   std::string lines;  // what happened
 };
-// `malformed` when it is no trace, `unsupported_version` when the simulator that wrote it drew
-// otherwise: it cannot be replayed.
+// `malformed` when it is no trace, `unsupported_version` when a later simulator wrote it. The lines
+// of an earlier format (Scenario::format) cannot be reproduced.
 Result<TraceFile> read_trace(std::string_view text, const std::string& source);
 
 }  // namespace rejoin::simulation

@@ -50,6 +50,7 @@ struct Introduction {
   bool owns_ids = false;      // nobody else writes under its replica ids, as far as it knows
   std::uint64_t copied = 0;   // the receiver's disk, where the sender knows another node with it
   std::uint64_t clock = 0;    // what its wall clock shows, in ms since the Unix epoch
+  bool name_in_use = false;   // the sender knows another running process with the receiver's name
 
   friend bool operator==(const Introduction&, const Introduction&) = default;
 };

@@ -31,7 +31,7 @@ inline constexpr char any_node[] = "*";
 using LookUp = std::function<Result<std::vector<std::string>>(const std::string& host)>;
 
 struct ZmqOptions {
-  std::string name;  // this node's name: its routing id everywhere
+  std::string name;  // this node's name, which it presents on every connection
   // "tcp://127.0.0.1:7000", "tcp://[::1]:7000", "tcp://eth0:7000", or host "*" for all interfaces;
   // port "*" picks a free one; empty: dial out only
   std::string listen;
@@ -118,6 +118,8 @@ class ZmqTransport : public Transport {
   std::set<std::string> take_disconnected();
 
   bool send(const std::string& peer, const std::string& bytes) override;
+  // As send(), but to one of the processes that use the name (routes.h).
+  bool send_to_process(const std::string& peer, std::uint64_t process, const std::string& bytes);
   // As send(), to whoever was dialled and to whoever dialled in under that name: they may be two.
   bool send_both_ways(const std::string& peer, const std::string& bytes);
   // A timeout is rounded up to whole milliseconds. One that is not positive only looks.

@@ -1,0 +1,72 @@
+// Several running processes with one name, such as the clones of a disk image.
+//
+// A process that answers a challenge normally replaces the previous one, which must have ended. If
+// a replaced process answers again, both are running. It then gets a slot of its own, as a twin,
+// and so does every further process until the duplicates are gone.
+#include <algorithm>
+
+#include "parts.h"
+
+namespace rejoin::node {
+
+namespace {
+constexpr std::size_t replaced_processes_max = 16;
+constexpr std::size_t twins_max = 4096;
+}  // namespace
+
+const Peer* Peers::find(const std::string& name, std::uint64_t process) const {
+  const auto twin = twins_.find(process);
+  if (twin != twins_.end() && all_[twin->second].name == name) return &all_[twin->second];
+  return find(name);
+}
+
+// A process that was just confirmed is not reachable until it has become a neighbour.
+bool Peers::is_running(const Peer& peer) const {
+  return peer.incarnation != 0 &&
+         (peer.alive || now() - peer.confirmed_at < options().peer_timeout);
+}
+
+std::size_t Peers::processes_named_as(const Peer& peer) const {
+  if (twins_.empty()) return 1;
+  return static_cast<std::size_t>(std::ranges::count_if(
+      all_, [&](const Peer& other) { return other.name == peer.name && is_running(other); }));
+}
+
+void Peers::note_replaced(const Peer& peer, std::uint64_t process) {
+  if (process == 0) return;
+  std::vector<std::uint64_t>& replaced = replaced_[peer];
+  if (replaced.size() == replaced_processes_max) replaced.erase(replaced.begin());
+  replaced.push_back(process);
+}
+
+bool Peers::runs_beside(const Peer& peer, std::uint64_t process) const {
+  if (!options().badge || process == peer.incarnation || !is_running(peer)) return false;
+  if (twins_.size() >= twins_max || twins_.contains(process)) return false;
+  return std::ranges::count(replaced_[peer], process) > 0 || processes_named_as(peer) > 1;
+}
+
+const Peer& Peers::add_twin(const Peer& of, std::uint64_t process) {
+  const auto unused = std::ranges::find_if(
+      all_, [&](const Peer& peer) { return peer.is_twin && !is_running(peer); });
+  Peer& twin = unused == all_.end() ? new_slot() : *unused;
+  if (twin.is_twin) release_twin(twin);
+  reuse(twin, of.name, true);
+  twin.last_message = now();
+  twins_[process] = twin.slot;
+  parts_.neighbours.copy_standing(of, twin);
+  return twin;
+}
+
+void Peers::release_twin(Peer& twin) {
+  if (twin.incarnation == 0) return;
+  twins_.erase(twin.incarnation);
+  if (const Peer* first = find(twin.name)) note_replaced(*first, twin.incarnation);
+  forget(twin);
+  for (const auto& space : parts_.spaces.all()) space->waiting.drop_from(twin.slot);
+  reuse(twin, std::string(twin.name), true);
+  parts_.exchange.stop(twin);
+  if (std::ranges::none_of(all_, &Peer::alive)) together_since_ = never;
+  parts_.identities.note_twins(twin, false);
+}
+
+}  // namespace rejoin::node

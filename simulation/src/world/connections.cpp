@@ -1,0 +1,139 @@
+#include "world/connections.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string_view>
+#include <variant>
+
+#include "rejoin/transport/message.h"
+#include "world/world.h"
+
+namespace rejoin::simulation {
+
+namespace {
+// A process rejects another at most once per second of its own clock.
+constexpr Duration rejection_pause_min = std::chrono::milliseconds(500);
+}  // namespace
+
+void Connections::send(Host& from, node::Send message) {
+  if (!world_.services_->index_of.contains(message.to)) {
+    return world_.fail(Promise::invariants,
+                       from.name() + " sends to " + message.to + ", which is not a known node");
+  }
+  const std::optional<NodeIndex> to = route(from, message);
+  if (!to) return world_.healing_.overhear(from.index(), world_.node_index(message.to), message);
+  world_.sending(from, *to, message);
+  if (std::string_view(message.kind) == "reject") check_rejection(from.index(), *to, message);
+  world_.network_->send(from.index(), *to, std::move(message.bytes), message.kind);
+}
+
+std::optional<NodeIndex> Connections::route(Host& from, const node::Send& message) {
+  Table& table = hosts_[from.index()];
+  const transport::Routes::Route route = table.routes.find(message.to, message.process);
+  // The address that is configured or advertised for the name.
+  const Host& owner = *world_.hosts_[world_.node_index(message.to)];
+  const bool can_dial = route.try_outgoing && owner.listens() && owner.member_name() == message.to;
+  if (can_dial &&
+      (!route.incoming || (owner.up() && !world_.network_->blocked(from.index(), owner.index())))) {
+    return owner.index();
+  }
+  if (!route.incoming) return std::nullopt;
+  const NodeIndex to = *route.incoming;
+  if (to >= hosts_.size()) {
+    const std::string_view kind = message.kind;
+    if (kind != "reject" && (kind != "hello" || message.process != transport::any_process)) {
+      world_.fail(Promise::good_faith, from.name() + " sent a message for " + message.to + " (" +
+                                           message.kind + ") to a connection that it had refused");
+    }
+    return std::nullopt;
+  }
+  if (table.numbers.at(to) == world_.network_->connection(to, from.index())) return to;
+  table.routes.close(to);
+  return std::nullopt;
+}
+
+// Otherwise two nodes that reject each other's rejections would never stop.
+void Connections::check_rejection(NodeIndex from, NodeIndex to, const node::Send& message) {
+  const auto decoded = transport::decode(message.bytes);
+  if (std::get<transport::Reject>(decoded->body).code == ErrorCode::limit_exceeded) {
+    has_cause_to_reject_ = true;
+    world_.count("leaves refused", 1);
+  }
+  const auto [last, is_first] = rejected_at_.try_emplace({from, to}, world_.now());
+  const Duration pause = world_.now() - std::exchange(last->second, world_.now());
+  if (is_first || pause >= rejection_pause_min) return;
+  world_.fail(Promise::good_faith, world_.node_name(from) + " notified " + world_.node_name(to) +
+                                       " twice within " + std::to_string(pause.count() / 1'000) +
+                                       " ms that it rejects its messages");
+}
+
+void Connections::process_ended(NodeIndex node) {
+  hosts_[node] = {};
+  std::erase_if(rejected_at_, [&](const auto& entry) { return entry.first.first == node; });
+}
+
+bool Connections::deliver(NodeIndex from, NodeIndex to, std::uint64_t connection,
+                          std::string bytes) {
+  const Host& sender = *world_.hosts_[from];
+  Host& receiver = *world_.hosts_[to];
+  if (!receiver.up()) return false;
+  bool must_reject = false;
+  if (sender.other_version() != receiver.other_version()) {
+    has_cause_to_reject_ = true;
+    // Each of the two sees a version that is not its own.
+    const auto message = transport::decode(bytes);
+    if (message.ok()) bytes = transport::encode(*message, transport::protocol_version + 1);
+    must_reject = message.ok() && !receiver.paused();
+  }
+  // A late message from a connection that has ended does not make it a route again.
+  if (connection == world_.network_->connection(from, to)) {
+    Table& table = hosts_[to];
+    if (std::exchange(table.numbers[from], connection) != connection) table.routes.close(from);
+    const bool is_authorized = receiver.accepts_key_of(sender) && sender.accepts_key_of(receiver);
+    if (!table.routes.admit(from, sender.member_name(), is_authorized, bytes)) {
+      world_.count("connections refused", 1);
+      return false;
+    }
+  } else if (!receiver.accepts_key_of(sender) || !sender.accepts_key_of(receiver)) {
+    return false;
+  }
+  const std::uint64_t rejected = receiver.core().counters().messages_rejected;
+  const bool received = receiver.receive(sender.member_name(), std::move(bytes));
+  if (must_reject && receiver.core().counters().messages_rejected == rejected) {
+    world_.fail(Promise::good_faith, receiver.name() + " accepted a message from " + sender.name() +
+                                         ", which uses another protocol version");
+  }
+  return received;
+}
+
+void Connections::impersonate(NodeIndex victim, Impostor kind, std::uint64_t device) {
+  const std::string name = world_.hosts_[victim]->member_name();
+  is_impersonating_ = true;
+  for (const auto& host : world_.hosts_) {
+    if (!host->up() || host->paused() || !host->listens() || host->member_name() == name) continue;
+    const std::string& cluster = host->core_options().cluster;
+    const std::string hello =
+        transport::encode({kind == Impostor::other_cluster ? cluster + "2" : cluster, name,
+                           device + 1, 0, transport::Hello{.challenge = 1}});
+    world_.count("connections refused", 1);
+    if (hosts_[host->index()].routes.admit(hosts_.size() + device, name,
+                                           kind != Impostor::wrong_key, hello)) {
+      host->receive(name, hello);
+    }
+  }
+  is_impersonating_ = false;
+}
+
+bool Connections::is_listening(NodeIndex node) const { return world_.hosts_[node]->up(); }
+
+bool Connections::considers_reachable(NodeIndex node, NodeIndex peer) const {
+  const Host& host = *world_.hosts_[node];
+  return host.up() && std::ranges::count(host.core().heard(node::members_space),
+                                         world_.hosts_[peer]->member_name()) > 0;
+}
+
+void Connections::lost_connection(NodeIndex node, NodeIndex peer) {
+  world_.hosts_[node]->doubt(world_.hosts_[peer]->member_name());
+}
+
+}  // namespace rejoin::simulation

@@ -1,0 +1,59 @@
+// The transport of the simulated hosts: authentication, and the route from a name to a process.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "network/network.h"
+#include "rejoin/node/core.h"
+#include "rejoin/transport/routes.h"
+
+namespace rejoin::simulation {
+
+class Host;
+class World;
+
+// Each host has the routing table of the real transport. CURVE is not simulated: a connection
+// simply has a key that the receiver accepts for the claimed name, or one that it does not.
+class Connections final : public Endpoints {
+ public:
+  Connections(World& world, std::size_t hosts) : world_(world), hosts_(hosts) {}
+
+  void send(Host& from, node::Send message);
+  void process_ended(NodeIndex node);
+
+  enum class Impostor { wrong_key, other_cluster };
+  // A device that is not `victim` greets every listening node under the victim's name. `device`
+  // identifies its process and its connections.
+  void impersonate(NodeIndex victim, Impostor kind, std::uint64_t device);
+
+  // Whether anything has happened that justifies a `rejected` notice.
+  bool may_reject() const { return has_cause_to_reject_ || is_impersonating_; }
+
+  bool deliver(NodeIndex from, NodeIndex to, std::uint64_t connection, std::string bytes) override;
+  bool is_listening(NodeIndex node) const override;
+  bool considers_reachable(NodeIndex node, NodeIndex peer) const override;
+  void lost_connection(NodeIndex node, NodeIndex peer) override;
+
+ private:
+  // An incoming connection has the index of its host as its id. Impostors have higher ids.
+  struct Table {
+    transport::Routes routes;
+    std::unordered_map<NodeIndex, std::uint64_t> numbers;  // Network::connection() of each
+  };
+  std::optional<NodeIndex> route(Host& from, const node::Send& message);
+  void check_rejection(NodeIndex from, NodeIndex to, const node::Send& message);
+
+  World& world_;
+  std::vector<Table> hosts_;
+  bool has_cause_to_reject_ = false;
+  bool is_impersonating_ = false;
+  std::map<std::pair<NodeIndex, NodeIndex>, Duration> rejected_at_;
+};
+
+}  // namespace rejoin::simulation

@@ -1,0 +1,62 @@
+// Copying a host's disk and configuration.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "rejoin/node/startup.h"
+#include "world/host.h"
+#include "world/streams.h"
+
+namespace rejoin::simulation {
+
+node::Badge Host::complete(const node::Badge& badge) {
+  Random random = random_.fork(life_).fork(for_badges);
+  return node::complete_badge(badge, true, [&] { return random.next(); });
+}
+
+void Host::forget_badge() { options_.core.badge = complete({}); }
+
+Host::Image Host::image() const {
+  const auto disk = std::make_shared<ModelDisk>(options_.disk, DiskLuck());
+  disk->copy(*disk_);
+  Image image{disk,
+              {},
+              options_.core.badge.value_or(node::Badge{}),
+              last_time_on_disk_,
+              std::max(latest_wall_millis_, local_now().wall_millis)};
+  for (const auto& [name, space] : spaces_) image.on_disk[name] = space.on_disk;
+  return image;
+}
+
+void Host::install(const Image& image) {
+  disk_->copy(*image.disk);
+  for (auto& [name, space] : spaces_) {
+    space.clock = space.on_disk = image.on_disk.at(name);
+    space.ever_on_disk.join(space.on_disk);
+  }
+  has_new_image_ = true;
+  last_time_ = last_time_on_disk_ = image.last_time;
+  latest_wall_millis_ = std::max(latest_wall_millis_, image.latest_wall_millis);
+  options_.core.badge = image.badge;
+}
+
+void Host::copy_config(const Host& from) {
+  own_options_ = options_;
+  take_config(from.options_);
+}
+
+void Host::restore_config() {
+  if (!own_options_) return;
+  take_config(*own_options_);
+  own_options_.reset();
+}
+
+// The node identity stays with the disk, and the clock with the machine.
+void Host::take_config(HostOptions options) {
+  options.core.badge = options_.core.badge;
+  options.drift_ppm = options_.drift_ppm;
+  options_ = std::move(options);
+  services_.network.unplug(index_);
+}
+
+}  // namespace rejoin::simulation

@@ -1,0 +1,173 @@
+// Clones of a disk image and restored snapshots: no write is lost, and no right is spent twice.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "core_world.h"
+
+namespace rejoin::node::worlds::core_clones_test {
+
+using std::chrono::hours;
+using std::chrono::seconds;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+const std::vector<std::string> clone_names{"one", "two", "three"};
+
+// A hub and a stopped shop that holds ten rights.
+class Fleet : public World {
+ public:
+  explicit Fleet(std::uint64_t seed) : World(seed) {
+    check_gate = false;
+    add_member("hub", {});
+    add_member("shop", {"hub"});
+    write("shop", [](Transaction& t) { return t.root().bounded_counter("stock").increment(10); });
+    run_for(seconds(5));
+    crash("shop");
+  }
+
+  void start_clone(const std::string& name) {
+    Machine& clone = machines[name];
+    clone.options = machine("shop").options;
+    clone.spaces = machine("shop").spaces;
+    clone.disk = machine("shop").disk;
+    start(name);
+  }
+
+  // Returns how many of `wanted` rights the machine could spend.
+  std::int64_t spend(const std::string& name, std::int64_t wanted) {
+    std::int64_t spent = 0;
+    write(name, [&](Transaction& t) {
+      BoundedCounterRef stock = t.root().bounded_counter("stock");
+      spent = std::min(stock.rights_here(), wanted);
+      return stock.decrement(spent);
+    });
+    return spent;
+  }
+
+  std::vector<std::string> problems(const std::string& name) {
+    return core(name).peer_problems(now_of(name));
+  }
+
+ private:
+  void add_member(const std::string& name, const std::vector<std::string>& peers) {
+    const auto adjust = [](CoreOptions& options) {
+      options.badge = Badge{hash_bytes(options.name).low, 1, false};
+      options.forget_after = hours(1);
+      options.idle_interval = defaults::idle_interval;
+    };
+    add(name, peers, adjust, {{"s", true}, {members_space, true}});
+  }
+};
+
+TEST(CoreClones, simultaneous_clones_converge_and_report_their_name) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    Fleet w(seed);
+    for (const std::string& name : clone_names) w.start_clone(name);
+    std::int64_t spent = 0;
+    for (int sale = 0; sale < 10; ++sale) {
+      w.run_for(milliseconds(w.dice.below(600)));
+      for (const std::string& name : clone_names) {
+        w.write(name, [&](Transaction& t) { return t.root().counter(name).add(1); });
+        spent += w.spend(name, 1);
+      }
+    }
+    ASSERT_TRUE(w.converge()) << "seed " << seed << '\n' << w.describe();
+    w.run_for(seconds(5));
+    w.check_everything();
+    EXPECT_LE(spent, 10);
+    EXPECT_THAT(w.problems("hub"), ElementsAre(HasSubstr("3 processes are running under")));
+    for (const std::string& name : clone_names) {
+      EXPECT_EQ(w.document("hub").root().counter(name).value(), 10);
+      EXPECT_THAT(w.problems(name), ElementsAre(HasSubstr("this node's name 'shop'")));
+    }
+
+    w.crash("one");
+    w.crash("two");
+    w.put("three", "last", 1);
+    w.run_for(seconds(30));
+    EXPECT_THAT(w.problems("hub"), IsEmpty());
+    EXPECT_THAT(w.problems("three"), IsEmpty());
+    EXPECT_TRUE(w.converged());
+  }
+}
+
+TEST(CoreClones, only_the_first_of_successive_clones_inherits_the_rights) {
+  Fleet w(1);
+  w.start_clone("one");
+  w.run_for(seconds(5));
+  w.isolate("one");
+  w.cut("one", "two");
+  EXPECT_EQ(w.spend("one", 10), 10);  // the hub does not learn this
+  w.run_for(seconds(200));
+  w.start_clone("two");
+  w.run_for(seconds(5));
+  EXPECT_EQ(w.spend("two", 10), 0);
+  w.crash("two");
+  w.start("two");
+  w.run_for(hours(2));
+  EXPECT_EQ(w.spend("two", 10), 0);
+  w.heal();
+  EXPECT_TRUE(w.converge());
+  w.check_everything();
+}
+
+TEST(CoreClones, a_late_clone_does_not_take_the_rights_of_a_stopped_winner) {
+  Fleet w(2);
+  w.start_clone("one");
+  w.run_for(seconds(5));
+  EXPECT_EQ(w.spend("one", 3), 3);
+  w.run_for(seconds(1));
+  w.crash("one");
+  w.start_clone("two");
+  w.put("two", "early", 1);
+  w.run_for(seconds(5));
+  w.crash("two");
+  w.start("one");
+  w.run_for(seconds(10));
+  EXPECT_EQ(w.spend("one", 10), 7);
+}
+
+TEST(CoreClones, a_clone_that_has_reached_no_member_never_inherits) {
+  Fleet w(3);
+  w.cut("one", "hub");
+  w.start_clone("one");
+  w.run_for(hours(3));
+  EXPECT_EQ(w.spend("one", 10), 0);
+  w.heal();
+  w.run_for(seconds(5));
+  EXPECT_EQ(w.spend("one", 10), 10);
+}
+
+TEST(CoreClones, a_running_original_and_its_clone_do_not_both_spend) {
+  Fleet w(4);
+  w.start("shop");
+  w.run_for(seconds(300));  // the link is idle by now
+  w.start_clone("one");
+  std::int64_t spent = 0;
+  for (int step = 0; step < 200; ++step) {
+    w.run_for(milliseconds(20));
+    if (step > 0) spent += w.spend("one", 10);
+  }
+  EXPECT_EQ(spent, 0);
+  EXPECT_EQ(w.spend("shop", 10), 10);
+}
+
+TEST(CoreClones, the_clock_of_a_node_without_peers_stays_small_over_many_restarts) {
+  World w(5);
+  w.add("alone", {}, {}, {{"s", true}, {members_space, true}});
+  for (int start = 0; start < 100; ++start) {
+    w.write("alone", [](Transaction& t) { return t.root().counter("starts").add(1); });
+    w.run_for(milliseconds(50));
+    w.crash("alone");
+    w.start("alone");
+  }
+  EXPECT_EQ(w.document("alone").root().counter("starts").value(), 100);
+  EXPECT_LE(w.document("alone").clock().size(), 9U);
+}
+
+}  // namespace rejoin::node::worlds::core_clones_test
