@@ -88,8 +88,22 @@ def test_scope_table_lists_the_keys_that_are_read(sim, heading):
     assert documented(heading) == accepted_keys(sim, "explore", SCOPE_TABLES[heading])
 
 
+def test_config_example_runs(sim, tmp_path):
+    """The keys of [config] are node names, so its example is checked instead of a key list."""
+    configs = {
+        "hub": 'listen = "tcp://127.0.0.1:7000"\n',
+        "shop": '[peers]\nhub = "tcp://127.0.0.1:7000"\n',
+    }
+    for name, text in configs.items():
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "node.toml").write_text(f'name = "{name}"\n{text}')
+    example = re.search(r"```toml\n(\[config\]\n.*?)```", PAGE, re.DOTALL)[1]
+    result = sim("run", 'duration = "5s"\n' + example)
+    assert result.returncode == 0, result.stderr
+
+
 def test_every_documented_table_is_checked():
-    assert set(re.findall(r"^### (`.*`)$", PAGE, re.MULTILINE)) <= set(SCENARIO_TABLES)
+    assert set(re.findall(r"^### (`.*`)$", PAGE, re.MULTILINE)) <= {*SCENARIO_TABLES, "`[config]`"}
 
 
 @pytest.mark.parametrize(

@@ -157,6 +157,19 @@ TEST(CoreClones, a_running_original_and_its_clone_do_not_both_spend) {
   EXPECT_EQ(w.spend("shop", 10), 10);
 }
 
+TEST(CoreClones, the_rejection_of_an_impostor_does_not_concern_the_real_node) {
+  Fleet w(6);
+  w.start("shop");
+  w.run_for(seconds(5));
+  const transport::Message hello{"another cluster", "shop", 77, 0,
+                                 transport::Hello{.challenge = 1}};
+  w.core("hub").receive("shop", transport::encode(hello), w.now_of("hub"));
+  w.drain("hub");
+  w.run_for(seconds(1));
+  EXPECT_EQ((w.messages_sent[{"hub", "reject"}]), 1U);
+  EXPECT_EQ(w.core("shop").counters().messages_rejected, 0U);
+}
+
 TEST(CoreClones, the_clock_of_a_node_without_peers_stays_small_over_many_restarts) {
   World w(5);
   w.add("alone", {}, {}, {{"s", true}, {members_space, true}});

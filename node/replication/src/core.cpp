@@ -223,6 +223,10 @@ const char* Parts::receive(const std::string& from, std::string_view bytes) {
 void Parts::take(const std::string& from, transport::Message& message) {
   const CoreOptions& options = context.options;
   if (const auto* rejected = std::get_if<transport::Reject>(&message.body)) {
+    if (message.receiver != 0 && message.receiver != peers.incarnation()) {
+      ++context.counters.messages_stale;
+      return;
+    }
     ++context.counters.messages_rejected;
     if (context.limit("rejected " + from, notice_interval)) {
       const std::string refusal = "it rejected this node: " + rejected->reason;

@@ -5,6 +5,7 @@
 
 #include "parts.h"
 #include "rejoin/crdt/assert.h"
+#include "rejoin/transport/routes.h"
 
 namespace rejoin::node {
 
@@ -60,7 +61,11 @@ void Sender::send(const Peer& peer, transport::Body body, Position gate) {
 void Sender::send_to_stranger(const std::string& name, std::uint64_t process,
                               transport::Body body) {
   const char* kind = transport::kind_name(body);
-  outbox_.add({Send{name, encode(0, std::move(body)), kind, process}}, 0, parts_.log.durable());
+  // The outgoing connection may lead to another process with the name, which is not rejected.
+  const bool is_addressed = std::holds_alternative<transport::Reject>(body) &&
+                            process != transport::process_of_other_version;
+  outbox_.add({Send{name, encode(is_addressed ? process : 0, std::move(body)), kind, process}}, 0,
+              parts_.log.durable());
 }
 
 // ---- Out ----
