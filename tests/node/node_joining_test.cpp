@@ -122,7 +122,7 @@ TEST_F(NodeJoining, one_with_the_name_of_another_node_is_told) {
   const Node a = must(Node::open(options_of("a", &b)));
   ASSERT_TRUE(knows(a, 2));
   const Node twin = must(Node::open(options_of("b", &a)));
-  EXPECT_TRUE(is_told(twin, "two processes are running under this node's name"));
+  EXPECT_TRUE(is_told(twin, "another process is running under this node's name"));
   EXPECT_TRUE(knows(twin, 2));  // and it is served meanwhile
 }
 

@@ -176,7 +176,7 @@ TEST(CoreBadge, two_processes_of_one_name_are_reported_and_do_not_share_ids) {
            w.document("b").self() != w.document("second b").self();
   }));
   EXPECT_THAT(noticed(w, "hub", Notice::Kind::name_doubled)->detail, HasSubstr("stop one of them"));
-  EXPECT_THAT(trouble(w, "hub", "b"), HasSubstr("two processes are running under this name"));
+  EXPECT_THAT(trouble(w, "hub", "b"), HasSubstr("2 processes are running under the name 'b'"));
   w.put("b", "y", 1);
   w.put("second b", "y", 2);
   EXPECT_TRUE(w.converge()) << w.describe();

@@ -153,7 +153,6 @@ void Network::unblock(NodeIndex from, NodeIndex to) {
 void Network::crash(NodeIndex node) {
   for (auto& [peer, line] : links_[node]) {
     line.crashed_connection = line.connection;
-    line.crashed_at = queue_.now();
   }
   disconnect(node);
 }
@@ -175,6 +174,7 @@ void Network::reconnect(NodeIndex from, NodeIndex to, Duration dialled_after) {
     const Duration greeting(
         rate == 0 ? 0 : static_cast<std::int64_t>(handshake_bytes * 1'000'000 / rate));
     ++line.connection;
+    line.ended_at.push_back(queue_.now());
     line.connected_at =
         queue_.now() + dialled_after + reconnect_after + handshake_ways * line.median + greeting;
     line.free_at = line.last_arrival = queue_.now();
@@ -332,9 +332,11 @@ EventQueue::Action Network::arrival_of(Packet sent) {
   const Link& line = link(sent.from, sent.to);
   return [this, &line, connection = line.connection, packet = std::move(sent)]() mutable {
     Recorder* const recorder = trace_.recorder();
-    const bool had_left =
-        connection == line.crashed_connection && packet.departs <= line.crashed_at;
-    const bool survives = connection == line.connection || had_left || !packet.is_in_order;
+    const bool is_open = connection == line.connection;
+    // A message that was still queued at the sender ends with its connection.
+    const bool had_left = !is_open && packet.departs <= line.ended_at[connection];
+    const bool survives =
+        is_open || (had_left && (connection == line.crashed_connection || !packet.is_in_order));
     if (!survives || connection < line.plugged_in_with || blocked(packet.from, packet.to)) {
       ++counters_.lost;
       trace("cut", packet.from, packet.to, packet.bytes, packet.kind);

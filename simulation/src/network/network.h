@@ -104,7 +104,7 @@ class Network {
     Duration connected_at{0};      // nothing can be sent before
     // On the connection that a crash ended, what had left by then still arrives.
     std::optional<std::uint64_t> crashed_connection;
-    Duration crashed_at{0};
+    std::vector<Duration> ended_at;     // of each earlier connection
     std::uint64_t plugged_in_with = 0;  // the first connection since unplug()
     Duration survives_until{0};         // while blocked
     std::deque<Duration> waiting;  // for a thin link: when each will have left

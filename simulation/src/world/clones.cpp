@@ -16,15 +16,15 @@ bool Clones::can_copy(NodeIndex node, NodeIndex from) const {
          std::ranges::none_of(world_.services_->spaces, differs);
 }
 
-void Clones::install(NodeIndex node, const Host::Image& image) {
-  any_copied_ = true;
+void Clones::install(NodeIndex node, NodeIndex from, const Host::Image& image) {
+  copied_.insert({node, from});
   world_.crash(node, false);
   world_.hosts_[node]->install(image);
 }
 
 bool Clones::copy_disk(NodeIndex node, NodeIndex from) {
   if (!can_copy(node, from)) return false;
-  install(node, world_.hosts_[from]->image());
+  install(node, from, world_.hosts_[from]->image());
   world_.trace("disk_copy " + world_.node_name(node) + " of " + world_.node_name(from));
   return true;
 }
@@ -39,7 +39,7 @@ bool Clones::clone(const std::vector<NodeIndex>& nodes, Random& random) {
   const Host::Image image = original.image();
   for (const NodeIndex node : nodes) {
     if (node == from) continue;
-    install(node, image);
+    install(node, from, image);
     Host& host = *world_.hosts_[node];
     if (random.below(3) > 0) {
       host.copy_config(original);
@@ -57,7 +57,7 @@ std::function<bool()> Clones::snapshot(NodeIndex node) {
   if (!can_copy(node, node)) return {};
   return [this, node, image = world_.hosts_[node]->image()] {
     if (!can_copy(node, node)) return false;
-    install(node, image);
+    install(node, node, image);
     world_.moment(world_.node_name(node) + " is restored from a snapshot");
     return true;
   };

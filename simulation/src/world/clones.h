@@ -27,7 +27,9 @@ class Clones {
   // Restarts a clone under its own name, as an operator does. Returns false if it has that name.
   bool rename(NodeIndex node);
 
-  bool any_copied() const { return any_copied_; }
+  bool any_copied() const { return !copied_.empty(); }
+  // Whether the disk of the node has ever been the source or the target of a copy.
+  bool was_copied(NodeIndex node) const { return copied_.contains(node); }
   // Whether two hosts have ever used the name.
   bool was_shared(const std::string& name) const { return users_.contains(name); }
   // Whether `holds` is true of any host that has used the name.
@@ -37,10 +39,10 @@ class Clones {
 
  private:
   bool can_copy(NodeIndex node, NodeIndex from) const;
-  void install(NodeIndex node, const Host::Image& image);
+  void install(NodeIndex node, NodeIndex from, const Host::Image& image);
 
   World& world_;
-  bool any_copied_ = false;
+  std::set<NodeIndex> copied_;
   std::map<std::string, std::set<NodeIndex>> users_;  // of a name, other than its owner
 };
 

@@ -30,9 +30,8 @@ class Healing {
   // Starts the time limit for quiescence again, after one of the two events that give the cluster
   // work after all faults have ended. Each happens a bounded number of times:
   // - A flipped bit is found. The restart is a fault, and discards the node's pending stable
-  // clocks,
-  //   so it needs the same time as the end of any other. The store is quarantined or rewritten, so
-  //   it happens once per node.
+  //   clocks, so it needs the same time as the end of any other. The store is quarantined or
+  //   rewritten, so it happens once per node.
   // - A TTL ends, which makes the node vote for the removal: once per entry and process.
   void restart_deadline();
 

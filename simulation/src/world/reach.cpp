@@ -22,7 +22,6 @@ void for_each_bounded_counter(const MapView& map,
 // nobody. What was held on a disk that is lost, or by a node that left, went with it: nobody knows
 // how much of it was used. Nor does anybody of two nodes that ran on copies of one disk.
 std::string Healing::rights_out_of_reach() const {
-  if (world_.clones_.any_copied()) return {};
   std::string found;
   for (const auto& space : world_.services_->spaces) {
     if (!space.durable) continue;
@@ -31,6 +30,7 @@ std::string Healing::rights_out_of_reach() const {
         const auto writer = world_.writers_.find(holder.replica);
         if (writer == world_.writers_.end() || world_.members_.has_left(writer->second.host))
           continue;
+        if (world_.clones_.was_copied(writer->second.host)) continue;
         const Host& host = *world_.hosts_[writer->second.host];
         // A node that has lost its claim continues the lineage until a peer shows it that claim.
         const bool is_lineage_lost = std::ranges::any_of(world_.writers_, [&](const auto& other) {

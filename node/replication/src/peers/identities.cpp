@@ -14,6 +14,17 @@ constexpr Micros flaws_told_for = std::chrono::minutes(1);
 // A new cluster number travels one link per exchange interval, and must reach all nodes first.
 constexpr int settle_intervals_min = 20;
 constexpr char rename_advice[] = "; stop one of them, or give each its own name";
+
+std::string describe_duplicate(std::size_t processes, const std::string& name) {
+  return std::to_string(processes) + " processes are running under the name '" + name + "'" +
+         rename_advice;
+}
+
+std::string describe_own_duplicate(const Peer& reporter, const std::string& own_name) {
+  return "'" + reporter.name +
+         "' reports that another process is running under this node's name '" + own_name + "'" +
+         rename_advice;
+}
 }  // namespace
 
 transport::Introduction Identities::introduction_to(const Peer& peer) const {
@@ -84,8 +95,7 @@ void Identities::meet(const Peer& peer, const transport::Introduction& theirs) {
   if (theirs.name_in_use && !was_reported) introduce_anew(peer);
   if (theirs.name_in_use && limit("own name doubled", alarm_interval)) {
     notice(Notice::Kind::name_doubled, "", options().name,
-           "'" + peer.name + "' reports that two processes are running under this node's name" +
-               rename_advice);
+           describe_own_duplicate(peer, options().name));
   }
 }
 
@@ -162,7 +172,8 @@ void Identities::take_own_disk(const Peer& peer, const std::string& reason) {
 
 void Identities::note_twins(const Peer& twin, bool was_added) {
   // The first twin and the last one change what all the others must be told.
-  const bool is_news_to_all = parts_.peers.processes_named_as(twin) <= 2;
+  const std::size_t processes = parts_.peers.processes_named_as(twin);
+  const bool is_news_to_all = processes <= 2;
   for (const Peer& peer : parts_.peers.all()) {
     if (peer.name != twin.name || peer.incarnation == 0) continue;
     if (!is_news_to_all && peer.slot != twin.slot) continue;
@@ -171,7 +182,7 @@ void Identities::note_twins(const Peer& twin, bool was_added) {
   }
   if (!was_added || !limit("doubled " + twin.name, alarm_interval)) return;
   notice(Notice::Kind::name_doubled, "", twin.name,
-         std::string("two processes are running under this name") + rename_advice);
+         describe_duplicate(std::max<std::size_t>(processes, 2), twin.name));
 }
 
 std::vector<std::string> Identities::duplicate_names() const {
@@ -179,14 +190,11 @@ std::vector<std::string> Identities::duplicate_names() const {
   for (const Peer& peer : parts_.peers.all()) {
     if (!peer.alive) continue;
     if (peers_[peer].reports_our_name) {
-      by_name[options().name] =
-          "'" + peer.name + "' reports that another process is running under this node's name '" +
-          options().name + "'" + rename_advice;
+      by_name[options().name] = describe_own_duplicate(peer, options().name);
     }
     if (!peer.is_twin || by_name.contains(peer.name)) continue;
     if (const std::size_t count = parts_.peers.processes_named_as(peer); count > 1) {
-      by_name[peer.name] = std::to_string(count) + " processes are running under the name '" +
-                           peer.name + "'" + rename_advice;
+      by_name[peer.name] = describe_duplicate(count, peer.name);
     }
   }
   std::vector<std::string> texts;
@@ -222,12 +230,10 @@ void Identities::note_flaw(const Peer& peer, const std::string& what) {
 std::string Identities::trouble_with(const Peer& peer, Now at) const {
   const State& state = peers_[peer];
   if (!state.flaw.empty() && at.monotonic - state.flaw_at < flaws_told_for) return state.flaw;
-  if (parts_.peers.processes_named_as(peer) > 1) {
-    return std::string("two processes are running under this name") + rename_advice;
+  if (const std::size_t count = parts_.peers.processes_named_as(peer); count > 1) {
+    return describe_duplicate(count, peer.name);
   }
-  if (peer.alive && state.reports_our_name) {
-    return std::string("two processes are running under this node's name") + rename_advice;
-  }
+  if (peer.alive && state.reports_our_name) return describe_own_duplicate(peer, options().name);
   return peer.alive ? "" : state.refusal;
 }
 

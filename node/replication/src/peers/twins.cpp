@@ -28,8 +28,12 @@ bool Peers::is_running(const Peer& peer) const {
 
 std::size_t Peers::processes_named_as(const Peer& peer) const {
   if (twins_.empty()) return 1;
-  return static_cast<std::size_t>(std::ranges::count_if(
-      all_, [&](const Peer& other) { return other.name == peer.name && is_running(other); }));
+  const Peer* first = find(peer.name);
+  std::size_t count = first != nullptr && is_running(*first) ? 1 : 0;
+  for (const auto& [process, slot] : twins_) {
+    count += all_[slot].name == peer.name && is_running(all_[slot]) ? 1 : 0;
+  }
+  return count;
 }
 
 void Peers::note_replaced(const Peer& peer, std::uint64_t process) {
