@@ -2,7 +2,15 @@
 
 #include <utility>
 
-#include "parts.h"
+#include "catch_up/exchange.h"
+#include "garbage/census.h"
+#include "garbage/collection.h"
+#include "garbage/expiry.h"
+#include "garbage/retirement.h"
+#include "membership/membership.h"
+#include "peers/peers.h"
+#include "space/own_ids.h"
+#include "space/succession.h"
 
 namespace rejoin::node {
 
@@ -10,11 +18,11 @@ void Changes::state(SpaceReplica& space) {
   spaces_[space].changed = true;
   clock(space);
   if (space.name == members_space) {
-    parts_.membership.changed();
-    parts_.succession.look_for_rivals();
+    uses_.membership.changed();
+    uses_.succession.look_for_rivals();
   }
-  parts_.own_ids.changed(space);
-  parts_.expiry.changed(space);
+  uses_.own_ids.changed(space);
+  uses_.expiry.changed(space);
 }
 
 void Changes::shown(SpaceReplica& space) {
@@ -23,16 +31,16 @@ void Changes::shown(SpaceReplica& space) {
 }
 
 void Changes::clock(SpaceReplica& space) {
-  parts_.exchange.changed(space);
+  uses_.exchange.changed(space);
   progressed(space);
   // Now something may depend on what only reports would have retired.
   if (space.document.clock().size() > options().members.size()) {
-    parts_.retirement.look_soon(space);
+    uses_.retirement.look_soon(space);
   }
-  const bool no_report_may_come = parts_.membership.is_alone() || parts_.census.was_lacked(space) ||
-                                  parts_.peers.together_since() == never;
+  const bool no_report_may_come = uses_.membership.is_alone() || uses_.census.was_lacked(space) ||
+                                  uses_.peers.together_since() == never;
   if (no_report_may_come) {
-    parts_.collection.look_soon(space);
+    uses_.collection.look_soon(space);
   }
 }
 

@@ -10,7 +10,18 @@ namespace rejoin::node {
 
 class Changes : Part {
  public:
-  Changes(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    Census& census;
+    Collection& collection;
+    Exchange& exchange;
+    Expiry& expiry;
+    Membership& membership;
+    OwnIds& own_ids;
+    Peers& peers;
+    Retirement& retirement;
+    Succession& succession;
+  };
+  Changes(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   void state(SpaceReplica& space);  // and with it the clock
   void shown(SpaceReplica& space);  // what readers see alone: something has expired
@@ -21,11 +32,15 @@ class Changes : Part {
   void take(std::vector<Notice>& notices);
 
  private:
+  const Uses uses_;
+
+  void on_close(const SpaceReplica& space) override { std::erase(told_of_, &space); }
+
   struct State {
     bool changed = false;
     bool progressed = false;
   };
-  PerSpace<State> spaces_;
+  PerSpace<State> spaces_{context_};
   std::vector<SpaceReplica*> told_of_;
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "lifecycle.h"
 #include "micros.h"
 #include "random.h"
 #include "rejoin/crdt/hybrid_time.h"
@@ -25,6 +26,7 @@ struct Context {
   const Micros started_at;
   HybridClock clock;  // of local writes
   CoreCounters counters;
+  Lifecycle lifecycle;
   std::uint32_t peer_places = 0;  // slots that peers have, or had
 
   void notice(Notice::Kind kind, const std::string& space, const std::string& peer,
@@ -40,17 +42,44 @@ struct Context {
   std::map<std::string, Micros> limited_;  // when something of this name last passed
 };
 
-struct Parts;
+class Broadcast;
+class CatchUp;
+class Census;
+class Changes;
+class Collection;
+class Commits;
+class Comparisons;
+class Exchange;
+class Expiry;
+class Holdings;
+class Identities;
+class IdleLinks;
+class Inbox;
+class Interest;
+class Log;
+class Membership;
+class Neighbours;
+class OwnIds;
+class PeerClocks;
+class Peers;
+class Reports;
+class Retirement;
+class Room;
+class Scheduler;
+class Sender;
+class Sources;
+class Spaces;
+class Succession;
+class SyncWindow;
+class Timers;
+class Transfers;
+class Visibility;
+class WallClocks;
 
-// A part of the protocol. It owns its state; the others ask it, and it asks them (parts.h).
-class Part {
- public:
-  Part(const Part&) = delete;
-  Part& operator=(const Part&) = delete;
-
+// A part of the protocol. It owns its state, and calls only the parts that its `Uses` names.
+class Part : Listener {
  protected:
-  Part(Parts& parts, Context& context) : parts_(parts), context_(context) {}
-  ~Part() = default;
+  explicit Part(Context& context) : context_(context) { context.lifecycle.add_part(*this); }
 
   Micros now() const { return context_.now.monotonic; }
   const CoreOptions& options() const { return context_.options; }
@@ -61,7 +90,6 @@ class Part {
     context_.notice(kind, space, peer, std::move(detail));
   }
 
-  Parts& parts_;
   Context& context_;
 };
 

@@ -1,14 +1,126 @@
-// What the public class holds.
+// The parts of the protocol, and which of them each one is given.
+//
+//   space/        open spaces, local commits, the log, replica ids
+//   peers/        peer processes, their identities and clocks, and what they hold
+//   membership/   the member list, liveness and neighbours
+//   broadcast/    pushing and relaying new events
+//   catch_up/     anti-entropy: finding what a peer lacks, and the cheapest way to send it
+//   idle/         pauses on idle links
+//   transfers/    states and deltas in chunks
+//   sending/      the durability barrier and flow control
+//   garbage/      stability, garbage collection and expiry
 #pragma once
 
-#include "parts.h"
-#include "rejoin/node/core.h"
+#include "broadcast/broadcast.h"
+#include "catch_up/catch_up.h"
+#include "catch_up/comparisons.h"
+#include "catch_up/exchange.h"
+#include "catch_up/reports.h"
+#include "changes.h"
+#include "garbage/census.h"
+#include "garbage/collection.h"
+#include "garbage/expiry.h"
+#include "garbage/retirement.h"
+#include "idle/idle_links.h"
+#include "inbox.h"
+#include "membership/interest.h"
+#include "membership/membership.h"
+#include "membership/neighbours.h"
+#include "peers/holdings.h"
+#include "peers/identities.h"
+#include "peers/peer_clocks.h"
+#include "peers/peers.h"
+#include "peers/visibility.h"
+#include "peers/wall_clocks.h"
+#include "scheduler.h"
+#include "sending/sender.h"
+#include "space/commits.h"
+#include "space/idle_memory.h"
+#include "space/log.h"
+#include "space/own_ids.h"
+#include "space/room.h"
+#include "space/spaces.h"
+#include "space/succession.h"
+#include "space/sync_window.h"
+#include "timers.h"
+#include "transfers/sources.h"
+#include "transfers/transfers.h"
 
 namespace rejoin::node {
 
-struct Core::Impl : Parts {
-  using Parts::Parts;
+struct Core::Impl {
+  Impl(CoreOptions options, Now now);
+
   void set_time(Now now) { context.now = now; }
+  Status open(StoredSpace& stored);
+
+  Context context;
+  Timers timers{context};
+  Changes changes{
+      context,
+      {census, collection, exchange, expiry, membership, own_ids, peers, retirement, succession}};
+  Spaces spaces{context, {log, own_ids, succession}};
+  Log log{context, {window}};
+  SyncWindow window{context, {exchange, peers, reports}};
+  Room room{context};
+  IdleMemory idle_memory{context, {holdings, membership, peers, spaces, visibility}};
+  OwnIds own_ids{context, {changes, log, retirement, spaces, succession, visibility}};
+  Succession succession{
+      context, {broadcast, commits, exchange, holdings, membership, own_ids, peers, spaces}};
+  Peers peers{context,
+              {broadcast, census, clocks, collection, exchange, holdings, identities, idle,
+               membership, neighbours, retirement, sender, spaces, transfers}};
+  Identities identities{context, {idle, own_ids, peers, sender}};
+  WallClocks clocks{context, {holdings, identities, log, peers, spaces}};
+  Holdings holdings{context, {peer_clocks}};
+  Membership membership{context,
+                        {census, collection, commits, exchange, holdings, interest, neighbours,
+                         own_ids, peers, retirement, sender, spaces, succession}};
+  Neighbours neighbours{context, {exchange, interest, membership, peers, sender}};
+  Interest interest{context, {holdings, membership, neighbours, peers, sender, spaces}};
+  Broadcast broadcast{context,
+                      {changes, clocks, exchange, holdings, interest, log, membership, own_ids,
+                       peers, reports, retirement, room, scheduler, sender, timers, visibility}};
+  Exchange exchange{
+      context,
+      {census, changes, collection, holdings, identities, idle, interest, log, membership,
+       neighbours, own_ids, peers, reports, room, sender, spaces, visibility, window}};
+  IdleLinks idle{context, {exchange, peers, visibility}};
+  Reports reports{
+      context,
+      {broadcast, catch_up, changes, collection, exchange, holdings, identities, interest, own_ids,
+       peers, retirement, room, sender, spaces, timers, transfers, visibility, window}};
+  CatchUp catch_up{context, {broadcast, comparisons, holdings, peers, sender, transfers}};
+  Comparisons comparisons{context,
+                          {exchange, holdings, interest, own_ids, peers, scheduler, sender, timers,
+                           transfers, visibility}};
+  Transfers transfers{
+      context,
+      {broadcast, changes, comparisons, exchange, holdings, interest, log, own_ids, peers, reports,
+       retirement, room, scheduler, sender, sources, spaces, timers, visibility, window}};
+  Sources sources{context, {interest, peers, sender, transfers, visibility}};
+  Census census{context,
+                {collection, holdings, log, membership, peers, retirement, sender, spaces, timers,
+                 visibility}};
+  Collection collection{context,
+                        {census, exchange, idle, log, membership, peers, retirement, timers}};
+  Retirement retirement{context,
+                        {broadcast, census, changes, collection, exchange, holdings, log,
+                         membership, peer_clocks, peers, reports, spaces, timers}};
+  Expiry expiry{context, {changes, commits, holdings, membership, peers, spaces}};
+  Sender sender{context, {exchange, idle, inbox, log, peers, spaces, window}};
+  Visibility visibility{context, {holdings, membership, spaces}};
+  Commits commits{context,
+                  {broadcast, changes, clocks, expiry, log, own_ids, peers, retirement, scheduler,
+                   sender, visibility}};
+  Inbox inbox{context,
+              {broadcast, census, comparisons, exchange, identities, idle, membership, neighbours,
+               peers, reports, sender, sources, transfers, visibility}};
+  Scheduler scheduler{context,
+                      {broadcast, census, clocks,     collection, exchange,  expiry,     holdings,
+                       idle,      log,    membership, own_ids,    peers,     reports,    retirement,
+                       sender,    spaces, succession, timers,     transfers, visibility, window}};
+  PeerClocks peer_clocks{context, {broadcast, collection, holdings, transfers}};
 };
 
 }  // namespace rejoin::node

@@ -147,7 +147,7 @@ std::vector<std::string> Core::heard(const std::string& space) const {
   std::vector<const Peer*> heard;
   for (const Peer& peer : impl_->peers.all()) {
     const bool is_known = replica && !peer.is_twin && impl_->holdings.find(*replica, peer);
-    if (peer.alive && is_known && impl_->hears(peer, *replica)) heard.push_back(&peer);
+    if (peer.alive && is_known && impl_->visibility.hears(peer, *replica)) heard.push_back(&peer);
   }
   std::ranges::stable_sort(heard, std::ranges::greater{}, &Peer::last_heard);
   std::vector<std::string> names;

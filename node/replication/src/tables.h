@@ -14,8 +14,9 @@
 namespace rejoin::node {
 
 template <class State>
-class PerSpace {
+class PerSpace final : Listener {
  public:
+  explicit PerSpace(Context& context) { context.lifecycle.add_table(*this); }
   State& operator[](const SpaceReplica& space) {
     while (states_.size() <= space.index) states_.push_back(std::make_unique<State>());
     return *states_[space.index];
@@ -26,6 +27,10 @@ class PerSpace {
   }
 
  private:
+  void on_close(const SpaceReplica& space) override {
+    if (space.index < states_.size()) states_[space.index].reset();
+  }
+
   std::vector<std::unique_ptr<State>> states_;  // so that they stay where they are
 };
 
@@ -72,9 +77,9 @@ class PerPeer {
 // What is known of one space at one peer. Begins anew with each epoch of the peer. References are
 // valid until a peer is added.
 template <class State>
-class PerLink {
+class PerLink final : Listener {
  public:
-  explicit PerLink(const Context& context) : context_(context) {}
+  explicit PerLink(Context& context) : context_(context) { context.lifecycle.add_table(*this); }
 
   State& at(const SpaceReplica& space, const Peer& peer) {
     State* state = find(space, peer);
@@ -91,14 +96,18 @@ class PerLink {
   State* find(const SpaceReplica& space, const Peer& peer) {
     return const_cast<State*>(std::as_const(*this).find(space, peer));
   }
-  // Of one whose epoch ends: what is kept of it may be large.
-  void drop(const Peer& peer) {
+
+ private:
+  void on_close(const SpaceReplica& space) override {
+    if (space.index < spaces_.size()) spaces_[space.index] = std::vector<Kept>();
+  }
+  // The next epoch would start afresh anyway, but the state may be large.
+  void on_reset(const Peer& peer) override {
     for (std::vector<Kept>& links : spaces_) {
       if (peer.slot < links.size()) links[peer.slot] = Kept{};
     }
   }
 
- private:
   struct Kept {
     std::uint32_t epoch = 0;
     State state;

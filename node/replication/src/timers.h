@@ -10,7 +10,7 @@ namespace rejoin::node {
 
 class Timers : Part {
  public:
-  Timers(Parts& parts, Context& context) : Part(parts, context) {}
+  explicit Timers(Context& context) : Part(context) {}
 
   void set(const SpaceReplica& space, Micros when) {
     Timer& timer = spaces_[space];
@@ -27,10 +27,12 @@ class Timers : Part {
   std::uint32_t first() const { return order_.begin()->second; }  // of spaces, by index
 
  private:
+  void on_close(const SpaceReplica& space) override { set(space, never); }
+
   struct Timer {
     Micros at = never;
   };
-  PerSpace<Timer> spaces_;
+  PerSpace<Timer> spaces_{context_};
   std::set<std::pair<Micros, std::uint32_t>> order_;
 };
 

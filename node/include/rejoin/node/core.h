@@ -354,6 +354,11 @@ class Core {
   // one that is open already with other options; opening twice alike is fine.
   Status open_space(const std::string& name, SpaceOptions options, Now now);
   Status open_space(StoredSpace stored, Now now);
+  // Drops the replica and all protocol state of the space; peers learn that this node lacks it. It
+  // cannot be opened again before a restart, and the host must delete it from storage before that:
+  // members no longer wait for this copy when they collect garbage. `busy` while writes of the
+  // space wait for the disk.
+  Status close_space(const std::string& name, Now now);
   bool has_space(const std::string& name) const;
   std::vector<std::string> spaces() const;
   std::optional<SpaceOptions> space_options(const std::string& space) const;  // nothing: not open

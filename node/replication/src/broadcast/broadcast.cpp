@@ -3,7 +3,22 @@
 #include <algorithm>
 #include <utility>
 
-#include "parts.h"
+#include "catch_up/exchange.h"
+#include "catch_up/reports.h"
+#include "changes.h"
+#include "garbage/retirement.h"
+#include "membership/interest.h"
+#include "membership/membership.h"
+#include "peers/holdings.h"
+#include "peers/peers.h"
+#include "peers/visibility.h"
+#include "peers/wall_clocks.h"
+#include "scheduler.h"
+#include "sending/sender.h"
+#include "space/log.h"
+#include "space/own_ids.h"
+#include "space/room.h"
+#include "timers.h"
 
 namespace rejoin::node {
 
@@ -17,12 +32,7 @@ constexpr int relay_at_once_intervals = 4;
 
 Sequence Broadcast::reach(const SpaceReplica& space, const Peer& peer, const ReplicaId& writer) {
   return std::max(delivery(space, peer).sent().get(writer),
-                  parts_.holdings.at(space, peer).applied().get(writer));
-}
-
-void Broadcast::forget(const Peer& peer) {
-  stop_measuring(peer);
-  links_.drop(peer);
+                  uses_.holdings.at(space, peer).applied().get(writer));
 }
 
 void Broadcast::leave_out(const SpaceReplica& space, const Peer& peer, const Clock& gone) {
@@ -38,11 +48,11 @@ void Broadcast::leave_out(const SpaceReplica& space, const Peer& peer, const Clo
 // ---- In ----
 
 void Broadcast::on_events(const Peer& peer, transport::Events& message) {
-  SpaceReplica* found = parts_.find_for(peer, message.space);
-  if (!found) return parts_.interest.tell_absent(peer, message.space);
+  SpaceReplica* found = uses_.visibility.find_for(peer, message.space);
+  if (!found) return uses_.interest.tell_absent(peer, message.space);
   SpaceReplica& space = *found;
   Link& link = links_.at(space, peer);
-  parts_.exchange.set_lacks(space, peer, false);
+  uses_.exchange.set_lacks(space, peer, false);
   bool stream_broken = false;
   for (const EventPtr& event : message.events) {
     switch (apply(space, event, peer)) {
@@ -67,19 +77,19 @@ void Broadcast::on_events(const Peer& peer, transport::Events& message) {
     }
   }
   apply_waiting(space);
-  if (!space.waiting.empty()) parts_.reports.note_gap(space, peer, stream_broken);
+  if (!space.waiting.empty()) uses_.reports.note_gap(space, peer, stream_broken);
   if (link.ack_now || !space.durable) want_flush(space);
   if (!space.durable && link.ack_wanted) acknowledge_to_others(space);
-  parts_.run(space);
+  uses_.scheduler.run(space);
 }
 
 Broadcast::Outcome Broadcast::apply(SpaceReplica& space, const EventPtr& event, const Peer& from) {
-  Holding& holding = parts_.holdings.at(space, from);
+  Holding& holding = uses_.holdings.at(space, from);
   Clock those;
   those.advance(event->id());
   if (space.document.includes(those)) {
     ++counters().events_duplicate;
-    if (!parts_.membership.has_full_mesh() &&
+    if (!uses_.membership.has_full_mesh() &&
         holding.applied().get(event->writer()) < event->first()) {
       links_.at(space, from).enough.insert(event->writer());  // it came by another branch
     }
@@ -89,15 +99,15 @@ Broadcast::Outcome Broadcast::apply(SpaceReplica& space, const EventPtr& event, 
   const ReplicaId self = space.document.self();
   const Sequence claimed =
       event->writer() == self ? event->last() : event->dependencies().get(self);
-  if (!parts_.own_ids.allows(space, from, claimed, event->writer() == self)) {
+  if (!uses_.own_ids.allows(space, from, claimed, event->writer() == self)) {
     return Outcome::refused;
   }
-  if (space.durable && parts_.log.is_full()) {
+  if (space.durable && uses_.log.is_full()) {
     ++counters().events_waiting_dropped;
     return Outcome::refused;
   }
   const bool is_next = event->first() == space.document.seen(event->writer()) + 1;
-  if (is_next && !parts_.room.take(space, *event)) return Outcome::refused;
+  if (is_next && !uses_.room.take(space, *event)) return Outcome::refused;
   const Dot left_out{event->writer(), space.document.retired().get(event->writer())};
   const Result<Applied> applied = space.document.apply(*event);
   if (!applied.ok()) {
@@ -107,23 +117,23 @@ Broadcast::Outcome Broadcast::apply(SpaceReplica& space, const EventPtr& event, 
   if (*applied == Applied::missing) return Outcome::missing;
   if (*applied == Applied::duplicate) return Outcome::duplicate;
 
-  if (parts_.is_counted(space)) ++counters().events_applied;
-  parts_.retirement.named_again(space, left_out);
+  if (uses_.visibility.is_counted(space)) ++counters().events_applied;
+  uses_.retirement.named_again(space, left_out);
   if (!context_.clock.observe(event->time(), context_.now.wall_millis)) ++counters().times_ahead;
-  parts_.clocks.note_event(space, *event, from);
+  uses_.clocks.note_event(space, *event, from);
   holding.learn(event->id());
   if (space.durable) {
-    parts_.log.add(space, RecordKind::event, event->encoded());
+    uses_.log.add(space, RecordKind::event, event->encoded());
   }
   space.recent.add(event, 0, from.slot, now());
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     // The entries of many that join together go on together.
     if (peer.slot == from.slot || space.name == members_space) continue;
     if (!relays_at_once(peer, links_.at(space, peer), event->writer())) continue;
     spaces_[space].relays[peer.slot].push_back(event);
     want_flush(space);
   }
-  parts_.changes.state(space);
+  uses_.changes.state(space);
   return Outcome::applied;
 }
 
@@ -131,7 +141,7 @@ void Broadcast::apply_waiting(SpaceReplica& space) {
   while (!space.waiting.empty()) {
     const auto ready = space.waiting.take_ready(space.document);
     if (!ready) return;
-    const Peer& from = parts_.peers.at(ready->from);
+    const Peer& from = uses_.peers.at(ready->from);
     if (apply(space, ready->event, from) == Outcome::applied) {
       links_.at(space, from).ack_wanted = true;
     }
@@ -146,11 +156,11 @@ void Broadcast::note_joined(SpaceReplica& space, const Peer& from) {
 // ---- Acknowledgements ----
 
 void Broadcast::on_ack(const Peer& peer, const transport::Ack& message) {
-  SpaceReplica* found = parts_.find_for(peer, message.space);
+  SpaceReplica* found = uses_.visibility.find_for(peer, message.space);
   if (!found) return;
   SpaceReplica& space = *found;
-  if (!parts_.own_ids.allows(space, peer, message.durable.get(space.document.self()))) return;
-  Holding& holding = parts_.holdings.at(space, peer);
+  if (!uses_.own_ids.allows(space, peer, message.durable.get(space.document.self()))) return;
+  Holding& holding = uses_.holdings.at(space, peer);
   const bool had_to_take_over = holding.must_take_over();
   holding.learn(message.durable, space.document);
   spare_what_is_there(space, peer);
@@ -167,31 +177,31 @@ void Broadcast::on_ack(const Peer& peer, const transport::Ack& message) {
     base.join(holding.applied());
     if (!base.includes(space.sendable_clock())) send_missing(space, peer, base);
   }
-  parts_.changes.progressed(space);
+  uses_.changes.progressed(space);
 }
 
 void Broadcast::spare_what_is_there(const SpaceReplica& space, const Peer& peer) {
-  if (parts_.sender.has_events_under_way(space, peer) &&
-      parts_.holdings.at(space, peer).has(delivery(space, peer).sent())) {
-    parts_.sender.drop_events(space, peer);
+  if (uses_.sender.has_events_under_way(space, peer) &&
+      uses_.holdings.at(space, peer).has(delivery(space, peer).sent())) {
+    uses_.sender.drop_events(space, peer);
   }
 }
 
 void Broadcast::note_durable_there(const SpaceReplica& space, const Peer& peer,
                                    const Clock& durable) {
-  parts_.holdings.at(space, peer).learn_durable(durable, space.document);
+  uses_.holdings.at(space, peer).learn_durable(durable, space.document);
   Measuring& measuring = peers_[peer];
   if (measuring.sample.sequence == 0 || measuring.space != space.index) return;
   if (!durable.includes(measuring.sample)) return;
-  parts_.peers.note_round_trip(peer, std::min(now() - measuring.sent_at, sample_age_max));
+  uses_.peers.note_round_trip(peer, std::min(now() - measuring.sent_at, sample_age_max));
   measuring.sample = Dot{};
 }
 
 // In a large overlay a node has a dozen neighbours, and acknowledges every event to each of them.
 // Waiting longer there lets one acknowledgement cover several events.
 Micros Broadcast::announce_delay() const {
-  return parts_.membership.has_full_mesh() ? options().relay_delay / 4
-                                           : options().relay_delay * 5 / 2;
+  return uses_.membership.has_full_mesh() ? options().relay_delay / 4
+                                          : options().relay_delay * 5 / 2;
 }
 
 Micros Broadcast::relay_wait(const Peer& peer) const {
@@ -200,13 +210,14 @@ Micros Broadcast::relay_wait(const Peer& peer) const {
 }
 
 void Broadcast::acknowledge_to_others(SpaceReplica& space) {
-  for (const Peer& peer : parts_.peers.all()) {
-    if (!peer.alive || !parts_.holdings.find(space, peer) || !parts_.hears(peer, space)) continue;
+  for (const Peer& peer : uses_.peers.all()) {
+    if (!peer.alive || !uses_.holdings.find(space, peer) || !uses_.visibility.hears(peer, space))
+      continue;
     Link& link = links_.at(space, peer);
     if (link.ack_wanted || link.ack_due != never) continue;
     // Soon enough to keep them from relaying to us what we have.
     link.ack_due = now() + announce_delay();
-    parts_.timers.hurry(space, link.ack_due);
+    uses_.timers.hurry(space, link.ack_due);
   }
 }
 
@@ -219,7 +230,7 @@ Micros Broadcast::acknowledge_when_due(SpaceReplica& space, const Peer& peer) {
 void Broadcast::note_reported(const SpaceReplica& space, const Peer& peer) {
   KeptClock& acked = links_.at(space, peer).acked;
   acked = space.durable_part();
-  acked.share(parts_.holdings.agreed(space));
+  acked.share(uses_.holdings.agreed(space));
 }
 
 void Broadcast::send_ack(SpaceReplica& space, const Peer& peer) {
@@ -236,7 +247,7 @@ void Broadcast::send_ack(SpaceReplica& space, const Peer& peer) {
   const auto told = link.enough.begin() + static_cast<std::ptrdiff_t>(count);
   ack.enough.assign(link.enough.begin(), told);
   link.enough.erase(link.enough.begin(), told);
-  parts_.sender.send(peer, std::move(ack), 0);
+  uses_.sender.send(peer, std::move(ack), 0);
 }
 
 // ---- Out ----
@@ -249,7 +260,7 @@ void Broadcast::push_soon(SpaceReplica& space, std::vector<EventPtr> events) {
 }
 
 void Broadcast::became_durable(SpaceReplica& space, bool others) {
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     if (Link* link = links_.find(space, peer)) link->ack_now |= link->ack_wanted;
   }
   if (others) acknowledge_to_others(space);
@@ -266,10 +277,10 @@ void Broadcast::flush() {
     spaces_[*space].to_flush = false;
     push(*space);
     relay_at_once(*space);
-    for (const Peer& peer : parts_.peers.all()) {
+    for (const Peer& peer : uses_.peers.all()) {
       const Link* link = links_.find(*space, peer);
       if (!link || (!link->ack_now && (space->durable || !link->ack_wanted))) continue;
-      if (peer.alive && parts_.hears(peer, *space)) send_ack(*space, peer);
+      if (peer.alive && uses_.visibility.hears(peer, *space)) send_ack(*space, peer);
     }
   }
 }
@@ -280,7 +291,7 @@ void Broadcast::push(SpaceReplica& space) {
   std::size_t bytes = 0;
   const auto send_group = [&] {
     if (group.empty()) return;
-    for (const Peer& peer : parts_.peers.all()) {
+    for (const Peer& peer : uses_.peers.all()) {
       if (peer.alive) push_to(space, peer, group);
     }
     group.clear();
@@ -300,9 +311,10 @@ void Broadcast::push(SpaceReplica& space) {
 // `events` are consecutive ones of one writer.
 void Broadcast::push_to(SpaceReplica& space, const Peer& peer,
                         const std::vector<EventPtr>& events) {
-  if (!parts_.hears(peer, space) || parts_.holdings.at(space, peer).must_take_over()) return;
+  if (!uses_.visibility.hears(peer, space) || uses_.holdings.at(space, peer).must_take_over())
+    return;
   // The next exchange brings what has become of it by then.
-  if (parts_.sender.is_crowded(space, peer)) return;
+  if (uses_.sender.is_crowded(space, peer)) return;
   const Sequence known = reach(space, peer, events.front()->writer());
   // One that misses earlier events could not use these: the next exchange brings it all of them.
   if (known + 1 < events.front()->first() || known >= events.back()->last()) return;
@@ -319,10 +331,10 @@ void Broadcast::send_events(SpaceReplica& space, const Peer& peer,
                             const std::vector<EventPtr>& events) {
   std::vector<EventPtr> group;
   std::size_t bytes = 0;
-  const std::size_t bytes_max = parts_.sender.event_bytes_max(peer);
+  const std::size_t bytes_max = uses_.sender.event_bytes_max(peer);
   const auto send_group = [&] {
     if (!group.empty()) {
-      parts_.sender.send(peer, transport::Events{space.name, std::move(group)}, 0);
+      uses_.sender.send(peer, transport::Events{space.name, std::move(group)}, 0);
     }
     group.clear();
     bytes = 0;
@@ -333,7 +345,7 @@ void Broadcast::send_events(SpaceReplica& space, const Peer& peer,
     if (full) send_group();
     group.push_back(event);
     bytes += event->encoded().size();
-    delivery(space, peer).mark_sent(event->id(), now(), parts_.peers.resend_after(peer));
+    delivery(space, peer).mark_sent(event->id(), now(), uses_.peers.resend_after(peer));
   }
   send_group();
 }
@@ -342,7 +354,7 @@ bool Broadcast::send_missing(SpaceReplica& space, const Peer& peer, const Clock&
   const Clock have = space.sendable_clock();
   if (!space.recent.bytes_beyond(base, have)) return false;
   const std::vector<EventPtr> events =
-      space.recent.collect(base, have, parts_.log.durable(), options().catchup_bytes_max);
+      space.recent.collect(base, have, uses_.log.durable(), options().catchup_bytes_max);
   if (events.empty()) return false;
   ++counters().event_catchups_sent;
   send_events(space, peer, events);
@@ -359,19 +371,19 @@ bool Broadcast::send_missing(SpaceReplica& space, const Peer& peer, const Clock&
 // after all, and its link is a branch again. (A link that is superfluous for one writer is often
 // the shortest way for another.)
 bool Broadcast::relays_at_once(const Peer& peer, const Link& link, const ReplicaId& writer) const {
-  if (!parts_.membership.has_full_mesh()) return peer.alive && !link.lazy.contains(writer);
+  if (!uses_.membership.has_full_mesh()) return peer.alive && !link.lazy.contains(writer);
   const auto until = link.relay_at_once_until.find(writer);
   return until != link.relay_at_once_until.end() && until->second > now();
 }
 
 void Broadcast::relay_at_once(SpaceReplica& space) {
   for (auto& [slot, events] : std::exchange(spaces_[space].relays, {})) {
-    const Peer& peer = parts_.peers.at(slot);
-    if (!peer.alive || !parts_.hears(peer, space) ||
-        parts_.holdings.at(space, peer).must_take_over()) {
+    const Peer& peer = uses_.peers.at(slot);
+    if (!peer.alive || !uses_.visibility.hears(peer, space) ||
+        uses_.holdings.at(space, peer).must_take_over()) {
       continue;
     }
-    if (parts_.sender.is_crowded(space, peer)) continue;
+    if (uses_.sender.is_crowded(space, peer)) continue;
     Clock taken;
     std::erase_if(events, [&](const EventPtr& event) {
       const ReplicaId& writer = event->writer();
@@ -389,9 +401,9 @@ void Broadcast::relay_at_once(SpaceReplica& space) {
 // It waits for relay_wait(): by the triangle inequality the writer's own copy and its
 // acknowledgement have arrived by then, so that in a full mesh no event is sent twice.
 Micros Broadcast::relay(SpaceReplica& space, const Peer& peer) {
-  if (parts_.holdings.at(space, peer).must_take_over()) return never;
+  if (uses_.holdings.at(space, peer).must_take_over()) return never;
   const Micros wait = relay_wait(peer);
-  if (parts_.sender.is_crowded(space, peer)) return now() + wait;
+  if (uses_.sender.is_crowded(space, peer)) return now() + wait;
   const RecentEvents& recent = space.recent;
   Link& link = links_.at(space, peer);
   std::vector<EventPtr> due;
@@ -412,7 +424,7 @@ Micros Broadcast::relay(SpaceReplica& space, const Peer& peer) {
     }
     due.push_back(entry.event);
     taken.advance(entry.event->id());
-    if (parts_.membership.has_full_mesh()) {
+    if (uses_.membership.has_full_mesh()) {
       link.relay_at_once_until[writer] =
           now() + relay_at_once_intervals * options().exchange_interval;
     } else {

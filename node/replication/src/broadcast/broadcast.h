@@ -14,7 +14,25 @@ namespace rejoin::node {
 
 class Broadcast : Part {
  public:
-  Broadcast(Parts& parts, Context& context) : Part(parts, context), links_(context) {}
+  struct Uses {
+    Changes& changes;
+    WallClocks& clocks;
+    Exchange& exchange;
+    Holdings& holdings;
+    Interest& interest;
+    Log& log;
+    Membership& membership;
+    OwnIds& own_ids;
+    Peers& peers;
+    Reports& reports;
+    Retirement& retirement;
+    Room& room;
+    Scheduler& scheduler;
+    Sender& sender;
+    Timers& timers;
+    Visibility& visibility;
+  };
+  Broadcast(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // ---- In ----
   void on_events(const Peer& peer, transport::Events& message);
@@ -49,7 +67,6 @@ class Broadcast : Part {
   void spare_what_is_there(const SpaceReplica& space, const Peer& peer);
 
   void stop_measuring(const Peer& peer) { peers_[peer].sample = Dot{}; }
-  void forget(const Peer& peer);
   // The writers of these are retired.
   void leave_out(const SpaceReplica& space, const Peer& peer, const Clock& gone);
   template <class Visit>
@@ -61,6 +78,11 @@ class Broadcast : Part {
   }
 
  private:
+  const Uses uses_;
+
+  void on_close(const SpaceReplica& space) override { std::erase(to_flush_, &space); }
+  void on_reset(const Peer& peer) override { stop_measuring(peer); }
+
   Micros announce_delay() const;
   struct Link {
     Delivery delivery;
@@ -104,8 +126,8 @@ class Broadcast : Part {
   // How far it is with this writer's events, if everything that we sent arrives.
   Sequence reach(const SpaceReplica& space, const Peer& peer, const ReplicaId& writer);
 
-  PerLink<Link> links_;
-  PerSpace<Outgoing> spaces_;
+  PerLink<Link> links_{context_};
+  PerSpace<Outgoing> spaces_{context_};
   PerPeer<Measuring> peers_;
   std::vector<SpaceReplica*> to_flush_;
 };

@@ -2,7 +2,12 @@
 
 #include <algorithm>
 
-#include "parts.h"
+#include "broadcast/broadcast.h"
+#include "catch_up/comparisons.h"
+#include "peers/holdings.h"
+#include "peers/peers.h"
+#include "sending/sender.h"
+#include "transfers/transfers.h"
 
 namespace rejoin::node {
 
@@ -21,8 +26,8 @@ Clock CatchUp::without_news(const SpaceReplica& space, Clock have, Micros since)
 
 std::optional<Clock> CatchUp::missing_from(SpaceReplica& space, const Peer& peer,
                                            const Clock& reported, const Clock& have, bool gap) {
-  const Micros patience = parts_.peers.resend_after(peer);
-  const Delivery& delivery = parts_.broadcast.delivery(space, peer);
+  const Micros patience = uses_.peers.resend_after(peer);
+  const Delivery& delivery = uses_.broadcast.delivery(space, peer);
   // What is under way to it need not be sent again. A gap is proof that something was lost, and so
   // is that it lacks what was sent long ago.
   Clock base = reported;
@@ -34,7 +39,7 @@ std::optional<Clock> CatchUp::missing_from(SpaceReplica& space, const Peer& peer
     });
     if (!lost) base.join(delivery.sent());
     // Nor what came here from others just now: it comes to the peer from them, too.
-    const Micros since = now() - parts_.broadcast.relay_wait(peer);
+    const Micros since = now() - uses_.broadcast.relay_wait(peer);
     if (base.includes(without_news(space, have, since))) return std::nullopt;
   }
   if (base.includes(have)) return std::nullopt;
@@ -43,19 +48,19 @@ std::optional<Clock> CatchUp::missing_from(SpaceReplica& space, const Peer& peer
 
 void CatchUp::give(SpaceReplica& space, const Peer& peer, const Clock& reported, bool gap) {
   const Clock have = space.sendable_clock();
-  if (reported.includes(have) || parts_.transfers.is_sending(space, peer)) return;
+  if (reported.includes(have) || uses_.transfers.is_sending(space, peer)) return;
   // On its way. A gap proves that something before it was lost.
-  if (!gap && parts_.sender.has_events_under_way(space, peer)) return;
+  if (!gap && uses_.sender.has_events_under_way(space, peer)) return;
   const std::optional<Clock> base = missing_from(space, peer, reported, have, gap);
   if (!base) return;
   Lack lack;
   lack.has_anything = !reported.empty();
-  if (!parts_.holdings.at(space, peer).must_take_over()) {
+  if (!uses_.holdings.at(space, peer).must_take_over()) {
     lack.events = space.recent.bytes_beyond(*base, have);
   }
   const bool are_few = lack.events && *lack.events <= few_event_bytes;
-  if (!are_few && !parts_.transfers.may_begin(space, peer)) return;
-  parts_.broadcast.delivery(space, peer).go_back_to(*base);
+  if (!are_few && !uses_.transfers.may_begin(space, peer)) return;
+  uses_.broadcast.delivery(space, peer).go_back_to(*base);
   const Document& document = space.document;
   lack.can_be_told = [&] { return document.tells_since(reported); };
   lack.delta = [&] { return document.delta_bytes_estimate(reported); };
@@ -63,7 +68,7 @@ void CatchUp::give(SpaceReplica& space, const Peer& peer, const Clock& reported,
   const PlanLimits limits{options().catchup_bytes_max, options().compare_from_bytes};
   Way way = plan(lack, limits);
   if (way == Way::events) {
-    if (parts_.broadcast.send_missing(space, peer, *base)) return;
+    if (uses_.broadcast.send_missing(space, peer, *base)) return;
     lack.events.reset();  // they wait for the disk
     way = plan(lack, limits);
   }
@@ -71,11 +76,11 @@ void CatchUp::give(SpaceReplica& space, const Peer& peer, const Clock& reported,
 }
 
 void CatchUp::hand_over(SpaceReplica& space, const Peer& peer, const Clock& reported) {
-  if (parts_.transfers.is_sending(space, peer) || !parts_.transfers.may_begin(space, peer) ||
-      !parts_.transfers.has_room()) {
+  if (uses_.transfers.is_sending(space, peer) || !uses_.transfers.may_begin(space, peer) ||
+      !uses_.transfers.has_room()) {
     return;
   }
-  parts_.broadcast.delivery(space, peer).go_back_to(reported);
+  uses_.broadcast.delivery(space, peer).go_back_to(reported);
   Lack lack;
   lack.lacks_retired = true;
   lack.has_anything = !reported.empty();
@@ -85,10 +90,10 @@ void CatchUp::hand_over(SpaceReplica& space, const Peer& peer, const Clock& repo
 }
 
 void CatchUp::transfer(SpaceReplica& space, const Peer& peer, const Clock& reported, Way way) {
-  if (!parts_.transfers.has_room()) return;
-  if (way == Way::comparison) return parts_.comparisons.start(space, peer);
-  if (way == Way::whole) return parts_.transfers.start_whole(space, peer);
-  parts_.transfers.start_since(space, peer, reported);
+  if (!uses_.transfers.has_room()) return;
+  if (way == Way::comparison) return uses_.comparisons.start(space, peer);
+  if (way == Way::whole) return uses_.transfers.start_whole(space, peer);
+  uses_.transfers.start_since(space, peer, reported);
 }
 
 }  // namespace rejoin::node

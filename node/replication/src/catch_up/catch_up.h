@@ -9,7 +9,15 @@ namespace rejoin::node {
 
 class CatchUp : Part {
  public:
-  CatchUp(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    Broadcast& broadcast;
+    Comparisons& comparisons;
+    Holdings& holdings;
+    Peers& peers;
+    Sender& sender;
+    Transfers& transfers;
+  };
+  CatchUp(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // To one that has `reported`. `gap`: it proves that something before was lost.
   void give(SpaceReplica& space, const Peer& peer, const Clock& reported, bool gap);
@@ -17,6 +25,8 @@ class CatchUp : Part {
   void hand_over(SpaceReplica& space, const Peer& peer, const Clock& reported);
 
  private:
+  const Uses uses_;
+
   // What of ours is news to it, and not on its way; nothing: all of it is.
   std::optional<Clock> missing_from(SpaceReplica& space, const Peer& peer, const Clock& reported,
                                     const Clock& have, bool gap);

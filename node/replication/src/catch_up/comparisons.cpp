@@ -4,7 +4,16 @@
 #include <limits>
 #include <utility>
 
-#include "parts.h"
+#include "catch_up/exchange.h"
+#include "membership/interest.h"
+#include "peers/holdings.h"
+#include "peers/peers.h"
+#include "peers/visibility.h"
+#include "scheduler.h"
+#include "sending/sender.h"
+#include "space/own_ids.h"
+#include "timers.h"
+#include "transfers/transfers.h"
 
 namespace rejoin::node {
 
@@ -28,7 +37,7 @@ void Comparisons::start(SpaceReplica& space, const Peer& peer) {
   while (id == 0) id = context_.random.next();
   std::unique_ptr<OutgoingComparison>& comparing = links_.at(space, peer).outgoing;
   comparing = std::make_unique<OutgoingComparison>(id, space.document, now());
-  parts_.transfers.count(space, peer);
+  uses_.transfers.count(space, peer);
   ++counters().comparisons;
   comparing->to = first_symbols;
   send_symbols(space, peer);
@@ -44,18 +53,18 @@ void Comparisons::send_symbols(SpaceReplica& space, const Peer& peer) {
   const std::size_t cells = comparing.cells.size();
   const auto& symbols = comparing.sketch.symbols(comparing.to);
   comparing.sent_at = now();
-  parts_.sender.send(peer,
-                     transport::Sketch{space.name, comparing.id, comparing.clock, cells,
-                                       static_cast<std::uint32_t>(comparing.from),
-                                       encode_symbols(symbols, comparing.from, comparing.to, cells),
-                                       comparing.retired},
-                     space.gate());
-  parts_.timers.hurry(space, now() + parts_.peers.resend_after(peer));
+  uses_.sender.send(peer,
+                    transport::Sketch{space.name, comparing.id, comparing.clock, cells,
+                                      static_cast<std::uint32_t>(comparing.from),
+                                      encode_symbols(symbols, comparing.from, comparing.to, cells),
+                                      comparing.retired},
+                    space.gate());
+  uses_.timers.hurry(space, now() + uses_.peers.resend_after(peer));
 }
 
 void Comparisons::on_sketch_answer(const Peer& peer, const transport::SketchAnswer& message) {
-  SpaceReplica* found = parts_.find_for(peer, message.space);
-  if (!found) return parts_.interest.tell_absent(peer, message.space);
+  SpaceReplica* found = uses_.visibility.find_for(peer, message.space);
+  if (!found) return uses_.interest.tell_absent(peer, message.space);
   SpaceReplica& space = *found;
   Link& link = links_.at(space, peer);
   if (!link.outgoing || link.outgoing->id != message.comparison) return;
@@ -72,9 +81,9 @@ void Comparisons::on_sketch_answer(const Peer& peer, const transport::SketchAnsw
     }
     auto delta = space.document.delta_of(places_of(comparing.cells, message.wanted), comparing.id,
                                          then ? then->clock : comparing.clock,
-                                         parts_.holdings.at(space, peer).may_lack_retired());
+                                         uses_.holdings.at(space, peer).may_lack_retired());
     link.outgoing.reset();
-    if (delta) return parts_.transfers.start(space, peer, *std::move(delta));
+    if (delta) return uses_.transfers.start(space, peer, *std::move(delta));
     return start(space, peer);  // more was forgotten meanwhile
   }
   // Twice as many symbols each time, as long as they cost much less than everything would, which
@@ -83,7 +92,7 @@ void Comparisons::on_sketch_answer(const Peer& peer, const transport::SketchAnsw
   if (message.have == too_many || comparing.to > transport::sketch_symbols_max ||
       symbols_cost > space.document.delta_bytes_estimate({}) / packing_usual) {
     link.outgoing.reset();
-    return parts_.transfers.start_whole(space, peer);
+    return uses_.transfers.start_whole(space, peer);
   }
   if (message.have != comparing.to) return;  // late
   comparing.from = comparing.to;
@@ -94,12 +103,12 @@ void Comparisons::on_sketch_answer(const Peer& peer, const transport::SketchAnsw
 // ---- The side that lacks something ----
 
 void Comparisons::on_sketch(const Peer& peer, const transport::Sketch& message) {
-  SpaceReplica* found = parts_.find_for(peer, message.space);
-  if (!found) return parts_.interest.tell_absent(peer, message.space);
+  SpaceReplica* found = uses_.visibility.find_for(peer, message.space);
+  if (!found) return uses_.interest.tell_absent(peer, message.space);
   SpaceReplica& space = *found;
   Link& link = links_.at(space, peer);
-  parts_.exchange.set_lacks(space, peer, false);
-  if (!parts_.own_ids.allows(space, peer, message.clock.get(space.document.self()))) return;
+  uses_.exchange.set_lacks(space, peer, false);
+  if (!uses_.own_ids.allows(space, peer, message.clock.get(space.document.self()))) return;
   if (Retirement::has_all(space, message.clock, message.retired)) return;
   if (!link.incoming || link.incoming->id != message.comparison) {
     // Each costs a look at every cell.
@@ -124,7 +133,7 @@ void Comparisons::on_sketch(const Peer& peer, const transport::Sketch& message) 
   }
   compared.decoder.add(*symbols);
   answer(space, peer);
-  parts_.run(space);
+  uses_.scheduler.run(space);
 }
 
 void Comparisons::answer(const SpaceReplica& space, const Peer& peer) {
@@ -137,7 +146,7 @@ void Comparisons::answer(const SpaceReplica& space, const Peer& peer) {
       answer = transport::SketchAnswer{space.name, compared.id, too_many, false, {}};
     }
   }
-  parts_.sender.send(peer, std::move(answer), 0);
+  uses_.sender.send(peer, std::move(answer), 0);
 }
 
 std::optional<Micros> Comparisons::received_at(const SpaceReplica& space, const Peer& peer) const {
@@ -163,10 +172,9 @@ Micros Comparisons::run(SpaceReplica& space, const Peer& peer) {
   if (link.outgoing) {
     OutgoingComparison& comparing = *link.outgoing;
     const Micros end = comparing.progress_at + options().transfer_timeout;
-    const Micros patience =
-        parts_.peers.resend_after(peer) * (1 << std::min(comparing.silences, 5));
-    if (!parts_.holdings.at(space, peer).may_lack_retired() &&
-        parts_.holdings.at(space, peer).has(Retirement::listed(space, comparing.clock))) {
+    const Micros patience = uses_.peers.resend_after(peer) * (1 << std::min(comparing.silences, 5));
+    if (!uses_.holdings.at(space, peer).may_lack_retired() &&
+        uses_.holdings.at(space, peer).has(Retirement::listed(space, comparing.clock))) {
       link.outgoing.reset();  // it was told by somebody else
     } else if (end <= now()) {
       ++counters().transfers_abandoned;

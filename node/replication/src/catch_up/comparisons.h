@@ -13,7 +13,19 @@ namespace rejoin::node {
 
 class Comparisons : Part {
  public:
-  Comparisons(Parts& parts, Context& context) : Part(parts, context), links_(context) {}
+  struct Uses {
+    Exchange& exchange;
+    Holdings& holdings;
+    Interest& interest;
+    OwnIds& own_ids;
+    Peers& peers;
+    Scheduler& scheduler;
+    Sender& sender;
+    Timers& timers;
+    Transfers& transfers;
+    Visibility& visibility;
+  };
+  Comparisons(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // ---- The side that has more ----
   void start(SpaceReplica& space, const Peer& peer);
@@ -29,9 +41,10 @@ class Comparisons : Part {
   bool say_what_it_judges(const SpaceReplica& space, const Peer& peer, Delta& delta);
 
   Micros run(SpaceReplica& space, const Peer& peer);
-  void forget(const Peer& peer) { links_.drop(peer); }
 
  private:
+  const Uses uses_;
+
   struct Link {
     std::unique_ptr<OutgoingComparison> outgoing;
     std::unique_ptr<IncomingComparison> incoming;
@@ -39,7 +52,7 @@ class Comparisons : Part {
   void send_symbols(SpaceReplica& space, const Peer& peer);
   void answer(const SpaceReplica& space, const Peer& peer);
 
-  PerLink<Link> links_;
+  PerLink<Link> links_{context_};
 };
 
 }  // namespace rejoin::node

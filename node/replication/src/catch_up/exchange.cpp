@@ -3,8 +3,25 @@
 #include <algorithm>
 #include <utility>
 
-#include "parts.h"
+#include "catch_up/reports.h"
+#include "changes.h"
+#include "garbage/census.h"
+#include "garbage/collection.h"
+#include "idle/idle_links.h"
+#include "membership/interest.h"
+#include "membership/membership.h"
+#include "membership/neighbours.h"
+#include "peers/holdings.h"
+#include "peers/identities.h"
+#include "peers/peers.h"
+#include "peers/visibility.h"
 #include "rejoin/crdt/codec.h"
+#include "sending/sender.h"
+#include "space/log.h"
+#include "space/own_ids.h"
+#include "space/room.h"
+#include "space/spaces.h"
+#include "space/sync_window.h"
 
 namespace rejoin::node {
 
@@ -30,18 +47,28 @@ StateHash hash_of(const StateHash& a, const StateHash& b, std::string_view name 
 
 // ---- Spaces ----
 
-void Exchange::add(const SpaceReplica& space) {
+void Exchange::on_open(const SpaceReplica& space) {
   stale_.push_back(space.index);
-  parts_.idle.stir_all();
-  for (const Peer& peer : parts_.peers.all()) {
+  uses_.idle.stir_all();
+  for (const Peer& peer : uses_.peers.all()) {
     if (!peers_[peer].all_unagreed) peers_[peer].unagreed.push_back(space.index);
   }
+}
+
+void Exchange::on_close(const SpaceReplica& space) {
+  summary_of_all_ -= spaces_[space].part;
+  std::erase(stale_, space.index);
+  for (const Peer& peer : uses_.peers.all()) {
+    std::erase(peers_[peer].unagreed, space.index);
+    std::erase(peers_[peer].lacking, space.index);
+  }
+  uses_.idle.stir_all();
 }
 
 void Exchange::changed(const SpaceReplica& space) {
   if (std::exchange(spaces_[space].is_stale, true)) return;
   stale_.push_back(space.index);
-  parts_.idle.stir(space);
+  uses_.idle.stir(space);
 }
 
 std::optional<StateHash> Exchange::current_digest(const SpaceReplica& space) const {
@@ -60,7 +87,7 @@ void Exchange::refresh(const SpaceReplica& space) {
   digest.clock = hash_of(space.document.fingerprint(), durable);
   digest.part = hash_of(digest.clock, space.document.hash(), space.name);
   summary_of_all_ += digest.part;
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     Link* link = links_.find(space, peer);
     if (link && std::exchange(link->agreed, false)) peers_[peer].unagreed.push_back(space.index);
   }
@@ -74,7 +101,7 @@ void Exchange::greet(const Peer& peer) {
 }
 
 void Exchange::hurry_others(Micros when, const Peer& except) {
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     if (peer.alive && peer.slot != except.slot) hurry(peer, when);
   }
 }
@@ -90,45 +117,44 @@ void Exchange::exchange(const Peer& peer) {
       now() + std::max(Micros{1}, interval - interval / 10 +
                                       Micros(context_.random.below(interval.count() / 5 + 1)));
   if (peer.alive) {
-    state.next = std::max(state.next, now() + parts_.sender.pause_on_thin_link(peer));
-    parts_.identities.settle_cluster();
-    if (options().badge && !parts_.identities.is_introduced(peer)) parts_.peers.challenge(peer);
+    state.next = std::max(state.next, now() + uses_.sender.pause_on_thin_link(peer));
+    uses_.identities.settle_cluster();
+    if (options().badge && !uses_.identities.is_introduced(peer)) uses_.peers.challenge(peer);
     return send_summary(peer);
   }
-  if (parts_.peers.is_away(&peer)) {
-    for (const auto& space : parts_.spaces.all()) parts_.collection.look_soon(*space);
+  if (uses_.peers.is_away(&peer)) {
+    for (const auto& space : uses_.spaces.all()) uses_.collection.look_soon(*space);
   }
   if (!peer.configured) {
     state.next = never;
     return;
   }
-  if (parts_.neighbours.standing(peer) == Standing::candidate) {  // it may not be connected yet
+  if (uses_.neighbours.standing(peer) == Standing::candidate) {  // it may not be connected yet
     state.next = now() + options().exchange_interval / 5;
   }
-  parts_.peers.challenge(peer);
+  uses_.peers.challenge(peer);
 }
 
-void Exchange::forget(const Peer& peer) {
+void Exchange::on_reset(const Peer& peer) {
   State& state = peers_[peer];
   const Micros next = state.next;
   state = State{};
   state.next = next;
-  links_.drop(peer);
 }
 
 // ---- Summaries ----
 
 transport::Summary Exchange::summary_for(const Peer& peer) {
-  const auto& spaces = parts_.spaces.all();
-  for (const std::uint32_t index : std::exchange(stale_, {})) refresh(*spaces[index]);
+  const Spaces& spaces = uses_.spaces;
+  for (const std::uint32_t index : std::exchange(stale_, {})) refresh(spaces.at(index));
   const std::vector<std::uint32_t>& lacking = peers_[peer].lacking;
-  transport::Summary summary{{}, 0, parts_.peers.view(), parts_.membership.beliefs()};
-  if (parts_.membership.is_member(peer)) {
+  transport::Summary summary{{}, 0, uses_.peers.view(), uses_.membership.beliefs()};
+  if (uses_.membership.is_member(peer)) {
     summary.of_all = summary_of_all_;
-    for (const std::uint32_t index : lacking) summary.of_all -= spaces_[*spaces[index]].part;
-    summary.spaces = static_cast<std::uint32_t>(spaces.size() - lacking.size());
-  } else if (const SpaceReplica* members = parts_.spaces.find(members_space);
-             members && parts_.hears(peer, *members)) {
+    for (const std::uint32_t index : lacking) summary.of_all -= spaces_[spaces.at(index)].part;
+    summary.spaces = static_cast<std::uint32_t>(spaces.all().size() - lacking.size());
+  } else if (const SpaceReplica* members = uses_.spaces.find(members_space);
+             members && uses_.visibility.hears(peer, *members)) {
     summary.of_all = spaces_[*members].part;
     summary.spaces = 1;
   }
@@ -136,41 +162,41 @@ transport::Summary Exchange::summary_for(const Peer& peer) {
 }
 
 void Exchange::send_summary(const Peer& peer) {
-  if (parts_.window.puts_off(peer, parts_.log.last_gate())) {
-    return parts_.sender.send(peer, transport::Digests{}, 0);  // of no space: a sign of life
+  if (uses_.window.puts_off(peer, uses_.log.last_gate())) {
+    return uses_.sender.send(peer, transport::Digests{}, 0);  // of no space: a sign of life
   }
   transport::Summary summary = summary_for(peer);
-  summary.pause = parts_.idle.offer(peer);
-  parts_.sender.send(peer, summary, parts_.log.last_gate());
+  summary.pause = uses_.idle.offer(peer);
+  uses_.sender.send(peer, summary, uses_.log.last_gate());
 }
 
 void Exchange::on_summary(const Peer& peer, const transport::Summary& message) {
   const transport::Summary ours = summary_for(peer);
-  if (message.life != ours.life) parts_.membership.tell_beliefs(peer);
-  parts_.census.note_view(peer, message.view);
+  if (message.life != ours.life) uses_.membership.tell_beliefs(peer);
+  uses_.census.note_view(peer, message.view);
   State& state = peers_[peer];
   if (ours.of_all != message.of_all || ours.spaces != message.spaces) {
-    parts_.idle.stir(peer);
+    uses_.idle.stir(peer);
     ++state.differing_summaries;
     return send_digests(peer);
   }
   // Equal in every space: also in those of which we did not know it yet.
   state.differing_summaries = 0;
   const auto agree_in = [&](SpaceReplica& space) {
-    if (parts_.hears(peer, space)) agree(space, peer, message.view);
+    if (uses_.visibility.hears(peer, space)) agree(space, peer, message.view);
   };
-  const bool same_view = parts_.peers.shares_view(message.view);
-  const std::uint64_t view = parts_.peers.view();
+  const bool same_view = uses_.peers.shares_view(message.view);
+  const std::uint64_t view = uses_.peers.view();
   const bool first_in_view = same_view && std::exchange(state.agreed_view, view) != view;
   if (same_view) state.agreed_at = now();
   if (std::exchange(state.all_unagreed, false) || first_in_view) {
-    for (const auto& space : parts_.spaces.all()) agree_in(*space);
+    for (const auto& space : uses_.spaces.all()) agree_in(*space);
   } else {
-    for (const std::uint32_t index : state.unagreed) agree_in(*parts_.spaces.all()[index]);
+    for (const std::uint32_t index : state.unagreed) agree_in(uses_.spaces.at(index));
   }
   state.unagreed.clear();
-  if (message.life != ours.life) return parts_.idle.stir(peer);
-  parts_.idle.on_equal_summary(peer, message.pause);
+  if (message.life != ours.life) return uses_.idle.stir(peer);
+  uses_.idle.on_equal_summary(peer, message.pause);
 }
 
 // ---- Digests ----
@@ -179,18 +205,18 @@ void Exchange::on_summary(const Peer& peer, const transport::Summary& message) {
 // thousand must not have all of them listed again and again.
 std::vector<std::uint32_t> Exchange::list_unagreed(const Peer& peer) {
   State& state = peers_[peer];
-  const auto& spaces = parts_.spaces.all();
+  const Spaces& spaces = uses_.spaces;
   const bool all = state.all_unagreed ||
                    state.differing_summaries >= differing_summaries_busy_max ||
                    (state.unagreed.empty() && state.differing_summaries >= differing_summaries_max);
   if (all) {
     std::vector<std::uint32_t> listed;
-    for (const auto& space : spaces) listed.push_back(space->index);
+    for (const auto& space : spaces.all()) listed.push_back(space->index);
     state.differing_summaries = 0;
     state.all_unagreed = false;
     state.unagreed.clear();
-    for (const auto& space : spaces) {
-      if (parts_.hears(peer, *space) && !links_.at(*space, peer).agreed) {
+    for (const auto& space : spaces.all()) {
+      if (uses_.visibility.hears(peer, *space) && !links_.at(*space, peer).agreed) {
         state.unagreed.push_back(space->index);
       }
     }
@@ -200,44 +226,45 @@ std::vector<std::uint32_t> Exchange::list_unagreed(const Peer& peer) {
   state.unagreed.erase(std::unique(state.unagreed.begin(), state.unagreed.end()),
                        state.unagreed.end());
   std::erase_if(state.unagreed, [&](std::uint32_t index) {
-    return links_.at(*spaces[index], peer).agreed || !parts_.hears(peer, *spaces[index]);
+    return links_.at(spaces.at(index), peer).agreed ||
+           !uses_.visibility.hears(peer, spaces.at(index));
   });
   return state.unagreed;
 }
 
 void Exchange::send_digests(const Peer& peer) {
-  if (parts_.window.puts_off(peer, parts_.log.last_gate())) return;
+  if (uses_.window.puts_off(peer, uses_.log.last_gate())) return;
   State& state = peers_[peer];
   const Micros pause = std::max(std::min(options().resend_after, options().exchange_interval / 2),
-                                parts_.sender.pause_on_thin_link(peer));
+                                uses_.sender.pause_on_thin_link(peer));
   if (state.digests_sent_at >= Micros{0} && now() - state.digests_sent_at < pause) return;
   const std::vector<std::uint32_t> listed = list_unagreed(peer);
   if (listed.empty()) return;
   state.digests_sent_at = now();
-  const std::uint64_t view = parts_.peers.view();
-  const Position gate = parts_.log.last_gate();
+  const std::uint64_t view = uses_.peers.view();
+  const Position gate = uses_.log.last_gate();
   transport::Digests page{{}, view};
   for (const std::uint32_t index : listed) {
-    const SpaceReplica& space = *parts_.spaces.all()[index];
-    if (!parts_.hears(peer, space)) continue;
+    const SpaceReplica& space = uses_.spaces.at(index);
+    if (!uses_.visibility.hears(peer, space)) continue;
     refresh(space);
     page.digests.push_back(
         transport::SpaceDigest{space.name, spaces_[space].clock, space.document.hash()});
     if (page.digests.size() < options().digests_per_message) continue;
-    parts_.sender.send(peer, std::exchange(page, {{}, view}), gate);
+    uses_.sender.send(peer, std::exchange(page, {{}, view}), gate);
   }
-  if (!page.digests.empty()) parts_.sender.send(peer, std::move(page), gate);
+  if (!page.digests.empty()) uses_.sender.send(peer, std::move(page), gate);
 }
 
 void Exchange::on_digests(const Peer& peer, const transport::Digests& message) {
   transport::Digests absent;
   for (const transport::SpaceDigest& digest : message.digests) {
-    SpaceReplica* space = parts_.find_for(peer, digest.space);
+    SpaceReplica* space = uses_.visibility.find_for(peer, digest.space);
     const bool none = digest.clock == StateHash{} && digest.state == StateHash{};
-    if (!space && !none) space = parts_.interest.carry(peer, digest.space);
+    if (!space && !none) space = uses_.interest.carry(peer, digest.space);
     if (!space) {
       if (none) {
-        parts_.interest.note_absent(peer, digest.space);
+        uses_.interest.note_absent(peer, digest.space);
       } else {
         absent.digests.push_back(transport::SpaceDigest{digest.space, {}, {}});
       }
@@ -247,16 +274,16 @@ void Exchange::on_digests(const Peer& peer, const transport::Digests& message) {
     if (none) continue;
     refresh(*space);
     if (digest.clock != spaces_[*space].clock) {
-      if (parts_.reports.may_come_to_match(*space, peer)) parts_.reports.ask(*space, peer);
+      if (uses_.reports.may_come_to_match(*space, peer)) uses_.reports.ask(*space, peer);
     } else if (digest.state != space->document.hash()) {
       ++counters().certificate_checks;
-      parts_.reports.note_divergence(*space, peer, digest.state);
+      uses_.reports.note_divergence(*space, peer, digest.state);
     } else {
       ++counters().certificate_checks;
       agree(*space, peer, message.view);
     }
   }
-  if (!absent.digests.empty()) parts_.sender.send(peer, std::move(absent), 0);
+  if (!absent.digests.empty()) uses_.sender.send(peer, std::move(absent), 0);
 }
 
 // ---- What is the same ----
@@ -264,45 +291,45 @@ void Exchange::on_digests(const Peer& peer, const transport::Digests& message) {
 void Exchange::agree(SpaceReplica& space, const Peer& peer, std::uint64_t their_view) {
   refresh(space);
   links_.at(space, peer).agreed = true;
-  parts_.reports.note_agreement(space, peer);
-  parts_.room.note_agreement(space);
+  uses_.reports.note_agreement(space, peer);
+  uses_.room.note_agreement(space);
   const Clock& clock_here = space.document.clock();
   const Clock& durable = space.durable_part();
-  Holding& holding = parts_.holdings.at(space, peer);
+  Holding& holding = uses_.holdings.at(space, peer);
   holding.set_may_lack_retired(false);
   holding.learn(clock_here, space.document);
   holding.learn_durable(durable, space.document);
-  parts_.collection.note_kept(space, peer, durable);
-  parts_.collection.note_kept_in_view(space, peer, clock_here, durable, their_view);
-  parts_.holdings.share_clocks(space, peer);
+  uses_.collection.note_kept(space, peer, durable);
+  uses_.collection.note_kept_in_view(space, peer, clock_here, durable, their_view);
+  uses_.holdings.share_clocks(space, peer);
   // It is to be said again when they do.
-  if (!parts_.peers.shares_view(their_view)) peers_[peer].agreed_view = 0;
+  if (!uses_.peers.shares_view(their_view)) peers_[peer].agreed_view = 0;
   if (!holding.writes_as().is_kin_of(space.document.self())) {
-    parts_.own_ids.confirm(space, peer, durable);
+    uses_.own_ids.confirm(space, peer, durable);
   }
-  parts_.changes.progressed(space);
+  uses_.changes.progressed(space);
 }
 
 void Exchange::doubt(const SpaceReplica& space, const Peer& peer) {
   Link* link = links_.find(space, peer);
   if (!link || !link->agreed) return;
-  parts_.idle.stir(peer);
+  uses_.idle.stir(peer);
   link->agreed = false;
   peers_[peer].unagreed.push_back(space.index);
 }
 
 void Exchange::set_lacks(SpaceReplica& space, const Peer& peer, bool lacks) {
-  Holding& holding = parts_.holdings.at(space, peer);
+  Holding& holding = uses_.holdings.at(space, peer);
   if (holding.lacks() == lacks) return;
   holding.set_lacks(lacks);
   links_.at(space, peer).agreed = false;
   State& state = peers_[peer];
   if (lacks) {
     state.lacking.push_back(space.index);
-    parts_.interest.note_rare(space);
-    parts_.census.note_lacks(space, peer);
-    if (space.name == members_space) parts_.own_ids.review_soon();
-    parts_.own_ids.review(space);
+    uses_.interest.note_rare(space);
+    uses_.census.note_lacks(space, peer);
+    if (space.name == members_space) uses_.own_ids.review_soon();
+    uses_.own_ids.review(space);
   } else {
     std::erase(state.lacking, space.index);
     state.unagreed.push_back(space.index);
@@ -313,7 +340,7 @@ std::optional<Micros> Exchange::agreed_in_view_at(const SpaceReplica& space,
                                                   const Peer& peer) const {
   const Link* link = links_.find(space, peer);
   const State& state = peers_[peer];
-  if (!link || !link->agreed || state.agreed_view != parts_.peers.view()) return std::nullopt;
+  if (!link || !link->agreed || state.agreed_view != uses_.peers.view()) return std::nullopt;
   return state.agreed_at;
 }
 

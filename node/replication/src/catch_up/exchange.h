@@ -12,10 +12,29 @@ namespace rejoin::node {
 
 class Exchange : Part {
  public:
-  Exchange(Parts& parts, Context& context) : Part(parts, context), links_(context) {}
+  struct Uses {
+    Census& census;
+    Changes& changes;
+    Collection& collection;
+    Holdings& holdings;
+    Identities& identities;
+    IdleLinks& idle;
+    Interest& interest;
+    Log& log;
+    Membership& membership;
+    Neighbours& neighbours;
+    OwnIds& own_ids;
+    Peers& peers;
+    Reports& reports;
+    Room& room;
+    Sender& sender;
+    Spaces& spaces;
+    Visibility& visibility;
+    SyncWindow& window;
+  };
+  Exchange(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // ---- Spaces ----
-  void add(const SpaceReplica& space);
   // Its clock has changed, or what of it is durable.
   void changed(const SpaceReplica& space);
   // Of (clocks, state), as peers compare them; nothing while it has changed since it was told last.
@@ -34,7 +53,6 @@ class Exchange : Part {
   void stop(const Peer& peer) { peers_[peer].next = never; }
   void tick(const Peer& peer);
   Micros deadline(const Peer& peer) const { return peers_[peer].next; }
-  void forget(const Peer& peer);
 
   // ---- What is the same ----
   void send_summary(const Peer& peer);
@@ -50,6 +68,13 @@ class Exchange : Part {
   std::optional<Micros> agreed_in_view_at(const SpaceReplica& space, const Peer& peer) const;
 
  private:
+  const Uses uses_;
+
+  void on_open(const SpaceReplica& space) override;
+  void on_close(const SpaceReplica& space) override;
+  void on_add(const Peer& peer) override { meet(peer); }
+  void on_reset(const Peer& peer) override;
+
   struct Digest {
     bool is_stale = true;
     StateHash clock;
@@ -78,9 +103,9 @@ class Exchange : Part {
   std::vector<std::uint32_t> list_unagreed(const Peer& peer);
   void agree(SpaceReplica& space, const Peer& peer, std::uint64_t their_view);
 
-  PerSpace<Digest> spaces_;
+  PerSpace<Digest> spaces_{context_};
   PerPeer<State> peers_;
-  PerLink<Link> links_;
+  PerLink<Link> links_{context_};
   StateHash summary_of_all_;
   std::vector<std::uint32_t> stale_;
 };

@@ -3,7 +3,24 @@
 #include <algorithm>
 #include <utility>
 
-#include "parts.h"
+#include "broadcast/broadcast.h"
+#include "catch_up/catch_up.h"
+#include "catch_up/exchange.h"
+#include "changes.h"
+#include "garbage/collection.h"
+#include "garbage/retirement.h"
+#include "membership/interest.h"
+#include "peers/holdings.h"
+#include "peers/identities.h"
+#include "peers/peers.h"
+#include "peers/visibility.h"
+#include "sending/sender.h"
+#include "space/own_ids.h"
+#include "space/room.h"
+#include "space/spaces.h"
+#include "space/sync_window.h"
+#include "timers.h"
+#include "transfers/transfers.h"
 
 namespace rejoin::node {
 
@@ -19,18 +36,18 @@ constexpr Micros waiting_age_max = std::chrono::seconds(10);
 bool Reports::is_catching_up_from_other(const SpaceReplica& space, const Peer& peer) const {
   const Space& state = spaces_[space];
   return (state.asked_until > now() && state.asked_slot != peer.slot) ||
-         parts_.transfers.is_receiving_from_other(space, peer);
+         uses_.transfers.is_receiving_from_other(space, peer);
 }
 
 void Reports::ask(SpaceReplica& space, const Peer& peer) {
   Link& link = links_.at(space, peer);
   if (is_catching_up_from_other(space, peer)) {
     link.deferred = true;
-    return parts_.timers.hurry(
+    return uses_.timers.hurry(
         space, std::max(spaces_[space].asked_until, now() + options().gap_report_interval));
   }
   link.deferred = false;
-  const Micros patience = parts_.peers.resend_after(peer);
+  const Micros patience = uses_.peers.resend_after(peer);
   if (link.asked_at >= Micros{0} && now() - link.asked_at < patience) return;
   link.asked_at = now();
   spaces_[space].asked_slot = peer.slot;
@@ -45,41 +62,41 @@ void Reports::ask_again(SpaceReplica& space, const Peer& peer) {
 
 void Reports::send(SpaceReplica& space, const Peer& peer, bool want_reply, bool gap) {
   Link& link = links_.at(space, peer);
-  link.is_put_off = !gap && parts_.window.puts_off(peer, space.gate());
-  if (link.is_put_off || !parts_.room.may_report(space, peer)) {
+  link.is_put_off = !gap && uses_.window.puts_off(peer, space.gate());
+  if (link.is_put_off || !uses_.room.may_report(space, peer)) {
     link.asked_at = Micros{-1};
     return;
   }
-  parts_.broadcast.note_reported(space, peer);
+  uses_.broadcast.note_reported(space, peer);
   const Document& document = space.document;
-  parts_.sender.send(
+  uses_.sender.send(
       peer,
       transport::ClockReport{space.name, document.clock(), space.durable_part(), document.hash(),
-                             want_reply, gap, parts_.peers.view(), document.retired_hash(),
+                             want_reply, gap, uses_.peers.view(), document.retired_hash(),
                              links_.at(space, peer).puzzling, document.self()},
       space.gate());
 }
 
 // As questions: an answer that comes so late would count as a round trip.
 void Reports::make_up(const Peer& peer) {
-  for (const auto& space : parts_.spaces.all()) {
+  for (const auto& space : uses_.spaces.all()) {
     const Link* link = links_.find(*space, peer);
-    if (link && link->is_put_off && parts_.hears(peer, *space)) send(*space, peer, true);
+    if (link && link->is_put_off && uses_.visibility.hears(peer, *space)) send(*space, peer, true);
   }
 }
 
 // ---- Answering ----
 
 void Reports::on_report(const Peer& peer, const transport::ClockReport& message) {
-  SpaceReplica* found = parts_.find_for(peer, message.space);
-  if (!found) return parts_.interest.tell_absent(peer, message.space);
+  SpaceReplica* found = uses_.visibility.find_for(peer, message.space);
+  if (!found) return uses_.interest.tell_absent(peer, message.space);
   SpaceReplica& space = *found;
   if (!message.applied.includes(message.durable)) {
     return context_.malformed(peer.name, message.space,
                               "it reports more durable writes than applied writes");
   }
-  parts_.exchange.set_lacks(space, peer, false);
-  OwnIds& own_ids = parts_.own_ids;
+  uses_.exchange.set_lacks(space, peer, false);
+  OwnIds& own_ids = uses_.own_ids;
   const ReplicaId self = space.document.self();
   const bool is_heir = !message.writer.is_nil() && message.writer.is_kin_of(self);
   if ((message.writer == self || (is_heir && own_ids.is_in_doubt(space))) &&
@@ -87,9 +104,9 @@ void Reports::on_report(const Peer& peer, const transport::ClockReport& message)
     return;
   }
   if (!own_ids.allows(space, peer, message.applied.get(space.document.self()))) return;
-  Holding& holding = parts_.holdings.at(space, peer);
+  Holding& holding = uses_.holdings.at(space, peer);
   holding.set_writes_as(message.writer);
-  const std::optional<Retirement::Told> told = parts_.retirement.understand(space, message);
+  const std::optional<Retirement::Told> told = uses_.retirement.understand(space, message);
   if (!told) return on_puzzling_report(space, peer, message);
   Link& link = links_.at(space, peer);
   link.puzzling = false;
@@ -101,35 +118,35 @@ void Reports::on_report(const Peer& peer, const transport::ClockReport& message)
 
   // One that does not understand us must be told what we leave out, too.
   holding.set_may_lack_retired(told->lacks_retired || !told->durable || message.puzzled);
-  if (holding.may_lack_retired()) parts_.exchange.doubt(space, peer);
+  if (holding.may_lack_retired()) uses_.exchange.doubt(space, peer);
   holding.learn(told->applied, space.document);
-  parts_.broadcast.spare_what_is_there(space, peer);
-  if (told->durable) parts_.broadcast.note_durable_there(space, peer, *told->durable);
+  uses_.broadcast.spare_what_is_there(space, peer);
+  if (told->durable) uses_.broadcast.note_durable_there(space, peer, *told->durable);
   if (!told->lacks_retired) {
     if (told->applied == space.document.clock()) {
       compare_states(space, peer, message, told->durable);
     }
     if (told->durable) {
-      parts_.collection.note_kept(space, peer, *told->durable);
-      parts_.collection.note_kept_in_view(space, peer, told->applied, *told->durable, message.view);
+      uses_.collection.note_kept(space, peer, *told->durable);
+      uses_.collection.note_kept_in_view(space, peer, told->applied, *told->durable, message.view);
     }
   }
-  parts_.changes.progressed(space);
+  uses_.changes.progressed(space);
   if (!message.want_reply && !message.gap) note_answer(space, peer, told->applied);
-  if (!told->lacks_retired) parts_.transfers.note_shown(space, peer, told->applied);
+  if (!told->lacks_retired) uses_.transfers.note_shown(space, peer, told->applied);
 
   // One that does not understand us can join nothing less than the whole state. But it may come to
   // understand our answer.
   link.puzzled_reports = message.puzzled ? link.puzzled_reports + 1 : 0;
   if (told->lacks_retired || link.puzzled_reports > 1) {
-    parts_.catch_up.hand_over(space, peer, told->applied);
+    uses_.catch_up.hand_over(space, peer, told->applied);
   } else if (!message.puzzled) {
-    parts_.catch_up.give(space, peer, told->applied, message.gap);
+    uses_.catch_up.give(space, peer, told->applied, message.gap);
   }
-  const bool is_puzzled = message.puzzled && !parts_.transfers.is_sending(space, peer);
+  const bool is_puzzled = message.puzzled && !uses_.transfers.is_sending(space, peer);
   if (!told->lacks_retired) {
-    parts_.retirement.retire_what_is_retired_there(space, message.applied, told->applied);
-    parts_.retirement.note_what_is_named(space, peer, message.applied);
+    uses_.retirement.retire_what_is_retired_there(space, message.applied, told->applied);
+    uses_.retirement.note_what_is_named(space, peer, message.applied);
   }
   if (is_puzzled || (message.want_reply && !is_catching_up_from_other(space, peer))) {
     send(space, peer, false);
@@ -141,7 +158,7 @@ void Reports::compare_states(SpaceReplica& space, const Peer& peer,
                              const std::optional<Clock>& durable) {
   ++counters().certificate_checks;
   if (message.state != space.document.hash()) note_divergence(space, peer, message.state);
-  const auto digest = parts_.exchange.current_digest(space);
+  const auto digest = uses_.exchange.current_digest(space);
   if (!durable || *durable != space.durable_part() || !digest) return;
   Link& link = links_.at(space, peer);
   if (std::exchange(link.equal_at, *digest) != *digest) link.unmatched = 0;
@@ -151,11 +168,11 @@ void Reports::compare_states(SpaceReplica& space, const Peer& peer,
 void Reports::note_answer(SpaceReplica& space, const Peer& peer, const Clock& applied) {
   Link& link = links_.at(space, peer);
   if (link.asked_at < Micros{0}) return;
-  parts_.peers.note_round_trip(peer, now() - link.asked_at);
+  uses_.peers.note_round_trip(peer, now() - link.asked_at);
   link.asked_at = Micros{-1};
   if (spaces_[space].asked_slot != peer.slot || !space.document.clock().includes(applied)) return;
   note_caught_up(space);  // it has nothing for us
-  parts_.timers.hurry(space, now());
+  uses_.timers.hurry(space, now());
 }
 
 // Nobody knows more than the ids that it names. When it understands us as little, each of us gives
@@ -163,12 +180,12 @@ void Reports::note_answer(SpaceReplica& space, const Peer& peer, const Clock& ap
 void Reports::on_puzzling_report(SpaceReplica& space, const Peer& peer,
                                  const transport::ClockReport& message) {
   links_.at(space, peer).puzzling = true;
-  parts_.holdings.at(space, peer).set_may_lack_retired(true);
-  parts_.exchange.doubt(space, peer);
+  uses_.holdings.at(space, peer).set_may_lack_retired(true);
+  uses_.exchange.doubt(space, peer);
   if (message.puzzled) {
     Clock known = Retirement::listed(space, message.applied);
     known.meet(space.document.clock());
-    parts_.catch_up.hand_over(space, peer, known);
+    uses_.catch_up.hand_over(space, peer, known);
   }
   if (limit("puzzled " + peer.name + " " + space.name, options().gap_report_interval)) {
     send(space, peer, false);
@@ -189,9 +206,9 @@ void Reports::note_gap(SpaceReplica& space, const Peer& peer, bool is_certain) {
 void Reports::report_gap(SpaceReplica& space, const Peer& peer) {
   Link& link = links_.at(space, peer);
   // While a transfer comes in, the gap is known and about to be filled.
-  if (parts_.transfers.is_receiving(space)) {
+  if (uses_.transfers.is_receiving(space)) {
     link.gap_due = now() + options().resend_after;
-    return parts_.timers.hurry(space, link.gap_due);
+    return uses_.timers.hurry(space, link.gap_due);
   }
   const bool too_soon = link.gap_reported_at >= Micros{0} &&
                         now() - link.gap_reported_at < options().gap_report_interval;
@@ -200,9 +217,9 @@ void Reports::report_gap(SpaceReplica& space, const Peer& peer) {
     send(space, peer, false, true);
   }
   const Micros again = too_soon ? link.gap_reported_at + options().gap_report_interval
-                                : now() + parts_.peers.resend_after(peer);
+                                : now() + uses_.peers.resend_after(peer);
   link.gap_due = std::min(link.gap_due, again);
-  parts_.timers.hurry(space, link.gap_due);
+  uses_.timers.hurry(space, link.gap_due);
 }
 
 Micros Reports::run(SpaceReplica& space, const Peer& peer) {
@@ -245,12 +262,12 @@ Micros Reports::drop_what_waited_too_long(SpaceReplica& space) {
 bool Reports::may_come_to_match(const SpaceReplica& space, const Peer& peer) {
   Link& link = links_.at(space, peer);
   link.differed = true;
-  if (link.equal_at != parts_.exchange.current_digest(space) || link.unmatched <= unmatched_max) {
+  if (link.equal_at != uses_.exchange.current_digest(space) || link.unmatched <= unmatched_max) {
     return true;
   }
   const std::string what =
       "its digests never match, although it reports the same state as this node";
-  parts_.identities.note_flaw(peer, what);
+  uses_.identities.note_flaw(peer, what);
   if (!limit("unmatched " + peer.name + " " + space.name, unmatched_pause)) return false;
   notice(
       Notice::Kind::never_matches, space.name, peer.name,

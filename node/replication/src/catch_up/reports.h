@@ -8,7 +8,27 @@ namespace rejoin::node {
 
 class Reports : Part {
  public:
-  Reports(Parts& parts, Context& context) : Part(parts, context), links_(context) {}
+  struct Uses {
+    Broadcast& broadcast;
+    CatchUp& catch_up;
+    Changes& changes;
+    Collection& collection;
+    Exchange& exchange;
+    Holdings& holdings;
+    Identities& identities;
+    Interest& interest;
+    OwnIds& own_ids;
+    Peers& peers;
+    Retirement& retirement;
+    Room& room;
+    Sender& sender;
+    Spaces& spaces;
+    Timers& timers;
+    Transfers& transfers;
+    Visibility& visibility;
+    SyncWindow& window;
+  };
+  Reports(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // Asks for what the peer has, to be caught up. One peer at a time: otherwise each of them would
   // send what we lack.
@@ -35,9 +55,10 @@ class Reports : Part {
   void note_divergence(const SpaceReplica& space, const Peer& peer, const StateHash& theirs);
   // Sends those that the sync window put off.
   void make_up(const Peer& peer);
-  void forget(const Peer& peer) { links_.drop(peer); }
 
  private:
+  const Uses uses_;
+
   struct Space {
     std::uint32_t asked_slot = 0;  // the peer that we wait for to catch us up
     Micros asked_until{0};
@@ -67,8 +88,8 @@ class Reports : Part {
                       const std::optional<Clock>& durable);
   void note_answer(SpaceReplica& space, const Peer& peer, const Clock& applied);
 
-  PerSpace<Space> spaces_;
-  PerLink<Link> links_;
+  PerSpace<Space> spaces_{context_};
+  PerLink<Link> links_{context_};
 };
 
 }  // namespace rejoin::node

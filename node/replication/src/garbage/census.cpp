@@ -2,7 +2,16 @@
 
 #include <algorithm>
 
-#include "parts.h"
+#include "garbage/collection.h"
+#include "garbage/retirement.h"
+#include "membership/membership.h"
+#include "peers/holdings.h"
+#include "peers/peers.h"
+#include "peers/visibility.h"
+#include "sending/sender.h"
+#include "space/log.h"
+#include "space/spaces.h"
+#include "timers.h"
 
 namespace rejoin::node {
 
@@ -17,7 +26,7 @@ constexpr int grace_parts = 1000;
 constexpr int pace_parts = 16;  // of the time that a round has taken so far
 }  // namespace
 
-Census::Census(Parts& parts, Context& context) : Part(parts, context), links_(context) {
+Census::Census(Context& context, const Uses& uses) : Part(context), uses_(uses), links_(context) {
   read_members();
 }
 
@@ -37,7 +46,7 @@ void Census::read_members() {
 void Census::members_changed() {
   const std::vector<std::string> before = std::move(members_);
   read_members();
-  for (const auto& space : parts_.spaces.all()) {
+  for (const auto& space : uses_.spaces.all()) {
     State& state = spaces_[*space];
     if (!self_) {
       state.number = 0;
@@ -61,9 +70,9 @@ void Census::note_view(const Peer& peer, std::uint64_t view) {
   const bool misses = view == 0 && place_of(peer.name);
   if (misses && !some_hear_not_all()) needed_since_ = now();
   if (std::exchange(peers_[peer].misses_members, misses) == misses) return;
-  for (const auto& space : parts_.spaces.all()) {
-    parts_.collection.look_soon(*space);
-    parts_.retirement.look_soon(*space);
+  for (const auto& space : uses_.spaces.all()) {
+    uses_.collection.look_soon(*space);
+    uses_.retirement.look_soon(*space);
   }
 }
 
@@ -71,26 +80,26 @@ void Census::note_lacks(SpaceReplica& space, const Peer& peer) {
   spaces_[space].was_lacked = true;
   links_.at(space, peer).lacks_since = now();
   if (!spaces_[space].tally.is_over()) look_by(space, now() + step());
-  parts_.collection.look_soon(space);
+  uses_.collection.look_soon(space);
 }
 
 bool Census::is_needed(const SpaceReplica& space) const {
   const auto lacks = [&](const Peer& peer) {
-    return parts_.holdings.lacks(space, peer) && place_of(peer.name);
+    return uses_.holdings.lacks(space, peer) && place_of(peer.name);
   };
   return some_hear_not_all() ||
-         (self_ && was_lacked(space) && std::ranges::any_of(parts_.peers.all(), lacks));
+         (self_ && was_lacked(space) && std::ranges::any_of(uses_.peers.all(), lacks));
 }
 
 bool Census::some_hear_not_all() const {
-  return self_ && (parts_.peers.view() == 0 || !parts_.membership.has_full_mesh() ||
-                   std::ranges::any_of(parts_.peers.all(), [&](const Peer& peer) {
+  return self_ && (uses_.peers.view() == 0 || !uses_.membership.has_full_mesh() ||
+                   std::ranges::any_of(uses_.peers.all(), [&](const Peer& peer) {
                      return peer.incarnation != 0 && peers_[peer].misses_members;
                    }));
 }
 
 bool Census::takes_part(const SpaceReplica& space, const Peer& peer) const {
-  return self_ && peer.alive && peers_[peer].takes_part && parts_.hears(peer, space) &&
+  return self_ && peer.alive && peers_[peer].takes_part && uses_.visibility.hears(peer, space) &&
          place_of(peer.name);
 }
 
@@ -118,7 +127,7 @@ Micros Census::pace(const SpaceReplica& space) const {
 void Census::look_by(const SpaceReplica& space, Micros when) {
   Micros& due = spaces_[space].due;
   due = std::min(due, when);
-  parts_.timers.hurry(space, due);
+  uses_.timers.hurry(space, due);
 }
 
 void Census::want(SpaceReplica& space, Micros when) {
@@ -136,7 +145,7 @@ void Census::run(SpaceReplica& space) {
   State& state = spaces_[space];
   if (state.due > now()) return;
   Micros next = never;
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     Link* link = links_.find(space, peer);
     if (!link || !link->waiting) continue;
     // One of us has yet to learn who has joined or left.
@@ -154,7 +163,7 @@ void Census::run(SpaceReplica& space) {
     if (is_needed(space) && state.number < transport::census_number_max)
       enter(space, state.number + 1);
   }
-  for (const Peer& peer : parts_.peers.all()) next = std::min(next, excuse(space, peer));
+  for (const Peer& peer : uses_.peers.all()) next = std::min(next, excuse(space, peer));
   while (state.tally.may_go_on() && shut_out_others(space)) {
     state.tally.go_on();
     state.round_began = now();
@@ -162,7 +171,7 @@ void Census::run(SpaceReplica& space) {
   }
   if (state.tally.may_go_on()) next = now() + step();
   if (state.tally.is_over()) next = std::min(next, state.wanted_at);
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     if (state.number > 0 && takes_part(space, peer)) next = std::min(next, tell(space, peer));
   }
   state.due = next;
@@ -180,11 +189,11 @@ void Census::enter(SpaceReplica& space, std::uint64_t number) {
   State& state = spaces_[space];
   state.number = number;
   state.tally = Tally(members_.size(), *self_,
-                      {1, writer_of(space.document.self()), parts_.peers.incarnation()});
+                      {1, writer_of(space.document.self()), uses_.peers.incarnation()});
   state.counted = {space.durable_part(), space.document.retired_hash(), now(), now()};
   state.round_began = now();
   state.unanswered_since = std::min(state.unanswered_since, now());
-  parts_.collection.look_soon(space);
+  uses_.collection.look_soon(space);
   changed(space);
 }
 
@@ -198,7 +207,7 @@ void Census::changed(SpaceReplica& space) {
   state.wanted_at = never;
   state.allowed_at =
       now() + pause(options().forget_after / (has_failed ? failed_censuses_max : censuses_max));
-  parts_.collection.look_soon(space);
+  uses_.collection.look_soon(space);
   if (!has_failed) state.unanswered_since = never;
   if (!state.tally.speaks_for_self()) return;
   state.kept = std::exchange(state.counted, {});
@@ -207,20 +216,20 @@ void Census::changed(SpaceReplica& space) {
   state.writers.clear();
   for (const Tally::Entry& entry : state.tally.entries()) state.writers.push_back(entry.writer);
   std::ranges::sort(state.writers);
-  parts_.retirement.look_soon(space);
+  uses_.retirement.look_soon(space);
 }
 
 // A neighbour also says that it lacks a space while it does not know that we are a member. Gives
 // when to look again.
 Micros Census::excuse(SpaceReplica& space, const Peer& peer) {
   Tally& tally = spaces_[space].tally;
-  if (!peer.alive || !parts_.holdings.lacks(space, peer) || tally.is_over()) return never;
+  if (!peer.alive || !uses_.holdings.lacks(space, peer) || tally.is_over()) return never;
   const std::optional<std::size_t> place = place_of(peer.name);
   if (!place || tally.entries()[*place].round == transport::census_rounds) return never;
   Micros& since = links_.at(space, peer).lacks_since;
-  if (parts_.membership.has_overlay()) {
-    const SpaceReplica& members = *parts_.spaces.find(members_space);
-    if (!parts_.holdings.at(members, peer).has(members.document.clock())) since = now();
+  if (uses_.membership.has_overlay()) {
+    const SpaceReplica& members = *uses_.spaces.find(members_space);
+    if (!uses_.holdings.at(members, peer).has(members.document.clock())) since = now();
   }
   const Micros certain_at = std::max(since, peer.alive_since) + pause(2 * options().peer_timeout);
   if (certain_at > now()) return certain_at;
@@ -233,16 +242,16 @@ Micros Census::excuse(SpaceReplica& space, const Peer& peer) {
 // heard that is not known to be in this census: it falls silent, or shows that it is.
 bool Census::shut_out_others(SpaceReplica& space) {
   const State& state = spaces_[space];
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     const std::optional<std::size_t> place = place_of(peer.name);
     if (place && peer.incarnation != 0) {
       if (peer.incarnation == state.tally.entries()[*place].incarnation ||
-          links_.at(space, peer).number == state.number || parts_.holdings.lacks(space, peer)) {
+          links_.at(space, peer).number == state.number || uses_.holdings.lacks(space, peer)) {
         continue;
       }
       if (peer.alive) return false;
     }
-    if (place) parts_.peers.stop_listening(peer);
+    if (place) uses_.peers.stop_listening(peer);
     if (peer.incarnation == 0) space.waiting.drop_from(peer.slot);
   }
   return true;
@@ -251,7 +260,7 @@ bool Census::shut_out_others(SpaceReplica& space) {
 // ---- Messages ----
 
 void Census::on_census(const Peer& peer, transport::Census& message) {
-  SpaceReplica* space = parts_.find_for(peer, message.space);
+  SpaceReplica* space = uses_.visibility.find_for(peer, message.space);
   if (!space) return;
   links_.at(*space, peer).number = message.number;
   std::unique_ptr<transport::Census>& waiting = links_.at(*space, peer).waiting;
@@ -269,7 +278,7 @@ bool Census::counts(const SpaceReplica& space, const transport::Census& message)
                         ? Document::Seen{message.applied, false}
                         : space.document.seen_there(message.applied, message.retired);
   return seen && space.document.includes(seen->clock) &&
-         space.retired_gate() <= parts_.log.durable() &&
+         space.retired_gate() <= uses_.log.durable() &&
          space.durable_part().includes(Retirement::listed(space, seen->clock));
 }
 
@@ -288,7 +297,7 @@ void Census::take_in(SpaceReplica& space, Link& link) {
 Micros Census::tell(const SpaceReplica& space, const Peer& peer) {
   const State& state = spaces_[space];
   Link& link = links_.at(space, peer);
-  const Micros patience = pause(std::max(parts_.peers.resend_after(peer), 2 * pace(space)));
+  const Micros patience = pause(std::max(uses_.peers.resend_after(peer), 2 * pace(space)));
   const bool is_back = link.told_at < peer.alive_since;
   const Micros turn = link.told_at + pace(space);
   if (link.told != state.version && !link.owes_reply && !is_back && turn > now())
@@ -301,14 +310,14 @@ Micros Census::tell(const SpaceReplica& space, const Peer& peer) {
     link.told_at = now();
     transport::Census message{space.name, state.number, members_hash_, state.tally.entries()};
     message.want_reply = is_repeated;
-    const Holding& holding = parts_.holdings.at(space, peer);
+    const Holding& holding = uses_.holdings.at(space, peer);
     if (holding.may_lack_retired()) {
       message.applied = space.document.clock();
       message.retired = space.document.retired_hash();
     } else {
       message.applied = holding.durable().lacks_of(space.document.clock());
     }
-    parts_.sender.send(peer, std::move(message), space.gate());
+    uses_.sender.send(peer, std::move(message), space.gate());
   }
   return is_known ? never : std::max(link.told_at + patience, now() + step());
 }

@@ -27,7 +27,19 @@ namespace rejoin::node {
 
 class Census : Part {
  public:
-  Census(Parts& parts, Context& context);
+  struct Uses {
+    Collection& collection;
+    Holdings& holdings;
+    Log& log;
+    Membership& membership;
+    Peers& peers;
+    Retirement& retirement;
+    Sender& sender;
+    Spaces& spaces;
+    Timers& timers;
+    Visibility& visibility;
+  };
+  Census(Context& context, const Uses& uses);
 
   // ---- Who takes part ----
   // `options.members` are others.
@@ -42,7 +54,6 @@ class Census : Part {
   bool was_lacked(const SpaceReplica& space) const { return spaces_[space].was_lacked; }
   // The peer is heard again, or is found to have the space: a census may wait for it.
   void greet(const SpaceReplica& space, const Peer& peer);
-  void forget(const Peer& peer) { links_.drop(peer); }
 
   // ---- Taking one ----
   // One is to begin then, or as soon after as the last allows; `never`: none is.
@@ -63,6 +74,8 @@ class Census : Part {
   void leave_out(const SpaceReplica& space, const std::function<void(Clock&)>& drop);
 
  private:
+  const Uses uses_;
+
   using Writer = decltype(Tally::Entry::writer);
   struct State {
     std::uint64_t number = 0;
@@ -116,9 +129,9 @@ class Census : Part {
   std::uint64_t members_hash_ = 0;
   std::optional<std::size_t> self_;  // place among them; nothing: this node takes no part
   Micros needed_since_{0};           // for a peer's sake alone
-  PerSpace<State> spaces_;
+  PerSpace<State> spaces_{context_};
   PerPeer<PeerState> peers_;
-  PerLink<Link> links_;
+  PerLink<Link> links_{context_};
 };
 
 }  // namespace rejoin::node

@@ -3,7 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "parts.h"
+#include "catch_up/exchange.h"
+#include "garbage/census.h"
+#include "garbage/retirement.h"
+#include "idle/idle_links.h"
+#include "membership/membership.h"
+#include "peers/peers.h"
+#include "space/log.h"
+#include "timers.h"
 
 namespace rejoin::node {
 
@@ -18,7 +25,7 @@ constexpr std::size_t stored_bytes_a_cell = 128;  // about
 // and we have everything in the report. (What is merely applied there does not count: the member
 // may crash and lose it. Acknowledgements do not count either: they are not complete.)
 void Collection::note_kept(SpaceReplica& space, const Peer& peer, const Clock& durable) {
-  parts_.census.greet(space, peer);
+  uses_.census.greet(space, peer);
   const bool caught_up = space.document.clock().includes(durable);
   if (!caught_up) return;
   Link& link = links_.at(space, peer);
@@ -33,14 +40,14 @@ void Collection::note_kept(SpaceReplica& space, const Peer& peer, const Clock& d
 void Collection::note_kept_in_view(SpaceReplica& space, const Peer& peer, const Clock& applied,
                                    const Clock& durable, std::uint64_t their_view) {
   const bool caught_up = space.document.clock().includes(applied);
-  if (!parts_.peers.shares_view(their_view)) return;
+  if (!uses_.peers.shares_view(their_view)) return;
   if (!caught_up) return;
   Link& link = links_.at(space, peer);
-  const std::uint64_t view = parts_.peers.view();
+  const std::uint64_t view = uses_.peers.view();
   if (std::exchange(link.view, view) != view) link.kept_in_view = Clock{};
   link.kept_in_view.join(durable);
   link.kept_in_view_at = now();
-  parts_.retirement.look_soon(space);
+  uses_.retirement.look_soon(space);
 }
 
 void Collection::look_soon(SpaceReplica& space) {
@@ -50,14 +57,14 @@ void Collection::look_soon(SpaceReplica& space) {
   state.look_at = state.looked_at < Micros{0}
                       ? now()
                       : std::max(now(), state.looked_at + options().exchange_interval);
-  parts_.timers.hurry(space, state.look_at);
+  uses_.timers.hurry(space, state.look_at);
 }
 
 bool Collection::waits_for_all(const SpaceReplica& space) const {
   const Document& document = space.document;
   return !options().members.empty() &&
          (document.remembers_removals() || document.remembers_elements() ||
-          parts_.retirement.has_strangers(space));
+          uses_.retirement.has_strangers(space));
 }
 
 void Collection::run(SpaceReplica& space) {
@@ -65,15 +72,15 @@ void Collection::run(SpaceReplica& space) {
   const bool waited_for_word = spaces_[space].ripe_at <= now();
   collect(space);
   // On an idle link it may not come for an hour.
-  if (waited_for_word && spaces_[space].ripe_at != never && !parts_.census.is_needed(space)) {
-    parts_.idle.stir(space);
+  if (waited_for_word && spaces_[space].ripe_at != never && !uses_.census.is_needed(space)) {
+    uses_.idle.stir(space);
   }
   Micros census_at = never;
-  if (waits_for_all(space) && parts_.census.is_needed(space)) {
+  if (waits_for_all(space) && uses_.census.is_needed(space)) {
     census_at = spaces_[space].stable.wants_word_at(
         space.durable_part(), space.document.retired_hash(), options().forget_after);
   }
-  parts_.census.want(space, census_at);
+  uses_.census.want(space, census_at);
 }
 
 void Collection::collect(SpaceReplica& space) {
@@ -82,20 +89,20 @@ void Collection::collect(SpaceReplica& space) {
   state.looked_at = now();
   Clock seen_by_all = space.durable_part();
   Clock seen_by_present = seen_by_all;
-  Census& census = parts_.census;
+  Census& census = uses_.census;
   const StableClock::Kept* counted = census.kept(space);
   const Micros vouched_until = census.vouches_until(space);
   const bool waits = waits_for_all(space);
   // Along fixed links the other members get a removal from them. Should one come here without it,
   // it is reconciled.
-  const bool asks_peers_alone = !parts_.membership.has_overlay() && !parts_.membership.is_listed();
+  const bool asks_peers_alone = !uses_.membership.has_overlay() && !uses_.membership.is_listed();
   bool all_here = true;
-  for (const std::string& member : parts_.membership.names()) {
+  for (const std::string& member : uses_.membership.names()) {
     if (member == options().name) continue;
-    const Peer* peer = parts_.peers.find(member);
+    const Peer* peer = uses_.peers.find(member);
     const Link* link = peer ? links_.find(space, *peer) : nullptr;
     const bool has_kept = link && link->has_kept;
-    const bool away = vouched_until <= now() && parts_.peers.is_away(peer);
+    const bool away = vouched_until <= now() && uses_.peers.is_away(peer);
     if ((!peer || !peer->alive) && vouched_until <= now() && waits) {
       state.away_at =
           now() + std::max(options().exchange_interval, options().member_away_after / away_looks);
@@ -118,7 +125,7 @@ void Collection::collect(SpaceReplica& space) {
     auto reported = kept_by_all(space);
     const bool is_outdated = reported && counted && reported->confirmed_at < counted->confirmed_at;
     if (reported && !is_outdated) kept = std::move(reported);
-    const Micros complete_from = parts_.membership.complete_from();
+    const Micros complete_from = uses_.membership.complete_from();
     if (complete_from > now()) kept.reset();
     is_ripe = state.stable.advance(kept, options().forget_after);
     state.ripe_at =
@@ -126,12 +133,12 @@ void Collection::collect(SpaceReplica& space) {
     for (const Micros change : {vouched_until, complete_from}) {
       if (change > now()) state.ripe_at = std::min(state.ripe_at, change);
     }
-    if (state.ripe_at != never) parts_.timers.hurry(space, state.ripe_at);
+    if (state.ripe_at != never) uses_.timers.hurry(space, state.ripe_at);
   } else {
     state.stable.forget_candidates();
   }
-  if (is_ripe && parts_.retirement.has_strangers(space)) parts_.retirement.retire(space);
-  const bool are_named = parts_.membership.has_overlay() || !options().members.empty();
+  if (is_ripe && uses_.retirement.has_strangers(space)) uses_.retirement.retire(space);
+  const bool are_named = uses_.membership.has_overlay() || !options().members.empty();
   if (are_named) {
     seen_by_all = stable(space);
     seen_by_all.meet(seen_by_present);
@@ -155,12 +162,12 @@ void Collection::collect(SpaceReplica& space) {
   const std::size_t dirty = space.durable ? space.document.dirty_count() : 0;
   const bool is_much = pruned > 0 && dirty * stored_bytes_a_cell >= options().checkpoint_log_bytes;
   if (dirty > 0 && (is_much || stable(space).includes(space.document.clock()))) {
-    parts_.log.checkpoint(space, false);
+    uses_.log.checkpoint(space, false);
   }
 }
 
 void Collection::tell_of_absence(const SpaceReplica& space, const std::string& member) {
-  const Census& census = parts_.census;
+  const Census& census = uses_.census;
   const bool holds_up =
       census.is_needed(space) ? census.has_long_waited_for(space, member) : waits_for_all(space);
   if (!holds_up || !limit("away " + member, options().member_away_after)) return;
@@ -172,19 +179,19 @@ void Collection::tell_of_absence(const SpaceReplica& space, const std::string& m
 // Nothing while one has not said so.
 std::optional<StableClock::Kept> Collection::kept_by_all(const SpaceReplica& space) const {
   // Who finds the others has not found them yet.
-  const bool knows_nobody = options().members.size() < 2 && !parts_.membership.is_listed() &&
-                            !parts_.membership.is_alone();
+  const bool knows_nobody =
+      options().members.size() < 2 && !uses_.membership.is_listed() && !uses_.membership.is_alone();
   if (knows_nobody) return std::nullopt;
   StableClock::Kept kept{space.durable_part(), space.document.retired_hash(), Micros{0}, now()};
-  if (parts_.membership.is_alone()) kept.at = now();
+  if (uses_.membership.is_alone()) kept.at = now();
   for (const std::string& member : options().members) {
     if (member == options().name) continue;
-    const Peer* peer = parts_.peers.find(member);
+    const Peer* peer = uses_.peers.find(member);
     const Link* link = peer ? links_.find(space, *peer) : nullptr;
-    if (!link || !parts_.peers.shares_view(link->view)) return std::nullopt;
+    if (!link || !uses_.peers.shares_view(link->view)) return std::nullopt;
     Micros at = link->kept_in_view_at;
     // Equal summaries say the same of each space that agreed already.
-    if (const auto agreed = parts_.exchange.agreed_in_view_at(space, *peer)) {
+    if (const auto agreed = uses_.exchange.agreed_in_view_at(space, *peer)) {
       at = std::max(at, *agreed);
     }
     kept.clock.meet(link->kept_in_view);
@@ -199,7 +206,7 @@ void Collection::leave_out(SpaceReplica& space, const std::function<void(Clock&)
   drop(state.seen_by_all);
   drop(state.seen_by_present);
   state.stable.for_each_clock(drop);
-  parts_.census.leave_out(space, drop);
+  uses_.census.leave_out(space, drop);
 }
 
 void Collection::doubt(const SpaceReplica& space, const Peer& peer) {

@@ -8,13 +8,24 @@
 #include <optional>
 
 #include "garbage/stable_clock.h"
+#include "peers/kept_clock.h"
 #include "tables.h"
 
 namespace rejoin::node {
 
 class Collection : Part {
  public:
-  Collection(Parts& parts, Context& context) : Part(parts, context), links_(context) {}
+  struct Uses {
+    Census& census;
+    Exchange& exchange;
+    IdleLinks& idle;
+    Log& log;
+    Membership& membership;
+    Peers& peers;
+    Retirement& retirement;
+    Timers& timers;
+  };
+  Collection(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // The peer keeps all of this, as a complete report of it says, or as it was found to agree.
   void note_kept(SpaceReplica& space, const Peer& peer, const Clock& durable);
@@ -30,7 +41,6 @@ class Collection : Part {
 
   // Up to where every member has kept it for long.
   const Clock& stable(const SpaceReplica& space) const { return spaces_[space].stable.clock(); }
-  void forget(const Peer& peer) { links_.drop(peer); }
   // Ids were left out of the document's clock: out of all others, too.
   void leave_out(SpaceReplica& space, const std::function<void(Clock&)>& drop);
   // It is not known what the peer keeps.
@@ -44,6 +54,8 @@ class Collection : Part {
   }
 
  private:
+  const Uses uses_;
+
   struct State {
     Micros look_at = never;
     Micros ripe_at = never;  // the same, for what all have kept for long enough
@@ -72,8 +84,8 @@ class Collection : Part {
   void tell_of_absence(const SpaceReplica& space, const std::string& member);
   std::optional<StableClock::Kept> kept_by_all(const SpaceReplica& space) const;
 
-  PerSpace<State> spaces_;
-  PerLink<Link> links_;
+  PerSpace<State> spaces_{context_};
+  PerLink<Link> links_{context_};
 };
 
 }  // namespace rejoin::node

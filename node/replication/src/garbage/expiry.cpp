@@ -2,7 +2,12 @@
 
 #include <algorithm>
 
-#include "parts.h"
+#include "changes.h"
+#include "membership/membership.h"
+#include "peers/holdings.h"
+#include "peers/peers.h"
+#include "space/commits.h"
+#include "space/spaces.h"
 
 namespace rejoin::node {
 
@@ -22,7 +27,7 @@ WallTime wall_time_of(const Now& now) {
 
 void Expiry::tell_time(SpaceReplica& space) {
   if (!set_time(space.document, wall_time_of(context_.now))) return;
-  parts_.changes.shown(space);
+  uses_.changes.shown(space);
   deadline_ = std::min(deadline_, now());
 }
 
@@ -45,25 +50,25 @@ void Expiry::plan(const SpaceReplica& space, Micros collect_from) {
 }
 
 void Expiry::tick() {
-  const auto& spaces = parts_.spaces.all();
+  const Spaces& spaces = uses_.spaces;
   for (auto& [index, from] : collect_from_) {
-    SpaceReplica& space = *spaces[index];
+    SpaceReplica& space = spaces.at(index);
     tell_time(space);
     if (from <= now() && awaits_collection(space.document, options().name))
       from = now() + collect(space);
   }
   std::erase_if(collect_from_, [&](const auto& one) {
-    return one.second <= now() && !has_expiries(spaces[one.first]->document);
+    return one.second <= now() && !has_expiries(spaces.at(one.first).document);
   });
   deadline_ = never;
-  for (const auto& [index, from] : collect_from_) plan(*spaces[index], from);
+  for (const auto& [index, from] : collect_from_) plan(spaces.at(index), from);
 }
 
 Micros Expiry::collect(SpaceReplica& space) {
   const ExpiryMembers members = members_of(space);
   ExpiryCollection outcome;
   const auto committed =
-      parts_.transact(space, expiry_author, "", [&](Transaction& transaction) -> Status {
+      uses_.commits.transact(space, expiry_author, "", [&](Transaction& transaction) -> Status {
         const auto collected = collect_expired(transaction, members);
         if (collected) outcome = *collected;
         return collected;
@@ -74,13 +79,13 @@ Micros Expiry::collect(SpaceReplica& space) {
 }
 
 ExpiryMembers Expiry::members_of(const SpaceReplica& space) const {
-  const Membership& membership = parts_.membership;
+  const Membership& membership = uses_.membership;
   ExpiryMembers members{options().name, {}};
   for (const std::string& name : membership.names()) {
     if (name == members.self) continue;
     members.others.push_back(name);
-    const Peer* peer = parts_.peers.find(name);
-    if (peer && peer->alive && parts_.holdings.lacks(space, *peer)) members.lacking.push_back(name);
+    const Peer* peer = uses_.peers.find(name);
+    if (peer && peer->alive && uses_.holdings.lacks(space, *peer)) members.lacking.push_back(name);
   }
   const bool seeks_others =
       members.others.empty() && membership.has_overlay() && !options().peers.empty();

@@ -11,7 +11,15 @@ namespace rejoin::node {
 
 class Expiry : Part {
  public:
-  Expiry(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    Changes& changes;
+    Commits& commits;
+    Holdings& holdings;
+    Membership& membership;
+    Peers& peers;
+    Spaces& spaces;
+  };
+  Expiry(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   void tell_time(SpaceReplica& space);
   void changed(SpaceReplica& space);
@@ -19,6 +27,10 @@ class Expiry : Part {
   Micros deadline() const { return deadline_; }
 
  private:
+  const Uses uses_;
+
+  void on_close(const SpaceReplica& space) override { collect_from_.erase(space.index); }
+
   void plan(const SpaceReplica& space, Micros collect_from);
   // Gives the pause until the next time.
   Micros collect(SpaceReplica& space);

@@ -4,7 +4,19 @@
 #include <utility>
 #include <vector>
 
-#include "parts.h"
+#include "broadcast/broadcast.h"
+#include "catch_up/exchange.h"
+#include "catch_up/reports.h"
+#include "changes.h"
+#include "garbage/census.h"
+#include "garbage/collection.h"
+#include "membership/membership.h"
+#include "peers/holdings.h"
+#include "peers/peer_clocks.h"
+#include "peers/peers.h"
+#include "space/log.h"
+#include "space/spaces.h"
+#include "timers.h"
 
 namespace rejoin::node {
 
@@ -51,25 +63,25 @@ void Retirement::restore(SpaceReplica& space, const Clock& ids) {
     space.document.restore(id);
     named_again(space, {id, last});
   }
-  if (space.durable) parts_.log.add(space, RecordKind::restored, ids.encoded());
+  if (space.durable) uses_.log.add(space, RecordKind::restored, ids.encoded());
   // What peers keep of them was left out with them, too, and is known when a summary is equal.
-  for (const Peer& peer : parts_.peers.all()) parts_.exchange.doubt(space, peer);
-  parts_.changes.clock(space);
+  for (const Peer& peer : uses_.peers.all()) uses_.exchange.doubt(space, peer);
+  uses_.changes.clock(space);
 }
 
 void Retirement::named_again(const SpaceReplica& space, const Dot& last) {
   if (last.sequence == 0) return;
-  for (const Peer& peer : parts_.peers.all()) {
-    if (parts_.holdings.find(space, peer)) parts_.holdings.at(space, peer).named_again(last);
+  for (const Peer& peer : uses_.peers.all()) {
+    if (uses_.holdings.find(space, peer)) uses_.holdings.at(space, peer).named_again(last);
   }
 }
 
 std::set<ReplicaId> Retirement::present_ids(const SpaceReplica& space) const {
   std::set<ReplicaId> present{space.document.self()};
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     const bool counts = peer.alive || (peer.incarnation != 0 &&
                                        std::ranges::count(options().members, peer.name) > 0);
-    const Holding* holding = parts_.holdings.find(space, peer);
+    const Holding* holding = uses_.holdings.find(space, peer);
     if (counts && holding) present.insert(holding->writes_as());
   }
   return present;
@@ -95,24 +107,24 @@ bool Retirement::has_all(const SpaceReplica& space, const Clock& clock, const St
 // Whoever is not known to have an id would be taken to have it from now on.
 void Retirement::leave_out(SpaceReplica& space, const Clock& known) {
   const auto drop = [&](Clock& kept) { kept = listed(space, std::move(kept)); };
-  for (const Peer& peer : parts_.peers.all()) {
-    if (!parts_.holdings.find(space, peer)) continue;
-    Holding& holding = parts_.holdings.at(space, peer);
+  for (const Peer& peer : uses_.peers.all()) {
+    if (!uses_.holdings.find(space, peer)) continue;
+    Holding& holding = uses_.holdings.at(space, peer);
     const bool has_all = !known.empty() && holding.durable().includes(known);
     if (!has_all) {
       holding.set_may_lack_retired(true);
-      parts_.collection.doubt(space, peer);
+      uses_.collection.doubt(space, peer);
     }
-    parts_.for_each_clock(space, peer, [&](KeptClock& kept) {
+    uses_.peer_clocks.for_each(space, peer, [&](KeptClock& kept) {
       if (!kept.empty()) kept.change(drop);
     });
-    parts_.broadcast.leave_out(space, peer, known);
+    uses_.broadcast.leave_out(space, peer, known);
   }
-  parts_.log.change_in_flight(space, drop);
+  uses_.log.change_in_flight(space, drop);
   space.change_durable_clock(drop);
-  parts_.collection.leave_out(space, drop);
+  uses_.collection.leave_out(space, drop);
   for (const auto& [id, last] : known) space.recent.leave_out(id);
-  parts_.changes.clock(space);
+  uses_.changes.clock(space);
   tell_all(space);
 }
 
@@ -146,7 +158,7 @@ bool Retirement::leave_out_the_same(SpaceReplica& space, const Delta& delta) {
   }
   const bool is_durable = space.durable_part().includes(gone);
   retire(space, gone);
-  if (!is_durable) parts_.log.retires(space);
+  if (!is_durable) uses_.log.retires(space);
   return delta.retired_hash == document.retired_hash();
 }
 
@@ -155,11 +167,11 @@ bool Retirement::leave_out_the_same(SpaceReplica& space, const Delta& delta) {
 void Retirement::look_soon(SpaceReplica& space) {
   State& state = spaces_[space];
   if (state.due != never || space.document.clock().empty()) return;
-  if (parts_.peers.view() == 0 && !parts_.census.is_needed(space)) return;
+  if (uses_.peers.view() == 0 && !uses_.census.is_needed(space)) return;
   state.due = state.looked_at < Micros{0}
                   ? now()
                   : std::max(now(), state.looked_at + options().exchange_interval);
-  parts_.timers.hurry(space, state.due);
+  uses_.timers.hurry(space, state.due);
 }
 
 // An id goes when no member writes under it, all of them have kept for long what it wrote, and
@@ -168,8 +180,8 @@ void Retirement::retire(SpaceReplica& space) {
   State& state = spaces_[space];
   state.due = never;
   state.looked_at = now();
-  if (parts_.census.is_needed(space)) return retire_by_census(space);
-  if (parts_.peers.view() == 0) return;
+  if (uses_.census.is_needed(space)) return retire_by_census(space);
+  if (uses_.peers.view() == 0) return;
   const std::set<ReplicaId> present = present_ids(space);
   const Clock& clock_here = space.document.clock();
   const auto is_strange = [&](const auto& entry) { return !present.contains(entry.first); };
@@ -181,29 +193,29 @@ void Retirement::retire(SpaceReplica& space) {
   std::vector<const Peer*> unknown;  // under which id they write
   for (const std::string& member : options().members) {
     if (member == options().name) continue;
-    const Peer* peer = parts_.peers.find(member);
+    const Peer* peer = uses_.peers.find(member);
     if (!peer) return;
-    if (parts_.holdings.at(space, *peer).writes_as().is_nil()) {
+    if (uses_.holdings.at(space, *peer).writes_as().is_nil()) {
       unknown.push_back(peer);
     }
   }
   // All of them may be theirs: asking costs more than naming them.
   if (strange <= std::ssize(unknown)) return;
-  parts_.collection.look_soon(space);
+  uses_.collection.look_soon(space);
   // What is missing comes with a report. Or somebody may be away for long.
   state.due = now() + pause_intervals * options().exchange_interval;
   if (!unknown.empty()) {
-    if (unknown.front()->alive) parts_.reports.ask(space, *unknown.front());
+    if (unknown.front()->alive) uses_.reports.ask(space, *unknown.front());
     return;
   }
   // Of others nothing is to be found out here.
   if (!state.has_strangers) state.due = never;
-  const bool is_lone = parts_.peers.all().empty() && parts_.membership.is_alone() &&
+  const bool is_lone = uses_.peers.all().empty() && uses_.membership.is_alone() &&
                        clock_here.size() > lone_clock_entries_max;
   Clock gone;
   for (const auto& entry : clock_here) {
     const auto& [id, last] = entry;
-    if (may_go(entry) && (parts_.collection.stable(space).get(id) == last)) {
+    if (may_go(entry) && (uses_.collection.stable(space).get(id) == last)) {
       gone.set(id, last);
     }
     const bool is_own = id.is_kin_of(space.document.self()) && space.durable_part().get(id) == last;
@@ -215,23 +227,23 @@ void Retirement::retire(SpaceReplica& space) {
 // The same where the last census says who writes under which id.
 void Retirement::retire_by_census(SpaceReplica& space) {
   const Document& document = space.document;
-  const bool is_counted = parts_.census.kept(space) != nullptr;
+  const bool is_counted = uses_.census.kept(space) != nullptr;
   // All of them may be those of members: a census costs more than naming them.
   if (!is_counted && document.clock().size() <= options().members.size()) return;
   const std::set<ReplicaId> present = present_ids(space);
   Clock gone;
   bool others_wait = false;
   for (const auto& [id, last] : document.clock()) {
-    const bool is_in_use = present.contains(id) || parts_.census.is_written_under(space, id);
+    const bool is_in_use = present.contains(id) || uses_.census.is_written_under(space, id);
     if (is_in_use || !document.is_depended_on(id)) continue;
-    if (is_counted && parts_.collection.stable(space).get(id) == last) {
+    if (is_counted && uses_.collection.stable(space).get(id) == last) {
       gone.set(id, last);
     } else {
       others_wait = true;
     }
   }
   spaces_[space].has_strangers = others_wait;
-  parts_.collection.look_soon(space);
+  uses_.collection.look_soon(space);
   retire(space, gone);
 }
 
@@ -241,7 +253,7 @@ void Retirement::retire(SpaceReplica& space, const Clock& gone) {
   for (const auto& [id, last] : gone) space.document.retire(id);
   counters().ids_retired += gone.size();
   if (space.durable) {
-    parts_.log.add(space, RecordKind::retired, gone.encoded());
+    uses_.log.add(space, RecordKind::retired, gone.encoded());
   }
   leave_out(space, gone);
 }
@@ -251,17 +263,17 @@ void Retirement::retire(SpaceReplica& space, const Clock& gone) {
 // Equal digests say neither what is left out nor who writes under which id. So both are told until
 // a report shows that they are known.
 void Retirement::tell_all(SpaceReplica& space) {
-  for (const Peer& peer : parts_.peers.all()) {
-    if (parts_.holdings.find(space, peer)) links_.at(space, peer).tell_due = now();
+  for (const Peer& peer : uses_.peers.all()) {
+    if (uses_.holdings.find(space, peer)) links_.at(space, peer).tell_due = now();
   }
-  parts_.timers.hurry(space, now());
+  uses_.timers.hurry(space, now());
 }
 
 Micros Retirement::tell_when_due(SpaceReplica& space, const Peer& peer) {
   Link& link = links_.at(space, peer);
   if (link.tell_due <= now()) {
     link.tell_due = now() + pause_intervals * options().exchange_interval;
-    parts_.reports.send(space, peer, true);
+    uses_.reports.send(space, peer, true);
   }
   return link.tell_due;
 }
@@ -275,9 +287,9 @@ void Retirement::note_what_is_named(const SpaceReplica& space, const Peer& peer,
 }
 
 void Retirement::greet(const Peer& peer) {
-  for (const auto& space : parts_.spaces.all()) {
+  for (const auto& space : uses_.spaces.all()) {
     const Link* link = links_.find(*space, peer);
-    if (link && link->tell_due != never) parts_.timers.hurry(*space, now());
+    if (link && link->tell_due != never) uses_.timers.hurry(*space, now());
   }
 }
 

@@ -11,7 +11,22 @@ namespace rejoin::node {
 
 class Retirement : Part {
  public:
-  Retirement(Parts& parts, Context& context) : Part(parts, context), links_(context) {}
+  struct Uses {
+    Broadcast& broadcast;
+    Census& census;
+    Changes& changes;
+    Collection& collection;
+    Exchange& exchange;
+    Holdings& holdings;
+    Log& log;
+    Membership& membership;
+    PeerClocks& peer_clocks;
+    Peers& peers;
+    Reports& reports;
+    Spaces& spaces;
+    Timers& timers;
+  };
+  Retirement(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // ---- What others leave out ----
   // What a peer reported, told as our clock is.
@@ -57,6 +72,8 @@ class Retirement : Part {
   void greet(const Peer& peer);
 
  private:
+  const Uses uses_;
+
   struct State {
     bool has_strangers = false;
     Micros due = never;
@@ -70,8 +87,8 @@ class Retirement : Part {
   void retire_by_census(SpaceReplica& space);
   std::set<ReplicaId> present_ids(const SpaceReplica& space) const;
 
-  PerSpace<State> spaces_;
-  PerLink<Link> links_;
+  PerSpace<State> spaces_{context_};
+  PerLink<Link> links_{context_};
 };
 
 }  // namespace rejoin::node

@@ -2,23 +2,25 @@
 
 #include <variant>
 
-#include "parts.h"
+#include "catch_up/exchange.h"
+#include "peers/peers.h"
+#include "peers/visibility.h"
 
 namespace rejoin::node {
 
 void IdleLinks::stir(const Peer& peer) {
   IdleLink& link = peers_[peer];
-  if (link.is_idle()) parts_.exchange.put_off(peer);
+  if (link.is_idle()) uses_.exchange.put_off(peer);
   link.stir(now());
 }
 
 void IdleLinks::stir_all() {
-  for (const Peer& peer : parts_.peers.all()) stir(peer);
+  for (const Peer& peer : uses_.peers.all()) stir(peer);
 }
 
 void IdleLinks::stir(const SpaceReplica& space) {
-  for (const Peer& peer : parts_.peers.all()) {
-    if (parts_.hears(peer, space)) stir(peer);
+  for (const Peer& peer : uses_.peers.all()) {
+    if (uses_.visibility.hears(peer, space)) stir(peer);
   }
 }
 
@@ -34,7 +36,7 @@ void IdleLinks::note_message(const Peer& peer, const transport::Body& body) {
 void IdleLinks::doubt(const Peer& peer) {
   if (!is_idle(peer)) return;
   stir(peer);
-  parts_.peers.challenge(peer);
+  uses_.peers.challenge(peer);
 }
 
 transport::Pause IdleLinks::offer(const Peer& peer) {
@@ -49,13 +51,13 @@ void IdleLinks::on_equal_summary(const Peer& peer, const transport::Pause& their
   const bool was_idle = link.is_idle();
   const bool lacks_offer = link.hear(theirs, now());
   // One that woke waits for a sign of life.
-  if (lacks_offer || (was_idle && !link.is_idle())) parts_.exchange.greet(peer);
+  if (lacks_offer || (was_idle && !link.is_idle())) uses_.exchange.greet(peer);
 }
 
 void IdleLinks::tick(const Peer& peer) {
   const IdleLink& link = peers_[peer];
   if (link.overdue_at(options().exchange_interval) <= now()) return doubt(peer);
-  if (link.speak_at() <= now()) parts_.exchange.exchange(peer);
+  if (link.speak_at() <= now()) uses_.exchange.exchange(peer);
 }
 
 Micros IdleLinks::deadline(const Peer& peer) const {

@@ -11,7 +11,12 @@ namespace rejoin::node {
 
 class IdleLinks : Part {
  public:
-  IdleLinks(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    Exchange& exchange;
+    Peers& peers;
+    Visibility& visibility;
+  };
+  IdleLinks(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // ---- Something happens ----
   void stir(const Peer& peer);
@@ -40,6 +45,10 @@ class IdleLinks : Part {
   }
 
  private:
+  const Uses uses_;
+
+  void on_reset(const Peer& peer) override { stir(peer); }
+
   PerPeer<IdleLink> peers_;
 };
 

@@ -3,7 +3,12 @@
 #include <algorithm>
 
 #include "membership/member_entry.h"
-#include "parts.h"
+#include "membership/membership.h"
+#include "membership/neighbours.h"
+#include "peers/holdings.h"
+#include "peers/peers.h"
+#include "sending/sender.h"
+#include "space/spaces.h"
 
 namespace rejoin::node {
 
@@ -45,7 +50,7 @@ bool matches(std::string_view pattern, std::string_view name) {
 
 SpaceReplica* Interest::carry(const Peer& peer, const std::string& space) {
   // It may be here, and not for this peer.
-  if (parts_.spaces.find(space) || !parts_.membership.is_member(peer)) return nullptr;
+  if (uses_.spaces.find(space) || !uses_.membership.is_member(peer)) return nullptr;
   SpaceReplica* opened = open_wanted(space, peer.name);
   std::set<std::string>& elsewhere = peers_[peer].elsewhere;
   if (!opened && elsewhere.size() < spaces_elsewhere_max) elsewhere.insert(space);
@@ -55,38 +60,38 @@ SpaceReplica* Interest::carry(const Peer& peer, const std::string& space) {
 void Interest::tell_absent(const Peer& peer, const std::string& space) {
   if (carry(peer, space)) return;  // the next exchange brings what is in it
   if (!limit("absent " + peer.name + " " + space, options().exchange_interval)) return;
-  parts_.sender.send(peer, transport::Digests{{transport::SpaceDigest{space, {}, {}}}}, 0);
+  uses_.sender.send(peer, transport::Digests{{transport::SpaceDigest{space, {}, {}}}}, 0);
 }
 
 SpaceReplica* Interest::open_wanted(const std::string& space, const std::string& member) {
   const auto wanted = std::ranges::find_if(
       options().carried, [&](const SpacePattern& one) { return matches(one.pattern, space); });
   const bool is_wanted = wanted != options().carried.end() && !space.starts_with(own_spaces_prefix);
-  if (!is_wanted || parts_.spaces.all().size() >= carried_spaces_max ||
-      !parts_.spaces.open(space, {.durable = wanted->durable, .history = wanted->history}).ok()) {
+  if (!is_wanted || uses_.spaces.all().size() >= carried_spaces_max ||
+      !uses_.spaces.open(space, {.durable = wanted->durable, .history = wanted->history}).ok()) {
     return nullptr;
   }
   notice(Notice::Kind::space_opened, space, member,
          "the peer has this space, and it matches the [[carry]] pattern '" + wanted->pattern + "'");
-  return parts_.spaces.find(space);
+  return uses_.spaces.find(space);
 }
 
 void Interest::carry_what_members_have() {
   if (options().carried.empty()) return;
-  for (const auto& [name, text] : parts_.membership.entries()) {
-    if (name == options().name || !parts_.membership.is_member(name)) continue;
+  for (const auto& [name, text] : uses_.membership.entries()) {
+    if (name == options().name || !uses_.membership.is_member(name)) continue;
     MemberEntry(text).for_each_space([&](std::string_view space) {
-      if (!parts_.spaces.find(space)) open_wanted(std::string(space), name);
+      if (!uses_.spaces.find(space)) open_wanted(std::string(space), name);
     });
   }
 }
 
 std::map<std::string, std::vector<std::string>> Interest::carriers() const {
   std::map<std::string, std::vector<std::string>> carriers;
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     if (!peer.alive) continue;
     for (const std::string& space : peers_[peer].elsewhere) {
-      if (!parts_.spaces.find(space)) carriers[space].push_back(peer.name);
+      if (!uses_.spaces.find(space)) carriers[space].push_back(peer.name);
     }
   }
   return carriers;
@@ -95,33 +100,37 @@ std::map<std::string, std::vector<std::string>> Interest::carriers() const {
 // ---- Rare ones ----
 
 void Interest::note_rare(const SpaceReplica& space) {
-  if (!parts_.membership.has_overlay() || space.name.starts_with(own_spaces_prefix)) return;
+  if (!uses_.membership.has_overlay() || space.name.starts_with(own_spaces_prefix)) return;
   if (rare_.size() < rare_spaces_max) rare_.try_emplace(space.name, Rare{now(), now()});
-  parts_.membership.look_again(options().exchange_interval / 10);
+  uses_.membership.look_again(options().exchange_interval / 10);
+}
+
+void Interest::on_close(const SpaceReplica& space) {
+  if (rare_.erase(space.name) > 0) uses_.membership.changed();
 }
 
 void Interest::review_rare_spaces() {
   for (auto at = rare_.begin(); at != rare_.end();) {
     auto& [name, lacked] = *at;
-    const SpaceReplica& space = *parts_.spaces.find(name);
-    const bool is_lacked = std::ranges::any_of(parts_.peers.all(), [&](const Peer& peer) {
-      return parts_.neighbours.standing(peer) == Standing::neighbour &&
-             parts_.holdings.lacks(space, peer);
+    const SpaceReplica& space = *uses_.spaces.find(name);
+    const bool is_lacked = std::ranges::any_of(uses_.peers.all(), [&](const Peer& peer) {
+      return uses_.neighbours.standing(peer) == Standing::neighbour &&
+             uses_.holdings.lacks(space, peer);
     });
     if (is_lacked) lacked.until = now();
     const Micros patience =
         (lacked.told ? rare_until_intervals : rare_from_intervals) * options().exchange_interval;
     if (lacked.until + patience <= now()) {
-      if (lacked.told) parts_.membership.enter_anew();
+      if (lacked.told) uses_.membership.enter_anew();
       at = rare_.erase(at);
       continue;
     }
     if (!lacked.told && lacked.until - lacked.since >= patience) {
       lacked.told = true;
-      parts_.membership.enter_anew();
+      uses_.membership.enter_anew();
     }
     if (!is_lacked || !lacked.told) {
-      parts_.membership.look_again(lacked.until + patience - now());
+      uses_.membership.look_again(lacked.until + patience - now());
     }
     ++at;
   }
@@ -136,7 +145,7 @@ std::vector<std::string> Interest::rare_spaces() const {
 }
 
 bool Interest::says_it_has(const std::string& member, std::string_view space) const {
-  const auto& members = parts_.membership.entries();
+  const auto& members = uses_.membership.entries();
   const auto found = members.find(member);
   return found != members.end() && MemberEntry(found->second).has_space(space);
 }
@@ -149,27 +158,27 @@ bool Interest::shares_rare_space(const std::string& member) const {
 const Peer* Interest::spared_for_carrier(const Peer& asking) {
   if (!shares_rare_space(asking.name)) return nullptr;
   std::vector<const Peer*> spared;
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     const bool counts =
-        parts_.neighbours.standing(peer) == Standing::neighbour && !parts_.neighbours.is_leaf(peer);
+        uses_.neighbours.standing(peer) == Standing::neighbour && !uses_.neighbours.is_leaf(peer);
     if (counts && !shares_rare_space(peer.name)) spared.push_back(&peer);
   }
   return spared.empty() ? nullptr : spared[context_.random.below(spared.size())];
 }
 
 std::optional<std::string> Interest::draw_carrier(const std::vector<std::string>& free) {
-  const Neighbours& neighbours = parts_.neighbours;
-  if (parts_.membership.has_full_mesh() || neighbours.count(false, true) >= neighbours.most()) {
+  const Neighbours& neighbours = uses_.neighbours;
+  if (uses_.membership.has_full_mesh() || neighbours.count(false, true) >= neighbours.most()) {
     return std::nullopt;
   }
   std::vector<std::string_view> sought;
   for (const auto& [name, lacked] : rare_) {
     if (!lacked.told) continue;
-    const SpaceReplica& space = *parts_.spaces.find(name);
-    const auto have = std::ranges::count_if(parts_.peers.all(), [&](const Peer& peer) {
+    const SpaceReplica& space = *uses_.spaces.find(name);
+    const auto have = std::ranges::count_if(uses_.peers.all(), [&](const Peer& peer) {
       const Standing standing = neighbours.standing(peer);
       if (standing == Standing::candidate) return says_it_has(peer.name, space.name);
-      return standing == Standing::neighbour && !parts_.holdings.lacks(space, peer);
+      return standing == Standing::neighbour && !uses_.holdings.lacks(space, peer);
     });
     if (static_cast<std::size_t>(have) < carriers_wanted) sought.push_back(space.name);
   }

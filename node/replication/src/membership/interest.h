@@ -14,7 +14,15 @@ namespace rejoin::node {
 
 class Interest : Part {
  public:
-  Interest(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    Holdings& holdings;
+    Membership& membership;
+    Neighbours& neighbours;
+    Peers& peers;
+    Sender& sender;
+    Spaces& spaces;
+  };
+  Interest(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // ---- Spaces that are not open here ----
   // The peer has one. Gives it, open, where it is to be carried.
@@ -26,7 +34,6 @@ class Interest : Part {
   }
   void carry_what_members_have();
   std::map<std::string, std::vector<std::string>> carriers() const;
-  void forget(const Peer& peer) { peers_[peer].elsewhere.clear(); }
 
   // ---- Rare ones: where not all talk with all ----
   // A neighbour lacks it. So others who have it may be no neighbours: all are told who has it.
@@ -40,6 +47,11 @@ class Interest : Part {
   std::optional<std::string> draw_carrier(const std::vector<std::string>& free);
 
  private:
+  const Uses uses_;
+
+  void on_close(const SpaceReplica& space) override;
+  void on_reset(const Peer& peer) override { peers_[peer].elsewhere.clear(); }
+
   struct State {
     std::set<std::string> elsewhere;  // spaces that it has, and that are not open here
   };

@@ -5,8 +5,20 @@
 #include <ranges>
 #include <utility>
 
+#include "catch_up/exchange.h"
+#include "garbage/census.h"
+#include "garbage/collection.h"
+#include "garbage/retirement.h"
+#include "membership/interest.h"
 #include "membership/member_entry.h"
-#include "parts.h"
+#include "membership/neighbours.h"
+#include "peers/holdings.h"
+#include "peers/peers.h"
+#include "sending/sender.h"
+#include "space/commits.h"
+#include "space/own_ids.h"
+#include "space/spaces.h"
+#include "space/succession.h"
 
 namespace rejoin::node {
 
@@ -33,19 +45,19 @@ bool Membership::is_member(const std::string& name) const {
   return members_.contains(options().name) && members_.contains(name);
 }
 
-void Membership::meet(const Peer& peer) {
+void Membership::on_add(const Peer& peer) {
   if (has_overlay()) peers_[peer].is_member = is_member(peer.name);
 }
 
 void Membership::greet(const Peer& peer) {
-  if (has_overlay() || members_.contains(peer.name) || !parts_.spaces.find(members_space)) return;
+  if (has_overlay() || members_.contains(peer.name) || !uses_.spaces.find(members_space)) return;
   heard_.insert(peer.name);
   stale_ = true;
   read_members();
 }
 
 Status Membership::recall(const std::vector<std::string>& members) {
-  SpaceReplica* space = parts_.spaces.find(members_space);
+  SpaceReplica* space = uses_.spaces.find(members_space);
   if (!space)
     return make_error(ErrorCode::not_found, "the space is not open on this node", members_space);
   heard_.insert(members.begin(), members.end());
@@ -55,7 +67,7 @@ Status Membership::recall(const std::vector<std::string>& members) {
       wall < set_clock_millis_min ? std::max(wall, context_.clock.last().millis()) : wall;
   const Value until(static_cast<std::int64_t>(from) + patience.count());
   const auto written =
-      parts_.transact(*space, options().name, "may not know all", [&](Transaction& t) {
+      uses_.commits.transact(*space, options().name, "may not know all", [&](Transaction& t) {
         return t.root().reg(complete_from_name, Type::max_register).set(until);
       });
   if (!written.ok()) return written.error();
@@ -75,14 +87,14 @@ void Membership::changed() {
 void Membership::tick() {
   if (due_ > now()) return;
   due_ = never;
-  parts_.interest.review_rare_spaces();
+  uses_.interest.review_rare_spaces();
   read_members();
   if (!has_overlay()) return;
   for (const Rumour& death : liveness_.confirm(now() - options().overlay->refute_within)) {
     spread(death, RecentEvents::from_here);
   }
   remove_the_dead();
-  parts_.neighbours.tend();
+  uses_.neighbours.tend();
   const Micros suspicion = liveness_.oldest_suspicion();
   if (suspicion != never) {
     look_again(std::max(Micros{1}, suspicion + options().overlay->refute_within - now()));
@@ -90,7 +102,7 @@ void Membership::tick() {
 }
 
 void Membership::read_members() {
-  const SpaceReplica* space = parts_.spaces.find(members_space);
+  const SpaceReplica* space = uses_.spaces.find(members_space);
   if (!space || !std::exchange(stale_, false)) return;
   const MapView root = space->document.root();
   const std::vector<Child> children = root.children();
@@ -107,17 +119,17 @@ void Membership::read_members() {
   std::erase_if(heard_,
                 [&](const auto& name) { return members_.contains(name) || enter(name, ""); });
   read_patience(space->document.root());
-  parts_.interest.carry_what_members_have();
+  uses_.interest.carry_what_members_have();
 
   std::vector<std::string> names;
   names.reserve(members_.size() + heard_.size());
   std::ranges::merge(std::views::keys(members_), heard_, std::back_inserter(names));
   if (!is_listed_ && names != options().members) take_up(std::move(names));
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     if (!former.contains(peer.name) || members_.contains(peer.name)) continue;
-    parts_.peers.stop_counting(peer);
-    if (has_overlay() && parts_.neighbours.standing(peer) == Standing::neighbour) {
-      parts_.neighbours.part(peer, true);
+    uses_.peers.stop_counting(peer);
+    if (has_overlay() && uses_.neighbours.standing(peer) == Standing::neighbour) {
+      uses_.neighbours.part(peer, true);
     }
   }
 }
@@ -136,34 +148,34 @@ void Membership::read_patience(const MapView& root) {
 void Membership::take_up(std::vector<std::string> names) {
   context_.options.members = std::move(names);
   liveness_.set_members(options().members);
-  parts_.peers.refresh_view();
-  parts_.census.members_changed();
+  uses_.peers.refresh_view();
+  uses_.census.members_changed();
   if (has_overlay()) tell_members_apart();
-  parts_.succession.look_again();
-  for (const auto& open : parts_.spaces.all()) {
-    parts_.own_ids.review(*open);
-    parts_.collection.look_soon(*open);
-    parts_.retirement.look_soon(*open);
+  uses_.succession.look_again();
+  for (const auto& open : uses_.spaces.all()) {
+    uses_.own_ids.review(*open);
+    uses_.collection.look_soon(*open);
+    uses_.retirement.look_soon(*open);
   }
 }
 
 // Together with the view, so that whatever was said under one was said before anybody outside of it
 // could hear of a space, or be heard.
 void Membership::tell_members_apart() {
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     const bool is_one = is_member(peer.name);
     if (std::exchange(peers_[peer].is_member, is_one) == is_one) continue;
     if (!is_one) {
-      parts_.peers.forget(peer);
-      for (const auto& space : parts_.spaces.all()) space->waiting.drop_from(peer.slot);
+      uses_.peers.forget(peer);
+      for (const auto& space : uses_.spaces.all()) space->waiting.drop_from(peer.slot);
       continue;
     }
-    parts_.exchange.doubt_all(peer);
+    uses_.exchange.doubt_all(peer);
     if (peer.incarnation == 0) continue;
-    for (const auto& space : parts_.spaces.all()) {
-      parts_.holdings.expect_takeover(*space, peer);
+    for (const auto& space : uses_.spaces.all()) {
+      uses_.holdings.expect_takeover(*space, peer);
     }
-    if (peer.alive) parts_.exchange.send_summary(peer);
+    if (peer.alive) uses_.exchange.send_summary(peer);
   }
 }
 
@@ -171,13 +183,13 @@ void Membership::tell_members_apart() {
 void Membership::enter_self() {
   // Where all talk with all, nobody need be found.
   const std::vector<std::string> rare =
-      has_full_mesh() ? std::vector<std::string>() : parts_.interest.rare_spaces();
+      has_full_mesh() ? std::vector<std::string>() : uses_.interest.rare_spaces();
   const std::string& name = options().name;
   const std::string entry = has_overlay() ? MemberEntry::encode(*options().overlay, rare) : "";
   const auto found = members_.find(name);
   if (leaving_ || (found != members_.end() && is_name_contested(found->second))) return;
   const bool is_there = found != members_.end() && found->second == entry;
-  const MapView root = parts_.spaces.find(members_space)->document.root();
+  const MapView root = uses_.spaces.find(members_space)->document.root();
   if (!is_there || root.reg(name).siblings().size() > concurrent_entries_max) enter(name, entry);
 }
 
@@ -200,8 +212,8 @@ bool Membership::is_name_contested(std::string_view entry) {
 
 bool Membership::enter(const std::string& name, const std::string& entry) {
   const auto written =
-      parts_.transact(*parts_.spaces.find(members_space), options().name, "joins",
-                      [&](Transaction& t) { return t.root().reg(name).set(Value(entry)); });
+      uses_.commits.transact(*uses_.spaces.find(members_space), options().name, "joins",
+                             [&](Transaction& t) { return t.root().reg(name).set(Value(entry)); });
   if (written.ok()) {
     members_[name] = entry;
   } else {  // the disk is slow, say
@@ -212,13 +224,13 @@ bool Membership::enter(const std::string& name, const std::string& entry) {
 }
 
 Status Membership::remove(const std::string& member, const std::string& author) {
-  SpaceReplica* space = parts_.spaces.find(members_space);
+  SpaceReplica* space = uses_.spaces.find(members_space);
   if (!space || !space->document.root().contains(member, Type::reg)) {
     return make_error(ErrorCode::not_found, "this cluster has no such member", member);
   }
   const bool is_self = member == options().name;
-  const auto written =
-      parts_.transact(*space, author, is_self ? "leaves" : "is taken out", [&](Transaction& t) {
+  const auto written = uses_.commits.transact(
+      *space, author, is_self ? "leaves" : "is taken out", [&](Transaction& t) {
         if (Status gone = Succession::remove_claims(t, member); !gone) return gone;
         return t.root().remove(member, Type::reg);
       });
@@ -233,7 +245,7 @@ void Membership::remove_the_dead() {
   const Micros patience = options().overlay->remove_dead_after;
   auto member = members_.find(options().name);
   if (patience <= Micros{0} || member == members_.end()) return;
-  const Micros together_since = parts_.peers.together_since();
+  const Micros together_since = uses_.peers.together_since();
   if (together_since == never || 2 * missed().size() >= members_.size()) outnumbered_at_ = now();
   for (;;) {
     member = std::prev(member == members_.begin() ? members_.end() : member);
@@ -272,17 +284,17 @@ void Membership::on_rumours(const Peer& peer, const transport::Rumours& message)
 void Membership::tell_news() {
   const auto news = std::exchange(news_, {});
   if (news.empty()) return;
-  for (const Peer& peer : parts_.peers.all()) {
-    if (!peer.alive || parts_.neighbours.standing(peer) != Standing::neighbour) continue;
+  for (const Peer& peer : uses_.peers.all()) {
+    if (!peer.alive || uses_.neighbours.standing(peer) != Standing::neighbour) continue;
     transport::Rumours rumours;
     for (const auto& [rumour, from] : news) {
       // A refutation goes to those as well from whom the rumour came.
       if (from == peer.slot && rumour.member != options().name) continue;
       rumours.rumours.push_back(rumour);
       if (rumours.rumours.size() < transport::rumours_max) continue;
-      parts_.sender.send(peer, std::exchange(rumours, {}), 0);
+      uses_.sender.send(peer, std::exchange(rumours, {}), 0);
     }
-    if (!rumours.rumours.empty()) parts_.sender.send(peer, std::move(rumours), 0);
+    if (!rumours.rumours.empty()) uses_.sender.send(peer, std::move(rumours), 0);
   }
 }
 
@@ -298,10 +310,10 @@ void Membership::tell_beliefs(const Peer& peer) {
   for (const Rumour& rumour : liveness_.all()) {
     rumours.rumours.push_back(rumour);
     if (rumours.rumours.size() == transport::rumours_max) {
-      parts_.sender.send(peer, std::exchange(rumours, {}), 0);
+      uses_.sender.send(peer, std::exchange(rumours, {}), 0);
     }
   }
-  if (!rumours.rumours.empty()) parts_.sender.send(peer, std::move(rumours), 0);
+  if (!rumours.rumours.empty()) uses_.sender.send(peer, std::move(rumours), 0);
 }
 
 }  // namespace rejoin::node

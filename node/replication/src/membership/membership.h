@@ -18,8 +18,24 @@ namespace rejoin::node {
 
 class Membership : Part {
  public:
-  Membership(Parts& parts, Context& context)
-      : Part(parts, context),
+  struct Uses {
+    Census& census;
+    Collection& collection;
+    Commits& commits;
+    Exchange& exchange;
+    Holdings& holdings;
+    Interest& interest;
+    Neighbours& neighbours;
+    OwnIds& own_ids;
+    Peers& peers;
+    Retirement& retirement;
+    Sender& sender;
+    Spaces& spaces;
+    Succession& succession;
+  };
+  Membership(Context& context, const Uses& uses)
+      : Part(context),
+        uses_(uses),
         is_listed_(!has_overlay() && !context.options.members.empty()),
         liveness_(context.options.name),
         due_(has_overlay() ? Micros{0} : never) {}
@@ -51,7 +67,6 @@ class Membership : Part {
   const Entries& entries() const { return members_; }
   bool is_leaving() const { return leaving_; }
 
-  void meet(const Peer& peer);
   void greet(const Peer& peer);  // it is heard, and was not
   Status recall(const std::vector<std::string>& members);
   // members_space has changed, or what this node says of itself.
@@ -73,6 +88,13 @@ class Membership : Part {
   void tell_beliefs(const Peer& peer);
 
  private:
+  const Uses uses_;
+
+  void on_open(const SpaceReplica& space) override {
+    if (space.name == members_space) look_again(Micros{0});
+  }
+  void on_add(const Peer& peer) override;
+
   struct State {
     bool is_member = false;
     std::uint64_t beliefs_told = 0;  // hash of those that were sent to it last

@@ -2,9 +2,13 @@
 
 #include <algorithm>
 
+#include "catch_up/exchange.h"
+#include "membership/interest.h"
 #include "membership/member_entry.h"
-#include "parts.h"
+#include "membership/membership.h"
+#include "peers/peers.h"
 #include "rejoin/crdt/assert.h"
+#include "sending/sender.h"
 
 namespace rejoin::node {
 
@@ -32,9 +36,9 @@ constexpr Micros leaf_limit_reported_for = std::chrono::minutes(2);
 }  // namespace
 
 std::size_t Neighbours::wanted() const {
-  const bool wants_all = parts_.membership.has_full_mesh() && !options().overlay->leaf;
+  const bool wants_all = uses_.membership.has_full_mesh() && !options().overlay->leaf;
   std::size_t others = 0;
-  for (const auto& [name, entry] : parts_.membership.entries()) {
+  for (const auto& [name, entry] : uses_.membership.entries()) {
     if (!wants_all && others == options().overlay->neighbours) break;
     others += name != options().name && !MemberEntry(entry).leaf ? 1 : 0;
   }
@@ -46,7 +50,7 @@ std::size_t Neighbours::most() const {
 }
 
 std::size_t Neighbours::count(bool leaves, bool candidates) const {
-  return static_cast<std::size_t>(std::ranges::count_if(parts_.peers.all(), [&](const Peer& peer) {
+  return static_cast<std::size_t>(std::ranges::count_if(uses_.peers.all(), [&](const Peer& peer) {
     const Standing standing = this->standing(peer);
     return is_leaf(peer) == leaves &&
            (standing == Standing::neighbour || (candidates && standing == Standing::candidate));
@@ -56,7 +60,7 @@ std::size_t Neighbours::count(bool leaves, bool candidates) const {
 // One that is no leaf; there must be one.
 const Peer& Neighbours::draw() const {
   std::vector<const Peer*> all;
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     if (standing(peer) == Standing::neighbour && !is_leaf(peer)) all.push_back(&peer);
   }
   REJOIN_ASSERT(!all.empty());
@@ -66,16 +70,16 @@ const Peer& Neighbours::draw() const {
 // ---- Seeking ----
 
 void Neighbours::tend() {
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     if (standing(peer) != Standing::candidate) continue;
     const Micros answer_by =
         peers_[peer].candidate_since + candidate_intervals * options().exchange_interval;
     if (answer_by <= now()) {
       // Those who watched it may have died with it.
-      if (peer.incarnation == 0) parts_.membership.suspect(peer);
+      if (peer.incarnation == 0) uses_.membership.suspect(peer);
       part(peer, false);
     } else {
-      parts_.membership.look_again(answer_by - now());
+      uses_.membership.look_again(answer_by - now());
     }
   }
   while (count(false, false) > most()) part(draw(), true);
@@ -83,23 +87,23 @@ void Neighbours::tend() {
 }
 
 bool Neighbours::is_free(const std::string& name, std::string_view entry) const {
-  const Peer* peer = parts_.peers.find(name);
+  const Peer* peer = uses_.peers.find(name);
   return (!peer || standing(*peer) == Standing::none) && name != options().name &&
          !MemberEntry(entry).leaf && !tried_.contains(name);
 }
 
 std::vector<std::string> Neighbours::list_alive() const {
   std::vector<std::string> alive;
-  for (const auto& [name, entry] : parts_.membership.entries()) {
-    if (is_free(name, entry) && parts_.membership.life_of(name) == Life::alive)
+  for (const auto& [name, entry] : uses_.membership.entries()) {
+    if (is_free(name, entry) && uses_.membership.life_of(name) == Life::alive)
       alive.push_back(name);
   }
   return alive;
 }
 
 std::vector<std::string> Neighbours::list_dead() const {
-  const auto& members = parts_.membership.entries();
-  std::vector<std::string> dead = parts_.membership.missed();
+  const auto& members = uses_.membership.entries();
+  std::vector<std::string> dead = uses_.membership.missed();
   std::erase_if(dead, [&](const std::string& name) { return !is_free(name, members.at(name)); });
   // Who does not know them has not found the others yet, or others than they have.
   for (const std::string& seed : options().peers) {
@@ -110,14 +114,14 @@ std::vector<std::string> Neighbours::list_dead() const {
 
 // Of many members only some ask after each that is dead. Peers may be known to this node alone.
 bool Neighbours::is_our_turn(const std::vector<std::string>& dead) {
-  const auto& members = parts_.membership.entries();
+  const auto& members = uses_.membership.entries();
   const std::size_t asking = mesh_members_max * dead.size();
   return asking >= members.size() || !members.contains(dead.back()) ||
          context_.random.below(members.size()) < asking;
 }
 
 void Neighbours::seek() {
-  Membership& membership = parts_.membership;
+  Membership& membership = uses_.membership;
   if (membership.is_leaving()) return;
   const Micros pause = candidate_intervals * options().exchange_interval;
   const bool is_isolated = count(false, false) == 0;
@@ -125,7 +129,7 @@ void Neighbours::seek() {
     const bool is_postponed = entry.second > now();
     if (now() - entry.second < pause && !(is_postponed && is_isolated)) return false;
     // Not before what it was told last has left.
-    const Peer* peer = parts_.peers.find(entry.first);
+    const Peer* peer = uses_.peers.find(entry.first);
     if (!peer || standing(*peer) == Standing::none) dials_.push_back(Dial{entry.first, "", true});
     return true;
   });
@@ -138,13 +142,13 @@ void Neighbours::seek() {
   const std::size_t wanted = this->wanted();
   std::size_t have = count(false, true);
   std::vector<std::string> alive;
-  if (have < wanted || !parts_.interest.rare_spaces().empty()) alive = list_alive();
+  if (have < wanted || !uses_.interest.rare_spaces().empty()) alive = list_alive();
   for (; have < wanted && !alive.empty(); ++have) {
     const std::size_t drawn = context_.random.below(alive.size());
     make_candidate(alive[drawn], endpoint_of(alive[drawn]));
     alive.erase(alive.begin() + static_cast<std::ptrdiff_t>(drawn));
   }
-  while (const std::optional<std::string> carrier = parts_.interest.draw_carrier(alive)) {
+  while (const std::optional<std::string> carrier = uses_.interest.draw_carrier(alive)) {
     make_candidate(*carrier, endpoint_of(*carrier));
     std::erase(alive, *carrier);
   }
@@ -177,7 +181,7 @@ void Neighbours::seek() {
 // first.
 void Neighbours::seek_earlier_name() {
   const std::string& own = options().name;
-  const bool has_one = std::ranges::any_of(parts_.peers.all(), [&](const Peer& peer) {
+  const bool has_one = std::ranges::any_of(uses_.peers.all(), [&](const Peer& peer) {
     return standing(peer) != Standing::none && !is_leaf(peer) && peer.name < own;
   });
   if (has_one || options().overlay->leaf) return;
@@ -186,8 +190,8 @@ void Neighbours::seek_earlier_name() {
       static_cast<std::size_t>(std::ranges::lower_bound(alive, own) - alive.begin());
   if (earlier == 0) return;
   const std::string& drawn = alive[context_.random.below(earlier)];
-  make_candidate(drawn, std::string(MemberEntry(parts_.membership.entries().at(drawn)).endpoint));
-  peers_[*parts_.peers.find(drawn)].urgent = true;
+  make_candidate(drawn, std::string(MemberEntry(uses_.membership.entries().at(drawn)).endpoint));
+  peers_[*uses_.peers.find(drawn)].urgent = true;
 }
 
 void Neighbours::seek_referred(std::size_t have, std::size_t wanted) {
@@ -196,7 +200,7 @@ void Neighbours::seek_referred(std::size_t have, std::size_t wanted) {
     std::advance(drawn, static_cast<std::ptrdiff_t>(context_.random.below(referred_.size())));
     const auto [name, endpoint] = *drawn;
     referred_.erase(drawn);
-    if (name == options().name || parts_.membership.entries().contains(name) ||
+    if (name == options().name || uses_.membership.entries().contains(name) ||
         tried_.contains(name)) {
       continue;
     }
@@ -206,25 +210,25 @@ void Neighbours::seek_referred(std::size_t have, std::size_t wanted) {
 }
 
 void Neighbours::make_candidate(const std::string& name, const std::string& endpoint) {
-  const Peer* known = parts_.peers.find(name);
-  const Peer& peer = known ? *known : parts_.peers.add(name, false);
+  const Peer* known = uses_.peers.find(name);
+  const Peer& peer = known ? *known : uses_.peers.add(name, false);
   State& state = peers_[peer];
   if (state.standing != Standing::none) return;
   state.standing = Standing::candidate;
-  parts_.peers.set_configured(peer, true);
+  uses_.peers.set_configured(peer, true);
   state.leaf = state.urgent = false;
   state.endpoint = endpoint;
   state.candidate_since = now();
-  parts_.exchange.meet(peer);
+  uses_.exchange.meet(peer);
   dials_.push_back(Dial{name, endpoint, false});
-  parts_.membership.look_again(candidate_intervals * options().exchange_interval);
+  uses_.membership.look_again(candidate_intervals * options().exchange_interval);
 }
 
 // ---- Asking, taking, parting ----
 
 void Neighbours::ask(const Peer& peer) {
-  const bool is_other_part = parts_.membership.life_of(peer.name) != Life::alive;
-  parts_.sender.send(
+  const bool is_other_part = uses_.membership.life_of(peer.name) != Life::alive;
+  uses_.sender.send(
       peer,
       transport::Neighbour{transport::Neighbour::Step::ask,
                            is_other_part || peers_[peer].urgent ||
@@ -239,11 +243,11 @@ void Neighbours::on_neighbour(const Peer& peer, const transport::Neighbour& mess
   State& state = peers_[peer];
   switch (message.step) {
     case Step::ask: {
-      bool room = !options().overlay->leaf && !parts_.membership.is_leaving();
+      bool room = !options().overlay->leaf && !uses_.membership.is_leaving();
       if (room && state.standing != Standing::neighbour) {
         room = message.leaf ? accepts_leaf(peer, message.urgent) : count(false, false) < most();
         if (!room && !message.leaf) {
-          const Peer* spared = message.urgent ? &draw() : parts_.interest.spared_for_carrier(peer);
+          const Peer* spared = message.urgent ? &draw() : uses_.interest.spared_for_carrier(peer);
           if (spared) part(*spared, true);
           room = spared != nullptr;
         }
@@ -251,7 +255,7 @@ void Neighbours::on_neighbour(const Peer& peer, const transport::Neighbour& mess
       if (!room) return turn_away(peer, Step::refuse);
       state.leaf = message.leaf;
       state.endpoint = message.endpoint;
-      parts_.sender.send(peer, transport::Neighbour{Step::accept}, 0);
+      uses_.sender.send(peer, transport::Neighbour{Step::accept}, 0);
       return become(peer);
     }
     case Step::accept:
@@ -287,7 +291,7 @@ bool Neighbours::accepts_leaf(const Peer& leaf, bool is_urgent) {
     Micros& told_at = peers_[leaf].refused_at;
     if (told_at >= Micros{0} && now() - told_at < notice_interval) return false;
     told_at = now();
-    parts_.sender.send_to_stranger(
+    uses_.sender.send_to_stranger(
         leaf.name, leaf.incarnation,
         transport::Reject{ErrorCode::limit_exceeded,
                           "'" + options().name + "' has reached its limit of " +
@@ -296,7 +300,7 @@ bool Neighbours::accepts_leaf(const Peer& leaf, bool is_urgent) {
   }
   if (is_urgent || leaves < leaves_before_referring) return true;
   // With many hubs, the seeds would otherwise serve every leaf. Each takes twice its share.
-  const auto& members = parts_.membership.entries();
+  const auto& members = uses_.membership.entries();
   const auto known = static_cast<std::size_t>(std::ranges::count_if(
       members, [](const auto& member) { return MemberEntry(member.second).leaf; }));
   const std::size_t hubs = members.size() - known;
@@ -318,25 +322,25 @@ void Neighbours::copy_standing(const Peer& from, const Peer& to) {
 
 void Neighbours::become(const Peer& peer) {
   peers_[peer].standing = Standing::neighbour;
-  parts_.peers.set_configured(peer, true);
+  uses_.peers.set_configured(peer, true);
   tried_.erase(peer.name);
   refusals_ = seed_rounds_ = 0;
-  parts_.peers.heard(peer);
-  parts_.membership.tell_beliefs(peer);
+  uses_.peers.heard(peer);
+  uses_.membership.tell_beliefs(peer);
 }
 
 void Neighbours::part(const Peer& peer, bool tell) {
   if (tell && peer.incarnation != 0) turn_away(peer, transport::Neighbour::Step::part);
   peers_[peer].standing = Standing::none;
-  parts_.exchange.stop(peer);
-  parts_.peers.leave(peer);
+  uses_.exchange.stop(peer);
+  uses_.peers.leave(peer);
   tried_[peer.name] = now();
-  parts_.membership.look_again(tend_delay);
+  uses_.membership.look_again(tend_delay);
 }
 
 void Neighbours::tell_parted(const Peer& peer) {
   State& state = peers_[peer];
-  if (state.parted_at >= Micros{0} && now() - state.parted_at < parts_.peers.resend_after(peer)) {
+  if (state.parted_at >= Micros{0} && now() - state.parted_at < uses_.peers.resend_after(peer)) {
     return;
   }
   state.parted_at = now();
@@ -346,18 +350,18 @@ void Neighbours::tell_parted(const Peer& peer) {
 // It is told of others, of whom some may have room.
 void Neighbours::turn_away(const Peer& peer, transport::Neighbour::Step step) {
   transport::Neighbour message{step};
-  for (const Peer& other : parts_.peers.all()) {
+  for (const Peer& other : uses_.peers.all()) {
     const bool is_known = standing(other) == Standing::neighbour && !is_leaf(other);
     if (is_known && other.slot != peer.slot && message.others.size() < transport::contacts_max) {
       message.others.push_back({other.name, peers_[other].endpoint});
     }
   }
-  parts_.sender.send(peer, std::move(message), 0);
+  uses_.sender.send(peer, std::move(message), 0);
 }
 
 void Neighbours::lost(const Peer& peer) {
   if (!options().overlay) return;
-  parts_.membership.suspect(peer);
+  uses_.membership.suspect(peer);
   part(peer, true);  // it may hear us, and look for somebody whom it hears
 }
 

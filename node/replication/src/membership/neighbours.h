@@ -19,7 +19,14 @@ enum class Standing {
 
 class Neighbours : Part {
  public:
-  Neighbours(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    Exchange& exchange;
+    Interest& interest;
+    Membership& membership;
+    Peers& peers;
+    Sender& sender;
+  };
+  Neighbours(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   Standing standing(const Peer& peer) const {
     return options().overlay ? peers_[peer].standing : Standing::neighbour;
@@ -46,6 +53,8 @@ class Neighbours : Part {
   bool is_leaf(const Peer& peer) const { return peers_[peer].leaf; }
 
  private:
+  const Uses uses_;
+
   struct State {
     Standing standing = Standing::none;
     bool leaf = false;     // cannot be dialled

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "parts.h"
+#include "peers/peer_clocks.h"
 
 namespace rejoin::node {
 
@@ -76,7 +76,7 @@ void Holdings::share_clocks(const SpaceReplica& space, const Peer& peer) {
   if (clock.size() < KeptClock::large) return;
   KeptClock& agreed = agreed_[space];
   if (*agreed != clock) agreed = clock;
-  parts_.for_each_clock(space, peer, [&](KeptClock& kept) { kept.share(agreed); });
+  uses_.peer_clocks.for_each(space, peer, [&](KeptClock& kept) { kept.share(agreed); });
 }
 
 }  // namespace rejoin::node

@@ -57,7 +57,10 @@ class Holding {
 
 class Holdings : Part {
  public:
-  Holdings(Parts& parts, Context& context) : Part(parts, context), links_(context) {}
+  struct Uses {
+    PeerClocks& peer_clocks;
+  };
+  Holdings(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   Holding& at(const SpaceReplica& space, const Peer& peer);
   // Null where nothing was heard of its present process.
@@ -69,7 +72,6 @@ class Holdings : Part {
     return known && known->lacks();
   }
   void expect_takeover(const SpaceReplica& space, const Peer& peer);
-  void forget(const Peer& peer) { links_.drop(peer); }
 
   // After the peer was found to have what is here: all clocks that are kept of it may share memory.
   void share_clocks(const SpaceReplica& space, const Peer& peer);
@@ -77,8 +79,10 @@ class Holdings : Part {
   const KeptClock& agreed(const SpaceReplica& space) const { return agreed_[space]; }
 
  private:
-  PerLink<Holding> links_;
-  PerSpace<KeptClock> agreed_;
+  const Uses uses_;
+
+  PerLink<Holding> links_{context_};
+  PerSpace<KeptClock> agreed_{context_};
 };
 
 }  // namespace rejoin::node

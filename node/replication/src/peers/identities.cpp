@@ -4,7 +4,10 @@
 #include <map>
 #include <utility>
 
-#include "parts.h"
+#include "idle/idle_links.h"
+#include "peers/peers.h"
+#include "sending/sender.h"
+#include "space/own_ids.h"
 
 namespace rejoin::node {
 
@@ -30,28 +33,28 @@ std::string describe_own_duplicate(const Peer& reporter, const std::string& own_
 transport::Introduction Identities::introduction_to(const Peer& peer) const {
   const Badge& own = *options().badge;
   transport::Introduction self{own.store,   own.cluster,
-                               own.settled, parts_.own_ids.are_all_certain(),
+                               own.settled, uses_.own_ids.are_all_certain(),
                                0,           context_.now.wall_millis};
   // The two may never hear each other.
   const State& state = peers_[peer];
-  const bool is_elsewhere = std::ranges::any_of(parts_.peers.all(), [&](const Peer& other) {
+  const bool is_elsewhere = std::ranges::any_of(uses_.peers.all(), [&](const Peer& other) {
     const State& there = peers_[other];
     return other.slot != peer.slot && there.store == state.store &&
            (there.owns_ids || !state.owns_ids);
   });
   if (is_elsewhere) self.copied = state.store;
-  self.name_in_use = parts_.peers.processes_named_as(peer) > 1;
+  self.name_in_use = uses_.peers.processes_named_as(peer) > 1;
   return self;
 }
 
 void Identities::introduce_anew() {
-  for (const Peer& peer : parts_.peers.all()) introduce_anew(peer);
+  for (const Peer& peer : uses_.peers.all()) introduce_anew(peer);
 }
 
 void Identities::introduce_anew(const Peer& peer) {
-  parts_.idle.stir(peer);
+  uses_.idle.stir(peer);
   peers_[peer].introduced = false;
-  parts_.peers.void_challenge(peer);  // its answer would not say that it has heard
+  uses_.peers.void_challenge(peer);  // its answer would not say that it has heard
 }
 
 void Identities::note_store(const Peer& peer, const transport::Introduction& theirs,
@@ -62,7 +65,7 @@ void Identities::note_store(const Peer& peer, const transport::Introduction& the
   }
   // Said at once: the other one may have changed before it is listened to.
   if (!options().badge || theirs.store == 0 || theirs.store != options().badge->store ||
-      !parts_.own_ids.are_all_certain() || !limit("copied " + peer.name, alarm_interval)) {
+      !uses_.own_ids.are_all_certain() || !limit("copied " + peer.name, alarm_interval)) {
     return;
   }
   notice(Notice::Kind::disk_copied, "", peer.name,
@@ -115,7 +118,7 @@ void Identities::follow_cluster(const transport::Introduction& theirs) {
 }
 
 void Identities::settle_cluster() {
-  const Micros since = parts_.peers.together_since();
+  const Micros since = uses_.peers.together_since();
   if (!options().badge || options().badge->settled || since == never ||
       now() - since <
           std::max(options().settle_after, settle_intervals_min * options().exchange_interval)) {
@@ -151,7 +154,7 @@ void Identities::look_for_copies(const Peer& peer, const transport::Introduction
   if (theirs.copied == own) {
     take_own_disk(peer,
                   "'" + peer.name + "' reports another node that uses this node's data directory");
-  } else if (theirs.store == own && (!parts_.own_ids.are_all_certain() || theirs.owns_ids)) {
+  } else if (theirs.store == own && (!uses_.own_ids.are_all_certain() || theirs.owns_ids)) {
     take_own_disk(peer, "'" + peer.name + "' uses this node's data directory");
   }
 }
@@ -165,20 +168,20 @@ void Identities::take_own_disk(const Peer& peer, const std::string& reason) {
          reason +
              " or a copy of it. This node is switching to new replica ids. Start new nodes with "
              "empty directories, not with copies");
-  parts_.own_ids.start_new_lineage("another node uses a copy of the data directory");
+  uses_.own_ids.start_new_lineage("another node uses a copy of the data directory");
 }
 
 // ---- Two processes of one name ----
 
 void Identities::note_twins(const Peer& twin, bool was_added) {
   // The first twin and the last one change what all the others must be told.
-  const std::size_t processes = parts_.peers.processes_named_as(twin);
+  const std::size_t processes = uses_.peers.processes_named_as(twin);
   const bool is_news_to_all = processes <= 2;
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     if (peer.name != twin.name || peer.incarnation == 0) continue;
     if (!is_news_to_all && peer.slot != twin.slot) continue;
     introduce_anew(peer);
-    parts_.peers.challenge(peer);
+    uses_.peers.challenge(peer);
   }
   if (!was_added || !limit("doubled " + twin.name, alarm_interval)) return;
   notice(Notice::Kind::name_doubled, "", twin.name,
@@ -187,13 +190,13 @@ void Identities::note_twins(const Peer& twin, bool was_added) {
 
 std::vector<std::string> Identities::duplicate_names() const {
   std::map<std::string, std::string> by_name;
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     if (!peer.alive) continue;
     if (peers_[peer].reports_our_name) {
       by_name[options().name] = describe_own_duplicate(peer, options().name);
     }
     if (!peer.is_twin || by_name.contains(peer.name)) continue;
-    if (const std::size_t count = parts_.peers.processes_named_as(peer); count > 1) {
+    if (const std::size_t count = uses_.peers.processes_named_as(peer); count > 1) {
       by_name[peer.name] = describe_duplicate(count, peer.name);
     }
   }
@@ -214,11 +217,11 @@ void Identities::reject(const std::string& to, std::uint64_t process, ErrorCode 
   if (!limit("reject " + to, notice_interval)) return;
   notice(Notice::Kind::rejected, "", to, reason);
   note_refusal(to, reason);
-  parts_.sender.send_to_stranger(to, process, transport::Reject{code, reason});
+  uses_.sender.send_to_stranger(to, process, transport::Reject{code, reason});
 }
 
 void Identities::note_refusal(const std::string& name, const std::string& why) {
-  const Peer* peer = parts_.peers.find(name);
+  const Peer* peer = uses_.peers.find(name);
   if (peer && (why.empty() || !peer->alive)) peers_[*peer].refusal = why;
 }
 
@@ -230,7 +233,7 @@ void Identities::note_flaw(const Peer& peer, const std::string& what) {
 std::string Identities::trouble_with(const Peer& peer, Now at) const {
   const State& state = peers_[peer];
   if (!state.flaw.empty() && at.monotonic - state.flaw_at < flaws_told_for) return state.flaw;
-  if (const std::size_t count = parts_.peers.processes_named_as(peer); count > 1) {
+  if (const std::size_t count = uses_.peers.processes_named_as(peer); count > 1) {
     return describe_duplicate(count, peer.name);
   }
   if (peer.alive && state.reports_our_name) return describe_own_duplicate(peer, options().name);

@@ -12,7 +12,13 @@ namespace rejoin::node {
 
 class Identities : Part {
  public:
-  Identities(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    IdleLinks& idle;
+    OwnIds& own_ids;
+    Peers& peers;
+    Sender& sender;
+  };
+  Identities(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // At the start: notes whose disk this was, where that was another node.
   void claim_disk();
@@ -49,6 +55,8 @@ class Identities : Part {
   std::string trouble_with(const Peer& peer, Now at) const;
 
  private:
+  const Uses uses_;
+
   struct State {
     std::uint64_t store = 0;
     bool owns_ids = false;

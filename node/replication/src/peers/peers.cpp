@@ -4,8 +4,21 @@
 #include <utility>
 #include <vector>
 
-#include "parts.h"
+#include "broadcast/broadcast.h"
+#include "catch_up/exchange.h"
+#include "garbage/census.h"
+#include "garbage/collection.h"
+#include "garbage/retirement.h"
+#include "idle/idle_links.h"
+#include "membership/membership.h"
+#include "membership/neighbours.h"
+#include "peers/holdings.h"
+#include "peers/identities.h"
+#include "peers/wall_clocks.h"
 #include "rejoin/crdt/codec.h"
+#include "sending/sender.h"
+#include "space/spaces.h"
+#include "transfers/transfers.h"
 
 namespace rejoin::node {
 
@@ -15,7 +28,7 @@ constexpr std::size_t peers_kept = mesh_members_max;
 constexpr std::size_t peers_max = 4096;  // up to here members that dial in are no strangers
 }  // namespace
 
-Peers::Peers(Parts& parts, Context& context) : Part(parts, context) {
+Peers::Peers(Context& context, const Uses& uses) : Part(context), uses_(uses) {
   while (incarnation_ == 0) incarnation_ = context_.random.next();
 }
 
@@ -27,12 +40,11 @@ const Peer* Peers::find(const std::string& name) const {
 // ---- Who there is ----
 
 const Peer& Peers::add(const std::string& name, bool configured) {
-  if (parts_.membership.has_overlay() && all_.size() >= peers_kept) {
+  if (uses_.membership.has_overlay() && all_.size() >= peers_kept) {
     Peer* oldest = nullptr;
     for (Peer& peer : all_) {
       const bool is_silent = now() - peer.last_message >= options().peer_timeout;
-      if (parts_.neighbours.standing(peer) != Standing::none || !is_silent || peer.is_twin)
-        continue;
+      if (uses_.neighbours.standing(peer) != Standing::none || !is_silent || peer.is_twin) continue;
       if (!oldest || peer.last_message < oldest->last_message) oldest = &peer;
     }
     if (oldest) return reuse(*oldest, name);
@@ -63,8 +75,8 @@ const Peer* Peers::find_or_add(const std::string& name, std::uint64_t process) {
   std::size_t strangers = 0;
   Peer* oldest = nullptr;
   for (Peer& peer : all_) {
-    const bool has_dialled_in = !parts_.membership.has_overlay() && all_.size() < peers_max &&
-                                parts_.membership.entries().contains(peer.name);
+    const bool has_dialled_in = !uses_.membership.has_overlay() && all_.size() < peers_max &&
+                                uses_.membership.entries().contains(peer.name);
     if (peer.configured || has_dialled_in || peer.is_twin) continue;
     ++strangers;
     if (!peer.alive && (!oldest || peer.last_message < oldest->last_message)) oldest = &peer;
@@ -92,19 +104,17 @@ const Peer& Peers::reuse(Peer& peer, const std::string& name, bool is_twin) {
   fresh.epoch = peer.epoch + 1;
   peer = std::move(fresh);
   if (!is_twin) slots_.emplace(name, peer.slot);
-  parts_.membership.meet(peer);
-  parts_.sender.meet(peer);
-  parts_.exchange.meet(peer);
+  context_.lifecycle.add(peer);
   return peer;
 }
 
 // ---- Which process is listened to ----
 
 void Peers::send_hello(const Peer& peer, std::uint64_t process, transport::Hello hello) {
-  if (options().badge) hello.self = parts_.identities.introduction_to(peer);
+  if (options().badge) hello.self = uses_.identities.introduction_to(peer);
   hello.takes_pieces = options().takes_pieces;
   hello.takes_census = options().takes_census;
-  parts_.sender.send_to_stranger(peer.name, process, hello);
+  uses_.sender.send_to_stranger(peer.name, process, hello);
 }
 
 std::uint64_t Peers::challenge_for(Peer& peer) {
@@ -130,7 +140,7 @@ void Peers::void_challenge(const Peer& peer) {
 }
 
 void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello) {
-  Identities& identities = parts_.identities;
+  Identities& identities = uses_.identities;
   if (hello.self && !identities.admits(from, sender, *hello.self)) return;
   const bool answered = hello.answer != 0 && (hello.answer == from.challenge);
   const bool is_new_twin = answered && runs_beside(from, sender);
@@ -150,19 +160,19 @@ void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::He
   if (answered && replaced != 0 && options().badge) challenge(peer, replaced);
   if (is_new_twin) identities.note_twins(peer, true);
   const bool confirmed = sender == peer.incarnation;
-  if (confirmed) parts_.sender.set_takes_pieces(peer, hello.takes_pieces);
+  if (confirmed) uses_.sender.set_takes_pieces(peer, hello.takes_pieces);
   if (hello.challenge != 0) {
     // The other side first learns who we are, and then hears the rest.
     send_hello(peer, sender,
                {.challenge = confirmed ? 0 : challenge_for(peer), .answer = hello.challenge});
   }
   if (!confirmed) return;
-  parts_.census.set_takes_part(peer, hello.takes_census && options().takes_census);
+  uses_.census.set_takes_part(peer, hello.takes_census && options().takes_census);
   peer.is_of_first_release = !hello.takes_census;
   has_met_earlier_ |= peer.is_of_first_release;
-  if (parts_.neighbours.standing(peer) == Standing::candidate) parts_.neighbours.ask(peer);
-  if (parts_.neighbours.standing(peer) == Standing::neighbour) heard(peer);
-  if (hello.self) parts_.clocks.note(peer, hello.self->clock, answered);
+  if (uses_.neighbours.standing(peer) == Standing::candidate) uses_.neighbours.ask(peer);
+  if (uses_.neighbours.standing(peer) == Standing::neighbour) heard(peer);
+  if (hello.self) uses_.clocks.note(peer, hello.self->clock, answered);
 }
 
 void Peers::confirm(const Peer& which, std::uint64_t seen) {
@@ -174,26 +184,18 @@ void Peers::confirm(const Peer& which, std::uint64_t seen) {
   }
   note_replaced(peer, std::exchange(peer.incarnation, seen));
   peer.confirmed_at = now();
-  parts_.sender.begin_anew(peer);
+  uses_.sender.begin_anew(peer);
   refresh_view();
-  for (const auto& space : parts_.spaces.all()) {
-    parts_.holdings.expect_takeover(*space, peer);
+  for (const auto& space : uses_.spaces.all()) {
+    uses_.holdings.expect_takeover(*space, peer);
     // What waits came from a process that no longer counts, and may never be in a report.
     space->waiting.drop_from(peer.slot);
   }
 }
 
 void Peers::forget(const Peer& peer) {
-  parts_.idle.stir(peer);
-  parts_.transfers.forget(peer);
+  context_.lifecycle.reset(peer);
   ++own(peer).epoch;
-  parts_.exchange.forget(peer);
-  parts_.reports.forget(peer);
-  parts_.interest.forget(peer);
-  parts_.broadcast.forget(peer);
-  parts_.holdings.forget(peer);
-  parts_.collection.forget(peer);
-  parts_.census.forget(peer);
 }
 
 void Peers::leave(const Peer& which) {
@@ -239,12 +241,12 @@ void Peers::refresh_view() {
   }
   if (names.empty()) return;
   view_ = hash_bytes(bytes).low;
-  parts_.idle.stir_all();
+  uses_.idle.stir_all();
 }
 
 bool Peers::is_earlier(const Peer& peer) const {
   // An overlay's former neighbour may have been upgraded since.
-  const bool may_return = peer.belongs && !parts_.membership.has_overlay();
+  const bool may_return = peer.belongs && !uses_.membership.has_overlay();
   return peer.is_of_first_release && (peer.alive || may_return);
 }
 
@@ -260,28 +262,28 @@ void Peers::heard(const Peer& which) {
   peer.last_heard = now();
   peer.heard = true;
   if (peer.alive) return;
-  parts_.membership.greet(peer);
+  uses_.membership.greet(peer);
   peer.alive = true;
   peer.alive_since = now();
   peer.belongs = true;
   together_since_ = std::min(together_since_, now());
-  parts_.sender.let_flow(peer);
-  parts_.identities.note_refusal(peer.name, "");
+  uses_.sender.let_flow(peer);
+  uses_.identities.note_refusal(peer.name, "");
   if (!peer.is_twin) notice(Notice::Kind::peer_up, "", peer.name, "");
-  parts_.exchange.greet(peer);
-  parts_.retirement.greet(peer);
-  for (const auto& space : parts_.spaces.all()) parts_.census.greet(*space, peer);
-  parts_.transfers.resume(peer);
+  uses_.exchange.greet(peer);
+  uses_.retirement.greet(peer);
+  for (const auto& space : uses_.spaces.all()) uses_.census.greet(*space, peer);
+  uses_.transfers.resume(peer);
 }
 
 void Peers::gone(Peer& peer) {
   peer.alive = false;
-  parts_.idle.stir(peer);
-  parts_.sender.cut(peer);
-  parts_.broadcast.stop_measuring(peer);
+  uses_.idle.stir(peer);
+  uses_.sender.cut(peer);
+  uses_.broadcast.stop_measuring(peer);
   if (std::ranges::none_of(all_, &Peer::alive)) together_since_ = never;
   if (peer.is_twin) return release_twin(peer);
-  if (has_twins()) parts_.identities.note_twins(peer, false);
+  if (has_twins()) uses_.identities.note_twins(peer, false);
   notice(Notice::Kind::peer_down, "", peer.name,
          "no message received for " +
              std::to_string(
@@ -289,11 +291,11 @@ void Peers::gone(Peer& peer) {
                      .count()) +
              " ms");
   // What it wrote under may be left out, if it is no member.
-  for (const auto& space : parts_.spaces.all()) {
-    parts_.retirement.look_soon(*space);
-    parts_.collection.look_soon(*space);
+  for (const auto& space : uses_.spaces.all()) {
+    uses_.retirement.look_soon(*space);
+    uses_.collection.look_soon(*space);
   }
-  parts_.neighbours.lost(peer);
+  uses_.neighbours.lost(peer);
 }
 
 void Peers::tick(const Peer& peer) {
@@ -302,13 +304,13 @@ void Peers::tick(const Peer& peer) {
 }
 
 Micros Peers::probe_due(const Peer& peer) const {
-  if (!parts_.membership.has_overlay() || !peer.alive) return never;
-  const Micros since = parts_.idle.silent_since(peer);
+  if (!uses_.membership.has_overlay() || !peer.alive) return never;
+  const Micros since = uses_.idle.silent_since(peer);
   return peer.challenged_at >= since ? never : since + options().peer_timeout / 2;
 }
 
 Micros Peers::silent_at(const Peer& peer) const {
-  return peer.alive ? parts_.idle.silent_since(peer) + options().peer_timeout : never;
+  return peer.alive ? uses_.idle.silent_since(peer) + options().peer_timeout : never;
 }
 
 Micros Peers::deadline(const Peer& peer) const {
@@ -317,7 +319,7 @@ Micros Peers::deadline(const Peer& peer) const {
 
 Micros Peers::silent_for(const Peer* member) const {
   return now() -
-         std::max(context_.started_at, member ? parts_.idle.silent_since(*member) : Micros{0});
+         std::max(context_.started_at, member ? uses_.idle.silent_since(*member) : Micros{0});
 }
 
 bool Peers::is_away(const Peer* member) const {

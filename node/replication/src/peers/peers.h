@@ -21,7 +21,23 @@ namespace rejoin::node {
 
 class Peers : Part {
  public:
-  Peers(Parts& parts, Context& context);
+  struct Uses {
+    Broadcast& broadcast;
+    Census& census;
+    WallClocks& clocks;
+    Collection& collection;
+    Exchange& exchange;
+    Holdings& holdings;
+    Identities& identities;
+    IdleLinks& idle;
+    Membership& membership;
+    Neighbours& neighbours;
+    Retirement& retirement;
+    Sender& sender;
+    Spaces& spaces;
+    Transfers& transfers;
+  };
+  Peers(Context& context, const Uses& uses);
 
   const std::deque<Peer>& all() const { return all_; }  // by slot
   const Peer& at(std::uint32_t slot) const { return all_[slot]; }
@@ -89,6 +105,8 @@ class Peers : Part {
   }
 
  private:
+  const Uses uses_;
+
   Peer& own(const Peer& peer) { return all_[peer.slot]; }
   // Gives the place of one who is silent to another.
   const Peer& reuse(Peer& peer, const std::string& name, bool is_twin = false);

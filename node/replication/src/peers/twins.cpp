@@ -5,7 +5,11 @@
 // and so does every further process until the duplicates are gone.
 #include <algorithm>
 
-#include "parts.h"
+#include "catch_up/exchange.h"
+#include "membership/neighbours.h"
+#include "peers/identities.h"
+#include "peers/peers.h"
+#include "space/spaces.h"
 
 namespace rejoin::node {
 
@@ -57,7 +61,7 @@ const Peer& Peers::add_twin(const Peer& of, std::uint64_t process) {
   reuse(twin, of.name, true);
   twin.last_message = now();
   twins_[process] = twin.slot;
-  parts_.neighbours.copy_standing(of, twin);
+  uses_.neighbours.copy_standing(of, twin);
   return twin;
 }
 
@@ -66,11 +70,11 @@ void Peers::release_twin(Peer& twin) {
   twins_.erase(twin.incarnation);
   if (const Peer* first = find(twin.name)) note_replaced(*first, twin.incarnation);
   forget(twin);
-  for (const auto& space : parts_.spaces.all()) space->waiting.drop_from(twin.slot);
+  for (const auto& space : uses_.spaces.all()) space->waiting.drop_from(twin.slot);
   reuse(twin, std::string(twin.name), true);
-  parts_.exchange.stop(twin);
+  uses_.exchange.stop(twin);
   if (std::ranges::none_of(all_, &Peer::alive)) together_since_ = never;
-  parts_.identities.note_twins(twin, false);
+  uses_.identities.note_twins(twin, false);
 }
 
 }  // namespace rejoin::node

@@ -5,8 +5,12 @@
 #include <tuple>
 #include <utility>
 
-#include "parts.h"
+#include "peers/holdings.h"
+#include "peers/identities.h"
+#include "peers/peers.h"
 #include "rejoin/node/time_text.h"
+#include "space/log.h"
+#include "space/spaces.h"
 
 namespace rejoin::node {
 
@@ -74,7 +78,7 @@ bool WallClocks::shows_same(std::int64_t base) const {
 
 std::vector<ClockFlaw> WallClocks::wrong(Now at) const {
   std::vector<ShownClock> clocks{{options().name, clock_base(at.wall_millis, at.monotonic)}};
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     if (peer.alive && peers_[peer].base) clocks.push_back({peer.name, *peers_[peer].base});
   }
   // Clocks that were never set have no vote, however many of them agree.
@@ -99,7 +103,7 @@ void WallClocks::judge_all() {
     return std::ranges::find(flaws, node, &ClockFlaw::node) != flaws.end();
   };
   const auto is_heard = [&](const std::string& node) {
-    const Peer* peer = parts_.peers.find(node);
+    const Peer* peer = uses_.peers.find(node);
     return node == options().name || (peer && peer->alive);
   };
   for (const ClockFlaw& flaw : flaws) {
@@ -119,7 +123,7 @@ void WallClocks::judge_all() {
     }
   }
   const bool agrees =
-      !is_wrong(options().name) && std::ranges::any_of(parts_.peers.all(), [&](const Peer& peer) {
+      !is_wrong(options().name) && std::ranges::any_of(uses_.peers.all(), [&](const Peer& peer) {
         const auto& base = peers_[peer].base;
         return peer.alive && base && shows_same(*base);
       });
@@ -138,8 +142,8 @@ void WallClocks::confirm() {
   if (context_.now.wall_millis < set_clock_millis_min) return;
   if (!context_.clock.confirm(context_.now.wall_millis)) return;
   // A start later shall not go on from what was written before, either.
-  for (const auto& space : parts_.spaces.all()) {
-    if (space->durable) parts_.log.checkpoint(*space);
+  for (const auto& space : uses_.spaces.all()) {
+    if (space->durable) uses_.log.checkpoint(*space);
   }
   if (told_.contains(options().name)) return;
   tell(options().name, true, "the clock of " + options().name + " was ahead and is correct");
@@ -170,7 +174,7 @@ void WallClocks::note(const Peer& peer, std::uint64_t wall_millis, bool asked) {
                                               options().clock_ahead_max.count();
   const bool may_be_late = !is_known && !shows_same(*state.base);
   if (may_be_late && limit("clock " + peer.name, clock_question_interval)) {
-    parts_.peers.challenge(peer);
+    uses_.peers.challenge(peer);
   }
   judge_all();
 }
@@ -180,14 +184,14 @@ void WallClocks::watch_own() {
   if (!own_told_) own_told_ = base;
   if (std::abs(base - *own_told_) <= options().clock_ahead_max.count() / 4) return;
   own_told_ = base;
-  if (options().badge) parts_.identities.introduce_anew();
+  if (options().badge) uses_.identities.introduce_anew();
   judge_all();
-  for (const auto& space : parts_.spaces.all()) compare_with_events(*space);
+  for (const auto& space : uses_.spaces.all()) compare_with_events(*space);
 }
 
 void WallClocks::note_event(const SpaceReplica& space, const Event& event, const Peer& from) {
   const auto writes_it = [&](const Peer& peer) {
-    const Holding* holding = parts_.holdings.find(space, peer);
+    const Holding* holding = uses_.holdings.find(space, peer);
     return holding && holding->writes_as() == event.writer();
   };
   const Peer* writer = writes_it(from) ? &from : nullptr;
@@ -197,7 +201,7 @@ void WallClocks::note_event(const SpaceReplica& space, const Event& event, const
     if (event.time().millis() < context_.now.wall_millis)
       return;  // it may have been long under way
     // It may have come by others.
-    for (const Peer& peer : parts_.peers.all()) {
+    for (const Peer& peer : uses_.peers.all()) {
       if (writes_it(peer)) writer = &peer;
     }
     if (!writer) writer = &from;

@@ -23,7 +23,14 @@ std::vector<ClockFlaw> judge(std::vector<ShownClock> clocks, std::chrono::millis
 
 class WallClocks : Part {
  public:
-  WallClocks(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    Holdings& holdings;
+    Identities& identities;
+    Log& log;
+    Peers& peers;
+    Spaces& spaces;
+  };
+  WallClocks(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // What a peer says that its clock shows. `asked`: it came with an answer, and so was not long
   // under way.
@@ -39,6 +46,8 @@ class WallClocks : Part {
   std::vector<std::string> repaired(Now at) const;
 
  private:
+  const Uses uses_;
+
   struct State {
     std::optional<std::int64_t> base;
     std::optional<std::int64_t> answered;  // the base that it last gave when it was asked

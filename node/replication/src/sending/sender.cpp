@@ -3,9 +3,15 @@
 #include <utility>
 #include <variant>
 
-#include "parts.h"
+#include "catch_up/exchange.h"
+#include "idle/idle_links.h"
+#include "inbox.h"
+#include "peers/peers.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/transport/routes.h"
+#include "space/log.h"
+#include "space/spaces.h"
+#include "space/sync_window.h"
 
 namespace rejoin::node {
 
@@ -28,7 +34,7 @@ Outflow::Stream Sender::stream_of(const transport::Body& body) const {
                                  std::is_same_v<T, transport::Sketch> ||
                                  std::is_same_v<T, transport::History>;
         if constexpr (std::is_same_v<T, transport::Events> || is_bulk) {
-          const SpaceReplica* space = parts_.spaces.find(content.space);
+          const SpaceReplica* space = uses_.spaces.find(content.space);
           REJOIN_ASSERT(space);
           return is_bulk ? bulk_stream(*space) : events_stream(*space);
         } else {
@@ -40,20 +46,20 @@ Outflow::Stream Sender::stream_of(const transport::Body& body) const {
 
 std::string Sender::encode(std::uint64_t receiver, transport::Body body) const {
   return transport::encode(transport::Message{
-      options().cluster, options().name, parts_.peers.incarnation(), receiver, std::move(body)});
+      options().cluster, options().name, uses_.peers.incarnation(), receiver, std::move(body)});
 }
 
 void Sender::send(const Peer& peer, transport::Body body, Position gate) {
   const char* kind = transport::kind_name(body);
   REJOIN_ASSERT(peer.incarnation != 0);
-  parts_.idle.note_message(peer, body);
-  parts_.window.end_for(gate);
+  uses_.idle.note_message(peer, body);
+  uses_.window.end_for(gate);
   const Outflow::Stream stream = stream_of(body);
   const auto* events = std::get_if<transport::Events>(&body);
   const bool goes_on = events && events->events.size() == 1;
   std::string bytes = encode(peer.incarnation, std::move(body));
   if (!outbox_.add({Send{peer.name, std::move(bytes), kind, peer.incarnation}, stream, goes_on},
-                   gate, parts_.log.durable())) {
+                   gate, uses_.log.durable())) {
     ++counters().messages_kept_back;
   }
 }
@@ -65,7 +71,7 @@ void Sender::send_to_stranger(const std::string& name, std::uint64_t process,
   const bool is_addressed = std::holds_alternative<transport::Reject>(body) &&
                             process != transport::process_of_other_version;
   outbox_.add({Send{name, encode(is_addressed ? process : 0, std::move(body)), kind, process}}, 0,
-              parts_.log.durable());
+              uses_.log.durable());
 }
 
 // ---- Out ----
@@ -81,7 +87,7 @@ void Sender::leave(const Peer& peer, Send message, std::string_view content,
 void Sender::take(std::vector<Send>& leaving) {
   for (Outgoing& message : outbox_.take()) {
     Send& send = message.send;
-    const Peer* peer = parts_.peers.find(send.to, send.process);
+    const Peer* peer = uses_.peers.find(send.to, send.process);
     if (!peer) {
       leaving.push_back(std::move(send));
       continue;
@@ -98,7 +104,7 @@ void Sender::take(std::vector<Send>& leaving) {
     }
   }
   for (const std::uint32_t slot : std::exchange(flowing_, {})) {
-    const Peer& peer = parts_.peers.at(slot);
+    const Peer& peer = uses_.peers.at(slot);
     State& state = peers_[peer];
     state.flows = false;
     while (peer.alive && state.takes_pieces) {
@@ -118,7 +124,7 @@ void Sender::take(std::vector<Send>& leaving) {
     }
     if (state.skipped && !state.out.is_waiting()) {
       state.skipped = false;
-      parts_.exchange.hurry(peer, now());
+      uses_.exchange.hurry(peer, now());
     }
   }
 }
@@ -128,14 +134,14 @@ void Sender::on_piece(const Peer& peer, transport::Piece& piece) {
       peers_[peer].in.take(std::move(piece), options().incoming_transfer_bytes_max, now());
   const char* kind = transport::kind_name(taken.answer);
   outbox_.add({Send{peer.name, encode(peer.incarnation, taken.answer), kind, peer.incarnation}}, 0,
-              parts_.log.durable());
+              uses_.log.durable());
   if (!taken.message) return;
   Result<transport::Message> whole = transport::decode(*taken.message);
   if (!whole.ok()) return context_.malformed(peer.name, "", whole.error().message);
   if (std::holds_alternative<transport::Piece>(whole->body)) {
     return context_.malformed(peer.name, "", "a message piece is nested in another piece");
   }
-  parts_.take(peer.name, *whole);
+  uses_.inbox.take(peer.name, *whole);
 }
 
 void Sender::on_piece_ack(const Peer& peer, const transport::PieceAck& answer) {
@@ -165,7 +171,7 @@ void Sender::tick(const Peer& peer) {
     state.out.drop();
   }
   if (state.out.deadline() <= now()) {
-    state.out.tick(now(), parts_.peers.silent_for(&peer));
+    state.out.tick(now(), uses_.peers.silent_for(&peer));
     let_flow(peer);
   }
 }
@@ -223,7 +229,7 @@ std::uint64_t Sender::chunk_bytes_max(const Peer& peer, std::uint64_t envelope) 
 
 std::size_t Sender::buffered_bytes() const {
   std::size_t bytes = outbox_.gated_bytes();
-  for (const Peer& peer : parts_.peers.all()) bytes += peers_[peer].in.buffered();
+  for (const Peer& peer : uses_.peers.all()) bytes += peers_[peer].in.buffered();
   return bytes;
 }
 

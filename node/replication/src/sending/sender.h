@@ -23,8 +23,17 @@ namespace rejoin::node {
 
 class Sender : Part {
  public:
-  Sender(Parts& parts, Context& context)
-      : Part(parts, context), outbox_(context.options.gated_bytes_max) {}
+  struct Uses {
+    Exchange& exchange;
+    IdleLinks& idle;
+    Inbox& inbox;
+    Log& log;
+    Peers& peers;
+    Spaces& spaces;
+    SyncWindow& window;
+  };
+  Sender(Context& context, const Uses& uses)
+      : Part(context), uses_(uses), outbox_(context.options.gated_bytes_max) {}
 
   // To the peer's present process. `gate`: SpaceReplica::gate() where it says anything about a
   // space's state, of several Log::last_gate(); 0 where it reveals nothing of our own.
@@ -40,7 +49,6 @@ class Sender : Part {
   void on_piece_ack(const Peer& peer, const transport::PieceAck& answer);
 
   // ---- Peers that come and go ----
-  void meet(const Peer& peer) { peers_[peer].pace = Pace(options().link_bytes_per_second); }
   void begin_anew(const Peer& peer);  // another process listens
   void set_takes_pieces(const Peer& peer, bool takes) {
     peers_[peer].takes_pieces = takes && options().takes_pieces;
@@ -75,6 +83,12 @@ class Sender : Part {
   std::size_t buffered_bytes() const;
 
  private:
+  const Uses uses_;
+
+  void on_add(const Peer& peer) override {
+    peers_[peer].pace = Pace(options().link_bytes_per_second);
+  }
+
   struct State {
     bool takes_pieces = false;
     Outflow out;

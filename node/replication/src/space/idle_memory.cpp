@@ -5,7 +5,11 @@
 #include <utility>
 #include <vector>
 
-#include "parts.h"
+#include "membership/membership.h"
+#include "peers/holdings.h"
+#include "peers/peers.h"
+#include "peers/visibility.h"
+#include "space/spaces.h"
 
 namespace rejoin::node {
 
@@ -14,12 +18,12 @@ std::size_t IdleMemory::free_some() {
   constexpr Micros about_a_second = std::chrono::milliseconds(900);
   if (plan_at_ <= now()) {
     plan_at_ = now() + about_a_second;
-    for (const auto& space : parts_.spaces.all()) plan(*space);
+    for (const auto& space : uses_.spaces.all()) plan(*space);
   }
   std::size_t freed = 0;
   // Events first: they lie between the cells, and what is packed goes into the gaps.
   for (const auto step : {&IdleMemory::drop_events, &IdleMemory::pack_cells}) {
-    for (const auto& space : parts_.spaces.all()) {
+    for (const auto& space : uses_.spaces.all()) {
       freed += (this->*step)(*space, bytes_at_once - freed);
       if (freed >= bytes_at_once) return freed;
     }
@@ -68,10 +72,10 @@ std::size_t IdleMemory::drop_events(SpaceReplica& space, std::size_t bytes_max) 
   const std::size_t before = recent.bytes();
   if (before <= bytes_kept) return 0;
   std::vector<const Holding*> holdings;
-  for (const Peer& peer : parts_.peers.all()) {
-    const bool is_awaited = peer.configured || (peer.belongs && parts_.membership.has_full_mesh());
-    if (!(peer.alive || is_awaited) || !parts_.hears(peer, space)) continue;
-    holdings.push_back(parts_.holdings.find(space, peer));
+  for (const Peer& peer : uses_.peers.all()) {
+    const bool is_awaited = peer.configured || (peer.belongs && uses_.membership.has_full_mesh());
+    if (!(peer.alive || is_awaited) || !uses_.visibility.hears(peer, space)) continue;
+    holdings.push_back(uses_.holdings.find(space, peer));
     if (holdings.back() == nullptr) return 0;
   }
   while (recent.bytes() > bytes_kept && before - recent.bytes() < bytes_max) {

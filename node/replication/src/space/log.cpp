@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "parts.h"
 #include "rejoin/crdt/assert.h"
+#include "space/sync_window.h"
 
 namespace rejoin::node {
 
@@ -46,8 +46,8 @@ void Log::checkpoint(SpaceReplica& space, bool whole) {
 }
 
 void Log::note_record(bool is_urgent) {
-  parts_.window.note_record(queue_.bytes());
-  if (is_urgent) parts_.window.end();
+  uses_.window.note_record(queue_.bytes());
+  if (is_urgent) uses_.window.end();
 }
 
 void Log::join_batch(SpaceReplica& space) {
@@ -60,8 +60,8 @@ std::shared_ptr<const PersistBatch> Log::take_batch() {
     return std::exchange(may_retry_, false) ? queue_.flight() : nullptr;
   }
   if (!queue_.has_next() && queued_.empty()) return nullptr;
-  if (parts_.window.is_open()) return nullptr;
-  parts_.window.note_batch(queue_.end());
+  if (uses_.window.is_open()) return nullptr;
+  uses_.window.note_batch(queue_.end());
   std::vector<CheckpointRecord> checkpoints;
   for (SpaceReplica* space : std::exchange(queued_, {})) {
     State& state = spaces_[*space];
@@ -102,6 +102,11 @@ std::optional<std::vector<Log::Written>> Log::ended(std::uint64_t ticket, const 
   pause_ = Micros{0};
   queue_.succeeded();
   return std::exchange(in_flight_, {});
+}
+
+bool Log::is_writing(const SpaceReplica& space) const {
+  return spaces_[space].queued || space.gate() > durable() ||
+         std::ranges::count(in_flight_, &space, &Written::space) > 0;
 }
 
 void Log::tick() {

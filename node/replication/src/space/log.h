@@ -12,7 +12,10 @@ namespace rejoin::node {
 // Hands out one batch at a time; a space whose log has grown long gets a checkpoint with it.
 class Log : Part {
  public:
-  Log(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    SyncWindow& window;
+  };
+  Log(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // ---- In ----
   // A space is new, or writes under another replica id from now on: nothing of it leaves before.
@@ -42,6 +45,7 @@ class Log : Part {
   Position durable() const { return queue_.durable(); }
   Position last_gate() const { return last_gate_; }  // of any space
   bool is_sound() const { return last_gate_ <= queue_.end(); }
+  bool is_writing(const SpaceReplica& space) const;
   bool is_full() const { return queue_.bytes() > options().persist_queue_bytes_max; }
   // Changes what is being written of a space.
   template <class Change>
@@ -52,6 +56,8 @@ class Log : Part {
   }
 
  private:
+  const Uses uses_;
+
   struct State {
     std::size_t log_bytes = 0;  // since the last checkpoint
     bool checkpoint_due = false;
@@ -63,7 +69,7 @@ class Log : Part {
 
   PersistQueue queue_;
   Position last_gate_ = 0;
-  PerSpace<State> spaces_;
+  PerSpace<State> spaces_{context_};
   std::vector<SpaceReplica*> queued_;
   std::vector<Written> in_flight_;
   Micros retry_at_ = never;

@@ -2,9 +2,14 @@
 
 #include <algorithm>
 
-#include "parts.h"
+#include "changes.h"
+#include "garbage/retirement.h"
+#include "peers/visibility.h"
 #include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/name_mark.h"
+#include "space/log.h"
+#include "space/spaces.h"
+#include "space/succession.h"
 
 namespace rejoin::node {
 
@@ -21,8 +26,8 @@ ReplicaId OwnIds::draw() {
 void OwnIds::switch_to(SpaceReplica& space, const ReplicaId& id) {
   space.document.become(id);
   spaces_[space].has_loaded_id = false;
-  parts_.retirement.tell_all(space);
-  if (space.durable) parts_.log.add(space, SpaceRecord{space.name, id, context_.clock.last()});
+  uses_.retirement.tell_all(space);
+  if (space.durable) uses_.log.add(space, SpaceRecord{space.name, id, context_.clock.last()});
 }
 
 void OwnIds::replace(SpaceReplica& space, const std::string& reason, Heir heir) {
@@ -33,17 +38,17 @@ void OwnIds::replace(SpaceReplica& space, const std::string& reason, Heir heir) 
   state.awaits_rights = state.in_doubt = heir == Heir::yes;
   state.confirmed_by.clear();
   review_soon();
-  if (!parts_.is_counted(space)) return;
+  if (!uses_.visibility.is_counted(space)) return;
   ++counters().replica_ids_replaced;
   notice(Notice::Kind::replica_id_changed, space.name, "",
          "now writing as " + id.short_name() + " instead of " + old.short_name() + ": " + reason);
 }
 
 void OwnIds::start_new_lineage(const std::string& reason) {
-  for (const auto& space : parts_.spaces.all()) {
+  for (const auto& space : uses_.spaces.all()) {
     if (space->durable) replace(*space, reason, Heir::no);
   }
-  parts_.succession.start();
+  uses_.succession.start();
 }
 
 void OwnIds::was_loaded(SpaceReplica& space) {
@@ -92,7 +97,7 @@ bool OwnIds::give_up(SpaceReplica& space, const Peer& peer) {
 }
 
 void OwnIds::confirm(SpaceReplica& space, const Peer& peer, const Clock& durable) {
-  if (space.name == members_space) parts_.succession.confirm(peer, durable);
+  if (space.name == members_space) uses_.succession.confirm(peer, durable);
   State& state = spaces_[space];
   if (state.awaits_rights && state.confirmed_by.insert(peer.name).second) review(space);
 }
@@ -100,18 +105,18 @@ void OwnIds::confirm(SpaceReplica& space, const Peer& peer, const Clock& durable
 void OwnIds::review(SpaceReplica& space) {
   State& state = spaces_[space];
   if (!state.awaits_rights) return;
-  const Micros confirmed_at = parts_.succession.all_confirm_at(space, state.confirmed_by, {});
+  const Micros confirmed_at = uses_.succession.all_confirm_at(space, state.confirmed_by, {});
   const bool has_rights = may_hold_rights(space.document);
-  if (has_rights) parts_.succession.request();
+  if (has_rights) uses_.succession.request();
   const bool is_confirmed = confirmed_at <= now();
   if (!is_confirmed) review_at_ = std::min(review_at_, confirmed_at);
-  const bool inherits = is_confirmed && parts_.succession.is_granted();
+  const bool inherits = is_confirmed && uses_.succession.is_granted();
   state.in_doubt = has_rights ? !inherits : !is_confirmed;
   if (!inherits) return;
   state.awaits_rights = false;
   state.confirmed_by.clear();
   space.document.inherit();
-  parts_.changes.progressed(space);
+  uses_.changes.progressed(space);
 }
 
 // The space may have received its first bounded counter.
@@ -123,11 +128,11 @@ void OwnIds::changed(const SpaceReplica& space) {
 void OwnIds::tick() {
   if (review_at_ > now()) return;
   review_at_ = never;
-  for (const auto& space : parts_.spaces.all()) review(*space);
+  for (const auto& space : uses_.spaces.all()) review(*space);
 }
 
 bool OwnIds::are_all_certain() const {
-  return std::ranges::none_of(parts_.spaces.all(),
+  return std::ranges::none_of(uses_.spaces.all(),
                               [&](const auto& space) { return spaces_[*space].in_doubt; });
 }
 

@@ -15,7 +15,15 @@ namespace rejoin::node {
 
 class OwnIds : Part {
  public:
-  OwnIds(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    Changes& changes;
+    Log& log;
+    Retirement& retirement;
+    Spaces& spaces;
+    Succession& succession;
+    Visibility& visibility;
+  };
+  OwnIds(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   ReplicaId draw();
   // Writes under a new id from now on; `reason` is for people.
@@ -52,6 +60,8 @@ class OwnIds : Part {
   bool keeps(const SpaceReplica& space) const;
 
  private:
+  const Uses uses_;
+
   struct State {
     bool has_loaded_id = false;
     bool awaits_rights = false;  // earlier ids may hold rights that have not been inherited
@@ -60,7 +70,7 @@ class OwnIds : Part {
   };
   void switch_to(SpaceReplica& space, const ReplicaId& id);
 
-  PerSpace<State> spaces_;
+  PerSpace<State> spaces_{context_};
   Micros review_at_ = never;
 };
 

@@ -12,7 +12,7 @@ namespace rejoin::node {
 // What is refused is not acknowledged, so it stays at the peer. Who the members are always fits.
 class Room : Part {
  public:
-  Room(Parts& parts, Context& context) : Part(parts, context) {}
+  explicit Room(Context& context) : Part(context) {}
 
   void set(std::size_t bytes) { bytes_ = bytes; }
   // Each is true, and counts it, when it fits.
@@ -27,6 +27,8 @@ class Room : Part {
   const std::map<std::string, std::size_t>& wanted() const { return wanted_; }
 
  private:
+  void on_close(const SpaceReplica& space) override { wanted_.erase(space.name); }
+
   static constexpr std::size_t unbounded = std::numeric_limits<std::size_t>::max();
   bool is_bounded(const SpaceReplica& space) const {
     return bytes_ != unbounded && space.name != members_space;

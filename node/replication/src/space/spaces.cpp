@@ -2,21 +2,23 @@
 
 #include <utility>
 
-#include "parts.h"
 #include "rejoin/crdt/assert.h"
+#include "space/log.h"
+#include "space/own_ids.h"
+#include "space/succession.h"
 
 namespace rejoin::node {
 
-namespace {
-
-Status check_space_name(const std::string& name) {
+Status Spaces::check_name(const std::string& name) const {
+  if (closed_.contains(name)) {
+    // Peers keep what they know about this process's replica, and would take it for the new one.
+    return make_error(ErrorCode::closed, "the space was closed; restart to open it again", name);
+  }
   if (transport::is_valid_name(name)) return {};
   return make_error(ErrorCode::invalid_argument,
                     "a space's name must have 1 to 255 bytes of UTF-8 without control characters",
                     name);
 }
-
-}  // namespace
 
 SpaceReplica* Spaces::find(std::string_view name) const {
   const auto found = by_name_.find(name);
@@ -24,18 +26,36 @@ SpaceReplica* Spaces::find(std::string_view name) const {
 }
 
 SpaceReplica& Spaces::add(std::string name, bool durable, Document document) {
-  const auto index = static_cast<std::uint32_t>(all_.size());
+  const auto index = static_cast<std::uint32_t>(by_index_.size());
   all_.push_back(std::make_unique<SpaceReplica>(std::move(name), index, durable,
                                                 std::move(document), options().recent_bytes_max));
   SpaceReplica& space = *all_.back();
   by_name_.emplace(space.name, &space);
-  parts_.exchange.add(space);
-  if (space.name == members_space) parts_.membership.look_again(Micros{0});
+  by_index_.push_back(&space);
+  context_.lifecycle.open(space);
   return space;
 }
 
+Status Spaces::close(const std::string& name) {
+  const SpaceReplica* space = find(name);
+  if (space == nullptr) {
+    return make_error(ErrorCode::not_found, "the space is not open on this node", name);
+  }
+  if (name == members_space) {
+    return make_error(ErrorCode::invalid_argument, "the member list cannot be closed", name);
+  }
+  if (uses_.log.is_writing(*space)) {
+    return make_error(ErrorCode::busy, "writes of the space are waiting for the disk", name);
+  }
+  context_.lifecycle.close(*space);
+  by_index_[space->index] = nullptr;
+  by_name_.erase(*closed_.insert(name).first);
+  std::erase_if(all_, [&](const auto& open) { return open.get() == space; });
+  return {};
+}
+
 Status Spaces::open(const std::string& name, const SpaceOptions& wanted) {
-  if (Status status = check_space_name(name); !status.ok()) return status;
+  if (Status status = check_name(name); !status.ok()) return status;
   if (wanted.history && wanted.history->is_kept() && !wanted.durable) {
     return make_error(ErrorCode::invalid_argument, "only a durable space can keep its history",
                       name);
@@ -50,16 +70,16 @@ Status Spaces::open(const std::string& name, const SpaceOptions& wanted) {
                                     : "the space is already open as non-durable",
                       name);
   }
-  const ReplicaId id = parts_.own_ids.draw();
+  const ReplicaId id = uses_.own_ids.draw();
   SpaceReplica& space = add(name, wanted.durable, Document(id));
   if (wanted.history) space.history = *wanted.history;
-  if (wanted.durable) parts_.log.add(space, SpaceRecord{name, id});
-  if (name == members_space) parts_.succession.start();
+  if (wanted.durable) uses_.log.add(space, SpaceRecord{name, id});
+  if (name == members_space) uses_.succession.start();
   return {};
 }
 
 Result<SpaceReplica*> Spaces::load(StoredSpace& stored) {
-  if (Status status = check_space_name(stored.name); !status.ok()) return std::move(status).error();
+  if (Status status = check_name(stored.name); !status.ok()) return std::move(status).error();
   if (find(stored.name)) {
     return make_error(ErrorCode::invalid_argument, "the space is already open", stored.name);
   }
@@ -67,7 +87,7 @@ Result<SpaceReplica*> Spaces::load(StoredSpace& stored) {
   SpaceReplica& space = add(stored.name, true, std::move(stored.document));
   space.was_loaded();
   space.history = stored.history;
-  parts_.log.was_loaded(space, stored.log_bytes);
+  uses_.log.was_loaded(space, stored.log_bytes);
   for (EventPtr& event : stored.recent) {
     space.recent.add(std::move(event), 0, RecentEvents::from_here, now());
   }

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,23 +15,35 @@ namespace rejoin::node {
 
 class Spaces : Part {
  public:
-  Spaces(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    Log& log;
+    OwnIds& own_ids;
+    Succession& succession;
+  };
+  Spaces(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
-  // By index. A space stays open for ever.
+  // In the order in which they were opened.
   const std::vector<std::unique_ptr<SpaceReplica>>& all() const { return all_; }
   const std::map<std::string, SpaceReplica*, std::less<>>& by_name() const { return by_name_; }
   SpaceReplica* find(std::string_view name) const;
+  SpaceReplica& at(std::uint32_t index) const { return *by_index_[index]; }  // it must be open
 
   // A new one, or one that is open already alike.
   Status open(const std::string& name, const SpaceOptions& wanted);
   // One that was stored.
   Result<SpaceReplica*> load(StoredSpace& stored);
+  Status close(const std::string& name);
 
  private:
+  const Uses uses_;
+
+  Status check_name(const std::string& name) const;
   SpaceReplica& add(std::string name, bool durable, Document document);
 
   std::vector<std::unique_ptr<SpaceReplica>> all_;
   std::map<std::string, SpaceReplica*, std::less<>> by_name_;
+  std::vector<SpaceReplica*> by_index_;  // null once closed; an index is not used again
+  std::set<std::string> closed_;
 };
 
 }  // namespace rejoin::node

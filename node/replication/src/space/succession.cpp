@@ -3,7 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "parts.h"
+#include "broadcast/broadcast.h"
+#include "catch_up/exchange.h"
+#include "membership/membership.h"
+#include "peers/holdings.h"
+#include "peers/peers.h"
+#include "space/commits.h"
+#include "space/own_ids.h"
+#include "space/spaces.h"
 
 namespace rejoin::node {
 
@@ -13,7 +20,7 @@ constexpr const char* claims_map = "claims";
 }  // namespace
 
 SpaceReplica* Succession::members() const {
-  SpaceReplica* space = parts_.spaces.find(members_space);
+  SpaceReplica* space = uses_.spaces.find(members_space);
   return space != nullptr && space->durable ? space : nullptr;
 }
 
@@ -35,7 +42,7 @@ void Succession::start() {
   confirmed_by_.clear();
   first_confirmed_at_ = due_ = never;
   is_requested_ = is_won_ = false;
-  parts_.own_ids.review_soon();
+  uses_.own_ids.review_soon();
 }
 
 void Succession::look_for_rivals() {
@@ -55,13 +62,13 @@ void Succession::look_for_rivals() {
          "another process has started from a copy of this node's data directory, and keeps its "
          "escrow rights. This node is switching to new replica ids. Start new nodes with empty "
          "directories, not with copies");
-  parts_.own_ids.start_new_lineage("another process has claimed the rights of the old id");
+  uses_.own_ids.start_new_lineage("another process has claimed the rights of the old id");
 }
 
 void Succession::confirm(const Peer& peer, const Clock& durable) {
   if (claim_from_ == never) {
     // The peer gets time to find a running original, which would lose its rights to a claim.
-    claim_from_ = now() + parts_.broadcast.relay_wait(peer);
+    claim_from_ = now() + uses_.broadcast.relay_wait(peer);
     look_again();
   }
   if (is_won_ || !claim_ || !durable.includes(*claim_)) return;
@@ -77,9 +84,9 @@ void Succession::request() {
 bool Succession::needs_claim() const {
   const SpaceReplica* space = members();
   if (space == nullptr || !options().confirm_replica_ids) return false;
-  return std::ranges::any_of(parts_.membership.witnesses(), [&](const std::string& member) {
-    const Peer* peer = parts_.peers.find(member);
-    return member != options().name && !(peer && parts_.holdings.lacks(*space, *peer));
+  return std::ranges::any_of(uses_.membership.witnesses(), [&](const std::string& member) {
+    const Peer* peer = uses_.peers.find(member);
+    return member != options().name && !(peer && uses_.holdings.lacks(*space, *peer));
   });
 }
 
@@ -102,12 +109,12 @@ void Succession::tick() {
     return;
   }
   is_won_ = true;
-  parts_.own_ids.review_soon();
+  uses_.own_ids.review_soon();
 }
 
 void Succession::write_claim() {
   const auto written =
-      parts_.transact(*members(), options().name, "restarts", [&](Transaction& transaction) {
+      uses_.commits.transact(*members(), options().name, "restarts", [&](Transaction& transaction) {
         return transaction.root().map(claims_map).reg(key_).set(Value(options().name));
       });
   if (!written.ok()) {  // the disk is slow
@@ -116,24 +123,24 @@ void Succession::write_claim() {
   }
   known_ = claims();
   claim_ = written->event->id();
-  for (const Peer& peer : parts_.peers.all()) {
-    if (peer.alive) parts_.exchange.hurry(peer, now() + parts_.broadcast.relay_wait(peer));
+  for (const Peer& peer : uses_.peers.all()) {
+    if (peer.alive) uses_.exchange.hurry(peer, now() + uses_.broadcast.relay_wait(peer));
   }
 }
 
 Micros Succession::all_confirm_at(const SpaceReplica& space,
                                   const std::set<std::string>& confirmed_by, Micros since) const {
-  const Membership& membership = parts_.membership;
+  const Membership& membership = uses_.membership;
   if (!options().confirm_replica_ids) return Micros{0};
   if (membership.has_overlay() && options().members.empty()) return never;  // not read yet
   Micros latest{0};
   for (const std::string& member : membership.witnesses()) {
     if (member == options().name || confirmed_by.contains(member)) continue;
-    const Peer* peer = parts_.peers.find(member);
-    if (peer && parts_.holdings.lacks(space, *peer)) continue;
+    const Peer* peer = uses_.peers.find(member);
+    if (peer && uses_.holdings.lacks(space, *peer)) continue;
     if (peer && peer->alive)
       return now() + std::max(options().forget_after, options().peer_timeout);
-    const Micros silent_since = now() - parts_.peers.silent_for(peer);
+    const Micros silent_since = now() - uses_.peers.silent_for(peer);
     latest = std::max(latest, std::max(silent_since, since) + options().forget_after);
   }
   return latest;

@@ -18,7 +18,17 @@ namespace rejoin::node {
 
 class Succession : Part {
  public:
-  Succession(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    Broadcast& broadcast;
+    Commits& commits;
+    Exchange& exchange;
+    Holdings& holdings;
+    Membership& membership;
+    OwnIds& own_ids;
+    Peers& peers;
+    Spaces& spaces;
+  };
+  Succession(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // The member list has been opened, or has taken a new lineage.
   void start();
@@ -44,6 +54,8 @@ class Succession : Part {
   static Status remove_claims(Transaction& transaction, const std::string& member);
 
  private:
+  const Uses uses_;
+
   SpaceReplica* members() const;  // null unless the member list is open and durable
   std::vector<Dot> claims() const;
   bool needs_claim() const;

@@ -2,7 +2,9 @@
 
 #include <utility>
 
-#include "parts.h"
+#include "catch_up/exchange.h"
+#include "catch_up/reports.h"
+#include "peers/peers.h"
 
 namespace rejoin::node {
 
@@ -37,10 +39,10 @@ bool SyncWindow::puts_off(const Peer& peer, Position gate) {
 void SyncWindow::note_batch(Position end) {
   taken_ = end;
   if (!std::exchange(has_records_, false)) return;
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     if (!std::exchange(is_owed_[peer], false) || !peer.alive) continue;
-    parts_.reports.make_up(peer);
-    parts_.exchange.greet(peer);
+    uses_.reports.make_up(peer);
+    uses_.exchange.greet(peer);
   }
 }
 

@@ -11,7 +11,12 @@ namespace rejoin::node {
 // the gate ends the window.
 class SyncWindow : Part {
  public:
-  SyncWindow(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    Exchange& exchange;
+    Peers& peers;
+    Reports& reports;
+  };
+  SyncWindow(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // A record has joined the next batch, which has so many bytes now.
   void note_record(std::size_t batch_bytes);
@@ -28,6 +33,8 @@ class SyncWindow : Part {
   bool puts_off(const Peer& peer, Position gate);
 
  private:
+  const Uses uses_;
+
   Micros ends_at_ = never;
   Position taken_ = 0;
   bool has_records_ = false;  // since then

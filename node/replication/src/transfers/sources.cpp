@@ -3,8 +3,12 @@
 #include <string>
 #include <utility>
 
-#include "parts.h"
+#include "membership/interest.h"
+#include "peers/peers.h"
+#include "peers/visibility.h"
 #include "rejoin/crdt/mutant.h"
+#include "sending/sender.h"
+#include "transfers/transfers.h"
 
 namespace rejoin::node {
 
@@ -19,9 +23,9 @@ bool Sources::is_large(const SpaceReplica& space) const {
 // ---- Who gives parts ----
 
 void Sources::on_want_parts(const Peer& peer, const transport::WantParts& message) {
-  SpaceReplica* space = parts_.find_for(peer, message.space);
-  if (!space) return parts_.interest.tell_absent(peer, message.space);
-  if (parts_.transfers.is_sending(*space, peer) || !parts_.transfers.has_room()) return;
+  SpaceReplica* space = uses_.visibility.find_for(peer, message.space);
+  if (!space) return uses_.interest.tell_absent(peer, message.space);
+  if (uses_.transfers.is_sending(*space, peer) || !uses_.transfers.has_room()) return;
   // Each costs a look at every cell.
   if (!limit("parts " + peer.name + " " + message.space, options().exchange_interval / 2)) return;
   std::vector<std::uint32_t> numbers;
@@ -32,13 +36,13 @@ void Sources::on_want_parts(const Peer& peer, const transport::WantParts& messag
     if (Delta::Part::of(parts[i]).hash != message.parts[i].hash) continue;
     append_part(same, numbers[i], parts[i]);
   }
-  parts_.transfers.start_bytes(*space, peer, std::move(same));
+  uses_.transfers.start_bytes(*space, peer, std::move(same));
 }
 
 // ---- Who gathers them ----
 
 void Sources::look_into(SpaceReplica& space, const Peer& peer) {
-  IncomingTransfer& transfer = *parts_.transfers.incoming(space, peer);
+  IncomingTransfer& transfer = *uses_.transfers.incoming(space, peer);
   using Content = IncomingTransfer::Content;
   if (transfer.content == Content::unknown && !transfer.data().empty()) {
     if (transfer.data().front() == parts_format) {
@@ -58,8 +62,8 @@ void Sources::look_into(SpaceReplica& space, const Peer& peer) {
 
 std::vector<const Peer*> Sources::gathering_from(const SpaceReplica& space) const {
   std::vector<const Peer*> senders;
-  for (const Peer& peer : parts_.peers.all()) {
-    const IncomingTransfer* transfer = parts_.transfers.incoming(space, peer);
+  for (const Peer& peer : uses_.peers.all()) {
+    const IncomingTransfer* transfer = uses_.transfers.incoming(space, peer);
     if (transfer && transfer->gathering) senders.push_back(&peer);
   }
   return senders;
@@ -68,7 +72,7 @@ std::vector<const Peer*> Sources::gathering_from(const SpaceReplica& space) cons
 // What came of another transfer, whose sender was lost, need not come again.
 void Sources::take_over_parts(const SpaceReplica& space, IncomingTransfer& transfer) {
   for (const Peer* sender : gathering_from(space)) {
-    const IncomingTransfer& other = *parts_.transfers.incoming(space, *sender);
+    const IncomingTransfer& other = *uses_.transfers.incoming(space, *sender);
     const Gathering& theirs = *other.gathering;
     if (&other == &transfer || theirs.partition() != transfer.gathering->partition()) continue;
     for (std::uint32_t number = 0; number < theirs.partition().count; ++number) {
@@ -82,15 +86,15 @@ void Sources::take_over_parts(const SpaceReplica& space, IncomingTransfer& trans
 }
 
 void Sources::gather(SpaceReplica& space, const Peer& sender) {
-  IncomingTransfer& transfer = *parts_.transfers.incoming(space, sender);
+  IncomingTransfer& transfer = *uses_.transfers.incoming(space, sender);
   Gathering& gathering = *transfer.gathering;
   for (const std::uint32_t slot : gathering.asked_before(now() - options().transfer_timeout / 4)) {
-    if (!parts_.transfers.incoming(space, parts_.peers.at(slot))) gathering.give_up(slot);
+    if (!uses_.transfers.incoming(space, uses_.peers.at(slot))) gathering.give_up(slot);
   }
   std::vector<const Peer*> idle;
-  for (const Peer& peer : parts_.peers.all()) {
+  for (const Peer& peer : uses_.peers.all()) {
     if (peer.slot == sender.slot || !peer.alive) continue;
-    if (!parts_.transfers.incoming(space, peer) && parts_.hears(peer, space) &&
+    if (!uses_.transfers.incoming(space, peer) && uses_.visibility.hears(peer, space) &&
         gathering.may_ask(peer.slot)) {
       idle.push_back(&peer);
     }
@@ -99,8 +103,8 @@ void Sources::gather(SpaceReplica& space, const Peer& sender) {
     const std::size_t sources = idle.size() - i + 1;
     auto parts = gathering.ask(idle[i]->slot, sources, transfer.received(), now());
     if (parts.empty()) return;
-    parts_.sender.send(
-        *idle[i], transport::WantParts{space.name, gathering.partition(), std::move(parts)}, 0);
+    uses_.sender.send(*idle[i],
+                      transport::WantParts{space.name, gathering.partition(), std::move(parts)}, 0);
   }
 }
 
@@ -109,7 +113,7 @@ void Sources::take_parts(SpaceReplica& space, IncomingTransfer& transfer) {
     const std::uint64_t size = part->header + part->size;
     std::vector<const Peer*> senders = gathering_from(space);
     std::erase_if(senders, [&](const Peer* sender) {
-      const IncomingTransfer& incoming = *parts_.transfers.incoming(space, *sender);
+      const IncomingTransfer& incoming = *uses_.transfers.incoming(space, *sender);
       return !incoming.gathering->needs(part->number, part->size, incoming.received());
     });
     if (!senders.empty()) {
@@ -123,20 +127,20 @@ void Sources::take_parts(SpaceReplica& space, IncomingTransfer& transfer) {
 
 void Sources::give(SpaceReplica& space, const Peer& sender, std::uint32_t number,
                    std::string_view bytes) {
-  IncomingTransfer& transfer = *parts_.transfers.incoming(space, sender);
+  IncomingTransfer& transfer = *uses_.transfers.incoming(space, sender);
   const std::uint64_t before = transfer.received();
   const auto offset = transfer.gathering->take(number, bytes, before);
   if (!offset) return;
   ++counters().parts_from_others;
   transfer.give(*offset, std::string(bytes));
   if (transfer.received() == before) return;
-  parts_.sender.send(sender, transport::ChunkAck{space.name, transfer.id, transfer.received()}, 0);
-  if (transfer.complete()) parts_.transfers.end_incoming(space, sender);
+  uses_.sender.send(sender, transport::ChunkAck{space.name, transfer.id, transfer.received()}, 0);
+  if (transfer.complete()) uses_.transfers.end_incoming(space, sender);
 }
 
 void Sources::parts_ended(SpaceReplica& space, const Peer& helper) {
   for (const Peer* sender : gathering_from(space)) {
-    parts_.transfers.incoming(space, *sender)->gathering->finished(helper.slot);
+    uses_.transfers.incoming(space, *sender)->gathering->finished(helper.slot);
     gather(space, *sender);
   }
 }

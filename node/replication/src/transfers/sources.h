@@ -12,7 +12,14 @@ namespace rejoin::node {
 
 class Sources : Part {
  public:
-  Sources(Parts& parts, Context& context) : Part(parts, context) {}
+  struct Uses {
+    Interest& interest;
+    Peers& peers;
+    Sender& sender;
+    Transfers& transfers;
+    Visibility& visibility;
+  };
+  Sources(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // Whether a space's state is sent in parts.
   bool is_large(const SpaceReplica& space) const;
@@ -25,6 +32,8 @@ class Sources : Part {
   void parts_ended(SpaceReplica& space, const Peer& helper);
 
  private:
+  const Uses uses_;
+
   // The peers that send a state of which others may give parts.
   std::vector<const Peer*> gathering_from(const SpaceReplica& space) const;
   void take_over_parts(const SpaceReplica& space, IncomingTransfer& transfer);

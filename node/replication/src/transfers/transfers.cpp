@@ -2,8 +2,26 @@
 
 #include <algorithm>
 
-#include "parts.h"
+#include "broadcast/broadcast.h"
+#include "catch_up/comparisons.h"
+#include "catch_up/exchange.h"
+#include "catch_up/reports.h"
+#include "changes.h"
+#include "garbage/retirement.h"
+#include "membership/interest.h"
+#include "peers/holdings.h"
+#include "peers/peers.h"
+#include "peers/visibility.h"
 #include "rejoin/crdt/limits.h"
+#include "scheduler.h"
+#include "sending/sender.h"
+#include "space/log.h"
+#include "space/own_ids.h"
+#include "space/room.h"
+#include "space/spaces.h"
+#include "space/sync_window.h"
+#include "timers.h"
+#include "transfers/sources.h"
 
 namespace rejoin::node {
 
@@ -16,37 +34,37 @@ constexpr std::uint64_t chunk_envelope_bytes = 224;
 // ---- Beginning ----
 
 bool Transfers::has_room() {
-  const auto& spaces = parts_.spaces.all();
+  const Spaces& spaces = uses_.spaces;
   std::erase_if(out_, [&](const auto& at) {
-    return !is_sending(*spaces[at.first], parts_.peers.at(at.second));
+    return !is_sending(spaces.at(at.first), uses_.peers.at(at.second));
   });
   return out_.size() < options().outgoing_transfers_max;
 }
 
 bool Transfers::is_sending(const SpaceReplica& space, const Peer& peer) const {
   const Link* link = links_.find(space, peer);
-  return (link && link->outgoing) || parts_.comparisons.is_sending(space, peer);
+  return (link && link->outgoing) || uses_.comparisons.is_sending(space, peer);
 }
 
 void Transfers::start(SpaceReplica& space, const Peer& peer, Delta delta) {
   const Clock has_then = delta.clock;
   start(space, peer, std::move(delta).encoded(), has_then);
   ++counters().deltas_sent;
-  Delivery& delivery = parts_.broadcast.delivery(space, peer);
+  Delivery& delivery = uses_.broadcast.delivery(space, peer);
   delivery.stop();
-  delivery.mark_sent(has_then, now(), parts_.peers.resend_after(peer));
+  delivery.mark_sent(has_then, now(), uses_.peers.resend_after(peer));
 }
 
 void Transfers::start_whole(SpaceReplica& space, const Peer& peer) {
   start(space, peer,
-        parts_.sources.is_large(space) ? space.document.whole_in_parts(options().part_bytes)
-                                       : space.document.whole());
+        uses_.sources.is_large(space) ? space.document.whole_in_parts(options().part_bytes)
+                                      : space.document.whole());
 }
 
 void Transfers::start_since(SpaceReplica& space, const Peer& peer, const Clock& reported) {
   Clock common = reported;
   common.meet(space.document.clock());
-  const bool in_parts = common.empty() && parts_.sources.is_large(space);
+  const bool in_parts = common.empty() && uses_.sources.is_large(space);
   start(space, peer,
         in_parts ? space.document.whole_in_parts(options().part_bytes)
                  : space.document.delta_since(reported));
@@ -60,7 +78,7 @@ void Transfers::start(SpaceReplica& space, const Peer& peer, std::string bytes, 
   links_.at(space, peer).outgoing = std::make_unique<OutgoingTransfer>(
       ++last_, std::move(bytes), std::move(has_then), space.gate(), options().chunk_bytes,
       options().chunk_window, now());
-  parts_.window.end_for(space.gate());
+  uses_.window.end_for(space.gate());
   count(space, peer);
 }
 
@@ -76,15 +94,19 @@ void Transfers::note_shown(const SpaceReplica& space, const Peer& peer, const Cl
   link.pause = link.next_at = Micros{0};
 }
 
-void Transfers::forget(const Peer& peer) {
-  for (const auto& space : parts_.spaces.all()) {
+void Transfers::on_close(const SpaceReplica& space) {
+  const auto is_of_space = [&](const auto& at) { return at.first == space.index; };
+  std::erase_if(out_, is_of_space);
+  std::erase_if(in_, is_of_space);
+}
+
+void Transfers::on_reset(const Peer& peer) {
+  for (const auto& space : uses_.spaces.all()) {
     const Link* link = links_.find(*space, peer);
     const bool ends =
-        (link && (link->outgoing || link->incoming)) || parts_.comparisons.is_sending(*space, peer);
+        (link && (link->outgoing || link->incoming)) || uses_.comparisons.is_sending(*space, peer);
     if (ends) ++counters().transfers_abandoned;
   }
-  links_.drop(peer);
-  parts_.comparisons.forget(peer);
 }
 
 // ---- Sending ----
@@ -94,7 +116,7 @@ bool Transfers::send_chunks() {
   // In turns, so that none waits for another's end.
   for (std::size_t at = 0; at < out_.size();) {
     const auto [index, slot] = out_[at];
-    if (!send_chunk(*parts_.spaces.all()[index], parts_.peers.at(slot))) {
+    if (!send_chunk(uses_.spaces.at(index), uses_.peers.at(slot))) {
       ++at;
       continue;
     }
@@ -111,10 +133,10 @@ bool Transfers::send_chunk(SpaceReplica& space, const Peer& peer) {
   Link& link = links_.at(space, peer);
   if (!link.outgoing) return false;
   OutgoingTransfer& transfer = *link.outgoing;
-  if (transfer.gate > parts_.log.durable()) {
+  if (transfer.gate > uses_.log.durable()) {
     return false;
   }
-  Sender& sender = parts_.sender;
+  Sender& sender = uses_.sender;
   const std::uint64_t envelope =
       chunk_envelope_bytes + options().cluster.size() + options().name.size() + space.name.size();
   // One at a time waits for the link.
@@ -124,7 +146,7 @@ bool Transfers::send_chunk(SpaceReplica& space, const Peer& peer) {
   if (!chunk) return false;
   const Micros wait = sender.wait_for_budget(peer, chunk->size + envelope);
   if (wait > Micros{0}) {
-    parts_.timers.hurry(space, now() + wait);
+    uses_.timers.hurry(space, now() + wait);
     return false;
   }
   sender.send(peer,
@@ -133,23 +155,23 @@ bool Transfers::send_chunk(SpaceReplica& space, const Peer& peer) {
               transfer.gate);
   sender.spend(peer, chunk->size + envelope);
   transfer.sent(*chunk, now());
-  parts_.timers.hurry(space, now() + parts_.peers.resend_after(peer));
+  uses_.timers.hurry(space, now() + uses_.peers.resend_after(peer));
   return true;
 }
 
 void Transfers::resume(const Peer& peer) {
   for (const auto& [index, slot] : out_) {
     if (slot != peer.slot) continue;
-    SpaceReplica& space = *parts_.spaces.all()[index];
+    SpaceReplica& space = uses_.spaces.at(index);
     Link& link = links_.at(space, peer);
     if (!link.outgoing) continue;
     link.outgoing->resume();
-    parts_.timers.hurry(space, now());
+    uses_.timers.hurry(space, now());
   }
 }
 
 Micros Transfers::run(SpaceReplica& space, const Peer& peer) {
-  Micros next = parts_.comparisons.run(space, peer);
+  Micros next = uses_.comparisons.run(space, peer);
   Link& link = links_.at(space, peer);
   if (link.outgoing) {
     OutgoingTransfer& transfer = *link.outgoing;
@@ -160,8 +182,8 @@ Micros Transfers::run(SpaceReplica& space, const Peer& peer) {
       // While the peer is silent the transfer stands still, and goes on where it was when it is
       // back soon enough.
       const Micros patience =
-          parts_.peers.resend_after(peer) * (1 << std::min(transfer.silences(), 5));
-      if (peer.alive && transfer.is_in_flight() && !parts_.sender.is_bulk_under_way(space, peer) &&
+          uses_.peers.resend_after(peer) * (1 << std::min(transfer.silences(), 5));
+      if (peer.alive && transfer.is_in_flight() && !uses_.sender.is_bulk_under_way(space, peer) &&
           now() - transfer.sent_at() >= patience) {
         transfer.rewind();
       }
@@ -176,20 +198,20 @@ Micros Transfers::run(SpaceReplica& space, const Peer& peer) {
       link.incoming.reset();
     } else {
       next = std::min(next, end);
-      if (link.incoming->gathering) parts_.sources.gather(space, peer);
+      if (link.incoming->gathering) uses_.sources.gather(space, peer);
     }
   }
   return next;
 }
 
 void Transfers::on_chunk_ack(const Peer& peer, const transport::ChunkAck& message) {
-  SpaceReplica* space = parts_.find_for(peer, message.space);
+  SpaceReplica* space = uses_.visibility.find_for(peer, message.space);
   if (!space) return;
   Link& link = links_.at(*space, peer);
   if (!link.outgoing || link.outgoing->id != message.transfer) return;
   OutgoingTransfer& transfer = *link.outgoing;
   if (const auto delay = transfer.acknowledged(message.received, now())) {
-    parts_.peers.note_round_trip(peer, *delay);
+    uses_.peers.note_round_trip(peer, *delay);
   }
   if (!transfer.done()) return;
   if (transfer.clock.empty()) return link.outgoing.reset();  // of parts: others bring the rest
@@ -208,7 +230,7 @@ IncomingTransfer* Transfers::incoming(const SpaceReplica& space, const Peer& pee
 }
 
 bool Transfers::is_receiving(const SpaceReplica& space) const {
-  return std::ranges::any_of(parts_.peers.all(), [&](const Peer& peer) {
+  return std::ranges::any_of(uses_.peers.all(), [&](const Peer& peer) {
     const Link* link = links_.find(space, peer);
     return link && link->incoming && now() - link->incoming->progress_at() < options().resend_after;
   });
@@ -218,11 +240,11 @@ bool Transfers::is_receiving_from_other(const SpaceReplica& space, const Peer& p
   const auto goes_on = [&](Micros progress_at) {
     return now() - progress_at < 2 * options().resend_after;
   };
-  return std::ranges::any_of(parts_.peers.all(), [&](const Peer& other) {
+  return std::ranges::any_of(uses_.peers.all(), [&](const Peer& other) {
     if (other.slot == peer.slot) return false;
     const Link* link = links_.find(space, other);
     if (link && link->incoming && goes_on(link->incoming->progress_at())) return true;
-    const auto compared_at = parts_.comparisons.received_at(space, other);
+    const auto compared_at = uses_.comparisons.received_at(space, other);
     return compared_at && goes_on(*compared_at);
   });
 }
@@ -231,7 +253,7 @@ std::size_t Transfers::incoming_bytes() {
   std::size_t bytes = 0;
   std::erase_if(in_, [&](const auto& at) {
     const IncomingTransfer* transfer =
-        incoming(*parts_.spaces.all()[at.first], parts_.peers.at(at.second));
+        incoming(uses_.spaces.at(at.first), uses_.peers.at(at.second));
     if (!transfer) return true;
     bytes += transfer->buffered();
     return false;
@@ -255,10 +277,10 @@ IncomingTransfer* Transfers::transfer_of(SpaceReplica& space, const Peer& peer,
 }
 
 void Transfers::on_chunk(const Peer& peer, transport::Chunk& message) {
-  SpaceReplica* found = parts_.find_for(peer, message.space);
-  if (!found) return parts_.interest.tell_absent(peer, message.space);
+  SpaceReplica* found = uses_.visibility.find_for(peer, message.space);
+  if (!found) return uses_.interest.tell_absent(peer, message.space);
   SpaceReplica& space = *found;
-  parts_.exchange.set_lacks(space, peer, false);
+  uses_.exchange.set_lacks(space, peer, false);
   if (message.total_bytes == 0 || message.bytes.empty() ||
       message.bytes.size() > transport::chunk_bytes_max ||
       message.total_bytes > limits::delta_bytes_max || message.offset > message.total_bytes ||
@@ -267,7 +289,7 @@ void Transfers::on_chunk(const Peer& peer, transport::Chunk& message) {
                               "a chunk is outside the bounds of its transfer");
   }
   if (message.transfer == links_.at(space, peer).completed) {
-    return parts_.sender.send(
+    return uses_.sender.send(
         peer, transport::ChunkAck{message.space, message.transfer, message.total_bytes}, 0);
   }
   if (message.total_bytes > options().incoming_transfer_bytes_max) {
@@ -278,12 +300,12 @@ void Transfers::on_chunk(const Peer& peer, transport::Chunk& message) {
     }
     return;
   }
-  if (!parts_.room.may_fit(space, message.total_bytes)) {
+  if (!uses_.room.may_fit(space, message.total_bytes)) {
     // Its sender is to end it, and to begin anew at the next report.
     Link& link = links_.at(space, peer);
     link.incoming.reset();
     link.completed = std::max(link.completed, message.transfer);
-    return parts_.sender.send(
+    return uses_.sender.send(
         peer, transport::ChunkAck{message.space, message.transfer, message.total_bytes}, 0);
   }
   IncomingTransfer* const transfer = transfer_of(space, peer, message);
@@ -293,14 +315,14 @@ void Transfers::on_chunk(const Peer& peer, transport::Chunk& message) {
   }
   const std::size_t size = message.bytes.size();
   if (incoming_bytes() + size > options().incoming_transfer_bytes_max) return;
-  if (space.durable && parts_.log.is_full()) return;
+  if (space.durable && uses_.log.is_full()) return;
   transfer->add(message.offset, std::move(message.bytes),
                 options().chunk_window * std::max(options().chunk_bytes, size), now());
-  parts_.sources.look_into(space, peer);
-  parts_.sender.send(peer, transport::ChunkAck{message.space, transfer->id, transfer->received()},
-                     0);
+  uses_.sources.look_into(space, peer);
+  uses_.sender.send(peer, transport::ChunkAck{message.space, transfer->id, transfer->received()},
+                    0);
   if (transfer->complete()) end_incoming(space, peer);
-  parts_.run(space);
+  uses_.scheduler.run(space);
 }
 
 void Transfers::end_incoming(SpaceReplica& space, const Peer& peer) {
@@ -309,7 +331,7 @@ void Transfers::end_incoming(SpaceReplica& space, const Peer& peer) {
   const bool of_parts = link.incoming->content == IncomingTransfer::Content::parts;
   std::string bytes = link.incoming->take();
   link.incoming.reset();
-  if (of_parts) return parts_.sources.parts_ended(space, peer);
+  if (of_parts) return uses_.sources.parts_ended(space, peer);
   join(space, peer, std::move(bytes));
 }
 
@@ -320,38 +342,38 @@ bool Transfers::tells_nothing(const SpaceReplica& space, const Peer& peer, const
   const auto seen = space.document.seen_there(delta.clock, delta.retired_hash);
   if (!seen || !space.document.includes(seen->clock)) return false;
   if (!seen->lacks_retired) {
-    parts_.holdings.at(space, peer).learn(seen->clock, space.document);
+    uses_.holdings.at(space, peer).learn(seen->clock, space.document);
   }
   return true;
 }
 
 void Transfers::join(SpaceReplica& space, const Peer& peer, std::string bytes) {
-  parts_.reports.note_caught_up(space);
+  uses_.reports.note_caught_up(space);
   const std::size_t size = bytes.size();
   Result<Delta> delta = Delta::decode(std::move(bytes));
   if (!delta.ok()) return context_.malformed(peer.name, space.name, delta.error().message);
   const ReplicaId self = space.document.self();
-  if (!parts_.own_ids.allows(space, peer,
-                             std::max(delta->clock.get(self), delta->retired.get(self)))) {
+  if (!uses_.own_ids.allows(space, peer,
+                            std::max(delta->clock.get(self), delta->retired.get(self)))) {
     return;
   }
   if (tells_nothing(space, peer, *delta)) return;
-  if (!parts_.room.take(space, *delta)) return;
+  if (!uses_.room.take(space, *delta)) return;
   if (delta->scope == Delta::Scope::cells &&
-      !parts_.comparisons.say_what_it_judges(space, peer, *delta)) {
-    return parts_.reports.ask_again(space, peer);
+      !uses_.comparisons.say_what_it_judges(space, peer, *delta)) {
+    return uses_.reports.ask_again(space, peer);
   }
   const Clock before = space.document.clock_with_retired();
   const Result<Applied> joined =
-      delta->retired.empty() && !parts_.retirement.leave_out_the_same(space, *delta)
+      delta->retired.empty() && !uses_.retirement.leave_out_the_same(space, *delta)
           ? Applied::missing
           : space.document.join(*delta);
   if (!joined.ok()) return context_.malformed(peer.name, space.name, joined.error().message);
-  if (*joined == Applied::missing) return parts_.reports.ask_again(space, peer);
+  if (*joined == Applied::missing) return uses_.reports.ask_again(space, peer);
   if (!delta->retired.empty() && *joined == Applied::applied) {
-    parts_.retirement.leave_out(space, {});
+    uses_.retirement.leave_out(space, {});
   }
-  parts_.holdings.at(space, peer).learn(delta->clock, space.document);
+  uses_.holdings.at(space, peer).learn(delta->clock, space.document);
   if (*joined == Applied::applied) note_joined(space, peer, *delta, size, before);
 }
 
@@ -367,18 +389,18 @@ void Transfers::note_joined(SpaceReplica& space, const Peer& peer, const Delta& 
     // A checkpoint in the same batch takes its place; one as large as this is not even made.
     const bool is_replaced =
         !delta.parts.empty() && bytes >= options().checkpoint_log_bytes && !space.history.is_kept();
-    if (is_replaced) parts_.log.checkpoint(space);
-    parts_.log.add(space, RecordKind::delta, is_replaced ? std::string() : delta.encoded());
+    if (is_replaced) uses_.log.checkpoint(space);
+    uses_.log.add(space, RecordKind::delta, is_replaced ? std::string() : delta.encoded());
     // Our clocks take everything to be durable that they leave out.
     if (!delta.retired.empty()) {
-      parts_.log.retires(space);
+      uses_.log.retires(space);
     }
   }
-  parts_.broadcast.note_joined(space, peer);
-  parts_.changes.state(space);
-  parts_.broadcast.apply_waiting(space);
+  uses_.broadcast.note_joined(space, peer);
+  uses_.changes.state(space);
+  uses_.broadcast.apply_waiting(space);
   // What came as a delta cannot be relayed as events.
-  parts_.exchange.hurry_others(now() + options().relay_delay, peer);
+  uses_.exchange.hurry_others(now() + options().relay_delay, peer);
 }
 
 }  // namespace rejoin::node

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "peers/kept_clock.h"
 #include "tables.h"
 #include "transfers/transfer.h"
 
@@ -13,7 +14,28 @@ namespace rejoin::node {
 
 class Transfers : Part {
  public:
-  Transfers(Parts& parts, Context& context) : Part(parts, context), links_(context) {}
+  struct Uses {
+    Broadcast& broadcast;
+    Changes& changes;
+    Comparisons& comparisons;
+    Exchange& exchange;
+    Holdings& holdings;
+    Interest& interest;
+    Log& log;
+    OwnIds& own_ids;
+    Peers& peers;
+    Reports& reports;
+    Retirement& retirement;
+    Room& room;
+    Scheduler& scheduler;
+    Sender& sender;
+    Sources& sources;
+    Spaces& spaces;
+    Timers& timers;
+    Visibility& visibility;
+    SyncWindow& window;
+  };
+  Transfers(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // ---- Beginning ----
   void start(SpaceReplica& space, const Peer& peer, Delta delta);
@@ -40,7 +62,6 @@ class Transfers : Part {
   void on_chunk_ack(const Peer& peer, const transport::ChunkAck& message);
   Micros run(SpaceReplica& space, const Peer& peer);
   void resume(const Peer& peer);
-  void forget(const Peer& peer);
 
   // ---- Coming in ----
   bool is_receiving(const SpaceReplica& space) const;  // and something came just now
@@ -55,6 +76,11 @@ class Transfers : Part {
   }
 
  private:
+  const Uses uses_;
+
+  void on_close(const SpaceReplica& space) override;
+  void on_reset(const Peer& peer) override;
+
   struct Link {
     std::unique_ptr<OutgoingTransfer> outgoing;
     std::unique_ptr<IncomingTransfer> incoming;
@@ -74,7 +100,7 @@ class Transfers : Part {
   void note_joined(SpaceReplica& space, const Peer& peer, const Delta& delta, std::size_t bytes,
                    const Clock& before);
 
-  PerLink<Link> links_;
+  PerLink<Link> links_{context_};
   // (space, slot), may be over; the one that sent a chunk least recently is the first.
   std::vector<std::pair<std::uint32_t, std::uint32_t>> out_;
   std::vector<std::pair<std::uint32_t, std::uint32_t>> in_;

@@ -1,0 +1,147 @@
+#include "inbox.h"
+
+#include "broadcast/broadcast.h"
+#include "catch_up/comparisons.h"
+#include "catch_up/exchange.h"
+#include "catch_up/reports.h"
+#include "garbage/census.h"
+#include "idle/idle_links.h"
+#include "membership/membership.h"
+#include "membership/neighbours.h"
+#include "peers/identities.h"
+#include "peers/peers.h"
+#include "peers/visibility.h"
+#include "rejoin/transport/routes.h"
+#include "sending/sender.h"
+#include "transfers/sources.h"
+#include "transfers/transfers.h"
+
+namespace rejoin::node {
+
+namespace {
+
+constexpr std::size_t history_inbox_max = 64;
+
+template <class... F>
+struct Overloaded : F... {
+  using F::operator()...;
+};
+template <class... F>
+Overloaded(F...) -> Overloaded<F...>;
+
+bool knows(const CoreOptions& options, const transport::Body& body) {
+  if (std::holds_alternative<transport::Census>(body)) return options.takes_census;
+  return options.takes_pieces || !std::holds_alternative<transport::Piece>(body);
+}
+
+}  // namespace
+
+const char* Inbox::receive(const std::string& from, std::string_view bytes) {
+  constexpr const char* unknown = "unknown";
+  if (!transport::is_valid_name(from) || from == options().name) {
+    context_.malformed("", "", "a message from a node with an invalid name");
+    return unknown;
+  }
+  Result<transport::Message> decoded = transport::decode(bytes);
+  if (decoded.ok()) {
+    const char* kind = transport::kind_name(decoded->body);
+    take(from, *decoded);
+    return kind;
+  }
+  if (decoded.error().code == ErrorCode::unsupported_version) {
+    uses_.identities.reject(from, transport::process_of_other_version,
+                            ErrorCode::unsupported_version, decoded.error().message);
+  } else {
+    context_.malformed(from, "", decoded.error().message);
+  }
+  return unknown;
+}
+
+void Inbox::take(const std::string& from, transport::Message& message) {
+  if (const auto* rejected = std::get_if<transport::Reject>(&message.body)) {
+    if (message.receiver != 0 && message.receiver != uses_.peers.incarnation()) {
+      ++counters().messages_stale;
+      return;
+    }
+    ++counters().messages_rejected;
+    if (limit("rejected " + from, notice_interval)) {
+      const std::string refusal = "it rejected this node: " + rejected->reason;
+      notice(Notice::Kind::rejected, "", from, refusal);
+      uses_.identities.note_refusal(from, refusal);
+    }
+    return;
+  }
+  if (message.cluster != options().cluster) {
+    return uses_.identities.reject(from, message.incarnation, ErrorCode::invalid_argument,
+                                   "'" + from + "' belongs to cluster '" + message.cluster +
+                                       "', '" + options().name + "' to cluster '" +
+                                       options().cluster + "'");
+  }
+  if (message.sender != from) {
+    context_.malformed(from, "", "it identifies itself as '" + message.sender + "'");
+    uses_.identities.note_refusal(from, "the node at its address is '" + message.sender + "'");
+    return;
+  }
+  if (message.incarnation == 0) return context_.malformed(from, "", "its incarnation is 0");
+  const Peer* peer = uses_.peers.find_or_add(from, message.incarnation);
+  if (!peer) return;
+  uses_.peers.note_message(*peer);
+  if (message.incarnation == peer->incarnation) uses_.idle.note_message(*peer, message.body);
+  if (const auto* hello = std::get_if<transport::Hello>(&message.body)) {
+    return uses_.peers.on_hello(*peer, message.incarnation, *hello);
+  }
+  const bool confirmed = message.incarnation == peer->incarnation;
+  const bool for_us = message.receiver == uses_.peers.incarnation();
+  if (!confirmed) uses_.peers.challenge_in_time(*peer, message.incarnation);
+  if (!confirmed || !for_us) {
+    ++counters().messages_stale;
+    return;
+  }
+  if (const auto* neighbour = std::get_if<transport::Neighbour>(&message.body)) {
+    return uses_.neighbours.on_neighbour(*peer, *neighbour);
+  }
+  if (uses_.neighbours.standing(*peer) == Standing::none)
+    return uses_.neighbours.tell_parted(*peer);
+  // That it took us was lost on the way.
+  if (uses_.neighbours.standing(*peer) == Standing::candidate) uses_.neighbours.become(*peer);
+  if (!knows(options(), message.body)) {
+    return context_.malformed(from, "", "its message kind is not one that this node advertised");
+  }
+  uses_.peers.heard(*peer);
+  dispatch(*peer, message);
+}
+
+void Inbox::dispatch(const Peer& peer, transport::Message& message) {
+  std::visit(
+      Overloaded{
+          [&](const transport::Summary& m) { uses_.exchange.on_summary(peer, m); },
+          [&](const transport::Digests& m) { uses_.exchange.on_digests(peer, m); },
+          [&](const transport::ClockReport& m) { uses_.reports.on_report(peer, m); },
+          [&](transport::Events& m) { uses_.broadcast.on_events(peer, m); },
+          [&](const transport::Ack& m) { uses_.broadcast.on_ack(peer, m); },
+          [&](transport::Chunk& m) { uses_.transfers.on_chunk(peer, m); },
+          [&](const transport::ChunkAck& m) { uses_.transfers.on_chunk_ack(peer, m); },
+          [&](const transport::Sketch& m) { uses_.comparisons.on_sketch(peer, m); },
+          [&](const transport::SketchAnswer& m) { uses_.comparisons.on_sketch_answer(peer, m); },
+          [&](const transport::Rumours& m) { uses_.membership.on_rumours(peer, m); },
+          [&](transport::WantHistory& m) { on_history(peer, m); },
+          [&](transport::WantParts& m) { uses_.sources.on_want_parts(peer, m); },
+          [&](transport::History& m) { on_history(peer, m); },
+          [&](transport::Census& m) { uses_.census.on_census(peer, m); },
+          [&](transport::Piece& m) { uses_.sender.on_piece(peer, m); },
+          [&](const transport::PieceAck& m) { uses_.sender.on_piece_ack(peer, m); },
+          [](const transport::Neighbour&) {},
+          [](const transport::Hello&) {},
+          [](const transport::Reject&) {},
+      },
+      message.body);
+}
+
+template <class Body>
+void Inbox::on_history(const Peer& peer, Body& body) {
+  const bool wanted = !peer.is_twin && uses_.visibility.find_for(peer, body.space) &&
+                      history_.size() < history_inbox_max;
+  if (wanted) history_.push_back({peer.name, std::move(body)});
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,49 @@
+// Checks each incoming message and passes it to the part that handles its kind.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "tables.h"
+
+namespace rejoin::node {
+
+class Inbox : Part {
+ public:
+  struct Uses {
+    Broadcast& broadcast;
+    Census& census;
+    Comparisons& comparisons;
+    Exchange& exchange;
+    Identities& identities;
+    IdleLinks& idle;
+    Membership& membership;
+    Neighbours& neighbours;
+    Peers& peers;
+    Reports& reports;
+    Sender& sender;
+    Sources& sources;
+    Transfers& transfers;
+    Visibility& visibility;
+  };
+  Inbox(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
+
+  // Returns the kind of the message.
+  const char* receive(const std::string& from, std::string_view bytes);
+  void take(const std::string& from, transport::Message& message);
+  // The protocol does not interpret history messages; its host does.
+  std::vector<HistoryMessage> take_history() { return std::exchange(history_, {}); }
+
+ private:
+  const Uses uses_;
+
+  void dispatch(const Peer& peer, transport::Message& message);
+  template <class Body>
+  void on_history(const Peer& peer, Body& body);
+
+  std::vector<HistoryMessage> history_;
+};
+
+}  // namespace rejoin::node

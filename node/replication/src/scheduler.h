@@ -1,0 +1,49 @@
+// Runs the work that is due in all parts, and computes the next deadline.
+#pragma once
+
+#include <vector>
+
+#include "tables.h"
+
+namespace rejoin::node {
+
+class Scheduler : Part {
+ public:
+  struct Uses {
+    Broadcast& broadcast;
+    Census& census;
+    WallClocks& clocks;
+    Collection& collection;
+    Exchange& exchange;
+    Expiry& expiry;
+    Holdings& holdings;
+    IdleLinks& idle;
+    Log& log;
+    Membership& membership;
+    OwnIds& own_ids;
+    Peers& peers;
+    Reports& reports;
+    Retirement& retirement;
+    Sender& sender;
+    Spaces& spaces;
+    Succession& succession;
+    Timers& timers;
+    Transfers& transfers;
+    Visibility& visibility;
+    SyncWindow& window;
+  };
+  Scheduler(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
+
+  void tick();
+  Micros deadline() const;
+  // Does what is due in one space, and sets its timer.
+  void run(SpaceReplica& space);
+  // Turns pending events and gossip into messages.
+  void flush();
+  std::vector<Send> take_sends();
+
+ private:
+  const Uses uses_;
+};
+
+}  // namespace rejoin::node

@@ -1,0 +1,109 @@
+#include "space/commits.h"
+
+#include <algorithm>
+
+#include "broadcast/broadcast.h"
+#include "changes.h"
+#include "garbage/expiry.h"
+#include "garbage/retirement.h"
+#include "peers/peers.h"
+#include "peers/visibility.h"
+#include "peers/wall_clocks.h"
+#include "rejoin/crdt/hosting.h"
+#include "rejoin/crdt/limits.h"
+#include "scheduler.h"
+#include "sending/sender.h"
+#include "space/log.h"
+#include "space/own_ids.h"
+
+namespace rejoin::node {
+
+Result<Committed> Commits::transact(SpaceReplica& space, const std::string& author,
+                                    const std::string& note,
+                                    const std::function<Status(Transaction&)>& write) {
+  if (author.size() > limits::author_bytes_max || note.size() > limits::note_bytes_max) {
+    return make_error(ErrorCode::limit_exceeded,
+                      "a commit's author may have at most 256 bytes and its note at most 4096",
+                      space.name);
+  }
+  if (!is_valid_utf8(author) || !is_valid_utf8(note)) {
+    return make_error(ErrorCode::invalid_argument, "a commit's author or note is not valid UTF-8",
+                      space.name);
+  }
+  if (space.durable && uses_.log.is_full()) {
+    return make_error(ErrorCode::busy, "too many commits are waiting for the disk; try again later",
+                      space.name);
+  }
+  uses_.clocks.watch_own();
+  uses_.own_ids.make_ready(space);
+  uses_.expiry.tell_time(space);
+  const ReplicaId self = space.document.self();
+  const Dot left_out{self, space.document.retired().get(self)};
+  EventPtr event;
+  {
+    Transaction transaction = space.document.begin(
+        TransactionOptions{context_.clock.tick(context_.now.wall_millis), author, note});
+    if (uses_.peers.has_earlier()) write_as_first_release(transaction);
+    if (Status status = write(transaction); !status.ok()) {
+      transaction.abort();
+      return status.error();
+    }
+    event = transaction.commit();
+  }
+  if (event) {
+    if (uses_.visibility.is_counted(space)) ++counters().events_committed;
+    uses_.retirement.named_again(space, left_out);
+    if (space.durable) {
+      uses_.log.add_own(space, event);
+    } else {
+      uses_.broadcast.push_soon(space, {event});
+    }
+    space.recent.add(event, space.durable ? space.gate() : 0, RecentEvents::from_here, now());
+    uses_.changes.state(space);
+  }
+  Clock token = space.document.clock();
+  return Committed{std::move(event), std::move(token)};
+}
+
+// It may leave before it is durable: whoever writes the same again writes this event.
+Result<Committed> Commits::take_up(SpaceReplica& space, const EventPtr& event) {
+  if (space.durable && uses_.log.is_full()) {
+    return make_error(ErrorCode::busy, "too many commits are waiting for the disk; try again later",
+                      space.name);
+  }
+  const Dot left_out{event->writer(), space.document.retired().get(event->writer())};
+  const Result<Applied> applied = space.document.apply(*event);
+  if (!applied.ok()) return applied.error();
+  if (*applied != Applied::applied) return Committed{nullptr, space.document.clock()};
+  ++counters().events_committed;
+  uses_.retirement.named_again(space, left_out);
+  if (space.durable) uses_.log.add(space, RecordKind::event, event->encoded());
+  uses_.broadcast.push_soon(space, {event});
+  space.recent.add(event, 0, RecentEvents::from_here, now());
+  uses_.changes.state(space);
+  return Committed{event, space.document.clock()};
+}
+
+void Commits::persisted(std::uint64_t ticket, const Status& outcome) {
+  auto written = uses_.log.ended(ticket, outcome);
+  if (!written) return;
+  for (Log::Written& one : *written) {
+    SpaceReplica& space = *one.space;
+    const ReplicaId self = space.document.self();
+    const Clock& former = space.durable_part();
+    const bool others = std::ranges::any_of(one.clock, [&](const auto& entry) {
+      return entry.first != self && entry.second > former.get(entry.first);
+    });
+    uses_.broadcast.push_soon(space,
+                              space.became_durable(std::move(one.clock), uses_.log.durable()));
+    uses_.broadcast.became_durable(space, others);
+    uses_.changes.clock(space);
+    if (uses_.peers.all().empty()) uses_.retirement.look_soon(space);  // no report comes
+  }
+  // New events leave before the reports that were kept back with them: whoever reads the report
+  // then has the events already.
+  uses_.scheduler.flush();
+  uses_.sender.open_gate(uses_.log.durable());
+}
+
+}  // namespace rejoin::node

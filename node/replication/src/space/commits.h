@@ -1,0 +1,39 @@
+// Local writes: applies them, logs them, and pushes them to peers once that is safe.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "tables.h"
+
+namespace rejoin::node {
+
+class Commits : Part {
+ public:
+  struct Uses {
+    Broadcast& broadcast;
+    Changes& changes;
+    WallClocks& clocks;
+    Expiry& expiry;
+    Log& log;
+    OwnIds& own_ids;
+    Peers& peers;
+    Retirement& retirement;
+    Scheduler& scheduler;
+    Sender& sender;
+    Visibility& visibility;
+  };
+  Commits(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
+
+  Result<Committed> transact(SpaceReplica& space, const std::string& author,
+                             const std::string& note,
+                             const std::function<Status(Transaction&)>& write);
+  // Commits an event that every node derives alike (Core::take_up).
+  Result<Committed> take_up(SpaceReplica& space, const EventPtr& event);
+  void persisted(std::uint64_t ticket, const Status& outcome);
+
+ private:
+  const Uses uses_;
+};
+
+}  // namespace rejoin::node
