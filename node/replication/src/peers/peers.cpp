@@ -270,6 +270,9 @@ void Peers::heard(const Peer& which) {
   uses_.sender.let_flow(peer);
   uses_.identities.note_refusal(peer.name, "");
   if (!peer.is_twin) notice(Notice::Kind::peer_up, "", peer.name, "");
+  // A twin was told that the name is no longer in use when this process, or its predecessor, left.
+  const bool joins_twins = !peer.is_twin && processes_named_as(peer) > 1;
+  if (joins_twins) uses_.identities.note_twins(peer, true);
   uses_.exchange.greet(peer);
   uses_.retirement.greet(peer);
   for (const auto& space : uses_.spaces.all()) uses_.census.greet(*space, peer);
