@@ -42,7 +42,7 @@ endforeach()
 if(REJOIN_BUILD_PROGRAM)
   add_subdirectory(command)
 endif()
-if(EXISTS "${REJOIN_PROMETHEUS_SOURCE}")  # scripts/tarball names it
+if(EXISTS "${REJOIN_PROMETHEUS_SOURCE}")  # packaging/tarball names it
   add_subdirectory(packaging/static EXCLUDE_FROM_ALL)
 endif()
 rejoin_install_package()

@@ -1,4 +1,4 @@
-# An image with only the static binary. Build it with scripts/image, which prepares the context.
+# An image with only the static binary. Build it with packaging/image, which prepares the context.
 FROM scratch
 COPY usr /usr
 COPY node.toml /etc/rejoin/node.toml

@@ -4,7 +4,7 @@ site_dir: build/site
 
 theme:
   name: material
-  custom_dir: scripts/site/theme
+  custom_dir: packaging/site/theme
   font: false # web fonts would be loaded from another host
   features:
     - content.code.copy
@@ -32,7 +32,7 @@ markdown_extensions:
       toc_depth: 3
       slugify: !!python/object/apply:pymdownx.slugs.slugify { kwds: { case: lower } } # as on GitHub
 
-hooks: [scripts/site/api_pages.py]
+hooks: [packaging/site/api_pages.py]
 
 plugins:
   - search
@@ -41,7 +41,7 @@ plugins:
         python:
           paths: [python]
           options:
-            extensions: [scripts/site/python_signatures.py]
+            extensions: [packaging/site/python_signatures.py]
             filters: ["!^_", "^__init__$"]
             heading_level: 2
             merge_init_into_class: true

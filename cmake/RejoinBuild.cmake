@@ -18,7 +18,7 @@ if(PROJECT_IS_TOP_LEVEL)
   option(REJOIN_BUILD_FUZZERS "Build the tests' fuzz targets for libFuzzer too, and all so that it sees them (clang)" OFF)
   option(REJOIN_MUTANTS "Build the bugs of simulation/mutants.toml in, for scripts/mutants alone" OFF)
   set(REJOIN_SANITIZE "" CACHE STRING "Sanitizers to build with: address;undefined, or thread")
-  set(REJOIN_TUNE "" CACHE STRING "For scripts/build-tuned alone: learn, or use")
+  set(REJOIN_TUNE "" CACHE STRING "For packaging/build-tuned alone: learn, or use")
 endif()
 # Seconds after which a test counts as hanging.
 set(REJOIN_TEST_DEADLINE 600)

@@ -1,5 +1,5 @@
 # Builds for arm64 on another kind of machine, against the Debian packages that are unpacked in
-# CMAKE_SYSROOT, and runs the tests under qemu. scripts/test-arm64 shows how.
+# CMAKE_SYSROOT, and runs the tests under qemu. tests/package/arm64/run shows how.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034
-# What scripts/deb, scripts/tarball and scripts/image share. Each defines usage() first.
+# What packaging/deb, packaging/tarball and packaging/image share. Each defines usage() first.
 
 # begin ARGUMENT...: goes to the root of the repository, and sets out, scratch and version.
 begin() {
@@ -20,7 +20,7 @@ begin() {
   trap 'rm -rf "$scratch"' EXIT
   version=$(sed -n 's/^  VERSION //p' CMakeLists.txt)
   export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
-  scripts/install-packages <(echo "dpkg-dev finds library dependencies and unpacks source packages")
+  packaging/install-packages <(echo "dpkg-dev finds library dependencies and unpacks source packages")
 }
 
 # quietly COMMAND...: shows its words only where it fails.

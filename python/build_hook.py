@@ -38,6 +38,6 @@ class AddProgram(BuildHookInterface):
         if subprocess.run([f"{self.root}/scripts/build", "rejoin_cli"]).returncode:
             sys.exit(
                 "rejoin: the node's program could not be built (the reason is above). A wheel "
-                "from scripts/wheel needs neither a compiler nor packages."
+                "from packaging/wheel needs neither a compiler nor packages."
             )
         return f"{self.root}/build/release/bin/rejoin"

@@ -33,7 +33,7 @@ endif()
 # machine adds to it.
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 add_test(NAME plan.real_nodes_have_the_simulated_delays_and_bytes
-         COMMAND ${Python3_EXECUTABLE} ${rejoin_SOURCE_DIR}/scripts/bench-plan
+         COMMAND ${Python3_EXECUTABLE} ${rejoin_SOURCE_DIR}/bench/plan/run
                  ${rejoin_SOURCE_DIR}/simulation/scenarios/edge_link
                  --seconds 34 --delay-ms 200 --every-ms 2000
                  --program $<TARGET_FILE:rejoin_cli>)

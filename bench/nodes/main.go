@@ -1,5 +1,5 @@
 // Starts one cluster of three nodes, measures one thing, and prints the figures as a line of JSON.
-// scripts/bench-nodes runs it; README.md says how each figure is made.
+// scripts/bench nodes runs it; README.md says how each figure is made.
 package main
 
 import (
@@ -68,7 +68,7 @@ func main() {
 	log.SetFlags(0)
 	log.SetPrefix(*setup + ", " + *figure + ": ")
 	if setups[*setup] == nil || measures[*figure] == nil || *folder == "" {
-		log.Fatal("no such setup or figure, or no folder; see scripts/bench-nodes --help")
+		log.Fatal("no such setup or figure, or no folder; see scripts/bench nodes --help")
 	}
 	c := newCluster(setups[*setup], *figure == "cut")
 	found := measures[*figure](c)

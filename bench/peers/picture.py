@@ -1,4 +1,4 @@
-"""Draws what scripts/bench-peers measured: each peer's figures as multiples of Rejoin's."""
+"""Draws what scripts/bench peers measured: each peer's figures as multiples of Rejoin's."""
 
 from collections import defaultdict
 

@@ -1,4 +1,4 @@
-// Rejoin's runner for scripts/bench-peers; README.md here describes the inputs, the measures and
+// Rejoin's runner for scripts/bench peers; README.md here describes the inputs, the measures and
 // the lines that a runner prints.
 #include <malloc.h>
 

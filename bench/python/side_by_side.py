@@ -223,7 +223,7 @@ def client() -> None:
 if __name__ == "__main__":
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the servers are stopped
     parts = {part.__name__: part for part in (steps, awaited_steps, turns, listing, client)}
-    parser = argparse.ArgumentParser(prog="scripts/bench-python", description=__doc__)
+    parser = argparse.ArgumentParser(prog="scripts/bench python", description=__doc__)
     parser.add_argument("--only", action="append", choices=parts)
     for name in parser.parse_args().only or parts:
         parts[name]()

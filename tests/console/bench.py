@@ -108,7 +108,7 @@ def searches(node: Node, sessions: int) -> None:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser("scripts/bench-console", description=__doc__)
+    parser = argparse.ArgumentParser("scripts/bench console", description=__doc__)
     parser.add_argument("--sessions", type=int, default=100_000)
     sessions = parser.parse_args().sessions
     with tempfile.TemporaryDirectory() as folder, Node(Path(folder), "a", config()) as node:

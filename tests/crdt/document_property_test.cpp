@@ -1,5 +1,5 @@
 // The kernel against its specification, and the laws of its join, over random histories.
-// REJOIN_HISTORY_TYPE keeps to one type (scripts/histories does each in turn).
+// REJOIN_HISTORY_TYPE keeps to one type (tests/crdt/histories does each in turn).
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 

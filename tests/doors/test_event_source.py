@@ -33,7 +33,7 @@ def package(request):
     """A folder in which this version is installed."""
     if not shutil.which("npm"):
         packages = "npm installs the EventSource client for the tests\n"
-        installer = [ROOT / "scripts/install-packages", "/dev/stdin"]
+        installer = [ROOT / "packaging/install-packages", "/dev/stdin"]
         subprocess.run(installer, input=packages, text=True, check=True)
     folder = ROOT / f"build/npm/eventsource-{request.param}"
     if not (folder / "node_modules/.package-lock.json").exists():

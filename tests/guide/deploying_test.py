@@ -1,5 +1,5 @@
 """The configs and commands of docs/how-to/deploying.md, played on machines that are folders.
-scripts/test-packages plays the same on Debian systems, with the real package and systemd.
+tests/package/systems/run plays the same on Debian systems, with the real package and systemd.
 
 usage: deploying_test.py REJOIN
 """

@@ -22,14 +22,14 @@ def serves_https_to_a_token_that_it_made(program: Path, folder: Path) -> bool:
 
 
 def test_the_tar_file(tmp_path: Path) -> None:
-    subprocess.run([ROOT / "scripts/tarball", "--out", tmp_path], check=True)
+    subprocess.run([ROOT / "packaging/tarball", "--out", tmp_path], check=True)
     (file,) = tmp_path.glob("*.tar.gz")
     subprocess.run(["tar", "-C", tmp_path, "--strip-components=1", "-xf", file], check=True)
     assert serves_https_to_a_token_that_it_made(tmp_path / "bin/rejoin", tmp_path)
 
 
 def test_the_deb(tmp_path: Path) -> None:
-    subprocess.run([ROOT / "scripts/deb", "--out", tmp_path], check=True)
+    subprocess.run([ROOT / "packaging/deb", "--out", tmp_path], check=True)
     (file,) = tmp_path.glob("rejoin_*.deb")
     subprocess.run(["dpkg-deb", "--extract", file, tmp_path], check=True)
     assert serves_https_to_a_token_that_it_made(tmp_path / "usr/bin/rejoin", tmp_path)

@@ -12,7 +12,7 @@ from real_nodes import PROGRAM, ROOT
 @pytest.fixture(scope="module")
 def generated(tmp_path_factory):
     out = tmp_path_factory.mktemp("reference") / "cli.md"
-    script = ROOT / "scripts/cli-reference"
+    script = ROOT / "packaging/cli-reference"
     subprocess.run([sys.executable, script, "--program", PROGRAM, "--out", out], check=True)
     return out.read_text()
 
@@ -29,7 +29,7 @@ def commands_offered_by_completion(line):
 
 def test_page_is_up_to_date(generated):
     committed = (ROOT / "docs/reference/cli.md").read_text()
-    assert committed == generated, "docs/reference/cli.md is stale; run scripts/cli-reference"
+    assert committed == generated, "docs/reference/cli.md is stale; run packaging/cli-reference"
 
 
 def test_page_covers_every_subcommand(generated):

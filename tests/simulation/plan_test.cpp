@@ -120,7 +120,7 @@ TEST(Plan, nodes_behind_one_radio_talk_without_it_and_pay_together) {
   EXPECT_NEAR(tables.at("bytes_by_node").back().at("bytes"), crossing * (24h / 10min), 1);
 }
 
-// scripts/bench-idle counts 273 bytes a minute between real nodes.
+// scripts/bench idle counts 273 bytes a minute between real nodes.
 TEST(Plan, an_idle_link_costs_what_a_real_one_does) {
   const json tables =
       tables_of(Scenario::from_toml("nodes = 2\nduration = '2d'").value(), setting({}));

@@ -6,7 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-CHECKER = Path(__file__).parents[2] / "scripts/site/check_links.py"
+CHECKER = Path(__file__).parents[2] / "packaging/site/check_links.py"
 
 
 def check(readme, index):

@@ -6,7 +6,7 @@ from fleet import Fleet
 from real_nodes import ROOT
 
 RELEASES = ["9b326ed", "761828f"]
-NO_HISTORY = 3  # exit code of scripts/build-release
+NO_HISTORY = 3  # exit code of packaging/build-release
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
@@ -15,7 +15,7 @@ def pytest_itemcollected(item: pytest.Item) -> None:
 
 
 def program_of(release: str) -> str:
-    command = [ROOT / "scripts/build-release", release]
+    command = [ROOT / "packaging/build-release", release]
     built = subprocess.run(command, capture_output=True, text=True)
     if built.returncode == NO_HISTORY:
         pytest.skip(built.stderr.strip())

@@ -20,7 +20,7 @@ def find_program() -> str:
         raise Unavailable("REJOIN_PROGRAM is not an executable; correct or unset it", named)
     raise Unavailable(
         "the program `rejoin` is neither in this package nor on PATH; install the wheel that "
-        "scripts/wheel builds, or set REJOIN_PROGRAM to the program's path"
+        "packaging/wheel builds, or set REJOIN_PROGRAM to the program's path"
     )
 
 

@@ -120,5 +120,5 @@ def test_no_directory_or_program_is_named(tmp_path: Path, monkeypatch: pytest.Mo
     monkeypatch.delenv("REJOIN_PROGRAM")
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setattr("rejoin._link.program._BUNDLED", tmp_path / "none")
-    with pytest.raises(rejoin.Unavailable, match="scripts/wheel"):
+    with pytest.raises(rejoin.Unavailable, match="packaging/wheel"):
         rejoin.open(tmp_path)

@@ -16,7 +16,8 @@ def run(*command: str | Path, **options: Any) -> str:
 
 
 def test_the_wheel_runs_the_first_program_with_its_own_libraries(tmp_path: Path) -> None:
-    made = run(ROOT / "scripts/wheel", "--program", os.environ["REJOIN_PROGRAM"], "--out", tmp_path)
+    binary = os.environ["REJOIN_PROGRAM"]
+    made = run(ROOT / "packaging/wheel", "--program", binary, "--out", tmp_path)
     wheel, venv = made.splitlines()[-1], tmp_path / "venv"
     python = venv / "bin/python"
     run(sys.executable, "-m", "venv", "--without-pip", venv)

@@ -1,5 +1,5 @@
 // What the links of real nodes would carry: messages in ZeroMQ's frames, encrypted by CURVE, over
-// Linux's TCP and IPv4. scripts/bench-plan holds it against real ones.
+// Linux's TCP and IPv4. scripts/bench plan holds it against real ones.
 #pragma once
 
 #include <map>

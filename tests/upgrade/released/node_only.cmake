@@ -1,4 +1,4 @@
-# Added to a release's command/CMakeLists.txt by scripts/build-release: its libraries and its
+# Added to a release's command/CMakeLists.txt by packaging/build-release: its libraries and its
 # `rejoin node`, `backup` and `restore` as they are, without the simulator and the other commands.
 add_executable(node_only node_only.cpp src/node_command.cpp src/service_manager.cpp)
 target_include_directories(node_only PRIVATE src)

@@ -1,4 +1,4 @@
-//! Inputs as scripts/bench-peers prepares them; ../../README.md describes them.
+//! Inputs as scripts/bench peers prepares them; ../../README.md describes them.
 
 use serde::Deserialize;
 
