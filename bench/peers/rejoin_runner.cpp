@@ -366,9 +366,11 @@ void measure_load(const std::string& measure, const std::string& bytes, TakeIn t
 void measure_save(const Trace& trace, const Report& report) {
   const Trace batched = in_batches(trace);
   const std::string history = history_of(trace);
-  report.figure("bytes_history", static_cast<double>(history.size()), "bytes");
-  measure_load("load_history", history, apply_block, report);
-  report.figure("bytes_history_batched", static_cast<double>(history_of(batched).size()), "bytes");
+  // No node uses event blocks, so these are not reported as bytes_history and load_history.
+  report.figure("bytes_event_block", static_cast<double>(history.size()), "bytes");
+  measure_load("load_event_block", history, apply_block, report);
+  report.figure("bytes_event_block_batched", static_cast<double>(history_of(batched).size()),
+                "bytes");
   const auto source = replay(batched);
   source->document.prune(source->document.clock());
   source->document.forget_elements(source->document.clock());
