@@ -33,6 +33,7 @@ if(REJOIN_BUILD_PROGRAM)
   endif()
 endif()
 
+add_subdirectory(support)
 foreach(folder crdt transport node/replication node simulation)
   cmake_path(GET folder FILENAME component)
   if(component IN_LIST rejoin_components)

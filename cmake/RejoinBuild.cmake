@@ -70,7 +70,7 @@ function(rejoin_compile_options target)
     target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
   endif()
   target_compile_definitions(${target} PRIVATE $<$<CONFIG:Debug>:_GLIBCXX_ASSERTIONS>)
-  if(target MATCHES "^rejoin_(crdt|transport|replication|simulation)$")
+  if(target MATCHES "^rejoin_(crdt|agent_layer|transport|replication|simulation)$")
     if(REJOIN_TUNE STREQUAL "learn")
       target_compile_options(${target} PRIVATE -fprofile-generate)
       target_link_options(${target} INTERFACE -fprofile-generate)
@@ -86,7 +86,7 @@ function(rejoin_compile_options target)
     target_link_options(${target} PUBLIC -fsanitize=${kinds})
     # Optimising instrumented code triples its compile time. That pays off only where the tests
     # spend their time.
-    if(NOT REJOIN_BUILD_FUZZERS AND NOT target MATCHES "^(rejoin_crdt|rejoin_replication|crdt_history)$")
+    if(NOT REJOIN_BUILD_FUZZERS AND NOT target MATCHES "^(rejoin_crdt|rejoin_agent_layer|rejoin_replication|crdt_history)$")
       target_compile_options(${target} PRIVATE -O0)
     endif()
   endif()
@@ -96,13 +96,35 @@ function(rejoin_compile_options target)
   endif()
 endfunction()
 
+# rejoin_layer(engine USES base storage ... [LIBRARIES ...] [SOURCES ...]): this folder as the object
+# library rejoin_engine_layer. Its private headers are included as "engine/name.h", through a link
+# in the build tree, so only the layers that name it in USES can find them. tests/source checks
+# that these edges point down.
+function(rejoin_layer layer)
+  cmake_parse_arguments(PARSE_ARGV 1 its "" "" "USES;LIBRARIES;SOURCES")
+  set(folder ${CMAKE_CURRENT_SOURCE_DIR}/${layer})
+  set(root ${rejoin_BINARY_DIR}/layers/${layer})
+  file(MAKE_DIRECTORY ${root})
+  file(CREATE_LINK ${folder} ${root}/${layer} SYMBOLIC)
+
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.cpp)
+  rejoin_units(units 110000 ${sources})
+  add_library(rejoin_${layer}_layer OBJECT EXCLUDE_FROM_ALL ${units} ${its_SOURCES})
+  rejoin_use_layers(rejoin_${layer}_layer ${layer} ${its_USES})
+  target_link_libraries(rejoin_${layer}_layer PRIVATE ${its_LIBRARIES})
+  rejoin_compile_options(rejoin_${layer}_layer)
+endfunction()
+
+# Lets a target include the private headers of these layers.
+function(rejoin_use_layers target)
+  foreach(layer IN LISTS ARGN)
+    target_include_directories(${target} PRIVATE ${rejoin_BINARY_DIR}/layers/${layer})
+  endforeach()
+endfunction()
+
 # rejoin_library(crdt): the library of one component, from its src folder, as rejoin::crdt.
 function(rejoin_library component)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp)
-  if(NOT sources)  # a library needs one source; a component may consist of headers for a while
-    set(sources ${CMAKE_CURRENT_BINARY_DIR}/no_sources_yet.cpp)
-    file(CONFIGURE OUTPUT ${sources} CONTENT "")
-  endif()
   rejoin_units(units 110000 ${sources})
   if(REJOIN_SHARED)
     add_library(rejoin_${component} SHARED ${units})
@@ -144,6 +166,7 @@ function(rejoin_tests folder)
   endforeach()
   foreach(each IN LISTS targets)
     target_include_directories(${each} PRIVATE ${rejoin_SOURCE_DIR}/${folder}/src)
+    rejoin_use_layers(${each} platform text)
     target_link_libraries(${each} PRIVATE ${ARGN} GTest::gtest_main GTest::gmock rapidcheck
                                           rapidcheck_gtest)
     rejoin_compile_options(${each})

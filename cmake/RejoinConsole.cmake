@@ -26,7 +26,7 @@ file(READ ${FOLDER}/index.html page)
 string(REPLACE "</style>" "${base}${views}</style>" page "${page}")
 string(REPLACE "</script>" "${script}$import(\"./main.js\");</script>" page "${page}")
 
-file(WRITE ${OUTPUT} "#include \"doors/http/console_files.h\"
+file(WRITE ${OUTPUT} "#include \"server/http/console_files.h\"
 #pragma GCC diagnostic ignored \"-Woverlength-strings\"
 using namespace std::string_view_literals;
 const std::string_view rejoin::node::console_page = R\"console_file(${page})console_file\"sv;

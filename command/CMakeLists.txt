@@ -19,6 +19,7 @@ add_library(rejoin_demo STATIC ${demo_units} ${CMAKE_CURRENT_BINARY_DIR}/demo_sa
 target_include_directories(rejoin_demo PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/src)
 target_link_libraries(rejoin_demo PUBLIC rejoin::node rejoin::simulation nlohmann_json::nlohmann_json
                                   PRIVATE rejoin_page Threads::Threads)
+rejoin_use_layers(rejoin_demo platform text)
 rejoin_compile_options(rejoin_demo)
 
 # The one binary, `rejoin`: above every library, because its sub-commands reach into all of them.
@@ -35,6 +36,7 @@ target_include_directories(rejoin_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src)
 target_compile_definitions(rejoin_cli PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(rejoin_cli PRIVATE rejoin_demo rejoin_page rejoin::node rejoin::simulation CLI11::CLI11 PkgConfig::ncursesw PkgConfig::utf8proc
                                          nlohmann_json::nlohmann_json Threads::Threads)
+rejoin_use_layers(rejoin_cli platform text)
 rejoin_compile_options(rejoin_cli)
 if(TARGET PkgConfig::rdkafka)
   target_sources(rejoin_cli PRIVATE src/kafka/publisher.cpp)

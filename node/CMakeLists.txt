@@ -1,5 +1,34 @@
+set(embed ${rejoin_SOURCE_DIR}/cmake/RejoinConsole.cmake)
+file(GLOB console CONFIGURE_DEPENDS ${rejoin_SOURCE_DIR}/console/page/*)
+add_custom_command(
+  OUTPUT console_page.cpp
+  COMMAND ${CMAKE_COMMAND} -D FOLDER=${rejoin_SOURCE_DIR}/console/page -D OUTPUT=console_page.cpp -P ${embed}
+  DEPENDS ${console} ${embed}
+  VERBATIM)
+
+# The layers, from the bottom up. Each may include only those that it uses.
+rejoin_layer(base USES platform LIBRARIES ZLIB::ZLIB)
+rejoin_layer(config USES platform text base LIBRARIES tomlplusplus::tomlplusplus)
+rejoin_layer(storage USES platform base LIBRARIES SQLite::SQLite3 PkgConfig::xxhash)
+rejoin_layer(history USES base storage LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
+rejoin_layer(backup USES platform base storage history LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
+rejoin_layer(engine USES platform base config storage history LIBRARIES SQLite::SQLite3 spdlog::spdlog PkgConfig::prometheus)
+rejoin_layer(server USES platform base config LIBRARIES OpenSSL::SSL PkgConfig::prometheus
+             SOURCES ${CMAKE_CURRENT_BINARY_DIR}/console_page.cpp)
+
+# GCC warns about the frames of file-local coroutines in a file that another one includes.
+target_compile_options(rejoin_server_layer PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+
+# One library contains them all, and the protocol.
 rejoin_library(node)
-# Who links a node needs nothing else for the protocol.
+foreach(layer base config storage history backup engine server)
+  target_link_libraries(rejoin_${layer}_layer PRIVATE rejoin::replication)
+  target_compile_definitions(rejoin_${layer}_layer PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
+  target_sources(rejoin_node PRIVATE $<TARGET_OBJECTS:rejoin_${layer}_layer>)
+  rejoin_use_layers(rejoin_node ${layer})
+endforeach()
+rejoin_use_layers(rejoin_node platform)
+target_sources(rejoin_node PRIVATE $<TARGET_OBJECTS:rejoin_text_layer>)
 if(REJOIN_SHARED)
   target_link_libraries(rejoin_node PUBLIC rejoin::replication)
 else()
@@ -9,13 +38,3 @@ target_link_libraries(rejoin_node PUBLIC rejoin::crdt rejoin::transport
                       PRIVATE SQLite::SQLite3 spdlog::spdlog tomlplusplus::tomlplusplus
                               PkgConfig::xxhash PkgConfig::zstd ZLIB::ZLIB PkgConfig::prometheus
                               Threads::Threads OpenSSL::SSL)
-target_compile_definitions(rejoin_node PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
-
-set(embed ${rejoin_SOURCE_DIR}/cmake/RejoinConsole.cmake)
-file(GLOB console CONFIGURE_DEPENDS ${rejoin_SOURCE_DIR}/console/page/*)
-add_custom_command(
-  OUTPUT console_page.cpp
-  COMMAND ${CMAKE_COMMAND} -D FOLDER=${rejoin_SOURCE_DIR}/console/page -D OUTPUT=console_page.cpp -P ${embed}
-  DEPENDS ${console} ${embed}
-  VERBATIM)
-target_sources(rejoin_node PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/console_page.cpp)

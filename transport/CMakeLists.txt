@@ -1,6 +1,9 @@
 rejoin_library(transport)
 target_link_libraries(rejoin_transport PUBLIC rejoin::crdt PRIVATE CapnProto::capnp cppzmq)
 
+rejoin_use_layers(rejoin_transport platform)
+target_sources(rejoin_transport PRIVATE $<TARGET_OBJECTS:rejoin_platform_layer>)
+
 # The code generated from the schema, without our warnings: it is not ours to correct.
 set(CAPNPC_SRC_PREFIX ${CMAKE_CURRENT_SOURCE_DIR}/schema)
 set(CAPNPC_OUTPUT_DIR ${CMAKE_CURRENT_BINARY_DIR}/schema)

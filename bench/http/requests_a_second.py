@@ -1,4 +1,4 @@
-"""What scripts/bench-http runs. Every answer is checked; the figure is the median of 3 rounds."""
+"""What scripts/bench http runs. Every answer is checked; the figure is the median of 3 rounds."""
 
 import base64
 import json

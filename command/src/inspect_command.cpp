@@ -13,7 +13,7 @@
 #include "rejoin/node/core.h"
 #include "rejoin/node/inspect.h"
 #include "rejoin/node/time_text.h"
-#include "units.h"
+#include "text/units.h"
 
 namespace rejoin::command {
 namespace {
@@ -66,10 +66,10 @@ void print(const char* kind, const std::vector<node::InspectedSpace>& spaces, st
         << document.touch_count() << " tombstones; last local time " << time_of(space.last_time)
         << "\n"
         << "  stored   " << inspected.stored_cells << " cells in "
-        << bytes_text(inspected.stored_cell_bytes) << ", header "
-        << bytes_text(inspected.header_bytes) << "\n"
+        << size_text(inspected.stored_cell_bytes) << ", header "
+        << size_text(inspected.header_bytes) << "\n"
         << "  log      " << inspected.log_events << " events and " << inspected.log_deltas
-        << " deltas in " << bytes_text(inspected.log_bytes) << "\n"
+        << " deltas in " << size_text(inspected.log_bytes) << "\n"
         << "  clock\n";
     for (const auto& [replica, sequence] : document.clock()) {
       out << "    " << replica.to_string() << "  " << sequence << "\n";
@@ -84,9 +84,8 @@ void print(const node::Inspection& store, std::ostream& out) {
                         : "; UNCERTAIN: the latest commits may be missing (" + store.doubt +
                               "); a node started on this store will use new replica IDs")
       << "\n"
-      << "  disk     " << bytes_text(store.database_bytes) << " ("
-      << bytes_text(store.free_bytes) << " free), write-ahead log "
-      << bytes_text(store.write_ahead_bytes) << "\n";
+      << "  disk     " << size_text(store.database_bytes) << " (" << size_text(store.free_bytes)
+      << " free), write-ahead log " << size_text(store.write_ahead_bytes) << "\n";
   print("space", store.spaces, out);
   print("system space", store.system_spaces, out);
 }

@@ -8,6 +8,8 @@
 #include <climits>
 #include <cstring>
 
+#include "platform/system.h"
+
 namespace rejoin::command {
 namespace {
 
@@ -16,11 +18,7 @@ std::string path_of(int descriptor) {
   struct stat open {
   }, there{};
   if (::fstat(descriptor, &open) != 0 || !S_ISREG(open.st_mode)) return "";
-  char path[PATH_MAX];
-  const std::string link = "/proc/self/fd/" + std::to_string(descriptor);
-  const ssize_t length = ::readlink(link.c_str(), path, sizeof path);
-  if (length <= 0) return "";
-  const std::string text(path, static_cast<std::size_t>(length));
+  const std::string text = platform::path_of_descriptor(descriptor);
   const bool is_it = ::stat(text.c_str(), &there) == 0 && there.st_ino == open.st_ino &&
                      there.st_dev == open.st_dev;
   return is_it ? text : "";

@@ -20,6 +20,7 @@
 
 #include "command.h"
 #include "log_files.h"
+#include "platform/system.h"
 #include "rejoin/node/certificate.h"
 #include "rejoin/node/downgrade.h"
 #include "rejoin/node/key_file.h"
@@ -118,6 +119,7 @@ int run_node(const std::string& config, const std::string& lock_file) {
   if (!lock_file.empty()) {
     if (auto watched = stop_when_unlocked(lock_file); !watched) return fail(watched.error());
   }
+  platform::raise_descriptor_limit();  // each client connection takes one
   auto opened = node::Node::open(*std::move(options));
   if (!opened) return fail(opened.error());
   node::Node node = *std::move(opened);

@@ -8,7 +8,7 @@
 #include <cstdio>
 #include <string>
 
-#include "units.h"
+#include "text/units.h"
 
 namespace rejoin::command {
 
@@ -27,8 +27,8 @@ class ProgressLine {
     if (!is_terminal_ || now - last_ < std::chrono::milliseconds(200)) return;
     last_ = now;
     is_shown_ = true;
-    std::fprintf(stderr, "\r\033[K%s: %s of %s", what_.c_str(), bytes_text(done).c_str(),
-                 bytes_text(total).c_str());
+    std::fprintf(stderr, "\r\033[K%s: %s of %s", what_.c_str(), size_text(done).c_str(),
+                 size_text(total).c_str());
     std::fflush(stderr);
   }
 

@@ -6,26 +6,19 @@
 #include <iostream>
 #include <string>
 
+#include "platform/system.h"
+
 namespace rejoin::command {
 namespace {
-
-// A field of /proc/<pid>/status; empty when the process is gone.
-std::string field_of(pid_t pid, const std::string& name) {
-  std::ifstream status("/proc/" + std::to_string(pid) + "/status");
-  for (std::string line; std::getline(status, line);) {
-    if (line.starts_with(name + ":\t")) return line.substr(name.size() + 2);
-  }
-  return "";
-}
 
 // A shell gives each command that is typed a process group of its own, and those of a script the
 // script's. What is typed behind sudo counts as typed.
 bool is_typed() {
   pid_t command = ::getpid(), above = ::getppid();
-  for (std::string name = field_of(above, "Name"); name == "sudo" || name == "doas";
-       name = field_of(above, "Name")) {
+  for (std::string name = platform::process_name(above); name == "sudo" || name == "doas";
+       name = platform::process_name(above)) {
     command = above;
-    above = static_cast<pid_t>(std::atoi(field_of(command, "PPid").c_str()));
+    above = platform::parent_of(command);
   }
   return ::getpgid(above) != ::getpgid(command);
 }

@@ -16,7 +16,7 @@
 #include "rejoin/node/backup.h"
 #include "rejoin/node/node.h"
 #include "rejoin/node/time_text.h"
-#include "units.h"
+#include "text/units.h"
 
 namespace rejoin::command {
 namespace {
@@ -32,7 +32,7 @@ struct RestoreOptions {
 std::string described(const node::Backup& backup) {
   return "backup of " + backup.node + " in cluster " + backup.cluster + ", " +
          node::time_text(backup.time_millis) + ", " + std::to_string(backup.spaces.size()) +
-         (backup.spaces.size() == 1 ? " space, " : " spaces, ") + bytes_text(backup.bytes);
+         (backup.spaces.size() == 1 ? " space, " : " spaces, ") + size_text(backup.bytes);
 }
 
 // Peers may have forgotten what tells them how an older state goes together with theirs.

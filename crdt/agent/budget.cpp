@@ -239,4 +239,18 @@ Result<std::int64_t> BudgetRef::reclaim(std::int64_t now_ms) {
   return returned;
 }
 
+Status check_not_budget_pool(const MapView& root, const Path& counter) {
+  if (counter.depth() < 2 || counter.steps().back().key != Value("pool")) return {};
+  const MapView budget = root.at(counter.parent());
+  const bool is_budget =
+      (counter.depth() == 3 && counter.steps().front().key == Value("budgets")) ||
+      budget.contains("grants", Type::map) || budget.contains("spent", Type::counter);
+  if (!is_budget) return {};
+  return make_error(
+      ErrorCode::invalid_argument,
+      "this counter is a budget's pool, and decrementing it directly would lose the amount from "
+      "the budget; request rights with BudgetRef::pool().ask(), then grant once they arrive",
+      counter.to_string());
+}
+
 }  // namespace rejoin::agent

@@ -3,7 +3,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "files/may_exist.h"
+#include "base/may_exist.h"
 #include "history/keep.h"
 #include "rejoin/crdt/codec.h"
 #include "storage/disk_store.h"

@@ -12,10 +12,10 @@
 #include <utility>
 
 #include "backup/blocks.h"
-#include "doors/unix_socket.h"
 #include "history/archive/archive.h"
 #include "history/archive/file/chunk.h"
 #include "history/archive/file/packing.h"
+#include "platform/unix_socket.h"
 #include "rejoin/node/backup.h"
 #include "rejoin/node/core.h"
 #include "storage/changes.h"

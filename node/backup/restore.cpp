@@ -12,16 +12,16 @@
 #include <utility>
 
 #include "backup/blocks.h"
-#include "doors/unix_socket.h"
-#include "files/may_exist.h"
+#include "base/may_exist.h"
 #include "history/archive/archive.h"
 #include "history/archive/file/packing.h"
+#include "platform/unix_socket.h"
 #include "rejoin/node/backup.h"
 #include "rejoin/node/core.h"
 #include "rejoin/node/history.h"
 #include "rejoin/node/replace_file.h"
 #include "rejoin/node/sqlite_storage.h"
-#include "runtime/peers/badge_file.h"
+#include "storage/badge_file.h"
 #include "storage/disk_store.h"
 
 namespace rejoin::node {

@@ -1,9 +1,9 @@
 // How causal tokens are written: "rj1." and base64 of the space's name, the clock, and a checksum
 // that catches a token that was cut or mistyped on its way through clients.
-#include "files/base64url.h"
+#include "rejoin/crdt/base64.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hash.h"
-#include "rejoin/node/node.h"
+#include "rejoin/node/space.h"
 #include "rejoin/transport/message.h"
 
 namespace rejoin::node {

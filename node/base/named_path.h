@@ -18,12 +18,16 @@ bool is_below_maps(const Path& path);
 // children the one that JSON shows.
 class NamedPath {
  public:
+  NamedPath() = default;
+  explicit NamedPath(Path typed) : text_(typed.to_string()), path_(std::move(typed)) {}
   static Result<NamedPath> parse(std::string_view text);
 
   const std::string& text() const { return text_; }  // as it was written
   bool is_typed() const { return typed_; }           // the root is
   // With the type of the last step where it has one, and a map where it has none.
   const Path& path() const { return path_; }
+  // The deepest path that is at or above everything that it may name.
+  Path enclosing() const { return typed_ ? path_ : path_.parent(); }
   // What is there; nothing when nothing is.
   std::optional<Path> find(const Document& document) const;
   // Everything that it may name, whether or not it is there; in order.

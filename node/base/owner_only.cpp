@@ -1,4 +1,4 @@
-#include "files/owner_only.h"
+#include "base/owner_only.h"
 
 #include <sys/stat.h>
 

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <string>
 
-#include "rejoin/node/node.h"
+#include "rejoin/node/options.h"
 
 namespace rejoin::node {
 
@@ -15,7 +15,7 @@ inline constexpr std::chrono::milliseconds sync_every_max = std::chrono::hours(1
 Status validate(const NodeOptions& options);
 // Parts of it.
 Status validate_name(const std::string& option, const std::string& name);
-Status validate_doors(const NodeOptions& options);
+Status validate_servers(const NodeOptions& options);
 
 // How options within tables are named: "spaces[0].", "carry[0].", "spaces[0].answers[1].".
 std::string space_key(std::size_t index);

@@ -236,7 +236,7 @@ Status validate(const NodeOptions& options) {
   if (auto flaw = check(options)) {
     return make_error(ErrorCode::invalid_argument, flaw->what, flaw->option);
   }
-  return validate_doors(options);
+  return validate_servers(options);
 }
 
 Status validate_name(const std::string& option, const std::string& name) {

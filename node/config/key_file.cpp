@@ -12,7 +12,7 @@
 #include <sstream>
 #include <system_error>
 
-#include "files/owner_only.h"
+#include "base/owner_only.h"
 #include "rejoin/node/replace_file.h"
 
 namespace rejoin::node {

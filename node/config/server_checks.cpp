@@ -3,13 +3,13 @@
 #include <set>
 
 #include "config/config.h"
-#include "doors/http/tcp_socket.h"
+#include "platform/tcp_socket.h"
 #include "rejoin/crdt/chain.h"
 
 namespace rejoin::node {
 namespace {
 
-constexpr std::int64_t http_connections_max = 10'000;
+constexpr std::int64_t http_connections_max = 1'000'000;
 
 Status wrong_option(const std::string& option, const std::string& what) {
   return make_error(ErrorCode::invalid_argument, what, option);
@@ -94,7 +94,7 @@ Status check_rule(const std::string& key, const AccessRule& rule) {
 
 }  // namespace
 
-Status validate_doors(const NodeOptions& options) {
+Status validate_servers(const NodeOptions& options) {
   if (auto valid = check_listen("metrics.listen", options.metrics_listen, "9464"); !valid)
     return valid;
   std::set<std::string_view> hashes;

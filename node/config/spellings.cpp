@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "rejoin/node/node.h"
+#include "rejoin/node/options.h"
 
 namespace rejoin::node {
 namespace {

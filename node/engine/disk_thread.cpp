@@ -1,13 +1,13 @@
-#include "runtime/disk_thread.h"
+#include "engine/disk_thread.h"
 
 #include <algorithm>
 #include <future>
 #include <utility>
 
+#include "engine/monitoring/log.h"
 #include "history/keep.h"
-#include "monitoring/log.h"
+#include "platform/spare_memory.h"
 #include "rejoin/transport/blocked_signals.h"
-#include "runtime/spare_memory.h"
 
 namespace rejoin::node {
 namespace {

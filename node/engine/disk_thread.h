@@ -12,21 +12,12 @@
 #include <string>
 #include <thread>
 
-#include "api/watches.h"
+#include "engine/watches.h"
 #include "history/archive/archive.h"
+#include "rejoin/node/node_handle.h"
 #include "rejoin/node/sqlite_storage.h"
 
 namespace rejoin::node {
-
-// How writing to the store goes. All zero without one.
-struct StorageStatus {
-  std::string error;                      // Node::storage_error
-  std::uint64_t commits = 0;              // group commits that are durable
-  std::uint64_t bytes = 0;                // of their records
-  std::chrono::microseconds writing{0};   // spent on them and on failed ones
-  std::chrono::microseconds unwritten{};  // how long the oldest one that is not durable waits
-  std::uint64_t file_bytes = 0;           // the database and the commits since
-};
 
 // Thread-safe. Calls of the node are made on its thread.
 class DiskThread {

@@ -1,4 +1,4 @@
-#include "api/handover_counters.h"
+#include "engine/handover_counters.h"
 
 #include <optional>
 

@@ -1,13 +1,13 @@
-#include "files/held_files.h"
-
+// Holding the files of a running node, so that another process can copy them.
 #include <chrono>
 #include <thread>
 
-#include "runtime/runtime.h"
+#include "engine/runtime.h"
 
 namespace rejoin::node {
 
-Result<std::unique_ptr<HeldFiles>> HeldFiles::begin(Runtime& runtime) {
+Result<std::unique_ptr<HeldFiles>> NodeHandle::hold_files() const {
+  Runtime& runtime = *runtime_;
   std::unique_ptr<HeldFiles> files;
   bool is_written_anew = false;  // then the store can be held in a moment
   const auto hold = [&](SqliteStorage& storage, history::Archive* archive) -> Status {
@@ -17,7 +17,7 @@ Result<std::unique_ptr<HeldFiles>> HeldFiles::begin(Runtime& runtime) {
     auto held = storage.hold_files();
     is_written_anew = !held && held.error().code == ErrorCode::busy;
     if (!held) return std::move(held).error();
-    files.reset(new HeldFiles(runtime));  // releases them whatever follows
+    files.reset(new HeldFiles(runtime_));  // releases them whatever follows
     files->files_ = *std::move(held);
     if (archive == nullptr) return {};
     auto history = archive->hold_file();
@@ -37,7 +37,7 @@ Result<std::unique_ptr<HeldFiles>> HeldFiles::begin(Runtime& runtime) {
 }
 
 HeldFiles::~HeldFiles() {
-  (void)runtime_.disk().between_batches(
+  (void)runtime_->disk().between_batches(
       [&](SqliteStorage& storage, history::Archive* archive) -> Status {
         storage.release_files();
         if (archive != nullptr) archive->release_file();
@@ -46,8 +46,8 @@ HeldFiles::~HeldFiles() {
 }
 
 Status HeldFiles::check() {
-  return runtime_.disk().between_batches([&](SqliteStorage& storage,
-                                             history::Archive* archive) -> Status {
+  return runtime_->disk().between_batches([&](SqliteStorage& storage,
+                                              history::Archive* archive) -> Status {
     if (storage.are_files_held() && (!with_history_ || archive->is_file_held())) return {};
     return make_error(ErrorCode::expired,
                       "the backup's snapshot expired because the node wrote too much or erased "

@@ -1,4 +1,4 @@
-#include "history/histories.h"
+#include "engine/histories.h"
 
 #include <algorithm>
 #include <ctime>
@@ -6,9 +6,9 @@
 #include <utility>
 #include <variant>
 
-#include "files/may_exist.h"
+#include "base/may_exist.h"
+#include "engine/monitoring/log.h"
 #include "history/keep.h"
-#include "monitoring/log.h"
 
 namespace rejoin::node {
 namespace {

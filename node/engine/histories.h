@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
-#include "api/watches.h"
+#include "engine/shared_core.h"
+#include "engine/watches.h"
 #include "history/archive/archive.h"
 #include "history/upkeep/upkeep.h"
-#include "rejoin/node/node.h"
+#include "rejoin/node/options.h"
 #include "rejoin/node/storage.h"
-#include "runtime/shared_core.h"
 
 namespace rejoin::node {
 

@@ -1,15 +1,15 @@
-#include "runtime/network_thread.h"
+#include "engine/network_thread.h"
 
 #include <algorithm>
 #include <future>
 #include <utility>
 
-#include "api/waits.h"
-#include "monitoring/log.h"
+#include "engine/monitoring/log.h"
+#include "engine/waits.h"
+#include "platform/spare_memory.h"
 #include "rejoin/node/key_file.h"
 #include "rejoin/transport/blocked_signals.h"
-#include "runtime/peers/badge_file.h"
-#include "runtime/spare_memory.h"
+#include "storage/badge_file.h"
 
 namespace rejoin::node {
 namespace {

@@ -17,14 +17,14 @@
 #include <thread>
 #include <vector>
 
-#include "api/watches.h"
+#include "engine/device/memory_bound.h"
+#include "engine/peers/contacts.h"
+#include "engine/shared_core.h"
+#include "engine/watches.h"
+#include "platform/spare_memory.h"
 #include "rejoin/node/core.h"
-#include "rejoin/node/node.h"
+#include "rejoin/node/options.h"
 #include "rejoin/transport/zmq_transport.h"
-#include "runtime/device/memory_bound.h"
-#include "runtime/peers/contacts.h"
-#include "runtime/shared_core.h"
-#include "runtime/spare_memory.h"
 
 namespace rejoin::node {
 

@@ -1,11 +1,12 @@
-#include "runtime/runtime.h"
+#include "engine/runtime.h"
 
 #include <algorithm>
+#include <future>
 #include <optional>
 #include <utility>
 
-#include "api/handover_counters.h"
-#include "monitoring/log.h"
+#include "engine/handover_counters.h"
+#include "engine/monitoring/log.h"
 #include "rejoin/crdt/defaults.h"
 #include "rejoin/crdt/expiry.h"
 
@@ -15,13 +16,6 @@ namespace {
 // For how long after the start a write waits for the replica id to be confirmed.
 constexpr std::chrono::milliseconds own_id_wait{500};
 constexpr const char* answer_note = "answers requests for rights";
-
-bool is_pool_of_budget(const Document& document, const Path& counter) {
-  if (counter.depth() < 2 || counter.steps().back().key != Value("pool")) return false;
-  const MapView budget = document.root().at(counter.parent());
-  return (counter.depth() == 3 && counter.steps().front().key == Value("budgets")) ||
-         budget.contains("grants", Type::map) || budget.contains("spent", Type::counter);
-}
 
 bool is_behind_time(const Document& document) {
   const std::optional<WallTime> next = next_expiry(document);
@@ -69,9 +63,7 @@ void Runtime::wait_for_own_id(const std::string& space) {
     just_started_ = false;
     return;
   }
-  Goal own_id;
-  own_id.kind = Goal::Kind::own_id;
-  (void)wait(space, own_id, left);
+  (void)wait_for_rights(space, left);
 }
 
 Result<Committed> Runtime::transact(const std::string& space, const std::string& author,
@@ -124,28 +116,20 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
                                             std::chrono::milliseconds timeout) {
   if (auto fits = check_counter_path(counter); !fits) return fits.error();
   if (!core_.ask(&Core::has_space, space)) return nothing_open(space);
-  bool is_pool = false;
-  read(space, [&](const Document& document) { is_pool = is_pool_of_budget(document, counter); });
-  if (is_pool) {
-    return make_error(
-        ErrorCode::invalid_argument,
-        "this counter is a budget's pool, and decrementing it directly would lose the amount from "
-        "the budget; request rights with BudgetRef::pool().ask(), then grant once they arrive",
-        counter.to_string());
-  }
+  Status allowed;
+  read(space,
+       [&](const Document& document) { allowed = check_decrement_(document.root(), counter); });
+  if (!allowed) return allowed.error();
   const auto deadline = std::chrono::steady_clock::now() + std::min(timeout, longest_wait);
   // Rights belong to a replica id. One that was started again gets to keep its own by waiting.
-  Goal own_id;
-  own_id.kind = Goal::Kind::own_id;
-  if (auto kept = wait(space, own_id, timeout); !kept) return kept.error();
+  if (auto kept = wait_for_rights(space, timeout); !kept) return kept.error();
 
   PatientDecrement decrement(counter, amount);
   decrement.write_with_it(write);
-  Goal goal;
-  goal.kind = Goal::Kind::rights;
-  goal.decrement = &decrement;
+  const auto needs_step = [&](const Core& core) {
+    return decrement.needs_step(core.document(space));
+  };
   for (;;) {
-    Waits::Waiter waiter(space, goal);
     auto until = deadline;
     {
       const auto core = core_.move();
@@ -161,11 +145,10 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
       if (!outcome) core->sync_now();  // its request is to leave
       core.publish(!core->space_options(space)->durable);
       if (outcome) return *std::move(outcome);
-      if (decrement.needs_step(core->document(space))) continue;
+
       until = std::min(deadline, std::chrono::steady_clock::time_point(decrement.look_again()));
-      waits_.enter(waiter);
     }
-    if (waits_.wait(waiter, until) == Waits::Outcome::closed) {
+    if (wait_until(space, needs_step, until) == false) {
       return make_error(ErrorCode::closed, "the node stopped before the rights arrived", space);
     }
   }
@@ -185,41 +168,66 @@ void Runtime::read(const std::string& space, const std::function<void(const Docu
   show(core_.read());
 }
 
-Status Runtime::wait(const std::string& space, const Goal& goal,
-                     std::chrono::milliseconds timeout) {
-  const auto deadline = std::chrono::steady_clock::now() + std::min(timeout, longest_wait);
-  if (timeout.count() > 0) end_sync_window_for(space, goal);
-  Waits::Waiter waiter(space, goal);
-  {
-    const auto core = core_.read();
-    if (!core->has_space(space)) return nothing_open(space);
-    if (is_reached(*core, space, goal)) return {};
-    waits_.enter(waiter);  // with the lock held, so that no progress falls in between
-  }
-  const Waits::Outcome outcome = waits_.wait(waiter, deadline);
-  if (outcome == Waits::Outcome::reached) return {};
-  if (outcome == Waits::Outcome::closed) {
-    return make_error(ErrorCode::closed, "the node stopped before the outcome was known", space);
-  }
-  const auto core = core_.read();
-  return make_error(ErrorCode::timeout,
-                    "after " + std::to_string(timeout.count()) +
-                        " ms: " + how_far(*core, space, goal, time_now(), disk_.error()),
-                    space);
+std::optional<bool> Runtime::wait_until(const std::string& space, Waits::Test test,
+                                        std::chrono::steady_clock::time_point deadline) {
+  std::promise<bool> outcome;
+  std::future<bool> future = outcome.get_future();
+  const std::uint64_t id = waits_.add(*core_.read(), space, std::move(test),
+                                      [&](bool holds) { outcome.set_value(holds); });
+  const bool is_over = future.wait_until(deadline) == std::future_status::ready;
+  waits_.remove(space, id);
+  return is_over ? std::optional(future.get()) : std::nullopt;
 }
 
-std::uint64_t Runtime::watch(const std::string& space, const Path& path,
+Status Runtime::wait_or_explain(const std::string& space, Waits::Test test,
+                                std::chrono::milliseconds timeout,
+                                const std::function<std::string()>& explain) {
+  const auto deadline = std::chrono::steady_clock::now() + std::min(timeout, longest_wait);
+  const std::optional<bool> holds = wait_until(space, std::move(test), deadline);
+  if (!holds) {
+    return make_error(ErrorCode::timeout,
+                      "after " + std::to_string(timeout.count()) + " ms: " + explain(), space);
+  }
+  if (*holds) return {};
+  return make_error(ErrorCode::closed, "the node stopped before the outcome was known", space);
+}
+
+Status Runtime::wait_for_rights(const std::string& space, std::chrono::milliseconds timeout) {
+  return wait_or_explain(
+      space, [&](const Core& core) { return core.keeps_replica_id(space); }, timeout,
+      [&] { return why_rights_wait(core_.ask(&Core::status, space, time_now())); });
+}
+
+Status Runtime::wait(const std::string& space, const WaitCondition& condition,
+                     std::chrono::milliseconds timeout) {
+  if (timeout.count() > 0) end_sync_window_for(space, condition);
+  return wait_or_explain(
+      space, [&](const Core& core) { return holds(core, space, condition); }, timeout,
+      [&] { return how_far(*core_.read(), space, condition, time_now(), disk_.error()); });
+}
+
+std::function<void()> Runtime::async_wait(const std::string& space, WaitCondition condition,
+                                          Waits::Done done) {
+  end_sync_window_for(space, condition);
+  auto test = [space, condition = std::move(condition)](const Core& core) {
+    return holds(core, space, condition);
+  };
+  const std::uint64_t id = waits_.add(*core_.read(), space, std::move(test), std::move(done));
+  return [self = shared_from_this(), space, id] { self->waits_.remove(space, id); };
+}
+
+std::uint64_t Runtime::watch(const std::string& space, NamedPath path,
                              Watches::Callback on_change) {
   const auto core = core_.move();
   core->track_changes(space, true);
-  return watches_.add(space, path, std::move(on_change));
+  return watches_.add(space, std::move(path), std::move(on_change));
 }
 
 void Runtime::unwatch(std::uint64_t id) {
   const std::string space = watches_.remove(id);
   if (space.empty()) return;
   const auto core = core_.move();
-  if (watches_.watchers(space) == 0) core->track_changes(space, false);
+  if (!watches_.is_watched(space)) core->track_changes(space, false);
 }
 
 // ---- After every move of the core ----
@@ -355,18 +363,6 @@ std::vector<AffinityCandidate> Runtime::nodes_for(std::string_view session,
     asked = ranked.front().name;
     network_.make_sure_of(asked);
   }
-}
-
-void Runtime::on_stop_request(std::function<void()> handler) {
-  std::lock_guard guard(stop_handler_mutex_);
-  stop_handler_ = std::move(handler);
-}
-
-bool Runtime::request_stop() {
-  std::lock_guard guard(stop_handler_mutex_);
-  if (!stop_handler_) return false;
-  stop_handler_();
-  return true;
 }
 
 }  // namespace rejoin::node

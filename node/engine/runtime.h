@@ -2,16 +2,15 @@
 //
 //   runtime_start.cpp   how a node starts and stops
 //   runtime.cpp         what callers ask of a space, and what follows each move of the core
-//   runtime_past.cpp    looking back, undoing and erasing
+//   runtime_erasing.cpp erasure requests
 //   shared_core.h       the core and its lock
 //   network_thread.h    owns the transport: receives, ticks the core, sends what it gives out
 //   disk_thread.h       writes one batch after the other, with no lock held
 //   device/             little memory, a clock that is not set, a sync window
 //   peers/              whom the node ought to hear, and changing that
 //
-// Other threads: one calls watchers and writes the log (api/watches.h), two look after histories
-// and erasures, each connection to a door has one. Callers run
-// transactions and reads themselves, under the core's lock.
+// Other threads: one calls watchers and writes the log (watches.h), and two maintain histories and
+// erasures. Callers run transactions and reads themselves, under the core's lock.
 #pragma once
 
 #include <atomic>
@@ -25,25 +24,23 @@
 #include <string>
 #include <vector>
 
-#include "api/waits.h"
-#include "api/watches.h"
+#include "engine/device/memory_bound.h"
+#include "engine/disk_thread.h"
+#include "engine/histories.h"
+#include "engine/monitoring/health.h"
+#include "engine/monitoring/member_changes.h"
+#include "engine/network_thread.h"
+#include "engine/peers/contacts.h"
+#include "engine/peers/peer_changes.h"
+#include "engine/shared_core.h"
+#include "engine/waits.h"
+#include "engine/watches.h"
 #include "history/erasing/erasing.h"
-#include "history/histories.h"
-#include "monitoring/health.h"
-#include "monitoring/member_changes.h"
 #include "rejoin/node/core.h"
-#include "rejoin/node/node.h"
+#include "rejoin/node/options.h"
 #include "rejoin/node/rights.h"
-#include "runtime/device/memory_bound.h"
-#include "runtime/disk_thread.h"
-#include "runtime/network_thread.h"
-#include "runtime/peers/contacts.h"
-#include "runtime/peers/peer_changes.h"
-#include "runtime/shared_core.h"
 
 namespace rejoin::node {
-
-class Doors;
 
 // Whoever moved the core publishes before letting go of its lock: that hands the next batch to the
 // disk thread, notices to watchers, log and waiting threads, and wakes the network thread when
@@ -51,13 +48,17 @@ class Doors;
 // next deadline.
 class Runtime : public std::enable_shared_from_this<Runtime> {
  public:
-  static Result<std::shared_ptr<Runtime>> open(NodeOptions options);
+  // Is asked before decrement_or_ask() takes from a counter.
+  using DecrementCheck = Status (*)(const MapView& root, const Path& counter);
+  static Result<std::shared_ptr<Runtime>> open(NodeOptions options, DecrementCheck check_decrement);
   ~Runtime();
   Runtime(const Runtime&) = delete;
   Runtime& operator=(const Runtime&) = delete;
 
-  // Writes what is not durable yet, ends all threads and waits. Again: nothing.
-  void stop();
+  // Writes what is not durable yet, ends all threads and waits. Again: nothing. `stop_clients` is
+  // called when all waits have ended, while the directory is still locked.
+  void stop(const std::function<void()>& stop_clients = [] {});
+  void log(LogEntry entry) { watches_.log(std::move(entry)); }
 
   // ---- Spaces, as Space has it ----
   Status open_space(const std::string& name, SpaceOptions options);
@@ -74,41 +75,14 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Status answer_requests(const std::string& space, const AnswerRule& rule);
   void stop_answering(const std::string& space, const Path& counter);
   void read(const std::string& space, const std::function<void(const Document&)>& look);
-  Status wait(const std::string& space, const Goal& goal, std::chrono::milliseconds timeout);
-  std::uint64_t watch(const std::string& space, const Path& path, Watches::Callback on_change);
+  Status wait(const std::string& space, const WaitCondition& condition,
+              std::chrono::milliseconds timeout);
+  // Returns the function that cancels the wait.
+  std::function<void()> async_wait(const std::string& space, WaitCondition condition,
+                                   Waits::Done done);
+  std::uint64_t watch(const std::string& space, NamedPath path, Watches::Callback on_change);
   void unwatch(std::uint64_t id);
 
-  // The archive, where this space keeps its history, once it has all that the space shows: it gets
-  // events when they are durable.
-  Result<std::shared_ptr<const history::Archive>> archive_of(const std::string& space);
-  // The same, after waiting up to the deadline for events that peers are being asked for.
-  using Deadline = std::chrono::steady_clock::time_point;
-  Result<std::shared_ptr<const history::Archive>> archive_of(const std::string& space,
-                                                             Deadline deadline);
-  static Deadline default_history_deadline();
-  // Runs `query`, which returns a Result. While it fails because events are missing, runs it again
-  // until the deadline.
-  template <class Query>
-  auto with_missing_events(const std::string& space, Deadline deadline, const Query& query) {
-    for (;;) {
-      auto outcome = query();
-      if (outcome || !wait_for_events(space, outcome.error(), deadline)) return outcome;
-    }
-  }
-  struct RevertCommit {
-    Committed committed;
-    Reverted reverted;
-    Dot event;  // that was undone, or done again
-    bool redone = false;
-  };
-  using EventCheck = std::function<Status(const Event&)>;  // whether it may be turned
-  Result<RevertCommit> revert(const std::string& space, const Dot& event, const std::string& author,
-                              const std::string& note, const EventCheck& check = {},
-                              Deadline deadline = default_history_deadline());
-  Result<RevertCommit> step(const std::string& space, bool redo, std::span<const Path> places,
-                            const std::string& author, const std::string& note,
-                            const EventCheck& check = {},
-                            Deadline deadline = default_history_deadline());
   struct EraseCommit {
     Committed committed;
     std::string id;
@@ -126,7 +100,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   const MemberChanges& member_changes() const { return member_changes_; }
   // Has what `sync_every` keeps back written, and waits for that.
   void end_sync_window(std::chrono::milliseconds patience);
-  Doors& doors() { return *doors_; }
+  Histories& histories() { return histories_; }
   PeerChanges& peers() { return peer_changes_; }
   const std::string& set_aside_store() const { return set_aside_store_; }
 
@@ -139,16 +113,19 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   std::vector<AffinityCandidate> nodes_for(std::string_view session,
                                            const std::optional<std::string>& region);
 
-  // What an admin's request to stop does; without one it is refused.
-  void on_stop_request(std::function<void()> handler);
-  bool request_stop();
-
  private:
-  explicit Runtime(NodeOptions options);
+  Runtime(NodeOptions options, DecrementCheck check_decrement);
   Status start();
   Result<std::unique_ptr<SqliteStorage>> open_store();
   void wait_for_own_id(const std::string& space);
-  void end_sync_window_for(const std::string& space, const Goal& goal);
+  void end_sync_window_for(const std::string& space, const WaitCondition& goal);
+  // Returns whether the test holds, which it does not if the node stops; nothing at the deadline.
+  std::optional<bool> wait_until(const std::string& space, Waits::Test test,
+                                 std::chrono::steady_clock::time_point deadline);
+  Status wait_or_explain(const std::string& space, Waits::Test test,
+                         std::chrono::milliseconds timeout,
+                         const std::function<std::string()>& explain);
+  Status wait_for_rights(const std::string& space, std::chrono::milliseconds timeout);
 
   // All with the core's lock held.
   Result<Committed> commit_for_caller(const SharedCore::Mover& core, const std::string& space,
@@ -163,11 +140,6 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   void begin_erasing();
   // Writes checkpoints of these spaces and then leaves nothing else of them in the store's files.
   Status scrub_storage(const std::set<std::string>& spaces);
-  // Returns whether a query that failed with `error` should run again.
-  bool wait_for_events(const std::string& space, const Error& error, Deadline deadline);
-  Result<RevertCommit> turn(const history::Archive& archive, const std::string& space,
-                            const EventPtr& event, bool redo, const std::string& author,
-                            const std::string& note, const EventCheck& check);
 
   NodeOptions options_;  // who the peers are may change (PeerChanges)
   std::string set_aside_store_;
@@ -182,7 +154,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   DiskThread disk_;
   NetworkThread network_;
   PeerChanges peer_changes_;
-  const std::unique_ptr<Doors> doors_;
+  const DecrementCheck check_decrement_;
 
   // Under the core's lock.
   RightsAnswers answers_;
@@ -196,8 +168,6 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
 
   std::mutex stop_mutex_;  // one stop() at a time
   bool stopped_ = false;
-  std::mutex stop_handler_mutex_;
-  std::function<void()> stop_handler_;
 };
 
 }  // namespace rejoin::node

@@ -1,19 +1,18 @@
-// How a node starts and stops: store, archive, transport, threads, doors.
+// How a node starts and stops: store, archive, transport, threads.
 #include <ctime>
 #include <random>
 #include <utility>
 
+#include "base/owner_only.h"
 #include "config/config.h"
 #include "config/spellings.h"
-#include "doors/doors.h"
-#include "files/owner_only.h"
-#include "monitoring/log.h"
+#include "engine/device/unset_clock.h"
+#include "engine/monitoring/log.h"
+#include "engine/runtime.h"
+#include "platform/spare_memory.h"
 #include "rejoin/node/sqlite_storage.h"
 #include "rejoin/node/startup.h"
-#include "runtime/device/unset_clock.h"
-#include "runtime/peers/badge_file.h"
-#include "runtime/runtime.h"
-#include "runtime/spare_memory.h"
+#include "storage/badge_file.h"
 
 namespace rejoin::node {
 namespace {
@@ -43,16 +42,17 @@ Error damaged_store(const Error& damage) {
 
 }  // namespace
 
-Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options) {
+Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options,
+                                               DecrementCheck check_decrement) {
   canonicalize(options);
   if (auto valid = validate(options); !valid) return valid.error();
   options.admin_socket = options.admin_socket_path();
-  std::shared_ptr<Runtime> runtime(new Runtime(std::move(options)));
+  std::shared_ptr<Runtime> runtime(new Runtime(std::move(options), check_decrement));
   if (auto started = runtime->start(); !started) return started.error();
   return runtime;
 }
 
-Runtime::Runtime(NodeOptions options)
+Runtime::Runtime(NodeOptions options, DecrementCheck check_decrement)
     : options_(std::move(options)),
       watches_(OperatorLog(options_.name, options_.log_level, options_.log_format)),
       core_(options_of_process(options_),
@@ -70,8 +70,7 @@ Runtime::Runtime(NodeOptions options)
                  }}),
       network_(options_, core_, contacts_, watches_, memory_),
       peer_changes_(options_, core_, contacts_, network_, watches_),
-      doors_(std::make_unique<Doors>(*this,
-                                     [this](LogEntry entry) { watches_.log(std::move(entry)); })) {}
+      check_decrement_(check_decrement) {}
 
 Runtime::~Runtime() { stop(); }
 
@@ -117,7 +116,7 @@ Status Runtime::start() {
   });
   started_at_ = std::chrono::steady_clock::now();
   just_started_ = true;
-  return doors_->open();
+  return {};
 }
 
 // Null without a directory.
@@ -187,7 +186,7 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
   return store;
 }
 
-void Runtime::stop() {
+void Runtime::stop(const std::function<void()>& stop_clients) {
   const std::lock_guard only_one(stop_mutex_);
   if (std::exchange(stopped_, true)) return;
   {
@@ -202,7 +201,7 @@ void Runtime::stop() {
   histories_.end_upkeep();
   waits_.close();
   histories_.end_waits();
-  doors_->close();
+  stop_clients();
   watches_.stop();
   network_.close_transport();
   disk_.close();

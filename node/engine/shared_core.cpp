@@ -1,4 +1,4 @@
-#include "runtime/shared_core.h"
+#include "engine/shared_core.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -23,15 +23,6 @@ void end_if_inside(const SharedCore* core) {
 }
 
 }  // namespace
-
-Now time_now() {
-  using std::chrono::duration_cast;
-  const auto wall = std::chrono::system_clock::now().time_since_epoch();
-  return Now{
-      duration_cast<std::chrono::microseconds>(std::chrono::steady_clock::now().time_since_epoch()),
-      static_cast<std::uint64_t>(
-          std::max<std::int64_t>(0, duration_cast<std::chrono::milliseconds>(wall).count()))};
-}
 
 SharedCore::SharedCore(CoreOptions options, Publish publish)
     : core_(std::move(options), time_now()), publish_(std::move(publish)) {}

@@ -6,13 +6,11 @@
 #include <mutex>
 #include <shared_mutex>
 
+#include "base/time_now.h"
+#include "engine/fair_mutex.h"
 #include "rejoin/node/core.h"
-#include "runtime/fair_mutex.h"
 
 namespace rejoin::node {
-
-// The real one, of both clocks.
-Now time_now();
 
 // What else a node's threads share and has no lock of its own is under this one, too. It is taken
 // before any other.

@@ -1,67 +1,60 @@
-// The public API: thin handles over the runtime.
-#include "rejoin/node/node.h"
+// Space, Receipt and Subscription: thin handles over the runtime.
+#include "rejoin/node/space.h"
 
 #include <nlohmann/json.hpp>
-#include <optional>
+#include <set>
 #include <utility>
 
-#include "doors/doors.h"
-#include "doors/requests/named_path.h"
-#include "history/queries.h"
-#include "monitoring/metrics.h"
-#include "rejoin/crdt/assert.h"
+#include "engine/runtime.h"
 #include "rejoin/crdt/excerpt.h"
 #include "rejoin/crdt/json.h"
-#include "runtime/runtime.h"
+#include "rejoin/crdt/name_mark.h"
 
 namespace rejoin::node {
 
 // ---- Receipt ----
 
-Status Receipt::wait_until(Goal goal, std::chrono::milliseconds timeout) const {
+Clock Receipt::writes() const {
+  if (dot_.sequence == 0) return token_.clock();
+  Clock only;
+  only.advance(dot_);
+  return only;
+}
+
+Status Receipt::wait_until(WaitCondition condition, std::chrono::milliseconds timeout) const {
   if (!runtime_) return {};
-  goal.clock = made_safe_by(dot_, token_.clock());
-  return runtime_->wait(token_.space(), goal, timeout);
+  condition.clock = writes();
+  return runtime_->wait(token_.space(), condition, timeout);
 }
 
 Status Receipt::wait_durable(std::chrono::milliseconds timeout) const {
-  Goal goal;
-  goal.kind = Goal::Kind::durable;
-  return wait_until(goal, timeout);
+  return wait_until({WaitCondition::Kind::durable}, timeout);
 }
 
 Status Receipt::wait_on_peers(std::size_t count, std::chrono::milliseconds timeout) const {
-  Goal goal;
-  goal.kind = Goal::Kind::on_peers;
-  goal.count = count;
-  return wait_until(goal, timeout);
+  return wait_until({.kind = WaitCondition::Kind::on_peers, .count = count}, timeout);
 }
 
 Status Receipt::wait_on_peer(const std::string& peer, std::chrono::milliseconds timeout) const {
-  Goal goal;
-  goal.kind = Goal::Kind::on_peer;
-  goal.peer = peer;
-  return wait_until(goal, timeout);
+  return wait_until({.kind = WaitCondition::Kind::on_peer, .peer = peer}, timeout);
 }
 
 // ---- Subscription ----
 
 Subscription::Subscription(Subscription&& other) noexcept
-    : runtime_(std::move(other.runtime_)), id_(std::exchange(other.id_, 0)) {}
+    : cancel_(std::exchange(other.cancel_, nullptr)) {}
 
 Subscription& Subscription::operator=(Subscription&& other) noexcept {
   if (this == &other) return *this;
   cancel();
-  runtime_ = std::move(other.runtime_);
-  id_ = std::exchange(other.id_, 0);
+  cancel_ = std::exchange(other.cancel_, nullptr);
   return *this;
 }
 
 Subscription::~Subscription() { cancel(); }
 
 void Subscription::cancel() {
-  if (runtime_) runtime_->unwatch(std::exchange(id_, 0));
-  runtime_.reset();
+  if (cancel_) std::exchange(cancel_, nullptr)();
 }
 
 // ---- Space ----
@@ -107,34 +100,36 @@ Status Space::wait_for(const CausalToken& token, std::chrono::milliseconds timeo
         ErrorCode::invalid_argument,
         "the token belongs to space \"" + token.space() + "\"; wait for it in that space", name_);
   }
-  Goal goal;
-  goal.kind = Goal::Kind::shown;
-  goal.clock = token.clock();
-  return runtime_->wait(name_, goal, timeout);
+  return wait({.clock = token.clock()}, timeout);
+}
+
+Status Space::wait(const WaitCondition& condition, std::chrono::milliseconds timeout) const {
+  return runtime_->wait(name_, condition, timeout);
+}
+
+Status Space::check(const WaitCondition& condition) const {
+  const auto core = runtime_->core().read();
+  if (holds(*core, name_, condition)) return {};
+  if (core.is_closing()) return make_error(ErrorCode::closed, "the node has stopped", name_);
+  return make_error(ErrorCode::timeout,
+                    how_far(*core, name_, condition, time_now(), runtime_->disk().error()), name_);
+}
+
+Subscription Space::async_wait(WaitCondition condition, std::function<void(bool)> done) const {
+  return Subscription(runtime_->async_wait(name_, std::move(condition), std::move(done)));
 }
 
 Subscription Space::watch(const Path& path, std::function<void(const ChangeNotice&)> on_change) {
-  Subscription subscription;
-  subscription.id_ = runtime_->watch(name_, path, std::move(on_change));
-  subscription.runtime_ = runtime_;
-  return subscription;
+  const std::uint64_t id = runtime_->watch(name_, NamedPath(path), std::move(on_change));
+  return Subscription([runtime = runtime_, id] { runtime->unwatch(id); });
 }
 
 Result<Subscription> Space::watch_text(std::string_view text,
                                        std::function<void(const ChangeNotice&)> on_change) {
   auto path = NamedPath::parse(text);
   if (!path) return path.error();
-  if (path->is_typed()) return watch(path->path(), std::move(on_change));
-  // A child of any type is one of its parent's.
-  const Path parent = path->path().parent();
-  return watch(parent, [path = *std::move(path), parent,
-                        on_change = std::move(on_change)](const ChangeNotice& notice) {
-    ChangeNotice ours{notice.space, {}};
-    for (const Path& changed : notice.paths) {
-      if (path.covers(changed) || parent.starts_with(changed)) ours.paths.push_back(changed);
-    }
-    if (!ours.paths.empty()) on_change(ours);
-  });
+  const std::uint64_t id = runtime_->watch(name_, *std::move(path), std::move(on_change));
+  return Subscription([runtime = runtime_, id] { runtime->unwatch(id); });
 }
 
 Result<Space::Erase> Space::erase(const Path& path, CommitOptions options) {
@@ -180,167 +175,30 @@ Result<Receipt> Space::decrement_or_ask(const Path& counter, std::int64_t amount
   return receipt_of(*std::move(committed));
 }
 
-// ---- Looking back ----
-
-Result<std::optional<HistoryStart>> Space::history_start() const {
-  auto archive = runtime_->archive_of(name_);
-  if (!archive) return archive.error();
-  return (*archive)->start(name_);
-}
-
-Result<std::vector<PastEvent>> Space::history(const Path& path, const HistoryQuery& query) const {
-  auto archive = runtime_->archive_of(name_, Runtime::default_history_deadline());
-  if (!archive) return archive.error();
-  return history::past_of(**archive, name_, path, query);
-}
-
-Result<std::vector<Reason>> Space::why(const Path& path) const {
-  auto archive = runtime_->archive_of(name_, Runtime::default_history_deadline());
-  if (!archive) return archive.error();
-  std::vector<Origin> origins;
-  read([&](const Document& document) { origins = document.origins(path); });
-  return history::reasons_for(**archive, name_, origins);
-}
-
-Result<Document> Space::at(const Clock& version, const Path& path) const {
-  const Runtime::Deadline deadline = Runtime::default_history_deadline();
-  auto archive = runtime_->archive_of(name_, deadline);
-  if (!archive) return archive.error();
-  return runtime_->with_missing_events(
-      name_, deadline, [&] { return history::state_at(**archive, name_, path, version); });
-}
-
-Result<Clock> Space::version_until(HybridTime time) const {
-  auto archive = runtime_->archive_of(name_, Runtime::default_history_deadline());
-  if (!archive) return archive.error();
-  return history::version_until(**archive, name_, time);
-}
-
-Result<Clock> Space::version_before(const Dot& event) const {
-  auto archive = runtime_->archive_of(name_, Runtime::default_history_deadline());
-  if (!archive) return archive.error();
-  return history::version_before(**archive, name_, event);
-}
-
-Result<std::vector<Difference>> Space::diff(const Clock& before, const Clock& after,
-                                            const Path& path) const {
-  auto former = at(before, path);
-  if (!former) return former.error();
-  auto later = at(after, path);
-  if (!later) return later.error();
-  return history::differences(*former, *later, path);
-}
-
-Result<Space::Revert> Space::revert(const Dot& event, CommitOptions options) {
-  auto outcome = runtime_->revert(name_, event, options.author, options.note);
-  if (!outcome) return outcome.error();
-  return Revert{receipt_of(std::move(outcome->committed)), std::move(outcome->reverted),
-                outcome->event};
-}
-
-Result<Space::Revert> Space::undo(CommitOptions options, const Path& path) {
-  return step(false, options, path);
-}
-
-Result<Space::Revert> Space::redo(CommitOptions options, const Path& path) {
-  return step(true, options, path);
-}
-
-Result<Space::Revert> Space::step(bool redo, const CommitOptions& options, const Path& path) {
-  auto outcome = runtime_->step(name_, redo, {&path, 1}, options.author, options.note);
-  if (!outcome) return outcome.error();
-  return Revert{receipt_of(std::move(outcome->committed)), std::move(outcome->reverted),
-                outcome->event};
-}
-
-Result<Feed> Space::feed(const Clock& cursor, std::size_t limit,
-                         std::chrono::milliseconds timeout) const {
-  auto archive = runtime_->archive_of(name_);
-  if (!archive) return archive.error();
-  return history::feed(**archive, name_, cursor, limit, timeout);
-}
-
-Result<std::vector<MissingWrites>> Space::missing_history() const {
-  auto archive = runtime_->archive_of(name_);
-  if (!archive) return archive.error();
-  return (*archive)->gaps(name_);
+std::map<ReplicaId, std::string> Space::writer_names() const {
+  const SpaceStatus own = status();
+  std::map<std::string, ReplicaId> nodes{{runtime_->options().name, own.replica}};
+  for (const PeerStatus& peer : own.peers) nodes.emplace(peer.name, peer.replica);
+  for (const MemberStatus& member : runtime_->core().ask(&Core::members)) {
+    nodes.try_emplace(member.name);
+  }
+  Clock writers;
+  read([&](const Document& document) { writers = document.clock_with_retired(); });
+  std::map<ReplicaId, std::string> names;
+  for (const auto& [writer, last] : writers) {
+    std::set<std::string> fitting;
+    for (const auto& [name, present] : nodes) {
+      if (writer.is_kin_of(present)) {
+        fitting = {name};
+        break;
+      }
+      if (has_name_mark(writer, name)) fitting.insert(name);
+    }
+    if (fitting.size() == 1) names.emplace(writer, *fitting.begin());
+  }
+  return names;
 }
 
 SpaceStatus Space::status() const { return runtime_->status(name_); }
-
-// ---- Node ----
-
-Result<Node> Node::open(NodeOptions options) {
-  auto runtime = Runtime::open(std::move(options));
-  if (!runtime) return runtime.error();
-  return Node(*std::move(runtime));
-}
-
-Node::Node(std::shared_ptr<Runtime> runtime) : runtime_(std::move(runtime)) {}
-Node::Node(Node&& other) noexcept = default;
-
-Node& Node::operator=(Node&& other) noexcept {
-  if (this == &other) return *this;
-  if (runtime_) runtime_->stop();
-  runtime_ = std::move(other.runtime_);
-  return *this;
-}
-
-Node::~Node() {
-  if (runtime_) runtime_->stop();
-}
-
-Result<Space> Node::open_space(const std::string& name, SpaceOptions options) {
-  if (auto opened = runtime_->open_space(name, options); !opened) return opened.error();
-  return Space(runtime_, name);
-}
-
-std::string Node::listen_endpoint() const { return runtime_->network().listen_endpoint(); }
-
-std::vector<MemberStatus> Node::all_members() const { return runtime_->core().ask(&Core::members); }
-
-std::vector<MemberStatus> Node::members() const {
-  return runtime_->options().overlay ? all_members() : std::vector<MemberStatus>();
-}
-
-std::vector<AffinityCandidate> Node::nodes_for(std::string_view session,
-                                               const std::optional<std::string>& region) const {
-  return runtime_->nodes_for(session, region);
-}
-
-Status Node::remove_member(const std::string& member, const std::string& author) {
-  return runtime_->peers().remove_member(member, author);
-}
-
-Status Node::connect(const std::string& peer, const std::string& endpoint) {
-  return runtime_->peers().connect(peer, endpoint);
-}
-
-Status Node::reload(const Result<NodeOptions>& options) {
-  return runtime_->peers().reload(options, std::bind_front(&Doors::take_up, &runtime_->doors()));
-}
-
-void Node::set_link(const std::string& peer, bool up) { runtime_->network().set_link(peer, up); }
-const std::string& Node::name() const { return runtime_->options().name; }
-const std::string& Node::directory() const { return runtime_->options().directory; }
-const std::string& Node::admin_socket() const { return runtime_->options().admin_socket; }
-std::vector<SpaceStatus> Node::status() const { return runtime_->status(); }
-CoreCounters Node::counters() const { return runtime_->core().ask(&Core::counters); }
-transport::TrafficCounters Node::traffic() const { return runtime_->network().traffic(); }
-std::string Node::set_aside_store() const { return runtime_->set_aside_store(); }
-std::string Node::storage_error() const { return runtime_->disk().error(); }
-std::string Node::metrics() const { return metrics_text(*runtime_); }
-std::vector<std::string> Node::health() const { return flaws_of(*runtime_); }
-bool Node::responds(std::chrono::milliseconds within) const {
-  return runtime_->network().responds(within);
-}
-std::string Node::metrics_address() const { return runtime_->doors().metrics_address(); }
-std::string Node::http_url() const { return runtime_->doors().http_url(); }
-
-void Node::on_stop_request(std::function<void()> handler) {
-  runtime_->on_stop_request(std::move(handler));
-}
-
-void Node::stop() { runtime_->stop(); }
 
 }  // namespace rejoin::node

@@ -1,6 +1,7 @@
-#include "api/waits.h"
+#include "engine/waits.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 namespace rejoin::node {
@@ -34,50 +35,43 @@ std::string silence(const PeerStatus& peer) {
 
 }  // namespace
 
-Clock made_safe_by(const Dot& commit, const Clock& seen) {
-  if (commit.sequence == 0) return seen;
-  Clock only;
-  only.set(commit.replica, commit.sequence);
-  return only;
-}
-
-bool is_reached(const Core& core, const std::string& space, const Goal& goal) {
+bool holds(const Core& core, const std::string& space, const WaitCondition& goal) {
   switch (goal.kind) {
-    case Goal::Kind::shown:
+    case WaitCondition::Kind::applied:
       return core.shows(space, goal.clock);
-    case Goal::Kind::durable:
+    case WaitCondition::Kind::durable:
       return core.durable_here(space, goal.clock);
-    case Goal::Kind::on_peers:
+    case WaitCondition::Kind::on_peers:
       return goal.clock.empty() || core.durable_at(space, goal.clock).size() >= goal.count;
-    case Goal::Kind::on_peer: {
-      if (goal.clock.empty()) return true;
-      const auto peers = core.durable_at(space, goal.clock);
-      return std::find(peers.begin(), peers.end(), goal.peer) != peers.end();
-    }
-    case Goal::Kind::own_id:
-      return core.keeps_replica_id(space);
-    case Goal::Kind::rights:
-      return goal.decrement->needs_step(core.document(space));
+    case WaitCondition::Kind::on_peer:
+      return goal.clock.empty() ||
+             std::ranges::count(core.durable_at(space, goal.clock), goal.peer) > 0;
+    case WaitCondition::Kind::durable_beyond:
+      return std::ranges::any_of(core.document(space).clock_with_retired(), [&](const auto& entry) {
+        const Sequence known = goal.clock.get(entry.first);
+        return known < entry.second && core.durable_here(space, Dot{entry.first, known + 1});
+      });
   }
   return false;
 }
 
-std::string how_far(const Core& core, const std::string& space, const Goal& goal, Now now,
+std::string why_rights_wait(const SpaceStatus& status) {
+  std::string silent;
+  for (const PeerStatus& peer : status.peers) {
+    if (!peer.alive) silent += (silent.empty() ? "; unreachable: " : ", ") + silence(peer);
+  }
+  return "this node restarted, and not every member has confirmed yet that it can keep its "
+         "replica id, which it needs to use its escrow rights" +
+         silent;
+}
+
+std::string how_far(const Core& core, const std::string& space, const WaitCondition& goal, Now now,
                     const std::string& storage_error) {
   const SpaceStatus status = core.status(space, now);
-  if (goal.kind == Goal::Kind::shown) {
+  if (goal.kind == WaitCondition::Kind::applied) {
     return "still missing: " + missing_writes(goal.clock, status.clock);
   }
-  if (goal.kind == Goal::Kind::own_id) {
-    std::string silent;
-    for (const PeerStatus& peer : status.peers) {
-      if (!peer.alive) silent += (silent.empty() ? "; unreachable: " : ", ") + silence(peer);
-    }
-    return "this node restarted, and not every member has confirmed yet that it can keep its "
-           "replica id, which it needs to use its escrow rights" +
-           silent;
-  }
-
+  if (goal.kind == WaitCondition::Kind::durable_beyond) return "no further write is durable here";
   std::string text;
   if (core.durable_here(space, goal.clock)) {
     text = "durable here";
@@ -86,7 +80,7 @@ std::string how_far(const Core& core, const std::string& space, const Goal& goal
   } else {
     text = "not durable here yet";
   }
-  if (goal.kind == Goal::Kind::durable) return text;
+  if (goal.kind == WaitCondition::Kind::durable) return text;
 
   const std::vector<std::string> holders = core.durable_at(space, goal.clock);
   std::vector<std::string> silent;
@@ -94,7 +88,7 @@ std::string how_far(const Core& core, const std::string& space, const Goal& goal
     const bool holds = std::find(holders.begin(), holders.end(), peer.name) != holders.end();
     if (!peer.alive && !holds) silent.push_back(peer.name);
   }
-  if (goal.kind == Goal::Kind::on_peers) {
+  if (goal.kind == WaitCondition::Kind::on_peers) {
     text += " and on " + std::to_string(holders.size()) + " of " + std::to_string(goal.count) +
             (goal.count == 1 ? " peer" : " peers");
     if (!holders.empty()) text += ": " + joined(holders);
@@ -109,42 +103,40 @@ std::string how_far(const Core& core, const std::string& space, const Goal& goal
   return text;
 }
 
-void Waits::enter(Waiter& waiter) {
-  std::lock_guard guard(mutex_);
-  waiter.place = waiters_.insert(waiters_.end(), &waiter);
-  count_.fetch_add(1, std::memory_order_relaxed);
-}
-
-Waits::Outcome Waits::wait(Waiter& waiter, std::chrono::steady_clock::time_point deadline) {
-  const std::stop_token& cancellation = waiter.goal.cancellation;
-  const std::stop_callback wake(cancellation, [&] {
-    const std::lock_guard guard(mutex_);
-    waiter.turn.notify_one();
-  });
-  std::unique_lock guard(mutex_);
-  waiter.turn.wait_until(
-      guard, deadline, [&] { return waiter.reached || closed_ || cancellation.stop_requested(); });
-  waiters_.erase(waiter.place);
-  count_.fetch_sub(1, std::memory_order_relaxed);
-  if (waiter.reached) return Outcome::reached;
-  return closed_ ? Outcome::closed : Outcome::timeout;
+std::uint64_t Waits::add(const Core& core, const std::string& space, Test test, Done done) {
+  const bool is_over = test(core);
+  const std::lock_guard guard(mutex_);
+  ++last_id_;
+  if (is_over || closed_) {
+    done(is_over);
+  } else {
+    waiters_[space].emplace(last_id_, Waiter{std::move(test), std::move(done)});
+  }
+  return last_id_;
 }
 
 void Waits::check(const Core& core, const std::string& space) {
-  if (!any()) return;
-  std::lock_guard guard(mutex_);
-  for (Waiter* waiter : waiters_) {
-    if (waiter->reached || waiter->space != space) continue;
-    if (!is_reached(core, space, waiter->goal)) continue;
-    waiter->reached = true;
-    waiter->turn.notify_one();
-  }
+  const std::lock_guard guard(mutex_);
+  const auto found = waiters_.find(space);
+  if (found == waiters_.end()) return;
+  std::erase_if(found->second, [&](const auto& entry) {
+    if (!entry.second.test(core)) return false;
+    entry.second.done(true);
+    return true;
+  });
+}
+
+void Waits::remove(const std::string& space, std::uint64_t id) {
+  const std::lock_guard guard(mutex_);
+  if (const auto found = waiters_.find(space); found != waiters_.end()) found->second.erase(id);
 }
 
 void Waits::close() {
-  std::lock_guard guard(mutex_);
+  const std::lock_guard guard(mutex_);
   closed_ = true;
-  for (Waiter* waiter : waiters_) waiter->turn.notify_one();
+  for (const auto& [space, waiters] : std::exchange(waiters_, {})) {
+    for (const auto& [id, waiter] : waiters) waiter.done(false);
+  }
 }
 
 }  // namespace rejoin::node

@@ -1,4 +1,4 @@
-#include "api/watches.h"
+#include "engine/watches.h"
 
 #include <exception>
 #include <utility>
@@ -35,11 +35,11 @@ bool Watches::on_notification_thread() const {
   return thread_id_.load() == std::this_thread::get_id();
 }
 
-std::uint64_t Watches::add(const std::string& space, const Path& path, Callback on_change) {
+std::uint64_t Watches::add(const std::string& space, NamedPath path, Callback on_change) {
   std::lock_guard guard(mutex_);
   const std::uint64_t id = next_id_++;
-  watchers_.emplace(id, Watcher{space, path, std::move(on_change), {}});
-  places_[space][path].insert(id);
+  places_[space][path.path()].insert(id);
+  watchers_.emplace(id, Watcher{space, std::move(path), std::move(on_change), {}});
   return id;
 }
 
@@ -51,7 +51,7 @@ std::string Watches::remove(std::uint64_t id) {
     gone = std::move(found->second.on_change);
     space = std::move(found->second.space);
     std::map<Path, std::set<std::uint64_t>>& places = places_[space];
-    const auto place = places.find(found->second.path);
+    const auto place = places.find(found->second.path.path());
     place->second.erase(id);
     if (place->second.empty()) places.erase(place);
     watchers_.erase(found);
@@ -63,11 +63,10 @@ std::string Watches::remove(std::uint64_t id) {
   return space;
 }
 
-std::size_t Watches::watchers(const std::string& space) const {
+bool Watches::is_watched(const std::string& space) const {
   std::lock_guard guard(mutex_);
-  std::size_t count = 0;
-  for (const auto& [id, watcher] : watchers_) count += watcher.space == space ? 1 : 0;
-  return count;
+  const auto found = places_.find(space);
+  return found != places_.end() && !found->second.empty();
 }
 
 void Watches::changed(const std::string& space, const std::vector<Path>& paths) {
@@ -81,10 +80,15 @@ void Watches::changed(const std::string& space, const std::vector<Path>& paths) 
          place != places.end() && place->first.starts_with(path); ++place) {
       add_pending(place->second, path, woken);
     }
-    for (Path above = path; !above.is_root();) {
-      above = above.parent();
-      const auto place = places.find(above);
+    const auto add_at = [&](const Path& watched) {
+      const auto place = places.find(watched);
       if (place != places.end()) add_pending(place->second, path, woken);
+    };
+    for (Path above = path; !above.is_root();) {
+      // A path without a type is listed as a map.
+      const Path parent = above.parent();
+      if (above.type() != Type::map) add_at(parent.child(Type::map, above.steps().back().key));
+      add_at(above = parent);
     }
   }
   queue_.insert(queue_.end(), woken.begin(), woken.end());
@@ -95,8 +99,10 @@ void Watches::add_pending(const std::set<std::uint64_t>& ids, const Path& path,
                           std::set<std::uint64_t>& woken) {
   for (const std::uint64_t id : ids) {
     Watcher& watcher = watchers_.at(id);
+    const NamedPath& watched = watcher.path;
+    if (!watched.covers(path) && !watched.path().starts_with(path)) continue;
     if (watcher.pending.empty()) woken.insert(id);
-    if (watcher.pending.size() >= pending_paths_max) watcher.pending = {watcher.path};
+    if (watcher.pending.size() >= pending_paths_max) watcher.pending = {watched.enclosing()};
     watcher.pending.insert(path);
   }
 }

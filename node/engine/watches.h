@@ -13,8 +13,9 @@
 #include <thread>
 #include <vector>
 
-#include "monitoring/log.h"
-#include "rejoin/node/node.h"
+#include "base/named_path.h"
+#include "engine/monitoring/log.h"
+#include "rejoin/node/space.h"
 
 namespace rejoin::node {
 
@@ -30,12 +31,11 @@ class Watches {
   // Delivers what is due, then ends the thread and forgets all watchers. Not from a callback.
   void stop();
 
-  std::uint64_t add(const std::string& space, const Path& path, Callback on_change);
+  std::uint64_t add(const std::string& space, NamedPath path, Callback on_change);
   // When it returns the callback is not running and will not run again; from inside the callback
   // itself: will not run again. Returns the space it watched; empty when it was gone already.
   std::string remove(std::uint64_t id);
-  // How many watch this space.
-  std::size_t watchers(const std::string& space) const;
+  bool is_watched(const std::string& space) const;
 
   // Merges into what each watcher of the space is told next.
   void changed(const std::string& space, const std::vector<Path>& paths);
@@ -47,7 +47,7 @@ class Watches {
  private:
   struct Watcher {
     std::string space;
-    Path path;
+    NamedPath path;
     Callback on_change;
     std::set<Path> pending;
   };
@@ -66,7 +66,7 @@ class Watches {
   std::condition_variable due_;
   std::condition_variable call_ended_;
   std::map<std::uint64_t, Watcher> watchers_;
-  std::map<std::string, std::map<Path, std::set<std::uint64_t>>> places_;  // the same, by path
+  std::map<std::string, std::map<Path, std::set<std::uint64_t>>> places_;  // by NamedPath::path()
   std::deque<std::uint64_t> queue_;  // watchers with something pending
   std::deque<LogEntry> lines_;
   std::size_t lines_dropped_ = 0;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "history/archive/archive.h"
+#include "rejoin/node/branches.h"
 #include "rejoin/node/history.h"
 
 namespace rejoin::node::history {
@@ -51,11 +52,13 @@ Result<Clock> version_until(const Archive& archive, const std::string& space, Hy
 // What the writer of the event that took this dot had seen just before. `not_found`, `expired`.
 Result<Clock> version_before(const Archive& archive, const std::string& space, const Dot& dot);
 
+// The last `limit` that touched a place, or fewer where they take much memory. Without defaults,
+// which have seen nothing.
+Result<LastEvents> last_events(const Archive& archive, const std::string& space, const Path& place,
+                               std::size_t limit);
+
 // See Space::feed().
 Result<Feed> feed(const Archive& archive, const std::string& space, const Clock& cursor,
                   std::size_t limit, std::chrono::milliseconds timeout);
-
-Result<std::vector<Difference>> differences(const Document& before, const Document& after,
-                                            const Path& place);
 
 }  // namespace rejoin::node::history

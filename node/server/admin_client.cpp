@@ -10,10 +10,10 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "doors/requests/request_limits.h"
-#include "doors/requests/request_texts.h"
-#include "doors/unix_socket.h"
+#include "platform/unix_socket.h"
 #include "rejoin/crdt/json.h"
+#include "server/requests/request_limits.h"
+#include "server/requests/request_texts.h"
 
 namespace rejoin::node {
 namespace {

@@ -1,131 +1,140 @@
-#include "doors/admin.h"
+#include "server/admin_socket.h"
 
-#include <sys/socket.h>
-#include <sys/time.h>
-#include <unistd.h>
-
-#include <cerrno>
-#include <string_view>
-#include <utility>
-
-#include "doors/admin_commands.h"
-#include "doors/admin_writes.h"
-#include "doors/commands/admin_watch.h"
-#include "doors/unix_socket.h"
-#include "files/held_files.h"
-#include "runtime/runtime.h"
-#include "runtime/spare_memory.h"
+#include "platform/spare_memory.h"
+#include "server/requests/request_limits.h"
+#include "server/requests/request_texts.h"
 
 namespace rejoin::node {
+
 namespace {
 
-constexpr std::size_t connections_max = 512;
-// Beyond so many requests at a time, none begins that may take long.
-constexpr int long_requests_max = 64;
 constexpr std::chrono::seconds half_request_max{5};
-constexpr int send_timeout_seconds = 10;
+constexpr std::chrono::seconds send_timeout{10};
+// Responses to pipelined requests are sent together, and then other connections get their turn.
+constexpr std::chrono::milliseconds turn_max{10};
 
-// Until the other side says anything, goes away, or does not take its lines.
-void stream_lines(const Visit& visit, AdminWatch& watch) {
-  while (visit.wait(Visit::never, POLLIN, watch.event()) == Visit::Woken::other) {
-    if (!write_all(visit.socket(), watch.take_lines())) return;
+class AdminConnection {
+ public:
+  AdminConnection(Server& server, Connection& connection)
+      : session_{server, connection}, connection_(connection), input_(connection.input()) {}
+
+  Task<> serve() {
+    for (bool goes_on = true; goes_on && !session_.watch;) {
+      goes_on = co_await read_line();
+      if (goes_on) goes_on = co_await answer_lines();
+    }
+    co_await connection_.flush(send_timeout);
+    if (session_.watch) co_await stream_changes();
+    if (session_.held_files)
+      co_await connection_.run_on_pool([this] { session_.held_files.reset(); });
+    co_return {};
   }
-}
+
+ private:
+  // Waits until the input has a whole line.
+  Task<bool> read_line() {
+    Deadline deadline = no_deadline;
+    for (std::size_t searched = 0; input_.find('\n', searched) == std::string::npos;) {
+      searched = input_.size();
+      if (searched > session_.server.request_bytes_max())
+        co_return give_up("limit_exceeded", too_large());
+      if (searched > 0) deadline = std::min(deadline, steady_now() + half_request_max);
+      const bool has_more = co_await connection_.read(deadline);
+      if (has_more) continue;
+      co_return steady_now() >=
+          deadline&& give_up("timeout", "timed out waiting for the rest of the request");
+    }
+    co_return true;
+  }
+
+  std::string too_large() const {
+    const Server& server = session_.server;
+    if (server.request_bytes_max() == request_bytes_max) return request_too_large().message;
+    return "the request is too large for a memory_max of " +
+           std::to_string((server.options().memory_max + 999'999) / 1'000'000) +
+           " MB: send at most " + std::to_string(server.request_bytes_max()) + " bytes per request";
+  }
+
+  bool give_up(std::string_view code, std::string_view message) {
+    connection_.output() += refusal_line(code, message);
+    return false;
+  }
+
+  Task<bool> answer_lines() {
+    connection_.set_working(true);
+    const Deadline turn_ends = steady_now() + turn_max;
+    std::size_t begin = 0;
+    std::size_t end = input_.find('\n');
+    do {
+      co_await answer(std::string_view(input_).substr(begin, end - begin));
+      begin = end + 1;
+      end = input_.find('\n', begin);
+    } while (end != std::string::npos && !session_.watch && steady_now() < turn_ends &&
+             connection_.output().size() < large_json_bytes);
+    input_.erase(0, begin);
+    const bool was_huge = begin + connection_.output().size() > (1U << 20);
+    const bool is_sent = co_await connection_.flush(send_timeout);
+    if (was_huge) {
+      input_.shrink_to_fit();
+      co_await connection_.run_on_pool(give_back_spare_memory);
+    } else if (end != std::string::npos) {
+      connection_.wake();
+      co_await connection_.next_event(no_deadline);
+    }
+    if (!session_.watch && !session_.held_files) connection_.set_working(false);
+    co_return is_sent;
+  }
+
+  // `line` is valid only until the first wait.
+  Task<> answer(std::string_view line) {
+    session_.is_large = line.size() > large_json_bytes;
+    const std::string copy(session_.is_large ? line : "");
+    const std::string_view text = session_.is_large ? copy : line;
+    nlohmann::json response =
+        co_await connection_.on_pool_if(session_.is_large, [&] { return parse(text); });
+    if (response.is_null()) response = co_await run_request(session_, request_);
+    if (!copy.empty()) co_await connection_.run_on_pool([this] { request_ = nullptr; });
+    const std::string answered = co_await response_line(session_, std::move(response));
+    connection_.output() += answered;
+    co_return {};
+  }
+
+  // Returns null, or the response to a request that cannot be read.
+  nlohmann::json parse(std::string_view text) try {
+    parse_request(text, request_);
+    return nullptr;
+  } catch (const RequestError& refusal) {
+    request_ = nullptr;
+    nlohmann::json response{{"ok", false}, {"error", error_json(refusal.error)}};
+    if (nlohmann::json id = id_of_malformed(text); !id.is_null()) response["id"] = std::move(id);
+    return response;
+  }
+
+  // Until the client sends anything, leaves, or does not take its lines.
+  Task<> stream_changes() {
+    for (bool is_sent = true; is_sent && input_.empty() && !connection_.has_input_ended();) {
+      if (!session_.watch->has_changes()) {
+        co_await connection_.next_event(no_deadline);
+        continue;
+      }
+      const std::string lines = co_await session_.watch->take_lines();
+      connection_.output() += lines;
+      is_sent = co_await connection_.flush(send_timeout);
+    }
+    co_return {};
+  }
+
+  ClientSession session_;
+  Connection& connection_;
+  std::string& input_;
+  nlohmann::json request_;  // the next request reuses its memory
+};
 
 }  // namespace
 
-Result<std::unique_ptr<AdminServer>> AdminServer::open(const std::string& path, Runtime& runtime) {
-  auto socket = listen_unix(path);
-  if (!socket) return socket.error();
-  std::unique_ptr<AdminServer> server(new AdminServer(path, runtime));
-  auto listener = Listener::open(
-      *std::move(socket),
-      {connections_max, admin_refusal("busy", "too many admin connections; close one") + "\n",
-       std::bind_front(&AdminServer::serve, server.get())});
-  if (!listener) return listener.error();
-  server->listener_ = *std::move(listener);
-  return server;
-}
-
-AdminServer::~AdminServer() {
-  listener_.reset();
-  ::unlink(path_.c_str());
-}
-
-// Takes the first line off, or several that are plain writes, and gives a line for each.
-std::string AdminServer::answer(Visit& visit, std::string_view& lines, AdminSession& session,
-                                std::optional<RequestSlot>& slot) {
-  visit.begin_work();
-  const bool may_take_long =
-      slot.emplace(requests_, visit, visit.closed()).is_within(long_requests_max);
-  std::string answer = answer_plain_writes(runtime_, lines);
-  if (answer.empty()) {
-    const std::string_view line = lines.substr(0, lines.find('\n'));
-    answer = answer_admin_request(runtime_, line, may_take_long, session) + "\n";
-    lines.remove_prefix(line.size() + 1);
-  }
-  if (!session.watch) slot.reset();
-  if (!session.watch && !session.held_files) visit.end_work();
-  return answer;
-}
-
-void AdminServer::serve(Visit& visit) {
-  using Time = Visit::Time;
-  const int descriptor = visit.socket();
-  const timeval limit{send_timeout_seconds, 0};
-  ::setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-  std::string received;
-  std::size_t searched = 0;  // no end of a line before here
-  char buffer[64 << 10];
-  AdminSession session;
-  std::optional<RequestSlot> slot;  // kept by a watch
-  const std::unique_ptr<AdminWatch>& watch = session.watch;
-  Time::time_point begun;  // the request of which a part is here
-  const auto wait = [&] {
-    const auto deadline = received.empty() ? Visit::never : begun + half_request_max;
-    return visit.wait(deadline) == Visit::Woken::socket;
-  };
-  while (!watch && wait()) {
-    if (received.empty()) begun = Time::now();
-    const ssize_t count = ::recv(descriptor, buffer, sizeof buffer, 0);
-    if (count < 0 && errno == EINTR) continue;
-    if (count <= 0) break;
-    received.append(buffer, static_cast<std::size_t>(count));
-
-    bool alive = true;
-    bool was_large = false;
-    std::size_t begin = 0;
-    while (alive && !watch && received.find('\n', searched) != std::string::npos) {
-      std::string_view lines = std::string_view(received).substr(begin);
-      const std::string said = answer(visit, lines, session, slot);
-      const std::size_t end = received.size() - lines.size();
-      alive = write_all(descriptor, said);
-      constexpr std::size_t large = 1u << 20;
-      was_large |= end - begin > large || said.size() > large;
-      begin = searched = end;
-    }
-    if (!alive) break;
-    if (begin > 0) begun = Time::now();
-    received.erase(0, begin);
-    searched = received.size();
-    if (was_large) {
-      received.shrink_to_fit();
-      give_back_spare_memory();
-    }
-    if (const Status fits = runtime_.memory().check_request(received.size()); !fits) {
-      write_all(descriptor, admin_refusal("limit_exceeded", fits.error().message) + "\n");
-      break;
-    }
-    if (received.size() > request_bytes_max) {
-      write_all(descriptor, admin_refusal("limit_exceeded", request_too_large().message) + "\n");
-      break;
-    }
-  }
-  if (!received.empty() && Time::now() >= begun + half_request_max) {
-    write_all(descriptor,
-              admin_refusal("timeout", "timed out waiting for the rest of the request") + "\n");
-  }
-  if (watch && received.empty()) stream_lines(visit, *watch);
+Task<> serve_admin(Server& server, Connection& connection) {
+  AdminConnection admin(server, connection);
+  co_return co_await admin.serve();
 }
 
 }  // namespace rejoin::node

@@ -1,178 +1,111 @@
-#include "doors/admin_commands.h"
+#include "server/dispatch.h"
 
-#include <nlohmann/json.hpp>
-#include <string_view>
-#include <utility>
-
-#include "doors/access/caller.h"
-#include "doors/commands/admin_values.h"
-#include "doors/commands/admin_watch.h"
-#include "doors/commands/table.h"
-#include "doors/requests/json_fields.h"
-#include "doors/requests/json_line.h"
-#include "doors/requests/plain_write.h"
-#include "doors/requests/request_texts.h"
-#include "files/held_files.h"
 #include "rejoin/crdt/json.h"
+#include "server/commands/table.h"
+#include "server/requests/request_limits.h"
 
 namespace rejoin::node {
+
 namespace {
 
 using nlohmann::json;
 
-constexpr int nesting_max = 100;
-
-// Bounds what a parser, a copy and a dump, which descend level by level, are made to do.
-bool nests_too_deep(std::string_view text) {
-  int depth = 0;
-  bool in_string = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (in_string) {
-      if (c == '\\') ++i;
-      if (c == '"') in_string = false;
-    } else if (c == '"') {
-      in_string = true;
-    } else if (c == '{' || c == '[') {
-      if (++depth > nesting_max) return true;
-    } else if (c == '}' || c == ']') {
-      --depth;
-    }
-  }
-  return false;
-}
-
-// Takes "timeout_ms", also of a command that has none.
-Status wait_until_shown(Runtime& runtime, const CausalToken& token, JsonFields& fields) {
-  const auto timeout =
-      fields.has("timeout_ms") ? fields.timeout() : std::chrono::milliseconds(timeout_ms_default);
-  if (!fields.ok()) return fields.finish();
-  if (token.clock().empty() || !runtime.core().ask(&Core::has_space, token.space())) return {};
-  Goal shown;
-  shown.clock = token.clock();
-  return wait_for_client(runtime, token.space(), shown, timeout);
-}
-
-Result<json> run_command(Runtime& runtime, const Command& command, json& request,
-                         AdminSession& session) {
-  if (session.caller) {
-    session.objection = session.caller->objection_to(command, request);
-    if (session.objection) return make_error(ErrorCode::invalid_argument, *session.objection);
-    session.caller->sign(command, request);
-  }
-  JsonFields fields(request, "request", command.defaults);
-  for (const char* key : {"command", "id"}) {
-    if (fields.has(key)) fields.any(key);
-  }
-  if (session.after && command.takes("space")) {
-    if (auto there = wait_until_shown(runtime, *session.after, fields); !there)
-      return there.error();
-  }
-  return command.run(runtime, fields, session);
-}
-
-Result<json> run_named(Runtime& runtime, json& request, AdminSession& session) {
-  JsonFields about(request, "request");
-  const std::string name = about.string("command");
-  if (!about.ok()) return about.finish().error();
-  if (const Command* command = find_command(name))
-    return run_command(runtime, *command, request, session);
+const Command& command_of(const json& request) {
+  const json& name = member_of(request, "command");
+  static const Shape envelope("command: text");
+  if (!name.is_string()) (void)Fields(request, envelope, {"request"});  // throws
+  if (const Command* command = find_command(name.get_ref<const std::string&>())) return *command;
   std::string all;
-  for (const Command& one : command_table())
-    all += (all.empty() ? "" : ", ") + std::string(one.name);
-  return make_error(ErrorCode::invalid_argument,
-                    "unknown command \"" + name + "\"; expected one of " + all);
+  for (const Command& one : command_table()) all.append(all.empty() ? "" : ", ").append(one.name);
+  refuse(ErrorCode::invalid_argument,
+         "unknown command \"" + name.get<std::string>() + "\"; expected one of " + all);
 }
 
-// What may keep a thread of the node's for longer than a command without a timeout_ms would.
-bool takes_long(const json& request) {
-  if (!request.is_object()) return false;
-  const auto timeout = request.find("timeout_ms"), command = request.find("command");
-  return (command != request.end() && *command == "watch") ||
-         (timeout != request.end() && timeout->is_number() && *timeout > timeout_ms_default);
+void check_access(ClientSession& session, const Command& command, json& request) {
+  if (!session.caller) return;
+  session.objection = session.caller->objection_to(command, request);
+  if (session.objection) refuse(ErrorCode::invalid_argument, *session.objection);
+  session.caller->sign(command, request);
 }
 
-Result<json> answer_to(Runtime& runtime, json& request, bool may_take_long,
-                       AdminSession& session) try {
-  if (may_take_long || !takes_long(request)) return run_named(runtime, request, session);
-  return make_error(ErrorCode::busy,
-                    "too many requests are waiting or watching on this node; end one, or use a "
-                    "timeout of at most 10 s");
-} catch (const std::exception& error) {  // of the JSON library, or out of memory
-  return make_error(ErrorCode::invalid_argument, error.what());
-}
-
-json whole_answer(Result<json> outcome, json id) {
-  json answer = outcome ? *std::move(outcome) : json{{"error", error_json(outcome.error())}};
-  answer["ok"] = !answer.contains("error");
-  if (!id.is_null()) answer["id"] = std::move(id);
-  return answer;
+// Also limits the wait for ClientSession::after, even if the command itself does not wait.
+std::chrono::milliseconds timeout_of(const ClientSession& session, const Command& command,
+                                     json& request) {
+  constexpr std::int64_t day_ms = std::int64_t{24} * 3600 * 1000;
+  const json& given = member_of(request, "timeout_ms");
+  if (given.is_null()) return default_timeout;
+  if (!given.is_number_integer() || given < 0 || given > day_ms) {
+    if (command.name == "feed" && !session.after) return {};  // it has a lower limit
+    refuse(ErrorCode::invalid_argument,
+           "\"timeout_ms\" must be between 0 and " + std::to_string(day_ms));
+  }
+  const std::chrono::milliseconds timeout(given.get<std::int64_t>());
+  if (session.after && command.takes("space") && !command.takes("timeout_ms"))
+    request.erase("timeout_ms");
+  return timeout;
 }
 
 }  // namespace
 
-std::string admin_line(const json& json) {
-  std::string line;
-  append_json(line, json);
-  return line;
+void parse_request(std::string_view text, json& request) {
+  constexpr std::size_t nesting_max = 100;  // copying and writing JSON descend level by level
+  require(check_request_limits(text));
+  const Status parsed = parse_json_into(text, request, nesting_max);
+  if (!parsed)
+    refuse(ErrorCode::malformed, "the request is " + parsed.error().message, parsed.error().where);
 }
 
-AdminSession::AdminSession() = default;
-AdminSession::~AdminSession() = default;
-
-std::function<Status(const Event&)> AdminSession::event_check() {
-  return [this](const Event& event) -> Status {
-    if (caller) objection = caller->objection_to(event);
-    if (objection) return make_error(ErrorCode::invalid_argument, *objection);
-    return {};
-  };
-}
-
-Error AdminSession::event_error(Runtime& runtime, const std::string& space, const Dot& event,
-                                Error error) {
-  if (!is_limited_to_paths()) return error;
-  const auto archive = runtime.archive_of(space);
-  if (!archive) return error;
-  auto found = (*archive)->event(space, event);
-  if (const auto undoing = found && *found ? undoing_of(**found) : std::nullopt) {
-    found = (*archive)->event(space, undoing->event);
-  }
-  objection = found && *found ? caller->objection_to(**found) : Caller::objection_to_event();
-  return objection ? make_error(ErrorCode::invalid_argument, *objection) : error;
-}
-
-bool AdminSession::is_limited_to_paths() const { return caller && !caller->reaches_all_paths(); }
-
-Result<json> parse_request(std::string_view text) try {
-  if (auto fits = check_request_limits(text); !fits) return fits.error();
-  if (json plain; read_plain_json(text, plain)) return plain;
-  if (nests_too_deep(text)) return make_error(ErrorCode::malformed, "the request nests too deep");
-  auto request = parse_json(text);
-  if (request) return request;
-  return make_error(ErrorCode::malformed, "the request is " + request.error().message,
-                    request.error().where);
-} catch (const std::exception& error) {
-  return make_error(ErrorCode::invalid_argument, error.what());
-}
-
-json answer_request(Runtime& runtime, json request, bool may_take_long, AdminSession& session) {
+Response run_request(ClientSession& session, json& request) {
   session.objection.reset();
-  Result<json> outcome = answer_to(runtime, request, may_take_long, session);
-  json answer = whole_answer(std::move(outcome), member_of(request, "id"));
-  if (session.objection) answer["error"]["code"] = "forbidden";
-  return answer;
+  json response;
+  try {
+    const Command& command = command_of(request);
+    check_access(session, command, request);
+    const std::chrono::milliseconds timeout = timeout_of(session, command, request);
+    if ((command.name == "watch" || timeout > default_timeout) &&
+        !session.connection.may_wait_long()) {
+      refuse(ErrorCode::busy,
+             "too many requests are waiting or watching on this node; end one, or use a timeout of "
+             "at most 10 s");
+    }
+    const Fields fields(request, command.request, {"request"}, {"command", "id"});
+    Request running{session, fields, steady_now() + timeout};
+    if (command.takes("space")) {
+      auto space = running.node().space(fields.text("space"));
+      if (space || command.name != "open") running.open_space = require(std::move(space));
+    }
+    if (running.open_space && session.after && !session.after->clock().empty()) {
+      const WaitCondition applied{.clock = session.after->clock()};
+      const Status outcome = co_await session.wait(running.space(), applied, running.deadline);
+      require(outcome);
+    }
+    response = co_await command.run(running);
+  } catch (const RequestError& refusal) {
+    response["error"] = error_json(refusal.error);
+  } catch (const std::exception& failure) {  // of the JSON library, or out of memory
+    response["error"] = error_json(make_error(ErrorCode::invalid_argument, failure.what()));
+  }
+  response["ok"] = !response.contains("error");
+  if (const json& id = member_of(request, "id"); !id.is_null()) response["id"] = id;
+  if (session.objection) response["error"]["code"] = "forbidden";
+  co_return response;
 }
 
-std::string answer_admin_request(Runtime& runtime, std::string_view line, bool may_take_long,
-                                 AdminSession& session) {
-  auto request = parse_request(line);
-  if (!request) return admin_line(whole_answer(request.error(), id_of_malformed(line)));
-  return admin_line(answer_request(runtime, *std::move(request), may_take_long, session));
+Task<std::string> response_line(ClientSession& session, json response) {
+  return session.connection.on_pool_if(
+      session.is_large, [response = std::move(response)]() mutable {
+        std::string line;
+        line.reserve(256);
+        append_json_text(line, std::exchange(response, nullptr));  // freeing it takes time too
+        line += '\n';
+        return line;
+      });
 }
 
-std::string admin_refusal(std::string_view code, std::string_view message) {
-  return admin_line(
-      {{"ok", false}, {"error", {{"code", code}, {"message", message}, {"where", ""}}}});
+std::string refusal_line(std::string_view code, std::string_view message) {
+  return json_text(
+             {{"ok", false}, {"error", {{"code", code}, {"message", message}, {"where", ""}}}}) +
+         '\n';
 }
 
 }  // namespace rejoin::node

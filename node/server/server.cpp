@@ -1,12 +1,21 @@
-#include "doors/doors.h"
+#include "server/server.h"
 
-#include "doors/http/door.h"
-#include "doors/http/metrics_door.h"
-#include "doors/http/tcp_socket.h"
-#include "runtime/runtime.h"
+#include <prometheus/metric_family.h>
+#include <prometheus/text_serializer.h>
+#include <unistd.h>
+
+#include "platform/tcp_socket.h"
+#include "server/admin_socket.h"
+#include "server/http/metrics_routes.h"
+#include "server/http/routes.h"
+#include "server/requests/request_limits.h"
 
 namespace rejoin::node {
+
 namespace {
+
+constexpr std::size_t admin_connections_max = 16384;
+constexpr std::size_t scrapers_max = 100;
 
 // No descriptor where there is no address.
 Result<Descriptor> listen_for(const std::string& table, const std::string& address) {
@@ -31,71 +40,122 @@ std::string url_of(const HttpConfig& config, const std::string& address) {
   return (has_tls ? "https://" : "http://") + host + port;
 }
 
-template <class T>
-Status keep_in(T& place, Result<T> made) {
-  if (!made) return made.error();
-  place = *std::move(made);
-  return {};
+// On a node with a memory limit, each connection beyond 256 needs 128 kB of it.
+std::size_t fitted_connections(std::size_t wanted, const NodeOptions& options) {
+  if (options.memory_max == 0) return wanted;
+  return std::min<std::size_t>(wanted, std::max<std::size_t>(256, options.memory_max >> 17));
 }
 
 }  // namespace
 
-Status Doors::open() {
-  const NodeOptions& options = runtime_.options();
-  if (auto taken = take_up(options); !taken) return taken;
-  // All addresses are known before any door can be asked for them.
-  Descriptor http, metrics;
-  if (auto bound = keep_in(http, listen_for("http", options.http.listen)); !bound) return bound;
-  if (auto bound = keep_in(metrics, listen_for("metrics", options.metrics_listen)); !bound)
-    return bound;
-  if (http.get() >= 0) http_url_ = url_of(options.http, own_address(http.get()));
-  if (metrics.get() >= 0) metrics_address_ = own_address(metrics.get());
+Status Server::open() try {
+  require(reload(options_));
+  // All addresses are known before any request can ask for them.
+  Descriptor http = require(listen_for("http", options_.http.listen));
+  Descriptor metrics = require(listen_for("metrics", options_.metrics_listen));
+  if (options_.admin_socket.empty() && http.get() < 0 && metrics.get() < 0) return {};
+  auto loop = std::make_unique<EventLoop>();
 
-  Status opened;
-  if (!options.admin_socket.empty())
-    opened = keep_in(admin_, AdminServer::open(options.admin_socket, runtime_));
-  if (opened && metrics.get() >= 0)
-    opened = keep_in(metrics_, Listener::open(std::move(metrics), metrics_door(runtime_)));
-  if (!opened || http.get() < 0) return opened;
-  const std::string& listen = options.http.listen;
-  const bool is_bare = !tls() && !listen.starts_with("127.") && !listen.starts_with("[::1]");
-  log_(
-      {is_bare ? log_warn : log_info, "http_open",
-       "serving " + http_url_ +
-           (is_bare ? " to the network without TLS: tokens and data can be read in transit" : "")});
-  return keep_in(http_, Listener::open(std::move(http), http_door()));
-}
-
-Listener::Door Doors::http_door() {
-  const HttpConfig& config = runtime_.options().http;
-  return {static_cast<std::size_t>(config.connections_max),
-          tls() ? "" : HttpExchange::busy_answer(),
-          [this, &config, door = std::make_shared<HttpDoor>(runtime_, tokens_)](Visit& visit) {
-            HttpExchange::serve(visit, tls(), config.client_timeout,
-                                [&](HttpExchange& exchange) { door->answer(exchange); });
-          }};
-}
-
-void Doors::close() {
-  admin_.reset();
-  http_.reset();
-  metrics_.reset();
-}
-
-Status Doors::take_up(const NodeOptions& options) {
-  if (const HttpConfig& http = runtime_.options().http;
-      !http.listen.empty() && !http.key_file.empty()) {
-    auto loaded = load_certificate(http.certificate_file, http.key_file);
-    const std::lock_guard guard(tls_mutex_);
-    if (auto kept = keep_in(tls_, std::move(loaded)); !kept) return kept;
+  if (!options_.admin_socket.empty()) {
+    Descriptor admin = require(listen_unix(options_.admin_socket));
+    has_admin_socket_ = true;
+    loop->listen(std::move(admin),
+                 {fitted_connections(admin_connections_max, options_),
+                  refusal_line("busy", "too many admin connections; close one"),
+                  [this](Connection& client) { return serve_admin(*this, client); }});
   }
-  tokens_.set_rules(options.access);
+  if (metrics.get() >= 0) {
+    metrics_address_ = own_address(metrics.get());
+    loop->listen(std::move(metrics),
+                 {scrapers_max, HttpExchange::busy_answer(), metrics_service(*this)});
+  }
+  if (http.get() >= 0) {
+    http_url_ = url_of(options_.http, own_address(http.get()));
+    const std::string& listen = options_.http.listen;
+    const bool is_bare = !tls() && !listen.starts_with("127.") && !listen.starts_with("[::1]");
+    log_({is_bare ? log_warn : log_info, "http_open",
+          "serving " + http_url_ +
+              (is_bare ? " to the network without TLS: tokens and data can be read in transit"
+                       : "")});
+    const auto serve = [this](Connection& client) {
+      if (const TlsContext context = tls()) client.use_tls(context);
+      return HttpExchange::serve(client, options_.http.client_timeout,
+                                 [this](HttpExchange& exchange) { return route(*this, exchange); });
+    };
+    const auto wanted = static_cast<std::size_t>(options_.http.connections_max);
+    loop->listen(std::move(http), {fitted_connections(wanted, options_),
+                                   tls() ? "" : HttpExchange::busy_answer(), serve});
+  }
+  const std::lock_guard guard(mutex_);
+  loop_ = std::move(loop);
+  loop_->start();
+  return {};
+} catch (const RequestError& refusal) {
+  return refusal.error;
+} catch (const std::exception& failure) {  // no more threads or descriptors
+  return make_error(ErrorCode::io, std::string("cannot start the server: ") + failure.what());
+}
+
+void Server::close() {
+  std::unique_lock guard(mutex_);
+  std::unique_ptr<EventLoop> loop = std::move(loop_);
+  guard.unlock();
+  loop.reset();
+  if (std::exchange(has_admin_socket_, false)) ::unlink(options_.admin_socket.c_str());
+}
+
+Status Server::reload(const NodeOptions& options) {
+  if (const HttpConfig& http = options_.http; !http.listen.empty() && !http.key_file.empty()) {
+    auto loaded = load_certificate(http.certificate_file, http.key_file);
+    if (!loaded) return loaded.error();
+    const std::lock_guard guard(mutex_);
+    tls_ = *std::move(loaded);
+  }
+  set_access(options.access);
   return {};
 }
 
-TlsContext Doors::tls() const {
-  const std::lock_guard guard(tls_mutex_);
+void Server::set_access(const std::vector<AccessRule>& rules) {
+  tokens_.set_rules(rules);
+  const std::lock_guard guard(mutex_);
+  if (loop_) loop_->wake_all();  // streams end if their rule has changed
+}
+
+TlsContext Server::tls() const {
+  const std::lock_guard guard(mutex_);
   return tls_;
+}
+
+std::string Server::metrics() const {
+  prometheus::MetricFamily refused{"rejoin_access_refused_total",
+                                   "Requests that were denied access, by reason.",
+                                   prometheus::MetricType::Counter,
+                                   {}};
+  for (const std::uint64_t count : tokens_.refusals()) {
+    prometheus::ClientMetric metric;
+    metric.label.push_back({"reason", access_refusal_names[refused.metric.size()]});
+    metric.counter.value = static_cast<double>(count);
+    refused.metric.push_back(std::move(metric));
+  }
+  const prometheus::Serializer& serializer = prometheus::TextSerializer();
+  return node_.metrics() + serializer.Serialize({refused});
+}
+
+// Parsed and written, a request of small values takes some fifty times its size.
+std::size_t Server::request_bytes_max() const {
+  const std::size_t affordable = options_.memory_max == 0 ? SIZE_MAX : options_.memory_max / 256;
+  return std::min(node::request_bytes_max, affordable);
+}
+
+void Server::on_stop_request(std::function<void()> handler) {
+  const std::lock_guard guard(mutex_);
+  stop_handler_ = std::move(handler);
+}
+
+bool Server::request_stop() {
+  const std::lock_guard guard(mutex_);
+  if (stop_handler_) stop_handler_();
+  return stop_handler_ != nullptr;
 }
 
 }  // namespace rejoin::node

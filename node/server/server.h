@@ -1,4 +1,4 @@
-// The doors of one node: the admin socket, HTTP, and the address of the metrics.
+// The servers of one node: the admin socket, HTTP, and the metrics address.
 #pragma once
 
 #include <functional>
@@ -6,40 +6,53 @@
 #include <mutex>
 #include <string>
 
-#include "doors/access/tokens.h"
-#include "doors/admin.h"
-#include "doors/http/channel.h"
+#include "rejoin/node/node_handle.h"
+#include "rejoin/node/options.h"
+#include "server/access/tokens.h"
+#include "server/io/event_loop.h"
 
 namespace rejoin::node {
 
-// Thread-safe, but for open() and close().
-class Doors {
+// Thread-safe, except for open() and close().
+class Server {
  public:
-  Doors(Runtime& runtime, const std::function<void(LogEntry)>& log)
-      : runtime_(runtime), log_(log), tokens_(log) {}
+  Server(NodeHandle node, NodeOptions options, const std::function<void(LogEntry)>& log)
+      : node_(std::move(node)), options_(std::move(options)), log_(log), tokens_(log) {}
 
-  Status open();  // those that the node's options ask for
-  void close();   // requests that wait must have been ended before
-  // These access rules, and what the certificate's files have now; or neither.
-  Status take_up(const NodeOptions& options);
+  Status open();  // listens where the options say
+  void close();
+  // Takes over these access rules and the present content of the certificate's files; or neither.
+  Status reload(const NodeOptions& options);
+  void set_access(const std::vector<AccessRule>& rules);
 
+  NodeHandle& node() { return node_; }
+  const NodeOptions& options() const { return options_; }  // as they were at the start
   AccessTokens& tokens() { return tokens_; }
-  // Empty without that door.
+  // These are empty without that server.
   const std::string& http_url() const { return http_url_; }
   const std::string& metrics_address() const { return metrics_address_; }
+  std::string metrics() const;
+  // The limit on a request, which is lower on a node with little memory.
+  std::size_t request_bytes_max() const;
+
+  void on_stop_request(std::function<void()> handler);
+  bool request_stop();  // false if there is no handler
 
  private:
-  Listener::Door http_door();
   TlsContext tls() const;
 
-  Runtime& runtime_;
+  NodeHandle node_;
+  const NodeOptions options_;
   const std::function<void(LogEntry)> log_;
   AccessTokens tokens_;
-  std::string http_url_, metrics_address_;
-  mutable std::mutex tls_mutex_;
+  std::string http_url_;
+  std::string metrics_address_;
+  bool has_admin_socket_ = false;
+
+  mutable std::mutex mutex_;
   TlsContext tls_;
-  std::unique_ptr<AdminServer> admin_;
-  std::unique_ptr<Listener> http_, metrics_;
+  std::function<void()> stop_handler_;
+  std::unique_ptr<EventLoop> loop_;
 };
 
 }  // namespace rejoin::node

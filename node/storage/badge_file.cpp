@@ -1,4 +1,4 @@
-#include "runtime/peers/badge_file.h"
+#include "storage/badge_file.h"
 
 #include <charconv>
 #include <cstdio>

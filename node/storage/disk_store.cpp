@@ -7,7 +7,7 @@
 #include <system_error>
 #include <utility>
 
-#include "files/owner_only.h"
+#include "base/owner_only.h"
 #include "storage/changes.h"
 #include "storage/snapshot/snapshot.h"
 

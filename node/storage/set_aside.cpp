@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "history/archive/archive.h"
 #include "rejoin/node/replace_file.h"
 #include "storage/disk_store.h"
+#include "storage/history_files.h"
 
 namespace rejoin::node {
 namespace {

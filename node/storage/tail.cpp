@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <string_view>
 
+#include "platform/system.h"
 #include "rejoin/crdt/codec.h"
 
 namespace rejoin::node::sqlite {
@@ -63,26 +64,18 @@ std::optional<Acknowledged> Acknowledged::decode(std::string_view bytes) {
 }
 
 std::uint64_t boot_hash(const std::string& text) {
-  std::string id = text;
-  if (id.empty()) {
-    char buffer[64];
-    if (std::FILE* file = std::fopen("/proc/sys/kernel/random/boot_id", "re")) {
-      id.assign(buffer, std::fread(buffer, 1, sizeof buffer, file));
-      std::fclose(file);
-    }
-  }
+  const std::string id = text.empty() ? platform::boot_id() : text;
   return id.empty() ? 0 : XXH3_64bits(id.data(), id.size());
 }
 
 std::uint64_t place_of(const std::string& path) {
-  struct statx found {};
-  if (::statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &found) != 0) return 0;
+  const auto found = platform::identity_of(path);
+  if (!found) return 0;
   std::string id;
   Writer to(id);
-  to.fixed64(found.stx_ino);
-  const bool has_birth = (found.stx_mask & STATX_BTIME) != 0;
-  to.fixed64(has_birth ? static_cast<std::uint64_t>(found.stx_btime.tv_sec) : 0);
-  to.fixed64(has_birth ? found.stx_btime.tv_nsec : 0);
+  to.fixed64(found->inode);
+  to.fixed64(found->birth_seconds);
+  to.fixed64(found->birth_nanoseconds);
   return XXH3_64bits(id.data(), id.size());
 }
 

@@ -6,7 +6,7 @@
 
 #include <cstdint>
 
-namespace rejoin::transport {
+namespace rejoin {
 
 class EventFd {
  public:
@@ -32,4 +32,4 @@ class EventFd {
   int fd_;
 };
 
-}  // namespace rejoin::transport
+}  // namespace rejoin

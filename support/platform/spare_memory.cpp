@@ -1,4 +1,4 @@
-#include "runtime/spare_memory.h"
+#include "platform/spare_memory.h"
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -9,7 +9,7 @@
 #include <memory>
 #include <span>
 
-namespace rejoin::node {
+namespace rejoin {
 
 // The settings of malloc are the program's, not a library's. So the memory is taken once more, and
 // the system is told that its contents are not needed.
@@ -28,4 +28,4 @@ void give_back_memory_of_thread(std::size_t bytes) {
   for (void* block : blocks) std::free(block);
 }
 
-}  // namespace rejoin::node
+}  // namespace rejoin

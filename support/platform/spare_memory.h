@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <utility>
 
-namespace rejoin::node {
+namespace rejoin {
 
 // Gives the system what malloc would keep for the next time: after what takes much, and seldom.
 inline void give_back_spare_memory() { ::malloc_trim(0); }
@@ -37,4 +37,4 @@ class SpareMemory {
   int seconds_ = 0;
 };
 
-}  // namespace rejoin::node
+}  // namespace rejoin

@@ -1,4 +1,4 @@
-#include "doors/http/tcp_socket.h"
+#include "platform/tcp_socket.h"
 
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
@@ -9,7 +9,7 @@
 #include <optional>
 #include <system_error>
 
-namespace rejoin::node {
+namespace rejoin {
 namespace {
 
 union TcpAddress {
@@ -73,4 +73,4 @@ Result<Descriptor> listen_tcp(const std::string& address) {
 std::string own_address(int socket) { return address_by(::getsockname, socket); }
 std::string address_of_other_side(int socket) { return address_by(::getpeername, socket); }
 
-}  // namespace rejoin::node
+}  // namespace rejoin

@@ -1,12 +1,12 @@
-// TCP sockets, as the HTTP doors need them. Addresses are "127.0.0.1:7080" or "[::1]:7080".
+// TCP sockets, for the HTTP servers. Addresses are "127.0.0.1:7080" or "[::1]:7080".
 #pragma once
 
 #include <string>
 #include <string_view>
 
-#include "doors/unix_socket.h"
+#include "platform/unix_socket.h"
 
-namespace rejoin::node {
+namespace rejoin {
 
 bool is_address_and_port(std::string_view text);
 // Without the port, where it has one.
@@ -17,4 +17,4 @@ Result<Descriptor> listen_tcp(const std::string& address);
 std::string own_address(int socket);
 std::string address_of_other_side(int socket);
 
-}  // namespace rejoin::node
+}  // namespace rejoin

@@ -1,4 +1,4 @@
-#include "doors/unix_socket.h"
+#include "platform/unix_socket.h"
 
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -9,7 +9,7 @@
 #include <cstring>
 #include <optional>
 
-namespace rejoin::node {
+namespace rejoin {
 namespace {
 
 std::optional<sockaddr_un> address_of(const std::string& path) {
@@ -84,10 +84,14 @@ Result<Descriptor> listen_unix(const std::string& path) {
   if (::bind(socket.get(), reinterpret_cast<const sockaddr*>(&*address), sizeof *address) != 0) {
     return system_error("cannot create the admin socket", path);
   }
-  if (::chmod(path.c_str(), S_IRUSR | S_IWUSR) != 0 || ::listen(socket.get(), 64) != 0) {
+  if (::chmod(path.c_str(), S_IRUSR | S_IWUSR) != 0 || ::listen(socket.get(), SOMAXCONN) != 0) {
     return system_error("cannot create the admin socket", path);
   }
   return socket;
+}
+
+Descriptor accept_connection(int listening) {
+  return Descriptor(::accept4(listening, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
 }
 
 bool write_all(int descriptor, std::string_view bytes) {
@@ -100,4 +104,4 @@ bool write_all(int descriptor, std::string_view bytes) {
   return true;
 }
 
-}  // namespace rejoin::node
+}  // namespace rejoin

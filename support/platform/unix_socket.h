@@ -7,7 +7,7 @@
 
 #include "rejoin/crdt/result.h"
 
-namespace rejoin::node {
+namespace rejoin {
 
 // A file descriptor that is closed with its owner.
 class Descriptor {
@@ -33,7 +33,10 @@ Result<Descriptor> connect_unix(const std::string& path);
 // Listens at `path`, for this user only (mode 0600). A file whose process is gone is replaced;
 // `address_in_use` when somebody listens there.
 Result<Descriptor> listen_unix(const std::string& path);
+// Returns a non-blocking socket, or none with the reason in errno.
+Descriptor accept_connection(int listening);
+
 // Writes all of it. False when the other side went away or did not take it in time.
 bool write_all(int descriptor, std::string_view bytes);
 
-}  // namespace rejoin::node
+}  // namespace rejoin

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-namespace rejoin::command {
+namespace rejoin {
 
 // Places that UTF-8 takes on a terminal, if all its characters are of the usual width.
 inline std::size_t width_of(std::string_view text) {
@@ -31,7 +31,11 @@ inline std::string shortened(std::string_view text, std::size_t width) {
 // Columns as wide as their widest cell; numbers are set to the right, with their heads.
 class Table {
  public:
-  explicit Table(std::vector<std::string> head) { rows_.push_back(std::move(head)); }
+  // `is_right` sets the alignment of each column; without it, each cell's content decides.
+  explicit Table(std::vector<std::string> head, std::vector<bool> is_right = {})
+      : is_right_(std::move(is_right)) {
+    rows_.push_back(std::move(head));
+  }
   void add(std::vector<std::string> row) { rows_.push_back(std::move(row)); }
 
   // The head's first.
@@ -47,7 +51,9 @@ class Table {
       for (std::size_t i = 0; i < row.size(); ++i) {
         const std::string padding(widths[i] - width_of(row[i]), ' ');
         const bool right =
-            is_number(&row == &rows_.front() && rows_.size() > 1 ? rows_[1][i] : row[i]);
+            !is_right_.empty()
+                ? is_right_[i]
+                : is_number(&row == &rows_.front() && rows_.size() > 1 ? rows_[1][i] : row[i]);
         line += (i == 0 ? "" : "  ") + (right ? padding + row[i] : row[i] + padding);
       }
       line.erase(line.find_last_not_of(' ') + 1);
@@ -65,7 +71,8 @@ class Table {
     return !cell.empty() && cell.find_first_not_of("0123456789.k?") == std::string::npos;
   }
 
+  std::vector<bool> is_right_;
   std::vector<std::vector<std::string>> rows_;
 };
 
-}  // namespace rejoin::command
+}  // namespace rejoin

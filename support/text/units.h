@@ -1,37 +1,45 @@
-// Amounts as people read them.
+// Formats amounts for people, with three significant digits.
 #pragma once
 
-#include <cstdint>
+#include <array>
+#include <chrono>
+#include <cmath>
 #include <cstdio>
 #include <string>
 
-namespace rejoin::command {
+namespace rejoin {
 
-inline std::string decimal_text(double number, const char* unit) {
-  char text[48];
-  std::snprintf(text, sizeof text, "%.1f%s", number, unit);
-  return text;
+inline std::string three_digits(double number, const char* unit) {
+  std::array<char, 64> text{};
+  std::snprintf(text.data(), text.size(), std::abs(number) < 100 ? "%.3g%s" : "%.0f%s",
+                std::round(number * 1'000) / 1'000, unit);
+  return text.data();
 }
 
-inline std::string bytes_text(std::uint64_t bytes) {
-  if (bytes < 10'000) return std::to_string(bytes) + " bytes";
-  const double kilobytes = static_cast<double>(bytes) / 1000;
-  return kilobytes < 10'000 ? decimal_text(kilobytes, " kB")
-                            : decimal_text(kilobytes / 1000, " MB");
+// "85 ms", "4.2 s", "3.5 h"; the longest duration is "never".
+inline std::string duration_text(std::chrono::microseconds time) {
+  if (time == std::chrono::microseconds::max()) return "never";
+  const double in_seconds = std::chrono::duration<double>(time).count();
+  const double size = std::abs(in_seconds);
+  if (size > 0 && size < 1) return three_digits(in_seconds * 1'000, " ms");
+  if (size < 120) return three_digits(in_seconds, " s");
+  if (size < 3'600) return three_digits(in_seconds / 60, " min");
+  return three_digits(in_seconds / 3'600, " h");
 }
 
-inline std::string duration_text(std::int64_t milliseconds) {
-  if (milliseconds < 10'000) return std::to_string(milliseconds) + " ms";
-  if (milliseconds < 600'000) return std::to_string(milliseconds / 1000) + " s";
-  return std::to_string(milliseconds / 60'000) + " min";
+// "730 B", "21.4 MB".
+template <class Number>
+std::string size_text(Number count) {
+  const auto bytes = static_cast<double>(count);
+  if (bytes < 1e3) return three_digits(std::round(bytes), " B");
+  if (bytes < 1e6) return three_digits(bytes / 1e3, " kB");
+  return bytes < 1e9 ? three_digits(bytes / 1e6, " MB") : three_digits(bytes / 1e9, " GB");
 }
 
-// How many a second.
+// A count per second: "0.5", "1200", "150k".
 inline std::string rate_text(double rate) {
   if (rate <= 0) return "0";
-  if (rate < 100) return decimal_text(rate, "");
-  if (rate < 100'000) return std::to_string(static_cast<std::int64_t>(rate));
-  return decimal_text(rate / 1000, "k");
+  return rate < 100'000 ? three_digits(rate, "") : three_digits(rate / 1'000, "k");
 }
 
-}  // namespace rejoin::command
+}  // namespace rejoin

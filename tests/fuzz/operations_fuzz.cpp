@@ -1,10 +1,10 @@
 // Operations that somebody asks for over the admin socket: on which document, the operations.
 #include <nlohmann/json.hpp>
 
-#include "doors/operations/admin_operations.h"
 #include "fuzz.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/codec.h"
+#include "server/operations/operations.h"
 #include "worlds.h"
 
 namespace rejoin::fuzz {

@@ -1,7 +1,8 @@
 """Checks that docs/reference/commands.md and a running node describe the same API.
 
-Both must have the same commands, request fields, defaults, response fields, operations and query
-views. The test also edits copies of the page to verify that it detects each kind of difference.
+Both must have the same commands, request fields, defaults, response fields, operations with their
+fields, and query views. The test also edits copies of the page to verify that it detects each kind
+of difference.
 
 usage: commands_test.py REJOIN
 """
@@ -34,6 +35,8 @@ MISTAKES = [
     ("| `url` |", "| `link` |", "unknown to the node: ticket: returns link"),
     ("| `reclaim` |", "| `refund` |", "missing from the page: operation reclaim"),
     ("| `reclaim` |", "| `refund` |", "unknown to the node: operation refund"),
+    ("`count`? (1)", "`count`? (2)", "missing from the page: operation erase: field count defaults to 1"),
+    ("| `on` |", "| |", "missing from the page: operation flag: field on is required"),
     ("| `spans` |", "| `marks` |", "missing from the page: view spans"),
     ("| `spans` |", "| `marks` |", "unknown to the node: view marks"),
 ]
@@ -41,17 +44,29 @@ MISTAKES = [
 Call = Callable[..., dict[str, Any]]
 
 
-def command_facts(
-    command: str, fields: list[tuple[str, bool, str]], response: list[str]
-) -> Iterator[str]:
-    """Each field is a name, whether it is required, and its default or an empty string."""
-    yield f"command {command}"
+# A name, whether the field is required, and its default or an empty string.
+Field = tuple[str, bool, str]
+# The page describes these fields of operations once, outside the tables.
+IMPLIED = {"path", "session", "from_end"}
+
+
+def field_facts(owner: str, fields: list[Field]) -> Iterator[str]:
     for name, required, default in fields:
-        yield f"{command}: field {name} is {'required' if required else 'optional'}"
+        yield f"{owner}: field {name} is {'required' if required else 'optional'}"
         if default:
-            yield f"{command}: field {name} defaults to {default}"
+            yield f"{owner}: field {name} defaults to {default}"
+
+
+def command_facts(command: str, fields: list[Field], response: list[str]) -> Iterator[str]:
+    yield f"command {command}"
+    yield from field_facts(command, fields)
     if command not in SHOWN_BY_EXAMPLE:
         yield from (f"{command}: returns {name}" for name in response)
+
+
+def operation_facts(operation: str, fields: list[Field]) -> Iterator[str]:
+    yield f"operation {operation}"
+    yield from field_facts(f"operation {operation}", [f for f in fields if f[0] not in IMPLIED])
 
 
 def rows(page: str, first_heading: str) -> Iterator[list[str]]:
@@ -64,6 +79,15 @@ def names(cell: str) -> list[str]:
     return re.findall(r"`([^`]+)`", cell)
 
 
+def fields_in(cell: str, common_defaults: dict[str, str]) -> list[Field]:
+    cell = re.sub(r"(`\w+`) or (`\w+`)", r"\1?, \2?", cell)
+    pattern = r"`(\w+)`(\??)(?: \((?:`([^`]*)`|(-?\d+|true|false)\b))?"
+    return [
+        (name, not optional, text or other or (common_defaults.get(name, "") if optional else ""))
+        for name, optional, text, other in re.findall(pattern, cell)
+    ]
+
+
 def page_facts(page: str) -> Iterator[str]:
     common = {
         name: default.strip(" `")
@@ -71,15 +95,12 @@ def page_facts(page: str) -> Iterator[str]:
         for name in names(cell)
     }
     for commands, _, cell, response in rows(page, "Command"):
-        cell = re.sub(r"(`\w+`) or (`\w+`)", r"\1?, \2?", cell)
-        fields = [
-            (name, not optional, default or (common.get(name, "") if optional else ""))
-            for name, optional, default in re.findall(r"`(\w+)`(\??)(?: \(`([^`]*)`\))?", cell)
-        ]
         for command in names(commands):
-            yield from command_facts(command, fields, names(response))
-    for kind in ("Operation", "View"):
-        yield from (f"{kind.lower()} {name}" for row in rows(page, kind) for name in names(row[0]))
+            yield from command_facts(command, fields_in(cell, common), names(response))
+    for operations, *_, cell, _ in rows(page, "Operation"):
+        for operation in names(operations):
+            yield from operation_facts(operation, fields_in(cell, {}))
+    yield from (f"view {name}" for row in rows(page, "View") for name in names(row[0]))
 
 
 def listed_choices(response: dict[str, Any]) -> list[str]:
@@ -88,16 +109,22 @@ def listed_choices(response: dict[str, Any]) -> list[str]:
     return max(lists, key=len).split(", ")
 
 
+def declared_fields(declaration: dict[str, Any]) -> list[Field]:
+    fields = []
+    for field in declaration["fields"]:
+        default = field.get("otherwise", "")
+        text = default if isinstance(default, str) else json.dumps(default)
+        fields.append((field["name"], field["needed"], text))
+    return fields
+
+
 def node_facts(call: Call) -> Iterator[str]:
-    for command in call("commands")["commands"]:
-        fields = []
-        for field in command["fields"]:
-            default = field.get("otherwise", "")
-            text = default if isinstance(default, str) else json.dumps(default)
-            fields.append((field["name"], field["needed"], text))
-        yield from command_facts(command["command"], fields, re.findall(r"\w+", command["answers"]))
-    rejected = call("apply", space="s", ops=[{"op": "?"}])
-    yield from (f"operation {name}" for name in listed_choices(rejected))
+    declared = call("commands")
+    for command in declared["commands"]:
+        response = re.findall(r"\w+", command["answers"])
+        yield from command_facts(command["command"], declared_fields(command), response)
+    for operation in declared["operations"]:
+        yield from operation_facts(operation["op"], declared_fields(operation))
     rejected = call("read", space="s", paths=[{"path": "/", "as": "?"}])
     yield from (f"view {name}" for name in listed_choices(rejected))
 

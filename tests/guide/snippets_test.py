@@ -8,7 +8,7 @@ A fenced block is taken by its language:
   toml    is a right config, or a scenario that runs. A first line `# x.toml` names its file
   admin   requests on an admin socket (->), and answers that have the same fields (<-)
   cpp     compiles, as a file where it includes anything, otherwise as the body of a function
-  bash, ts, nginx, haproxy   are run by tests/doors/test_page.py
+  bash, ts, nginx, haproxy   are run by tests/server/test_page.py
 The tutorials in docs/getting-started are played by test_tutorials.py instead.
 A line `<!-- not run: REASON -->` before a block leaves it out.
 """

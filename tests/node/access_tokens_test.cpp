@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
-#include "doors/access/tokens.h"
 #include "rejoin/node/access_token.h"
+#include "server/access/tokens.h"
 
 namespace rejoin::node {
 namespace access_tokens_test {

@@ -3,11 +3,10 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "doors/admin_commands.h"
-#include "doors/operations/calls.h"
 #include "nodes.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/admin_client.h"
+#include "server/operations/calls.h"
 #include "temp_directory.h"
 
 namespace rejoin::node {
@@ -204,18 +203,6 @@ TEST_F(ClientRequests, budgets_grant_and_take_back) {
   EXPECT_EQ(apply(R"({"op": "reclaim", "path": "/b"})")["results"][0]["amount"], 4);
   EXPECT_EQ(read(R"({"path": "/b", "as": "budget"})")["available"], 8);
   EXPECT_EQ(read(R"({"path": "/b/pool", "as": "rights"})")["here"], 7);
-}
-
-TEST(AdminLine, is_what_json_text_gives) {
-  const json all = must(parse_json(R"([{}, [], {"a": [-1, 1.5, null, true], "\n": "é"},
-      18446744073709551615, 25000000000000000000001, {"$number": "x"}])"));
-  EXPECT_EQ(admin_line(all), json_text(all));
-  for (std::size_t at = 0; at < 140; ++at) {
-    for (int byte = 0; byte < 256; ++byte) {
-      const json text = std::string(140, 'x').replace(at, 1, 1, static_cast<char>(byte));
-      ASSERT_EQ(admin_line(text), json_text(text));
-    }
-  }
 }
 
 }  // namespace client_requests_test

@@ -169,9 +169,8 @@ TEST(Config, a_counter_that_cannot_be_answered_for_is_refused_with_its_line) {
   EXPECT_EQ(refusal(space + "[[spaces.answers]]\ncounter = \"/counter:x\""),
             "node.toml:6: spaces[0].answers[0].counter: expected the path of a bounded counter "
             "whose ancestors are all maps, such as /stock/tokens");
-  EXPECT_EQ(
-      refusal(space + "[[spaces.answers]]\ncounter = \"/x\"\nkeep = -1"),
-      "node.toml:7: spaces[0].answers[0].keep: expected an integer, at least 0, not an integer");
+  EXPECT_EQ(refusal(space + "[[spaces.answers]]\ncounter = \"/x\"\nkeep = -1"),
+            "node.toml:7: spaces[0].answers[0].keep: expected an integer, at least 0");
   EXPECT_EQ(refusal(space + "[[spaces.answers]]\ncounter = \"/x\"\nkep = 1"),
             "node.toml:7: spaces[0].answers[0].kep: unknown key; did you mean \"keep\"?");
   EXPECT_EQ(refusal(space + "[[spaces.answers]]\ncounter = \"/x\"\n[[spaces.answers]]\n"
@@ -195,8 +194,8 @@ TEST(Config, an_unknown_key_is_named_with_its_line_and_the_nearest_known_one) {
 
 TEST(Config, a_key_unlike_any_known_one_lists_them_all) {
   EXPECT_EQ(refusal("name = \"a\"\n[[spaces]]\nname = \"x\"\nretention_policy = 1"),
-            "node.toml:4: spaces[0].retention_policy: unknown key; valid keys: name, durable, "
-            "history, history_days, history_bytes, answers");
+            "node.toml:4: spaces[0].retention_policy: unknown key; valid keys: answers, durable, "
+            "history, history_bytes, history_days, name");
 }
 
 TEST(Config, a_wrong_type_is_named_with_its_line_and_what_was_expected) {
@@ -249,8 +248,8 @@ TEST(Config, an_overlay_is_read_and_what_cannot_work_is_refused) {
   EXPECT_EQ(refusal("name = \"a\"\n[overlay]\nneighbours = 65"),
             "node.toml:3: overlay.neighbours: must be between 1 and 64");
   EXPECT_EQ(refusal("name = \"a\"\n[overlay]\nseeds = 1"),
-            "node.toml:3: overlay.seeds: unknown key; valid keys: advertise, region, leaf, "
-            "neighbours, leaves_max, remove_dead_after_ms");
+            "node.toml:3: overlay.seeds: unknown key; valid keys: advertise, leaf, leaves_max, "
+            "neighbours, region, remove_dead_after_ms");
   EXPECT_EQ(refusal("name = \"a\"\n[overlay]\nregion = \"a\\u0007b\""),
             "node.toml:3: overlay.region: contains control characters");
 }

@@ -1,9 +1,9 @@
 // What has expired reads, and is written, as if it had been removed: for every type and operation.
 #include <random>
 
-#include "doors/reads/reading.h"
 #include "operations.h"
 #include "rejoin/crdt/expiry.h"
+#include "server/reads/reading.h"
 
 namespace rejoin::node {
 namespace expiry_operations_test {
@@ -57,7 +57,7 @@ struct Replica {
   }
   json shown() const { return *to_json(document); }
   json read(const char* path, const char* as) const {
-    return (*Reading().find(document.root(), *parse_query({{"path", path}, {"as", as}}, "")))
+    return (*Reading().find(document.root(), parse_query({{"path", path}, {"as", as}}, {"query"})))
         .value();
   }
 
@@ -137,7 +137,8 @@ TEST(ExpiryOperations, writes_leave_an_expiry_and_a_removal_ends_it) {
 }
 
 TEST_F(AdminOperations, an_expiry_that_cannot_be_is_refused) {
-  expect_refused(R"([{"op": "expire", "path": "/a"}])", "exactly one of");
+  expect_refused(R"([{"op": "expire", "path": "/a"}])",
+                 R"("in_ms" is missing; give it or "at_ms")");
   expect_refused(R"([{"op": "expire", "path": "/", "at_ms": 1}])", "only a map entry");
   expect_refused(R"([{"op": "expire", "path": "/set:a/b", "at_ms": 1}])", "only a map entry");
   expect_refused(R"([{"op": "expire", "path": "/a", "in_ms": 1}])", "needs the current time");

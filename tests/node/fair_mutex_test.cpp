@@ -1,4 +1,4 @@
-#include "runtime/fair_mutex.h"
+#include "engine/fair_mutex.h"
 
 #include <gtest/gtest.h>
 

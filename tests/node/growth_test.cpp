@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include <filesystem>
+#include <fstream>
 #include <functional>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -12,13 +14,12 @@
 #include <string>
 #include <vector>
 
-#include "doors/admin_commands.h"
-#include "doors/operations/admin_operations.h"
+#include "admin_lines.h"
 #include "nodes.h"
 #include "rejoin/crdt/agent/budget.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/transaction.h"
-#include "runtime/runtime.h"
+#include "server/operations/operations.h"
 #include "temp_directory.h"
 
 namespace rejoin::node {
@@ -276,7 +277,7 @@ class FullNode {
   explicit FullNode(std::size_t n) {
     NodeOptions options = quick_options("a", directory_.path());
     options.spaces = {SpaceConfig{.name = "s", .history = true}};
-    runtime_ = *Runtime::open(options);
+    node_.emplace(must(Node::open(options)));
     constexpr std::size_t batch = 500;
     for (std::size_t at = 0; at < n; at += batch) {
       json requested = json::array();
@@ -302,12 +303,17 @@ class FullNode {
                  {"ops", json::array({set(3)})},
                  {"wait", {{"durable", true}}}});
   }
-  ~FullNode() { runtime_->stop(); }
 
   json ask(const json& request) { return json::parse(answer(request.dump())); }
   std::string answer(const std::string& line) {
-    AdminSession session;
-    return answer_admin_request(*runtime_, line, true, session);
+    if (!client_) client_.emplace(directory_.file("admin.sock"));
+    client_->send(line + "\n");
+    std::string response = client_->receive();
+    // These two occupy their connection.
+    if (line.find("\"watch\"") != std::string::npos ||
+        line.find("\"hold_files\"") != std::string::npos)
+      client_.reset();
+    return response;
   }
   std::string event() const {
     return last_["dot"]["replica"].get<std::string>() + ":" +
@@ -317,7 +323,8 @@ class FullNode {
 
  private:
   TempDirectory directory_;
-  std::shared_ptr<Runtime> runtime_;
+  std::optional<Node> node_;
+  std::optional<AdminLines> client_;
   json last_;
 };
 
@@ -431,6 +438,23 @@ const Command commands[] = {
     {"erase", [](const FullNode&) { return at("/m/register:k7"); }},
 };
 
+// The processor time of the threads that run commands.
+double server_seconds() {
+  double seconds = 0;
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+    std::string name;
+    std::ifstream(task.path() / "comm") >> name;
+    if (!name.starts_with("server-")) continue;
+    // The clock of a thread by its ID, as pthread_getcpuclockid() makes it on Linux.
+    const clockid_t clock = ~std::stoi(task.path().filename()) * 8 + 6;
+    timespec used{};
+    EXPECT_EQ(clock_gettime(clock, &used), 0);
+    seconds += static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) * 1e-9;
+  }
+  EXPECT_GT(seconds, 0);
+  return seconds;
+}
+
 TEST(Commands, take_no_longer_where_more_is_there) {
   FullNode few(500);
   FullNode many(5000);
@@ -441,9 +465,9 @@ TEST(Commands, take_no_longer_where_more_is_there) {
     const std::string line = request.dump();
     const json first = json::parse(node.answer(line));
     EXPECT_NE(first["ok"], command.is_refused) << line << "\n" << first;
-    return seconds_of([&] {
-      for (int i = 0; i < times; ++i) node.answer(line);
-    });
+    const double before = server_seconds();
+    for (int i = 0; i < times; ++i) node.answer(line);
+    return server_seconds() - before;
   };
   for (const Command& command : commands) {
     expect_growth(

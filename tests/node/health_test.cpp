@@ -1,5 +1,5 @@
 // Whether a node is well, and how long peers have been behind.
-#include "monitoring/health.h"
+#include "engine/monitoring/health.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

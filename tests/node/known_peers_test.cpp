@@ -1,5 +1,5 @@
 // Who belongs to a node, and what of it survives the process.
-#include "runtime/peers/known_peers.h"
+#include "engine/peers/known_peers.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -11,9 +11,9 @@
 #include <set>
 #include <sstream>
 
+#include "base/counters.h"
 #include "full_disk.h"
 #include "metric_samples.h"
-#include "monitoring/counters.h"
 #include "nodes.h"
 #include "temp_directory.h"
 

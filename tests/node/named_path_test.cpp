@@ -1,4 +1,4 @@
-#include "doors/requests/named_path.h"
+#include "base/named_path.h"
 
 #include <gtest/gtest.h>
 

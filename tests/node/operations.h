@@ -6,10 +6,10 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "doors/operations/admin_operations.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/transaction.h"
+#include "server/operations/operations.h"
 
 namespace rejoin::node {
 

@@ -9,7 +9,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "runtime/peers/badge_file.h"
+#include "storage/badge_file.h"
 #include "temp_directory.h"
 
 namespace rejoin::node {

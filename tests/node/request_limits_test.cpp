@@ -1,5 +1,5 @@
 // The limits that are checked before a request is parsed agree with those of a transaction.
-#include "doors/requests/request_limits.h"
+#include "server/requests/request_limits.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,10 +7,10 @@
 #include <nlohmann/json.hpp>
 #include <random>
 
-#include "doors/operations/admin_operations.h"
 #include "nodes.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/limits.h"
+#include "server/operations/operations.h"
 
 namespace rejoin::node::request_limits_test {
 

@@ -1,5 +1,5 @@
 // Memory that was needed for a moment goes back to the system.
-#include "runtime/spare_memory.h"
+#include "platform/spare_memory.h"
 
 #include <gtest/gtest.h>
 #include <sys/mman.h>

@@ -90,7 +90,11 @@ def test_a_required_key_cannot_be_omitted(tmp_path, key):
 
 
 def test_the_quoted_startup_errors_exist():
-    files = [*ROOT.glob("node/src/**/*.cpp"), ROOT / "crdt/src/values/result.cpp"]
+    files = [
+        *ROOT.glob("node/**/*.cpp"),
+        *ROOT.glob("support/**/*.cpp"),
+        ROOT / "crdt/src/values/result.cpp",
+    ]
     source = re.sub(r'"\s+"', "", "".join(file.read_text() for file in files))
     quoted = re.findall(r"^\| `(.+?)` \|", ERRORS_PART, re.MULTILINE)
     assert quoted

@@ -19,7 +19,11 @@ NEVER_LOGGED = {"changed", "progress", "storage_failed"}
 
 def events_in_source():
     events = {}
-    for file in [*ROOT.glob("node/src/**/*.cpp"), *ROOT.glob("command/src/**/*.cpp")]:
+    for file in [
+        *ROOT.glob("node/**/*.cpp"),
+        *ROOT.glob("support/**/*.cpp"),
+        *ROOT.glob("command/src/**/*.cpp"),
+    ]:
         text = file.read_text()
         for level, other_level, event, variable in ENTRY.findall(text):
             names = re.findall(r'\bsay\(\s*"(\w+)"', text) if variable else [event]

@@ -68,8 +68,8 @@ def sim(tmp_path):
 def accepted_keys(sim, command, files):
     keys = set()
     for text in files:
-        error = sim(command, text + "\nno_such_key = 1").stderr
-        listed = re.search(r"no_such_key: unknown key; expected one of (\w+(?:, \w+)*)", error)
+        error = sim(command, text + "\nno_such_key_at_all = 1").stderr
+        listed = re.search(r"no_such_key_at_all: unknown key; valid keys: (\w+(?:, \w+)*)", error)
         assert listed, error
         keys |= set(listed[1].split(", "))
     return keys

@@ -2,22 +2,27 @@
 
 import json
 import os
+import resource
 import socket
 import time
 
 import pytest
 from http_client import HTTP, SPACE, Client, heard, rule
 from proxies import nginx
-from real_nodes import PATIENCE, Node, put, wait_until
+from real_nodes import PATIENCE, PROGRAM, Node, put, wait_until
 
-ADMIN_SLOTS = 64
+DESCRIPTORS = 160
+ADMIN_SLOTS = DESCRIPTORS * 3 // 4 * 3 // 4
 HTTP_SLOTS = 30
 CONFIG = SPACE + rule("root", "operate") + HTTP + "connections_max = 40\n"
 
 
 @pytest.fixture
 def node(folder):
-    with Node(folder, "a", CONFIG) as running:
+    limited = folder / "limited"
+    limited.write_text(f'#!/bin/sh\nulimit -n {DESCRIPTORS}\nexec "{PROGRAM}" "$@"\n')
+    limited.chmod(0o755)
+    with Node(folder, "a", CONFIG, str(limited)) as running:
         yield running
         running.stop()
 
@@ -82,10 +87,10 @@ def test_closing_an_admin_connection_ends_its_wait(node, waiting):
             connections.append(send_admin(node, command, fields | {"timeout_ms": 60_000}))
             if command == "redo":
                 node.answer("undo", space="s")
+        assert threads(node) < idle + 3, f"waiting for {command} uses threads"
         for connection in connections:
             connection.close()
-        assert node.answer("watch", space="s", path="/never")["ok"], command
-        wait_until(lambda: threads(node) < idle + 5, f"the end of the threads of {command}")
+        wait_until(lambda: node.answer("watch", space="s", path="/never")["ok"], command)
         assert time.monotonic() - began < 60, f"{command} ended only at its timeout"
 
 
@@ -120,7 +125,7 @@ def test_abandoned_polls_behind_nginx_do_not_use_up_the_connections(folder, node
             for connection in polls:
                 connection.close()
             wait_until(lambda: proxy.request("HEAD", "/v1/watch?space=s").status == 200)
-        assert threads(node) < 3 * HTTP_SLOTS
+        assert threads(node) < HTTP_SLOTS
 
 
 def test_a_client_that_half_closes_still_gets_its_answer(node, client):
@@ -141,3 +146,17 @@ def test_a_write_is_committed_although_its_client_has_left(node, client):
     send_admin(node, "apply", write).close()
     send_http(Client(node), "apply", write).close()
     wait_until(lambda: client.get("export", space="s")["json"] == {"n": 2})
+
+
+def test_a_thousand_streams_need_no_threads_and_all_get_their_change(folder):
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with Node(folder, "many", SPACE + rule("root", "operate") + HTTP) as node:
+        client, idle = Client(node), threads(node)
+        streams = [client.get("watch", space="s", path=f"/m/k{i}") for i in range(1000)]
+        assert all(stream.status == 200 for stream in streams)
+        assert threads(node) == idle
+        node.ask("apply", space="s", ops=[put(f"/m/k{i}", i) for i in range(1000)])
+        for i, stream in enumerate(streams):
+            assert f'k{i}"' in json.dumps(stream.event())
+            stream.stream.close()
+        node.stop()

@@ -24,7 +24,7 @@ def classes_in(text: str) -> Iterator[str]:
 
 def test_no_two_classes_have_one_name() -> None:
     files = defaultdict(list)
-    for component in ["crdt", "transport", "node", "simulation", "command"]:
+    for component in ["support", "crdt", "transport", "node", "simulation", "command"]:
         for file in [*(ROOT / component).rglob("*.h"), *(ROOT / component).rglob("*.cpp")]:
             text = re.sub(r"namespace [\w:]+ \{\n(.*;\n)\}\n", "", file.read_text())  # declarations
             for name in classes_in(text):

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "event_fd.h"
+#include "platform/event_fd.h"
 #include "rejoin/transport/zmq_transport.h"
 
 namespace rejoin::transport {

@@ -15,9 +15,9 @@
 #include <zmq.hpp>
 
 #include "authenticator.h"
-#include "event_fd.h"
 #include "host_names.h"
 #include "listener.h"
+#include "platform/event_fd.h"
 #include "rejoin/transport/zmq_transport.h"
 #include "zmq_sockets.h"
 

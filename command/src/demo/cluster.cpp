@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
@@ -17,6 +16,8 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 #include <vector>
+
+#include "platform/system.h"
 
 namespace rejoin::demo {
 namespace {
@@ -67,7 +68,7 @@ std::string quoted(const std::string& text) {
 // In the child, between fork and exec: only async-signal-safe calls.
 [[noreturn]] void become_node(const char* config, const char* log, pid_t parent) {
   setpgid(0, 0);                     // a Ctrl-C is for the demo, which then ends its nodes
-  prctl(PR_SET_PDEATHSIG, SIGKILL);  // when the thread that started us ends
+  platform::end_with_parent();
   if (getppid() != parent) _exit(127);
   const int in = open("/dev/null", O_RDONLY);
   const int out = open(log, O_WRONLY | O_CREAT | O_APPEND, 0644);
@@ -76,7 +77,7 @@ std::string quoted(const std::string& text) {
   dup2(out, STDOUT_FILENO);
   dup2(out, STDERR_FILENO);
   const char* arguments[] = {"rejoin", "node", "--config", config, nullptr};
-  execv("/proc/self/exe", const_cast<char* const*>(arguments));
+  execv(platform::own_program, const_cast<char* const*>(arguments));
   _exit(127);
 }
 

@@ -30,6 +30,7 @@
 #include "demo/rivals.h"
 #include "demo/verify.h"
 #include "page/browser.h"
+#include "platform/system.h"
 #include "rejoin/node/replace_file.h"
 
 namespace rejoin::demo {
@@ -472,8 +473,8 @@ Status serve_console(const DemoOptions& options, Cluster& cluster) {
             << "\"\n"
                "The nodes run until you press Ctrl-C. Each link works once; to get another, run:\n"
                "  "
-            << std::filesystem::read_symlink("/proc/self/exe", problem).string()
-            << " console --print --socket " << cluster.admin_socket(frankfurt) << "\n"
+            << platform::own_program_path() << " console --print --socket "
+            << cluster.admin_socket(frankfurt) << "\n"
             << std::endl;
   if (auto ok = open_console(cluster, options.print_link); !ok) return ok;
   while (!interrupted) std::this_thread::sleep_for(look_interval);

@@ -7,7 +7,7 @@
 #include "command.h"
 #include "rejoin/node/access_token.h"
 #include "rejoin/node/quantities.h"
-#include "table.h"
+#include "text/table.h"
 
 namespace rejoin::command {
 namespace {

@@ -21,7 +21,7 @@
 #include "rejoin/node/backup.h"
 #include "rejoin/node/replace_file.h"
 #include "running_node.h"
-#include "units.h"
+#include "text/units.h"
 
 namespace rejoin::command {
 namespace {
@@ -144,8 +144,8 @@ int run_backup(const BackupOptions& options) {
 
   std::ostream& out = options.file == "-" ? std::cerr : std::cout;
   out << "backed up " << about.node << ": " << made->spaces.size()
-      << (made->spaces.size() == 1 ? " space, " : " spaces, ") << bytes_text(made->bytes)
-      << ", compressed to " << bytes_text(file->bytes());
+      << (made->spaces.size() == 1 ? " space, " : " spaces, ") << size_text(made->bytes)
+      << ", compressed to " << size_text(file->bytes());
   std::string left_out;
   for (const std::string& space : texts_of(*held, "ephemeral")) left_out += " " + space;
   if (!left_out.empty()) out << "; skipped ephemeral spaces:" << left_out;

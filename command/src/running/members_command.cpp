@@ -8,7 +8,7 @@
 #include "answer_fields.h"
 #include "command.h"
 #include "running_node.h"
-#include "table.h"
+#include "text/table.h"
 
 namespace rejoin::command {
 namespace {

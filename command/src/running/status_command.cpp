@@ -10,8 +10,8 @@
 #include "answer_fields.h"
 #include "command.h"
 #include "running_node.h"
-#include "table.h"
-#include "units.h"
+#include "text/table.h"
+#include "text/units.h"
 
 namespace rejoin::command {
 namespace {
@@ -30,7 +30,7 @@ std::string writes(const json& object, const char* key) {
 std::string heard(const json& peer) {
   const auto silent = integer_of(peer, "silent_ms");
   if (!silent) return "never seen";
-  const std::string ago = duration_text(*silent) + " ago";
+  const std::string ago = duration_text(std::chrono::milliseconds(*silent)) + " ago";
   if (!flag_of(peer, "alive")) return "UNREACHABLE, last seen " + ago;
   return "alive, " + (flag_of(peer, "idle") ? "idle" : ago) +
          (flag_of(peer, "carries", true) ? "" : ", does not host this space");

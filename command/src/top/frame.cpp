@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "running/answer_fields.h"
-#include "table.h"
-#include "units.h"
+#include "text/table.h"
+#include "text/units.h"
 
 namespace rejoin::command::top {
 namespace {
@@ -34,7 +34,7 @@ std::string rate_of(const Readings& readings, const char* part, const char* key)
 
 std::string bytes_rate(const Readings& readings, const char* part, const char* key) {
   const auto rate = readings.rate(count(part, key));
-  return rate ? bytes_text(static_cast<std::uint64_t>(std::max(0.0, *rate))) + "/s" : "?";
+  return rate ? size_text(static_cast<std::uint64_t>(std::max(0.0, *rate))) + "/s" : "?";
 }
 
 const json* space_named(const json& status, const std::string& name) {
@@ -87,10 +87,10 @@ void add_traffic(const Readings& readings, std::vector<Line>& out) {
   const auto files = integer_of(storage, "file_bytes");
   std::string line = "disk     " + rate_of(readings, "storage", "commits") + " commits/s, " +
                      bytes_rate(readings, "storage", "bytes") + "   files " +
-                     (files ? bytes_text(static_cast<std::uint64_t>(*files)) : "?");
+                     (files ? size_text(static_cast<std::uint64_t>(*files)) : "?");
   const auto waits = integer_of(storage, "unwritten_ms");
   const bool late = waits && *waits > 1000;
-  if (late) line += "   A WRITE WAITS, " + duration_text(*waits);
+  if (late) line += "   A WRITE WAITS, " + duration_text(std::chrono::milliseconds(*waits));
   out.push_back({std::move(line), late ? Style::bad : Style::plain});
 }
 
@@ -158,7 +158,7 @@ Part peers_part(const json& space, std::size_t name_width) {
     const auto silent = integer_of(peer, "silent_ms");
     styles.push_back(alive ? Style::plain : Style::bad);
     table.add({shortened(text_of(peer, "name"), name_width), alive ? "alive" : "UNREACHABLE",
-               silent ? duration_text(*silent) + " ago" : "never",
+               silent ? duration_text(std::chrono::milliseconds(*silent)) + " ago" : "never",
                number_text(writes_of(peer, "applied")), number_text(writes_of(peer, "durable")),
                number(peer, "lag")});
   }

@@ -3,12 +3,11 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string>
-#include <unordered_set>
 #include <utility>
 
 #include "json/excerpting.h"
+#include "json/hidden_elements.h"
 #include "json/values.h"
-#include "rejoin/crdt/agent/session.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/json.h"
 #include "types/view_access.h"
@@ -18,8 +17,7 @@ namespace rejoin {
 // Copies cells, in any order that is the quickest: who makes JSON of them sorts.
 class Excerpting {
  public:
-  // `as_shown`: without turns of a session that were written again, by clients that repeat
-  // themselves in another region (docs/concepts/agent-state.md).
+  // `as_shown`: without the elements that hide_elements() removes.
   Excerpting(Store& store, bool as_shown) : store_(store), as_shown_(as_shown) {}
   Excerpt take() && { return std::move(out_); }
 
@@ -51,7 +49,7 @@ class Excerpting {
             0, node.extra->list->live_count(), [&](const ListSequence::Piece& piece) {
               values.insert(values.end(), piece.content.begin(), piece.content.end());
             });
-        if (as_shown_ && are_turns(index)) drop_repeated(values, out_.cells_.back().first);
+        if (as_shown_) hide_elements(store_, index, values, out_.cells_.back().first);
         return;
       case Type::set:
       case Type::remove_wins_set:
@@ -88,30 +86,6 @@ class Excerpting {
       case Type::element:
         return values.push_back(node.key);
     }
-  }
-
-  // Whether it is /sessions/<id>/turns, with nothing in it but values.
-  bool are_turns(NodeIndex index) const {
-    const auto is_map = [&](NodeIndex i) {
-      return i != NodeTree::root && store_.tree.node(i).type == Type::map;
-    };
-    const Node& node = store_.tree.node(index);
-    if (node.type != Type::list || node.first_child != no_node || !is_map(node.parent))
-      return false;
-    const NodeIndex sessions = store_.tree.node(node.parent).parent;
-    return is_map(sessions) && store_.tree.node(sessions).parent == NodeTree::root &&
-           node.key == Value(agent::turns_list) &&
-           store_.tree.node(sessions).key == Value(agent::sessions_map);
-  }
-  static void drop_repeated(std::vector<Value>& values, std::size_t first) {
-    std::unordered_set<std::string> ids;
-    const auto is_repeated = [&](const Value& turn) {
-      std::string id = agent::decode_turn(turn).id;
-      return !id.empty() && !ids.insert(std::move(id)).second;
-    };
-    values.erase(std::remove_if(values.begin() + static_cast<std::ptrdiff_t>(first), values.end(),
-                                is_repeated),
-                 values.end());
   }
 
   void add_below(NodeIndex index, const Node& node) {

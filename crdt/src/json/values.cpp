@@ -10,8 +10,8 @@
 
 #include "json/numbers.h"
 #include "rejoin/crdt/assert.h"
+#include "rejoin/crdt/base64.h"
 #include "rejoin/crdt/json.h"
-#include "values/base64.h"
 
 namespace rejoin {
 namespace {

@@ -1,5 +1,6 @@
-#include "values/base64.h"
+#include "rejoin/crdt/base64.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 
@@ -59,6 +60,22 @@ std::optional<std::string> base64_decode(std::string_view text) {
     bytes.pop_back();
   }
   return bytes;
+}
+
+std::string base64url_encode(std::string_view bytes) {
+  std::string text = base64_encode(bytes);
+  text.erase(text.find_last_not_of('=') + 1);
+  std::ranges::replace(text, '+', '-');
+  std::ranges::replace(text, '/', '_');
+  return text;
+}
+
+std::optional<std::string> base64url_decode(std::string_view text) {
+  if (text.find_first_of("+/=") != std::string_view::npos) return std::nullopt;
+  std::string padded(text);
+  std::ranges::replace(padded, '-', '+');
+  std::ranges::replace(padded, '_', '/');
+  return base64_decode(padded.append((4 - text.size() % 4) % 4, '='));
 }
 
 }  // namespace rejoin

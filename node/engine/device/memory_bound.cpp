@@ -1,17 +1,14 @@
-#include "runtime/device/memory_bound.h"
-
-#include <malloc.h>
-#include <unistd.h>
+#include "engine/device/memory_bound.h"
 
 #include <algorithm>
-#include <fstream>
 #include <utility>
 
-#include "history/erasing/erasures.h"
-#include "monitoring/log.h"
+#include "engine/monitoring/log.h"
+#include "platform/spare_memory.h"
+#include "platform/system.h"
 #include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/reserved.h"
-#include "runtime/spare_memory.h"
+#include "rejoin/node/history.h"
 
 namespace rejoin::node {
 namespace {
@@ -22,8 +19,6 @@ constexpr std::size_t full_for_callers = 10;
 constexpr std::size_t full_for_peers = 11;
 constexpr std::size_t transfers_up_to = 14;
 constexpr std::size_t reusable_max = 1;
-// Parsed and written, a request of small values takes some fifty times its size.
-constexpr std::size_t request_part = 256;
 // A cell is in a checkpoint and its commit, and a snapshot reads and writes former ones meanwhile.
 constexpr std::size_t rewritten_copies = 8;
 constexpr std::size_t large_cell_bytes = 4096;
@@ -34,28 +29,6 @@ constexpr std::chrono::seconds warning_stands_for{5};
 
 std::string whole_megabytes(std::size_t bytes) {
   return std::to_string((bytes + 999'999) / 1'000'000) + " MB";
-}
-
-std::size_t allocated_bytes() {
-#if __GLIBC_PREREQ(2, 33)
-  const auto heap = ::mallinfo2();
-  return heap.uordblks + heap.hblkhd;
-#else
-  const auto heap = ::mallinfo();
-  return std::size_t{static_cast<unsigned>(heap.uordblks)} + static_cast<unsigned>(heap.hblkhd);
-#endif
-}
-
-struct Resident {
-  std::size_t all = 0;
-  std::size_t of_files = 0;
-};
-
-Resident resident_memory() {
-  std::size_t mapped = 0, all = 0, of_files = 0;
-  if (!(std::ifstream("/proc/self/statm") >> mapped >> all >> of_files)) return {allocated_bytes()};
-  const auto page = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
-  return {all * page, of_files * page};
 }
 
 std::size_t excess(std::size_t bytes, std::size_t over) { return bytes - std::min(bytes, over); }
@@ -88,7 +61,7 @@ void fit_to_memory(std::size_t memory_max, SqliteOptions& store) {
 bool MemoryBound::is_full() const { return used_ > max_ / 16 * full_for_callers; }
 
 void MemoryBound::measure(const Core& core) {
-  used_ = excess(resident_memory().all + latent_, reusable_);
+  used_ = excess(platform::resident_memory().all + latent_, reusable_);
   const auto now = std::chrono::steady_clock::now();
   if (now - surveyed_at_ < (is_full() ? survey_interval_when_full : survey_interval)) return;
   surveyed_at_ = now;
@@ -102,12 +75,12 @@ void MemoryBound::measure(const Core& core) {
     if (core.document(space).cell_count() < last.cells) continue;
     latent_ += rewritten_copies * excess(last.bytes, max_ / 16);
   }
-  used_ = resident_memory().all + latent_;
+  used_ = platform::resident_memory().all + latent_;
   if (is_full()) {
     // Removals leave gaps in pages that cannot be given back.
     give_back_spare_memory();
-    const Resident resident = resident_memory();
-    reusable_ += excess(resident.all - resident.of_files, allocated_bytes());
+    const auto resident = platform::resident_memory();
+    reusable_ += excess(resident.all - resident.of_files, platform::allocated_bytes());
     used_ = resident.all + latent_;
   }
   reusable_ = std::min(reusable_, max_ / 16 * reusable_max);
@@ -155,18 +128,6 @@ void MemoryBound::note_batch(const Core& core, const PersistBatch& batch) {
     rewritten_[checkpoint.space] = {bytes, core.document(checkpoint.space).cell_count()};
     surveyed_at_ = {};
   }
-}
-
-std::size_t MemoryBound::request_bytes_max() const {
-  return max_ == 0 ? SIZE_MAX : max_ / request_part;
-}
-
-Status MemoryBound::check_request(std::size_t bytes) const {
-  if (bytes <= request_bytes_max()) return {};
-  return make_error(ErrorCode::limit_exceeded, "the request is too large for a memory_max of " +
-                                                   whole_megabytes(max_) + ": send at most " +
-                                                   std::to_string(request_bytes_max()) +
-                                                   " bytes per request");
 }
 
 std::string MemoryBound::flaw(const Core& core) const {

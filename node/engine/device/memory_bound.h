@@ -7,7 +7,7 @@
 #include <map>
 #include <string>
 
-#include "api/watches.h"
+#include "engine/watches.h"
 #include "rejoin/node/core.h"
 #include "rejoin/node/sqlite_storage.h"
 
@@ -32,9 +32,6 @@ class MemoryBound {
   // growing.
   void note_batch(const Core& core, const PersistBatch& batch);
   void note_removal(const std::string& space) { rewritten_.erase(space); }
-  // How long a request may be. Any thread.
-  std::size_t request_bytes_max() const;
-  Status check_request(std::size_t bytes) const;
   // For the node's health; empty while nothing is refused.
   std::string flaw(const Core& core) const;
   // Whether callers' writes are rejected. The core's lock must be held, shared or not.

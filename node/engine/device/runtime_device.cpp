@@ -1,6 +1,6 @@
 // What a node does for want of memory, of a clock, or of a disk that bears a sync for each write.
-#include "runtime/device/unset_clock.h"
-#include "runtime/runtime.h"
+#include "engine/device/unset_clock.h"
+#include "engine/runtime.h"
 
 namespace rejoin::node {
 
@@ -20,8 +20,11 @@ Result<Committed> Runtime::commit_for_caller(const SharedCore::Mover& core,
   return core->transact(space, author, note, checked, now);
 }
 
-void Runtime::end_sync_window_for(const std::string& space, const Goal& goal) {
-  if (options_.sync_every.count() == 0 || goal.kind == Goal::Kind::shown) return;
+void Runtime::end_sync_window_for(const std::string& space, const WaitCondition& goal) {
+  if (options_.sync_every.count() == 0 || goal.kind == WaitCondition::Kind::applied ||
+      goal.kind == WaitCondition::Kind::durable_beyond) {
+    return;
+  }
   const auto core = core_.move();
   if (core.is_closing() || core->durable_here(space, goal.clock)) return;
   core->sync_now();
@@ -31,9 +34,7 @@ void Runtime::end_sync_window_for(const std::string& space, const Goal& goal) {
 void Runtime::end_sync_window(std::chrono::milliseconds patience) {
   if (options_.sync_every.count() == 0) return;
   for (const std::string& space : core_.ask(&Core::spaces)) {
-    Goal all;
-    all.kind = Goal::Kind::durable;
-    all.clock = core_.read()->document(space).clock();
+    const WaitCondition all{WaitCondition::Kind::durable, core_.read()->document(space).clock()};
     if (!wait(space, all, patience)) return;
   }
 }

@@ -1,4 +1,4 @@
-#include "runtime/device/unset_clock.h"
+#include "engine/device/unset_clock.h"
 
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hosting.h"

@@ -1,12 +1,12 @@
-#include "monitoring/health.h"
+#include "engine/monitoring/health.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
 #include <set>
 
-#include "runtime/device/unset_clock.h"
-#include "runtime/runtime.h"
+#include "engine/device/unset_clock.h"
+#include "engine/runtime.h"
 
 namespace rejoin::node {
 namespace {

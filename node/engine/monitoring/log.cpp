@@ -1,4 +1,4 @@
-#include "monitoring/log.h"
+#include "engine/monitoring/log.h"
 
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>

@@ -1,10 +1,10 @@
 // The node's log: one line on stderr for each thing that a person should hear of.
 #pragma once
 
-#include <chrono>
 #include <memory>
 #include <string>
 
+#include "base/log_entry.h"
 #include "rejoin/node/core.h"
 
 namespace spdlog {
@@ -12,24 +12,6 @@ class logger;
 }
 
 namespace rejoin::node {
-
-// As spdlog numbers them.
-inline constexpr int log_trace = 0;
-inline constexpr int log_debug = 1;
-inline constexpr int log_info = 2;
-inline constexpr int log_warn = 3;
-inline constexpr int log_error = 4;
-
-// What one line says. `event` names its kind for programs and is stable; `message` is the sentence
-// for people, and says all of it.
-struct LogEntry {
-  int level = log_info;
-  const char* event = "";
-  std::string message;
-  std::string space = {};  // where it concerns one
-  std::string peer = {};   // where it concerns one
-  std::chrono::system_clock::time_point time = std::chrono::system_clock::now();
-};
 
 // Thread-safe. A line that nobody takes is lost, and nothing else.
 class OperatorLog {

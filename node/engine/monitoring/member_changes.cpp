@@ -1,4 +1,4 @@
-#include "monitoring/member_changes.h"
+#include "engine/monitoring/member_changes.h"
 
 #include <utility>
 

@@ -9,18 +9,14 @@
 #include <string>
 #include <vector>
 
-#include "rejoin/node/core.h"
+#include "rejoin/node/node_handle.h"
 
 namespace rejoin::node {
 
 // Thread-safe. In memory: it begins with the process.
 class MemberChanges {
  public:
-  struct Change {
-    std::uint64_t time_ms = 0;
-    std::string name;
-    const char* what = "";  // docs/reference/commands.md has them
-  };
+  using Change = MemberChange;
   static constexpr std::size_t kept_max = 100;
 
   // Those who are members at the start have not joined. Nothing is noted before this.

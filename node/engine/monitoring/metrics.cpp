@@ -1,4 +1,4 @@
-#include "monitoring/metrics.h"
+#include "engine/monitoring/metrics.h"
 
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
@@ -8,9 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "doors/doors.h"
-#include "monitoring/counters.h"
-#include "runtime/runtime.h"
+#include "base/counters.h"
+#include "engine/runtime.h"
 
 namespace rejoin::node {
 namespace {
@@ -179,14 +178,6 @@ void add_kinds(Families& out, const MessageCounts& kinds, const char* messages_n
   }
 }
 
-void add_refusals(Families& out, const AccessTokens::Counts& counts) {
-  auto refused =
-      out.begin("rejoin_access_refused_total", "Requests that were denied access, by reason.");
-  for (std::size_t i = 0; i < counts.size(); ++i) {
-    refused.add(static_cast<double>(counts[i]), {{"reason", access_refusal_names[i]}});
-  }
-}
-
 std::vector<MetricFamily> collect(Runtime& runtime) {
   Families out;
   out.begin("rejoin_node_info", "Always 1. The labels give the node's name, cluster and version.")
@@ -207,7 +198,7 @@ std::vector<MetricFamily> collect(Runtime& runtime) {
           static_cast<double>(runtime.core().ask(&Core::buffered_bytes)));
   out.add("rejoin_links_cut", "Links disabled on purpose with the admin command `link`.",
           static_cast<double>(runtime.network().links_down().size()));
-  add_refusals(out, runtime.doors().tokens().refusals());
+
   add_storage(out, runtime);
   const std::vector<SpaceStatus> spaces = runtime.status();
   add_spaces(out, runtime, spaces);

@@ -1,11 +1,11 @@
-#include "runtime/peers/contacts.h"
+#include "engine/peers/contacts.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <utility>
 
-#include "monitoring/log.h"
+#include "engine/monitoring/log.h"
 
 namespace rejoin::node {
 namespace {

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "api/watches.h"
+#include "engine/peers/known_peers.h"
+#include "engine/watches.h"
 #include "rejoin/node/core.h"
-#include "rejoin/node/node.h"
+#include "rejoin/node/options.h"
 #include "rejoin/transport/zmq_transport.h"
-#include "runtime/peers/known_peers.h"
 
 namespace rejoin::node {
 

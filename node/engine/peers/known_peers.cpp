@@ -1,4 +1,4 @@
-#include "runtime/peers/known_peers.h"
+#include "engine/peers/known_peers.h"
 
 #include <algorithm>
 #include <fstream>

@@ -1,11 +1,11 @@
-#include "runtime/peers/peer_changes.h"
+#include "engine/peers/peer_changes.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "config/config.h"
 #include "config/spellings.h"
-#include "monitoring/log.h"
+#include "engine/monitoring/log.h"
 
 namespace rejoin::node {
 namespace {
@@ -89,9 +89,9 @@ Status PeerChanges::remove_member(const std::string& member, const std::string& 
   });
 }
 
-Status PeerChanges::reload(const Result<NodeOptions>& options, const TakeUp& doors) {
+Status PeerChanges::reload(const Result<NodeOptions>& options, const TakeUp& servers) {
   const std::lock_guard only_one(reload_mutex_);
-  Status outcome = options ? take_up(*options, doors) : Status(options.error());
+  Status outcome = options ? take_up(*options, servers) : Status(options.error());
   if (!outcome) {
     watches_.log(
         {log_error, "config_refused",
@@ -100,12 +100,12 @@ Status PeerChanges::reload(const Result<NodeOptions>& options, const TakeUp& doo
   return outcome;
 }
 
-Status PeerChanges::take_up(NodeOptions wanted, const TakeUp& doors) {
+Status PeerChanges::take_up(NodeOptions wanted, const TakeUp& servers) {
   canonicalize(wanted);
   if (auto valid = validate(wanted); !valid) return valid;
   const auto keys = keys_of(wanted);
   if (!keys) return keys.error();
-  if (auto taken = doors(wanted); !taken) return taken;
+  if (auto taken = servers(wanted); !taken) return taken;
   const std::string later = needs_restart(options_, wanted);
   Status taken = network_.ask([&](transport::ZmqTransport& transport) -> Status {
     const bool had_keys = !options_.key_file.empty(), will_have = !wanted.key_file.empty();

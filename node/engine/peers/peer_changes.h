@@ -4,8 +4,8 @@
 #include <mutex>
 #include <string>
 
-#include "rejoin/node/node.h"
-#include "runtime/network_thread.h"
+#include "engine/network_thread.h"
+#include "rejoin/node/options.h"
 
 namespace rejoin::node {
 
@@ -17,14 +17,14 @@ class PeerChanges {
               Watches& watches);
 
   Status connect(const std::string& peer, const std::string& endpoint);
-  // Node::reload. `doors` takes up their part of options that are valid, or nothing.
+  // Node::reload. `servers` takes up their part of options that are valid, or nothing.
   using TakeUp = std::function<Status(const NodeOptions&)>;
-  Status reload(const Result<NodeOptions>& options, const TakeUp& doors);
+  Status reload(const Result<NodeOptions>& options, const TakeUp& servers);
   // Node::remove_member.
   Status remove_member(const std::string& member, const std::string& author);
 
  private:
-  Status take_up(NodeOptions wanted, const TakeUp& doors);
+  Status take_up(NodeOptions wanted, const TakeUp& servers);
   void take_up_peers(transport::ZmqTransport& transport, const NodeOptions& wanted);
 
   NodeOptions& options_;

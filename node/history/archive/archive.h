@@ -39,6 +39,7 @@
 #include "rejoin/crdt/redact.h"
 #include "rejoin/crdt/result.h"
 #include "rejoin/node/history.h"
+#include "storage/history_files.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/file_hold.h"
 
@@ -54,12 +55,6 @@ struct ArchiveOptions {
   // store() waits for so many bytes of events: each time it changes a page for every place.
   std::size_t stored_bytes_min = 0;
 };
-
-std::string archive_path(const std::string& directory);
-// Where the log of a copy goes that does not fit its database.
-std::string unused_log_path(const std::string& directory);
-// As set_aside() does with a store: moves it into "history.db.corrupt-<unix seconds>".
-Result<std::string> set_aside_archive(const std::string& directory, std::uint64_t unix_seconds);
 
 using ChunkId = std::int64_t;
 
@@ -129,8 +124,9 @@ class Archive {
   // For the backfill: how many gaps were found so far, and that it has asked every peer for them.
   std::uint64_t gaps_found(const std::string& space) const;
   void note_gaps_asked(const std::string& space, std::uint64_t found);
+  bool is_backfilling(const std::string& space) const;
   // Until the backfill has asked for all gaps, or for so long. Each wait returns false if it was
-  // ended by end_waits() or by the thread's cancellation.
+  // ended by end_waits().
   bool wait_for_backfill(const std::string& space, std::chrono::milliseconds timeout) const;
   // Until some gap is filled, or for so long.
   bool wait_for_fill(std::chrono::milliseconds timeout) const;

@@ -3,7 +3,6 @@
 #include <set>
 #include <utility>
 
-#include "api/cancellation.h"
 #include "history/archive/archived_space.h"
 #include "history/archive/file/archive_file.h"
 
@@ -137,15 +136,10 @@ Result<std::vector<EventPtr>> Archive::chunk(const std::string& space, ChunkId i
 
 bool Archive::wait_until(std::chrono::milliseconds timeout,
                          const std::function<bool()>& is_done) const {
-  const std::stop_callback wake(thread_cancellation(), [&] {
-    const std::lock_guard guard(mutex_);
-    grown_.notify_all();
-  });
-  const auto is_ended = [&] { return waits_ended_ || thread_cancellation().stop_requested(); };
   std::unique_lock lock(mutex_);
   if (is_done()) return true;
-  grown_.wait_for(lock, timeout, [&] { return is_ended() || is_done(); });
-  return !is_ended();
+  grown_.wait_for(lock, timeout, [&] { return waits_ended_ || is_done(); });
+  return !waits_ended_;
 }
 
 void Archive::wait_beyond(const std::string& space, const Clock& clock,
@@ -169,6 +163,12 @@ void Archive::note_gaps_asked(const std::string& space, std::uint64_t found) {
   const std::lock_guard guard(mutex_);
   if (ArchivedSpace* known = find(space)) known->gaps_asked = found;
   grown_.notify_all();
+}
+
+bool Archive::is_backfilling(const std::string& space) const {
+  const std::lock_guard guard(mutex_);
+  const ArchivedSpace* known = find(space);
+  return known != nullptr && known->gaps_asked < known->gaps_found;
 }
 
 bool Archive::wait_for_backfill(const std::string& space, std::chrono::milliseconds timeout) const {

@@ -1,5 +1,3 @@
-#include "history/branches/conflicts.h"
-
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -7,6 +5,7 @@
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/register.h"
+#include "rejoin/node/branches.h"
 
 namespace rejoin::node::history {
 namespace {

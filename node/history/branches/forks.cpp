@@ -1,5 +1,3 @@
-#include "history/branches/forks.h"
-
 #include <algorithm>
 #include <map>
 #include <utility>

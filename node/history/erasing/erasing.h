@@ -13,9 +13,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/log_entry.h"
 #include "history/archive/archive.h"
 #include "history/erasing/erasures.h"
-#include "monitoring/log.h"
 
 namespace rejoin::node {
 

@@ -7,7 +7,7 @@
 
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/map.h"
-#include "rejoin/node/node.h"
+#include "rejoin/node/space.h"
 
 namespace rejoin::node {
 namespace {

@@ -22,8 +22,6 @@
 
 namespace rejoin::node {
 
-inline constexpr std::string_view erasures_map = "rejoin.erasures";
-
 struct ErasureRequest {
   Erasure told;  // but for `open`
   history::Archive::Erasure erasure;

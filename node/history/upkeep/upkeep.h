@@ -11,9 +11,10 @@
 #include <thread>
 #include <vector>
 
+#include "base/log_entry.h"
 #include "history/upkeep/backfill.h"
 #include "history/upkeep/window.h"
-#include "monitoring/log.h"
+#include "rejoin/node/core.h"
 
 namespace rejoin::node::history {
 

@@ -2,7 +2,7 @@
 
 #include <unistd.h>
 
-#include "files/base64url.h"
+#include "rejoin/crdt/base64.h"
 #include "rejoin/crdt/chain.h"
 
 namespace rejoin::node {

@@ -1,13 +1,13 @@
-#include "doors/access/caller.h"
+#include "server/access/caller.h"
 
 #include <algorithm>
 
-#include "doors/access/places.h"
-#include "doors/commands/table.h"
-#include "doors/operations/calls.h"
 #include "rejoin/crdt/chain.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/node/access_token.h"
+#include "server/access/places.h"
+#include "server/commands/table.h"
+#include "server/operations/calls.h"
 
 namespace rejoin::node {
 namespace {
@@ -51,7 +51,7 @@ bool Caller::reaches(const Path& path) const {
 }
 
 Objection Caller::objection_to(const Command& command, const json& request) const {
-  const std::string name = command.name;
+  const std::string name(command.name);
   if (command.needs == Needs::owner) return name + " is only available on the admin socket";
   if (const Permission needed = permission_for(command.needs); rule_.may < needed) {
     return name + " requires a rule with may = \"" +
@@ -120,9 +120,8 @@ Objection Caller::objection_to(const Event& event) const {
 void Caller::sign(const Command& command, json& request) const {
   if (command.takes("author")) request["author"] = rule_.name;
   if (!request.contains("once")) return;
-  if (const auto call = call_of(request["once"])) {
-    request["once"]["client"] = sha256(rule_.name + '\n' + call->client).to_string();
-  }
+  request["once"]["client"] =
+      sha256(rule_.name + '\n' + call_of(request["once"]).client).to_string();
 }
 
 }  // namespace rejoin::node

@@ -1,4 +1,4 @@
-// Somebody who has shown a token, and what its rule lets him do: the same at every door.
+// Somebody who has shown a token, and what its rule lets him do: the same for every transport.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -6,7 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "rejoin/node/node.h"
+#include "rejoin/crdt/history.h"
+#include "rejoin/node/options.h"
 
 namespace rejoin::node {
 

@@ -1,7 +1,7 @@
-#include "doors/access/places.h"
+#include "server/access/places.h"
 
-#include "doors/commands/table.h"
 #include "rejoin/crdt/agent/session.h"
+#include "server/commands/table.h"
 
 namespace rejoin::node {
 namespace {
@@ -43,7 +43,7 @@ void visit_operations(const json& operations, const PlaceVisitor& visit) {
 
 void for_each_place(const Command& command, const json& request, const PlaceVisitor& visit) {
   bool is_told = false;
-  for (const CommandField& field : command.fields) {
+  for (const Field& field : command.request.fields()) {
     const std::string_view kind = field.kind;
     const json& said = request.contains(field.name) ? request[field.name] : field.otherwise;
     if (kind == "path") {

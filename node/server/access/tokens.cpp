@@ -1,4 +1,4 @@
-#include "doors/access/tokens.h"
+#include "server/access/tokens.h"
 
 #include <algorithm>
 

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "doors/access/caller.h"
-#include "monitoring/log.h"
+#include "base/log_entry.h"
+#include "server/access/caller.h"
 
 namespace rejoin::node {
 

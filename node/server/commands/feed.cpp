@@ -1,18 +1,12 @@
 // The command `feed`.
 #include <algorithm>
-#include <chrono>
-#include <nlohmann/json.hpp>
 
-#include "api/cancellation.h"
-#include "doors/commands/admin_history.h"
-#include "doors/commands/history_values.h"
-#include "doors/requests/clock_json.h"
-#include "doors/requests/named_path.h"
-#include "history/queries.h"
 #include "rejoin/crdt/reserved.h"
-#include "runtime/runtime.h"
+#include "server/commands/history.h"
+#include "server/commands/table.h"
 
 namespace rejoin::node {
+
 namespace {
 
 using nlohmann::json;
@@ -43,68 +37,74 @@ json step_json(const Feed::Step& step, const NamedPath& named) {
   return one;
 }
 
-// Events elsewhere in the space neither count towards `limit` nor end the wait, so the steps that
-// are returned do not depend on them.
-Result<json> read_feed_page(const history::Archive& archive, const std::string& space,
-                            const NamedPath& path, Clock cursor, std::size_t limit,
-                            std::chrono::milliseconds timeout) {
-  using Time = std::chrono::steady_clock;
-  const Time::time_point deadline = Time::now() + timeout;
-  const Clock existing = archive.clock(space);
+// Reads the steps after `cursor`, and advances it. Events elsewhere in the space do not count
+// towards the limit, so the steps that are returned do not depend on them.
+json read_steps(Request& request, const NamedPath& path, std::size_t limit, Clock& cursor) {
+  const SpaceHistory history = require(request.space().open_history());
+  const Clock existing = history.clock();
   json steps = json::array();
   std::size_t bytes = 0;
-  const auto page = [&] {
-    return json{{"steps", std::move(steps)}, {"cursor", CausalToken(space, cursor).to_string()}};
-  };
   for (std::size_t scan = limit;; scan = std::max(limit, std::min(2 * scan, scan_steps_max))) {
-    const auto feed = history::feed(archive, space, cursor, scan, timeout);
-    if (!feed) return feed.error();
-    for (const Feed::Step& step : feed->steps) {
+    const Feed feed = require(history.feed(cursor, scan));
+    for (const Feed::Step& step : feed.steps) {
       if (json one = step_json(step, path); !one.is_null()) {
         bytes += step.event ? step.event->encoded().size() : 0;
-        if (!steps.empty() && bytes > feed_page_bytes_max) return page();
-        one["cursor"] = CausalToken(space, step.cursor).to_string();
+        if (!steps.empty() && bytes > feed_page_bytes_max) return steps;
+        request.session.is_large = bytes > large_json_bytes;
+        one["cursor"] = request.token_of(step.cursor);
         steps.push_back(std::move(one));
       }
       cursor = step.cursor;
-      if (steps.size() == limit) return page();
+      if (steps.size() == limit) return steps;
     }
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Time::now());
-    timeout = steps.empty() && left.count() > 0 ? left : std::chrono::milliseconds(0);
-    const bool is_complete = timeout.count() == 0 && cursor.includes(existing);
-    if (is_complete || feed->steps.empty() || path.path().is_root() ||
-        thread_cancellation().stop_requested()) {
-      return page();
-    }
+    if (cursor.includes(existing) || feed.steps.empty() || path.path().is_root()) return steps;
   }
+}
+
+Clock cursor_of(Request& request) {
+  const std::string& text = request.fields.text("cursor");
+  if (text.empty()) return {};
+  const auto token = CausalToken::parse(text);
+  if (token && token->space() == request.space().name()) return token->clock();
+  refuse(
+      ErrorCode::invalid_argument,
+      "\"cursor\" was not returned by a feed of this space; omit it to start from the beginning");
+}
+
+Response read_feed(Request& request) {
+  const NamedPath path = request.fields.named_path();
+  const std::size_t limit = request.limit();
+  const std::int64_t timeout_ms = request.fields.integer("timeout_ms");
+  if (timeout_ms < 0 || timeout_ms > feed_timeout_ms_max) {
+    refuse(ErrorCode::out_of_range,
+           "\"timeout_ms\" must be between 0 and " + std::to_string(feed_timeout_ms_max));
+  }
+  const Deadline deadline = steady_now() + std::chrono::milliseconds(timeout_ms);
+  WaitCondition more{WaitCondition::Kind::durable_beyond, cursor_of(request)};
+  const auto read = [&] { return read_steps(request, path, limit, more.clock); };
+  co_await wait_for_history(request);
+  json response;
+  json& steps = response["steps"];
+  steps = co_await request.session.connection.on_pool(read);
+  while (steps.empty() && steady_now() < deadline) {
+    const Status has_more = co_await request.session.wait(request.space(), more, deadline);
+    if (!has_more || request.session.is_abandoned()) break;
+    steps = co_await request.session.connection.on_pool(read);
+  }
+  response["cursor"] = request.token_of(more.clock);
+  co_return response;
 }
 
 }  // namespace
 
-Result<json> answer_feed(Runtime& runtime, const std::string& space, JsonFields& fields) {
-  const NamedPath path = fields.take(NamedPath::parse(fields.string("path")));
-  const std::string text = fields.string("cursor");
-  const std::int64_t limit = limit_of(fields);
-  const std::int64_t timeout_ms = fields.integer("timeout_ms");
-  if (fields.ok() && (timeout_ms < 0 || timeout_ms > feed_timeout_ms_max)) {
-    fields.fail(make_error(ErrorCode::out_of_range, "\"timeout_ms\" must be between 0 and " +
-                                                        std::to_string(feed_timeout_ms_max)));
-  }
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  Clock cursor;
-  if (!text.empty()) {
-    const auto token = CausalToken::parse(text);
-    if (!token || token->space() != space) {
-      return make_error(ErrorCode::invalid_argument,
-                        "\"cursor\" was not returned by a feed of this space; omit it to start "
-                        "from the beginning");
-    }
-    cursor = token->clock();
-  }
-  const auto archive = runtime.archive_of(space);
-  if (!archive) return archive.error();
-  return read_feed_page(**archive, space, path, std::move(cursor), static_cast<std::size_t>(limit),
-                        std::chrono::milliseconds(timeout_ms));
+Command feed_command() {
+  using namespace declared;
+  return {"feed",
+          Needs::read,
+          "Read the change feed: all events in causal order",
+          path + "cursor: token = '', " + limit + "timeout_ms: integer = 0",
+          "steps: [feed_event | feed_gap], cursor: token",
+          read_feed};
 }
 
 }  // namespace rejoin::node

@@ -1,22 +1,14 @@
-#include "doors/commands/admin_history.h"
+// Commands that show earlier states, and the events that led to the present one.
+#include "server/commands/history.h"
 
 #include <cstdio>
 #include <ctime>
-#include <nlohmann/json.hpp>
-#include <optional>
-#include <string_view>
-#include <utility>
-#include <vector>
 
-#include "doors/commands/admin_values.h"
-#include "doors/commands/history_values.h"
-#include "doors/requests/json_fields.h"
-#include "history/queries.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/crdt/revert.h"
-#include "runtime/runtime.h"
+#include "server/commands/table.h"
 
 namespace rejoin::node {
+
 namespace {
 
 using nlohmann::json;
@@ -49,35 +41,27 @@ std::optional<HybridTime> parse_time(const std::string& text) {
   return HybridTime::from_millis(static_cast<std::uint64_t>(seconds) * 1000 + millis, 0xFFFF);
 }
 
-Result<Clock> version_of(Runtime& runtime, const history::Archive& archive,
-                         const std::string& space, const std::string& text) {
+Clock version_of(const Space& space, const SpaceHistory& history, const std::string& text) {
   if (text == "now") {
     Clock now;
-    runtime.read(space, [&](const Document& document) { now = document.clock_with_retired(); });
-    now.meet(archive.clock(space));  // what is not durable yet is not known there
+    space.read([&](const Document& document) { now = document.clock_with_retired(); });
+    now.meet(history.clock());  // what is not durable yet is not known there
     return now;
   }
-  if (text.starts_with(before_prefix)) {
-    if (const auto event = Dot::parse(std::string_view(text).substr(before_prefix.size()))) {
-      return history::version_before(archive, space, *event);
-    }
-  } else if (const auto event = Dot::parse(text)) {
-    auto version = history::version_before(archive, space, *event);
-    if (!version.ok()) return version;
-    auto found = archive.event(space, *event);
-    if (!found.ok()) return found.error();
-    version->advance((*found)->id());
+  const bool is_before = text.starts_with(before_prefix);
+  if (const auto event = Dot::parse(text.substr(is_before ? before_prefix.size() : 0))) {
+    Clock version = require(history.version_before(*event));
+    if (!is_before) version.advance(require(history.event(*event))->id());
     return version;
-  } else if (const auto time = parse_time(text)) {
-    return history::version_until(archive, space, *time);
-  } else if (auto token = CausalToken::parse(text); token && token->space() == space) {
-    return token->clock();
   }
-  return make_error(ErrorCode::invalid_argument,
-                    "\"" + text +
-                        "\" is not a version of this space; expected \"now\", a time such as "
-                        "2026-11-28T12:00:00Z, an event such as <32 hexadecimal digits>:7, "
-                        "\"before:\" followed by an event, or a causal token of this space");
+  if (const auto time = parse_time(text)) return require(history.version_until(*time));
+  if (auto token = CausalToken::parse(text); token && token->space() == space.name())
+    return token->clock();
+  refuse(ErrorCode::invalid_argument,
+         "\"" + text +
+             "\" is not a version of this space; expected \"now\", a time such as "
+             "2026-11-28T12:00:00Z, an event such as <32 hexadecimal digits>:7, "
+             "\"before:\" followed by an event, or a causal token of this space");
 }
 
 // The event of a write; where it has left the window, that is said.
@@ -107,137 +91,91 @@ json reason_json(const Reason& reason, const std::optional<HistoryStart>& start)
   return out;
 }
 
-void put_start(const std::optional<HistoryStart>& start, json& answer) {
-  if (start) answer["begins_ms"] = start->time.millis();
-}
-
-json parsed(const std::string& text) { return text.empty() ? json() : *parse_json(text); }
-
-}  // namespace
-
-void wait_for_version(Runtime& runtime, const std::string& space, const std::string& version,
-                      std::chrono::milliseconds timeout) {
-  Goal there;
-  const bool is_before = version.starts_with(before_prefix);
-  const auto event =
-      Dot::parse(std::string_view(version).substr(is_before ? before_prefix.size() : 0));
-  if (event) {
-    Clock here;
-    runtime.read(space, [&](const Document& document) { here = document.clock(); });
-    if (here.get(event->replica) == 0) return;  // more probably a slip of the pen
-    there.clock.set(event->replica, event->sequence);
-  } else if (auto token = CausalToken::parse(version); token && token->space() == space) {
-    there.clock = token->clock();
-  } else {
-    return;
-  }
-  (void)wait_for_client(runtime, space, there,
-                        timeout);  // what is missing is said by who looks for it
-}
-
-Result<json> answer_history(Runtime& runtime, const std::string& space, JsonFields& fields) {
-  const Path path = place_of(runtime, space, fields);
-  HistoryQuery query;
-  const std::int64_t limit = limit_of(fields);
-  const std::string until = fields.string("until");
-  const auto timeout = fields.timeout();
-  const Runtime::Deadline deadline = std::chrono::steady_clock::now() + timeout;
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  wait_for_version(runtime, space, until, timeout);
-  auto archive = runtime.archive_of(space, deadline);
-  if (!archive) return archive.error();
-  query.limit = static_cast<std::size_t>(limit);
-  if (!until.empty()) {
-    auto version = version_of(runtime, **archive, space, until);
-    if (!version) return version.error();
-    query.until = *std::move(version);
-  }
-  auto past = history::past_of(**archive, space, path, query);
-  if (!past) return past.error();
-  json events = json::array();
-  for (const PastEvent& entry : *past) {
-    json event = event_json(entry.event);
+json list_events(Request& request, SpaceHistory& history) {
+  HistoryQuery query{request.limit()};
+  const std::string& until = request.fields.text("until");
+  if (!until.empty()) query.until = version_of(request.space(), history, until);
+  json response{{"events", json::array()}};
+  for (const PastEvent& entry : require(history.history(request.place(), query))) {
+    json& event = response["events"].emplace_back(event_json(entry.event));
     if (const auto undoing = undoing_of(*entry.event)) {
       event[undoing->undoes ? "undoes" : "redoes"] = undoing->event.full_name();
     }
     for (const Written& write : entry.writes) event["writes"].push_back(write_json(write));
-    events.push_back(std::move(event));
   }
-  json answer{{"events", std::move(events)}};
-  put_start((*archive)->start(space), answer);
-  return answer;
+  if (const auto start = history.start()) response["begins_ms"] = start->time.millis();
+  return response;
 }
 
-Result<json> answer_why(Runtime& runtime, const std::string& space, JsonFields& fields) {
-  const Path path = place_of(runtime, space, fields);
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  auto archive = runtime.archive_of(space, Runtime::default_history_deadline());
-  if (!archive) return archive.error();
-  std::vector<Origin> origins;
-  runtime.read(space, [&](const Document& document) { origins = document.origins(path); });
-  if (origins.empty()) {
-    return make_error(
-        ErrorCode::not_found,
-        "nothing exists at this path now; `history` shows earlier values and who removed them",
-        path.to_string());
+json list_reasons(Request& request, SpaceHistory& history) {
+  const Path path = request.place();
+  const auto start = history.start();
+  json response;
+  for (const Reason& reason : require(history.why(path)))
+    response["reasons"].push_back(reason_json(reason, start));
+  if (response.is_null()) {
+    refuse(ErrorCode::not_found,
+           "nothing exists at this path now; `history` shows earlier values and who removed them",
+           path.to_string());
   }
-  auto reasons = history::reasons_for(**archive, space, origins);
-  if (!reasons) return reasons.error();
-  const auto start = (*archive)->start(space);
-  json out = json::array();
-  for (const Reason& reason : *reasons) out.push_back(reason_json(reason, start));
-  json answer{{"reasons", std::move(out)}};
-  put_start(start, answer);
-  return answer;
+  if (start) response["begins_ms"] = start->time.millis();
+  return response;
 }
 
-Result<json> answer_at(Runtime& runtime, const std::string& space, JsonFields& fields) {
-  const Path path = place_of(runtime, space, fields);
-  const std::string text = fields.string("version");
-  const auto timeout = fields.timeout();
-  const Runtime::Deadline deadline = std::chrono::steady_clock::now() + timeout;
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  wait_for_version(runtime, space, text, timeout);
-  auto archive = runtime.archive_of(space, deadline);
-  if (!archive) return archive.error();
-  auto version = version_of(runtime, **archive, space, text);
-  if (!version) return version.error();
-  auto past = runtime.with_missing_events(
-      space, deadline, [&] { return history::state_at(**archive, space, path, *version); });
-  if (!past) return past.error();
-  auto subtree = to_json(*past, path);
-  if (!subtree) return subtree.error();
-  return json{{"json", *std::move(subtree)}, {"token", CausalToken(space, *version).to_string()}};
+json value_at_version(Request& request, SpaceHistory& history) {
+  const Path path = request.place();
+  const Clock version = version_of(request.space(), history, request.fields.text("version"));
+  return {{"json", require(to_json(require(history.at(version, path)), path))},
+          {"token", request.token_of(version)}};
 }
 
-Result<json> answer_diff(Runtime& runtime, const std::string& space, JsonFields& fields) {
-  const Path path = place_of(runtime, space, fields);
-  const std::string texts[] = {fields.string("from"), fields.string("to")};
-  const auto timeout = fields.timeout();
-  const Runtime::Deadline deadline = std::chrono::steady_clock::now() + timeout;
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  for (const std::string& text : texts) wait_for_version(runtime, space, text, timeout);
-  auto archive = runtime.archive_of(space, deadline);
-  if (!archive) return archive.error();
-  std::vector<Document> documents;
-  for (const std::string& text : texts) {
-    auto version = version_of(runtime, **archive, space, text);
-    if (!version) return version.error();
-    auto past = runtime.with_missing_events(
-        space, deadline, [&] { return history::state_at(**archive, space, path, *version); });
-    if (!past) return past.error();
-    documents.push_back(*std::move(past));
+json compare_versions(Request& request, SpaceHistory& history) {
+  const Path path = request.place();
+  const Document from =
+      require(history.at(version_of(request.space(), history, request.fields.text("from")), path));
+  const Document to =
+      require(history.at(version_of(request.space(), history, request.fields.text("to")), path));
+  json all = json::array();
+  for (const Difference& difference : require(history::differences(from, to, path))) {
+    json& one = all.emplace_back(json{{"path", difference.path}});
+    if (!difference.before.empty()) one["before"] = *parse_json(difference.before);
+    if (!difference.after.empty()) one["after"] = *parse_json(difference.after);
   }
-  auto differences = history::differences(documents[0], documents[1], path);
-  if (!differences) return differences.error();
-  json out = json::array();
-  for (const Difference& difference : *differences) {
-    json one{{"path", difference.path}};
-    if (!difference.before.empty()) one["before"] = parsed(difference.before);
-    if (!difference.after.empty()) one["after"] = parsed(difference.after);
-    out.push_back(std::move(one));
+  return {{"differences", std::move(all)}};
+}
+
+// Waits for the versions that the request names, and then runs the query.
+template <json (*query)(Request&, SpaceHistory&)>
+Response at_versions(Request& request) {
+  request.fields.named_path();  // a mistake is reported without waiting
+  for (const Field& field : request.fields.shape().fields()) {
+    if (field.kind == "version")
+      co_await wait_for_version(request, request.fields.text(field.name));
   }
-  return json{{"differences", std::move(out)}};
+  co_return co_await query_history(request, std::bind_front(query, std::ref(request)));
+}
+
+}  // namespace
+
+std::vector<Command> history_commands() {
+  using namespace declared;
+  return {
+      {"history", Needs::read, "List the events that wrote to a path, newest first",
+       path + limit + "until: version = '', " + timeout,
+       "events: [past_event], begins_ms?: integer", at_versions<list_events>},
+      {"why", Needs::read, "Show the events that produced a value", path,
+       "reasons: [{path: path, value: value, by: commit | null, left?: boolean, at?: integer, "
+       "count?: integer, "
+       "values?: [value], overwrote?: [{by: commit | null, left?: boolean, value?: value}]}], "
+       "begins_ms?: integer",
+       at_versions<list_reasons>},
+      {"at", Needs::read, "Return the value of a path at an earlier version",
+       path + "version: version, " + timeout, "json: json, token: token",
+       at_versions<value_at_version>},
+      {"diff", Needs::read, "Show the differences between two versions",
+       path + "from: version, to: version = 'now', " + timeout,
+       "differences: [{path: text, before?: json, after?: json}]", at_versions<compare_versions>},
+  };
 }
 
 }  // namespace rejoin::node

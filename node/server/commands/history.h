@@ -1,27 +1,23 @@
-// The commands of the admin socket that look back: see docs/reference/commands.md.
+// What the commands that query the history have in common.
 #pragma once
 
-#include <chrono>
-#include <nlohmann/json_fwd.hpp>
-#include <string>
+#include <functional>
 
-#include "rejoin/crdt/result.h"
+#include "rejoin/node/space_history.h"
+#include "server/request.h"
 
 namespace rejoin::node {
 
-class JsonFields;
-class Runtime;
+// Waits until the history has all that the space shows, because it receives events when they are
+// durable. If that takes too long, the history is used as it is.
+Task<> wait_for_history(Request& request);
+// Waits for the writes that a version names, if they may be on their way.
+Task<> wait_for_version(Request& request, const std::string& version);
+// Runs `query` on the thread pool after wait_for_history() and the backfill. While it fails for
+// lack of events that may still arrive, runs it again until the request's deadline.
+Response query_history(Request& request, std::function<nlohmann::json(SpaceHistory&)> query);
 
-// Until what a version names (see docs/reference/commands.md) has come here, where it may be on its way.
-void wait_for_version(Runtime& runtime, const std::string& space, const std::string& version,
-                      std::chrono::milliseconds timeout);
-
-// Each takes what is left of the request's fields.
-Result<nlohmann::json> answer_history(Runtime& runtime, const std::string& space,
-                                      JsonFields& fields);
-Result<nlohmann::json> answer_why(Runtime& runtime, const std::string& space, JsonFields& fields);
-Result<nlohmann::json> answer_at(Runtime& runtime, const std::string& space, JsonFields& fields);
-Result<nlohmann::json> answer_feed(Runtime& runtime, const std::string& space, JsonFields& fields);
-Result<nlohmann::json> answer_diff(Runtime& runtime, const std::string& space, JsonFields& fields);
+nlohmann::json event_json(const EventPtr& event);
+nlohmann::json write_json(const Written& write);
 
 }  // namespace rejoin::node

@@ -1,109 +1,147 @@
-#include "doors/commands/admin_node.h"
-
+// Commands about the node itself.
 #include <unistd.h>
 
 #include <filesystem>
-#include <nlohmann/json.hpp>
-#include <optional>
-#include <utility>
 
-#include "doors/commands/admin_values.h"
-#include "doors/doors.h"
-#include "files/held_files.h"
-#include "monitoring/metrics.h"
+#include "base/counters.h"
+#include "base/time_now.h"
+#include "server/commands/table.h"
 
 namespace rejoin::node {
 
+namespace {
+
 using nlohmann::json;
 
-Result<json> answer_hello(Runtime& runtime, JsonFields& fields) {
-  constexpr int protocol = 3;  // grows when commands, fields or operations are added
-  if (auto taken = fields.finish(); !taken) return taken.error();
+template <class Counters, std::size_t count>
+json counters_json(const Counters& counters, const CounterField<Counters> (&fields)[count]) {
+  json object;
+  for (const auto& field : fields) object[field.name] = counters.*field.value;
+  return object;
+}
+
+json peer_json(const PeerStatus& peer) {
+  return {{"name", peer.name},
+          {"alive", peer.alive},
+          {"idle", peer.idle},
+          {"silent_ms", peer.was_heard() ? json(peer.silent_millis) : json()},
+          {"lag", peer.lag},
+          {"carries", peer.carries},
+          {"replica", peer.replica.is_nil() ? json() : json(peer.replica.to_string())},
+          {"trouble", peer.trouble},
+          {"applied", clock_json(peer.applied)},
+          {"durable", clock_json(peer.durable)}};
+}
+
+json space_json(const SpaceStatus& space) {
+  json peers = json::array();
+  for (const PeerStatus& peer : space.peers) peers.push_back(peer_json(peer));
+  return {{"name", space.name},
+          {"durable", space.durable},
+          {"replica", space.replica.to_string()},
+          {"hash", space.hash.to_string()},
+          {"clock", clock_json(space.clock)},
+          {"durable_clock", clock_json(space.durable_clock)},
+          {"token", CausalToken(space.name, space.clock).to_string()},
+          {"cells", space.cells},
+          {"touches", space.touches},
+          {"waiting_events", space.waiting_events},
+          {"peers", std::move(peers)}};
+}
+
+const char* const status_fields =
+    "name: text, cluster: text, version: text, pid: integer, listen: text, directory: text, "
+    "metrics: text, http: text, set_aside_store: text, storage_error: text, "
+    "storage: {commits: integer, bytes: integer, writing_ms: integer, unwritten_ms: integer, "
+    "file_bytes: integer}, wrong_clocks: [text], repaired_clocks: [text], links_down: [text], "
+    "keys_unchecked: text, refused: [text], "
+    "spaces: [{name: text, durable: boolean, replica: text, hash: text, clock: clock, "
+    "durable_clock: clock, token: token, cells: integer, touches: integer, waiting_events: "
+    "integer, "
+    "peers: [{name: text, alive: boolean, idle: boolean, silent_ms: integer | null, lag: integer, "
+    "carries: boolean, replica: text | null, trouble: text, applied: clock, durable: clock}]}], "
+    "spaces_elsewhere: <[text]>, counters: <integer>, traffic: <integer>";
+
+json report_status(Request& request) {
+  const Server& server = request.session.server;
+  const NodeHandle& node = request.node();
+  const StorageStatus storage = node.storage_status();
+  const NetworkStatus network = node.network_status();
+  json spaces = json::array();
+  for (const SpaceStatus& space : node.status()) spaces.push_back(space_json(space));
+  return {{"name", node.name()},
+          {"cluster", server.options().cluster},
+          {"version", REJOIN_VERSION},
+          {"pid", ::getpid()},
+          {"listen", node.listen_endpoint()},
+          {"directory", node.directory()},
+          {"metrics", server.metrics_address()},
+          {"http", server.http_url()},
+          {"set_aside_store", node.set_aside_store()},
+          {"storage_error", storage.error},
+          {"storage",
+           {{"commits", storage.commits},
+            {"bytes", storage.bytes},
+            {"writing_ms", storage.writing.count() / 1000},
+            {"unwritten_ms", storage.unwritten.count() / 1000},
+            {"file_bytes", storage.file_bytes}}},
+          {"wrong_clocks", network.wrong_clocks},
+          {"repaired_clocks", network.repaired_clocks},
+          {"links_down", network.links_down},
+          {"keys_unchecked", network.keys_unchecked},
+          {"refused", network.refused},
+          {"spaces", std::move(spaces)},
+          {"spaces_elsewhere", network.spaces_elsewhere},
+          {"counters", counters_json(node.counters(), core_counter_fields)},
+          {"traffic", counters_json(node.traffic(), traffic_counter_fields)}};
+}
+
+Response say_hello(Request& request) {
+  constexpr int protocol = 3;  // grows when commands, request fields or operations are added
   return json{{"protocol", protocol},
               {"version", REJOIN_VERSION},
-              {"name", runtime.options().name},
-              {"pid", static_cast<std::int64_t>(::getpid())},
+              {"name", request.node().name()},
+              {"pid", ::getpid()},
               {"time_ms", time_now().wall_millis}};
 }
 
-Result<json> answer_status(Runtime& runtime, JsonFields& fields) {
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  const NodeOptions& options = runtime.options();
-  const StorageStatus storage = runtime.disk().status();
-  const transport::KeyTroubles keys = runtime.link_troubles().keys;
-  json spaces = json::array(), refused = json::array();
-  for (const SpaceStatus& space : runtime.status()) spaces.push_back(space_json(space));
-  for (const auto& [reason, last] : keys.refused) refused.push_back(reason);
-  json clocks = json::array();
-  for (const ClockFlaw& clock : runtime.core().ask(&Core::wrong_clocks, time_now()))
-    clocks.push_back(clock.what);
-  return json{{"name", options.name},
-              {"cluster", options.cluster},
-              {"version", REJOIN_VERSION},
-              {"pid", static_cast<std::int64_t>(::getpid())},
-              {"listen", runtime.network().listen_endpoint()},
-              {"directory", options.directory},
-              {"metrics", runtime.doors().metrics_address()},
-              {"http", runtime.doors().http_url()},
-              {"set_aside_store", runtime.set_aside_store()},
-              {"storage_error", storage.error},
-              {"storage", storage_json(storage)},
-              {"wrong_clocks", std::move(clocks)},
-              {"repaired_clocks", runtime.core().ask(&Core::repaired_clocks, time_now())},
-              {"links_down", runtime.network().links_down()},
-              {"keys_unchecked", keys.check},
-              {"refused", std::move(refused)},
-              {"spaces", std::move(spaces)},
-              {"spaces_elsewhere", runtime.core().ask(&Core::spaces_elsewhere)},
-              {"counters", counters_json(runtime.core().ask(&Core::counters), core_counter_fields)},
-              {"traffic", traffic_json(runtime)}};
+Response count_traffic(Request& request) {
+  return counters_json(request.node().traffic(), traffic_counter_fields);
 }
 
-Result<json> answer_traffic(Runtime& runtime, JsonFields& fields) {
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  return traffic_json(runtime);
+json report_metrics(Request& request) { return {{"text", request.session.server.metrics()}}; }
+
+json report_health(Request& request) {
+  const std::vector<std::string> flaws = request.node().health();
+  return {
+      {"healthy", flaws.empty()}, {"reasons", flaws}, {"remarks", request.node().health_remarks()}};
 }
 
-Result<json> answer_metrics(Runtime& runtime, JsonFields& fields) {
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  return json{{"text", metrics_text(runtime)}};
+Response stop_process(Request& request) {
+  if (request.session.server.request_stop()) return json();
+  refuse(ErrorCode::invalid_argument,
+         "this process does not accept stop requests; stop the application that embeds the node");
 }
 
-Result<json> answer_health(Runtime& runtime, JsonFields& fields) {
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  const std::vector<std::string> flaws = flaws_of(runtime);
-  return json{{"healthy", flaws.empty()}, {"reasons", flaws}, {"remarks", remarks_of(runtime)}};
+Response set_link(Request& request) {
+  request.node().set_link(request.fields.text("peer"), request.fields.boolean("up"));
+  return json();
 }
 
-Result<json> answer_stop(Runtime& runtime, JsonFields& fields) {
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  if (runtime.request_stop()) return json::object();
-  return make_error(
-      ErrorCode::invalid_argument,
-      "this process does not accept stop requests; stop the application that embeds the node");
+json connect_peer(Request& request) {
+  require(request.node().connect(request.fields.text("peer"), request.fields.text("endpoint")));
+  return {};
 }
 
-Result<json> answer_link(Runtime& runtime, JsonFields& fields) {
-  const std::string peer = fields.string("peer");
-  const bool up = fields.boolean("up");
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  runtime.network().set_link(peer, up);
-  return json::object();
+json remove_member(Request& request) {
+  require(
+      request.node().remove_member(request.fields.text("member"), request.fields.text("author")));
+  return {};
 }
 
-Result<json> answer_connect(Runtime& runtime, JsonFields& fields) {
-  const std::string peer = fields.string("peer");
-  const std::string endpoint = fields.string("endpoint");
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  if (auto connected = runtime.peers().connect(peer, endpoint); !connected)
-    return connected.error();
-  return json::object();
-}
-
-Result<json> answer_members(Runtime& runtime, JsonFields& fields) {
-  if (auto taken = fields.finish(); !taken) return taken.error();
+json list_members_and_changes(Request& request) {
   json all = json::array();
-  for (const MemberStatus& member : runtime.core().ask(&Core::members)) {
+  for (const MemberStatus& member : request.node().all_members()) {
     all.push_back({{"name", member.name},
                    {"endpoint", member.endpoint},
                    {"region", member.region},
@@ -112,68 +150,82 @@ Result<json> answer_members(Runtime& runtime, JsonFields& fields) {
                    {"life", member.is_watched ? transport::life_name(member.life) : "unknown"}});
   }
   json changes = json::array();
-  for (const auto& [time_ms, name, what] : runtime.member_changes().last()) {
+  for (const auto& [time_ms, name, what] : request.node().member_changes()) {
     changes.push_back({{"time_ms", time_ms}, {"name", name}, {"what", what}});
   }
-  return json{{"members", runtime.options().overlay ? all : json::array()},
-              {"all_members", all},
-              {"changes", std::move(changes)}};
+  return {{"members", request.session.server.options().overlay ? all : json::array()},
+          {"all_members", all},
+          {"changes", std::move(changes)}};
 }
 
-Result<json> answer_best_node(Runtime& runtime, JsonFields& fields) {
-  const std::string session = fields.string("session");
-  std::optional<std::string> region;
-  if (fields.has("region")) region = fields.string("region");
-  if (fields.ok() && session.empty()) {
-    fields.fail(make_error(ErrorCode::invalid_argument, "\"session\" must not be empty"));
+json rank_nodes(Request& request) {
+  const std::string& session = request.fields.text("session");
+  if (session.empty()) refuse(ErrorCode::invalid_argument, "\"session\" must not be empty");
+  json response;
+  for (const auto& node :
+       request.node().nodes_for(session, request.fields.optional<std::string>("region"))) {
+    response["nodes"].push_back({{"name", node.name}, {"region", node.region}});
   }
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  json nodes = json::array();
-  for (const AffinityCandidate& node : runtime.nodes_for(session, region)) {
-    nodes.push_back({{"name", node.name}, {"region", node.region}});
-  }
-  if (nodes.empty()) {
-    return make_error(ErrorCode::not_found,
-                      "no member that accepts connections is known to be alive; keep using "
-                      "the current node, and retry later",
-                      session);
-  }
-  return json{{"nodes", std::move(nodes)}};
+  if (!response.is_null()) return response;
+  refuse(ErrorCode::not_found,
+         "no member that accepts connections is known to be alive; keep using the current node, "
+         "and retry later",
+         session);
 }
 
-Result<json> answer_remove_member(Runtime& runtime, JsonFields& fields) {
-  const std::string member = fields.string("member");
-  const std::string author = fields.string("author");
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  if (auto removed = runtime.peers().remove_member(member, author); !removed)
-    return removed.error();
-  return json::object();
-}
-
-Result<json> answer_hold_files(Runtime& runtime, JsonFields& fields, AdminSession& session) {
-  if (auto taken = fields.finish(); !taken) return taken.error();
-  if (!session.held_files) {
-    auto held = HeldFiles::begin(runtime);
-    if (!held) return held.error();
-    session.held_files = *std::move(held);
-  } else if (auto still = session.held_files->check(); !still) {
-    return still.error();
-  }
-  const NodeOptions& options = runtime.options();
+json hold_store_files(Request& request) {
+  std::unique_ptr<HeldFiles>& held = request.session.held_files;
+  if (held) require(held->check());
+  if (!held) held = require(request.node().hold_files());
   json files = json::array();
-  for (const StoreFile& file : session.held_files->files()) {
+  for (const StoreFile& file : held->files())
     files.push_back({{"name", file.name}, {"bytes", file.bytes}});
-  }
   json ephemeral = json::array();
-  for (const auto& [name, space] : spaces_of(runtime)) {
+  for (const auto& [name, space] : request.node().spaces()) {
     if (!space.durable) ephemeral.push_back(name);
   }
-  return json{{"name", options.name},
-              {"cluster", options.cluster},
-              {"version", REJOIN_VERSION},
-              {"directory", std::filesystem::absolute(options.directory).string()},
-              {"files", std::move(files)},
-              {"ephemeral", std::move(ephemeral)}};
+  return {{"name", request.node().name()},
+          {"cluster", request.session.server.options().cluster},
+          {"version", REJOIN_VERSION},
+          {"directory", std::filesystem::absolute(request.node().directory()).string()},
+          {"files", std::move(files)},
+          {"ephemeral", std::move(ephemeral)}};
+}
+
+}  // namespace
+
+std::vector<Command> node_commands() {
+  std::string traffic;
+  for (const auto& field : traffic_counter_fields) traffic.append(field.name).append(": integer, ");
+  return {
+      {"hello", Needs::token, "Return the node's name and version", "",
+       "protocol: integer, version: text, name: text, pid: integer, time_ms: integer", say_hello},
+      {"status", Needs::operate, "Show the node's spaces and the replication state of its peers",
+       "", status_fields, blocking<report_status>},
+      {"traffic", Needs::operate, "Show message and byte counters", "", traffic, count_traffic},
+      {"metrics", Needs::operate, "Return the metrics in Prometheus text format", "", "text: text",
+       blocking<report_metrics>},
+      {"health", Needs::operate, "Report whether the node is healthy and, if not, why", "",
+       "healthy: boolean, reasons: [text], remarks: [text]", blocking<report_health>},
+      {"stop", Needs::everything, "Shut down the process cleanly", "", "", stop_process},
+      {"link", Needs::everything, "Disable or restore the link to a peer",
+       "peer: text, up: boolean", "", set_link},
+      {"connect", Needs::everything, "Connect to a peer", "peer: text, endpoint: text", "",
+       blocking<connect_peer>},
+      {"members", Needs::operate, "List the cluster's members and their liveness", "",
+       "all_members: [member], members: [member], changes: [{time_ms: integer, name: text, what: "
+       "text}]",
+       blocking<list_members_and_changes>},
+      {"best_node", Needs::token, "Rank the nodes by their affinity for a session",
+       "session: text, region?: text", "nodes: [{name: text, region: text}]", blocking<rank_nodes>},
+      {"remove_member", Needs::everything, "Remove a member from the cluster",
+       "member: text, author: text = ''", "", blocking<remove_member>},
+      {"hold_files", Needs::owner, "Keep the store's files unchanged while a backup copies them",
+       "",
+       "name: text, cluster: text, version: text, directory: text, files: [{name: text, bytes: "
+       "integer}], ephemeral: [text]",
+       blocking<hold_store_files>},
+  };
 }
 
 }  // namespace rejoin::node

@@ -1,10 +1,10 @@
-#include "doors/commands/reported_state.h"
+#include "server/commands/reported_state.h"
 
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 
-#include "doors/requests/named_path.h"
+#include "base/named_path.h"
 #include "rejoin/crdt/json.h"
 
 namespace rejoin::node {

@@ -1,29 +1,15 @@
-// The commands of a node, in one table for every door: what each takes, what it answers, and what
-// does it. Doors read requests by it, and the command `commands` gives it to programs that make
-// their own functions of it.
+// Each command is declared once, next to the function that runs it. Validation, access checks, the
+// OpenAPI description and the command `commands` all read these declarations.
 #pragma once
 
-#include <nlohmann/json.hpp>
-#include <string_view>
+#include <string>
 #include <vector>
 
-#include "doors/requests/json_fields.h"
-#include "rejoin/crdt/result.h"
-#include "rejoin/node/node.h"
+#include "server/request.h"
 
 namespace rejoin::node {
 
-class Runtime;
-struct AdminSession;
-
-struct CommandField {
-  const char* name;
-  const char* kind;  // of value: a word of docs/reference/commands.md
-  bool is_needed = true;
-  nlohmann::json otherwise = nullptr;  // null: nothing stands in its place
-};
-
-// Of an access rule. A space that the request names must be the rule's as well.
+// What a command needs of an access rule. A space that the request names must be in the rule too.
 enum class Needs {
   token,  // any
   read,   // these three: at all places that the request names (access/places.h)
@@ -35,20 +21,47 @@ enum class Needs {
 Permission permission_for(Needs needs);
 
 struct Command {
-  const char* name;
+  std::string_view name;
   Needs needs;
   const char* does;
-  std::vector<CommandField> fields;
-  const char* answers;  // the names of what is beside "ok"
-  Result<nlohmann::json> (*run)(Runtime&, JsonFields&, AdminSession&);
-  nlohmann::json defaults = nlohmann::json::object();  // of `fields`
+  Shape request;
+  Shape response;             // apart from "ok"
+  Response (*run)(Request&);  // may throw RequestError
 
-  const CommandField* takes(std::string_view field) const;  // null where it does not
-  bool only_reads() const;
+  const Field* takes(std::string_view field) const { return request.find(field); }
+  bool only_reads() const {
+    return needs <= Needs::read || (needs == Needs::operate && request.fields().empty());
+  }
 };
 
-const std::vector<Command>& command_table();
-// Null where there is none.
-const Command* find_command(std::string_view name);
+// Makes a command of a function that may block.
+template <nlohmann::json (*run)(Request&)>
+Response blocking(Request& request) {
+  request.session.is_large = true;
+  return request.session.connection.on_pool([&request] { return run(request); });
+}
+
+// Groups of fields that several commands have.
+namespace declared {
+inline const std::string path = "space: text, path: path = '/', ";
+inline const std::string limit = "limit: integer = 100, ";
+inline const std::string timeout = "timeout_ms: integer = 10000, ";
+inline const std::string commit = "author: text = '', note: text = '', wait?: safety, " + timeout;
+inline const std::string committed = "dot: dot | null, token: token, ";
+}  // namespace declared
+
+std::vector<Command> node_commands();
+std::vector<Command> access_commands();
+std::vector<Command> read_commands();
+std::vector<Command> write_commands();
+std::vector<Command> history_commands();
+std::vector<Command> undo_commands();
+Command feed_command();
+Command sessions_command();
+Command branches_command();
+Command writers_command();
+
+const std::vector<Command>& command_table();         // sorted by name
+const Command* find_command(std::string_view name);  // null if there is none
 
 }  // namespace rejoin::node

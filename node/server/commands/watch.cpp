@@ -1,20 +1,11 @@
-#include "doors/commands/admin_watch.h"
+#include "server/commands/watch.h"
 
-#include <sys/eventfd.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <mutex>
-#include <nlohmann/json.hpp>
-#include <optional>
-#include <set>
-#include <utility>
-
-#include "doors/admin_commands.h"
 #include "rejoin/crdt/excerpt.h"
-#include "runtime/runtime.h"
+#include "rejoin/crdt/json.h"
+#include "server/request.h"
 
 namespace rejoin::node {
+
 namespace {
 
 // Beyond so many the watched path stands for all.
@@ -33,102 +24,69 @@ Path whole(const Path& path, std::size_t depth) {
 
 }  // namespace
 
-struct AdminWatch::Changes {
-  std::mutex mutex;
-  std::set<Path> paths;
-  bool all = false;  // whatever the watched path names
-  bool is_forced = false;  // report it even if it is unchanged
-};
-
-Result<std::unique_ptr<AdminWatch>> AdminWatch::begin(Runtime& runtime, const std::string& space,
-                                                      NamedPath path, bool values,
-                                                      bool hides_neighbours) {
-  Descriptor event(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-  if (event.get() < 0) return make_error(ErrorCode::io, "cannot create an eventfd");
-  std::unique_ptr<AdminWatch> watch(
-      new AdminWatch(runtime, space, std::move(path), values, std::move(event)));
-  if (hides_neighbours) {
-    runtime.read(space, [&](const Document& document) {
-      watch->reported_.emplace(document, watch->path_.places());
-    });
-  }
-  return watch;
-}
-
-AdminWatch::AdminWatch(Runtime& runtime, std::string space, NamedPath path, bool values,
-                       Descriptor event)
-    : runtime_(runtime),
+Watch::Watch(Connection& connection, Space space, NamedPath path, bool values,
+             bool hides_neighbours)
+    : connection_(connection),
       space_(std::move(space)),
       path_(std::move(path)),
       values_(values),
-      event_(std::move(event)),
-      changes_(std::make_unique<Changes>()) {
-  const Path watched = path_.is_typed() ? path_.path() : path_.path().parent();
-  const auto on_change = [this, watched](const ChangeNotice& notice) {
-    bool any = false;
-    {
-      std::lock_guard guard(changes_->mutex);
-      for (const Path& changed : notice.paths) {
-        const bool below = path_.covers(changed);
-        const bool above = watched.starts_with(changed);  // all of it, or too much to name
-        any = any || below || above;
-        if (above || changes_->paths.size() >= paths_max) changes_->all = true;
-        if (below && !changes_->all) changes_->paths.insert(whole(changed, path_.path().depth()));
-      }
-      if (changes_->all) changes_->paths.clear();
-    }
-    if (!any) return;
-    const std::uint64_t one = 1;
-    // Fails only when it can be read already.
-    [[maybe_unused]] const ssize_t written = ::write(event_.get(), &one, sizeof one);
-  };
-  id_ = runtime_.watch(space_, watched, on_change);
+      subscription_(require(space_.watch(path_.text(), std::bind_front(&Watch::note, this)))) {
+  if (hides_neighbours)
+    space_.read([&](const Document& now) { reported_.emplace(now, path_.places()); });
 }
 
-AdminWatch::~AdminWatch() { runtime_.unwatch(id_); }
-
-void AdminWatch::tell_all() {
-  std::lock_guard guard(changes_->mutex);
-  changes_->all = changes_->is_forced = true;
-  ::eventfd_write(event_.get(), 1);
-}
-
-// Of what changed only the place is noted: so what waits for a slow reader is bounded.
-std::string AdminWatch::take_lines() {
-  std::uint64_t count = 0;
-  [[maybe_unused]] const ssize_t read = ::read(event_.get(), &count, sizeof count);
-  std::set<Path> paths;
-  bool all = false, is_forced = false;
-  {
-    std::lock_guard guard(changes_->mutex);
-    paths.swap(changes_->paths);
-    all = std::exchange(changes_->all, false);
-    is_forced = std::exchange(changes_->is_forced, false);
+void Watch::note(const ChangeNotice& notice) {
+  const Path enclosing = path_.enclosing();
+  const std::lock_guard guard(mutex_);
+  for (const Path& changed : notice.paths) {
+    if (enclosing.starts_with(changed) || changes_.paths.size() >= paths_max) changes_.all = true;
+    if (!changes_.all) changes_.paths.insert(whole(changed, path_.path().depth()));
   }
+  if (changes_.all) changes_.paths.clear();
+  if (!has_changes_.exchange(true)) connection_.wake();
+}
+
+void Watch::tell_all() {
+  const std::lock_guard guard(mutex_);
+  changes_ = {{}, true, true};
+  has_changes_ = true;
+}
+
+Task<std::string> Watch::take_lines() {
+  std::unique_lock guard(mutex_);
+  Changes changes = std::exchange(changes_, {});
+  has_changes_ = false;
+  guard.unlock();
+
   struct Told {
     Path path;
     bool exists;
     std::optional<Excerpt> value;
   };
   std::vector<Told> told;
-  runtime_.read(space_, [&](const Document& document) {
-    if (reported_ && all && !reported_->update_all(document) && !is_forced) return;
-    if (all) paths.insert(path_.find(document).value_or(path_.path()));
-    for (const Path& path : paths) {
-      if (reported_ && !all) reported_->update(document, path);
+  std::size_t bytes = 0;
+  space_.read([&](const Document& document) {
+    if (reported_ && changes.all && !reported_->update_all(document) && !changes.is_forced) return;
+    if (changes.all) changes.paths.insert(path_.find(document).value_or(path_.path()));
+    for (const Path& path : changes.paths) {
+      if (reported_ && !changes.all) reported_->update(document, path);
       Told& one = told.emplace_back(Told{path, path.is_root() || document.exists(path), {}});
       if (!one.exists || !values_) continue;
-      if (auto value = Excerpt::of(document, path)) one.value = *std::move(value);
+      if (auto value = Excerpt::of(document, path))
+        bytes += one.value.emplace(*std::move(value)).bytes();
     }
   });
-  std::string lines;
-  for (const Told& one : told) {
-    nlohmann::json line{{"path", one.path.to_string()}};
-    if (!one.exists) line["removed"] = true;
-    if (one.value) line["value"] = one.value->to_json();
-    lines += admin_line(line) + "\n";
-  }
-  return lines;
+  return connection_.on_pool_if(bytes > large_json_bytes, [told = std::move(told)] {
+    std::string lines;
+    for (const Told& one : told) {
+      nlohmann::json line{{"path", one.path.to_string()}};
+      if (!one.exists) line["removed"] = true;
+      if (one.value) line["value"] = one.value->to_json();
+      append_json_text(lines, line);
+      lines += '\n';
+    }
+    return lines;
+  });
 }
 
 }  // namespace rejoin::node

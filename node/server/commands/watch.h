@@ -1,51 +1,49 @@
-// The admin command `watch`: see docs/reference/commands.md.
+// The state of the command `watch`.
 #pragma once
 
-#include <memory>
+#include <atomic>
+#include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 
-#include "doors/commands/reported_state.h"
-#include "doors/requests/named_path.h"
-#include "doors/unix_socket.h"
-#include "rejoin/crdt/result.h"
+#include "base/named_path.h"
+#include "rejoin/node/space.h"
+#include "server/commands/reported_state.h"
+#include "server/io/connection.h"
 
 namespace rejoin::node {
 
-class Runtime;
-
-// What changes at or below a path, as lines. One thread at a time.
-class AdminWatch {
+// Collects what changes at or below a path, and wakes the connection. It notes only where, so what
+// waits for a slow reader is bounded.
+class Watch {
  public:
-  // From when this returns nothing is missed. The runtime must outlive it. With
-  // `hides_neighbours`, a write next to the path produces no line (see ReportedState).
-  static Result<std::unique_ptr<AdminWatch>> begin(Runtime& runtime, const std::string& space,
-                                                   NamedPath path, bool values,
-                                                   bool hides_neighbours);
-  ~AdminWatch();
-  AdminWatch(const AdminWatch&) = delete;
-  AdminWatch& operator=(const AdminWatch&) = delete;
+  // With `hides_neighbours`, a write next to the path produces no line (see ReportedState).
+  Watch(Connection& connection, Space space, NamedPath path, bool values, bool hides_neighbours);
 
-  // Can be read when take_lines() has something to say.
-  int event() const { return event_.get(); }
-  // A line, with its end, for each thing that changed since the last call: as all of them are now.
-  // May be empty.
-  std::string take_lines();
-  // As if all that is watched had changed.
-  void tell_all();
+  const Space& space() const { return space_; }
+  bool has_changes() const { return has_changes_; }
+  // One line for each thing that has changed since the last call, as it is now. May be empty.
+  Task<std::string> take_lines();
+  void tell_all();  // as if everything that is watched had changed
 
  private:
-  struct Changes;
-  AdminWatch(Runtime& runtime, std::string space, NamedPath path, bool values, Descriptor event);
+  struct Changes {
+    std::set<Path> paths;
+    bool all = false;        // whatever the watched path names
+    bool is_forced = false;  // report it even if it is unchanged
+  };
+  void note(const ChangeNotice& notice);
 
-  Runtime& runtime_;
-  const std::string space_;
+  Connection& connection_;
+  Space space_;
   const NamedPath path_;
   const bool values_;
-  const Descriptor event_;
-  std::unique_ptr<Changes> changes_;  // filled on the notification thread
   std::optional<ReportedState> reported_;
-  std::uint64_t id_ = 0;              // of the watcher
+  std::mutex mutex_;
+  Changes changes_;  // filled on the notification thread
+  std::atomic<bool> has_changes_ = false;
+  Subscription subscription_;  // last, so that it ends first
 };
 
 }  // namespace rejoin::node

@@ -1,10 +1,9 @@
-#include "doors/http/after_header.h"
+#include "server/http/after_header.h"
 
 #include <algorithm>
 #include <set>
 
-#include "doors/http/exchange.h"
-#include "runtime/runtime.h"
+#include "server/http/exchange.h"
 
 namespace rejoin::node {
 namespace {
@@ -78,12 +77,6 @@ void AfterHeader::add_to(HttpExchange& exchange) const {
   }
   if (!text.empty()) exchange.add_header(name, text);
   if (!dropped.empty()) exchange.add_header(dropped_name, dropped_text(dropped));
-}
-
-std::optional<CausalToken> token_now(Runtime& runtime, const std::string& space) {
-  const auto core = runtime.core().read();
-  if (!core->has_space(space)) return {};
-  return CausalToken(space, core->document(space).clock());
 }
 
 }  // namespace rejoin::node

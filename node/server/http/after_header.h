@@ -7,12 +7,11 @@
 #include <string_view>
 #include <vector>
 
-#include "rejoin/node/node.h"
+#include "rejoin/node/space.h"
 
 namespace rejoin::node {
 
 class HttpExchange;
-class Runtime;
 
 // One causal token for each space that a client has used, the most recently used last.
 class AfterHeader {
@@ -38,8 +37,5 @@ class AfterHeader {
   std::vector<CausalToken> tokens_;
   std::vector<std::string> not_advanced_;
 };
-
-// The token of everything that the node has applied; nothing if the space is not open.
-std::optional<CausalToken> token_now(Runtime& runtime, const std::string& space);
 
 }  // namespace rejoin::node

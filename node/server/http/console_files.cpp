@@ -1,10 +1,10 @@
-#include "doors/http/console_files.h"
+#include "server/http/console_files.h"
 
 #include <algorithm>
 
-#include "doors/http/exchange.h"
-#include "files/base64url.h"
+#include "rejoin/crdt/base64.h"
 #include "rejoin/crdt/chain.h"
+#include "server/http/exchange.h"
 
 namespace rejoin::node {
 namespace {
@@ -13,10 +13,8 @@ namespace {
 std::string source_of(const std::string& element) {
   const std::size_t begin = console_page.find('>', console_page.find("<" + element)) + 1;
   const std::size_t end = console_page.find("</" + element, begin);
-  std::string hash = base64url_encode(sha256(console_page.substr(begin, end - begin)).view());
-  std::ranges::replace(hash, '-', '+');
-  std::ranges::replace(hash, '_', '/');
-  return element + "-src 'sha256-" + hash + "='; ";
+  const Digest hash = sha256(console_page.substr(begin, end - begin));
+  return element + "-src 'sha256-" + base64_encode(hash.view()) + "'; ";
 }
 
 }  // namespace

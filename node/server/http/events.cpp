@@ -1,82 +1,114 @@
-#include "doors/http/events.h"
+#include "server/http/events.h"
 
-#include "doors/commands/admin_values.h"
-#include "doors/commands/admin_watch.h"
-#include "doors/doors.h"
-#include "doors/http/after_header.h"
-#include "runtime/runtime.h"
+#include "rejoin/crdt/json.h"
+#include "server/http/after_header.h"
 
 namespace rejoin::node {
+
 namespace {
 
-using nlohmann::json;
-
-constexpr std::chrono::milliseconds look_at_rule_every{1000};
-constexpr std::chrono::seconds heartbeat_every{15};  // proxies close what is silent
-// What a client has seen may be lost with another node; he must not be shut out for that.
+constexpr std::chrono::seconds heartbeat_every{15};  // proxies close silent connections
+// What a client has seen may be lost with another node, which must not shut the client out.
 constexpr std::chrono::seconds catch_up_within{2};
+
+// The id returns in a request header, which proxies limit. Any id makes the stream resend its path.
+std::string position_line(const Space& space) {
+  const std::string token = space.token().to_string();
+  const bool fits = token.size() <= AfterHeader::bytes_max;
+  return "id: " + (fits ? token : CausalToken(space.name(), {}).to_string()) + '\n';
+}
 
 }  // namespace
 
-bool EventStream::begin(std::string_view first_bytes) {
+EventStream::EventStream(HttpExchange& exchange, ClientSession& session, std::string access_token)
+    : exchange_(exchange),
+      session_(session),
+      access_token_(std::move(access_token)),
+      heartbeat_at_(steady_now() + heartbeat_every) {
+  session.has_ended = [this] { return has_ended(); };
+}
+
+bool EventStream::begin() {
   exchange_.add_header("X-Accel-Buffering", "no");  // for nginx
-  return exchange_.begin_stream(type, first_bytes);
+  return exchange_.begin_stream(type);
 }
 
-bool EventStream::send(std::string events) {
-  const auto caller = runtime_.doors().tokens().caller_of(token_);
-  if (!caller || (*caller)->rule() != session_.caller->rule()) return false;
-  if (events.empty() && Visit::Time::now() < last_sent_ + heartbeat_every) return true;
-  last_sent_ = Visit::Time::now();
-  return exchange_.send(events.empty() ? ":\n\n" : std::move(events));
+// The server wakes all connections when the rules change.
+bool EventStream::has_ended() const {
+  if (session_.connection.has_input_ended() || !session_.connection.input().empty()) return true;
+  const auto caller = session_.server.tokens().caller_of(access_token_);
+  return !caller || (*caller)->rule() != session_.caller->rule();
 }
 
-void EventStream::tell_changes(const std::string& space) {
-  AdminWatch& watch = *session_.watch;
+Deadline EventStream::next_check() const {
+  const auto& expires = session_.caller->rule().expires;
+  if (!expires) return heartbeat_at_;
+  const auto left =
+      std::clamp(*expires - AccessTokens::now(), std::chrono::seconds(1), heartbeat_every);
+  return std::min(heartbeat_at_, steady_now() + left);
+}
+
+Task<bool> EventStream::send(const std::string& events) {
+  if (session_.is_abandoned()) return false;
+  if (!events.empty() || steady_now() >= heartbeat_at_) {
+    session_.connection.output() += events.empty() ? std::string_view(":\n\n") : events;
+    heartbeat_at_ = steady_now() + heartbeat_every;
+  }
+  return exchange_.flush();
+}
+
+Task<> EventStream::send_changes() {
+  Watch& watch = *session_.watch;
   if (const std::string last = exchange_.header("Last-Event-ID"); !last.empty()) {
-    Goal seen;
-    if (const auto token = CausalToken::parse(last); token && token->space() == space)
+    WaitCondition seen;
+    if (const auto token = CausalToken::parse(last);
+        token && token->space() == watch.space().name())
       seen.clock = token->clock();
-    (void)wait_for_client(runtime_, space, seen, catch_up_within);
+    co_await session_.wait(watch.space(), seen, steady_now() + catch_up_within);
     watch.tell_all();
   }
-  // The id returns in a request header, which proxies limit. Any id makes the stream resend its
-  // path.
-  const auto id = [&] {
-    const std::string token = token_now(runtime_, space).value().to_string();
-    const bool fits = token.size() <= AfterHeader::bytes_max;
-    return "id: " + (fits ? token : CausalToken(space, {}).to_string()) + '\n';
-  };
+  if (!begin()) co_return {};
   // Some EventSource clients keep an id only from an event that has data. This one is empty, has
   // its own type and has no "data:" prefix, so that other clients do not take it for a change.
-  if (!begin("event: position\n" + id() + "data\n\n")) return;
-  for (std::string events; send(std::exchange(events, {}));) {
-    const auto woken =
-        exchange_.visit().wait(Visit::Time::now() + look_at_rule_every, POLLIN, watch.event());
-    if (woken == Visit::Woken::deadline) continue;
-    if (woken != Visit::Woken::other) return;
-    const std::string lines = watch.take_lines();
-    if (!lines.empty()) events = id();
+  session_.connection.output() += "event: position\n" + position_line(watch.space()) + "data\n\n";
+  bool is_open = co_await exchange_.flush();
+  while (is_open) {
+    if (!watch.has_changes() && !session_.is_abandoned())
+      co_await session_.connection.next_event(next_check());
+    std::string lines;
+    if (watch.has_changes()) lines = co_await watch.take_lines();
+    std::string events = lines.empty() ? "" : position_line(watch.space());
     for (std::size_t at = 0, end = 0; at < lines.size(); at = end) {
       end = lines.find('\n', at) + 1;
       events.append("data: ").append(lines, at, end - at).append("\n");
     }
+    is_open = co_await send(events);
   }
+  co_return {};
 }
 
-void EventStream::tell_events(json request, json first_answer) {
-  if (!begin("")) return;
-  request["timeout_ms"] = look_at_rule_every.count();
-  for (json answer = std::move(first_answer); answer["ok"] == true;
-       answer = answer_request(runtime_, request, true, session_)) {
+Task<> EventStream::send_feed(nlohmann::json& request, nlohmann::json& response) {
+  if (!begin()) co_return {};
+  const auto format = [&] {
     std::string events;
-    for (const json& step : answer["steps"]) {
-      events += "id: " + step["cursor"].get<std::string>() + "\ndata: " + admin_line(step) + "\n\n";
+    for (const nlohmann::json& step : response["steps"]) {
+      append_json_text(
+          events.append("id: ").append(step["cursor"].get<std::string>()).append("\ndata: "), step);
+      events += "\n\n";
     }
-    if (!send(std::move(events))) return;
-    if (exchange_.visit().wait(Visit::Time::now()) != Visit::Woken::deadline) return;
-    request["cursor"] = answer["cursor"];
+    return events;
+  };
+  while (response["ok"] == true) {
+    const std::string events = co_await session_.connection.on_pool_if(session_.is_large, format);
+    const bool is_open = co_await send(events);
+    if (!is_open) break;
+    request["cursor"] = response["cursor"];
+    // At most the default, so that a stream that has begun is never refused as a long wait.
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(next_check() - steady_now());
+    request["timeout_ms"] = std::clamp(left, std::chrono::milliseconds(0), default_timeout).count();
+    response = co_await run_request(session_, request);
   }
+  co_return {};
 }
 
 }  // namespace rejoin::node

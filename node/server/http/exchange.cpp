@@ -1,11 +1,11 @@
-#include "doors/http/exchange.h"
+#include "server/http/exchange.h"
 
 #include <algorithm>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
 #include <limits>
 
-#include "doors/admin_commands.h"
+#include "server/dispatch.h"
 
 namespace rejoin::node {
 namespace {
@@ -36,24 +36,27 @@ struct HttpExchange::Parser : beast::http::request_parser<beast::http::string_bo
   }
 };
 
-HttpExchange::HttpExchange(Visit& visit, const TlsContext& tls, std::chrono::milliseconds patience)
-    : visit_(visit), channel_(visit, tls), patience_(patience) {}
+HttpExchange::HttpExchange(Connection& connection, std::chrono::milliseconds patience)
+    : connection_(connection), patience_(patience), received_(connection.input()) {}
+
 HttpExchange::~HttpExchange() = default;
 
-void HttpExchange::serve(Visit& visit, const TlsContext& tls, std::chrono::milliseconds patience,
-                         const std::function<void(HttpExchange&)>& answer) {
-  HttpExchange exchange(visit, tls, patience);
-  for (auto idle_max = patience; exchange.goes_on_ && exchange.read_head(idle_max);
-       idle_max = idle_patiences * patience) {
-    answer(exchange);
-    visit.end_work();
+Task<> HttpExchange::serve(Connection& connection, std::chrono::milliseconds patience,
+                           std::function<Task<>(HttpExchange&)> answer) {
+  HttpExchange exchange(connection, patience);
+  for (auto idle_max = patience; exchange.goes_on_; idle_max = idle_patiences * patience) {
+    const bool has_request = co_await exchange.read_head(idle_max);
+    if (has_request) co_await answer(exchange);
+    const bool is_sent = co_await exchange.flush();
+    connection.set_working(false);
+    if (!has_request || !is_sent) break;
   }
-  exchange.channel_.finish(exchange.deadline());
+  co_return co_await connection.finish(exchange.deadline());
 }
 
 std::string HttpExchange::busy_answer() {
   const std::string body =
-      admin_refusal("busy", "all connections of this node are in use; retry later");
+      refusal_line("busy", "all connections of this node are in use; retry later");
   return "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\nConnection: close\r\n"
          "Content-Type: application/json\r\nContent-Length: " +
          std::to_string(body.size()) + "\r\n\r\n" + body;
@@ -61,25 +64,24 @@ std::string HttpExchange::busy_answer() {
 
 // ---- The request ----
 
-bool HttpExchange::read_head(std::chrono::milliseconds idle_max) {
-  parser_ = std::make_unique<Parser>();
+Task<bool> HttpExchange::read_head(std::chrono::milliseconds idle_max) {
+  parser_.reset();
   headers_.clear();
-  if (!skip_empty_lines(Visit::Time::now() + idle_max)) return false;
-  if (!parse_until([&] { return parser_->is_header_done(); }) || !check_framing()) return false;
+  for (const Deadline due = steady_now() + idle_max;;) {
+    received_.erase(0, received_.find_first_not_of("\r\n"));
+    if (!received_.empty()) break;
+    const bool has_more = co_await connection_.read(due);
+    if (!has_more) co_return false;
+  }
+  parser_ = std::make_unique<Parser>();
+  const bool is_read = co_await parse_until([this] { return parser_->is_header_done(); });
+  if (!is_read || !check_framing()) co_return false;
   if (parser_->chunked()) parser_->before_trailers.emplace(parser_->headers());
   auto target = parse_target(view_of(parser_->get().target()));
-  if (!target) return give_up(400, "malformed", "the request target must be a path or an HTTP URL");
+  if (!target)
+    co_return give_up(400, "malformed", "the request target must be a path or an HTTP URL");
   target_ = *std::move(target);
-  return true;
-}
-
-// Returns true once the first byte of a request has arrived.
-bool HttpExchange::skip_empty_lines(Channel::Deadline due) {
-  for (;;) {
-    received_.erase(0, received_.find_first_not_of("\r\n"));
-    if (!received_.empty()) return true;
-    if (Visit::Time::now() >= due || !channel_.read(received_, due)) return false;
-  }
+  co_return true;
 }
 
 // RFC 9112, sections 6.1 and 6.3.
@@ -92,9 +94,9 @@ bool HttpExchange::check_framing() {
   return list_members(codings).size() == 1 || give_up(501, "malformed", message);
 }
 
-bool HttpExchange::parse_until(const std::function<bool()>& is_enough) {
-  const auto pieces = [&] { return parser_->get().body().size() / Channel::piece_bytes; };
-  Channel::Deadline due = deadline();
+Task<bool> HttpExchange::parse_until(std::function<bool()> is_enough) {
+  const auto pieces = [&] { return parser_->get().body().size() / Connection::piece_bytes; };
+  Deadline due = deadline();
   while (!is_enough()) {
     const std::size_t before = pieces();
     beast::error_code failed = beast::http::error::need_more;
@@ -106,18 +108,20 @@ bool HttpExchange::parse_until(const std::function<bool()>& is_enough) {
         (needs_more && received_.size() > head_bytes_max)) {
       const bool is_in_target =
           parser_->get().target().empty() && received_.find('\n') >= head_bytes_max;
-      return give_up(is_in_target ? 414 : 431, "limit_exceeded",
-                     std::string(is_in_target ? "the URL is" : "the request headers are") +
-                         " too long; the limit is " + std::to_string(head_bytes_max) + " bytes");
+      co_return give_up(is_in_target ? 414 : 431, "limit_exceeded",
+                        std::string(is_in_target ? "the URL is" : "the request headers are") +
+                            " too long; the limit is " + std::to_string(head_bytes_max) + " bytes");
     }
     if (failed && !needs_more)
-      return give_up(400, "malformed", "the request is not valid HTTP/1.1: " + failed.message());
-    if (!needs_more || (Visit::Time::now() < due && channel_.read(received_, due))) continue;
-    return Visit::Time::now() < due
-               ? give_up(400, "malformed", "the request is truncated")
-               : give_up(408, "timeout", "timed out waiting for the rest of the request");
+      co_return give_up(400, "malformed", "the request is not valid HTTP/1.1: " + failed.message());
+    if (!needs_more) continue;
+    const bool has_more = co_await connection_.read(due);
+    if (has_more) continue;
+    co_return steady_now() < due
+        ? give_up(400, "malformed", "the request is truncated")
+        : give_up(408, "timeout", "timed out waiting for the rest of the request");
   }
-  return true;
+  co_return true;
 }
 
 bool HttpExchange::give_up(unsigned status, std::string_view code, std::string_view message) {
@@ -154,7 +158,7 @@ std::string HttpExchange::header(std::string_view name) const {
   return all;
 }
 
-std::optional<std::string> HttpExchange::read_body(std::size_t bytes_max) {
+Task<std::optional<std::string>> HttpExchange::read_body(std::size_t bytes_max) {
   std::string& body = parser_->get().body();
   const auto is_too_long = [&] {
     return parser_->content_length().value_or(body.size()) > bytes_max;
@@ -164,13 +168,14 @@ std::optional<std::string> HttpExchange::read_body(std::size_t bytes_max) {
     return beast::iequals({one.data(), one.size()}, "100-continue");
   });
   if (expects_continue && !parser_->is_http_1_0() && !is_too_long() && !parser_->is_done()) {
-    send("HTTP/1.1 100 Continue\r\n\r\n");
+    connection_.output() += "HTTP/1.1 100 Continue\r\n\r\n";
   }
-  if (!parse_until([&] { return parser_->is_done() || is_too_long(); })) return {};
-  if (!is_too_long()) return std::move(body);
+  const bool is_read = co_await parse_until([&] { return parser_->is_done() || is_too_long(); });
+  if (!is_read) co_return std::nullopt;
+  if (!is_too_long()) co_return std::move(body);
   give_up(413, "limit_exceeded",
           "the request body is too large; the limit is " + std::to_string(bytes_max) + " bytes");
-  return {};
+  co_return std::nullopt;
 }
 
 // ---- The answer ----
@@ -179,39 +184,31 @@ void HttpExchange::add_header(std::string_view name, std::string_view value) {
   headers_.append(name).append(": ").append(value).append("\r\n");
 }
 
-std::string HttpExchange::head(unsigned status, std::string_view type) const {
-  std::string text = "HTTP/1.1 " + std::to_string(status) + ' ';
+void HttpExchange::send_head(unsigned status, std::string_view type) {
+  std::string& text = connection_.output().append("HTTP/1.1 ").append(std::to_string(status)) +=
+      ' ';
   text.append(view_of(beast::http::obsolete_reason(beast::http::int_to_status(status))));
   text.append("\r\nDate: ").append(current_http_date());
   text.append("\r\nContent-Type: ").append(type);
   text.append("\r\nX-Content-Type-Options: nosniff\r\nConnection: ");
-  return text.append(goes_on_ ? "keep-alive\r\n" : "close\r\n").append(headers_).append("\r\n");
+  text.append(goes_on_ ? "keep-alive\r\n" : "close\r\n").append(headers_).append("\r\n");
 }
 
 void HttpExchange::answer(unsigned status, std::string_view type, std::string_view body) {
   goes_on_ = goes_on_ && parser_->is_done() && parser_->keep_alive();
   add_header("Content-Length", std::to_string(body.size()));
-  if (parser_->wants_no_body() || status == 304) body = {};
-  const std::string_view first = body.substr(0, Channel::piece_bytes / 2);  // in the head's packet
-  if (send(head(status, type).append(first))) send(body.substr(first.size()));
+  send_head(status, type);
+  if (!parser_->wants_no_body() && status != 304) connection_.output() += body;
 }
 
 void HttpExchange::refuse(unsigned status, std::string_view code, std::string_view message) {
-  answer(status, "application/json", admin_refusal(code, message) + '\n');
+  answer(status, "application/json", refusal_line(code, message));
 }
 
-bool HttpExchange::begin_stream(std::string_view type, std::string_view first_bytes) {
+bool HttpExchange::begin_stream(std::string_view type) {
   goes_on_ = false;
-  if (parser_->wants_no_body()) first_bytes = {};
-  return send(head(200, type).append(first_bytes)) && !parser_->wants_no_body();
-}
-
-bool HttpExchange::send(std::string_view bytes) {
-  for (std::size_t at = 0; at < bytes.size(); at += Channel::piece_bytes) {
-    if (!channel_.write(bytes.substr(at, Channel::piece_bytes), deadline()))
-      return goes_on_ = false;
-  }
-  return true;
+  send_head(200, type);
+  return !parser_->wants_no_body();
 }
 
 }  // namespace rejoin::node

@@ -1,19 +1,16 @@
-#include "doors/http/metrics_door.h"
+#include "server/http/metrics_routes.h"
 
 #include <prometheus/counter.h>
 #include <prometheus/registry.h>
 #include <prometheus/summary.h>
 #include <prometheus/text_serializer.h>
 
-#include "doors/http/exchange.h"
-#include "doors/http/probes.h"
-#include "monitoring/metrics.h"
+#include "server/http/routes.h"
 
 namespace rejoin::node {
 namespace {
 
 constexpr std::chrono::seconds scrape_patience{10};
-constexpr std::size_t scrapers_max = 100;
 
 // What the server tells of itself.
 class ScrapeCounts {
@@ -48,30 +45,32 @@ class ScrapeCounts {
           .Add({}, prometheus::Summary::Quantiles{{0.5, 0.05}, {0.9, 0.01}, {0.99, 0.001}});
 };
 
-void answer_scrape(Runtime& runtime, ScrapeCounts& counts, HttpExchange& exchange) {
+Task<> answer_scrape(Server& server, ScrapeCounts& counts, HttpExchange& exchange) {
   constexpr std::string_view type = "text/plain; charset=utf-8";
   exchange.close_afterwards();
-  if (answer_probe(runtime, exchange)) return;
+  if (is_probe(exchange)) co_return co_await answer_probe(server, exchange);
   exchange.add_header("Allow", "GET, HEAD");
-  if (exchange.path() != "/metrics")
-    return exchange.answer(404, type, "the metrics are at /metrics\n");
-  if (exchange.method() != "GET")
-    return exchange.answer(405, type, "use GET to read the metrics\n");
-  const auto begun = std::chrono::steady_clock::now();
-  const std::string text = counts.text() + metrics_text(runtime);
-  counts.count(text.size(), std::chrono::steady_clock::now() - begun);
-  exchange.answer(200, type, text);
+  if (exchange.path() != "/metrics") {
+    exchange.answer(404, type, "the metrics are at /metrics\n");
+  } else if (exchange.method() != "GET") {
+    exchange.answer(405, type, "use GET to read the metrics\n");
+  } else {
+    const auto begun = steady_now();
+    const std::string text =
+        co_await exchange.connection().on_pool([&] { return counts.text() + server.metrics(); });
+    counts.count(text.size(), steady_now() - begun);
+    exchange.answer(200, type, text);
+  }
+  co_return {};
 }
 
 }  // namespace
 
-Listener::Door metrics_door(Runtime& runtime) {
-  return {scrapers_max, HttpExchange::busy_answer(),
-          [&runtime, counts = std::make_shared<ScrapeCounts>()](Visit& visit) {
-            HttpExchange::serve(visit, nullptr, scrape_patience, [&](HttpExchange& exchange) {
-              answer_scrape(runtime, *counts, exchange);
-            });
-          }};
+std::function<Task<>(Connection&)> metrics_service(Server& server) {
+  return [&server, counts = std::make_shared<ScrapeCounts>()](Connection& connection) {
+    return HttpExchange::serve(connection, scrape_patience,
+                               std::bind_front(answer_scrape, std::ref(server), std::ref(*counts)));
+  };
 }
 
 }  // namespace rejoin::node

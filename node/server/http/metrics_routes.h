@@ -1,12 +1,10 @@
-// The metrics alone, for whoever reaches the address of [metrics]: see docs/how-to/operating.md.
+// The metrics alone, for every client that reaches the address in [metrics].
 #pragma once
 
-#include "doors/listener.h"
+#include "server/server.h"
 
 namespace rejoin::node {
 
-class Runtime;
-
-Listener::Door metrics_door(Runtime& runtime);
+std::function<Task<>(Connection&)> metrics_service(Server& server);
 
 }  // namespace rejoin::node

@@ -1,19 +1,18 @@
-#include "doors/http/openapi.h"
+#include "server/http/openapi.h"
 
-#include <sstream>
-
-#include "doors/http/after_header.h"
-#include "doors/http/events.h"
-#include "doors/http/wording.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/access_token.h"
+#include "server/http/after_header.h"
+#include "server/http/events.h"
+#include "server/http/wording.h"
+#include "server/operations/scope.h"
 
 namespace rejoin::node {
 namespace {
 
 using nlohmann::json;
 
-// All but the commands. It has a schema for each kind of field.
+// All but the commands and their types.
 constexpr std::string_view openapi_frame = R"({
 "openapi": "3.1.0",
 "info": {"title": "Rejoin", "description": "The HTTP API of a Rejoin node. See docs/reference/commands.md and docs/how-to/http.md."},
@@ -34,38 +33,22 @@ constexpr std::string_view openapi_frame = R"({
     "schema": {"type": "object", "required": ["ok", "error"], "properties": {
       "ok": {"type": "boolean"},
       "error": {"type": "object", "required": ["code", "message", "where"], "properties": {
-        "code": {"type": "string"}, "message": {"type": "string"}, "where": {"type": "string"}}}}}}}}},
-  "schemas": {
-    "text": {"type": "string"},
-    "integer": {"type": "integer", "format": "int64"},
-    "boolean": {"type": "boolean"},
-    "path": {"type": "string", "examples": ["/sessions/s1/user", "/counter:calls"]},
-    "token": {"type": "string", "description": "A causal token."},
-    "event": {"type": "string", "description": "An event id, as returned by history."},
-    "version": {"type": "string",
-      "description": "One of: now, a UTC timestamp, an event id, before: followed by an event id, or a causal token."},
-    "dot": {"type": "object", "required": ["replica", "sequence"], "properties": {
-      "replica": {"type": "string"}, "sequence": {"type": "integer"}}},
-    "call": {"type": "object", "required": ["client", "number"], "properties": {
-      "client": {"type": "string"}, "number": {"type": "integer"}}},
-    "safety": {"type": "object", "minProperties": 1, "maxProperties": 1, "properties": {
-      "durable": {"type": "boolean"}, "peers": {"type": "integer"}, "peer": {"type": "string"}}},
-    "query": {"type": "object", "required": ["path"], "additionalProperties": true, "properties": {
-      "path": {"type": "string"}, "as": {"type": "string"}}},
-    "queries": {"type": "array", "items": {"oneOf": [
-      {"$ref": "#/components/schemas/path"}, {"$ref": "#/components/schemas/query"}]}},
-    "conditions": {"type": "array", "items": {"$ref": "#/components/schemas/query"}},
-    "operations": {"type": "array", "items": {
-      "type": "object", "required": ["op"], "additionalProperties": true, "properties": {
-        "op": {"type": "string"}, "path": {"type": "string"}, "session": {"type": "string"}}}}}}})";
+        "code": {"type": "string"}, "message": {"type": "string"}, "where": {"type": "string"}}}}}}}}}}})";
 
 json component(const std::string& name) { return {{"$ref", "#/components/" + name}}; }
 
-json schema_of(const CommandField& field) {
-  json schema = component(std::string("schemas/") + field.kind);
-  // As `default`, generators of clients would make it a field that must be given.
-  if (!field.otherwise.is_null()) schema["description"] = "Default: " + field.otherwise.dump();
-  return schema;
+// Adds one schema for each operation, and "operation", which is any of them.
+void add_operations(json& schemas) {
+  json any{{"discriminator", {{"propertyName", "op"}}}};
+  for (const Operation& operation : operation_table()) {
+    const std::string name = std::string(operation.name) + "_operation";
+    json& schema = schemas[name] = operation.fields.schema();
+    schema["properties"]["op"] = {{"type", "string"}, {"enum", json::array({operation.name})}};
+    schema["required"].push_back("op");
+    any["oneOf"].push_back(component("schemas/" + name));
+    any["discriminator"]["mapping"][operation.name] = any["oneOf"].back()["$ref"];
+  }
+  schemas["operation"] = std::move(any);
 }
 
 json described_answer(const Command& command) {
@@ -76,13 +59,10 @@ json described_answer(const Command& command) {
   if (name == "watch" || name == "feed")
     answer["content"][EventStream::type]["schema"]["type"] = "string";
   if (name == "watch") return answer;
-  json& schema = answer["content"]["application/json"]["schema"];
-  schema["type"] = "object";
+  json& schema = answer["content"]["application/json"]["schema"] = command.response.schema();
   schema["properties"]["ok"]["type"] = "boolean";
-  std::istringstream names(command.answers);
-  for (std::string one; std::getline(names >> std::ws, one, ',');) {
-    if (one.find(' ') == std::string::npos) schema["properties"][one] = json::object();
-  }
+  schema["properties"]["id"]["description"] = "The id of the request, if it had one.";
+  schema["required"].push_back("ok");
   return answer;
 }
 
@@ -102,25 +82,20 @@ json described(const Command& command) {
 json described_post(const Command& command) {
   json one = described(command);
   one["operationId"] = command.name;
-  json& body = one["requestBody"]["content"]["application/json"]["schema"];
-  body["type"] = "object";
-  for (const CommandField& field : command.fields) {
-    if (std::string_view(field.name) == "author") continue;  // it is the rule's name
-    body["properties"][field.name] = schema_of(field);
-    if (field.is_needed) body["required"].push_back(field.name);
-  }
+  json& body = one["requestBody"]["content"]["application/json"]["schema"] =
+      command.request.schema();
+  body["properties"].erase("author");  // it is the rule's name
   one["requestBody"]["required"] = body.contains("required");
   return one;
 }
 
 json described_get(const Command& command) {
   json one = described(command);
-  one["operationId"] = std::string("get_") + command.name;
-  for (const CommandField& field : command.fields) {
-    const std::string_view kind = field.kind;
-    const bool is_simple = is_text(field) || kind == "integer" || kind == "boolean";
+  one["operationId"] = std::string("get_").append(command.name);
+  for (const Field& field : command.request.fields()) {
+    const bool is_simple = field.is_text() || field.kind == "integer" || field.kind == "boolean";
     json parameter{{"name", field.name}, {"in", "query"}, {"required", field.is_needed}};
-    (is_simple ? parameter : parameter["content"]["application/json"])["schema"] = schema_of(field);
+    (is_simple ? parameter : parameter["content"]["application/json"])["schema"] = field.schema;
     one["parameters"].push_back(std::move(parameter));
   }
   return one;
@@ -132,13 +107,14 @@ const std::string& openapi_text() {
   static const std::string text = [] {
     json all = *parse_json(openapi_frame);
     all["info"]["version"] = REJOIN_VERSION;
+    add_operations(all["components"]["schemas"] = named_schemas());
     for (const Command& command : command_table()) {
       if (command.needs == Needs::owner) continue;
-      json& methods = all["paths"][std::string("/v1/") + command.name];
+      json& methods = all["paths"][std::string("/v1/").append(command.name)];
       methods["post"] = described_post(command);
       if (command.only_reads()) methods["get"] = described_get(command);
     }
-    return admin_line(all);
+    return json_text(all);
   }();
   return text;
 }

@@ -1,23 +1,19 @@
-#include "doors/http/door.h"
+#include "server/http/routes.h"
 
 #include <strings.h>
 
-#include <algorithm>
-
-#include "doors/http/after_header.h"
-#include "doors/http/console_files.h"
-#include "doors/http/events.h"
-#include "doors/http/openapi.h"
-#include "doors/http/probes.h"
-#include "doors/http/sites.h"
-#include "doors/http/tcp_socket.h"
-#include "doors/http/wording.h"
-#include "doors/request_slot.h"
+#include "platform/spare_memory.h"
+#include "rejoin/crdt/json.h"
 #include "rejoin/node/plain_text.h"
-#include "runtime/runtime.h"
-#include "runtime/spare_memory.h"
+#include "server/http/after_header.h"
+#include "server/http/console_files.h"
+#include "server/http/events.h"
+#include "server/http/openapi.h"
+#include "server/http/sites.h"
+#include "server/http/wording.h"
 
 namespace rejoin::node {
+
 namespace {
 
 using nlohmann::json;
@@ -28,7 +24,7 @@ constexpr std::string_view bearer_challenge = R"(Bearer realm="rejoin")";
 // one origin, even if a proxy has rewritten Host.
 constexpr std::string_view same_origin_header = "Rejoin-Same-Origin";
 constexpr std::size_t login_bytes_max = 1024;
-constexpr std::size_t large_body_bytes = 1u << 20;
+constexpr std::size_t huge_body_bytes = 1U << 20;
 
 std::string bearer_token(const HttpExchange& exchange) {
   constexpr std::string_view scheme = "Bearer ";
@@ -45,11 +41,6 @@ bool check_method(HttpExchange& exchange, bool may_get, bool may_post) {
   exchange.refuse(405, "invalid_argument",
                   "the method is not allowed for this URL; use one of " + allowed);
   return false;
-}
-
-void refuse_request(HttpExchange& exchange, const Error& error) {
-  exchange.refuse(400, to_string(error.code),
-                  error.message + (error.where.empty() ? "" : " (" + error.where + ")"));
 }
 
 void answer_preflight(HttpExchange& exchange) {
@@ -82,49 +73,9 @@ std::optional<CausalToken> token_of_new_event(const std::string& space, const js
   return CausalToken(space, std::move(clock));
 }
 
-}  // namespace
-
-void HttpDoor::answer(HttpExchange& exchange) {
-  if (answer_probe(runtime_, exchange) || !check_site(exchange)) return;
-  if (!exchange.has_known_method()) {
-    return exchange.refuse(501, "invalid_argument", "unknown HTTP method; use GET or POST");
-  }
-  const std::string_view url = exchange.path();
-  if (exchange.method() == "OPTIONS") return answer_preflight(exchange);
-  if (url == "/" || url == "/console/logo.svg") {
-    if (!check_method(exchange, true, false)) return;
-    return url == "/" ? send_console_page(exchange) : send_console_logo(exchange);
-  }
-  if (url != "/metrics" && !url.starts_with(commands_at)) {
-    return exchange.refuse(404, "not_found",
-                           "not found; the console is at / and the commands are under /v1/");
-  }
-  exchange.add_header("Cache-Control", "no-store");
-  if (url == "/v1/login") return log_in(exchange);
-
-  AdminSession session;
-  if (!let_in(exchange, session)) return;
-  exchange.visit().begin_work();
-  if (url == "/v1/openapi.json") {
-    if (check_method(exchange, true, false))
-      exchange.answer(200, "application/json", openapi_text());
-  } else if (url == "/metrics") {
-    if (!check_method(exchange, true, false)) return;
-    const json metrics = answer_request(runtime_, {{"command", "metrics"}}, false, session);
-    if (metrics["ok"] != true) return send_answer(exchange, session, metrics);
-    exchange.answer(200, "text/plain; version=0.0.4; charset=utf-8",
-                    metrics["text"].get<std::string>());
-  } else if (const Command* command = find_command(url.substr(commands_at.size()))) {
-    answer_command(exchange, session, *command);
-  } else {
-    exchange.refuse(404, "not_found", "no such command; /v1/commands lists them");
-  }
-}
-
-// ---- Who is let in ----
-
-bool HttpDoor::turn_away(HttpExchange& exchange, AccessRefusal reason, const std::string& why) {
-  tokens_.refused(reason, address_of_other_side(exchange.visit().socket()), why);
+bool turn_away(Server& server, HttpExchange& exchange, AccessRefusal reason,
+               const std::string& why) {
+  server.tokens().refused(reason, exchange.connection().peer_address(), why);
   if (reason == AccessRefusal::host || reason == AccessRefusal::origin) {
     exchange.refuse(exchange.has_valid_host_header() ? 403 : 400, "forbidden", plain_text(why));
   } else {
@@ -135,23 +86,23 @@ bool HttpDoor::turn_away(HttpExchange& exchange, AccessRefusal reason, const std
   return false;
 }
 
-bool HttpDoor::check_site(HttpExchange& exchange) {
-  const HttpConfig& config = runtime_.options().http;
+bool check_site(Server& server, HttpExchange& exchange) {
+  const HttpConfig& config = server.options().http;
   exchange.add_header("Vary", "Origin");
   if (!exchange.has_valid_host_header()) {
-    return turn_away(exchange, AccessRefusal::host,
+    return turn_away(server, exchange, AccessRefusal::host,
                      "the request needs exactly one valid Host header");
   }
   // Browsers always send Host, so a request without one cannot be a DNS rebinding attack.
   const std::optional<std::string> host = exchange.host();
   if (host && !is_own_host(config, *host)) {
-    return turn_away(exchange, AccessRefusal::host,
+    return turn_away(server, exchange, AccessRefusal::host,
                      "the host \"" + *host + "\" is not allowed; add it to hosts in [http]");
   }
   const std::string origin = exchange.header("Origin");
   if (origin.empty() || !exchange.header(same_origin_header).empty()) return true;
   if (!is_welcome_origin(config, origin, host.value_or(""))) {
-    return turn_away(exchange, AccessRefusal::origin,
+    return turn_away(server, exchange, AccessRefusal::origin,
                      "the origin \"" + origin + "\" is not allowed; add it to origins in [http]");
   }
   exchange.add_header("Access-Control-Allow-Origin", origin);
@@ -160,17 +111,18 @@ bool HttpDoor::check_site(HttpExchange& exchange) {
   return true;
 }
 
-bool HttpDoor::let_in(HttpExchange& exchange, AdminSession& session) {
+bool let_in(HttpExchange& exchange, ClientSession& session) {
+  Server& server = session.server;
   const std::string token = bearer_token(exchange);
   if (token.empty()) {
     return turn_away(
-        exchange, AccessRefusal::no_token,
+        server, exchange, AccessRefusal::no_token,
         "the Authorization: Bearer header is missing; create a token with `rejoin access new`");
   }
-  auto caller = tokens_.caller_of(token);
+  auto caller = server.tokens().caller_of(token);
   if (!caller) {
     const bool has_expired = caller.error().code == ErrorCode::expired;
-    return turn_away(exchange,
+    return turn_away(server, exchange,
                      has_expired ? AccessRefusal::expired_token : AccessRefusal::unknown_token,
                      caller.error().message);
   }
@@ -178,88 +130,182 @@ bool HttpDoor::let_in(HttpExchange& exchange, AdminSession& session) {
   return true;
 }
 
-void HttpDoor::log_in(HttpExchange& exchange) {
-  if (!check_method(exchange, false, true)) return;
-  const auto body = exchange.read_body(login_bytes_max);
-  if (!body) return;
-  const auto request = parse_request(*body);
-  if (!request) return refuse_request(exchange, request.error());
-  JsonFields fields(*request, "request");
-  const std::string ticket = fields.string("ticket");
-  if (auto taken = fields.finish(); !taken) return refuse_request(exchange, taken.error());
-  if (const auto token = tokens_.redeem(ticket)) {
-    send_answer(exchange, {}, {{"ok", true}, {"token", *token}});
-  } else {
-    turn_away(exchange, AccessRefusal::unknown_token, token.error().message);
-  }
-}
-
-// ---- Commands ----
-
-void HttpDoor::answer_command(HttpExchange& exchange, AdminSession& session,
-                              const Command& command) {
-  if (!check_method(exchange, command.only_reads(), true)) return;
-  if (const std::string coding = exchange.header("Content-Encoding");
-      !coding.empty() && ::strcasecmp(coding.c_str(), "identity") != 0) {
-    exchange.add_header("Accept-Encoding", "identity");
-    return exchange.refuse(415, "malformed",
-                           "Content-Encoding is not supported; send the body uncompressed");
-  }
-  auto body =
-      exchange.read_body(std::min(request_bytes_max, runtime_.memory().request_bytes_max()));
-  // A body can take hours, and the rule be gone by then.
-  if (!body || (!body->empty() && !let_in(exchange, session))) return;
-  const bool is_large = body->size() > large_body_bytes;
-  auto request = request_of(command, exchange.query(), *std::move(body));
-  if (!request) return refuse_request(exchange, request.error());
-  run(exchange, session, *std::move(request));
-  if (is_large) give_back_spare_memory();
-}
-
-void HttpDoor::run(HttpExchange& exchange, AdminSession& session, json request) {
-  auto after = AfterHeader::parse(exchange.header(AfterHeader::name));
-  if (!after) return refuse_request(exchange, after.error());
-  const json& named = member_of(request, "space");
-  const std::string space = named.is_string() ? named.get<std::string>() : "";
-  session.after = after->of(space);
-
-  const RequestSlot slot(requests_, exchange.visit(), exchange.visit().input_ended());
-  const bool may_take_long = slot.is_within(runtime_.options().http.connections_max * 3 / 4);
-  const bool writes_defaults = member_of(request, "defaults") == true;
-  json feed = make_feed_stream(exchange, request) ? request : json();
-  if (!feed.is_null() && !may_take_long) {
-    return exchange.refuse(503, "busy",
-                           "too many requests are waiting or watching on this node; end one");
-  }
-  json answer = answer_request(runtime_, std::move(request), may_take_long, session);
-
-  const bool is_done = answer["ok"] == true;
-  // Defaults are events that depend on nothing.
-  if (auto written = writes_defaults ? std::nullopt : token_of_new_event(space, answer)) {
-    after->advance(*std::move(written));
-  } else if (auto token =
-                 session.caller->reaches_space(space) ? token_now(runtime_, space) : std::nullopt) {
-    if (!is_done) token->join(*session.after);  // it may not have been reached
-    after->advance(*std::move(token));
-  }
-  after->add_to(exchange);
-  if (!is_done || (!session.watch && feed.is_null())) return send_answer(exchange, session, answer);
-  EventStream stream(runtime_, exchange, session, bearer_token(exchange));
-  if (session.watch) return stream.tell_changes(space);
-  stream.tell_events(std::move(feed), std::move(answer));
-}
-
-void HttpDoor::send_answer(HttpExchange& exchange, const AdminSession& session,
-                           const json& answer) {
+Task<> send_response(HttpExchange& exchange, ClientSession& session, json response) {
   if (session.objection) {
-    tokens_.refused(
+    session.server.tokens().refused(
         AccessRefusal::rule,
-        session.caller->rule().name + " at " + address_of_other_side(exchange.visit().socket()),
+        session.caller->rule().name + " at " + session.connection.peer_address(),
         *session.objection);
     exchange.add_header("WWW-Authenticate",
                         std::string(bearer_challenge) + R"(, error="insufficient_scope")");
   }
-  exchange.answer(status_of(answer), "application/json", admin_line(answer) + '\n');
+  const unsigned status = status_of(response);
+  const std::string line = co_await response_line(session, std::move(response));
+  exchange.answer(status, "application/json", line);
+  co_return {};
+}
+
+Task<> log_in(Server& server, HttpExchange& exchange) {
+  const auto body = co_await exchange.read_body(login_bytes_max);
+  if (!body) co_return {};
+  static const Shape shape("ticket: text");
+  json request;
+  parse_request(*body, request);
+  if (const auto token =
+          server.tokens().redeem(Fields(request, shape, {"request"}).text("ticket"))) {
+    exchange.answer(200, "application/json", json_text({{"ok", true}, {"token", *token}}) + '\n');
+  } else {
+    turn_away(server, exchange, AccessRefusal::unknown_token, token.error().message);
+  }
+  co_return {};
+}
+
+Task<> send_metrics(HttpExchange& exchange, ClientSession& session) {
+  json request;
+  request["command"] = "metrics";
+  json response = co_await run_request(session, request);
+  if (response["ok"] != true)
+    co_return co_await send_response(exchange, session, std::move(response));
+  exchange.answer(200, "text/plain; version=0.0.4; charset=utf-8",
+                  response["text"].get<std::string>());
+  co_return {};
+}
+
+// Sets Rejoin-After to a token that covers what the client has now written or seen.
+void advance_after(AfterHeader& after, HttpExchange& exchange, ClientSession& session,
+                   const json& request, const json& response) {
+  const CausalToken& before = *session.after;  // NOLINT(bugprone-unchecked-optional-access)
+  // Defaults are events that depend on nothing.
+  const bool wrote_defaults = member_of(request, "defaults") == true;
+  if (auto written = wrote_defaults ? std::nullopt : token_of_new_event(before.space(), response)) {
+    after.advance(*std::move(written));
+  } else if (const auto space = session.server.node().space(before.space());
+             space && session.caller->reaches_space(before.space())) {
+    CausalToken token = space->token();
+    if (response["ok"] != true) token.join(before);  // it may not have been reached
+    after.advance(std::move(token));
+  }
+  after.add_to(exchange);
+}
+
+// Returns null if the request has been answered.
+Task<json> read_request(HttpExchange& exchange, ClientSession& session, const Command& command) {
+  if (const std::string coding = exchange.header("Content-Encoding");
+      !coding.empty() && ::strcasecmp(coding.c_str(), "identity") != 0) {
+    exchange.add_header("Accept-Encoding", "identity");
+    exchange.refuse(415, "malformed",
+                    "Content-Encoding is not supported; send the body uncompressed");
+    co_return json();
+  }
+  auto reading = exchange.read_body(session.server.request_bytes_max());
+  const bool is_slow = !reading.await_ready();
+  std::optional<std::string> body = co_await reading;
+  // A body can take hours, and the rule be gone by then.
+  if (!body || (is_slow && !let_in(exchange, session))) co_return json();
+  session.is_large = body->size() > large_json_bytes;
+  session.was_huge = body->size() > huge_body_bytes;
+  const auto parse = [&] { return request_of(command, exchange.query(), std::move(*body)); };
+  co_return co_await session.connection.on_pool_if(session.is_large, parse);
+}
+
+Task<> answer_command(HttpExchange& exchange, ClientSession& session, const Command& command) {
+  json request = co_await read_request(exchange, session, command);
+  if (request.is_null()) co_return {};
+  AfterHeader after = require(AfterHeader::parse(exchange.header(AfterHeader::name)));
+  const json& space = member_of(request, "space");
+  session.after = after.of(space.is_string() ? space.get<std::string>() : "");
+  const bool is_feed_stream = make_feed_stream(exchange, request);
+  if (is_feed_stream && !session.connection.may_wait_long()) {
+    exchange.refuse(503, "busy", "too many requests are waiting or watching on this node; end one");
+    co_return {};
+  }
+  json response = co_await run_request(session, request);
+  advance_after(after, exchange, session, request, response);
+  if (response["ok"] == true && (session.watch || is_feed_stream)) {
+    EventStream stream(exchange, session, bearer_token(exchange));
+    if (session.watch) co_return co_await stream.send_changes();
+    co_return co_await stream.send_feed(request, response);
+  }
+  co_await send_response(exchange, session, std::move(response));
+  if (session.was_huge) {
+    co_await session.connection.run_on_pool([&request] {
+      request = nullptr;
+      give_back_spare_memory();
+    });
+  }
+  co_return {};
+}
+
+// The URLs that need a token.
+Task<> answer_api(Server& server, HttpExchange& exchange) try {
+  const std::string_view url = exchange.path();
+  ClientSession session{server, exchange.connection()};
+  exchange.add_header("Cache-Control", "no-store");
+  if (url == "/v1/login") {
+    if (check_method(exchange, false, true)) co_await log_in(server, exchange);
+    co_return {};
+  }
+  if (!let_in(exchange, session)) co_return {};
+  session.connection.set_working(true);
+  if (url == "/v1/openapi.json") {
+    if (check_method(exchange, true, false))
+      exchange.answer(200, "application/json", openapi_text());
+  } else if (url == "/metrics") {
+    if (check_method(exchange, true, false)) co_await send_metrics(exchange, session);
+  } else if (const Command* command = find_command(url.substr(commands_at.size()))) {
+    if (check_method(exchange, command->only_reads(), true))
+      co_await answer_command(exchange, session, *command);
+  } else {
+    exchange.refuse(404, "not_found", "no such command; /v1/commands lists them");
+  }
+  co_return {};
+} catch (const RequestError& refusal) {
+  const Error& error = refusal.error;
+  exchange.refuse(400, to_string(error.code),
+                  error.message + (error.where.empty() ? "" : " (" + error.where + ")"));
+  co_return {};
+}
+
+}  // namespace
+
+Task<> route(Server& server, HttpExchange& exchange) {
+  if (is_probe(exchange)) return answer_probe(server, exchange);
+  if (!check_site(server, exchange)) return std::monostate();
+  const std::string_view url = exchange.path();
+  if (!exchange.has_known_method()) {
+    exchange.refuse(501, "invalid_argument", "unknown HTTP method; use GET or POST");
+  } else if (exchange.method() == "OPTIONS") {
+    answer_preflight(exchange);
+  } else if (url == "/" || url == "/console/logo.svg") {
+    if (check_method(exchange, true, false))
+      (url == "/" ? send_console_page : send_console_logo)(exchange);
+  } else if (url == "/metrics" || url.starts_with(commands_at)) {
+    return answer_api(server, exchange);
+  } else {
+    exchange.refuse(404, "not_found",
+                    "not found; the console is at / and the commands are under /v1/");
+  }
+  return std::monostate();
+}
+
+bool is_probe(const HttpExchange& exchange) {
+  return exchange.path() == "/readyz" || exchange.path() == "/healthz";
+}
+
+Task<> answer_probe(Server& server, HttpExchange& exchange) {
+  constexpr std::string_view type = "text/plain; charset=utf-8";
+  exchange.add_header("Cache-Control", "no-store");
+  exchange.add_header("Allow", "GET, HEAD, OPTIONS");
+  // HAProxy probes with OPTIONS unless it is configured otherwise.
+  if (exchange.method() != "GET" && exchange.method() != "OPTIONS") {
+    exchange.answer(405, type, "method not allowed\n");
+    co_return {};
+  }
+  bool is_well = true;
+  if (exchange.path() == "/readyz")
+    is_well = co_await exchange.connection().on_pool([&] { return server.node().is_ready(); });
+  exchange.answer(is_well ? 200 : 503, type, is_well ? "ok\n" : "not ready\n");
+  co_return {};
 }
 
 }  // namespace rejoin::node

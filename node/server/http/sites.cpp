@@ -1,9 +1,9 @@
-#include "doors/http/sites.h"
+#include "server/http/sites.h"
 
 #include <algorithm>
 #include <boost/algorithm/string/predicate.hpp>
 
-#include "doors/http/tcp_socket.h"
+#include "platform/tcp_socket.h"
 
 namespace rejoin::node {
 namespace {

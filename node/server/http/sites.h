@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "rejoin/node/node.h"
+#include "rejoin/node/options.h"
 
 namespace rejoin::node {
 

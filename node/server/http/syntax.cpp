@@ -1,4 +1,4 @@
-#include "doors/http/syntax.h"
+#include "server/http/syntax.h"
 
 #include <algorithm>
 #include <boost/algorithm/string/predicate.hpp>

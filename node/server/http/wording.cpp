@@ -1,11 +1,11 @@
-#include "doors/http/wording.h"
+#include "server/http/wording.h"
 
 #include <algorithm>
 #include <charconv>
 #include <optional>
 
-#include "doors/admin_commands.h"
 #include "rejoin/node/text_file.h"
+#include "server/dispatch.h"
 
 namespace rejoin::node {
 namespace {
@@ -35,58 +35,52 @@ std::optional<std::string> percent_decoded(std::string_view text) {
   return plain;
 }
 
-Result<json> fields_in_body(std::string body) {
-  if (body.empty()) return json::object();
-  if (!body.starts_with('{')) {  // a byte order mark, perhaps
-    auto text = to_utf8(std::move(body), "the body");
-    if (!text) return text.error();
-    body = *std::move(text);
-  }
-  auto fields = parse_request(body);
-  if (!fields || fields->is_object()) return fields;
-  return make_error(ErrorCode::malformed, "the body must be a JSON object");
+json fields_in_body(std::string body) {
+  json fields = json::object();
+  if (body.empty()) return fields;
+  if (!body.starts_with('{'))
+    body = require(to_utf8(std::move(body), "the body"));  // UTF-16, perhaps
+  parse_request(body, fields);
+  if (!fields.is_object()) refuse(ErrorCode::malformed, "the body must be a JSON object");
+  return fields;
 }
 
-Status add_fields_in_query(const Command& command, std::string_view query, json& fields) {
+void add_fields_in_query(const Command& command, std::string_view query, json& fields) {
   while (!query.empty()) {
     std::string_view pair = take_until(query, "&");
     if (pair.empty()) continue;
     const auto name = percent_decoded(take_until(pair, "="));
     const auto text = percent_decoded(pair);
     if (!name || !text)
-      return make_error(ErrorCode::malformed,
-                        "the query string must be percent-encoded UTF-8 (%XX)");
-    const CommandField* field = command.takes(*name);
-    const bool is_json = *name == "timeout_ms" || (field && !is_text(*field));
-    auto value = is_json ? parse_request(*text) : Result<json>(json(*text));
-    if (!value)
-      return make_error(ErrorCode::malformed, "\"" + *name + "\" in the query string must be JSON");
-    if (!fields.emplace(*name, *std::move(value)).second) {
-      return make_error(ErrorCode::invalid_argument, "\"" + *name + "\" is given twice");
+      refuse(ErrorCode::malformed, "the query string must be percent-encoded UTF-8 (%XX)");
+    const Field* field = command.takes(*name);
+    json value = *text;
+    try {
+      if (*name == "timeout_ms" || (field != nullptr && !field->is_text()))
+        parse_request(*text, value);
+    } catch (const RequestError&) {
+      refuse(ErrorCode::malformed, "\"" + *name + "\" in the query string must be JSON");
+    }
+    if (!fields.emplace(*name, std::move(value)).second) {
+      refuse(ErrorCode::invalid_argument, "\"" + *name + "\" is given twice");
     }
   }
-  return {};
 }
 
 }  // namespace
 
-bool is_text(const CommandField& field) {
-  constexpr std::string_view kinds[] = {"text", "path", "token", "version", "event"};
-  return std::ranges::count(kinds, field.kind) > 0;
-}
-
-Result<json> request_of(const Command& command, std::string_view query, std::string body) {
-  auto request = fields_in_body(std::move(body));
-  if (!request) return request;
-  if (auto added = add_fields_in_query(command, query, *request); !added) return added.error();
-  if (*request->emplace("command", command.name).first != command.name) {
-    return make_error(ErrorCode::invalid_argument, "\"command\" does not match the URL");
+json request_of(const Command& command, std::string_view query, std::string body) {
+  json request = fields_in_body(std::move(body));
+  add_fields_in_query(command, query, request);
+  if (const auto [named, is_new] = request.emplace("command", command.name);
+      !is_new && *named != command.name) {
+    refuse(ErrorCode::invalid_argument, "\"command\" does not match the URL");
   }
   // So that a request does not outlast its client or its rule by much.
-  if (const json& timeout = member_of(*request, "timeout_ms");
+  if (const json& timeout = member_of(request, "timeout_ms");
       timeout.is_number() && timeout > http_timeout_ms_max) {
-    return make_error(ErrorCode::invalid_argument, "over HTTP, \"timeout_ms\" must be at most " +
-                                                       std::to_string(http_timeout_ms_max));
+    refuse(ErrorCode::invalid_argument,
+           "over HTTP, \"timeout_ms\" must be at most " + std::to_string(http_timeout_ms_max));
   }
   return request;
 }

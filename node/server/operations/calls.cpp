@@ -1,4 +1,4 @@
-#include "doors/operations/calls.h"
+#include "server/operations/calls.h"
 
 #include <algorithm>
 #include <charconv>
@@ -68,15 +68,12 @@ Status forget_old_clients(MapRef calls, std::int64_t now_ms) {
 
 }  // namespace
 
-Result<Call> call_of(const nlohmann::json& once) {
-  JsonFields parts(once, "once");
-  Call call{parts.string("client"), parts.integer("number")};
-  if (call.client.empty() || call.client.size() > client_bytes_max) {
-    parts.fail(
-        make_error(ErrorCode::invalid_argument, "once: \"client\" must be 1 to 64 bytes long"));
-  }
-  if (auto taken = parts.finish(); !taken) return taken.error();
-  return call;
+Call call_of(const nlohmann::json& once) {
+  static const Shape shape = named_shape("call");
+  const Fields fields(once, shape, {"once"});
+  Call call{fields.text("client"), fields.integer("number")};
+  if (!call.client.empty() && call.client.size() <= client_bytes_max) return call;
+  fields.fail("client", "must be 1 to 64 bytes long");
 }
 
 Result<std::optional<DoneCall>> recall(const MapView& root, const Call& call) {

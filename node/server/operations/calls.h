@@ -11,8 +11,8 @@
 #include <optional>
 #include <string>
 
-#include "doors/operations/admin_operations.h"
-#include "doors/requests/json_fields.h"
+#include "server/operations/operations.h"
+#include "server/requests/fields.h"
 
 namespace rejoin::node {
 
@@ -24,8 +24,8 @@ struct Call {
   std::string client;
   std::int64_t number = 0;
 };
-// The field "once".
-Result<Call> call_of(const nlohmann::json& once);
+// The field "once". Throws RequestError.
+Call call_of(const nlohmann::json& once);
 
 struct DoneCall {
   Dot event;

@@ -1,7 +1,7 @@
-#include "doors/operations/guarded_write.h"
+#include "server/operations/guarded_write.h"
 
-#include "doors/reads/reading.h"
-#include "runtime/shared_core.h"
+#include "base/time_now.h"
+#include "server/reads/reading.h"
 
 namespace rejoin::node {
 
@@ -16,11 +16,8 @@ Status GuardedWrite::operator()(Transaction& transaction) {
       return {};
     }
   }
-  if (conditions) {
-    auto judged = Reading().first_unmet(root, *conditions);
-    if (judged) unmet = *judged;
-    if (!judged || unmet) return judged;
-  }
+  if (conditions) unmet = Reading().first_unmet(root, *conditions);
+  if (unmet) return {};
   const Dot first = root.next_dot();
   if (auto applied = apply_operations(transaction, operations, done.results); !applied)
     return applied;

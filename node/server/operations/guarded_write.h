@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "doors/operations/calls.h"
+#include "server/operations/calls.h"
 
 namespace rejoin::node {
 

@@ -1,153 +1,87 @@
-#include "doors/operations/admin_operations.h"
-
+// Operations on registers, counters, flags, sets, lists and maps.
 #include <algorithm>
-#include <array>
 #include <limits>
-#include <nlohmann/json.hpp>
-#include <string_view>
-#include <utility>
 
-#include "doors/operations/scope.h"
-#include "doors/requests/json_fields.h"
-#include "doors/requests/named_path.h"
 #include "rejoin/crdt/json.h"
+#include "server/operations/scope.h"
 
 namespace rejoin::node {
+
 namespace {
 
-bool is_register(Type type) {
-  return type == Type::reg || type == Type::multi_register || type == Type::max_register ||
-         type == Type::min_register;
-}
-bool is_set(Type type) { return type == Type::set || type == Type::remove_wins_set; }
-bool is_flag(Type type) { return type == Type::enable_flag || type == Type::disable_flag; }
-bool is_list(Type type) { return type == Type::list; }
-bool is_list_or_log(Type type) { return is_list(type) || type == Type::log; }
-bool is_counter(Type type) { return type == Type::counter; }
-bool is_map(Type type) { return type == Type::map; }
-bool is_any(Type type) { return type != Type::element; }
+using nlohmann::json;
 
-// "value": one; "values": several.
-std::vector<Value> one_or_more(JsonFields& fields) {
-  if (fields.has("values")) return fields.values("values");
-  std::vector<Value> values;
-  values.push_back(fields.value("value"));
-  return values;
+const std::vector<Type>& register_types() {
+  static const std::vector all{Type::reg, Type::multi_register, Type::max_register,
+                               Type::min_register};
+  return all;
 }
 
-// The same for a list, which takes any JSON. `one` is room for an array of one.
-const nlohmann::json& elements(JsonFields& fields, nlohmann::json& one) {
-  if (!fields.has("values")) return one = nlohmann::json::array({fields.any("value")});
-  const nlohmann::json& values = fields.any("values");
-  if (fields.ok() && !values.is_array()) {
-    fields.fail(make_error(ErrorCode::invalid_argument, "\"values\" must be an array"));
-  }
-  return values;
+const std::vector<Type>& child_types() {
+  static const std::vector<Type> all = [] {
+    std::vector types{Type::map};
+    for (std::uint8_t number = 1; is_known_type(number); ++number) {
+      const auto type = static_cast<Type>(number);
+      if (type != Type::map && type != Type::element) types.push_back(type);
+    }
+    return types;
+  }();
+  return all;
 }
 
-// With "from_end", negative ones count from there.
-std::size_t index_in(Place& list, JsonFields& fields, const char* key) {
-  const std::int64_t index = fields.integer(key);
-  const bool is_from_end = fields.boolean("from_end", false) && index < 0;
-  return static_cast<std::size_t>(index) + (is_from_end ? list.parent.list(list.name).size() : 0);
+ListRef list_of(Operand& it) { return it.parent.list(it.name); }
+
+// `one` is room for the array of a single "value".
+const json& elements_of(const Operand& it, json& one) {
+  if (!it.fields.has_first_of("value", "values")) return it.fields.any("values");
+  return one = json::array({it.fields.any("value")});
 }
 
-Status set_register(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::reg, is_register);
-  const Value value = fields.value("value");
-  if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.reg(place.name, place.type).set(value);
+// With "from_end", negative indexes count from there.
+std::size_t index_in_list(Operand& it, const char* key) {
+  const bool is_from_end = it.fields.boolean("from_end") && it.fields.integer(key) < 0;
+  return it.fields.position(key) + (is_from_end ? list_of(it).size() : 0);
 }
 
-Status clear_register(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::reg, is_register);
-  if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.reg(place.name, place.type).clear();
+Status set_register(Operand& it) {
+  return it.parent.reg(it.name, it.type).set(it.fields.value("value"));
 }
 
-Status add_to_counter(Scope& scope, JsonFields& fields) {
-  Place place =
-      place_of(scope, fields, Type::counter, is_one_of<Type::counter, Type::bounded_counter>);
-  const std::int64_t amount = fields.integer("amount", 1);
-  if (auto taken = fields.finish(); !taken) return taken;
-  if (is_counter(place.type)) return place.parent.counter(place.name).add(amount);
-  BoundedCounterRef counter = place.parent.bounded_counter(place.name);
+Status add_to_counter(Operand& it) {
+  const std::int64_t amount = it.fields.integer("amount");
+  if (it.type == Type::counter) return it.parent.counter(it.name).add(amount);
+  BoundedCounterRef counter = it.parent.bounded_counter(it.name);
   const bool takes = amount < 0 && amount != std::numeric_limits<std::int64_t>::min();
   return takes ? counter.decrement(-amount) : counter.increment(amount);
 }
 
-Status reset_counter(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::counter, is_counter);
-  if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.counter(place.name).reset();
-}
-
-Status set_flag(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::enable_flag, is_flag);
-  const bool on = fields.boolean("on");
-  if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.flag(place.name, place.type).set(on);
-}
-
-Status include_element(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::set, is_set);
-  const Value value = fields.value("value");
-  if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.set(place.name, place.type).add(value);
-}
-
-Status exclude_element(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::set, is_set);
-  const Value value = fields.value("value");
-  if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.set(place.name, place.type).remove(value);
-}
-
-Status push_to_list(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::list, is_list_or_log);
-  if (place.type == Type::log) {
-    const std::vector<Value> values = one_or_more(fields);
-    if (auto taken = fields.finish(); !taken) return taken;
-    return place.parent.log(place.name).append(values);
+Status push_to_list(Operand& it) {
+  json one;
+  const json& elements = elements_of(it, one);
+  if (it.type == Type::list)
+    return insert_json(it.transaction(), list_of(it), list_of(it).size(), elements);
+  std::vector<Value> values;
+  for (const json& element : elements) {
+    auto value = value_from_json(element);
+    if (!value) {
+      it.fields.fail(one.is_null() ? "values" : "value",
+                     R"(must be null, a boolean, a number, a string, or {"$bytes": ...} in a log)");
+    }
+    values.push_back(*std::move(value));
   }
-  nlohmann::json one;
-  const nlohmann::json& values = elements(fields, one);
-  if (auto taken = fields.finish(); !taken) return taken;
-  ListRef list = place.parent.list(place.name);
-  return insert_json(scope.request.transaction, list, list.size(), values);
+  return it.parent.log(it.name).append(values);
 }
 
-Status insert_into_list(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::list, is_list);
-  const std::size_t index = index_in(place, fields, "index");
-  nlohmann::json one;
-  const nlohmann::json& values = elements(fields, one);
-  if (auto taken = fields.finish(); !taken) return taken;
-  return insert_json(scope.request.transaction, place.parent.list(place.name), index, values);
+Status insert_into_list(Operand& it) {
+  json one;
+  return insert_json(it.transaction(), list_of(it), index_in_list(it, "index"),
+                     elements_of(it, one));
 }
 
-Status move_in_list(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::list, is_list);
-  const std::size_t from = index_in(place, fields, "from");
-  const std::size_t to = index_in(place, fields, "to");
-  if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.list(place.name).move(from, to);
-}
-
-Status erase_from_list(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::list, is_list);
-  const std::size_t index = index_in(place, fields, "index");
-  const std::size_t count = fields.has("count") ? position(fields, "count") : 1;
-  if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.list(place.name).remove(index, count);
-}
-
-Status pop_from_list(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::list, is_list);
-  const std::int64_t index = fields.integer("index", -1);
-  if (auto taken = fields.finish(); !taken) return taken;
-  ListRef list = place.parent.list(place.name);
-  OperationResult& result = scope.request.results.emplace_back();
+Status pop_from_list(Operand& it) {
+  const std::int64_t index = it.fields.integer("index");
+  ListRef list = list_of(it);
+  OperationResult& result = it.scope.request.results.emplace_back();
   if (list.size() == 0) return {};
   const std::size_t at = static_cast<std::size_t>(index) + (index < 0 ? list.size() : 0);
   if (at >= list.size()) {
@@ -161,186 +95,131 @@ Status pop_from_list(Scope& scope, JsonFields& fields) {
   return list.remove(at);
 }
 
-Status create_container(Scope& scope, JsonFields& fields) {
-  Place place =
-      place_of(scope, fields, Type::map, is_one_of<Type::map, Type::list, Type::log, Type::text>);
-  if (auto taken = fields.finish(); !taken) return taken;
-  if (place.type == Type::list) return place.parent.list(place.name).create();
-  if (place.type == Type::log) return place.parent.log(place.name).create();
-  if (place.type == Type::text) return place.parent.text(place.name).create();
-  return place.parent.map(place.name).create();
+Status apply_within_element(Operand& it) {
+  const MapRef element = require(list_of(it).map(index_in_list(it, "index")));
+  return apply_all({it.scope.request, element, false}, it.fields.any("ops"));
 }
 
-Status delete_name(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::map, is_any);
-  if (auto taken = fields.finish(); !taken) return taken;
+Status create_container(Operand& it) {
+  if (it.type == Type::list) return it.parent.list(it.name).create();
+  if (it.type == Type::log) return it.parent.log(it.name).create();
+  if (it.type == Type::text) return it.parent.text(it.name).create();
+  return it.parent.map(it.name).create();
+}
+
+Status delete_name(Operand& it) {
   for (std::uint8_t type = 1; is_known_type(type); ++type) {
-    if (auto gone = place.parent.remove(place.name, static_cast<Type>(type)); !gone) return gone;
+    require(it.parent.remove(it.name, static_cast<Type>(type)));
   }
   return {};
 }
 
-Status remove_child(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::map, is_any);
-  if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.remove(place.name, place.type);
+Status import_json(Operand& it) {
+  const Path path = it.fields.path();
+  it.check_not_reserved(path);
+  return from_json(it.transaction(), it.scope.map, path, it.fields.any("json"),
+                   it.fields.boolean("remove_missing"));
 }
 
-Status import_json(Scope& scope, JsonFields& fields) {
-  const Path path = fields.path_or_root("path");
-  const nlohmann::json& json = fields.any("json");
-  const bool remove_missing = fields.boolean("remove_missing", true);
-  if (auto taken = fields.finish(); !taken) return taken;
-  if (auto free = check_not_reserved(scope, path); !free) return free;
-  return from_json(scope.request.transaction, scope.map, path, json, remove_missing);
+// Makes the path match "value". A new path becomes a register, a list or a map, unless it has a
+// type.
+Status put(Operand& it) {
+  const NamedPath named = it.fields.named_path();
+  const json& value = it.fields.any("value");
+  if (named.path().is_root()) return from_json(it.transaction(), it.scope.map, {}, value, true);
+  it.locate(child_types());
+  const auto value_as = [&](Field::Check check) -> const json& {
+    it.fields.check({.name = "value", .check = check}, value);
+    return value;
+  };
+  if (std::ranges::count(register_types(), it.type) > 0) return set_register(it);
+  switch (it.type) {
+    case Type::enable_flag:
+    case Type::disable_flag:
+      return it.parent.flag(it.name, it.type).set(value_as(Field::Check::boolean).get<bool>());
+    case Type::counter:
+      return it.parent.counter(it.name).set(value_as(Field::Check::integer).get<std::int64_t>());
+    case Type::bounded_counter:
+      if (it.parent.contains(it.name, it.type)) break;
+      return it.parent.bounded_counter(it.name).increment(
+          value_as(Field::Check::integer).get<std::int64_t>());
+    case Type::text:
+      if (it.parent.contains(it.name, it.type)) break;
+      value_as(Field::Check::string);
+      require(it.parent.text(it.name).create());
+      return it.parent.text(it.name).insert(0, value.get_ref<const std::string&>());
+    case Type::map:
+    case Type::list:
+      break;
+    default:
+      refuse(ErrorCode::wrong_type,
+             "put cannot create a " + std::string(to_string(it.type)) +
+                 "; omit the type from the path to update an existing one",
+             named.path().to_string());
+  }
+  return put_json(it.transaction(), it.parent, it.name, value);
 }
 
-// Whatever is at the path says `value` afterwards. Where nothing is, a register, a list or a map
-// comes to be, or what the path says.
-Status put(Scope& scope, JsonFields& fields) {
-  const auto named = NamedPath::parse(fields.string("path"));
-  if (!fields.ok()) return fields.finish();
-  if (!named) return named.error();
-  const Path& path = named->path();
-  if (path.is_root()) {
-    const nlohmann::json& value = fields.any("value");
-    if (auto taken = fields.finish(); !taken) return taken;
-    return from_json(scope.request.transaction, scope.map, path, value, true);
-  }
-  const Type type = path.type();
-  if (is_register(type)) return set_register(scope, fields);
-  Place place = place_of(scope, fields, Type::map, is_any);
-  if (is_flag(type)) {
-    const bool on = fields.boolean("value");
-    if (auto taken = fields.finish(); !taken) return taken;
-    return place.parent.flag(place.name, type).set(on);
-  }
-  if (is_counter(type)) {
-    const std::int64_t number = fields.integer("value");
-    if (auto taken = fields.finish(); !taken) return taken;
-    return place.parent.counter(place.name).set(number);
-  }
-  if (type == Type::text && !place.parent.contains(place.name, type)) {
-    const std::string text = fields.string("value");
-    if (auto taken = fields.finish(); !taken) return taken;
-    TextRef fresh = place.parent.text(place.name);
-    if (auto made = fresh.create(); !made) return made;
-    return fresh.insert(0, text);
-  }
-  if (type == Type::bounded_counter && !place.parent.contains(place.name, type)) {
-    const std::int64_t number = fields.integer("value");
-    if (auto taken = fields.finish(); !taken) return taken;
-    return place.parent.bounded_counter(place.name).increment(number);
-  }
-  if (named->is_typed() && !is_map(type) && !is_list(type) && type != Type::text &&
-      type != Type::bounded_counter) {
-    fields.fail(make_error(ErrorCode::wrong_type,
-                           "put cannot create a " + std::string(to_string(type)) +
-                               "; omit the type from the path to update an existing one",
-                           path.to_string()));
-  }
-  const nlohmann::json& value = fields.any("value");
-  if (auto taken = fields.finish(); !taken) return taken;
-  return put_json(scope.request.transaction, place.parent, place.name, value);
+Status apply_when(Operand& it) {
+  const bool holds = !it.scope.request.reading.first_unmet(it.scope.map, it.fields.any("if"));
+  return holds || it.fields.has("else") ? apply_all(it.scope, it.fields.any(holds ? "ops" : "else"))
+                                        : Status();
 }
 
-Status apply_when(Scope& scope, JsonFields& fields) {
-  const nlohmann::json& conditions = fields.array("if");
-  const nlohmann::json& operations = fields.array("ops");
-  const nlohmann::json* otherwise = fields.has("else") ? &fields.array("else") : nullptr;
-  if (auto taken = fields.finish(); !taken) return taken;
-  const auto unmet = scope.request.reading.first_unmet(scope.map, conditions);
-  if (!unmet) return unmet;
-  if (!*unmet) return apply_all(scope, operations);
-  return otherwise ? apply_all(scope, *otherwise) : Status();
-}
-
-Status apply_within_element(Scope& scope, JsonFields& fields) {
-  Place place = place_of(scope, fields, Type::list, is_list);
-  const std::size_t index = index_in(place, fields, "index");
-  const nlohmann::json& operations = fields.any("ops");
-  if (auto taken = fields.finish(); !taken) return taken;
-  Result<MapRef> map = place.parent.list(place.name).map(index);
-  if (!map) return std::move(map).error();
-  return apply_all({scope.request, *map, false}, operations);
-}
-
-constexpr NamedOperation known_operations[] = {
-    {"set", set_register},
-    {"clear", clear_register},
-    {"add", add_to_counter},
-    {"reset", reset_counter},
-    {"flag", set_flag},
-    {"include", include_element},
-    {"exclude", exclude_element},
-    {"push", push_to_list},
-    {"insert", insert_into_list},
-    {"move", move_in_list},
-    {"erase", erase_from_list},
-    {"within", apply_within_element},
-    {"put", put},
-    {"create", create_container},
-    {"pop", pop_from_list},
-    {"delete", delete_name},
-    {"when", apply_when},
-    {"remove", remove_child},
-    {"import", import_json},
-};
-
-Status apply_operation(Scope& scope, const nlohmann::json& json, std::size_t number) {
-  JsonFields fields(json, "operation " + std::to_string(number));
-  const std::string name = fields.string("op");
-  if (!fields.ok()) return fields.finish();
-  using Group = std::span<const NamedOperation>;
-  const Group groups[] = {known_operations, typed_operations(),
-                          scope.is_root ? expiry_operations() : Group(),
-                          scope.is_root ? agent_operations() : Group()};
-  for (const Group group : groups) {
-    const auto found = std::ranges::find(group, name, &NamedOperation::first);
-    if (found != group.end()) return found->second(scope, fields);
-  }
-  std::string all;
-  for (const Group group : groups) {
-    for (const auto& [known, operation] : group) all.append(all.empty() ? "" : ", ").append(known);
-  }
-  return make_error(ErrorCode::invalid_argument,
-                    "operation " + std::to_string(number) + ": \"" + name +
-                        "\" is not a valid operation here; expected one of " + all);
+std::vector<Operation> basic_operations() {
+  const std::vector sets{Type::set, Type::remove_wins_set};
+  const std::vector list{Type::list};
+  const std::string in_list = "path: path, from_end: boolean = false, ";
+  return {
+      {"set", register_types(), "path: path, value: value", set_register},
+      {"clear", register_types(), "path: path",
+       [](Operand& it) { return it.parent.reg(it.name, it.type).clear(); }},
+      {"add",
+       {Type::counter, Type::bounded_counter},
+       "path: path, amount: integer = 1",
+       add_to_counter},
+      {"reset", std::vector{Type::counter}, "path: path",
+       [](Operand& it) { return it.parent.counter(it.name).reset(); }},
+      {"flag", std::vector{Type::enable_flag, Type::disable_flag}, "path: path, on: boolean",
+       [](Operand& it) { return it.parent.flag(it.name, it.type).set(it.fields.boolean("on")); }},
+      {"include", sets, "path: path, value: value",
+       [](Operand& it) { return it.parent.set(it.name, it.type).add(it.fields.value("value")); }},
+      {"exclude", sets, "path: path, value: value",
+       [](Operand& it) {
+         return it.parent.set(it.name, it.type).remove(it.fields.value("value"));
+       }},
+      {"push", {Type::list, Type::log}, "path: path, value?: json, values?: [json]", push_to_list},
+      {"insert", list, in_list + "index: integer, value?: json, values?: [json]", insert_into_list},
+      {"move", list, in_list + "from: integer, to: integer",
+       [](Operand& it) {
+         return list_of(it).move(index_in_list(it, "from"), index_in_list(it, "to"));
+       }},
+      {"erase", list, in_list + "index: integer, count: integer = 1",
+       [](Operand& it) {
+         return list_of(it).remove(index_in_list(it, "index"), it.fields.position("count"));
+       }},
+      {"within", list, in_list + "index: integer, ops: operations", apply_within_element},
+      {"put", {}, "path: path, value: json", put},
+      {"create", {Type::map, Type::list, Type::log, Type::text}, "path: path", create_container},
+      {"pop", list, "path: path, index: integer = -1", pop_from_list},
+      {"delete", child_types(), "path: path", delete_name},
+      {"when", {}, "if: conditions, ops: operations, else?: operations", apply_when},
+      {"remove", child_types(), "path: path",
+       [](Operand& it) { return it.parent.remove(it.name, it.type); }},
+      {"import", {}, "path: path = '/', json: json, remove_missing: boolean = true", import_json},
+  };
 }
 
 }  // namespace
 
-Status apply_all(Scope scope, const nlohmann::json& operations) {
-  if (!operations.is_array()) {
-    return make_error(ErrorCode::invalid_argument, "\"ops\" must be an array of operations");
-  }
-  std::size_t number = 0;
-  for (const nlohmann::json& operation : operations) {
-    if (auto applied = apply_operation(scope, operation, ++number); !applied) return applied;
-    if (scope.request.is_repeated) break;
-  }
-  return {};
-}
-
-Status apply_operations(Transaction& transaction, const nlohmann::json& operations,
-                        OperationResults& results) {
-  results.clear();
-  Applying request{transaction, results};
-  Status applied = apply_all({request, transaction.root(), true}, operations);
-  if (request.is_repeated) transaction.rollback_to(0);
-  if (request.is_repeated || !applied) results.clear();
-  return applied;
-}
-
-Status apply_operations(Transaction& transaction, const nlohmann::json& operations) {
-  OperationResults unread;
-  return apply_operations(transaction, operations, unread);
-}
-
-nlohmann::json results_json(OperationResults results) {
-  nlohmann::json all = nlohmann::json::array();
-  for (OperationResult& result : results) all.push_back(std::move(result.value));
-  return all;
+const std::vector<Operation>& operation_table() {
+  static const std::vector<Operation> table = [] {
+    std::vector<Operation> all = basic_operations();
+    std::ranges::move(typed_operations(), std::back_inserter(all));
+    std::ranges::move(agent_operations(), std::back_inserter(all));
+    return all;
+  }();
+  return table;
 }
 
 }  // namespace rejoin::node

@@ -14,7 +14,6 @@ struct OperationResult {  // NOLINT(bugprone-exception-escape): making a null th
   Path source = {};  // where content in it stood
 };
 using OperationResults = std::vector<OperationResult>;
-nlohmann::json results_json(OperationResults results);
 
 // Runs operations ([{"op": "set", "path": ...}, ...]) in the transaction, up to the first that
 // fails. `invalid_argument` for an operation or field that is unknown, missing or of the wrong

@@ -1,19 +1,13 @@
-// What all operations of `apply` have at hand.
+// How the operations of `apply` are declared, and what they work on.
 #pragma once
 
-#include <nlohmann/json.hpp>
-#include <span>
-#include <string>
-#include <string_view>
-#include <utility>
-
-#include "doors/operations/admin_operations.h"
-#include "doors/reads/reading.h"
-#include "doors/requests/json_fields.h"
+#include "server/operations/operations.h"
+#include "server/reads/reading.h"
+#include "server/requests/fields.h"
 
 namespace rejoin::node {
 
-// Of one request.
+// The state of one request.
 struct Applying {
   Transaction& transaction;
   OperationResults& results;
@@ -21,38 +15,44 @@ struct Applying {
   bool is_repeated = false;  // nothing of it is to be written, because it was before
 };
 
-// Where operations are done: paths begin at the map.
+// The map at which the paths of operations begin.
 struct Scope {
   Applying& request;
   MapRef map;
   bool is_root;
 };
 
-// A cell and the map that it is a child of.
-struct Place {
-  MapRef parent;
-  std::string name;
+// One operation of a request. The last three members are what its "path" names.
+struct Operand {
+  Scope& scope;
+  const Fields& fields;
+  MapRef parent = {};
+  std::string name = {};
   Type type = Type::map;
+
+  // Sets them from the path, which must have one of these types; the first is the default.
+  void locate(std::span<const Type> types);
+  // Throws for the paths that the node reserves.
+  void check_not_reserved(const Path& path) const;
+  Transaction& transaction() const { return scope.request.transaction; }
+  Status return_value(const char* key, nlohmann::json value) const {
+    scope.request.results.emplace_back().value[key] = std::move(value);
+    return {};
+  }
 };
 
-template <Type... types>
-bool is_one_of(Type type) {
-  return ((type == types) || ...);
-}
+struct Operation {
+  std::string_view name;
+  std::vector<Type> types;  // if there are any, the operand is located before `run`
+  Shape fields;
+  Status (*run)(Operand&);  // may throw RequestError
+  bool needs_root = false;  // it cannot be used inside a list element or a tree node
+};
 
-// What the system keeps in a space is nobody else's to write.
-Status check_not_reserved(const Scope& scope, const Path& path);
-// The place that the field "path" names; `fits` says which types the operation is for.
-Place place_of(Scope& scope, JsonFields& fields, Type otherwise, bool (*fits)(Type));
-// Negative numbers come out as huge ones, which a sequence refuses with its size.
-std::size_t position(JsonFields& fields, const char* key);
+const std::vector<Operation>& operation_table();
+std::vector<Operation> typed_operations();  // texts, trees, rights and expiry
+std::vector<Operation> agent_operations();
 
 Status apply_all(Scope scope, const nlohmann::json& operations);
-
-using NamedOperation = std::pair<std::string_view, Status (*)(Scope&, JsonFields&)>;
-std::span<const NamedOperation> typed_operations();  // texts, trees, rights
-// These two are for the root alone.
-std::span<const NamedOperation> expiry_operations();
-std::span<const NamedOperation> agent_operations();
 
 }  // namespace rejoin::node

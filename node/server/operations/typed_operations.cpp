@@ -1,115 +1,98 @@
-// Operations on texts, trees and the rights of bounded counters.
-#include "doors/operations/scope.h"
+// Operations on texts, trees, the rights of bounded counters, and expiry.
+#include "rejoin/crdt/expiry.h"
+#include "server/operations/scope.h"
 
 namespace rejoin::node {
+
 namespace {
 
-template <Type type>
-Place place_of_a(Scope& scope, JsonFields& fields) {
-  return place_of(scope, fields, type, is_one_of<type>);
+Status splice_text(Operand& it) {
+  TextRef text = it.parent.text(it.name);
+  if (!text.exists()) require(text.create());
+  const std::size_t at = it.fields.optional<std::size_t>("index").value_or(text.size());
+  require(text.remove(at, it.fields.position("count")));
+  return text.insert(at, it.fields.text("text"));
 }
 
-std::optional<std::size_t> optional_position(JsonFields& fields, const char* key) {
-  return fields.has(key) ? std::optional(position(fields, key)) : std::nullopt;
-}
-
-Status splice_text(Scope& scope, JsonFields& fields) {
-  Place place = place_of_a<Type::text>(scope, fields);
-  const auto index = optional_position(fields, "index");
-  const std::size_t count = optional_position(fields, "count").value_or(0);
-  const std::string inserted = fields.string("text", "");
-  if (auto taken = fields.finish(); !taken) return taken;
-  TextRef text = place.parent.text(place.name);
-  if (auto made = text.exists() ? Status() : text.create(); !made) return made;
-  const std::size_t at = index.value_or(text.size());
-  if (auto removed = text.remove(at, count); !removed) return removed;
-  return text.insert(at, inserted);
-}
-
-Status mark_text(Scope& scope, JsonFields& fields) {
-  static constexpr std::pair<std::string_view, Grow> ends[] = {{"at_end", Grow::at_end},
-                                                               {"at_begin", Grow::at_begin},
-                                                               {"at_both", Grow::at_both},
-                                                               {"nowhere", Grow::nowhere}};
-  Place place = place_of_a<Type::text>(scope, fields);
-  const std::size_t begin = position(fields, "begin");
-  const std::size_t end = position(fields, "end");
-  const std::string name = fields.string("name");
-  const Value value = fields.value("value");
-  const Grow grow = fields.choice("grow", ends);
-  if (auto taken = fields.finish(); !taken) return taken;
-  TextRef text = place.parent.text(place.name);
-  return value.is_null() ? text.unmark(begin, end, name, grow)
-                         : text.mark(begin, end, name, value, grow);
+Status mark_text(Operand& it) {
+  constexpr Grow as_declared[] = {Grow::at_end, Grow::at_begin, Grow::at_both, Grow::nowhere};
+  const Grow grow = as_declared[it.fields.choice("grow")];
+  const std::size_t begin = it.fields.position("begin");
+  const std::size_t end = it.fields.position("end");
+  const Value value = it.fields.value("value");
+  TextRef text = it.parent.text(it.name);
+  return value.is_null() ? text.unmark(begin, end, it.fields.text("name"), grow)
+                         : text.mark(begin, end, it.fields.text("name"), value, grow);
 }
 
 template <auto put_there>
-Status place_node(Scope& scope, JsonFields& fields) {
-  Place place = place_of_a<Type::tree>(scope, fields);
-  const std::string name = fields.string("name");
-  const std::string parent = fields.string("parent", "");
-  const auto index = optional_position(fields, "index");
-  if (auto taken = fields.finish(); !taken) return taken;
-  return (place.parent.tree(place.name).*put_there)(name, parent, index);
+Status place_node(Operand& it) {
+  return (it.parent.tree(it.name).*put_there)(it.fields.text("name"), it.fields.text("parent"),
+                                              it.fields.optional<std::size_t>("index"));
 }
 
-Status remove_node(Scope& scope, JsonFields& fields) {
-  Place place = place_of_a<Type::tree>(scope, fields);
-  const std::string name = fields.string("name");
-  if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.tree(place.name).remove(name);
-}
-
-Status apply_within_node(Scope& scope, JsonFields& fields) {
-  Place place = place_of_a<Type::tree>(scope, fields);
-  const std::string name = fields.string("name");
-  const nlohmann::json& operations = fields.any("ops");
-  if (auto taken = fields.finish(); !taken) return taken;
-  TreeRef tree = place.parent.tree(place.name);
+Status apply_within_node(Operand& it) {
+  const std::string& name = it.fields.text("name");
+  TreeRef tree = it.parent.tree(it.name);
   if (name.empty() || !tree.contains(name)) {
-    return make_error(ErrorCode::not_found, "the tree has no node \"" + name + "\"",
-                      tree.path().to_string());
+    refuse(ErrorCode::not_found, "the tree has no node \"" + name + "\"", tree.path().to_string());
   }
-  return apply_all({scope.request, tree.properties(name), false}, operations);
+  return apply_all({it.scope.request, tree.properties(name), false}, it.fields.any("ops"));
 }
 
-Status set_bound(Scope& scope, JsonFields& fields) {
-  Place place = place_of_a<Type::bounded_counter>(scope, fields);
-  const std::int64_t bound = fields.integer("value");
-  if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.bounded_counter(place.name).create(bound);
+BoundedCounterRef bounded_counter_of(Operand& it) { return it.parent.bounded_counter(it.name); }
+
+Status transfer_rights(Operand& it) {
+  const ReplicaId to = require(ReplicaId::parse(it.fields.text("to")));
+  return bounded_counter_of(it).transfer(it.fields.integer("amount"), to);
 }
 
-Status transfer_rights(Scope& scope, JsonFields& fields) {
-  Place place = place_of_a<Type::bounded_counter>(scope, fields);
-  const std::int64_t amount = fields.integer("amount");
-  const ReplicaId to = fields.take(ReplicaId::parse(fields.string("to")));
-  if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.bounded_counter(place.name).transfer(amount, to);
+Status ask_for_rights(Operand& it) {
+  require(bounded_counter_of(it).ask(it.fields.integer("amount")));
+  return {};
 }
 
-Status ask_for_rights(Scope& scope, JsonFields& fields) {
-  Place place = place_of_a<Type::bounded_counter>(scope, fields);
-  const std::int64_t amount = fields.integer("amount");
-  if (auto taken = fields.finish(); !taken) return taken;
-  return place.parent.bounded_counter(place.name).ask(amount);
+Status expire_path(Operand& it) {
+  const Path path = it.fields.path();
+  const bool is_relative = it.fields.has_first_of("in_ms", "at_ms");
+  const std::chrono::milliseconds time(it.fields.integer(is_relative ? "in_ms" : "at_ms"));
+  it.check_not_reserved(path);
+  return is_relative ? expire_after(it.transaction(), path, time)
+                     : expire_at(it.transaction(), path, WallTime(time));
+}
+
+Status persist_path(Operand& it) {
+  const Path path = it.fields.path();
+  it.check_not_reserved(path);
+  return persist(it.transaction(), path);
 }
 
 }  // namespace
 
-std::span<const NamedOperation> typed_operations() {
-  static constexpr NamedOperation all[] = {
-      {"splice", splice_text},
-      {"mark", mark_text},
-      {"create_node", place_node<&TreeRef::create>},
-      {"move_node", place_node<&TreeRef::move>},
-      {"remove_node", remove_node},
-      {"within_node", apply_within_node},
-      {"bound", set_bound},
-      {"transfer", transfer_rights},
-      {"ask", ask_for_rights},
+std::vector<Operation> typed_operations() {
+  const std::vector<Type> text{Type::text};
+  const std::vector tree{Type::tree};
+  const std::vector counter{Type::bounded_counter};
+  const char* const placement = "path: path, name: text, parent: text = '', index?: integer";
+  return {
+      {"splice", text, "path: path, index?: integer, count: integer = 0, text: text = ''",
+       splice_text},
+      {"mark", text,
+       "path: path, begin: integer, end: integer, name: text, value: value, "
+       "grow: 'at_end' | 'at_begin' | 'at_both' | 'nowhere' = 'at_end'",
+       mark_text},
+      {"create_node", tree, placement, place_node<&TreeRef::create>},
+      {"move_node", tree, placement, place_node<&TreeRef::move>},
+      {"remove_node", tree, "path: path, name: text",
+       [](Operand& it) { return it.parent.tree(it.name).remove(it.fields.text("name")); }},
+      {"within_node", tree, "path: path, name: text, ops: operations", apply_within_node},
+      {"bound", counter, "path: path, value: integer",
+       [](Operand& it) { return bounded_counter_of(it).create(it.fields.integer("value")); }},
+      {"transfer", counter, "path: path, amount: integer, to: text", transfer_rights},
+      {"ask", counter, "path: path, amount: integer", ask_for_rights},
+      {"expire", {}, "path: path, in_ms?: integer, at_ms?: integer", expire_path, true},
+      {"persist", {}, "path: path", persist_path, true},
   };
-  return all;
 }
 
 }  // namespace rejoin::node

@@ -1,4 +1,4 @@
-#include "doors/reads/query.h"
+#include "server/reads/query.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -6,19 +6,10 @@
 namespace rejoin::node {
 namespace {
 
-constexpr std::pair<std::string_view, Query::As> ways_to_read[] = {
-    {"value", Query::As::value},         {"type", Query::As::type},
-    {"size", Query::As::size},           {"names", Query::As::names},
-    {"expiry", Query::As::expiry},       {"spans", Query::As::spans},
-    {"rights", Query::As::rights},       {"turns", Query::As::turns},
-    {"context", Query::As::context},     {"workflow", Query::As::workflow},
-    {"decisions", Query::As::decisions}, {"budget", Query::As::budget},
-};
-
-Result<NamedPath> path_through_maps(std::string_view text) {
-  auto named = NamedPath::parse(text);
-  if (!named || is_below_maps(named->path())) return named;
-  return make_error(ErrorCode::wrong_type, "every step but the last must be a map", named->text());
+NamedPath path_through_maps(std::string_view text) {
+  NamedPath named = require(NamedPath::parse(text));
+  if (is_below_maps(named.path())) return named;
+  refuse(ErrorCode::wrong_type, "every step but the last must be a map", named.text());
 }
 
 }  // namespace
@@ -31,35 +22,26 @@ std::pair<std::size_t, std::size_t> Slice::within(std::size_t size) const {
   return {bounded(from), std::max(bounded(from), bounded(to))};
 }
 
-Query query_of(JsonFields& fields) {
+Query query_of(const Fields& fields) {
   Query query;
-  query.path = fields.take(path_through_maps(fields.string("path")));
-  query.as = fields.choice("as", ways_to_read);
-  query.slice = {fields.integer("from", Slice().from), fields.integer("to", Slice().to)};
-  query.prefix = fields.string("prefix", "");
-  if (fields.has("after")) query.after = fields.string("after");
-  if (fields.has("before")) query.before = fields.string("before");
-  if (fields.has("each")) {
-    query.each = std::make_unique<Query>(fields.take(parse_query(fields.any("each"), "each")));
-    if (query.as != Query::As::value) {
-      fields.fail(make_error(ErrorCode::invalid_argument,
-                             "\"as\" must be inside \"each\", not next to it"));
-    }
-  }
-  return query;
+  query.path = path_through_maps(fields.text("path"));
+  query.as = static_cast<Query::As>(fields.choice("as"));
+  if (fields.has("from")) query.slice.from = fields.integer("from");
+  if (fields.has("to")) query.slice.to = fields.integer("to");
+  query.prefix = fields.text("prefix");
+  query.after = fields.optional<std::string>("after");
+  query.before = fields.optional<std::string>("before");
+  if (!fields.has("each")) return query;
+  query.each = std::make_unique<Query>(parse_query(fields.any("each"), {"each"}));
+  if (query.as == Query::As::value) return query;
+  refuse(ErrorCode::invalid_argument, "\"as\" must be inside \"each\", not next to it");
 }
 
-Result<Query> parse_query(const nlohmann::json& json, std::string what) {
-  if (json.is_string()) {
-    auto path = path_through_maps(json.get_ref<const std::string&>());
-    if (!path) return path.error();
-    Query query;
-    query.path = *std::move(path);
-    return query;
-  }
-  JsonFields fields(json, std::move(what));
-  Query query = query_of(fields);
-  if (auto taken = fields.finish(); !taken) return taken.error();
+Query parse_query(const nlohmann::json& json, Fields::Name name) {
+  static const Shape shape = named_shape("query");
+  if (!json.is_string()) return query_of(Fields(json, shape, name));
+  Query query;
+  query.path = path_through_maps(json.get_ref<const std::string&>());
   return query;
 }
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <utility>
 
-#include "doors/requests/json_fields.h"
-#include "doors/requests/named_path.h"
+#include "base/named_path.h"
+#include "server/requests/fields.h"
 
 namespace rejoin::node {
 
@@ -23,7 +23,7 @@ struct Slice {
 };
 
 struct Query {
-  enum class As {
+  enum class As {  // in the order of the type "query" in requests/schema.cpp
     value,
     type,
     size,
@@ -49,9 +49,8 @@ struct Query {
   bool picks_children() const { return !prefix.empty() || after || before || each; }
 };
 
-// Takes a query's fields, and leaves the others.
-Query query_of(JsonFields& fields);
-// A path, or an object with a query's fields. `what` names it in errors.
-Result<Query> parse_query(const nlohmann::json& json, std::string what);
+// These throw RequestError.
+Query query_of(const Fields& fields);                              // of a query or a condition
+Query parse_query(const nlohmann::json& json, Fields::Name name);  // a path or a query
 
 }  // namespace rejoin::node

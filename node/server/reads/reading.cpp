@@ -1,12 +1,12 @@
-#include "doors/reads/reading.h"
+#include "server/reads/reading.h"
 
 #include <algorithm>
 #include <set>
 #include <utility>
 
-#include "doors/reads/typed_views.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/json.h"
+#include "server/reads/typed_views.h"
 
 namespace rejoin::node {
 
@@ -261,22 +261,19 @@ void Reading::describe_elements(const Cell& cell, const Slice& slice, Finding& f
   }
 }
 
-Result<std::optional<std::string>> Reading::first_unmet(const MapView& root,
-                                                        const json& conditions) {
+std::optional<std::string> Reading::first_unmet(const MapView& root, const json& conditions) {
+  static const Shape shape = named_shape("condition");
   std::optional<std::string> unmet;
   std::size_t number = 0;
   for (const json& condition : conditions) {
-    JsonFields fields(condition, "condition " + std::to_string(++number));
+    const Fields fields(condition, shape, {"condition", ++number});
     Query query = query_of(fields);
-    const json* wanted = fields.has("exists") ? nullptr : &fields.any("equals");
-    const bool must_exist = fields.boolean("exists", true);
-    if (auto taken = fields.finish(); !taken) return taken.error();
+    const bool compares = fields.has_first_of("equals", "exists");
     if (unmet) continue;
-    if (!wanted) query.as = Query::As::type;
-    auto found = find(root, query);
-    if (!found) return found.error();
-    if (wanted ? !reads_as(*std::move(found), query, *wanted)
-               : found->type.has_value() != must_exist) {
+    if (!compares) query.as = Query::As::type;
+    Finding found = require(find(root, query));
+    if (compares ? !reads_as(std::move(found), query, fields.any("equals"))
+                 : found.type.has_value() != fields.boolean("exists")) {
       unmet = query.path.text();
     }
   }

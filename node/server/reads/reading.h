@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "doors/reads/query.h"
 #include "rejoin/crdt/excerpt.h"
+#include "server/reads/query.h"
 
 namespace rejoin::node {
 
@@ -27,9 +27,9 @@ class Reading {
  public:
   // `wrong_type` where the query does not apply to what is there, `limit_exceeded`.
   Result<Finding> find(const MapView& root, const Query& query);
-  // The path of the first condition that does not hold; nothing when all do.
-  Result<std::optional<std::string>> first_unmet(const MapView& root,
-                                                 const nlohmann::json& conditions);
+  // The path of the first condition that does not hold; nothing when all do. Throws RequestError.
+  std::optional<std::string> first_unmet(const MapView& root, const nlohmann::json& conditions);
+  std::size_t bytes() const { return bytes_; }  // of the JSON of all findings, roughly
 
  private:
   struct Cell;

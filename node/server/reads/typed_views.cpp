@@ -1,12 +1,12 @@
-#include "doors/reads/typed_views.h"
+#include "server/reads/typed_views.h"
 
 #include <nlohmann/json.hpp>
 #include <span>
 
+#include "base/time_now.h"
 #include "rejoin/crdt/agent/budget.h"
 #include "rejoin/crdt/agent/session.h"
 #include "rejoin/crdt/json.h"
-#include "runtime/shared_core.h"
 
 namespace rejoin::node {
 

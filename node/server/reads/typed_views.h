@@ -3,8 +3,8 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include "doors/reads/query.h"
 #include "rejoin/crdt/types/map.h"
+#include "server/reads/query.h"
 
 namespace rejoin::node {
 

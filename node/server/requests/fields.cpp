@@ -1,186 +1,104 @@
-#include "doors/requests/json_fields.h"
+#include "server/requests/fields.h"
 
 #include <algorithm>
-#include <limits>
-#include <nlohmann/json.hpp>
-#include <string_view>
-#include <utility>
 
+#include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/json.h"
 
 namespace rejoin::node {
-namespace {
 
-const nlohmann::json null_json;
-const nlohmann::json no_defaults = nlohmann::json::object();
-constexpr std::int64_t timeout_ms_max = 24 * 3600 * 1000;
-constexpr std::size_t usual_fields_max = 8;
+using nlohmann::json;
 
-bool is_int64(const nlohmann::json& number) {
-  if (number.is_number_unsigned()) {
-    return number.get<std::uint64_t>() <= std::uint64_t{std::numeric_limits<std::int64_t>::max()};
-  }
-  return number.is_number_integer();
-}
-
-}  // namespace
-
-const nlohmann::json& member_of(const nlohmann::json& object, std::string_view key) {
-  static const nlohmann::json none;
+const json& member_of(const json& object, std::string_view key) {
+  static const json none;
   const auto found = object.find(key);
   return found == object.end() ? none : *found;
 }
 
-JsonFields::JsonFields(const nlohmann::json& object, std::string what)
-    : JsonFields(object, std::move(what), no_defaults) {}
-
-JsonFields::JsonFields(const nlohmann::json& object, std::string what,
-                       const nlohmann::json& defaults)
-    : object_(object), what_(std::move(what)), defaults_(defaults) {
-  if (!object_.is_object()) {
-    fail(make_error(ErrorCode::malformed, what_ + ": expected a JSON object"));
-  }
-}
-
-void JsonFields::fail(Error error) {
-  if (!error_) error_ = std::move(error);
-}
-
-void JsonFields::wrong(const char* key, const char* expected) {
-  fail(make_error(ErrorCode::invalid_argument, what_ + ": \"" + key + "\" must be " + expected));
-}
-
-const nlohmann::json* JsonFields::find(const char* key, bool required) {
-  if (error_) return nullptr;
-  const std::string_view name = key;
-  if (const auto found = object_.find(name); found != object_.end()) {
-    taken_.reserve(usual_fields_max);
-    return taken_.emplace_back(&*found);
-  }
-  const auto otherwise = defaults_.find(name);
-  if (otherwise != defaults_.end()) return &*otherwise;
-  if (required) {
-    fail(make_error(ErrorCode::invalid_argument, what_ + ": \"" + key + "\" is missing"));
-  }
-  return nullptr;
-}
-
-bool JsonFields::has(const char* key) const { return object_.contains(std::string_view(key)); }
-
-std::string JsonFields::string(const char* key) {
-  const nlohmann::json* field = find(key, true);
-  if (field == nullptr) return {};
-  if (field->is_string()) return field->get<std::string>();
-  wrong(key, "a string");
-  return {};
-}
-
-std::string JsonFields::string(const char* key, const std::string& otherwise) {
-  return has(key) ? string(key) : otherwise;
-}
-
-std::int64_t JsonFields::integer(const char* key) {
-  const nlohmann::json* field = find(key, true);
-  if (field == nullptr) return 0;
-  if (is_int64(*field)) return field->get<std::int64_t>();
-  wrong(key, "an integer of 64 bits");
-  return 0;
-}
-
-std::int64_t JsonFields::integer(const char* key, std::int64_t otherwise) {
-  return has(key) ? integer(key) : otherwise;
-}
-
-bool JsonFields::boolean(const char* key) {
-  const nlohmann::json* field = find(key, true);
-  if (field == nullptr) return false;
-  if (field->is_boolean()) return field->get<bool>();
-  wrong(key, "true or false");
-  return false;
-}
-
-bool JsonFields::boolean(const char* key, bool otherwise) {
-  return has(key) ? boolean(key) : otherwise;
-}
-
-Value JsonFields::value(const char* key) {
-  const nlohmann::json* field = find(key, true);
-  if (field == nullptr) return {};
-  auto value = value_from_json(*field);
-  if (value) return *std::move(value);
-  wrong(key, "null, a boolean, a number, a string, or {\"$bytes\": ...}");
-  return {};
-}
-
-std::vector<Value> JsonFields::values(const char* key) {
-  const nlohmann::json* field = find(key, true);
-  if (field == nullptr) return {};
-  if (!field->is_array()) {
-    wrong(key, "an array of values");
-    return {};
-  }
-  std::vector<Value> values;
-  values.reserve(field->size());
-  for (const nlohmann::json& item : *field) {
-    auto value = value_from_json(item);
-    if (!value) {
-      wrong(key, "an array of null, booleans, numbers, strings, or {\"$bytes\": ...}");
-      return {};
+Fields::Fields(const json& object, const Shape& shape, Name name,
+               std::initializer_list<std::string_view> ignored)
+    : shape_(shape), name_(name) {
+  if (!object.is_object()) refuse(ErrorCode::malformed, this->name() + ": expected a JSON object");
+  const std::string* unknown = nullptr;
+  for (const auto& [key, given] : object.get_ref<const json::object_t&>()) {
+    if (const Field* field = shape.find(key)) {
+      given_.at(static_cast<std::size_t>(field - shape.fields().data())) = &given;
+    } else if (unknown == nullptr && std::ranges::count(ignored, key) == 0) {
+      unknown = &key;
     }
-    values.push_back(*std::move(value));
   }
-  return values;
-}
-
-std::vector<std::string> JsonFields::strings(const char* key) {
-  std::vector<std::string> all;
-  if (!has(key)) return all;
-  for (const nlohmann::json& item : array(key)) {
-    if (!item.is_string()) wrong(key, "an array of strings");
-    if (ok()) all.push_back(item.get<std::string>());
+  for (std::size_t i = 0; i < shape.fields().size(); ++i) {
+    const Field& field = shape.fields()[i];
+    if (given_.at(i) != nullptr) check(field, *given_[i]);
+    if (given_[i] == nullptr && field.is_needed) fail(field.name, "is missing");
   }
-  return all;
+  if (unknown != nullptr) fail(*unknown, "is not known here");
 }
 
-const nlohmann::json& JsonFields::array(const char* key) {
-  const nlohmann::json& field = any(key);
-  if (field.is_array()) return field;
-  wrong(key, "an array");
-  return null_json;
-}
-
-Path JsonFields::path(const char* key, Type last) {
-  const std::string text = string(key);
-  if (!ok()) return {};
-  auto path = Path::parse(text, last);
-  if (path) return *std::move(path);
-  fail(path.error());
-  return {};
-}
-
-Path JsonFields::path_or_root(const char* key) { return has(key) ? path(key, Type::map) : Path{}; }
-
-std::chrono::milliseconds JsonFields::timeout() {
-  const std::int64_t timeout_ms = integer("timeout_ms");
-  if (timeout_ms < 0 || timeout_ms > timeout_ms_max) {
-    fail(make_error(ErrorCode::invalid_argument,
-                    "\"timeout_ms\" must be between 0 and " + std::to_string(timeout_ms_max)));
+void Fields::check(const Field& field, const json& given) const {
+  const auto expect = [&](bool holds, const char* what) {
+    if (!holds) fail(field.name, std::string("must be ") + what);
+  };
+  switch (field.check) {
+    case Field::Check::none:
+      return;
+    case Field::Check::string:
+      return expect(given.is_string(), "a string");
+    case Field::Check::integer:
+      return expect(given.is_number_unsigned() ? given.get<std::uint64_t>() <= INT64_MAX
+                                               : given.is_number_integer(),
+                    "an integer of 64 bits");
+    case Field::Check::boolean:
+      return expect(given.is_boolean(), "true or false");
+    case Field::Check::array:
+      return expect(given.is_array(), "an array");
+    case Field::Check::strings:
+      return expect(given.is_array() && std::ranges::all_of(given, &json::is_string),
+                    "an array of strings");
+    case Field::Check::choice:
+      std::string all;
+      for (const json& word : field.schema["enum"]) {
+        if (word == given) return;
+        all.append(all.empty() ? "one of " : ", ").append(word.get_ref<const std::string&>());
+      }
+      return expect(false, all.c_str());
   }
-  return std::chrono::milliseconds(timeout_ms);
 }
 
-const nlohmann::json& JsonFields::any(const char* key) {
-  const nlohmann::json* field = find(key, true);
-  return field == nullptr ? null_json : *field;
+std::string Fields::name() const {
+  return name_.text + (name_.number == 0 ? "" : ' ' + std::to_string(name_.number));
 }
 
-Status JsonFields::finish() {
-  if (error_) return *error_;
-  for (const auto& [key, field] : object_.get_ref<const nlohmann::json::object_t&>()) {
-    if (std::find(taken_.begin(), taken_.end(), &field) != taken_.end()) continue;
-    return make_error(ErrorCode::invalid_argument, what_ + ": \"" + key + "\" is not known here");
-  }
-  return {};
+void Fields::fail(std::string_view key, const std::string& problem) const {
+  refuse(ErrorCode::invalid_argument, name() + ": \"" + std::string(key) + "\" " + problem);
+}
+
+std::size_t Fields::index_of(std::string_view key) const {
+  const Field* field = shape_.find(key);
+  REJOIN_ASSERT(field != nullptr);
+  return static_cast<std::size_t>(field - shape_.fields().data());
+}
+
+const json& Fields::any(std::string_view key) const {
+  const std::size_t index = index_of(key);
+  return given_[index] != nullptr ? *given_[index] : shape_.fields()[index].otherwise;
+}
+
+bool Fields::has_first_of(std::string_view first, std::string_view second) const {
+  if (has(first) != has(second)) return has(first);
+  fail(first, (has(first) ? "cannot be combined with \"" : "is missing; give it or \"") +
+                  std::string(second) + '"');
+}
+
+std::size_t Fields::choice(std::string_view key) const {
+  const json& words = shape_.fields()[index_of(key)].schema["enum"];
+  return static_cast<std::size_t>(std::find(words.begin(), words.end(), any(key)) - words.begin());
+}
+
+Value Fields::value(std::string_view key) const {
+  auto value = value_from_json(any(key));
+  if (!value) fail(key, R"(must be null, a boolean, a number, a string, or {"$bytes": ...})");
+  return *std::move(value);
 }
 
 }  // namespace rejoin::node

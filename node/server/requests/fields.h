@@ -1,91 +1,85 @@
-// The fields of a JSON object that somebody sent.
+// The fields of a JSON object that a client has sent.
 #pragma once
 
-#include <chrono>
-#include <cstdint>
-#include <nlohmann/json_fwd.hpp>
-#include <optional>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
+#include <array>
+#include <exception>
+#include <initializer_list>
 
-#include "rejoin/crdt/path.h"
+#include "base/named_path.h"
 #include "rejoin/crdt/result.h"
 #include "rejoin/crdt/value.h"
+#include "server/requests/schema.h"
 
 namespace rejoin::node {
 
-inline constexpr std::int64_t timeout_ms_default = 10'000;
+// Ends a request, and becomes its response. It does not leave the server.
+struct RequestError : std::exception {
+  explicit RequestError(Error cause) : error(std::move(cause)) {}
+  Error error;
+};
 
-// Null where it is missing, or `object` is none.
+[[noreturn]] inline void refuse(ErrorCode code, std::string message, std::string where = "") {
+  throw RequestError(make_error(code, std::move(message), std::move(where)));
+}
+
+// Returns the value, or ends the request with the error.
+template <class T>
+T require(Result<T> result) {
+  if (!result) throw RequestError(result.error());
+  if constexpr (!std::is_void_v<T>) return *std::move(result);
+}
+
+// Null if it is missing, or if `object` is not an object.
 const nlohmann::json& member_of(const nlohmann::json& object, std::string_view key);
 
-// Takes the fields one by one. The first that is missing or of the wrong type is remembered, and
-// later calls give empty values: take everything, then look at finish(). The object must outlive
-// it.
-class JsonFields {
+// The object and the shape must outlive it.
+class Fields {
  public:
-  // `what` names the object in errors ("request", "operation 3").
-  JsonFields(const nlohmann::json& object, std::string what);
-  // What stands in the place of fields that are missing must outlive it, too.
-  JsonFields(const nlohmann::json& object, std::string what, const nlohmann::json& defaults);
+  // Names the object in errors: "request", "operation 3".
+  struct Name {
+    const char* text;
+    std::size_t number = 0;
+  };
+  // Throws RequestError unless the object has this shape, apart from the `ignored` members.
+  Fields(const nlohmann::json& object, const Shape& shape, Name name,
+         std::initializer_list<std::string_view> ignored = {});
 
-  bool has(const char* key) const;
-  std::string string(const char* key);
-  std::string string(const char* key, const std::string& otherwise);
-  std::int64_t integer(const char* key);
-  std::int64_t integer(const char* key, std::int64_t otherwise);
-  bool boolean(const char* key);
-  bool boolean(const char* key, bool otherwise);
-  Value value(const char* key);
-  std::vector<Value> values(const char* key);         // an array
-  std::vector<std::string> strings(const char* key);  // an array; empty when it is left out
-  const nlohmann::json& array(const char* key);
-  // A path as Path::to_string writes it, `last` where its last step names no type. The second form:
-  // the root when it is left out.
-  Path path(const char* key, Type last);
-  Path path_or_root(const char* key);
-  // "timeout_ms".
-  std::chrono::milliseconds timeout();
-  // Any JSON; null when it is missing, which is an error.
-  const nlohmann::json& any(const char* key);
-
-  // One of these words; the first when it is left out.
-  template <class Meaning, std::size_t count>
-  Meaning choice(const char* key, const std::pair<std::string_view, Meaning> (&words)[count]) {
-    if (!has(key)) return words[0].second;
-    const std::string said = string(key);
-    std::string all;
-    for (const auto& [word, meaning] : words) {
-      if (word == said) return meaning;
-      all.append(all.empty() ? "one of " : ", ").append(word);
-    }
-    wrong(key, all.c_str());
-    return words[0].second;
+  const Shape& shape() const { return shape_; }
+  bool has(std::string_view key) const { return given_[index_of(key)] != nullptr; }
+  // Throws unless exactly one of the two is given. Returns whether it is the first.
+  bool has_first_of(std::string_view first, std::string_view second) const;
+  // These return the default of a field that is not given.
+  const nlohmann::json& any(std::string_view key) const;
+  const std::string& text(std::string_view key) const {
+    return any(key).get_ref<const std::string&>();
   }
-  // What was made of a field, or its error as the field's.
+  std::int64_t integer(std::string_view key) const { return any(key).get<std::int64_t>(); }
+  bool boolean(std::string_view key) const { return any(key).get<bool>(); }
+  // Negative numbers become huge ones, which a sequence refuses with its size.
+  std::size_t position(std::string_view key) const {
+    return static_cast<std::size_t>(integer(key));
+  }
   template <class T>
-  T take(Result<T> made) {
-    if (made) return *std::move(made);
-    fail(std::move(made).error());
-    return {};
+  std::optional<T> optional(std::string_view key) const {
+    return has(key) ? std::optional(any(key).get<T>()) : std::nullopt;
   }
+  // The place of a word among the declared choices.
+  std::size_t choice(std::string_view key) const;
+  Value value(std::string_view key) const;
+  // `last` is the type of a last step that names none.
+  Path path(Type last = Type::map) const { return require(Path::parse(text("path"), last)); }
+  NamedPath named_path() const { return require(NamedPath::parse(text("path"))); }
 
-  void fail(Error error);
-  bool ok() const { return !error_; }
-  // The first error; or, when there was none, a field that nobody took.
-  Status finish();
+  void check(const Field& field, const nlohmann::json& given) const;
+  [[noreturn]] void fail(std::string_view key, const std::string& problem) const;
 
  private:
-  const nlohmann::json* find(const char* key, bool required);
-  void wrong(const char* key, const char* expected);
+  std::size_t index_of(std::string_view key) const;
+  std::string name() const;
 
-  const nlohmann::json& object_;
-  std::string what_;
-  const nlohmann::json& defaults_;
-  std::vector<const nlohmann::json*> taken_;  // members of the object
-  std::optional<Error> error_;
+  const Shape& shape_;
+  Name name_;
+  std::array<const nlohmann::json*, 12> given_{};  // in the order of the shape
 };
 
 }  // namespace rejoin::node

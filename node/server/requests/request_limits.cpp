@@ -1,4 +1,4 @@
-#include "doors/requests/request_limits.h"
+#include "server/requests/request_limits.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

@@ -1,4 +1,4 @@
-#include "doors/requests/request_texts.h"
+#include "server/requests/request_texts.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "runtime/spare_memory.h"
+#include "platform/spare_memory.h"
 #include "storage/changes.h"
 #include "storage/disk_store.h"
 #include "storage/snapshot/snapshot.h"

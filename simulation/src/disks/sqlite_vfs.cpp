@@ -79,7 +79,7 @@ struct SqliteVfs::Calls {
     for (const auto& [path, file] : disk.files_) file->replaced.reset();
     return SQLITE_OK;
   }
-  // How a VFS says what SQLite itself never asks for (node/src/sqlite/file.h).
+  // How a VFS says what SQLite itself never asks for (node/storage/sqlite/file.h).
   static sqlite3_syscall_ptr system_call(sqlite3_vfs*, const char* name) {
     const std::string_view wanted = name;
     if (wanted == "sync_directory") return reinterpret_cast<sqlite3_syscall_ptr>(sync_directory);

@@ -14,7 +14,7 @@ std::string amount_text(const Goal& goal, double amount) {
   if (goal.kind == Goal::Kind::bytes_a_day) return size_text(amount);
   const auto whole = static_cast<std::uint64_t>(amount);
   return goal.kind == Goal::Kind::lost_commits ? count_text(whole, "commit")
-                                               : time_text(Duration(whole));
+                                               : duration_text(Duration(whole));
 }
 
 Verdict verdict_of(const Goal& goal, double value, const std::string& where) {

@@ -111,7 +111,7 @@ Section ask_bytes(const Study& study) {
                             size_text(most) + ", at " + study.scenario.nodes[whose] + '.');
   if (study.scenario.duration < a_day) {
     section.answers.push_back("These figures are extrapolated to a day from " +
-                              time_text(study.scenario.duration) + " of simulated time.");
+                              duration_text(study.scenario.duration) + " of simulated time.");
   }
   section.sheets = {bytes_by(study, "group", study.groups()),
                     bytes_by(study, "node", each_node(study)), bytes_over_time(study)};

@@ -68,7 +68,7 @@ std::string direction_text(const LinkTrace* recording, std::uint64_t bandwidth) 
   }
   const auto bytes = static_cast<double>(recording->opportunities() * LinkTrace::opportunity_bytes);
   std::string text = size_text(bytes * std::chrono::seconds(1) / recording->period()) +
-                     "/s with gaps of up to " + time_text(recording->longest(1));
+                     "/s with gaps of up to " + duration_text(recording->longest(1));
   if (in_gaps == Duration(0)) return text;
   return text + " (" + share_text(1.0 * in_gaps / recording->period()) +
          " of the time in gaps over 1 s)";
@@ -132,8 +132,8 @@ std::string provider_text(const Study& study, const std::string& provider) {
   }
   if (const auto& all = study.scenario.deployment->providers; all.contains(provider)) {
     link = all.at(provider);
-    delay = "; delay: " + (link.delay.fixed() ? "" : time_text(link.delay.low) + " to ") +
-            time_text(link.delay.high) + " each way";
+    delay = "; delay: " + (link.delay.fixed() ? "" : duration_text(link.delay.low) + " to ") +
+            duration_text(link.delay.high) + " each way";
   }
   return "Uplink: " + direction_text(link.up.content.get(), link.up_bandwidth) +
          "; downlink: " + direction_text(link.down.content.get(), link.down_bandwidth) + delay +
@@ -155,7 +155,7 @@ Section ask_delays(const Study& study) {
     const double held =
         1 - static_cast<double>(connected.count()) / static_cast<double>(all.count());
     section.answers.push_back("Outages delayed " + share_text(held) + " of the writes, by up to " +
-                              time_text(all.longest()) + '.');
+                              duration_text(all.longest()) + '.');
   }
   if (all.count() == 0) {
     section.answers.emplace_back(

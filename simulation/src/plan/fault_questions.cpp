@@ -55,7 +55,7 @@ Section ask_cuts(const Study& study) {
     section.answers.push_back("Of " + count_text(times.count(), "outage") +
                               " that left a backlog, 50% converged within " +
                               percentile_of(times, 50).text + " of ending. The slowest took " +
-                              time_text(slowest->took) + ": " + cut_text(*slowest) + ", with " +
+                              duration_text(slowest->took) + ": " + cut_text(*slowest) + ", with " +
                               count_text(slowest->behind, "commit") + '.');
   }
   if (unmended > 0) {
@@ -174,7 +174,7 @@ Section ask_clocks(const Study& study) {
   section.answers.push_back(
       furthest.first == Duration(0)
           ? "No clock was skewed. Add [clocks] or a clock_jump fault to test this."
-          : "Clocks were off by up to " + time_text(furthest.first) + ", at " +
+          : "Clocks were off by up to " + duration_text(furthest.first) + ", at " +
                 names[furthest.second] +
                 ". Clocks only decide between concurrent writes to a register (last-writer-wins).");
   section.answers.push_back(

@@ -38,7 +38,7 @@ Result<Report> plan(const Scenario& scenario, const PlanOptions& options) {
   for (const auto& one : study.runs) commits += one.result.commits;
   const std::string about = scenario.description + (scenario.description.empty() ? "" : " ") +
                             "Simulated: " + count_text(scenario.nodes.size(), "node") + ", " +
-                            time_text(scenario.duration) + ", " + study.seeds_text() + ", " +
+                            duration_text(scenario.duration) + ", " + study.seeds_text() + ", " +
                             count_text(commits, "commit") + '.';
   return report_of(
       {study.is_ok(),

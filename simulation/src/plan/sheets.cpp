@@ -6,6 +6,7 @@
 
 #include "rejoin/node/plain_text.h"
 #include "runs/amounts.h"
+#include "text/table.h"
 
 namespace rejoin::simulation {
 
@@ -24,11 +25,6 @@ Tree value_of(const Figure& figure) {
   return number == std::round(number) ? Tree(std::llround(number)) : Tree(number);
 }
 
-std::size_t columns_taken(const std::string& text) {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(text, [](char c) { return (c & 0xC0) != 0x80; }));
-}
-
 std::string wrapped(const std::string& sentence) {
   constexpr std::size_t width = 98;
   std::string rest = node::plain_text(sentence), lines;
@@ -43,24 +39,21 @@ std::string wrapped(const std::string& sentence) {
 std::string as_text(const Sheet& sheet) {
   constexpr std::size_t rows_max = 20;
   const std::size_t rows = std::min(sheet.rows.size(), rows_max);
-  std::vector<std::string> lines(rows + 1, "  ");
+  std::vector<std::string> head;
+  std::vector<std::vector<std::string>> cells(rows);
+  std::vector<bool> has_numbers(sheet.columns.size());
   for (std::size_t column = 0; column < sheet.columns.size(); ++column) {
-    std::vector<std::string> cells{node::plain_text(sheet.columns[column].label)};
-    bool has_numbers = false;
+    head.push_back(node::plain_text(sheet.columns[column].label));
     for (std::size_t row = 0; row < rows; ++row) {
       const Figure& figure = sheet.rows[row][column];
-      cells.push_back(figure.text.empty() ? "-" : node::plain_text(figure.text));
-      has_numbers |= figure.number.has_value();
-    }
-    const std::size_t width = columns_taken(std::ranges::max(cells, {}, columns_taken));
-    for (std::size_t row = 0; row <= rows; ++row) {
-      const std::string padding(width - columns_taken(cells[row]), ' ');
-      lines[row].append("  ").append(has_numbers ? padding + cells[row] : cells[row] + padding);
+      cells[row].push_back(figure.text.empty() ? "-" : node::plain_text(figure.text));
+      if (figure.number) has_numbers[column] = true;
     }
   }
+  Table table(head, has_numbers);
+  for (const auto& row : cells) table.add(row);
   std::string text = '\n' + (sheet.title.empty() ? "" : "    " + sheet.title + ":\n");
-  for (const std::string& line : lines)
-    text += line.substr(0, line.find_last_not_of(' ') + 1) + '\n';
+  for (const std::string& line : table.lines()) text += "    " + line + '\n';
   if (rows == sheet.rows.size()) return text;
   return text + "    and " + std::to_string(sheet.rows.size() - rows) + " more: see --page\n";
 }
@@ -150,7 +143,7 @@ std::string as_page(const Findings& findings) {
 }  // namespace
 
 Figure Figure::time(Duration time) {
-  return {time_text(time), std::chrono::duration<double>(time).count()};
+  return {duration_text(time), std::chrono::duration<double>(time).count()};
 }
 Figure Figure::moment(Duration at) { return {moment_text(at), time(at).number}; }
 Figure Figure::size(double bytes) { return {size_text(bytes), std::round(bytes)}; }

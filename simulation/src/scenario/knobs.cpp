@@ -213,8 +213,8 @@ void check_exchange_interval(TomlTable& table, const CoreKnobs& core) {
       timeout == core.end() ? node::defaults::peer_timeout : micros(timeout->second.high);
   if (every <= dead_after) return;
   table.problem(exchange == core.end() ? "peer_timeout" : "exchange_interval",
-                "core.exchange_interval: peers sync every " + time_text(every) +
-                    " but time out after " + time_text(dead_after) +
+                "core.exchange_interval: peers sync every " + duration_text(every) +
+                    " but time out after " + duration_text(dead_after) +
                     ", so new writes would not be pushed to them; set core.peer_timeout to at "
                     "least three times the interval");
 }

@@ -86,7 +86,7 @@ void read_planned(TomlTable table, Scenario& scenario) {
   if (fault.lasts < Duration(0)) table.problem("lasts", "fault.lasts: must not be negative");
   if (fault.at + fault.lasts > scenario.duration && !scenario.seed) {
     table.problem("lasts",
-                  "fault.lasts: the scenario ends " + time_text(scenario.duration - fault.at) +
+                  "fault.lasts: the scenario ends " + duration_text(scenario.duration - fault.at) +
                       " after this fault starts; shorten the fault or increase the duration");
   }
   for (const auto& name : fault.nodes) {

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include "platform/system.h"
 #include "rejoin/node/text_file.h"
 
 namespace rejoin::simulation {
@@ -14,8 +15,7 @@ namespace {
 
 // An installation can be moved, or made elsewhere than it was configured for.
 fs::path beside_the_program() {
-  std::error_code unknown;
-  const fs::path program = fs::read_symlink("/proc/self/exe", unknown);
+  const fs::path program = platform::own_program_path();
   return program.parent_path() / REJOIN_SIMULATION_FROM_PROGRAM;
 }
 

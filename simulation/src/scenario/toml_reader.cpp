@@ -34,12 +34,6 @@ std::optional<Duration> as_duration(const toml::node& node) {
   return text == nullptr ? std::nullopt : parse_duration(text->get());
 }
 
-// A whole number, or a string that `parse` reads.
-std::optional<std::uint64_t> as_bytes(const toml::node& node, BytesParser* parse) {
-  const auto* text = node.as_string();
-  return text == nullptr ? as_count(node) : parse(text->get());
-}
-
 }  // namespace
 
 std::optional<Duration> parse_duration(std::string_view text) {
@@ -55,109 +49,23 @@ std::optional<Duration> parse_duration(std::string_view text) {
   return is_negative ? -*time : *time;
 }
 
-void TomlProblems::report(const toml::source_region& where, const std::string& what) {
-  if (first) return;
-  first = make_error(ErrorCode::invalid_argument, what,
-                     source + ':' + std::to_string(where.begin.line));
-}
-
-void TomlTable::problem(const std::string& key, const std::string& what) {
-  const toml::node* at = table_.get(key);
-  problems_.report(at != nullptr ? at->source() : table_.source(), what);
-}
-
-void TomlTable::wrong(const std::string& key, const char* expected) {
-  problem(key, full(key) + ": expected " + expected);
-}
-
-const toml::node* TomlTable::node(const std::string& key) {
-  asked_.insert(key);
-  return table_.get(key);
-}
-
-void TomlTable::read(const std::string& key, std::string& value) {
-  if (const auto* found = node(key)) {
-    if (const auto* text = found->as_string()) {
-      value = text->get();
-    } else {
-      wrong(key, "a string");
-    }
-  }
-}
-
-void TomlTable::read(const std::string& key, bool& value) {
-  if (const auto* found = node(key)) {
-    if (const auto* flag = found->as_boolean()) {
-      value = flag->get();
-    } else {
-      wrong(key, "true or false");
-    }
-  }
-}
-
 void TomlTable::read(const std::string& key, std::uint64_t& value) {
-  if (const auto* found = node(key)) {
-    if (const auto count = as_count(*found)) {
-      value = *count;
-    } else {
-      wrong(key, count_form);
-    }
-  }
+  read(key, value, count_form, as_count);
 }
-
 void TomlTable::read(const std::string& key, Duration& value) {
-  if (const auto* found = node(key)) {
-    if (const auto duration = as_duration(*found)) {
-      value = *duration;
-    } else {
-      wrong(key, duration_form);
-    }
-  }
+  read(key, value, duration_form, as_duration);
 }
-
 void TomlTable::read(const std::string& key, Share& value) {
-  if (const auto* found = node(key)) {
-    if (const auto share = as_share(*found)) {
-      value = *share;
-    } else {
-      wrong(key, share_form);
-    }
-  }
+  read(key, value, share_form, as_share);
 }
 
 void TomlTable::read_ppm(const std::string& key, std::uint32_t& value, double most) {
-  if (const auto* found = node(key)) {
-    const auto number = as_number(*found);
-    if (number && *number >= 0 && *number <= most) {
-      value = static_cast<std::uint32_t>(std::llround(*number * Share::whole));
-    } else {
-      problem(key,
-              full(key) + ": expected a number from 0 to " + std::to_string(std::llround(most)));
-    }
-  }
-}
-
-void TomlTable::read(const std::string& key, std::vector<std::string>& value) {
-  const auto* found = node(key);
-  if (found == nullptr) return;
-  const auto* array = found->as_array();
-  std::vector<std::string> texts;
-  bool good = array != nullptr;
-  if (good) {
-    for (const auto& element : *array) {
-      const auto* text = element.as_string();
-      if (text == nullptr) {
-        good = false;
-        break;
-      }
-      texts.push_back(text->get());
-    }
-  }
-  if (good) {
-    value = std::move(texts);
-  } else {
-    wrong(key, "a list of strings");
-  }
+  const auto as_ppm = [&](const toml::node& found) -> std::optional<std::uint32_t> {
+    const auto number = as_number(found);
+    if (!number || !(*number >= 0 && *number <= most)) return std::nullopt;
+    return static_cast<std::uint32_t>(std::llround(*number * Share::whole));
+  };
+  read(key, value, "a number from 0 to " + std::to_string(std::llround(most)), as_ppm);
 }
 
 template <class T, class Parse>
@@ -188,19 +96,12 @@ void TomlTable::read(const std::string& key, Range<std::uint64_t>& value) {
 }
 
 void TomlTable::read_bytes(const std::string& key, std::uint64_t& value, const BytesForm& form) {
-  if (const auto* found = node(key)) {
-    if (const auto bytes = as_bytes(*found, form.parse)) {
-      value = *bytes;
-    } else {
-      wrong(key, form.hint);
-    }
-  }
+  read(key, value, form.hint, form);
 }
 
 void TomlTable::read_bytes(const std::string& key, Range<std::uint64_t>& value,
                            const BytesForm& form) {
-  read_range(key, value, form.hint,
-             [&](const toml::node& node) { return as_bytes(node, form.parse); });
+  read_range(key, value, form.hint, form);
 }
 
 void TomlTable::read(const std::string& key, Range<Duration>& value) {
@@ -225,38 +126,6 @@ void TomlTable::read_choice(const std::string& key, const std::vector<std::strin
     all += (i == 0 ? "" : i + 1 == choices.size() ? " or " : ", ") + ('"' + choices[i] + '"');
   }
   problem(key, full(key) + ": expected " + all);
-}
-
-const toml::table* TomlTable::table(const std::string& key) {
-  const auto* found = node(key);
-  if (found == nullptr) return nullptr;
-  if (const auto* inner = found->as_table()) return inner;
-  wrong(key, ("a table: [" + full(key) + "]").c_str());
-  return nullptr;
-}
-
-std::vector<const toml::table*> TomlTable::tables(const std::string& key) {
-  std::vector<const toml::table*> all;
-  const auto* found = node(key);
-  if (found == nullptr) return all;
-  if (const auto* array = found->as_array()) {
-    for (const auto& element : *array) {
-      if (const auto* inner = element.as_table()) all.push_back(inner);
-    }
-    if (all.size() == array->size()) return all;
-  }
-  wrong(key, ("tables, each beginning with [[" + full(key) + "]]").c_str());
-  return {};
-}
-
-void TomlTable::finish() {
-  for (const auto& [key, value] : table_) {
-    const std::string name(key.str());
-    if (asked_.contains(name)) continue;
-    std::string known;
-    for (const auto& one : asked_) known += (known.empty() ? "" : ", ") + one;
-    problems_.report(key.source(), full(name) + ": unknown key; expected one of " + known);
-  }
 }
 
 }  // namespace rejoin::simulation

@@ -70,7 +70,11 @@ Result<Value> value_from_json(const nlohmann::json& json);
 // nearest double of what it cannot hold.) `malformed` says what is wrong, and at which byte, the
 // first being 0.
 Result<nlohmann::json> parse_json(std::string_view text);
+// The same with a limit on nesting. It reuses the memory of `json`, so a series of similar texts
+// allocates little. After an error, `json` has no meaning.
+Status parse_json_into(std::string_view text, nlohmann::json& json, std::size_t depth_max);
 // On one line, or with so many blanks for each level. What is not valid UTF-8 is replaced.
 std::string json_text(const nlohmann::json& json, int indent = -1);
+void append_json_text(std::string& text, const nlohmann::json& json);  // on one line
 
 }  // namespace rejoin

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "files/may_exist.h"
+#include "base/may_exist.h"
 #include "rejoin/node/replace_file.h"
 #include "storage/sqlite/file.h"
 
@@ -65,12 +65,6 @@ Status fit_files(const ArchiveOptions& options) {
 }
 
 }  // namespace
-
-std::string archive_path(const std::string& directory) { return directory + "/history.db"; }
-
-std::string unused_log_path(const std::string& directory) {
-  return archive_path(directory) + "-wal.unused";
-}
 
 Result<std::unique_ptr<ArchiveFile>> ArchiveFile::open(const ArchiveOptions& options) {
   auto file = std::make_unique<ArchiveFile>();

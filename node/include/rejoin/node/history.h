@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "rejoin/crdt/chain.h"
@@ -62,6 +63,12 @@ struct Difference {
   std::string after;
 };
 
+namespace history {
+// Compares two versions of a document, as Space::diff() does.
+Result<std::vector<Difference>> differences(const Document& before, const Document& after,
+                                            const Path& place);
+}  // namespace history
+
 // What has happened since a cursor, for those who feed it to something else: a search index, an
 // event bus.
 struct Feed {
@@ -74,6 +81,9 @@ struct Feed {
   };
   std::vector<Step> steps;
 };
+
+// The map in which each space keeps its erasure requests.
+inline constexpr std::string_view erasures_map = "rejoin.erasures";
 
 // A request to destroy what stood at a place (Space::erase), and who has done it.
 struct Erasure {

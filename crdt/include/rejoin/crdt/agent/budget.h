@@ -131,4 +131,8 @@ class BudgetRef : public BudgetView {
   MapRef map_;
 };
 
+// Returns `invalid_argument` if `counter` is the pool of a budget, from which only a grant may
+// take.
+Status check_not_budget_pool(const MapView& root, const Path& counter);
+
 }  // namespace rejoin::agent

@@ -1,0 +1,30 @@
+// The bytes that a JSON string cannot contain as they are.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+namespace rejoin {
+
+// The characters that have a two-character escape, and the letters that stand for them.
+inline constexpr std::string_view escaped_characters = "\"\\\b\f\n\r\t/";
+inline constexpr std::string_view escape_letters = "\"\\bfnrt/";
+
+// Counts the bytes before the first quote, backslash or control character.
+inline std::size_t unescaped_bytes(std::string_view text) {
+  const auto is_escaped = [&](std::size_t i) {
+    const auto byte = static_cast<unsigned char>(text[i]);
+    return static_cast<unsigned char>(int{byte < ' '} | int{byte == '"'} | int{byte == '\\'});
+  };
+  constexpr std::size_t block = 64;  // has no branch, so that compilers vectorise it
+  std::size_t at = 0;
+  for (; at + block <= text.size(); at += block) {
+    unsigned char any = 0;
+    for (std::size_t i = 0; i < block; ++i) any |= is_escaped(at + i);
+    if (any != 0) break;
+  }
+  while (at < text.size() && is_escaped(at) == 0) ++at;
+  return at;
+}
+
+}  // namespace rejoin

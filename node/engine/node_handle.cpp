@@ -1,0 +1,99 @@
+#include "rejoin/node/node_handle.h"
+
+#include "engine/monitoring/metrics.h"
+#include "engine/runtime.h"
+
+namespace rejoin::node {
+
+Result<Space> NodeHandle::space(const std::string& name) const {
+  if (runtime_->core().ask(&Core::has_space, name)) return Space(runtime_, name);
+  return make_error(ErrorCode::not_found, "no space \"" + name + "\" is open here");
+}
+
+std::map<std::string, SpaceOptions> NodeHandle::spaces() const {
+  std::map<std::string, SpaceOptions> spaces;
+  const auto core = runtime_->core().read();
+  for (const std::string& name : shown_spaces(*core)) {
+    spaces[name] = core->space_options(name).value_or(SpaceOptions());
+  }
+  return spaces;
+}
+
+Result<Space> NodeHandle::open_space(const std::string& name, SpaceOptions options) {
+  if (auto opened = runtime_->open_space(name, options); !opened) return opened.error();
+  return Space(runtime_, name);
+}
+
+std::string NodeHandle::listen_endpoint() const { return runtime_->network().listen_endpoint(); }
+
+std::vector<MemberStatus> NodeHandle::all_members() const {
+  return runtime_->core().ask(&Core::members);
+}
+
+std::vector<MemberStatus> NodeHandle::members() const {
+  return runtime_->options().overlay ? all_members() : std::vector<MemberStatus>();
+}
+
+std::vector<AffinityCandidate> NodeHandle::nodes_for(
+    std::string_view session, const std::optional<std::string>& region) const {
+  return runtime_->nodes_for(session, region);
+}
+
+Status NodeHandle::remove_member(const std::string& member, const std::string& author) {
+  return runtime_->peers().remove_member(member, author);
+}
+
+Status NodeHandle::connect(const std::string& peer, const std::string& endpoint) {
+  return runtime_->peers().connect(peer, endpoint);
+}
+
+void NodeHandle::set_link(const std::string& peer, bool up) {
+  runtime_->network().set_link(peer, up);
+}
+const std::string& NodeHandle::name() const { return runtime_->options().name; }
+const std::string& NodeHandle::directory() const { return runtime_->options().directory; }
+const std::string& NodeHandle::admin_socket() const { return runtime_->options().admin_socket; }
+std::vector<SpaceStatus> NodeHandle::status() const { return runtime_->status(); }
+CoreCounters NodeHandle::counters() const { return runtime_->core().ask(&Core::counters); }
+transport::TrafficCounters NodeHandle::traffic() const { return runtime_->network().traffic(); }
+std::string NodeHandle::set_aside_store() const { return runtime_->set_aside_store(); }
+std::string NodeHandle::storage_error() const { return runtime_->disk().error(); }
+std::string NodeHandle::metrics() const { return metrics_text(*runtime_); }
+std::vector<std::string> NodeHandle::health() const { return flaws_of(*runtime_); }
+bool NodeHandle::responds(std::chrono::milliseconds within) const {
+  return runtime_->network().responds(within);
+}
+std::vector<std::string> NodeHandle::health_remarks() const { return remarks_of(*runtime_); }
+
+bool NodeHandle::is_ready() const {
+  const StorageStatus storage = storage_status();
+  if (!storage.error.empty() || storage.unwritten > runtime_->options().acknowledge_within ||
+      !responds(std::chrono::seconds(2))) {
+    return false;
+  }
+  const auto core = runtime_->core().read();
+  return !core.is_closing() && !runtime_->memory().is_full();
+}
+
+StorageStatus NodeHandle::storage_status() const { return runtime_->disk().status(); }
+
+NetworkStatus NodeHandle::network_status() const {
+  const SharedCore& core = runtime_->core();
+  const transport::KeyTroubles keys = runtime_->link_troubles().keys;
+  NetworkStatus status;
+  for (const ClockFlaw& clock : core.ask(&Core::wrong_clocks, time_now())) {
+    status.wrong_clocks.push_back(clock.what);
+  }
+  status.repaired_clocks = core.ask(&Core::repaired_clocks, time_now());
+  status.links_down = runtime_->network().links_down();
+  status.keys_unchecked = keys.check;
+  for (const auto& [reason, last] : keys.refused) status.refused.push_back(reason);
+  status.spaces_elsewhere = core.ask(&Core::spaces_elsewhere);
+  return status;
+}
+
+std::vector<MemberChange> NodeHandle::member_changes() const {
+  return runtime_->member_changes().last();
+}
+
+}  // namespace rejoin::node

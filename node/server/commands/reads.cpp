@@ -1,0 +1,150 @@
+// Commands that read the present state of a space.
+#include <algorithm>
+
+#include "server/commands/table.h"
+#include "server/reads/reading.h"
+
+namespace rejoin::node {
+
+namespace {
+
+using nlohmann::json;
+
+Response list_spaces(Request& request) {
+  json all = json::array();
+  for (const auto& [name, options] : request.node().spaces()) {
+    if (request.session.caller && !request.session.caller->reaches_space(name)) continue;
+    all.push_back({{"name", name}, {"durable", options.durable}});
+  }
+  return json{{"spaces", std::move(all)}};
+}
+
+Response list_children(Request& request) {
+  constexpr std::size_t children_max = 1000;
+  const Path path = request.fields.path();
+  const std::string& prefix = request.fields.text("prefix");
+  const auto after = request.fields.optional<std::string>("after");
+  if (path.type() != Type::map || !is_below_maps(path)) {
+    refuse(ErrorCode::wrong_type, "the path is not a map, or has an ancestor that is not a map",
+           path.to_string());
+  }
+  std::vector<Child> children;
+  request.space().read([&](const Document& document) {
+    const MapView map = document.root().at(path);
+    children = after ? map.children() : map.first_children(prefix, children_max + 1);
+  });
+  if (after)
+    std::erase_if(children, [&](const Child& one) {
+      return one.name <= *after || !one.name.starts_with(prefix);
+    });
+  const bool more = children.size() > children_max;
+  json all = json::array();
+  for (const auto& [name, type] : children) {
+    if (more && name == children[children_max].name) break;  // those of one name stay together
+    all.push_back({{"name", name}, {"type", to_string(type)}});
+  }
+  return json{{"children", std::move(all)}, {"more", more}};
+}
+
+Response export_value(Request& request) {
+  const NamedPath path = request.fields.named_path();
+  std::optional<Result<Excerpt>> subtree;
+  request.space().read([&](const Document& document) {
+    if (const auto found = path.find(document)) subtree.emplace(Excerpt::of(document, *found));
+  });
+  if (!subtree) {
+    refuse(ErrorCode::not_found, "nothing exists at this path in space " + request.space().name(),
+           path.text());
+  }
+  Excerpt excerpt = require(*std::move(subtree));
+  request.session.is_large = excerpt.bytes() > large_json_bytes;
+  return request.session.connection.on_pool_if(request.session.is_large,
+                                               [excerpt = std::move(excerpt)] {
+                                                 json response;
+                                                 response["json"] = excerpt.to_json();
+                                                 return response;
+                                               });
+}
+
+Response read_queries(Request& request) {
+  ClientSession& session = request.session;
+  std::vector<Query> queries;
+  const auto parse = [&] {
+    for (const json& one : request.fields.any("paths"))
+      queries.push_back(parse_query(one, {"path", queries.size() + 1}));
+    return true;
+  };
+  co_await session.connection.on_pool_if(session.is_large, parse);
+  co_await request.wait_for_after();
+
+  json response;
+  std::vector<Finding> findings;
+  const auto find = [&] {
+    Reading reading;
+    request.space().read([&](const Document& document) {
+      response["token"] = request.token_of(document.clock());
+      for (const Query& query : queries)
+        findings.push_back(require(reading.find(document.root(), query)));
+    });
+    return reading.bytes() > large_json_bytes;
+  };
+  session.is_large = co_await session.connection.on_pool_if(session.is_large, find);
+  const auto describe = [&] {
+    json& results = response["results"] = json::array();
+    for (Finding& found : std::exchange(findings, {})) {
+      json& result = results.emplace_back();
+      if (!found.type) continue;
+      result["type"] = to_string(*found.type);
+      result["value"] = std::move(found).value();
+    }
+    return std::move(response);
+  };
+  co_return co_await session.connection.on_pool_if(session.is_large, describe);
+}
+
+Response current_token(Request& request) {
+  return json{{"token", request.space().token().to_string()}};
+}
+
+Response wait_for_token(Request& request) {
+  const CausalToken token = require(CausalToken::parse(request.fields.text("token")));
+  const Space space = require(request.node().space(token.space()));
+  const WaitCondition applied{.clock = token.clock()};
+  const Status outcome = co_await request.session.wait(space, applied, request.deadline);
+  require(outcome);
+  co_return json();
+}
+
+Response begin_watch(Request& request) {
+  ClientSession& session = request.session;
+  session.watch =
+      std::make_unique<Watch>(session.connection, request.space(), request.fields.named_path(),
+                              request.fields.boolean("values"), session.is_limited_to_paths());
+  return json();
+}
+
+}  // namespace
+
+std::vector<Command> read_commands() {
+  using namespace declared;
+  return {
+      {"spaces", Needs::token, "List the open spaces", "",
+       "spaces: [{name: text, durable: boolean}]", list_spaces},
+      {"children", Needs::read, "List the names and types of a map's children",
+       path + "prefix: text = '', after?: text",
+       "children: [{name: text, type: text}], more: boolean", list_children},
+      {"export", Needs::read, "Return the value at a path as JSON", path, "json: json",
+       export_value},
+      {"read", Needs::read, "Run several queries on one consistent snapshot",
+       "space: text, paths: queries, after?: token, " + timeout,
+       "results: [{type: text, value: json} | null], token: token", read_queries},
+      {"token", Needs::token, "Return a causal token for the node's current state", "space: text",
+       "token: token", current_token},
+      {"wait_token", Needs::token, "Wait until the node has applied all writes in a causal token",
+       "token: token, " + timeout, "", wait_for_token},
+      {"watch", Needs::read, "Stream changes at or below a path", path + "values: boolean = true",
+       "", begin_watch},
+  };
+}
+
+}  // namespace rejoin::node

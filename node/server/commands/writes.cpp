@@ -1,0 +1,193 @@
+// Commands that write to a space, and wait until a write is safe.
+#include "config/history_bounds.h"
+#include "server/commands/commit.h"
+#include "server/commands/table.h"
+#include "server/operations/guarded_write.h"
+
+namespace rejoin::node {
+
+using nlohmann::json;
+
+namespace {
+
+json dot_json(const Dot& dot) {
+  json object;
+  if (dot.sequence == 0) return object;
+  object["replica"] = dot.replica.to_string();
+  object["sequence"] = dot.sequence;
+  return object;
+}
+
+// Without its clock.
+WaitCondition safety_of(const json& wait) {
+  static const Shape shape = named_shape("safety");
+  const Fields fields(wait, shape, {"wait"});
+  if (wait.size() > 1)
+    refuse(ErrorCode::invalid_argument, "wait: give only one of durable, peers and peer");
+  if (fields.has("peer"))
+    return {.kind = WaitCondition::Kind::on_peer, .peer = fields.text("peer")};
+  if (fields.has("peers")) {
+    if (fields.integer("peers") < 0)
+      refuse(ErrorCode::invalid_argument, "wait: peers must not be negative");
+    return {.kind = WaitCondition::Kind::on_peers, .count = fields.position("peers")};
+  }
+  if (fields.any("durable") != true)
+    refuse(ErrorCode::invalid_argument, "wait: durable can only be true");
+  return {WaitCondition::Kind::durable};
+}
+
+Clock clock_of_dot(const json& dot) {
+  static const Shape shape = named_shape("dot");
+  const Fields fields(dot, shape, {"dot"});
+  const auto replica = ReplicaId::parse(fields.text("replica"));
+  if (!replica || fields.integer("sequence") <= 0) {
+    refuse(ErrorCode::invalid_argument, "\"dot\" is not valid; pass the dot that a write returned");
+  }
+  Clock clock;
+  clock.set(*replica, fields.position("sequence"));
+  return clock;
+}
+
+HistoryPolicy history_policy_of(const Fields& fields) {
+  if (fields.text("history") != "window") return fields.text("history") == "full";
+  const auto days = fields.optional<std::int64_t>("history_days").value_or(0);
+  const auto bytes = fields.optional<std::int64_t>("history_bytes").value_or(0);
+  if (days < 0 || days > history_days_max || (bytes == 0 ? days == 0 : bytes < history_bytes_min)) {
+    refuse(ErrorCode::invalid_argument,
+           "a history window requires history_days (1 to " + std::to_string(history_days_max) +
+               "), history_bytes (at least " + std::to_string(history_bytes_min) + "), or both");
+  }
+  return HistoryPolicy::window(std::chrono::days(days), static_cast<std::uint64_t>(bytes));
+}
+
+json open_space(Request& request) {
+  const Fields& fields = request.fields;
+  for (const char* bound : {"history_days", "history_bytes"}) {
+    if (fields.has(bound) && fields.any("history") != "window")
+      fields.fail(bound, "applies only to a history window");
+  }
+  SpaceOptions options{fields.boolean("durable")};
+  if (fields.has("history")) options.history = history_policy_of(fields);
+  require(request.node().open_space(fields.text("space"), options));
+  return {};
+}
+
+Response apply_request(Request& request) {
+  const Fields& fields = request.fields;
+  GuardedWrite write{fields.any("ops")};
+  if (fields.has("if")) write.conditions = &fields.any("if");
+  if (fields.has("once")) write.call = call_of(fields.any("once"));
+  const bool defaults = fields.boolean("defaults");
+  if (defaults && (write.conditions != nullptr || write.call)) {
+    refuse(ErrorCode::invalid_argument,
+           "defaults cannot be combined with \"if\" or \"once\": they are already idempotent");
+  }
+  RequestedCommit commit(request);
+  if (fields.has("after")) co_await request.wait_for_after();
+
+  const auto transact = [&] {
+    return require(defaults ? request.space().write_defaults(std::ref(write))
+                            : request.space().transact(commit.options(), std::ref(write)));
+  };
+  const Receipt receipt =
+      co_await request.session.connection.on_pool_if(request.session.is_large, transact);
+  json response;
+  if (write.unmet) {
+    response["error"] = error_json(make_error(
+        ErrorCode::busy, "a condition does not hold; nothing was written", *write.unmet));
+    response["error"]["code"] = "conflict";
+    co_return response;
+  }
+  response = co_await commit.respond(receipt);
+  for (OperationResult& result : write.done.results)
+    response["results"].push_back(std::move(result.value));
+  if (write.is_repeated) {
+    response["dot"] = dot_json(write.done.event);
+    response["repeated"] = true;
+  }
+  co_return response;
+}
+
+Response wait_for_receipt(Request& request) {
+  WaitCondition safe = safety_of(request.fields.any("wait"));
+  safe.clock = request.fields.has_first_of("dot", "token") ? clock_of_dot(request.fields.any("dot"))
+                                                           : request.token_in("token").clock();
+  const Status outcome = co_await request.session.wait(request.space(), safe, request.deadline);
+  require(outcome);
+  co_return json();
+}
+
+Response erase_path(Request& request) {
+  const NamedPath named = request.fields.named_path();
+  RequestedCommit commit(request);
+  std::optional<Path> path = named.path();
+  if (!named.is_typed()) request.space().read([&](const Document& now) { path = named.find(now); });
+  if (!path) {
+    refuse(ErrorCode::invalid_argument,
+           "nothing exists at this path now; to erase a removed value, specify its type, as in "
+           "/a/register:b or /a/map:b",
+           named.text());
+  }
+  const Space::Erase erased = require(request.space().erase(*path, commit.options()));
+  json response = co_await commit.respond(erased.receipt);
+  response["erasure"] = erased.id;
+  co_return response;
+}
+
+json list_erasures(Request& request) {
+  json all = json::array();
+  for (const Erasure& one : request.space().erasures()) {
+    all.push_back({{"erasure", one.id},
+                   {"time_ms", one.time_millis},
+                   {"author", one.author},
+                   {"note", one.note},
+                   {"done_ms", one.done},
+                   {"open", one.open}});
+  }
+  return {{"erasures", std::move(all)}};
+}
+
+}  // namespace
+
+RequestedCommit::RequestedCommit(Request& request)
+    : request_(request), options_{request.fields.text("author"), request.fields.text("note")} {
+  if (request.fields.has("wait")) safety_ = safety_of(request.fields.any("wait"));
+}
+
+Response RequestedCommit::respond(const Receipt& receipt) {
+  json response;
+  response["dot"] = dot_json(receipt.dot());
+  response["token"] = receipt.token().to_string();
+  if (!safety_) co_return response;
+  safety_->clock = receipt.writes();
+  const Status safe = co_await request_.session.wait(request_.space(), *safety_, request_.deadline);
+  if (!safe) response["error"] = error_json(safe.error());
+  co_return response;
+}
+
+std::vector<Command> write_commands() {
+  using namespace declared;
+  return {
+      {"open", Needs::operate, "Open a space if it is not already open",
+       "space: text, durable: boolean = true, history?: 'none' | 'window' | 'full', history_days?: "
+       "integer, history_bytes?: integer",
+       "", blocking<open_space>},
+      {"apply", Needs::write, "Commit operations atomically, as one event",
+       "space: text, ops: operations, if?: conditions, once?: call, after?: token, defaults: "
+       "boolean = false, " +
+           commit,
+       committed + "results?: [{value?: json, attempt?: integer, reported?: text, id?: text, "
+                   "amount?: integer} | null], repeated?: boolean",
+       apply_request},
+      {"wait_receipt", Needs::token, "Wait until a write reaches the requested durability",
+       "space: text, dot?: dot, token?: token, wait: safety, " + timeout, "", wait_for_receipt},
+      {"erase", Needs::write, "Permanently erase a path's content and history on all members",
+       "space: text, path: path, " + commit, committed + "erasure: text", erase_path},
+      {"erasures", Needs::read, "List erasure requests and their progress", "space: text",
+       "erasures: [{erasure: text, time_ms: integer, author: text, note: text, done_ms: <integer>, "
+       "open: [text]}]",
+       blocking<list_erasures>},
+  };
+}
+
+}  // namespace rejoin::node

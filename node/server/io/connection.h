@@ -1,0 +1,111 @@
+// One client connection, as the coroutine that serves it sees it.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <future>
+#include <memory>
+#include <string>
+
+#include "platform/unix_socket.h"
+#include "server/io/task.h"
+#include "server/io/tls.h"
+
+namespace rejoin::node {
+
+using Deadline = std::chrono::steady_clock::time_point;
+inline constexpr Deadline no_deadline = Deadline::max();
+inline Deadline steady_now() { return std::chrono::steady_clock::now(); }
+
+struct IoContexts;
+
+// The number of connections of one listener whose requests are in progress.
+struct Load {
+  std::size_t working = 0;
+  std::size_t connections_max = 0;
+};
+
+// While its coroutine waits, a connection keeps receiving into input() and sending from output().
+// Only wake() may be called from another thread than the event loop's.
+class Connection : public std::enable_shared_from_this<Connection> {
+ public:
+  // A client has one timeout for each piece of this size.
+  static constexpr std::size_t piece_bytes = 16U << 10;
+
+  Connection(IoContexts& io, Descriptor socket, Load& load);
+  ~Connection();
+  void use_tls(const TlsContext& tls);
+  std::string peer_address() const;
+
+  std::string& input() { return input_; }
+  std::string& output() { return output_; }
+  bool has_input_ended() const { return has_input_ended_; }
+  // Whether the client can no longer receive. Over TCP, that shows only after we have written.
+  bool is_closed() const { return is_closed_; }
+
+  // Waits for more input. Returns false if none comes by the deadline.
+  Task<bool> read(Deadline deadline);
+  // Waits until all output is sent. Returns false if the client is gone or too slow.
+  Task<bool> flush(std::chrono::milliseconds timeout);
+  // Ends the output and discards the remaining input: closing with unread bytes would cost the
+  // client the last response.
+  Task<> finish(Deadline deadline);
+
+  struct NextEvent : std::suspend_always {
+    Connection& connection;
+    Deadline deadline;
+    bool wants_input;
+    void await_suspend(std::coroutine_handle<> waiting) const {
+      connection.suspend(waiting, *this);
+    }
+  };
+  // Waits for wake(), the deadline, or any change of the connection. It may also end for no reason.
+  // Once the connection is closed, only wake() ends it.
+  NextEvent next_event(Deadline deadline) { return {{}, *this, deadline, false}; }
+  void wake();
+
+  // Runs work that may block, or take long, on the thread pool, and returns its result.
+  template <class Work>
+  Task<std::invoke_result_t<Work>> on_pool(Work work) {
+    std::packaged_task<std::invoke_result_t<Work>()> job(std::move(work));
+    co_await run_on_pool(std::ref(job));
+    co_return job.get_future().get();
+  }
+  template <class Work>
+  Task<std::invoke_result_t<Work>> on_pool_if(bool is_large, Work work) {
+    return is_large ? on_pool(std::move(work)) : work();
+  }
+
+  Task<> run_on_pool(std::function<void()> job);  // which must not throw
+
+  // A connection that is not working may be closed to make room for a new one.
+  void set_working(bool is_working);
+  Deadline idle_since() const { return idle_since_; }
+  // A quarter of the connections is reserved for requests that end soon.
+  bool may_wait_long() const { return load_.working <= load_.connections_max * 3 / 4; }
+  void close();  // the coroutine is resumed, and all its waits fail
+
+ private:
+  struct Waits;
+
+  void suspend(std::coroutine_handle<> waiting, const NextEvent& until);
+  void resume();
+  void receive();
+  void send();
+  bool may_retry(long outcome);
+
+  IoContexts& io_;
+  Load& load_;
+  const std::unique_ptr<Waits> waits_;
+  std::unique_ptr<ssl_st, void (*)(ssl_st*)> tls_;
+  std::coroutine_handle<> waiting_;
+  std::string input_;
+  std::string output_;
+  std::size_t sent_ = 0;  // of output_
+  Deadline idle_since_ = steady_now();
+  bool has_input_ended_ = false;
+  bool is_closed_ = false;
+  bool needs_to_write_ = false;  // the last operation waits for room in the socket
+};
+
+}  // namespace rejoin::node

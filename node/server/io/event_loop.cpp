@@ -1,0 +1,137 @@
+#include "server/io/event_loop.h"
+
+#include <algorithm>
+#include <list>
+
+#include "platform/system.h"
+#include "rejoin/transport/blocked_signals.h"
+#include "server/io/contexts.h"
+
+namespace rejoin::node {
+
+class EventLoop::Listener {
+ public:
+  Listener(IoContexts& io, Descriptor socket, Service service)
+      : io_(io),
+        socket_(io.loop.get_executor(), socket.release()),
+        pause_(io.loop.get_executor()),
+        service_(std::move(service)),
+        // The store and the peers need descriptors too.
+        load_{0, std::min(service_.connections_max, platform::descriptor_limit() / 4 * 3)} {
+    socket_.non_blocking(true);
+    wait_for_client();
+  }
+
+  void close() {
+    socket_.close();
+    pause_.cancel();
+    for (Client& client : clients_) client.connection->close();
+  }
+
+  void wake_all() {
+    for (Client& client : clients_) client.connection->wake();
+  }
+
+ private:
+  struct Client {
+    std::shared_ptr<Connection> connection;
+    std::optional<Task<>> task = {};
+  };
+
+  void wait_for_client() {
+    socket_.async_wait(WatchedSocket::wait_read, [this](boost::system::error_code) { accept(); });
+  }
+
+  void accept() {
+    if (!socket_.is_open()) return;
+    Descriptor socket = accept_connection(socket_.native_handle());
+    if (socket.get() < 0 && errno != EAGAIN) {  // it would fail again at once
+      pause_.expires_after(std::chrono::milliseconds(100));
+      return pause_.async_wait([this](boost::system::error_code) { accept(); });
+    }
+    wait_for_client();
+    if (socket.get() < 0) return;
+    if (!make_room()) return (void)write_all(socket.get(), service_.when_full);
+    try {
+      clients_.push_front({std::make_shared<Connection>(io_, std::move(socket), load_)});
+      clients_.front().task.emplace(serve(clients_.begin()));
+    } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch): only this client is affected
+    }
+  }
+
+  bool make_room() {
+    if (clients_.size() < load_.connections_max) return true;
+    std::size_t open = 0;
+    Connection* idlest = nullptr;
+    for (const Client& client : clients_) {
+      if (client.connection->is_closed()) continue;
+      ++open;
+      if (client.connection->idle_since() <
+          (idlest != nullptr ? idlest->idle_since() : no_deadline)) {
+        idlest = client.connection.get();
+      }
+    }
+    if (open < load_.connections_max) return true;
+    if (idlest != nullptr) idlest->close();
+    return idlest != nullptr;
+  }
+
+  Task<> serve(std::list<Client>::iterator client) {
+    Connection& connection = *client->connection;
+    try {
+      co_await service_.serve(connection);
+    } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch): only this client is affected
+    }
+    connection.close();
+    asio::post(io_.loop, [this, client] { clients_.erase(client); });
+    co_return {};
+  }
+
+  IoContexts& io_;
+  WatchedSocket socket_;
+  LoopTimer pause_;
+  const Service service_;
+  Load load_;
+  std::list<Client> clients_;
+};
+
+EventLoop::EventLoop() : io_(std::make_unique<IoContexts>()) {}
+
+// NOLINTNEXTLINE(bugprone-exception-escape): nothing could be done without memory for one handler
+EventLoop::~EventLoop() {
+  if (loop_thread_.joinable()) {
+    asio::post(io_->loop, [this] {
+      for (const auto& listener : listeners_) listener->close();
+    });
+    loop_thread_.join();
+  }
+  io_->pool.stop();
+  for (std::thread& thread : pool_threads_) thread.join();
+}
+
+void EventLoop::listen(Descriptor socket, Service service) {
+  listeners_.push_back(std::make_unique<Listener>(*io_, std::move(socket), std::move(service)));
+}
+
+void EventLoop::start() {
+  constexpr std::size_t pool_size = 4;
+  while (pool_threads_.size() < pool_size) {
+    pool_threads_.push_back(transport::background_thread([this] {
+      platform::name_thread("server-pool");
+      const auto until_stopped = asio::make_work_guard(io_->pool);
+      io_->pool.run();
+    }));
+  }
+  loop_thread_ = transport::background_thread([this] {
+    platform::name_thread("server-loop");
+    io_->loop.run();
+  });
+}
+
+void EventLoop::wake_all() {
+  asio::post(io_->loop, [this] {
+    for (const auto& listener : listeners_) listener->wake_all();
+  });
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,37 @@
+// One thread that serves all connections, and a small pool for work that blocks.
+#pragma once
+
+#include <thread>
+#include <vector>
+
+#include "server/io/connection.h"
+
+namespace rejoin::node {
+
+class EventLoop {
+ public:
+  struct Service {
+    // At the limit, the connection that has been idle longest is closed.
+    std::size_t connections_max;
+    std::string when_full;  // sent to a client for which there is no room
+    std::function<Task<>(Connection&)> serve;
+  };
+
+  EventLoop();
+  // Closes all connections, and waits for the work that they have given to the pool.
+  ~EventLoop();
+
+  void listen(Descriptor socket, Service service);  // before start()
+  void start();
+  void wake_all();  // from any thread
+
+ private:
+  class Listener;
+
+  const std::unique_ptr<IoContexts> io_;
+  std::vector<std::unique_ptr<Listener>> listeners_;
+  std::thread loop_thread_;
+  std::vector<std::thread> pool_threads_;
+};
+
+}  // namespace rejoin::node

@@ -1,0 +1,19 @@
+// Loads the certificate of the HTTP server.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "rejoin/crdt/result.h"
+
+struct ssl_st;
+struct ssl_ctx_st;
+
+namespace rejoin::node {
+
+using TlsContext = std::shared_ptr<ssl_ctx_st>;
+// From two PEM files. The error names the one that is wrong.
+Result<TlsContext> load_certificate(const std::string& certificate_file,
+                                    const std::string& key_file);
+
+}  // namespace rejoin::node

@@ -1,0 +1,64 @@
+// One request while it runs, and the state that its connection keeps between requests.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "server/commands/watch.h"
+#include "server/requests/fields.h"
+#include "server/server.h"
+
+namespace rejoin::node {
+
+// From this size on, the JSON of a request or response is handled on the thread pool.
+inline constexpr std::size_t large_json_bytes = 64U << 10;
+inline constexpr std::chrono::milliseconds default_timeout{10'000};
+
+struct ClientSession {
+  Server& server;
+  Connection& connection;
+  std::shared_ptr<const Caller> caller = {};  // null for the owner of the admin socket
+  std::optional<CausalToken> after = {};      // is waited for before a request on its space runs
+  std::function<bool()> has_ended = {};       // a further reason to stop waiting
+
+  // Of the last request.
+  Objection objection = {};
+  bool is_large = false;
+  bool was_huge = false;  // its memory is worth returning to the system
+
+  std::unique_ptr<Watch> watch = {};  // its lines follow the response
+  std::unique_ptr<HeldFiles> held_files = {};
+
+  bool is_limited_to_paths() const { return caller && !caller->reaches_all_paths(); }
+  bool is_abandoned() const { return connection.is_closed() || (has_ended && has_ended()); }
+  // These hold no thread, and end early if the session is abandoned.
+  Task<Status> wait(const Space& space, const WaitCondition& condition, Deadline deadline) const;
+  Task<> sleep_until(Deadline deadline) const;
+};
+
+struct Request {
+  ClientSession& session;
+  const Fields& fields;
+  Deadline deadline;  // from "timeout_ms"
+  std::optional<Space> open_space = {};
+
+  NodeHandle& node() const { return session.server.node(); }
+  // The space that the request names.
+  Space& space() { return open_space.value(); }  // NOLINT(bugprone-unchecked-optional-access)
+  std::string token_of(Clock clock) {
+    return CausalToken(space().name(), std::move(clock)).to_string();
+  }
+  // The token in a field, which must be of this space.
+  CausalToken token_in(const char* key);
+  Task<> wait_for_after();  // the field of that name, if it is given
+  std::size_t limit() const;
+  // The field "path". Without a type in its last step, it is what is there now, or a map.
+  Path place();
+};
+
+using Response = Task<nlohmann::json>;
+
+nlohmann::json error_json(const Error& error);
+nlohmann::json clock_json(const Clock& clock);
+
+}  // namespace rejoin::node

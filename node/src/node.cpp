@@ -1,0 +1,51 @@
+// Assembles a node from the engine and the server.
+#include "rejoin/node/node.h"
+
+#include "engine/runtime.h"
+#include "rejoin/crdt/agent/budget.h"
+#include "server/server.h"
+
+namespace rejoin::node {
+
+Result<Node> Node::open(NodeOptions options) {
+  auto runtime = Runtime::open(std::move(options), agent::check_not_budget_pool);
+  if (!runtime) return runtime.error();
+  Node node(*std::move(runtime));
+  if (auto opened = node.server_->open(); !opened) return opened.error();
+  return node;
+}
+
+Node::Node(std::shared_ptr<Runtime> runtime)
+    : NodeHandle(std::move(runtime)),
+      server_(std::make_unique<Server>(NodeHandle(runtime_), runtime_->options(),
+                                       std::bind_front(&Runtime::log, runtime_))) {}
+
+Node::Node(Node&& other) noexcept = default;
+
+Node& Node::operator=(Node&& other) noexcept {
+  if (this == &other) return *this;
+  if (runtime_) stop();
+  runtime_ = std::move(other.runtime_);
+  server_ = std::move(other.server_);
+  return *this;
+}
+
+Node::~Node() {
+  if (runtime_) stop();
+}
+
+void Node::stop() { runtime_->stop(std::bind_front(&Server::close, server_.get())); }
+
+Status Node::reload(const Result<NodeOptions>& options) {
+  return runtime_->peers().reload(options, std::bind_front(&Server::reload, server_.get()));
+}
+
+std::string Node::metrics() const { return server_->metrics(); }
+std::string Node::metrics_address() const { return server_->metrics_address(); }
+std::string Node::http_url() const { return server_->http_url(); }
+
+void Node::on_stop_request(std::function<void()> handler) {
+  server_->on_stop_request(std::move(handler));
+}
+
+}  // namespace rejoin::node
