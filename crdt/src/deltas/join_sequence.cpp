@@ -1,6 +1,7 @@
 #include "deltas/join_sequence.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -39,6 +40,37 @@ void for_each_after_origins(const Pieces& pieces, Visit visit) {
       visit(top);
     }
   }
+}
+
+// The first element of each block, by its root.
+template <class Tree>
+std::map<ElementId, ElementId> block_starts(const Tree& sequence) {
+  std::vector<typename Tree::Piece> pieces;
+  sequence.for_each_piece([&](const auto& piece) { pieces.push_back(piece); });
+  const std::vector<ElementId> roots = block_roots(pieces);
+  std::map<ElementId, ElementId> starts;
+  for (std::size_t i = 0; i < pieces.size(); ++i) starts.try_emplace(roots[i], pieces[i].id);
+  return starts;
+}
+
+// For each piece of a whole sequence, the element of `sequence` before which it belongs, or the
+// boundary for the end of its block. The sender places this replica's own insertions directly
+// after their left origins, or else before their right ones. These places agree with that.
+template <class Tree>
+std::vector<ElementId> successors_in(const Tree& sequence,
+                                     const std::vector<DecodedSequence::Piece>& pieces,
+                                     const std::vector<ElementId>& roots) {
+  std::vector<ElementId> successors(pieces.size());
+  std::map<ElementId, ElementId> starts;
+  for (std::size_t begin = 0, waiting = 0, i = 0; i < pieces.size(); ++i) {
+    if (roots[i] != roots[begin]) begin = waiting = i;
+    if (sequence.absent(pieces[i].id, 1) > 0) continue;
+    const bool is_first = waiting == begin && sequence.absent(pieces[begin].id, 1) > 0;
+    if (is_first && starts.empty()) starts = block_starts(sequence);
+    const ElementId next = is_first ? starts[roots[i]] : pieces[i].id;
+    for (; waiting < i; ++waiting) successors[waiting] = next;
+  }
+  return successors;
 }
 
 }  // namespace
@@ -88,16 +120,21 @@ void join_sequence(Store& store, NodeIndex index, DecodedSequence& decoded,
       if (!piece.away && !piece.holder) return;
       moved.push_back({&piece, part.id.sequence - piece.id.sequence, part.count});
     };
-    const auto put = [&](const DecodedSequence::Piece& piece, ElementId block, ElementId before) {
+    const auto put = [&](const DecodedSequence::Piece& piece, ElementId block, ElementId before,
+                         ElementId next = {}) {
       typename Tree::Piece part = part_of(piece);
       // What is here already came from no honest writer twice; it is left as it is.
       while (part.count > 0) {
         const std::uint64_t fresh = sequence.absent(part.id, part.count);
         if (fresh > 0) {
           const auto first = Tree::first_of(part, fresh);
-          store.cells.hash += block.is_boundary()
-                                  ? sequence.integrate(context, first)
-                                  : sequence.integrate_in_block(context, first, block, before);
+          if (!next.is_boundary()) {
+            store.cells.hash += sequence.integrate_before(context, first, next);
+          } else if (!block.is_boundary()) {
+            store.cells.hash += sequence.integrate_in_block(context, first, block, before);
+          } else {
+            store.cells.hash += sequence.integrate(context, first);
+          }
           before = first.id.plus(first.count - 1);
           note_moved(piece, first);
         }
@@ -118,15 +155,16 @@ void join_sequence(Store& store, NodeIndex index, DecodedSequence& decoded,
     if (!sequence.empty() || !sequence.load(context, parts, store.cells.hash)) {
       moved.clear();
       const auto is_settled = [](const DecodedSequence::Piece& piece) { return piece.settled; };
-      std::vector<ElementId> roots(decoded.pieces.size());
       if (std::any_of(decoded.pieces.begin(), decoded.pieces.end(), is_settled)) {
         // The whole of a sequence. Blocks of which nothing is here come as they are: not all of
         // their elements have origins any more by which their places could be found.
-        roots = block_roots(decoded.pieces);
+        const std::vector<ElementId> roots = block_roots(decoded.pieces);
+        const std::vector<ElementId> successors = successors_in(sequence, decoded.pieces, roots);
         for (std::size_t i = 0; i < roots.size(); ++i) {
           const DecodedSequence::Piece& piece = decoded.pieces[i];
           if (roots[i].sequence <= ours[roots[i].replica]) {
-            if (!piece.settled) roots[i] = {};
+            // It is new only to a member that the others had stopped waiting for.
+            if (piece.settled) put(piece, roots[i], {}, successors[i]);
             continue;
           }
           const bool goes_on = i > 0 && roots[i - 1] == roots[i];
@@ -134,7 +172,7 @@ void join_sequence(Store& store, NodeIndex index, DecodedSequence& decoded,
         }
       }
       for_each_after_origins(decoded.pieces,
-                             [&](std::size_t i) { put(decoded.pieces[i], roots[i], {}); });
+                             [&](std::size_t i) { put(decoded.pieces[i], {}, {}); });
     }
     for (auto [replica, removal] : decoded.removals) {
       const Sequence known = ours[replica];

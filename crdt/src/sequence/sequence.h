@@ -84,6 +84,10 @@ class Sequenced : public RunTree<Buffer> {
   // behind all that is here of the block.
   StateHash integrate_in_block(const SequenceContext& context, const Piece& piece, ElementId root,
                                ElementId before);
+  // Inserts a piece directly before `next`, which is here.
+  StateHash integrate_before(const SequenceContext& context, const Piece& piece, ElementId next) {
+    return put_piece(context, find(next), piece);
+  }
   // Fills an empty sequence with stored pieces: they are stored in their order. False, and it stays
   // empty, when two of them name one element. O(n log n) in pieces.
   bool load(const SequenceContext& context, std::span<const Piece> pieces, StateHash& hash);
