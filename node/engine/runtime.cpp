@@ -68,7 +68,8 @@ void Runtime::wait_for_own_id(const std::string& space) {
 
 Result<Committed> Runtime::transact(const std::string& space, const std::string& author,
                                     const std::string& note,
-                                    const std::function<Status(Transaction&)>& write) {
+                                    const std::function<Status(Transaction&)>& write,
+                                    Publish when) {
   if (just_started_.load(std::memory_order_relaxed)) wait_for_own_id(space);
   const auto core = core_.move();
   if (core.is_closing()) return node_stopped();
@@ -76,9 +77,15 @@ Result<Committed> Runtime::transact(const std::string& space, const std::string&
   if (!options) return nothing_open(space);
   const SharedCore::CallersCode inside(core_);
   auto committed = commit_for_caller(core, space, author, note, write);
+  if (!committed || !committed->event) return committed;
   // A durable commit leaves when it has been written; the disk thread wakes the network then.
-  if (committed && committed->event) core.publish(!options->durable);
+  has_unsent_commits_ = has_unsent_commits_ || !options->durable;
+  if (when == Publish::now) core.publish(false);
   return committed;
+}
+
+void Runtime::flush() {
+  if (const auto core = core_.move(); !core.is_closing()) core.publish(false);
 }
 
 Result<Committed> Runtime::write_defaults(const std::string& space,
@@ -247,7 +254,7 @@ void Runtime::publish(const SharedCore::Mover& core, bool send_soon) {
       disk_.write(std::move(batch));
     }
   }
-  if (send_soon) {
+  if (std::exchange(has_unsent_commits_, false) || send_soon) {
     network_.wake();
   } else {
     network_.wake_by(core->next_deadline());

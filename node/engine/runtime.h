@@ -62,9 +62,12 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
 
   // ---- Spaces, as Space has it ----
   Status open_space(const std::string& name, SpaceOptions options);
+  enum class Publish : std::uint8_t { now, at_flush };
   Result<Committed> transact(const std::string& space, const std::string& author,
                              const std::string& note,
-                             const std::function<Status(Transaction&)>& write);
+                             const std::function<Status(Transaction&)>& write,
+                             Publish when = Publish::now);
+  void flush();
   Result<Committed> write_defaults(const std::string& space,
                                    const std::function<Status(Transaction&)>& write);
   Result<Committed> decrement_or_ask(const std::string& space, const Path& counter,
@@ -165,6 +168,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
 
   std::chrono::steady_clock::time_point started_at_;
   std::atomic<bool> just_started_{false};
+  bool has_unsent_commits_ = false;  // of spaces that are not durable; under the core's lock
 
   std::mutex stop_mutex_;  // one stop() at a time
   bool stopped_ = false;

@@ -70,6 +70,16 @@ Result<Receipt> Space::transact(CommitOptions options,
   return receipt_of(*std::move(committed));
 }
 
+Result<Receipt> Space::transact_buffered(const CommitOptions& options,
+                                         const std::function<Status(Transaction&)>& write) {
+  auto committed =
+      runtime_->transact(name_, options.author, options.note, write, Runtime::Publish::at_flush);
+  if (!committed) return committed.error();
+  return receipt_of(*std::move(committed));
+}
+
+void Space::flush() { runtime_->flush(); }
+
 Result<Receipt> Space::write_defaults(const std::function<Status(Transaction&)>& write) {
   auto committed = runtime_->write_defaults(name_, write);
   if (!committed) return committed.error();

@@ -147,6 +147,15 @@ std::size_t Server::request_bytes_max() const {
   return std::min(node::request_bytes_max, affordable);
 }
 
+void Server::flush_after_turn(Connection& connection, const Space& space) {
+  if (is_flush_due_) return;
+  connection.after_turn([this, written = space]() mutable {
+    is_flush_due_ = false;
+    written.flush();
+  });
+  is_flush_due_ = true;
+}
+
 void Server::on_stop_request(std::function<void()> handler) {
   const std::lock_guard guard(mutex_);
   stop_handler_ = std::move(handler);

@@ -35,6 +35,9 @@ class Server {
   // The limit on a request, which is lower on a node with little memory.
   std::size_t request_bytes_max() const;
 
+  // Group commit: all writes in one turn of the event loop share a batch. Only on the loop.
+  void flush_after_turn(Connection& connection, const Space& space);
+
   void on_stop_request(std::function<void()> handler);
   bool request_stop();  // false if there is no handler
 
@@ -48,6 +51,7 @@ class Server {
   std::string http_url_;
   std::string metrics_address_;
   bool has_admin_socket_ = false;
+  bool is_flush_due_ = false;
 
   mutable std::mutex mutex_;
   TlsContext tls_;

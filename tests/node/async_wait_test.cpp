@@ -64,6 +64,26 @@ TEST_F(AsyncWait, stopping_the_node_ends_present_and_later_waits) {
   EXPECT_EQ(at_b.check(applied).error().code, ErrorCode::closed);
 }
 
+TEST_F(AsyncWait, buffered_commits_are_readable_at_once_and_replicate_after_a_flush) {
+  connect_all({&a, &b});
+  Receipt last;
+  for (int i = 0; i < 100; ++i) {
+    last =
+        must(at_a.transact_buffered({}, [&](Transaction& t) { return t.root().reg("n").set(i); }));
+    EXPECT_EQ(get(at_a, "n"), Value(i));
+  }
+  at_a.flush();
+  must(last.wait_on_peer("b", patience));
+  EXPECT_EQ(get(at_b, "n"), Value(99));
+}
+
+TEST_F(AsyncWait, stopping_the_node_stores_buffered_commits) {
+  must(at_a.transact_buffered({}, [](Transaction& t) { return t.root().reg("n").set(7); }));
+  a.stop();
+  a = open("a", directory_a);
+  EXPECT_EQ(get(must(a.space("s")), "n"), Value(7));
+}
+
 TEST_F(AsyncWait, a_preview_writes_nothing_and_a_check_can_refuse_a_revert) {
   must(receipt.wait_durable(patience));
   SpaceHistory history = must(at_a.open_history());

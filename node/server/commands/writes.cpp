@@ -87,10 +87,11 @@ Response apply_request(Request& request) {
 
   const auto transact = [&] {
     return require(defaults ? request.space().write_defaults(std::ref(write))
-                            : request.space().transact(commit.options(), std::ref(write)));
+                            : request.space().transact_buffered(commit.options(), std::ref(write)));
   };
-  const Receipt receipt =
-      co_await request.session.connection.on_pool_if(request.session.is_large, transact);
+  ClientSession& session = request.session;
+  const Receipt receipt = co_await session.connection.on_pool_if(session.is_large, transact);
+  session.server.flush_after_turn(session.connection, request.space());
   json response;
   if (write.unmet) {
     response["error"] = error_json(make_error(

@@ -106,6 +106,8 @@ void Connection::wake() {
   asio::post(io_.loop, [self = shared_from_this()] { self->resume(); });
 }
 
+void Connection::after_turn(std::function<void()> work) { asio::post(io_.loop, std::move(work)); }
+
 Task<> Connection::run_on_pool(std::function<void()> job) {
   const auto keeps_the_loop_running = asio::make_work_guard(io_.loop);
   bool is_done = false;

@@ -64,6 +64,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   NextEvent next_event(Deadline deadline) { return {{}, *this, deadline, false}; }
   void wake();
 
+  // Runs `work` on the loop, after the connections that are ready now have had their turn.
+  void after_turn(std::function<void()> work);
+
   // Runs work that may block, or take long, on the thread pool, and returns its result.
   template <class Work>
   Task<std::invoke_result_t<Work>> on_pool(Work work) {

@@ -128,6 +128,12 @@ class Space {
   Result<Receipt> transact(const std::function<Status(Transaction&)>& write);
   Result<Receipt> transact(CommitOptions options, const std::function<Status(Transaction&)>& write);
 
+  // Commits as transact() does, and readers see the result at once. The disk, peers, watches and
+  // waits may not get it until flush(), so that many small commits share that work.
+  Result<Receipt> transact_buffered(const CommitOptions& options,
+                                    const std::function<Status(Transaction&)>& write);
+  void flush();  // of all spaces of the node
+
   // Writes what every node is to find there, whichever of them comes first: nodes that write the
   // same before they have met have it once, and what was changed or removed of it since does not
   // come back when a node writes it again. What somebody has set stays. `write` is called on an
