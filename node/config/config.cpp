@@ -45,7 +45,8 @@ class ConfigTable : public TomlReader {
   void with_tables(const std::string& key, const std::string& header, const std::string& item,
                    const Each& each) {
     std::size_t index = 0;
-    for (const toml::table* found : tables(key, "one [[" + header + "]] table for each " + item)) {
+    const std::string expected = "one [[" + header + "]] table for each " + item;
+    for (const toml::table* found : tables(key, expected)) {
       read_table(*found, full(key) + '[' + std::to_string(index++) + ']', each);
     }
   }

@@ -59,6 +59,8 @@ void Subscription::cancel() {
 
 // ---- Space ----
 
+// NOLINTBEGIN(performance-unnecessary-value-param): the signatures are released
+
 Result<Receipt> Space::transact(const std::function<Status(Transaction&)>& write) {
   return transact(CommitOptions{}, write);
 }
@@ -151,10 +153,10 @@ Result<Space::Erase> Space::erase(const Path& path, CommitOptions options) {
 std::vector<Erasure> Space::erasures() const { return runtime_->erasures(name_); }
 
 Result<std::string> Space::export_json(const Path& path, int indent) const {
-  std::optional<Result<Excerpt>> subtree;
-  read([&](const Document& document) { subtree.emplace(Excerpt::of(document, path)); });
-  if (!*subtree) return subtree->error();
-  return json_text((*subtree)->to_json(), indent);
+  Result<Excerpt> subtree = make_error(ErrorCode::not_found, "not read");
+  read([&](const Document& document) { subtree = Excerpt::of(document, path); });
+  if (!subtree) return subtree.error();
+  return json_text(subtree->to_json(), indent);
 }
 
 Result<Receipt> Space::import_json(const Path& path, std::string_view json, CommitOptions options) {
@@ -184,6 +186,8 @@ Result<Receipt> Space::decrement_or_ask(const Path& counter, std::int64_t amount
   if (!committed) return committed.error();
   return receipt_of(*std::move(committed));
 }
+
+// NOLINTEND(performance-unnecessary-value-param)
 
 std::map<ReplicaId, std::string> Space::writer_names() const {
   const SpaceStatus own = status();

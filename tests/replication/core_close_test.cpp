@@ -57,7 +57,8 @@ TEST(CoreClose, other_spaces_and_nodes_continue_whatever_was_under_way) {
     world.forget_traffic();
     world.run_for(std::chrono::seconds(10));
     EXPECT_EQ(of_kind(world, "digests"), 0U) << "the summaries still differ";
-    EXPECT_EQ(world.core("c").buffered_bytes(), 0U);
+    // Pieces of a message that its sender gave up belong to no space, and expire.
+    EXPECT_TRUE(world.run_until([&] { return world.core("c").buffered_bytes() == 0; }));
     EXPECT_TRUE(world.core("c").check_invariants().ok());
   }
 }

@@ -3,6 +3,7 @@
 #include <boost/container/small_vector.hpp>
 #include <charconv>
 #include <cstdint>
+#include <memory>
 #include <utility>
 
 #include "json/escapes.h"
@@ -155,7 +156,8 @@ class JsonReader {
     const std::string_view digits = text_.substr(begin, at_ - begin);
     const auto fits = [&](auto number) {
       const bool is_read =
-          std::from_chars(digits.data(), digits.data() + digits.size(), number).ec == std::errc();
+          std::from_chars(std::to_address(digits.begin()), std::to_address(digits.end()), number)
+              .ec == std::errc();
       if (is_read) into = number;
       return is_read;
     };
