@@ -53,9 +53,10 @@ void Connection::set_working(bool is_working) {
 void Connection::close() {
   has_input_ended_ = is_closed_ = true;
   set_working(false);
-  boost::system::error_code ignored;
-  if (waits_->socket.is_open()) ::shutdown(waits_->socket.native_handle(), SHUT_RDWR);
-  (void)waits_->socket.cancel(ignored);
+  if (waits_->socket.is_open()) {
+    ::shutdown(waits_->socket.native_handle(), SHUT_RDWR);
+    waits_->socket.cancel();
+  }
   waits_->timer.cancel();
   resume();
 }
