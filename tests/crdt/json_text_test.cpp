@@ -1,6 +1,7 @@
 // The JSON reader and writer agree with nlohmann's on everything but very long numbers.
 #include <gtest/gtest.h>
 
+#include <nlohmann/json.hpp>
 #include <string>
 
 #include "rejoin/crdt/json.h"

@@ -1,5 +1,6 @@
 // A member that was removed from the cluster returns with its old state. The others have dropped
 // the origins of elements that it has never seen.
+#include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
 #include <string>
