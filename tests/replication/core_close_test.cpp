@@ -53,9 +53,10 @@ TEST(CoreClose, other_spaces_and_nodes_continue_whatever_was_under_way) {
       return knows_that_c_lacks_it(world) &&
              world.document("a", "gone").hash() == world.document("b", "gone").hash();
     }));
+    world.network.loss = 0;  // or a lost answer could be repeated at any time
     world.run_for(std::chrono::seconds(10));
     world.forget_traffic();
-    world.run_for(std::chrono::seconds(10));
+    world.run_for(std::chrono::seconds(60));
     EXPECT_EQ(of_kind(world, "digests"), 0U) << "the summaries still differ";
     // Pieces of a message that its sender gave up belong to no space, and expire.
     EXPECT_TRUE(world.run_until([&] { return world.core("c").buffered_bytes() == 0; }));
