@@ -53,8 +53,9 @@ TEST(CoreClose, other_spaces_and_nodes_continue_whatever_was_under_way) {
       return knows_that_c_lacks_it(world) &&
              world.document("a", "gone").hash() == world.document("b", "gone").hash();
     }));
-    world.network.loss = 0;  // or a lost answer could be repeated at any time
-    world.run_for(std::chrono::seconds(10));
+    // A peer retries a transfer that it had begun until its timeout, and "c" declines each time.
+    world.network.loss = 0;
+    world.run_for(CoreOptions().transfer_timeout + std::chrono::seconds(10));
     world.forget_traffic();
     world.run_for(std::chrono::seconds(60));
     EXPECT_EQ(of_kind(world, "digests"), 0U) << "the summaries still differ";
