@@ -13,9 +13,15 @@ set_source_files_properties(${schema_sources} PROPERTIES COMPILE_OPTIONS -w)
 target_sources(rejoin_transport PRIVATE ${schema_sources} ${schema_headers})
 target_include_directories(rejoin_transport SYSTEM PRIVATE ${CAPNPC_OUTPUT_DIR})
 
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CapnProto_VERSION VERSION_LESS 1.0)
+  set(kj_comparisons "SHELL:-include ${CMAKE_CURRENT_SOURCE_DIR}/src/kj_comparisons.h")
+  target_compile_options(rejoin_transport PRIVATE ${kj_comparisons})
+endif()
+
 # For those who look at messages below the codec: tests. The code itself is in rejoin_transport.
 if(REJOIN_BUILD_TESTS OR REJOIN_BUILD_BENCH)
   add_library(rejoin_schema INTERFACE)
   target_include_directories(rejoin_schema SYSTEM INTERFACE ${CAPNPC_OUTPUT_DIR})
+  target_compile_options(rejoin_schema INTERFACE ${kj_comparisons})
   target_link_libraries(rejoin_schema INTERFACE rejoin::transport CapnProto::capnp)
 endif()
