@@ -41,6 +41,9 @@ rejoin_compile_options(rejoin_cli)
 if(TARGET PkgConfig::rdkafka)
   target_sources(rejoin_cli PRIVATE src/kafka/publisher.cpp)
   target_link_libraries(rejoin_cli PRIVATE PkgConfig::rdkafka)
+  # librdkafka's macros use a GNU extension.
+  set_source_files_properties(src/kafka/publisher.cpp PROPERTIES COMPILE_OPTIONS
+                              $<$<CXX_COMPILER_ID:Clang>:-Wno-gnu-statement-expression>)
 else()
   target_sources(rejoin_cli PRIVATE src/kafka/no_publisher.cpp)
 endif()

@@ -9,7 +9,7 @@ Task<> wait_for_history(Request& request) {
   require(request.space().open_history());
   if (!request.node().storage_error().empty()) co_return {};  // nobody knows how long that lasts
   const WaitCondition durable{WaitCondition::Kind::durable, request.space().token().clock()};
-  co_await request.session.wait(request.space(), durable, steady_now() + default_timeout);
+  (void)co_await request.session.wait(request.space(), durable, steady_now() + default_timeout);
   co_return {};
 }
 
@@ -25,7 +25,7 @@ Task<> wait_for_version(Request& request, const std::string& version) {
   }
   // If they do not arrive, the query says what is missing.
   if (!applied.clock.empty())
-    co_await request.session.wait(request.space(), applied, request.deadline);
+    (void)co_await request.session.wait(request.space(), applied, request.deadline);
   co_return {};
 }
 

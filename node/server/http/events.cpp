@@ -64,7 +64,7 @@ Task<> EventStream::send_changes() {
     if (const auto token = CausalToken::parse(last);
         token && token->space() == watch.space().name())
       seen.clock = token->clock();
-    co_await session_.wait(watch.space(), seen, steady_now() + catch_up_within);
+    (void)co_await session_.wait(watch.space(), seen, steady_now() + catch_up_within);
     watch.tell_all();
   }
   if (!begin()) co_return {};
