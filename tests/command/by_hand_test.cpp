@@ -183,11 +183,13 @@ TEST_F(ByHand, ls_names_what_is_there_and_remove_takes_one_away) {
 TEST_F(ByHand, what_the_system_keeps_is_written_over_by_nobody) {
   write({"set", "/secret", "1"});
   EXPECT_EQ(ask({"erase", "/secret"}).exit_code, 0);
+  const std::string done = "done     a";
+  const auto deadline = std::chrono::steady_clock::now() + Process::patience;
   std::string before;
   do {  // the node does it in a moment
     before = ask({"erasures"}).out;
-  } while (before.find("open  a") != std::string::npos);
-  ASSERT_THAT(before, HasSubstr("done     a"));
+  } while (before.find(done) == std::string::npos && std::chrono::steady_clock::now() < deadline);
+  ASSERT_THAT(before, HasSubstr(done));
   const std::string whole = ask({"get"}).out;
   write({"set", "/", R"({"a": 1})"});
   write({"import", "--replace", "/"}, whole);
