@@ -200,11 +200,9 @@ TEST_F(CoreHostile, reports_of_an_empty_clock_cost_a_bounded_number_of_deltas) {
   // Overwritten, so that cells are cheaper than events.
   for (int i = 0; i < 1000; ++i) w.put("a", "x", i);
   w.run_for(seconds(1));
-  std::uint64_t bytes = 0;
   for (int i = 0; i < 10'000; ++i) {
     for (const Send& send :
          say(transport::ClockReport{"s", {}, {}, {}, w.dice.chance(0.5), w.dice.chance(0.5)})) {
-      bytes += send.bytes.size();
       const auto decoded = transport::decode(send.bytes);
       ASSERT_TRUE(decoded.ok());
       // It takes every delta, and says afterwards that it has nothing.
