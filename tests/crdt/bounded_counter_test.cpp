@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "rejoin/crdt/document.h"
+#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/transaction.h"
 #include "site.h"
@@ -469,6 +470,22 @@ TEST(BoundedCounterInherited, an_id_under_which_somebody_writes_is_not_inherited
   a.pull(copy);
   EXPECT_FALSE(a.document.owns(former));
   EXPECT_EQ(a.stock().rights_here(), 0);
+}
+
+TEST(BoundedCounterInherited, a_successor_does_not_inherit_an_id_that_wrote_after_the_inheritance) {
+  Holder a(1);
+  a.increments(10);
+  const ReplicaId former = a.document.self();
+  Holder copy(1);
+  copy.pull(a);
+  copy.document.become(former.successor(8));
+  a.document.inherit();
+  copy.increments(5);
+  a.pull(copy);
+  become_successor(a.document, former.successor(7));
+  EXPECT_TRUE(a.document.owns(former));
+  EXPECT_FALSE(a.document.owns(copy.document.self()));
+  EXPECT_EQ(a.stock().rights_here(), 10);
 }
 
 // ---- Other forms ----

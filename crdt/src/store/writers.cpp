@@ -44,6 +44,14 @@ void Writers::become(ReplicaId self) {
   for (ReplicaIndex r = 0; r < list_.size(); ++r) note_changed(r);
 }
 
+void Writers::become_successor(ReplicaId successor) {
+  REJOIN_ASSERT(successor.is_kin_of(self()));
+  const bool had_inherited = has_inherited_;
+  ended_.set(self(), seen(self()));
+  become(successor);
+  has_inherited_ = had_inherited;
+}
+
 void Writers::inherit() {
   has_inherited_ = true;
   ended_ = {};

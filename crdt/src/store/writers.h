@@ -69,6 +69,7 @@ class Writers {
   ReplicaIndex own() const { return own_; }
   const ReplicaId& self() const { return id(own_); }
   void become(ReplicaId self);
+  void become_successor(ReplicaId successor);  // keeps the inheritance
   void inherit();
   bool has_inherited() const { return has_inherited_; }
   bool owns(const ReplicaId& id) const;

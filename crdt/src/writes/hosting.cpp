@@ -39,6 +39,12 @@ bool may_hold_rights(const Document& document) {
   return ViewAccess::store(document.root())->tree.had_bounded_counter();
 }
 
+void become_successor(Document& document, const ReplicaId& successor) {
+  auto* store = ViewAccess::store(document.root());
+  REJOIN_ASSERT(!store->undo.is_open());
+  store->writers.become_successor(successor);
+}
+
 LatentMemory latent_memory(const Document& document) {
   NodeTree& tree = ViewAccess::store(document.root())->tree;
   return {tree.pool().bytes_saved(), (tree.pool().size() - tree.size()) * sizeof(Node)};

@@ -20,6 +20,10 @@ void write_as_first_release(Transaction& transaction);
 // that Document::inherit() would change nothing. O(1).
 bool may_hold_rights(const Document& document);
 
+// Like Document::become(), but keeps exactly the ids that Document::inherit() has inherited. Ids of
+// the lineage that have written since then belong to another copy of the store.
+void become_successor(Document& document, const ReplicaId& successor);
+
 // Estimates, in bytes. O(cells / 64).
 struct LatentMemory {
   std::size_t packed = 0;  // that the document grows by when all its cells are looked at

@@ -23,18 +23,19 @@ ReplicaId OwnIds::draw() {
   return options().marks_replica_ids ? with_name_mark(id, options().name) : id;
 }
 
-void OwnIds::switch_to(SpaceReplica& space, const ReplicaId& id) {
-  space.document.become(id);
+void OwnIds::announce(SpaceReplica& space) {
   spaces_[space].has_loaded_id = false;
   uses_.retirement.tell_all(space);
-  if (space.durable) uses_.log.add(space, SpaceRecord{space.name, id, context_.clock.last()});
+  if (!space.durable) return;
+  uses_.log.add(space, SpaceRecord{space.name, space.document.self(), context_.clock.last()});
 }
 
 void OwnIds::replace(SpaceReplica& space, const std::string& reason, Heir heir) {
   State& state = spaces_[space];
   const ReplicaId old = space.document.self();
   const ReplicaId id = heir == Heir::yes ? old.successor(context_.random.next()) : draw();
-  switch_to(space, id);
+  space.document.become(id);
+  announce(space);
   state.awaits_rights = state.in_doubt = heir == Heir::yes;
   state.confirmed_by.clear();
   review_soon();
@@ -58,9 +59,8 @@ void OwnIds::was_loaded(SpaceReplica& space) {
 
 void OwnIds::make_ready(SpaceReplica& space) {
   if (!spaces_[space].has_loaded_id || !options().confirm_replica_ids) return;
-  const bool had_inherited = space.document.has_inherited();
-  switch_to(space, space.document.self().successor(context_.random.next()));
-  if (had_inherited) space.document.inherit();
+  become_successor(space.document, space.document.self().successor(context_.random.next()));
+  announce(space);
 }
 
 bool OwnIds::allows(SpaceReplica& space, const Peer& peer, Sequence claimed, bool is_shown) {

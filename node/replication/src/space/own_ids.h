@@ -68,7 +68,7 @@ class OwnIds : Part {
     bool in_doubt = false;       // and a confirmation that is needed for them is missing
     std::set<std::string> confirmed_by;
   };
-  void switch_to(SpaceReplica& space, const ReplicaId& id);
+  void announce(SpaceReplica& space);  // logs a new id and tells the peers
 
   PerSpace<State> spaces_{context_};
   Micros review_at_ = never;
