@@ -482,7 +482,7 @@ TEST(NodeHistory, answers_on_the_admin_socket) {
   commit(space, "dan", "", [](Transaction& t) { return t.root().list("l").push("d"); });
   const json parts = must(ask({{"command", "why"}, {"path", "/list:l"}}))["reasons"];
   json said = json::array();
-  for (const json& part : parts) said.push_back(part.value("values", json{part["value"]}));
+  for (const json& part : parts) said.push_back(part.value("values", json::array({part["value"]})));
   EXPECT_EQ(said, json::parse(R"([["a"],["c"],["d"]])")) << parts.dump();
   commit(space, "eve", "", [](Transaction& t) {
     (void)t.root().remove("l", Type::list);
