@@ -7,7 +7,7 @@ add_custom_command(
   VERBATIM)
 
 # The layers, from the bottom up. Each may include only those that it uses.
-rejoin_layer(base USES platform LIBRARIES ZLIB::ZLIB)
+rejoin_layer(base USES platform LIBRARIES ZLIB::ZLIB PkgConfig::zstd)
 rejoin_layer(config USES platform text base LIBRARIES tomlplusplus::tomlplusplus)
 rejoin_layer(storage USES platform base LIBRARIES SQLite::SQLite3 PkgConfig::xxhash)
 rejoin_layer(history USES base storage LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)

@@ -12,9 +12,9 @@
 #include <utility>
 
 #include "backup/blocks.h"
+#include "base/packing.h"
 #include "history/archive/archive.h"
 #include "history/archive/file/chunk.h"
-#include "history/archive/file/packing.h"
 #include "platform/unix_socket.h"
 #include "rejoin/node/backup.h"
 #include "rejoin/node/core.h"
@@ -123,7 +123,7 @@ class CopiedFile {
       if (count < 0 && errno == EINTR) continue;
       if (count <= 0) return unreadable(path_, count < 0 ? errno : EIO);
       const std::string_view read(piece.data(), static_cast<std::size_t>(count));
-      if (auto put = to.write(BlockKind::piece, history::packed(read)); !put) return put;
+      if (auto put = to.write(BlockKind::piece, packed(read)); !put) return put;
       at += read.size();
       if (auto told = progress(read.size()); !told) return told;
     }

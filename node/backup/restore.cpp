@@ -13,8 +13,8 @@
 
 #include "backup/blocks.h"
 #include "base/may_exist.h"
+#include "base/packing.h"
 #include "history/archive/archive.h"
-#include "history/archive/file/packing.h"
 #include "platform/unix_socket.h"
 #include "rejoin/node/backup.h"
 #include "rejoin/node/core.h"
@@ -91,7 +91,7 @@ Status read_file(BlockReader& blocks, const Block& head, const Receiver& receive
     auto block = blocks.next();
     if (!block) return std::move(block).error();
     if (block->kind != BlockKind::piece) return blocks.damaged("a file is truncated");
-    const auto piece = history::unpacked(block->contents, backup::piece_bytes_max);
+    const auto piece = unpacked(block->contents, backup::piece_bytes_max);
     if (!piece) return blocks.damaged(piece.error().message);
     got += piece->size();
     if (piece->empty() || got > bytes)

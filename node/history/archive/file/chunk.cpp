@@ -1,6 +1,6 @@
 #include "history/archive/file/chunk.h"
 
-#include "history/archive/file/packing.h"
+#include "base/packing.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hash.h"
 #include "rejoin/crdt/history.h"

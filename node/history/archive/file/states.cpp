@@ -5,8 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "base/packing.h"
 #include "history/archive/file/chunk.h"
-#include "history/archive/file/packing.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hash.h"
 

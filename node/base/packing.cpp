@@ -1,4 +1,4 @@
-#include "history/archive/file/packing.h"
+#include "base/packing.h"
 
 #include <zstd.h>
 
@@ -6,7 +6,7 @@
 
 #include "rejoin/crdt/assert.h"
 
-namespace rejoin::node::history {
+namespace rejoin::node {
 namespace {
 
 constexpr int compression_level = 3;
@@ -40,4 +40,4 @@ Result<std::string> unpacked(std::string_view frame, std::size_t bytes_max) {
   return plain;
 }
 
-}  // namespace rejoin::node::history
+}  // namespace rejoin::node

@@ -1,4 +1,4 @@
-// Compression of what archives and backups keep: Zstandard frames that say how large they become.
+// Compression for the store, the history and backups: Zstandard frames that record their size.
 #pragma once
 
 #include <cstddef>
@@ -7,10 +7,10 @@
 
 #include "rejoin/crdt/result.h"
 
-namespace rejoin::node::history {
+namespace rejoin::node {
 
 std::string packed(std::string_view plain);
 // `corrupt` when it is no such frame, is broken, or would become larger than `bytes_max`.
 Result<std::string> unpacked(std::string_view frame, std::size_t bytes_max);
 
-}  // namespace rejoin::node::history
+}  // namespace rejoin::node
