@@ -169,7 +169,7 @@ int check_config(const std::string& config) {
   return exit_done;
 }
 
-int downgrade_node(const std::string& config) {
+int downgrade_node(const std::string& config, int format) {
   const auto options = node::NodeOptions::from_toml_file(config);
   if (!options) return fail(options.error());
   const std::string& directory = options->directory;
@@ -179,9 +179,10 @@ int downgrade_node(const std::string& config) {
                 " belongs to another user, who could not read it after the downgrade; run this "
                 "command as that user");
   }
-  if (auto done = node::downgrade_store(directory); !done) return fail(done.error());
-  std::cout << "rejoin: the store in " << directory
-            << " now has format 2, which the first release can read" << std::endl;
+  if (auto done = node::downgrade_store_to(directory, format); !done) return fail(done.error());
+  std::cout << "rejoin: the store in " << directory << " now has format " << format
+            << ", which the " << (format == 2 ? "first" : "second") << " release can read"
+            << std::endl;
   return exit_done;
 }
 
@@ -198,8 +199,13 @@ void add_node_command(CLI::App& app, int& exit_code) {
   auto downgrade = std::make_shared<bool>(false);
   command
       ->add_flag("--downgrade", *downgrade,
-                 "Convert a stopped node's store for the previous release and exit")
+                 "Convert a stopped node's store for an earlier release and exit")
       ->excludes("--check");
+  auto format = std::make_shared<int>(2);
+  command->add_option("--store-format", *format, "Downgrade to this format: 2 (default) or 3")
+      ->check(CLI::Range(2, 3).description(""))
+      ->type_name("N")
+      ->needs("--downgrade");
   auto lock_file = std::make_shared<std::string>();
   command
       ->add_option("--while-locked", *lock_file,
@@ -226,9 +232,9 @@ void add_node_command(CLI::App& app, int& exit_code) {
       "  rejoin status --config examples/node.toml\n\n"
       "Exit codes: 0 clean shutdown or valid config, 1 invalid config, failure to start or\n"
       "failure to flush the last commits, 2 usage error.");
-  command->callback([config, check, downgrade, lock_file, &exit_code] {
+  command->callback([config, check, downgrade, format, lock_file, &exit_code] {
     exit_code = *check       ? check_config(*config)
-                : *downgrade ? downgrade_node(*config)
+                : *downgrade ? downgrade_node(*config, *format)
                              : run_node(*config, *lock_file);
   });
 }

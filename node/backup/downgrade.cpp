@@ -73,12 +73,13 @@ CheckpointRecord checkpoint_of(StoredSpace& space, bool is_archived) {
   return record;
 }
 
-}  // namespace
+Status downgrade_to_format_3(const std::string& directory) {
+  auto store = sqlite::DiskStore::open({.directory = directory});
+  if (!store) return store.error();
+  return (*store)->downgrade(sqlite::last_version_without_blocks);
+}
 
-Status downgrade_store(const std::string& directory) {
-  if (directory.empty() || sqlite::size_of(sqlite::database_path(directory)) == 0) {
-    return make_error(ErrorCode::not_found, "no store found that this user can read", directory);
-  }
+Status downgrade_to_format_2(const std::string& directory) {
   auto storage = SqliteStorage::open({.directory = directory});
   if (!storage) return storage.error();
   auto spaces = (*storage)->load();
@@ -105,6 +106,24 @@ Status downgrade_store(const std::string& directory) {
   }
   if (auto written = (*storage)->write(batch); !written) return written;
   return (*storage)->downgrade();
+}
+
+}  // namespace
+
+Status downgrade_store(const std::string& directory) {
+  return downgrade_store_to(directory, sqlite::last_version_with_log);
+}
+
+Status downgrade_store_to(const std::string& directory, int format) {
+  if (format != sqlite::last_version_with_log && format != sqlite::last_version_without_blocks) {
+    return make_error(ErrorCode::invalid_argument,
+                      "a store can be downgraded to format 2 or 3, not " + std::to_string(format));
+  }
+  if (directory.empty() || sqlite::size_of(sqlite::database_path(directory)) == 0) {
+    return make_error(ErrorCode::not_found, "no store found that this user can read", directory);
+  }
+  return format == sqlite::last_version_with_log ? downgrade_to_format_2(directory)
+                                                 : downgrade_to_format_3(directory);
 }
 
 }  // namespace rejoin::node

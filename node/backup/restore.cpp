@@ -23,6 +23,7 @@
 #include "rejoin/node/sqlite_storage.h"
 #include "storage/badge_file.h"
 #include "storage/disk_store.h"
+#include "storage/snapshot/update.h"
 
 namespace rejoin::node {
 namespace {
@@ -258,7 +259,8 @@ Status move_in(const std::string& folder, const std::string& directory) {
 
 Status check_is_free(const std::string& directory) {
   for (const auto& path : {sqlite::database_path(directory), history::archive_path(directory),
-                           sqlite::acknowledged_path(directory)}) {
+                           sqlite::acknowledged_path(directory),
+                           sqlite::journal_path(sqlite::database_path(directory))}) {
     if (!may_exist(path)) continue;
     return make_error(ErrorCode::busy,
                       "a store already exists and was not changed; stop its node and move the "

@@ -155,7 +155,9 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
   if (store->migrated_from() != 0) {
     watches_.log({log_info, "store_migrated",
                   "migrated the store from format " + std::to_string(store->migrated_from()) +
-                      "; to return to the previous release, first run `rejoin node --downgrade`"});
+                      "; to return to the previous release, first run `rejoin node --downgrade "
+                      "--store-format " +
+                      std::to_string(std::max<std::int64_t>(store->migrated_from(), 2)) + "`"});
   }
   const std::string doubt = store->doubt();
   if (!doubt.empty()) {

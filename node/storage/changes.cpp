@@ -89,15 +89,15 @@ bool Changes::add(std::string_view batch) {
   return in.ok() && in.at_end();
 }
 
-// ---- ChangedVisitor ----
-
-void ChangedVisitor::apply(const Changes::Space& changes, SpaceRow& row) {
-  if (changes.replica) row.replica = *changes.replica;
-  row.last_time = std::max(changes.last_time.value_or(row.last_time), changes.last_time_min);
-  if (!changes.has_checkpoint) return;
-  row.state_hash = changes.hash;
-  row.header = changes.header;
+void Changes::Space::apply_to(SpaceRow& row) const {
+  if (replica) row.replica = *replica;
+  row.last_time = std::max(last_time.value_or(row.last_time), last_time_min);
+  if (!has_checkpoint) return;
+  row.state_hash = hash;
+  row.header = header;
 }
+
+// ---- ChangedVisitor ----
 
 Status ChangedVisitor::space(const SpaceRow& row) {
   last_id_ = std::max(last_id_, row.id);
@@ -106,7 +106,7 @@ Status ChangedVisitor::space(const SpaceRow& row) {
   ++met_;
   changed_.push_back({row.id, &changes->second, changes->second.cells.begin()});
   SpaceRow now = row;
-  apply(changes->second, now);
+  changes->second.apply_to(now);
   return to_.space(now);
 }
 
@@ -128,7 +128,7 @@ Status ChangedVisitor::new_spaces() {
     SpaceRow row;
     row.id = ++last_id_;
     row.name = name;
-    apply(changes, row);
+    changes.apply_to(row);
     changed_.push_back({row.id, &changes, changes.cells.begin()});
     if (auto status = to_.space(row); !status.ok()) return status;
   }
@@ -187,14 +187,20 @@ Status ChangedVisitor::end() {
   return to_.end();
 }
 
-Status scan_changed(Connection& connection, const FoundCommits& found, ScanVisitor& visitor) {
+Result<Changes> changes_of(const Connection& connection, const FoundCommits& found) {
   Changes changes;
   for (const auto& commit : found.commits) {
     if (changes.add(commit.changes)) continue;
     return connection.corrupt("commit " + std::to_string(commit.position.commits) +
                               " cannot be parsed");
   }
-  ChangedVisitor changed(changes, visitor, connection.path());
+  return changes;
+}
+
+Status scan_changed(Connection& connection, const FoundCommits& found, ScanVisitor& visitor) {
+  const auto changes = changes_of(connection, found);
+  if (!changes.ok()) return changes.error();
+  ChangedVisitor changed(*changes, visitor, connection.path());
   auto scanned = scan(connection, changed);
   return scanned.ok() ? Status() : Status(std::move(scanned).error());
 }

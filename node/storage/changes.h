@@ -21,6 +21,7 @@ void append_changes(std::string& out, const PersistBatch& batch);
 // What many batches come to.
 class Changes {
  public:
+  using Cells = std::map<std::string_view, std::string_view>;  // an empty value deletes the cell
   struct Space {
     std::size_t number = 0;  // in the order in which they came
     std::optional<ReplicaId> replica;
@@ -29,8 +30,10 @@ class Changes {
     bool has_checkpoint = false;  // then what follows is its, and the log before it is gone
     std::optional<StateHash> hash;
     std::string header;
-    std::map<std::string_view, std::string_view> cells;  // empty: deleted
-    std::string records;                                 // as in the table `log`
+    Cells cells;
+    std::string records;  // as in the table `log`
+
+    void apply_to(SpaceRow& row) const;
   };
 
   // False for bytes that are none of a batch. They must outlive this: cells are not copied.
@@ -64,7 +67,6 @@ class ChangedVisitor : public ScanVisitor {
   Status new_spaces();
   Status changed_cells(std::int64_t space, std::string_view key, bool* is_replaced);
   Status all_cells();
-  static void apply(const Changes::Space& changes, SpaceRow& row);
 
   const Changes& changes_;
   ScanVisitor& to_;
@@ -77,6 +79,8 @@ class ChangedVisitor : public ScanVisitor {
   bool has_all_cells_ = false;
 };
 
+// `found` must outlive the result. `connection` is for error messages.
+Result<Changes> changes_of(const Connection& connection, const FoundCommits& found);
 // Reads a snapshot with the commits that were found beside it.
 Status scan_changed(Connection& connection, const FoundCommits& found, ScanVisitor& visitor);
 

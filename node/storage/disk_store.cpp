@@ -10,8 +10,13 @@
 #include "base/owner_only.h"
 #include "storage/changes.h"
 #include "storage/snapshot/snapshot.h"
+#include "storage/snapshot/update.h"
 
 namespace rejoin::node::sqlite {
+
+namespace {
+constexpr std::size_t applied_at_close_bytes_max = 64u << 20;
+}  // namespace
 
 std::string database_path(const std::string& directory) { return directory + "/rejoin.db"; }
 std::string write_ahead_path(const std::string& directory) {
@@ -37,7 +42,7 @@ Result<std::unique_ptr<DiskStore>> DiskStore::open(SqliteOptions options) {
     if (auto status = (store.get()->*step)(); !status.ok()) {
       Error error = std::move(status).error();
       if (error.code == ErrorCode::busy) error.where = store->options_.directory;
-      return error;
+      return store->explain_damage(std::move(error));
     }
   }
   return store;
@@ -69,7 +74,7 @@ Status DiskStore::connect() {
   if (!*has_database) {
     // Whoever began a new one would drop the commits of the old one.
     std::vector<std::string> others = {acknowledged_path(options_.directory),
-                                       write_ahead_path(options_.directory)};
+                                       write_ahead_path(options_.directory), journal_path(path_)};
     for (std::size_t i = 0; i < commit_files; ++i) {
       others.push_back(commits_path(options_.directory, i));
     }
@@ -88,6 +93,10 @@ Status DiskStore::connect() {
     }
     if (auto status = create(); !status.ok()) return status;
   }
+  // SQLite takes a journal that it fails to stat for absent, and would read a half-updated file.
+  if (const auto has_journal = has_contents(vfs_, journal_path(path_)); !has_journal.ok()) {
+    return has_journal.error();
+  }
   const Result<bool> has_log = has_contents(vfs_, write_ahead_path(options_.directory));
   if (!has_log.ok()) return has_log.error();
   had_write_ahead_log_ = *has_log;
@@ -100,7 +109,7 @@ Status DiskStore::connect() {
 }
 
 Status DiskStore::create() {
-  auto writer = SnapshotWriter::open(vfs_, path_, {}, options_.log_row_bytes_max);
+  auto writer = SnapshotWriter::open(vfs_, path_, {}, next_snapshot().layout);
   if (!writer.ok()) return std::move(writer).error();
   if (auto status = (*writer)->end(); !status.ok()) return status;
   return (*writer)->finish();
@@ -146,7 +155,7 @@ Status DiskStore::recognize() {
   }
   auto tables = connection_->prepare("SELECT sql FROM sqlite_schema ORDER BY rowid");
   if (!tables.ok()) return std::move(tables).error();
-  for (const char* expected : schema) {
+  for (const char* expected : schema_of(*version)) {
     auto row = tables->step();
     if (!row.ok()) return std::move(row).error();
     if (!*row || tables->bytes(0) != expected)
@@ -167,7 +176,9 @@ Status DiskStore::close() {
   // Fails at once where the process is gone, as on a simulated disk.
   Status status = acknowledge(false);
   if (status.ok()) {
-    if (snapshot_commits_ < last_.commits && is_quickly_written()) status = write_snapshot_now();
+    if (snapshot_commits_ < last_.commits && log_->bytes() <= applied_at_close_bytes_max) {
+      status = write_snapshot_now(next_snapshot());
+    }
     if (snapshot_commits_ == last_.commits) {
       log_.reset();
       for (std::size_t i = 0; i < commit_files; ++i) {
@@ -221,12 +232,14 @@ Status DiskStore::load(ScanVisitor& visitor) {
     if (auto status = connect(); !status.ok()) return status;
   }
   auto root = read_root(*connection_);
-  if (!root.ok()) return std::move(root).error();
+  if (!root.ok()) return explain_damage(std::move(root).error());
   auto found = find_commits(vfs_, options_.directory, {root->commits, root->link},
                             std::numeric_limits<std::int64_t>::max());
   if (!found.ok()) return std::move(found).error();
   SpaceNames names(visitor);
-  if (auto scanned = scan_changed(*connection_, *found, names); !scanned.ok()) return scanned;
+  if (auto scanned = scan_changed(*connection_, *found, names); !scanned.ok()) {
+    return explain_damage(std::move(scanned).error());
+  }
   if (names.is_doubled) return connection_->corrupt("two of its spaces have the same name");
   spaces_ = std::move(names.names);
   last_ = found->last;
@@ -244,6 +257,23 @@ Status DiskStore::load() {
     Status record(std::int64_t, RecordKind, std::string_view) override { return {}; }
   } nobody;
   return load(nobody);
+}
+
+// A copy that overlapped an update in place has pages from before and after it.
+Error DiskStore::explain_damage(Error damage) const {
+  if (damage.code != ErrorCode::corrupt || !has_real_files(vfs_)) return damage;
+  const std::string path = acknowledged_path(options_.directory);
+  const auto read = read_acknowledged(vfs_, path);
+  if (!read.ok() || !*read) return damage;
+  const Acknowledged& acknowledged = **read;
+  const bool is_older = acknowledged.written_ms == 0;
+  if (!is_older && !acknowledged.closed &&
+      !is_in_its_place(acknowledged, path, boot_hash(options_.boot_id))) {
+    damage.message +=
+        "; its files were copied from a running node, which may have been updating them. Use "
+        "`rejoin backup` to copy a running node";
+  }
+  return damage;
 }
 
 // Whether everything is here that was acknowledged: see tail.h.
@@ -318,8 +348,9 @@ std::string DiskStore::doubt_of(const std::optional<Acknowledged>& acknowledged,
 
 // What was read is kept for good, and commits go on behind it.
 Status DiskStore::go_on(const FoundCommits& found) {
-  if (format_ != format_version) {
-    if (auto status = modernize(); !status.ok()) return status;
+  const std::int64_t found_format = format_;
+  if (format_ <= last_version_with_log) {
+    if (auto status = end_write_ahead_log(); !status.ok()) return status;
   }
   connection_.reset();
   auto file = File::open_to_write(vfs_, acknowledged_path(options_.directory));
@@ -336,6 +367,8 @@ Status DiskStore::go_on(const FoundCommits& found) {
   log_ = *std::move(log);
   if (options_.has_sync_window) log_->grow_as_needed();
   loaded_ = true;
+  if (format_ != format_version) migrate();
+  if (format_ != found_format) migrated_from_ = found_format;
   return {};
 }
 

@@ -1,8 +1,8 @@
 // An open store at the level of rows: what SqliteStorage and `rejoin inspect` are built on.
 //
-// A snapshot, which is never written to, and the commits since. When these are many, a new snapshot
-// takes the place of the old one, beside the commits that go on. So a copy of the directory, made
-// file by file while a node writes, holds a state that was there, as far as its files go together.
+// A snapshot in SQLite, and the commits since. When these are many, a background thread applies
+// them to the snapshot. A small snapshot is replaced by a new file, which costs no more than the
+// commits did and keeps it safe to copy at any time. A large one is updated in place.
 #pragma once
 
 #include <cstddef>
@@ -44,9 +44,9 @@ class DiskStore {
   Status write(const PersistBatch& batch);
   // Leaves nothing of what was deleted in its files: writes all of them anew.
   Status scrub();
-  // Leaves it in format 2. After a crash at any moment it has all, in the one format or the other.
-  Status downgrade();
-  // Leaves a store that was loaded, unless it is large, as one file without further commits.
+  // Leaves it in format 2 or 3. After a crash at any moment it is complete, in one of the formats.
+  Status downgrade(std::int64_t format = last_version_with_log);
+  // Leaves a store that was loaded as one file, unless its commit logs are very large.
   Status close();
   Status take_maintenance_error() { return std::exchange(maintenance_error_, {}); }
 
@@ -58,7 +58,7 @@ class DiskStore {
   void release() { is_held_ = false; }
 
   const std::string& path() const { return path_; }
-  std::int64_t format() const { return format_; }         // as of open() or load()
+  std::int64_t format() const { return format_; }
   std::int64_t commits() const { return last_.commits; }  // as of the last load() or write
   std::int64_t migrated_from() const { return migrated_from_; }
   // True when it is not certain that every acknowledged write is here: see tail.h.
@@ -80,7 +80,10 @@ class DiskStore {
                        const FoundCommits& found) const;
   bool is_spoiled(const Acknowledged& acknowledged) const;
   Status go_on(const FoundCommits& found);
-  Status modernize();
+  Status end_write_ahead_log();
+  void migrate();
+  Status downgrade_to_format_2();
+  Error explain_damage(Error damage) const;
   Status acknowledge(bool sync, bool closed = false);
   Status check(const PersistBatch& batch) const;
   // The other file of commits is only there for those who copy the files: a snapshot has them.
@@ -89,14 +92,25 @@ class DiskStore {
   void note(Status outcome);  // of a step whose failure loses no commit
 
   // ---- Snapshots ----
-  // Of everything up to a commit. Uses nothing of the store but its files: on a thread of its own.
-  static Status write_snapshot(const SqliteOptions& options, sqlite3_vfs* vfs, Position until,
-                               std::size_t unread_file = commit_files);
+  struct SnapshotJob {
+    Position until;
+    Layout layout;
+    std::uint64_t replaced_bytes_max = 0;
+    std::size_t unread_file = commit_files;  // of commits; the snapshot has all of them
+
+    bool is_in_place(std::int64_t format, std::uint64_t bytes) const {
+      return format == layout.format && has_blocks(format) && bytes > replaced_bytes_max;
+    }
+  };
+  SnapshotJob next_snapshot(std::int64_t format = format_version) const;
+  // Uses nothing of the store but its files, so it can run on another thread. Returns the bytes
+  // that it has updated in place.
+  static Result<std::uint64_t> write_snapshot(const std::string& directory, sqlite3_vfs* vfs,
+                                              const SnapshotJob& job);
   void begin_snapshot();
   void end_snapshot(bool wait);
-  Status write_snapshot_now();
-  Status check_room() const;  // for one
-  bool is_quickly_written() const;
+  Status write_snapshot_now(const SnapshotJob& job);
+  Status check_room(const SnapshotJob& job) const;
 
   SqliteOptions options_;
   const std::string path_;
@@ -120,7 +134,8 @@ class DiskStore {
 
   std::int64_t snapshot_commits_ = 0;  // that the present one holds
   std::size_t wait_until_bytes_ = 0;   // of commits, after a snapshot that failed
-  std::future<Status> snapshot_;       // on its way
+  std::uint64_t updated_bytes_ = 0;    // in place, by the last snapshot
+  std::future<Result<std::uint64_t>> snapshot_;  // on its way
   Position snapshot_until_;
   bool is_held_ = false;
   Status maintenance_error_;

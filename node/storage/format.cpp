@@ -40,8 +40,31 @@ constexpr std::uint64_t root_table = 1;
 constexpr std::uint64_t spaces_table = 2;
 constexpr std::uint64_t log_table = 3;
 constexpr std::uint64_t cells_table = 4;
+constexpr std::uint64_t blocks_table = 5;
 
 }  // namespace
+
+std::vector<const char*> schema_of(std::int64_t format) {
+  std::vector<const char*> schema = {
+      ("CREATE TABLE root(id INTEGER PRIMARY KEY, commits INTEGER, last_lsn INTEGER, "
+       "log_rows INTEGER, log_sum INTEGER, spaces INTEGER, spaces_sum INTEGER, checksum INTEGER)"),
+      ("CREATE TABLE spaces(id INTEGER PRIMARY KEY, name TEXT, replica BLOB, last_time INTEGER, "
+       "cells INTEGER, cells_sum INTEGER, state_hash BLOB, header BLOB, checksum INTEGER)"),
+      ("CREATE TABLE log(lsn INTEGER PRIMARY KEY, space INTEGER, more INTEGER, records BLOB, "
+       "checksum INTEGER)"),
+  };
+  if (has_blocks(format)) {
+    // WITHOUT ROWID suits small rows only: it would leave most overflow pages partly empty.
+    schema.push_back(
+        "CREATE TABLE blocks(space INTEGER, first BLOB, checksum INTEGER, bytes BLOB)");
+    schema.push_back("CREATE UNIQUE INDEX blocks_by_key ON blocks(space, first)");
+  } else {
+    schema.push_back(
+        "CREATE TABLE cells(space INTEGER, key BLOB, checksum INTEGER, bytes BLOB, "
+        "PRIMARY KEY(space, key)) WITHOUT ROWID");
+  }
+  return schema;
+}
 
 std::int64_t RootRow::checksum() const {
   return RowHasher(root_table)
@@ -79,6 +102,21 @@ std::int64_t log_checksum(std::int64_t lsn, std::int64_t space, bool more,
 
 std::int64_t cell_checksum(std::int64_t space, std::string_view key, std::string_view bytes) {
   return RowHasher(cells_table).integer(space).blob(key).blob(bytes).finish();
+}
+
+std::int64_t block_checksum(std::int64_t space, std::string_view first, std::string_view bytes) {
+  return RowHasher(blocks_table).integer(space).blob(first).blob(bytes).finish();
+}
+
+std::string describe_cell(std::int64_t space, std::string_view key) {
+  constexpr std::size_t shown_max = 32;
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string out = "cell x'";
+  for (const char c : key.substr(0, shown_max)) {
+    out.push_back(digits[static_cast<std::uint8_t>(c) >> 4]);
+    out.push_back(digits[static_cast<std::uint8_t>(c) & 15]);
+  }
+  return out + (key.size() > shown_max ? "...'" : "'") + " of space " + std::to_string(space);
 }
 
 std::string encode_hash(const StateHash& hash) {

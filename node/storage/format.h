@@ -1,16 +1,19 @@
-// The rows of a store, and how damage to them is noticed. docs/internals/formats.md describes the whole.
+// The rows of a store, and how damage to them is noticed. docs/internals/formats.md describes the
+// whole.
 //
 // Every row carries a checksum of all its columns, its key included, so that neither a flipped bit
 // nor two rows that changed places go unnoticed. Rows that are missing, or there twice, show in the
 // sums: the root row holds number and sum of the checksums of all log rows and of all space rows,
-// and each space row those of its cells. The sums are order-free, so that adding and dropping a row
-// costs O(1).
+// and each space row those of its blocks of cells. The sums are order-free, so that adding and
+// dropping a row costs O(1).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "rejoin/crdt/hash.h"
 #include "rejoin/crdt/hybrid_time.h"
@@ -20,21 +23,23 @@
 namespace rejoin::node::sqlite {
 
 inline constexpr std::int64_t application_id = 0x524A4E31;  // "RJN1": in the file's header
-inline constexpr std::int64_t format_version = 3;           // SQLite's user_version
+inline constexpr std::int64_t format_version = 4;           // SQLite's user_version
 inline constexpr std::int64_t oldest_format_version = 1;    // without retired replica ids
 // Up to this one the database took each commit itself, by a write-ahead log of SQLite's.
 inline constexpr std::int64_t last_version_with_log = 2;
 
+// Up to this one each cell was a row.
+inline constexpr std::int64_t last_version_without_blocks = 3;
+constexpr bool has_blocks(std::int64_t format) { return format > last_version_without_blocks; }
+
 // The statements that make an empty store, in the order and spelling in which SQLite keeps them.
-inline constexpr const char* schema[] = {
-    "CREATE TABLE root(id INTEGER PRIMARY KEY, commits INTEGER, last_lsn INTEGER, "
-    "log_rows INTEGER, log_sum INTEGER, spaces INTEGER, spaces_sum INTEGER, checksum INTEGER)",
-    "CREATE TABLE spaces(id INTEGER PRIMARY KEY, name TEXT, replica BLOB, last_time INTEGER, "
-    "cells INTEGER, cells_sum INTEGER, state_hash BLOB, header BLOB, checksum INTEGER)",
-    "CREATE TABLE log(lsn INTEGER PRIMARY KEY, space INTEGER, more INTEGER, records BLOB, "
-    "checksum INTEGER)",
-    "CREATE TABLE cells(space INTEGER, key BLOB, checksum INTEGER, bytes BLOB, "
-    "PRIMARY KEY(space, key)) WITHOUT ROWID",
+std::vector<const char*> schema_of(std::int64_t format);
+
+// How a database is written. Readers need only the format, which is in the file.
+struct Layout {
+  std::int64_t format = format_version;
+  std::size_t log_row_bytes_max = 0;
+  std::size_t block_bytes = 0;
 };
 
 // How many rows there are, and the sum modulo 2^64 of their checksums.
@@ -69,7 +74,7 @@ struct SpaceRow {
   std::string name;
   ReplicaId replica;
   HybridTime last_time;
-  RowSum cells;
+  RowSum cells;                         // of its blocks
   std::optional<StateHash> state_hash;  // of the document as of the checkpoint
   std::string header;                   // empty before the first checkpoint
 
@@ -80,6 +85,8 @@ struct SpaceRow {
 std::int64_t log_checksum(std::int64_t lsn, std::int64_t space, bool more,
                           std::string_view records);
 std::int64_t cell_checksum(std::int64_t space, std::string_view key, std::string_view bytes);
+std::int64_t block_checksum(std::int64_t space, std::string_view first, std::string_view bytes);
+std::string describe_cell(std::int64_t space, std::string_view key);  // for error messages
 
 // 16 bytes, as in the state_hash column.
 std::string encode_hash(const StateHash& hash);

@@ -9,7 +9,7 @@ namespace rejoin::node {
 namespace {
 
 // From here on it is worth a thread to read cells while others are built.
-constexpr std::uint64_t large_bytes = 32u << 20;
+constexpr std::uint64_t large_bytes = 8u << 20;
 
 }  // namespace
 

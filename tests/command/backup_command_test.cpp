@@ -13,6 +13,7 @@
 #include <thread>
 #include <vector>
 
+#include "../node/readable_bytes.h"
 #include "../node/temp_directory.h"
 #include "node_process.h"
 #include "process.h"
@@ -201,7 +202,8 @@ TEST_F(BackupCommand, what_was_destroyed_meanwhile_is_destroyed_again) {
   const auto keeps = [&] {
     for (const char* name :
          {"rejoin.db", "rejoin.commits-0", "rejoin.commits-1", "history.db", "history.db-wal"}) {
-      if (contents(a.directory() + "/" + name).find(secret) != std::string::npos) return true;
+      if (node::readable_bytes(a.directory() + "/" + name).find(secret) != std::string::npos)
+        return true;
     }
     return false;
   };

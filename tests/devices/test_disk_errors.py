@@ -1,6 +1,7 @@
 """System calls of a real node fail, injected by strace."""
 
 import contextlib
+import random
 import subprocess
 
 import pytest
@@ -59,6 +60,27 @@ def test_a_failed_snapshot_is_logged_and_writes_go_on(fleet):
         wait_until(write_and_look, "the warning")
     node.kill()
     assert node.start().get() == {"x": written[-1]}
+
+
+@pytest.mark.parametrize("name", ["", "rejoin.db", "rejoin.db-journal"])
+def test_a_failed_update_in_place_is_reported_and_loses_nothing(fleet, name):
+    node = fleet.add("a", 'memory_max = "64MB"')  # a database over 4 MB is updated in place
+    values = {f"v{i}": random.Random(i).randbytes(250_000).hex() for i in range(24)}
+    for key, value in values.items():
+        node.write(put(f"/{key}", value), wait=DURABLE)
+    node.stop()
+    node.start()
+    inode = (node.directory / "rejoin.db").stat().st_ino
+    node.write(put("/x", 1), wait=DURABLE)
+    with failing(node, SYNCS, node.directory / name):
+        node.process.terminate()
+        assert node.process.wait() == 1
+    assert "Input/output error" in node.log()
+    node.start()
+    assert node.get("/x") == 1 and all(node.get(f"/{key}") == values[key] for key in values)
+    node.stop()
+    assert (node.directory / "rejoin.db").stat().st_ino == inode
+    assert not (node.directory / "rejoin.db-journal").exists()
 
 
 def run_failing(calls, path, *arguments):

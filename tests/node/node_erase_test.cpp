@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "nodes.h"
+#include "readable_bytes.h"
 #include "rejoin/crdt/history.h"
 #include "rejoin/node/admin_client.h"
 #include "rejoin/node/inspect.h"
@@ -53,9 +54,7 @@ class NodeErase : public testing::Test {
     for (const auto& entry :
          std::filesystem::recursive_directory_iterator(member.directory.path())) {
       if (!entry.is_regular_file()) continue;
-      std::ifstream in(entry.path(), std::ios::binary);
-      const std::string bytes(std::istreambuf_iterator<char>(in), {});
-      if (bytes.find(text) != std::string::npos) return true;
+      if (readable_bytes(entry.path()).find(text) != std::string::npos) return true;
     }
     return false;
   }

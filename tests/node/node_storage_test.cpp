@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <random>
 
 #include "full_disk.h"
 #include "nodes.h"
@@ -26,13 +27,19 @@ TEST(NodeStorage, a_restart_keeps_a_large_store) {
   TempDirectory directory;
   constexpr int registers = 48;
   constexpr std::size_t bytes = 1 << 20;
+  const auto text_of = [](int seed) {  // that hardly compresses
+    std::mt19937 random(static_cast<std::uint32_t>(seed));
+    std::string text(bytes, ' ');
+    for (char& c : text) c = static_cast<char>('0' + random() % 64);
+    return text;
+  };
   StateHash hash;
   {
     Node node = must(Node::open(quick_options("a", directory.path())));
     Space space = must(node.open_space("s"));
     Receipt last;
     for (int i = 0; i < registers; ++i) {
-      last = must(set(space, std::to_string(i), std::string(bytes, static_cast<char>('A' + i))));
+      last = must(set(space, std::to_string(i), text_of(i)));
       must(last.wait_durable(patience));
     }
     hash = space.status().hash;
@@ -42,7 +49,7 @@ TEST(NodeStorage, a_restart_keeps_a_large_store) {
   Space space = must(node.open_space("s"));
   EXPECT_EQ(node.set_aside_store(), "");
   EXPECT_EQ(space.status().hash, hash);
-  EXPECT_EQ(get(space, "7"), Value(std::string(bytes, 'H')));
+  EXPECT_EQ(get(space, "7"), Value(text_of(7)));
 }
 
 TEST(NodeStorage, nothing_is_acknowledged_when_the_files_are_gone) {

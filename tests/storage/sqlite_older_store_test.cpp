@@ -44,6 +44,7 @@ OlderStore older_store(int format) {
       EXPECT_TRUE((*store)->write(batch).ok());
       play(out.contents, batch);
     }
+    EXPECT_TRUE((*store)->downgrade(sqlite::last_version_without_blocks).ok());
   }
   auto db = sqlite::Connection::open("/store/rejoin.db", SQLITE_OPEN_READWRITE, disk.name());
   const auto run = [&](const std::string& sql) {

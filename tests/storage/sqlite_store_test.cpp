@@ -10,6 +10,7 @@
 #include <set>
 #include <thread>
 
+#include "../node/readable_bytes.h"
 #include "../node/store_contents.h"
 #include "disks/sqlite_vfs.h"
 
@@ -215,7 +216,7 @@ TEST(SqliteStore, newer_format_is_refused_with_both_versions) {
   ASSERT_FALSE(store.ok());
   EXPECT_EQ(store.error().code, ErrorCode::unsupported_version);
   EXPECT_NE(store.error().message.find("77"), std::string::npos);
-  EXPECT_NE(store.error().message.find("up to 3"), std::string::npos);
+  EXPECT_NE(store.error().message.find("up to 4"), std::string::npos);
 }
 
 TEST(SqliteStore, older_format_is_read_and_becomes_the_present_one_with_the_next_commit) {
@@ -235,11 +236,12 @@ TEST(SqliteStore, older_format_is_read_and_becomes_the_present_one_with_the_next
     return version;
   };
   write_to(directory.path(), new_space("s"));
+  ASSERT_TRUE(open_or_fail(at(directory.path()))->downgrade().ok());
   format("PRAGMA user_version=1");
   open_or_fail(at(directory.path()));
   EXPECT_EQ(format("PRAGMA user_version"), 1);
   write_to(directory.path(), one_record("s", "an event"));
-  EXPECT_EQ(format("PRAGMA user_version"), 3);
+  EXPECT_EQ(format("PRAGMA user_version"), 4);
   EXPECT_NE(open_or_fail(at(directory.path())), nullptr);
 }
 
@@ -543,7 +545,8 @@ TEST(SqliteStore, scrub_leaves_nothing_of_what_was_deleted_in_any_file) {
   const auto places = [&] {
     std::string out;
     for (const auto& [name, bytes] : files_of(directory.path())) {
-      if (bytes.find("secret") != std::string::npos) out += name + " ";
+      if (readable_bytes(directory.file(name)).find("secret") != std::string::npos)
+        out += name + " ";
     }
     return out;
   };

@@ -45,9 +45,9 @@ def second_release() -> str:
 
 
 @pytest.fixture
-def needs_downgrade(release: str) -> bool:
-    """Whether a store must be converted before the release can open it."""
-    return release == RELEASES[0]
+def store_format(release: str) -> int:
+    """The format to which a store must be converted before the release can open it."""
+    return 2 if release == RELEASES[0] else 3
 
 
 @pytest.fixture

@@ -61,7 +61,7 @@ def note_what_was_for_its_former_process(node: Member) -> None:
 
 @pytest.mark.parametrize("links", ["", "[overlay]"], ids=["peers", "overlay"])
 def test_five_nodes_are_upgraded_under_load_and_go_back(
-    fleet: Fleet, released: str, needs_downgrade: bool, links: str
+    fleet: Fleet, released: str, store_format: int, links: str
 ) -> None:
     nodes = [fleet.add(name, QUICK + links, released, 'history = "full"') for name in "abcde"]
     fleet.meet()
@@ -77,8 +77,8 @@ def test_five_nodes_are_upgraded_under_load_and_go_back(
                     client.restarts += 1
                     node.kill() if node.name == "c" else node.stop()
                     go_on([other for other in clients if other is not client])
-                    if program == released and needs_downgrade:
-                        node.run("--downgrade").check_returncode()
+                    if program == released:
+                        node.run("--downgrade", f"--store-format={store_format}").check_returncode()
                     node.start_as(program)
                     client.restarts += 1
                     assert not node.ask("status")["set_aside_store"]

@@ -35,7 +35,7 @@ def query(node: Member, sql: str, file: str = "rejoin.db") -> list[Any]:
     ids=["stopped", "killed"],
 )
 def test_a_store_is_opened_whole_and_goes_back(
-    fleet: Fleet, released: str, needs_downgrade: bool, end: Callable[[Member], None], history: str
+    fleet: Fleet, released: str, store_format: int, end: Callable[[Member], None], history: str
 ) -> None:
     # The first release has no operations for some types: it gets them from a peer.
     node, peer = fleet.add("old", "", released, history), fleet.add("peer")
@@ -44,7 +44,7 @@ def test_a_store_is_opened_whole_and_goes_back(
         peer.write(op, wait={"peers": 1})
     for letter in "abcde":  # more than a log is let grow
         node.write(put("/ballast", letter * 900_000), wait=DURABLE)
-    if not needs_downgrade:  # format 3 writes its snapshots in the background, and when it stops
+    if store_format == 3:  # format 3 writes its snapshots in the background, and when it stops
         node.stop()
         node.start()
     then = node.write(put("/ballast", "then"), wait=DURABLE)["token"]
@@ -56,17 +56,16 @@ def test_a_store_is_opened_whole_and_goes_back(
 
     end(node)
     node.start_as(PROGRAM)
-    assert query(node, "SELECT count(*) > 10 FROM cells") == [(1,)]
+    assert query(node, "SELECT count(*) > 1 FROM blocks") == [(1,)]
     assert contents(node) == before
     assert node.ask("at", space="s", path="/ballast", version=then)["json"] == "then"
-    if needs_downgrade:
-        wait_until(lambda: "migrated the store from format 2" in node.log())
+    wait_until(lambda: f"migrated the store from format {store_format}" in node.log())
     node.write(*of_every_type("later"), put("/logged/more", 1), wait=DURABLE)
     after = contents(node)
 
     end(node)
-    if needs_downgrade:
-        assert "now has format 2" in node.run("--downgrade").stdout
+    downgraded = node.run("--downgrade", f"--store-format={store_format}")
+    assert f"now has format {store_format}" in downgraded.stdout
     node.start_as(released)
     assert contents(node) == after
     node.write(put("/logged/again", 1), wait=DURABLE)
@@ -91,7 +90,13 @@ def test_what_the_second_release_added_to_a_store_is_kept(fleet, second_release,
     node.start_as(PROGRAM)
     assert (contents(node), expiry()) == before
     assert node.write(put("/again", 1), once=once)["repeated"]
-    node.write({"op": "add", "path": "/logged/bounded_counter:seats", "amount": -2})
+    node.write({"op": "add", "path": "/logged/bounded_counter:seats", "amount": -2}, wait=DURABLE)
+    after = contents(node), expiry()
+    end(node)
+    assert "the store has format 4" in node.refusal(program=second_release)
+    node.run("--downgrade", "--store-format=3").check_returncode()
+    node.start_as(second_release)
+    assert (contents(node), expiry()) == after
 
 
 @pytest.mark.parametrize("goes_back", [False, True])
@@ -102,7 +107,7 @@ def test_the_release_refuses_a_newer_store_and_harms_nothing(
     for value in range(2):
         node.write(put("/kept", value), wait=DURABLE)
         node.kill() if value == 0 else node.stop()
-        assert "the store has format 3" in node.refusal(program=first_release)
+        assert "the store has format 4" in node.refusal(program=first_release)
         if goes_back:
             node.run("--downgrade").check_returncode()
             node.start_as(first_release)

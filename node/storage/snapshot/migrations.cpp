@@ -5,9 +5,8 @@
 
 namespace rejoin::node::sqlite {
 
-// Takes a store of an older format over where it is: its database gets what is in SQLite's log, and
-// is a snapshot from then on.
-Status DiskStore::modernize() {
+// Converts formats 1 and 2 to format 3: the database takes in SQLite's log, and becomes a snapshot.
+Status DiskStore::end_write_ahead_log() {
   sqlite3_db_config(connection_->handle(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, nullptr);
   auto mode = connection_->query_text("PRAGMA journal_mode=DELETE");
   if (!mode.ok()) return std::move(mode).error();
@@ -18,25 +17,35 @@ Status DiskStore::modernize() {
                       path_);
   }
   const std::string sql =
-      "PRAGMA synchronous=FULL;PRAGMA user_version=" + std::to_string(format_version);
+      "PRAGMA synchronous=FULL;PRAGMA user_version=" + std::to_string(last_version_without_blocks);
   if (auto status = connection_->execute(sql.c_str()); !status.ok()) return status;
-  migrated_from_ = std::exchange(format_, format_version);
+  format_ = last_version_without_blocks;
   return {};
 }
 
-// A snapshot that has all commits is a store of format 2 but for two numbers. They change last, in
-// one transaction: until then the first release refuses the store.
-Status DiskStore::downgrade() {
+// Converts format 3, whose commit logs are the same. If that fails, for example on a full disk,
+// the store still works, and the next snapshot converts it.
+void DiskStore::migrate() { note(write_snapshot_now(next_snapshot())); }
+
+Status DiskStore::downgrade(std::int64_t format) {
   if (!loaded_) {
     if (auto status = load(); !status.ok()) return status;
   }
-  if (auto status = write_snapshot_now(); !status.ok()) return status;
+  if (auto status = write_snapshot_now(next_snapshot(last_version_without_blocks)); !status.ok()) {
+    return status;
+  }
   if (auto status = log_->clear(); !status.ok()) return status;
   loaded_ = false;
   log_.reset();
   for (std::size_t i = 0; i < commit_files; ++i) {
     (void)remove_file(vfs_, commits_path(options_.directory, i));
   }
+  return format == last_version_with_log ? downgrade_to_format_2() : acknowledge(true, true);
+}
+
+// A snapshot of format 3 that has all commits is a store of format 2 but for two numbers. They
+// change last, in one transaction: until then the first release refuses the store.
+Status DiskStore::downgrade_to_format_2() {
   const std::string acknowledged =
       Acknowledged{.commits = last_.commits, .boot = boot_, .uncertain = uncertain()}
           .encode_for_format_2();

@@ -1,15 +1,49 @@
 #include "storage/snapshot/scan.h"
 
+#include <charconv>
 #include <cstring>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/limits.h"
+#include "storage/snapshot/blocks.h"
 
 namespace rejoin::node::sqlite {
 namespace {
+
+// Whether the pointer map entry of a page was read and has an invalid type. Its position is
+// specified in section 1.8 of https://www.sqlite.org/fileformat2.html.
+bool has_damaged_pointer_map_entry(Connection& connection, std::int64_t page) {
+  constexpr std::int64_t first_map_page = 2;
+  constexpr std::int64_t entry_bytes = 5;
+  const auto page_bytes = connection.query_integer("PRAGMA page_size");
+  if (!page_bytes.ok()) return false;
+  const std::int64_t entry = (page - first_map_page) % (*page_bytes / entry_bytes + 1) - 1;
+  if (entry < 0) return true;  // a pointer leads to the map itself
+  sqlite3_file* file = nullptr;
+  sqlite3_file_control(connection.handle(), "main", SQLITE_FCNTL_FILE_POINTER, &file);
+  std::uint8_t type = 0;
+  const std::int64_t offset = (page - entry - 2) * *page_bytes + entry * entry_bytes;
+  const int code = file->pMethods->xRead(file, &type, 1, offset);
+  return (code == SQLITE_OK || code == SQLITE_IOERR_SHORT_READ) && (type < 1 || type > 5);
+}
+
+// quick_check lists a failed read like damage, although it says nothing about the contents.
+bool is_read_error(Connection& connection, std::string_view verdict) {
+  for (const char* unread : {"unable to get the page", "failed to get page"}) {
+    if (verdict.find(unread) != std::string::npos) return true;
+  }
+  // This message has both causes.
+  constexpr std::string_view unread_entry = "Failed to read ptrmap key=";
+  const std::size_t at = verdict.find(unread_entry);
+  if (at == std::string::npos) return false;
+  std::int64_t page = 0;
+  std::from_chars(verdict.data() + at + unread_entry.size(), verdict.data() + verdict.size(), page);
+  return !has_damaged_pointer_map_entry(connection, page);
+}
 
 class Scanner {
  public:
@@ -32,16 +66,12 @@ class Scanner {
     auto verdict = connection_.query_text("PRAGMA quick_check(1)");
     if (!verdict.ok()) return std::move(verdict).error();
     if (*verdict == "ok") return {};
-    // What SQLite could not read is listed with what is amiss, but says nothing about the contents.
-    for (const char* unread : {"unable to get the page", "failed to get page"}) {
-      if (verdict->find(unread) == std::string::npos) continue;
-      return make_error(ErrorCode::io,
-                        "the store cannot be read: " + *verdict +
-                            "; check the disk, or move the store elsewhere so that the node "
-                            "resynchronizes from its peers",
-                        connection_.path());
-    }
-    return connection_.corrupt(*verdict);
+    if (!is_read_error(connection_, *verdict)) return connection_.corrupt(*verdict);
+    return make_error(ErrorCode::io,
+                      "the store cannot be read: " + *verdict +
+                          "; check the disk, or move the store elsewhere so that the node "
+                          "resynchronizes from its peers",
+                      connection_.path());
   }
 
   Status root() {
@@ -52,79 +82,69 @@ class Scanner {
   }
 
   Status spaces() {
-    auto select = connection_.prepare(
-        "SELECT id, name, replica, last_time, cells, cells_sum, state_hash, header, checksum "
-        "FROM spaces ORDER BY id");
-    if (!select.ok()) return std::move(select).error();
-    RowSum sum;
-    while (true) {
-      auto row = select->step();
-      if (!row.ok()) return std::move(row).error();
-      if (!*row) break;
-      SpaceRow out;
-      out.id = select->integer(0);
-      const std::string which = "row " + std::to_string(out.id) + " of its spaces table ";
-      const std::string_view replica = select->bytes(2);
-      out.state_hash = decode_hash(select->bytes(6));
-      if (!select->is_text(1) || replica.size() != out.replica.bytes.size() ||
-          !select->is_integer(3) || !select->is_integer(4) || !select->is_integer(5) ||
-          select->is_null(6) == out.state_hash.has_value() || !select->is_blob(7)) {
-        return connection_.corrupt(which + "was modified");
-      }
-      out.name = select->bytes(1);
-      std::memcpy(out.replica.bytes.data(), replica.data(), replica.size());
-      out.last_time.value = static_cast<std::uint64_t>(select->integer(3));
-      out.cells.rows = select->integer(4);
-      out.cells.sum = static_cast<std::uint64_t>(select->integer(5));
-      out.header = select->bytes(7);
-      const std::int64_t checksum = select->integer(8);
-      if (checksum != out.checksum()) {
-        return connection_.corrupt(which + "fails its checksum");
-      }
-      sum.add(checksum);
-      if (!spaces_.emplace(out.id, Space{out.name, out.cells}).second) {
-        return connection_.corrupt(which + "is duplicated");
-      }
-      if (auto status = visitor_.space(out); !status.ok()) return status;
-    }
-    if (sum != root_.spaces) {
-      return connection_.corrupt("its spaces do not match its root row");
+    const auto rows = read_spaces(connection_, root_);
+    if (!rows.ok()) return rows.error();
+    for (const SpaceRow& row : *rows) {
+      spaces_.emplace(row.id, Space{row.name, row.cells});
+      if (auto status = visitor_.space(row); !status.ok()) return status;
     }
     return {};
   }
 
   Status cells() {
-    auto select = connection_.prepare("SELECT space, key, checksum, bytes FROM cells");
+    const auto format = connection_.query_integer("PRAGMA user_version");
+    if (!format.ok()) return format.error();
+    const bool in_blocks = has_blocks(*format);
+    const std::string sql = in_blocks ? std::string(select_blocks) + " ORDER BY space, first"
+                                      : "SELECT space, key, checksum, bytes FROM cells";
+    auto select = connection_.prepare(sql.c_str());
     if (!select.ok()) return std::move(select).error();
     std::map<std::int64_t, RowSum> sums;
-    auto of_space = sums.end();
-    while (true) {
+    std::int64_t rows = 0;
+    std::int64_t space = 0;
+    std::optional<std::string> last_key;
+    const CellSink deliver = [&](std::string_view key, std::string_view bytes) -> Status {
+      if (!spaces_.contains(space)) {
+        return connection_.corrupt("it contains cells of an unknown space");
+      }
+      if (last_key && key <= *last_key) {
+        return connection_.corrupt(describe_cell(space, key) + " is out of order");
+      }
+      last_key = key;
+      return visitor_.cell(space, key, bytes);
+    };
+    for (;; ++rows) {
       auto row = select->step();
       if (!row.ok()) return std::move(row).error();
       if (!*row) break;
-      const std::int64_t space = select->integer(0);
-      const std::string_view key = select->bytes(1);
-      const std::int64_t checksum = select->integer(2);
-      const std::string_view bytes = select->bytes(3);
-      if (checksum != cell_checksum(space, key, bytes)) {
-        return connection_.corrupt("cell " + hex(key) + " of space " + std::to_string(space) +
-                                   " fails its checksum");
-      }
-      if (of_space == sums.end() || of_space->first != space) {
-        of_space = sums.try_emplace(space).first;
-      }
-      of_space->second.add(checksum);
-      if (!spaces_.contains(space)) break;  // found out below
-      if (auto status = visitor_.cell(space, key, bytes); !status.ok()) return status;
+      if (std::exchange(space, select->integer(0)) != select->integer(0)) last_key.reset();
+      sums[space].add(select->integer(2));
+      auto status =
+          in_blocks ? read_block(connection_, *select, deliver) : read_cell(*select, deliver);
+      if (!status.ok()) return status;
     }
+    if (auto status = check_sums(sums); !status.ok() || !in_blocks) return status;
+    // The scan followed the index, and quick_check does not compare an index with its table.
+    const auto in_table =
+        connection_.query_integer("SELECT count(checksum) FROM blocks NOT INDEXED");
+    if (!in_table.ok()) return in_table.error();
+    return *in_table == rows ? Status() : connection_.corrupt("some blocks are not in its index");
+  }
+
+  Status read_cell(const Statement& select, const CellSink& sink) const {
+    const std::int64_t space = select.integer(0);
+    if (select.integer(2) != cell_checksum(space, select.bytes(1), select.bytes(3))) {
+      return connection_.corrupt(describe_cell(space, select.bytes(1)) + " fails its checksum");
+    }
+    return sink(select.bytes(1), select.bytes(3));
+  }
+
+  Status check_sums(std::map<std::int64_t, RowSum>& sums) const {
     for (const auto& [id, space] : spaces_) {
       if (sums[id] != space.cells) {
         return connection_.corrupt("the cells of space " + space.name +
                                    " do not match its checkpoint");
       }
-    }
-    if (sums.size() != spaces_.size()) {
-      return connection_.corrupt("it contains cells of an unknown space");
     }
     return {};
   }
@@ -181,17 +201,6 @@ class Scanner {
                            connection_.corrupt(which + "cannot be parsed"));
   }
 
-  static std::string hex(std::string_view key) {
-    static constexpr std::size_t shown_max = 32;
-    static constexpr char digits[] = "0123456789abcdef";
-    std::string out = "x'";
-    for (const char c : key.substr(0, shown_max)) {
-      out.push_back(digits[static_cast<std::uint8_t>(c) >> 4]);
-      out.push_back(digits[static_cast<std::uint8_t>(c) & 15]);
-    }
-    return out + (key.size() > shown_max ? "...'" : "'");
-  }
-
   Connection& connection_;
   ScanVisitor& visitor_;
   struct Space {
@@ -224,6 +233,49 @@ Result<RootRow> read_root(Connection& connection) {
     return connection.corrupt("its root row fails its checksum");
   }
   return root;
+}
+
+Result<std::vector<SpaceRow>> read_spaces(Connection& connection, const RootRow& root) {
+  auto select = connection.prepare(
+      "SELECT id, name, replica, last_time, cells, cells_sum, state_hash, header, checksum "
+      "FROM spaces ORDER BY id");
+  if (!select.ok()) return std::move(select).error();
+  std::vector<SpaceRow> rows;
+  RowSum sum;
+  while (true) {
+    auto row = select->step();
+    if (!row.ok()) return std::move(row).error();
+    if (!*row) break;
+    SpaceRow out;
+    out.id = select->integer(0);
+    const std::string which = "row " + std::to_string(out.id) + " of its spaces table ";
+    const std::string_view replica = select->bytes(2);
+    out.state_hash = decode_hash(select->bytes(6));
+    if (!select->is_text(1) || replica.size() != out.replica.bytes.size() ||
+        !select->is_integer(3) || !select->is_integer(4) || !select->is_integer(5) ||
+        select->is_null(6) == out.state_hash.has_value() || !select->is_blob(7)) {
+      return connection.corrupt(which + "was modified");
+    }
+    out.name = select->bytes(1);
+    std::memcpy(out.replica.bytes.data(), replica.data(), replica.size());
+    out.last_time.value = static_cast<std::uint64_t>(select->integer(3));
+    out.cells.rows = select->integer(4);
+    out.cells.sum = static_cast<std::uint64_t>(select->integer(5));
+    out.header = select->bytes(7);
+    const std::int64_t checksum = select->integer(8);
+    if (checksum != out.checksum()) {
+      return connection.corrupt(which + "fails its checksum");
+    }
+    sum.add(checksum);
+    if (!rows.empty() && rows.back().id >= out.id) {
+      return connection.corrupt(which + "is out of order");
+    }
+    rows.push_back(std::move(out));
+  }
+  if (sum != root.spaces) {
+    return connection.corrupt("its spaces do not match its root row");
+  }
+  return rows;
 }
 
 Result<RootRow> scan(Connection& connection, ScanVisitor& visitor) {

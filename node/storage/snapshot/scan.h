@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "rejoin/node/storage.h"
 #include "storage/format.h"
@@ -22,6 +23,8 @@ class ScanVisitor {
 };
 
 Result<RootRow> read_root(Connection& connection);
+// By id, verified against the root row.
+Result<std::vector<SpaceRow>> read_spaces(Connection& connection, const RootRow& root);
 // `corrupt` names the row at which the store is damaged.
 Result<RootRow> scan(Connection& connection, ScanVisitor& visitor);
 

@@ -7,9 +7,11 @@ namespace rejoin::node::sqlite {
 Result<std::unique_ptr<SnapshotWriter>> SnapshotWriter::open(sqlite3_vfs* vfs,
                                                              const std::string& path,
                                                              Position position,
-                                                             std::size_t row_bytes_max) {
-  std::unique_ptr<SnapshotWriter> writer(new SnapshotWriter(vfs, path, position, row_bytes_max));
-  if (auto status = writer->prepare(); !status.ok()) return std::move(status).error();
+                                                             const Layout& layout) {
+  std::unique_ptr<SnapshotWriter> writer(new SnapshotWriter(vfs, path));
+  Status status = writer->create(layout.format);
+  if (status) status = writer->prepare(position, layout);
+  if (!status) return std::move(status).error();
   return writer;
 }
 
@@ -19,11 +21,13 @@ SnapshotWriter::~SnapshotWriter() {
 }
 
 void SnapshotWriter::close() {
-  for (Statement* statement : {&put_space_, &put_log_, &put_cell_}) *statement = Statement();
+  rows_.reset();
+  blocks_.reset();
+  put_cell_ = Statement();
   connection_.reset();
 }
 
-Status SnapshotWriter::prepare() {
+Status SnapshotWriter::create(std::int64_t format) {
   if (auto status = remove_file(vfs_, written_path()); !status.ok()) return status;
   {
     auto file = File::open_to_write(vfs_, written_path());  // with its permissions
@@ -37,21 +41,25 @@ Status SnapshotWriter::prepare() {
   // Until it is whole nobody reads it; then it is synced at once.
   std::string sql =
       "PRAGMA locking_mode=EXCLUSIVE;PRAGMA journal_mode=OFF;PRAGMA synchronous=OFF;"
-      "BEGIN IMMEDIATE;";
-  sql += "PRAGMA application_id=" + std::to_string(application_id) + ";";
-  sql += "PRAGMA user_version=" + std::to_string(format_version) + ";";
-  for (const char* table : schema) sql += std::string(table) + ";";
-  if (auto status = connection_->execute(sql.c_str()); !status.ok()) return status;
-  const std::pair<Statement*, const char*> statements[] = {
-      {&put_space_, "INSERT INTO spaces VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?)"},
-      {&put_log_, "INSERT INTO log VALUES(?, ?, ?, ?, ?)"},
-      {&put_cell_, "INSERT INTO cells VALUES(?, ?, ?, ?)"},
-  };
-  for (const auto& [statement, text] : statements) {
-    auto prepared = connection_->prepare(text);
-    if (!prepared.ok()) return std::move(prepared).error();
-    *statement = *std::move(prepared);
+      "PRAGMA temp_store=MEMORY;";
+  if (has_blocks(format)) sql += "PRAGMA auto_vacuum=FULL;";  // an update returns freed pages
+  sql += "BEGIN IMMEDIATE;PRAGMA application_id=" + std::to_string(application_id) + ";";
+  sql += "PRAGMA user_version=" + std::to_string(format) + ";";
+  for (const char* table : schema_of(format)) sql += std::string(table) + ";";
+  return connection_->execute(sql.c_str());
+}
+
+Status SnapshotWriter::prepare(Position position, const Layout& layout) {
+  const RootRow root{position.commits, position.link, {}, {}};
+  auto rows = RowWriter::prepare(*connection_, root, layout.log_row_bytes_max);
+  if (!rows) return std::move(rows).error();
+  rows_ = *std::move(rows);
+  if (!has_blocks(layout.format)) {
+    return connection_->prepare_all({{&put_cell_, "INSERT INTO cells VALUES(?, ?, ?, ?)"}});
   }
+  auto blocks = BlockWriter::prepare(*connection_, layout.block_bytes);
+  if (!blocks) return std::move(blocks).error();
+  blocks_ = *std::move(blocks);
   return {};
 }
 
@@ -62,6 +70,7 @@ Status SnapshotWriter::space(const SpaceRow& row) {
 }
 
 Status SnapshotWriter::cell(std::int64_t space, std::string_view key, std::string_view bytes) {
+  if (blocks_) return blocks_->add(spaces_.at(space), key, bytes);
   const std::int64_t checksum = cell_checksum(space, key, bytes);
   spaces_.at(space).cells.add(checksum);
   return put_cell_.bind(1, space).bind_blob(2, key).bind(3, checksum).bind_blob(4, bytes).run();
@@ -72,57 +81,16 @@ Status SnapshotWriter::record(std::int64_t space, RecordKind kind, std::string_v
   return {};
 }
 
-Status SnapshotWriter::write_log(std::int64_t space, std::string_view records) {
-  while (!records.empty()) {
-    const std::string_view piece = records.substr(0, row_bytes_max_);
-    records.remove_prefix(piece.size());
-    const bool more = !records.empty();
-    const std::int64_t number = root_.log.rows + 1;
-    const std::int64_t checksum = log_checksum(number, space, more, piece);
-    auto status = put_log_.bind(1, number)
-                      .bind(2, space)
-                      .bind(3, more ? 1 : 0)
-                      .bind_blob(4, piece)
-                      .bind(5, checksum)
-                      .run();
-    if (!status.ok()) return status;
-    root_.log.add(checksum);
-  }
-  return {};
-}
-
 Status SnapshotWriter::end() {
+  if (auto status = blocks_ ? blocks_->end_run() : Status(); !status) return status;
   for (const auto& [space, records] : records_) {
-    if (auto status = write_log(space, records); !status.ok()) return status;
+    if (auto status = rows_->append_log(space, records); !status) return status;
   }
   for (const auto& [id, row] : spaces_) {
-    const std::int64_t checksum = row.checksum();
-    const std::string hash = row.state_hash ? encode_hash(*row.state_hash) : std::string();
-    put_space_.bind(1, id)
-        .bind_text(2, row.name)
-        .bind_blob(
-            3, {reinterpret_cast<const char*>(row.replica.bytes.data()), row.replica.bytes.size()})
-        .bind(4, static_cast<std::int64_t>(row.last_time.value))
-        .bind(5, row.cells.rows)
-        .bind(6, static_cast<std::int64_t>(row.cells.sum))
-        .bind_blob(7, hash)
-        .bind_blob(8, row.header)
-        .bind(9, checksum);
-    if (!row.state_hash) put_space_.bind_null(7);
-    if (auto status = put_space_.run(); !status.ok()) return status;
-    root_.spaces.add(checksum);
+    if (auto status = rows_->put_space(row); !status) return status;
   }
-  auto put_root = connection_->prepare("INSERT INTO root VALUES(1, ?, ?, ?, ?, ?, ?, ?)");
-  if (!put_root.ok()) return std::move(put_root).error();
-  auto status = put_root->bind(1, root_.commits)
-                    .bind(2, static_cast<std::int64_t>(root_.link))
-                    .bind(3, root_.log.rows)
-                    .bind(4, static_cast<std::int64_t>(root_.log.sum))
-                    .bind(5, root_.spaces.rows)
-                    .bind(6, static_cast<std::int64_t>(root_.spaces.sum))
-                    .bind(7, root_.checksum())
-                    .run();
-  return status.ok() ? connection_->execute("COMMIT") : status;
+  if (auto status = rows_->put_root(); !status) return status;
+  return connection_->execute("COMMIT");
 }
 
 Status SnapshotWriter::finish() {

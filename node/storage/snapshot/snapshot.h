@@ -1,23 +1,24 @@
-// Writes a database of a store from its beginning to its end.
+// Writes a store's whole database to a new file, which then replaces the old one.
 #pragma once
 
 #include <cstddef>
 #include <map>
 #include <memory>
-#include <set>
+#include <optional>
 #include <string>
 
 #include "storage/commits.h"
+#include "storage/snapshot/blocks.h"
+#include "storage/snapshot/rows.h"
 #include "storage/snapshot/scan.h"
 
 namespace rejoin::node::sqlite {
 
 class SnapshotWriter : public ScanVisitor {
  public:
-  // Beside the file that it will replace. `row_bytes_max`: records of a space beyond it are cut
-  // into several rows.
+  // `path` is the file to replace, and `position` the last commit that the new one contains.
   static Result<std::unique_ptr<SnapshotWriter>> open(sqlite3_vfs* vfs, const std::string& path,
-                                                      Position position, std::size_t row_bytes_max);
+                                                      Position position, const Layout& layout);
   // Leaves nothing behind when it did not finish.
   ~SnapshotWriter() override;
 
@@ -30,22 +31,18 @@ class SnapshotWriter : public ScanVisitor {
   Status finish();
 
  private:
-  SnapshotWriter(sqlite3_vfs* vfs, std::string path, Position position, std::size_t row_bytes_max)
-      : vfs_(vfs), path_(std::move(path)), row_bytes_max_(row_bytes_max) {
-    root_.commits = position.commits;
-    root_.link = position.link;
-  }
-  Status prepare();
+  SnapshotWriter(sqlite3_vfs* vfs, std::string path) : vfs_(vfs), path_(std::move(path)) {}
+  Status create(std::int64_t format);
+  Status prepare(Position position, const Layout& layout);
   void close();
-  Status write_log(std::int64_t space, std::string_view records);
   std::string written_path() const { return path_ + ".new"; }
 
   sqlite3_vfs* const vfs_;
   const std::string path_;
-  const std::size_t row_bytes_max_;
   std::unique_ptr<Connection> connection_;
-  Statement put_space_, put_log_, put_cell_;
-  RootRow root_;
+  std::optional<RowWriter> rows_;
+  std::optional<BlockWriter> blocks_;
+  Statement put_cell_;  // instead of blocks, for a downgrade
   std::map<std::int64_t, SpaceRow> spaces_;
   std::map<std::int64_t, std::string> records_;
 };

@@ -2,45 +2,65 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <limits>
 #include <utility>
 
 #include "platform/spare_memory.h"
 #include "storage/changes.h"
 #include "storage/disk_store.h"
 #include "storage/snapshot/snapshot.h"
+#include "storage/snapshot/update.h"
 
 namespace rejoin::node::sqlite {
 namespace {
 
 // While the files are held, commits may take so much more than the snapshot that they follow.
 constexpr std::uint64_t commits_bytes_max = 256u << 20;
-// A store up to this size is made one file when it is closed.
-constexpr std::uint64_t quickly_written_bytes = 64u << 20;
+// Larger blocks compress better, but each changed cell rewrites its whole block.
+constexpr std::size_t block_bytes_max = 16u << 10;
+constexpr std::size_t block_bytes_min = 256;
+constexpr std::size_t blocks_per_snapshot_min = 64;  // that its commits would fill
 
 }  // namespace
 
-Status DiskStore::write_snapshot(const SqliteOptions& options, sqlite3_vfs* vfs, Position until,
-                                 std::size_t unread_file) {
-  const std::string path = database_path(options.directory);
-  const int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE;
-  auto connection = Connection::open(path, flags, options.vfs);
-  if (!connection.ok()) return std::move(connection).error();
-  auto configured = (*connection)->execute("PRAGMA mmap_size=0;PRAGMA cell_size_check=ON");
-  if (!configured.ok()) return configured;
-  auto root = read_root(**connection);
+DiskStore::SnapshotJob DiskStore::next_snapshot(std::int64_t format) const {
+  const std::size_t block_bytes = std::clamp(options_.vacuum_bytes_min / blocks_per_snapshot_min,
+                                             block_bytes_min, block_bytes_max);
+  return {last_, {format, options_.log_row_bytes_max, block_bytes}, options_.vacuum_bytes_min};
+}
+
+Result<std::uint64_t> DiskStore::write_snapshot(const std::string& directory, sqlite3_vfs* vfs,
+                                                const SnapshotJob& job) {
+  const std::string path = database_path(directory);
+  auto opened = open_without_journal(vfs, path);
+  if (!opened.ok()) return std::move(opened).error();
+  Connection& connection = **opened;
+  auto root = read_root(connection);
   if (!root.ok()) return std::move(root).error();
-  auto files = read_commit_files(vfs, options.directory, unread_file);
+  auto files = read_commit_files(vfs, directory, job.unread_file);
   if (!files.ok()) return std::move(files).error();
   const FoundCommits found =
-      find_commits(*std::move(files), {root->commits, root->link}, until.commits);
-  if (found.last != until) {
-    return (*connection)->corrupt("commits that were written cannot be read back");
+      find_commits(*std::move(files), {root->commits, root->link}, job.until.commits);
+  if (found.last != job.until) {
+    return connection.corrupt("commits that were written cannot be read back");
   }
-  auto writer = SnapshotWriter::open(vfs, path, until, options.log_row_bytes_max);
+  const auto format = connection.query_integer("PRAGMA user_version");
+  if (!format.ok()) return format.error();
+  const auto bytes = connection.query_integer(
+      "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size");
+  if (!bytes.ok()) return bytes.error();
+  if (job.is_in_place(*format, static_cast<std::uint64_t>(*bytes))) {
+    const auto changes = changes_of(connection, found);
+    if (!changes.ok()) return changes.error();
+    return update_snapshot(vfs, connection, *changes, job.until, job.layout);
+  }
+  auto writer = SnapshotWriter::open(vfs, path, job.until, job.layout);
   if (!writer.ok()) return std::move(writer).error();
-  if (auto scanned = scan_changed(**connection, found, **writer); !scanned.ok()) return scanned;
-  connection->reset();
-  return (*writer)->finish();
+  Status status = scan_changed(connection, found, **writer);
+  opened->reset();
+  if (status.ok()) status = (*writer)->finish();
+  if (!status.ok()) return std::move(status).error();
+  return std::uint64_t{0};
 }
 
 Result<std::vector<StoreFile>> DiskStore::hold() {
@@ -50,6 +70,10 @@ Result<std::vector<StoreFile>> DiskStore::hold() {
   end_snapshot(false);
   if (snapshot_.valid()) {
     return make_error(ErrorCode::busy, "the database is being rewritten; try again", path_);
+  }
+  // A failed update may have left the file half written.
+  if (auto opened = open_without_journal(vfs_, path_); !opened.ok()) {
+    return std::move(opened).error();
   }
   is_held_ = true;
   std::vector<StoreFile> files;
@@ -69,23 +93,25 @@ void DiskStore::begin_snapshot() {
     release();
   }
   if (snapshot_.valid() || log_->bytes() < options_.vacuum_bytes_min) return;
-  const std::size_t due =
-      std::max<std::size_t>(options_.vacuum_bytes_min,
-                            std::min<std::size_t>(size_of(path_) / 2, options_.vacuum_bytes_max));
+  // An update also writes its pages to the journal. Waiting for as many bytes of commits as the
+  // last one changed limits both to twice the commits, however scattered the changes are.
+  const std::size_t due = std::max<std::size_t>(
+      options_.vacuum_bytes_min, std::min<std::size_t>(updated_bytes_, options_.vacuum_bytes_max));
   if (log_->bytes() < std::max(due, wait_until_bytes_)) return;
-  if (!check_room().ok()) {
+  SnapshotJob job = next_snapshot();
+  if (!check_room(job).ok()) {
     wait_until_bytes_ = log_->bytes() + due / 4;
     return;
   }
   snapshot_until_ = last_;
-  const std::size_t unread = is_other_copied() ? log_->other_file() : commit_files;
+  if (is_other_copied()) job.unread_file = log_->other_file();
   // What is in the other file stays until now for those who copy the files one after the other.
   if (log_->file_begins_at() <= snapshot_commits_) log_->turn();
   const bool beside = has_real_files(vfs_);
-  const auto write = [options = options_, vfs = vfs_, until = last_, beside, unread] {
-    Status written = write_snapshot(options, vfs, until, unread);
+  const auto write = [directory = options_.directory, vfs = vfs_, job, beside] {
+    auto written = write_snapshot(directory, vfs, job);
     if (!beside) return written;
-    give_back_memory_of_thread(4 * commit_bytes(options.directory));
+    give_back_memory_of_thread(4 * commit_bytes(directory));
     give_back_spare_memory();
     return written;
   };
@@ -97,11 +123,13 @@ void DiskStore::begin_snapshot() {
 void DiskStore::end_snapshot(bool wait) {
   if (!snapshot_.valid()) return;
   if (!wait && snapshot_.wait_for(std::chrono::seconds(0)) == std::future_status::timeout) return;
-  const Status outcome = snapshot_.get();
-  note(outcome);
+  const Result<std::uint64_t> outcome = snapshot_.get();
   wait_until_bytes_ = 0;
+  if (!outcome.ok()) note(outcome.error());
   if (outcome.ok()) {
     snapshot_commits_ = snapshot_until_.commits;
+    format_ = format_version;
+    updated_bytes_ = *outcome;
   } else if (outcome.error().code == ErrorCode::corrupt) {
     damage_ = outcome.error();
   } else {
@@ -109,21 +137,22 @@ void DiskStore::end_snapshot(bool wait) {
   }
 }
 
-Status DiskStore::write_snapshot_now() {
+Status DiskStore::write_snapshot_now(const SnapshotJob& job) {
   end_snapshot(true);
   if (damage_) return *damage_;
-  if (auto room = check_room(); !room.ok()) return room;
-  auto status = write_snapshot(options_, vfs_, last_);
-  if (status.ok()) snapshot_commits_ = last_.commits;
-  return status;
+  if (auto room = check_room(job); !room.ok()) return room;
+
+  const auto written = write_snapshot(options_.directory, vfs_, job);
+  if (!written.ok()) return written.error();
+  snapshot_commits_ = last_.commits;
+  format_ = job.layout.format;
+  return {};
 }
 
-Status DiskStore::check_room() const {
-  return sqlite::check_room(vfs_, path_, size_of(path_) + commit_bytes(options_.directory));
-}
-
-bool DiskStore::is_quickly_written() const {
-  return size_of(path_) + commit_bytes(options_.directory) <= quickly_written_bytes;
+Status DiskStore::check_room(const SnapshotJob& job) const {
+  const std::uint64_t bytes = size_of(path_);
+  const std::uint64_t copied = job.is_in_place(format_, bytes) ? updated_bytes_ : bytes;
+  return sqlite::check_room(vfs_, path_, copied + commit_bytes(options_.directory));
 }
 
 Status DiskStore::scrub() {
@@ -131,7 +160,10 @@ Status DiskStore::scrub() {
   if (!loaded_) {
     if (auto status = load(); !status.ok()) return status;
   }
-  if (auto status = write_snapshot_now(); !status.ok()) return status;
+  SnapshotJob job = next_snapshot();
+  // An update in place leaves old bytes in the gaps of pages.
+  job.replaced_bytes_max = std::numeric_limits<std::uint64_t>::max();
+  if (auto status = write_snapshot_now(job); !status.ok()) return status;
   for (std::size_t i = 0; i < commit_files; ++i) {
     auto status = remove_file(vfs_, unused_path(options_.directory, i));
     if (!status.ok()) return status;

@@ -195,6 +195,16 @@ Result<Statement> Connection::prepare(const char* sql) {
   return out;
 }
 
+Status Connection::prepare_all(
+    std::initializer_list<std::pair<Statement*, const char*>> statements) {
+  for (const auto& [statement, sql] : statements) {
+    auto prepared = prepare(sql);
+    if (!prepared) return std::move(prepared).error();
+    *statement = *std::move(prepared);
+  }
+  return {};
+}
+
 Result<std::int64_t> Connection::query_integer(const char* sql) {
   auto statement = prepare(sql);
   if (!statement.ok()) return std::move(statement).error();

@@ -4,9 +4,11 @@
 #include <sqlite3.h>
 
 #include <cstdint>
+#include <initializer_list>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "rejoin/crdt/result.h"
 
@@ -66,6 +68,7 @@ class Connection {
   Status sync();  // the database file, whatever PRAGMA synchronous is
   Status execute(const char* sql);
   Result<Statement> prepare(const char* sql);
+  Status prepare_all(std::initializer_list<std::pair<Statement*, const char*>> statements);
   // The first column of the first row of a query that gives an integer.
   Result<std::int64_t> query_integer(const char* sql);
   Result<std::string> query_text(const char* sql);

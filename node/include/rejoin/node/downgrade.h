@@ -13,5 +13,8 @@ namespace rejoin::node {
 // `unsupported_version` names what that release could not read, and the store stays as it is;
 // `not_found`, `busy`, `corrupt` and `disk_full` as of any store.
 Status downgrade_store(const std::string& directory);
+// The same for the release that reads store format `format`, which is 2 or 3. Format 3 can hold
+// everything that this release stores.
+Status downgrade_store_to(const std::string& directory, int format);
 
 }  // namespace rejoin::node

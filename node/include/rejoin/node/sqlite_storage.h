@@ -20,13 +20,13 @@ struct SqliteOptions {
   std::string boot_id = {};
   // Records of one space beyond this size are cut into several rows.
   std::size_t log_row_bytes_max = 16u << 20;
-  // The database is written anew, with the commits since in it, when these take more than this and
-  // more than half of it.
+  // Commits are applied to the database once they take at least this much. A database up to this
+  // size is replaced by a new file; a larger one is updated in place.
   std::size_t vacuum_bytes_min = 16u << 20;
   // A disk that has spoiled acknowledged commits is `corrupt`; so it is opened with those before
   // them. What follows is kept in a file beside it.
   bool without_spoiled_commits = false;
-  // It is written anew at the latest when they take so much. That, and a start, reads them whole.
+  // Commits are applied at the latest when they take so much. That, and a start, reads them whole.
   std::size_t vacuum_bytes_max = 256u << 20;
   // Commits come long after their writes were shown (NodeOptions::sync_every). So a store that was
   // not closed is in doubt, and its files do not grow in advance, which writes each byte twice.
@@ -39,7 +39,7 @@ struct StoreFile {
   std::uint64_t bytes = 0;
 };
 
-// One database, which is written whole and never changed, and files to which the commits since go:
+// One database, which takes commits in large batches, and files to which the commits since go:
 // a write is durable when it returns. Everything carries checksums, and missing rows show in sums,
 // so that damage is noticed when the store is loaded. A lock keeps a second process out (`busy`). A
 // small file says which commit was acknowledged last, so that an end that is gone is noticed, too.
@@ -60,8 +60,8 @@ class SqliteStorage : public Storage {
   Status scrub() override;
   // The files that hold all that was written until now. Their first bytes, so many, stay as they
   // are, so that another process can copy them: until release_files(), or earlier where that takes
-  // too much room. Then they are not held any more. `busy` while the database is being written
-  // anew, which ends by itself.
+  // too much room. Then they are not held any more. `busy` while commits are being applied to the
+  // database, which ends by itself.
   Result<std::vector<StoreFile>> hold_files();
   bool are_files_held() const;
   void release_files();
