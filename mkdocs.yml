@@ -93,6 +93,7 @@ nav:
       - internals/protocol.md
       - internals/replication.md
       - internals/formats.md
+      - internals/larger-than-memory.md
       - internals/simulator.md
       - internals/decisions.md
       - internals/benchmarks.md
