@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/monitoring/log.h"
+#include "engine/node_stopped.h"
 #include "engine/waits.h"
 #include "platform/spare_memory.h"
 #include "rejoin/node/key_file.h"
@@ -278,11 +279,11 @@ Status NetworkThread::ask(Request request) {
   const bool is_asked = add_request([this, request = std::move(request), done = std::move(done)] {
     done->set_value(request(*transport_));
   });
-  if (!is_asked) return make_error(ErrorCode::closed, "the node has stopped");
+  if (!is_asked) return node_stopped();
   try {
     return outcome.get();
   } catch (const std::future_error&) {
-    return make_error(ErrorCode::closed, "the node has stopped");
+    return node_stopped();
   }
 }
 

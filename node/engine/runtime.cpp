@@ -7,6 +7,7 @@
 
 #include "engine/handover_counters.h"
 #include "engine/monitoring/log.h"
+#include "engine/node_stopped.h"
 #include "rejoin/crdt/defaults.h"
 #include "rejoin/crdt/expiry.h"
 
@@ -25,8 +26,6 @@ bool is_behind_time(const Document& document) {
 Error nothing_open(const std::string& space) {
   return make_error(ErrorCode::not_found, "no space \"" + space + "\" is open here");
 }
-
-Error node_stopped() { return make_error(ErrorCode::closed, "the node has stopped"); }
 
 }  // namespace
 

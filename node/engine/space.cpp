@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "engine/node_stopped.h"
 #include "engine/runtime.h"
 #include "rejoin/crdt/excerpt.h"
 #include "rejoin/crdt/json.h"
@@ -122,7 +123,7 @@ Status Space::wait(const WaitCondition& condition, std::chrono::milliseconds tim
 Status Space::check(const WaitCondition& condition) const {
   const auto core = runtime_->core().read();
   if (holds(*core, name_, condition)) return {};
-  if (core.is_closing()) return make_error(ErrorCode::closed, "the node has stopped", name_);
+  if (core.is_closing()) return node_stopped(name_);
   return make_error(ErrorCode::timeout,
                     how_far(*core, name_, condition, time_now(), runtime_->disk().error()), name_);
 }

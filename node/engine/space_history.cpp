@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/named_path.h"
+#include "engine/node_stopped.h"
 #include "engine/runtime.h"
 #include "history/affects.h"
 #include "history/queries.h"
@@ -41,7 +42,7 @@ std::invoke_result_t<Query, SpaceHistory&> run_patiently(const Space& space, Run
     if (!history) return history.error();
     const auto archive = runtime.histories().archive();
     if (!archive || !archive->wait_for_backfill(space.name(), left())) {
-      return make_error(ErrorCode::closed, "the node has stopped");
+      return node_stopped();
     }
     auto outcome = query(*history);
     if (outcome || left().count() <= 0 || !history->request_missing(outcome.error()) ||
@@ -91,7 +92,7 @@ Status write_undo(Transaction& transaction, history::Undoable& found, SpaceHisto
 
 Result<SpaceHistory> Space::open_history() const {
   const auto core = runtime_->core().read();
-  if (core.is_closing()) return make_error(ErrorCode::closed, "the node has stopped");
+  if (core.is_closing()) return node_stopped();
   const auto options = core->space_options(name_);
   auto archive = runtime_->histories().archive();
   if (archive && options && options->history && options->history->is_kept()) {

@@ -6,6 +6,7 @@
 #include "config/config.h"
 #include "config/spellings.h"
 #include "engine/monitoring/log.h"
+#include "engine/node_stopped.h"
 
 namespace rejoin::node {
 namespace {
@@ -68,7 +69,7 @@ Status PeerChanges::connect(const std::string& peer, const std::string& address)
 Status PeerChanges::remove_member(const std::string& member, const std::string& author) {
   return network_.ask([&](transport::ZmqTransport& transport) -> Status {
     const auto core = core_.move();
-    if (core.is_closing()) return make_error(ErrorCode::closed, "the node has stopped");
+    if (core.is_closing()) return node_stopped();
     if (!options_.overlay && options_.peers.contains(member)) {
       return make_error(ErrorCode::invalid_argument,
                         "it is listed in this node's [peers]; remove it there and reload", member);
