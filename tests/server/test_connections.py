@@ -144,7 +144,8 @@ def test_tls_with_a_certificate_that_is_renewed(folder: Path) -> None:
         long = b'"' + b"x" * 900_000 + b'"'
         assert b" 200 " in ask(old, "POST /v1/apply", WRITE.replace(b"1", long))
         assert long in ask(old, "GET /v1/export?space=s")
-        assert b"HTTP" not in answer_to(client, client.head("GET /v1/hello"))
+        # The node drops this connection at once, so a half-close could come too late and fail.
+        assert b"HTTP" not in heard(client.say(client.head("GET /v1/hello")))
 
         old_key = (folder / "key.pem").read_text()
         new = make_certificate(folder)
