@@ -64,8 +64,9 @@ def test_a_failed_snapshot_is_logged_and_writes_go_on(fleet):
 
 @pytest.mark.parametrize("name", ["", "rejoin.db", "rejoin.db-journal"])
 def test_a_failed_update_in_place_is_reported_and_loses_nothing(fleet, name):
-    node = fleet.add("a", 'memory_max = "64MB"')  # a database over 4 MB is updated in place
-    values = {f"v{i}": random.Random(i).randbytes(250_000).hex() for i in range(24)}
+    node = fleet.add("a")
+    # Enough for a database of more than 16 MiB, which is updated in place.
+    values = {f"v{i}": random.Random(i).randbytes(400_000).hex() for i in range(50)}
     for key, value in values.items():
         node.write(put(f"/{key}", value), wait=DURABLE)
     node.stop()
@@ -75,7 +76,7 @@ def test_a_failed_update_in_place_is_reported_and_loses_nothing(fleet, name):
     with failing(node, SYNCS, node.directory / name):
         node.process.terminate()
         assert node.process.wait() == 1
-    assert "Input/output error" in node.log()
+    assert f"io at {node.directory}" in node.log()
     node.start()
     assert node.get("/x") == 1 and all(node.get(f"/{key}") == values[key] for key in values)
     node.stop()

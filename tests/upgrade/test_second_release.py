@@ -10,6 +10,7 @@ from fleet import DURABLE, of_every_type
 from real_nodes import PROGRAM, ROOT, Node, put
 
 FROZEN = Path(__file__).parent / "second_release"
+DOWNGRADE = ("--downgrade", "--store-format=3")
 
 
 @pytest.fixture(scope="session")
@@ -37,9 +38,13 @@ def test_the_python_program_works(run, node, package):
     run("package.py", node=node, package=package)
 
 
-def test_the_adapters_read_and_continue_what_the_other_release_stored(run):
+def test_the_adapters_read_and_continue_what_the_other_release_stored(run, tmp_path):
     for number, side in enumerate(["old", "new", "old", "new"]):
         run("adapters.py", "regions", str(number), node=side, package=side)
+        for name in "ab" if number == 1 else "":
+            config = tmp_path / f"{name}.toml"
+            config.write_text(f'name = "{name}"\ndirectory = "{tmp_path}/regions/{name}"\n')
+            subprocess.run([PROGRAM, "node", "--config", config, *DOWNGRADE], check=True)
 
 
 @pytest.mark.parametrize("side", ["old", "new"])
@@ -50,8 +55,8 @@ def test_the_configs_and_the_http_client_work(run, releases, tmp_path, side):
         run("http_api.py", node.ask("status")["http"].removeprefix("http://"))
 
 
-@pytest.mark.parametrize(("maker", "restorer"), [("old", "new"), ("new", "old")])
-def test_a_backup_is_restored_whole_by_the_other_release(fleet, releases, maker, restorer):
+@pytest.mark.parametrize(("maker", "user"), [("old", "new"), ("new", "old")])
+def test_a_backup_is_restored_whole_for_the_other_release(fleet, releases, maker, user):
     def contents():
         events = node.ask("history", space="s", limit=1000)["events"]
         expiry = node.ask("read", space="s", paths=[{"path": "/brief", "as": "expiry"}])["results"]
@@ -69,7 +74,12 @@ def test_a_backup_is_restored_whole_by_the_other_release(fleet, releases, maker,
     subprocess.run([node.program, "backup", "--config", node.config_file, backup], check=True)
     node.stop()
     node.directory.rename(fleet.folder / "lost")
-    program = releases[restorer][0]
-    subprocess.run([program, "restore", "--config", node.config_file, backup], check=True)
+    program, restore = releases[user][0], ["restore", "--config", node.config_file, backup]
+    if user == "old":
+        refused = subprocess.run([program, *restore], capture_output=True, text=True)
+        assert refused.returncode == 1 and "the store has format 4" in refused.stderr
+    subprocess.run([PROGRAM, *restore], check=True)
+    if user == "old":
+        node.run(*DOWNGRADE).check_returncode()
     node.start_as(program)
     assert contents() == before
