@@ -22,8 +22,6 @@ class RowWriter {
   RootRow& root() { return root_; }
 
  private:
-  RowWriter() = default;
-
   Statement put_log_, put_space_, put_root_;
   RootRow root_;
   std::size_t row_bytes_max_ = 0;

@@ -24,7 +24,8 @@ bool has_damaged_pointer_map_entry(Connection& connection, std::int64_t page) {
   const std::int64_t entry = (page - first_map_page) % (*page_bytes / entry_bytes + 1) - 1;
   if (entry < 0) return true;  // a pointer leads to the map itself
   sqlite3_file* file = nullptr;
-  sqlite3_file_control(connection.handle(), "main", SQLITE_FCNTL_FILE_POINTER, &file);
+  sqlite3_file_control(connection.handle(), "main", SQLITE_FCNTL_FILE_POINTER,
+                       static_cast<void*>(&file));
   std::uint8_t type = 0;
   const std::int64_t offset = (page - entry - 2) * *page_bytes + entry * entry_bytes;
   const int code = file->pMethods->xRead(file, &type, 1, offset);

@@ -21,7 +21,7 @@ SnapshotWriter::~SnapshotWriter() {
 }
 
 void SnapshotWriter::close() {
-  rows_.reset();
+  rows_ = RowWriter();
   blocks_.reset();
   put_cell_ = Statement();
   connection_.reset();
@@ -84,12 +84,12 @@ Status SnapshotWriter::record(std::int64_t space, RecordKind kind, std::string_v
 Status SnapshotWriter::end() {
   if (auto status = blocks_ ? blocks_->end_run() : Status(); !status) return status;
   for (const auto& [space, records] : records_) {
-    if (auto status = rows_->append_log(space, records); !status) return status;
+    if (auto status = rows_.append_log(space, records); !status) return status;
   }
   for (const auto& [id, row] : spaces_) {
-    if (auto status = rows_->put_space(row); !status) return status;
+    if (auto status = rows_.put_space(row); !status) return status;
   }
-  if (auto status = rows_->put_root(); !status) return status;
+  if (auto status = rows_.put_root(); !status) return status;
   return connection_->execute("COMMIT");
 }
 

@@ -40,7 +40,7 @@ class SnapshotWriter : public ScanVisitor {
   sqlite3_vfs* const vfs_;
   const std::string path_;
   std::unique_ptr<Connection> connection_;
-  std::optional<RowWriter> rows_;
+  RowWriter rows_;
   std::optional<BlockWriter> blocks_;
   Statement put_cell_;  // instead of blocks, for a downgrade
   std::map<std::int64_t, SpaceRow> spaces_;
