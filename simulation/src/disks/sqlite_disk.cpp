@@ -66,8 +66,14 @@ Status SqliteDisk::write(const node::PersistBatch& batch) {
   const std::uint64_t before = vfs_.operations;
   Status status = storage_->write(batch);
   if (status.ok()) write_operations_ = vfs_.operations - before;
+  write_operations_max_ = std::max(write_operations_max_, write_operations_);
   end_spoiling();
   return status;
+}
+
+// Most writes are a few operations. The one that also makes a snapshot is many times as long.
+std::uint64_t SqliteDisk::expected_write_operations(Random& luck) const {
+  return luck.coin() ? write_operations_ : std::max(write_operations_, write_operations_max_);
 }
 
 void SqliteDisk::spoil_operations() {
@@ -79,7 +85,7 @@ void SqliteDisk::spoil_operations() {
     vfs_.failing = {call, luck.coin() ? 0 : luck.below(calls_of_a_kind)};
     return;
   }
-  const std::uint64_t some = vfs_.operations + 1 + luck.below(write_operations_);
+  const std::uint64_t some = vfs_.operations + 1 + luck.below(expected_write_operations(luck));
   switch (luck.below(3)) {
     case 0:
       vfs_.capacity = std::max<std::size_t>(1, vfs_.used()) + luck.below(16u << 10);
@@ -102,7 +108,7 @@ void SqliteDisk::end_spoiling() {
 Disk::Left SqliteDisk::crash(const node::PersistBatch* under_way) {
   Random luck = luck_();
   if (under_way != nullptr) {
-    vfs_.stop_at = vfs_.operations + 1 + luck.below(write_operations_ + 2);
+    vfs_.stop_at = vfs_.operations + 1 + luck.below(expected_write_operations(luck) + 2);
     (void)storage_->write(*under_way);
   }
   kill();

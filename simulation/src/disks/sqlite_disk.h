@@ -32,6 +32,7 @@ class SqliteDisk : public Disk {
   // The faults of this time, for one use of the store.
   void spoil_operations();
   void end_spoiling();
+  std::uint64_t expected_write_operations(Random& luck) const;
   // That process is gone.
   void kill();
   void lose_power(Random& random);
@@ -40,6 +41,7 @@ class SqliteDisk : public Disk {
   std::unique_ptr<node::SqliteStorage> storage_;
   std::uint64_t boots_ = 0;             // of the machine
   std::uint64_t write_operations_ = 8;  // of the last write, or about
+  std::uint64_t write_operations_max_ = 0;
 };
 
 }  // namespace rejoin::simulation
