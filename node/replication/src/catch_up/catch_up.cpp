@@ -77,7 +77,7 @@ void CatchUp::give(SpaceReplica& space, const Peer& peer, const Clock& reported,
 
 void CatchUp::hand_over(SpaceReplica& space, const Peer& peer, const Clock& reported) {
   if (uses_.transfers.is_sending(space, peer) || !uses_.transfers.may_begin(space, peer) ||
-      !uses_.transfers.has_room()) {
+      !uses_.transfers.make_room()) {
     return;
   }
   uses_.broadcast.delivery(space, peer).go_back_to(reported);
@@ -90,7 +90,7 @@ void CatchUp::hand_over(SpaceReplica& space, const Peer& peer, const Clock& repo
 }
 
 void CatchUp::transfer(SpaceReplica& space, const Peer& peer, const Clock& reported, Way way) {
-  if (!uses_.transfers.has_room()) return;
+  if (!uses_.transfers.make_room()) return;
   if (way == Way::comparison) return uses_.comparisons.start(space, peer);
   if (way == Way::whole) return uses_.transfers.start_whole(space, peer);
   uses_.transfers.start_since(space, peer, reported);

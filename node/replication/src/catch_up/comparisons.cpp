@@ -48,6 +48,10 @@ bool Comparisons::is_sending(const SpaceReplica& space, const Peer& peer) const 
   return link && link->outgoing;
 }
 
+void Comparisons::stop_sending(const SpaceReplica& space, const Peer& peer) {
+  if (Link* link = links_.find(space, peer)) link->outgoing.reset();
+}
+
 void Comparisons::send_symbols(SpaceReplica& space, const Peer& peer) {
   OutgoingComparison& comparing = *links_.at(space, peer).outgoing;
   const std::size_t cells = comparing.cells.size();

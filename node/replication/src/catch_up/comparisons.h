@@ -30,6 +30,7 @@ class Comparisons : Part {
   // ---- The side that has more ----
   void start(SpaceReplica& space, const Peer& peer);
   bool is_sending(const SpaceReplica& space, const Peer& peer) const;
+  void stop_sending(const SpaceReplica& space, const Peer& peer);
   void on_sketch_answer(const Peer& peer, const transport::SketchAnswer& message);
 
   // ---- The side that lacks something ----

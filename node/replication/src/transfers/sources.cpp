@@ -25,7 +25,7 @@ bool Sources::is_large(const SpaceReplica& space) const {
 void Sources::on_want_parts(const Peer& peer, const transport::WantParts& message) {
   SpaceReplica* space = uses_.visibility.find_for(peer, message.space);
   if (!space) return uses_.interest.tell_absent(peer, message.space);
-  if (uses_.transfers.is_sending(*space, peer) || !uses_.transfers.has_room()) return;
+  if (uses_.transfers.is_sending(*space, peer) || !uses_.transfers.make_room()) return;
   // Each costs a look at every cell.
   if (!limit("parts " + peer.name + " " + message.space, options().exchange_interval / 2)) return;
   std::vector<std::uint32_t> numbers;

@@ -33,12 +33,25 @@ constexpr std::uint64_t chunk_envelope_bytes = 224;
 
 // ---- Beginning ----
 
-bool Transfers::has_room() {
+bool Transfers::make_room() {
   const Spaces& spaces = uses_.spaces;
   std::erase_if(out_, [&](const auto& at) {
     return !is_sending(spaces.at(at.first), uses_.peers.at(at.second));
   });
-  return out_.size() < options().outgoing_transfers_max;
+  if (out_.size() < options().outgoing_transfers_max) return true;
+  // A short outage costs no transfer, so that peers on flapping links do not displace each other.
+  const auto stalled = std::ranges::find_if(out_, [&](const auto& at) {
+    const Peer& peer = uses_.peers.at(at.second);
+    return !peer.alive && uses_.peers.silent_for(&peer) >= options().transfer_timeout / 4;
+  });
+  if (stalled == out_.end()) return false;
+  const SpaceReplica& space = spaces.at(stalled->first);
+  const Peer& peer = uses_.peers.at(stalled->second);
+  links_.at(space, peer).outgoing.reset();
+  uses_.comparisons.stop_sending(space, peer);
+  ++counters().transfers_abandoned;
+  out_.erase(stalled);
+  return true;
 }
 
 bool Transfers::is_sending(const SpaceReplica& space, const Peer& peer) const {

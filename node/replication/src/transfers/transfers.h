@@ -45,7 +45,8 @@ class Transfers : Part {
   // Of something else than a delta: nothing is known to be there afterwards.
   void start_bytes(SpaceReplica& space, const Peer& peer, std::string bytes);
   bool is_sending(const SpaceReplica& space, const Peer& peer) const;  // or comparing
-  bool has_room();                                                     // for one more, of all
+  // Whether one more transfer may begin. May abandon one to a peer that has become unreachable.
+  bool make_room();
   // A comparison counts as one.
   void count(const SpaceReplica& space, const Peer& peer) {
     out_.emplace_back(space.index, peer.slot);
