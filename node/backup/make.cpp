@@ -42,7 +42,7 @@ Result<std::unique_ptr<sqlite::Connection>> open_held(const std::string& path) {
 struct NamesVisitor : sqlite::ScanVisitor {
   explicit NamesVisitor(std::vector<std::string>& to) : names(to) {}
   Status space(const sqlite::SpaceRow& row) override {
-    names.push_back(row.name);
+    if (!is_staging_name(row.name)) names.push_back(row.name);
     return {};
   }
   Status cell(std::int64_t, std::string_view, std::string_view) override { return {}; }

@@ -212,7 +212,9 @@ Result<std::vector<RestoredSpace>> adopt_store(const std::string& folder, bool b
   options.directory = folder;
   auto storage = SqliteStorage::open(options);
   if (!storage) return std::move(storage).error();
-  auto spaces = (*storage)->load();
+  const auto cache = std::make_shared<CellCache>();
+
+  auto spaces = (*storage)->load_paged(cache);
   if (!spaces) return std::move(spaces).error();
   std::vector<RestoredSpace> restored;
   PersistBatch batch;

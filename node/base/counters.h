@@ -67,6 +67,12 @@ inline constexpr CounterField<CoreCounters> core_counter_fields[] = {
      "rejoin_replica_ids_replaced_total", "Times that a space switched to a new replica id."},
     {"times_ahead", &CoreCounters::times_ahead, "rejoin_times_ahead_total",
      "Event timestamps not adopted because they were too far ahead of this node's clock."},
+    {"load_failures", &CoreCounters::load_failures, "rejoin_load_failures_total",
+     "Times that replication could not load stored data."},
+    {"copies_adopted", &CoreCounters::copies_adopted, "rejoin_copies_adopted_total",
+     "Disk-to-disk copies of a space that were received from a peer."},
+    {"copies_resumed", &CoreCounters::copies_resumed, "rejoin_copies_resumed_total",
+     "Interrupted copies that continued from their last page."},
 };
 // A new counter is told by everybody, or does not compile.
 static_assert(std::size(core_counter_fields) == sizeof(CoreCounters) / sizeof(std::uint64_t));

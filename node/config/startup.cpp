@@ -49,6 +49,9 @@ void fit_to_memory(std::size_t memory_max, CoreOptions& core) {
   bound(core.gated_bytes_max, 64);
   bound(core.checkpoint_log_bytes, 128);
   bound(core.part_bytes, 256);
+  bound(core.cache.bytes_max, 4);
+  bound(core.cache.load_bytes_max, 3);
+  bound(core.delta_bytes_max, 16);
   core.outgoing_transfers_max = 1;
 }
 

@@ -74,8 +74,12 @@ std::vector<RightsAnswers::Answer> RightsAnswers::run(const Core& core, const Co
     if (known.at_rest == now) continue;
     known.at_rest = now;
     for (const auto& [counter, keep] : known.rules) {
-      const BoundedCounterView view = counter_in(document, counter);
-      if (view.rights_here() <= keep || view.requests().empty()) continue;
+      bool can_give = true;  // after a failed load, the commit reports the error
+      (void)catch_load_error([&, &counter = counter, keep = keep] {
+        const BoundedCounterView view = counter_in(document, counter);
+        can_give = view.rights_here() > keep && !view.requests().empty();
+      });
+      if (!can_give) continue;
       known.at_rest.reset();
       std::int64_t given = 0;
       Result<Committed> committed =

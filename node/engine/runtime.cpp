@@ -123,8 +123,11 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
   if (auto fits = check_counter_path(counter); !fits) return fits.error();
   if (!core_.ask(&Core::has_space, space)) return nothing_open(space);
   Status allowed;
-  read(space,
-       [&](const Document& document) { allowed = check_decrement_(document.root(), counter); });
+  const Status read_counter = catch_load_error([&] {
+    read(space,
+         [&](const Document& document) { allowed = check_decrement_(document.root(), counter); });
+  });
+  if (!read_counter) return read_counter.error();
   if (!allowed) return allowed.error();
   const auto deadline = std::chrono::steady_clock::now() + std::min(timeout, longest_wait);
   // Rights belong to a replica id. One that was started again gets to keep its own by waiting.
@@ -132,8 +135,12 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
 
   PatientDecrement decrement(counter, amount);
   decrement.write_with_it(write);
+  StateHash hash_at_step;
+  // The test may run under the shared lock, where nothing can be loaded.
   const auto needs_step = [&](const Core& core) {
-    return decrement.needs_step(core.document(space));
+    const Document& document = core.document(space);
+    if (!has_evicted(document)) return decrement.needs_step(document);
+    return document.hash() != hash_at_step;
   };
   for (;;) {
     auto until = deadline;
@@ -143,8 +150,11 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
       const auto commit = [&](const std::function<Status(Transaction&)>& change) {
         return commit_for_caller(core, space, author, note, change);
       };
-      std::optional<Result<Committed>> outcome =
-          decrement.step(core->document(space), time_now().monotonic, commit);
+      std::optional<Result<Committed>> outcome;
+      const Status loaded = catch_load_error(
+          [&] { outcome = decrement.step(core->document(space), time_now().monotonic, commit); });
+      if (!loaded) return loaded.error();
+      hash_at_step = core->document(space).hash();
       if (!outcome && std::chrono::steady_clock::now() >= deadline) {
         outcome = decrement.give_up(commit);
       }
@@ -161,17 +171,23 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
 }
 
 void Runtime::read(const std::string& space, const std::function<void(const Document&)>& look) {
-  const auto show = [&](const SharedCore::Reader& core) {
+  if (const auto core = core_.read();
+      !has_evicted(core->document(space)) && !is_behind_time(core->document(space))) {
     const SharedCore::CallersCode inside(core_);
-    look(core->document(space));
-  };
-  if (const auto core = core_.read(); !is_behind_time(core->document(space))) return show(core);
+    return look(core->document(space));
+  }
+  const auto core = core_.move();
   // What has expired is not shown, however late the network thread wakes.
-  if (const auto core = core_.move(); !core.is_closing()) {
+  if (!core.is_closing() && is_behind_time(core->document(space))) {
     core->tick(time_now());
     core.publish(true);
   }
-  show(core_.read());
+  const Status loaded = catch_load_error([&] {
+    const SharedCore::CallersCode inside(core_);
+    look(core->document(space));
+  });
+  core->trim_cache();
+  if (!loaded) throw LoadError(loaded.error());
 }
 
 std::optional<bool> Runtime::wait_until(const std::string& space, Waits::Test test,
@@ -272,12 +288,19 @@ void Runtime::take_notices(const SharedCore::Mover& core) {
       case Notice::Kind::progress:
         answers_.changed(notice.space);
         if (core->has_space(notice.space)) {
-          add_handover_rules(core->document(notice.space), notice.space, handovers_);
+          log_load_failure(notice.space, catch_load_error([&] {
+                             add_handover_rules(core->document(notice.space), notice.space,
+                                                handovers_);
+                           }));
         }
         waits_.check(*core, notice.space);
         continue;
       case Notice::Kind::storage_failed:
-        continue;  // the disk thread says it, once
+        // The disk thread reports failed writes, once.
+        if (!notice.space.empty() || !notice.peer.empty()) {
+          log_load_failure(notice.space, make_error(ErrorCode::io, notice.detail));
+        }
+        continue;
       case Notice::Kind::peer_up:
         contacts_.known().up(notice.peer, now);
         break;
@@ -295,6 +318,12 @@ void Runtime::take_notices(const SharedCore::Mover& core) {
     }
     watches_.log(log_entry(notice));
   }
+}
+
+void Runtime::log_load_failure(const std::string& space, const Status& loaded) {
+  if (loaded) return;
+  watches_.log(
+      {log_error, "load_failed", "cannot load stored data: " + loaded.error().message, space});
 }
 
 // The core has opened one because a peer has it.

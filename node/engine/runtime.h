@@ -92,7 +92,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   };
   Result<EraseCommit> erase(const std::string& space, const Path& path, const std::string& author,
                             const std::string& note);
-  std::vector<Erasure> erasures(const std::string& space) const;
+  std::vector<Erasure> erasures(const std::string& space);
 
   // ---- The node ----
   const NodeOptions& options() const { return options_; }
@@ -137,6 +137,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   void publish(const SharedCore::Mover& core, bool send_soon);
   void take_notices(const SharedCore::Mover& core);
   bool answer_requests(const SharedCore::Mover& core);
+  void log_load_failure(const std::string& space, const Status& loaded);
   void note_opened(const std::string& space);
   void look_for_erasures(const SharedCore::Mover& core, const std::string& space);
 

@@ -18,9 +18,9 @@ Result<Runtime::EraseCommit> Runtime::erase(const std::string& space, const Path
   return outcome;
 }
 
-std::vector<Erasure> Runtime::erasures(const std::string& space) const {
+std::vector<Erasure> Runtime::erasures(const std::string& space) {
   std::vector<Erasure> all;
-  const auto core = core_.read();
+  const auto core = core_.move();  // reading may load cells
   std::set<std::string> members = {options_.name};
   for (const PeerStatus& peer : core->status(space, time_now()).peers) {
     if (peer.carries) members.insert(peer.name);
@@ -38,7 +38,10 @@ std::vector<Erasure> Runtime::erasures(const std::string& space) const {
 }
 
 void Runtime::look_for_erasures(const SharedCore::Mover& core, const std::string& space) {
-  if (core.is_closing() || !has_started_ || !has_erasures(core->document(space))) return;
+  if (core.is_closing() || !has_started_) return;
+  bool has_any = false;
+  log_load_failure(space, catch_load_error([&] { has_any = has_erasures(core->document(space)); }));
+  if (!has_any) return;
   if (!erasing_) begin_erasing();
   erasing_->look(space);
 }
@@ -46,8 +49,13 @@ void Runtime::look_for_erasures(const SharedCore::Mover& core, const std::string
 void Runtime::begin_erasing() {
   Erasing::Node node;
   node.requests = [this](const std::string& space, const std::set<std::string>& without) {
-    const auto core = core_.read();
-    return erasures_in(space, core->document(space), without);
+    std::vector<ErasureRequest> requests;
+    log_load_failure(space, catch_load_error([&] {
+                       read(space, [&](const Document& document) {
+                         requests = erasures_in(space, document, without);
+                       });
+                     }));
+    return requests;
   };
   node.scrub_storage = [this](const std::set<std::string>& spaces) {
     return scrub_storage(spaces);
@@ -71,6 +79,9 @@ Status Runtime::scrub_storage(const std::set<std::string>& spaces) {
     const bool any = std::ranges::any_of(
         spaces, [&](const std::string& space) { return core->space_options(space)->durable; });
     if (!any) return {};
+    for (const std::string& space : spaces) {
+      if (Status forgotten = core->forget_deleted(space); !forgotten) return forgotten;
+    }
     disk_.scrub_after_next();
     for (const std::string& space : spaces) core->checkpoint(space, false);
     core.publish(false);

@@ -129,11 +129,14 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
   sqlite.has_sync_window = options_.sync_every.count() > 0;
   fit_to_memory(options_.memory_max, sqlite);
 
+  const CellCache limits = core_.ask(&Core::options).cache;
+  const auto cache = std::make_shared<CellCache>(limits);
+  cache->load_bytes_max = SIZE_MAX;  // the log must be replayed, however much it loads
   std::vector<StoredSpace> stored;
   const auto open_and_load = [&]() -> Status {
     auto storage = SqliteStorage::open(sqlite);
     if (!storage) return storage.error();
-    auto loaded = (*storage)->load();
+    auto loaded = (*storage)->load_paged(cache);
     if (!loaded) return loaded.error();
     store = std::move(*storage);
     stored = std::move(*loaded);
@@ -157,7 +160,8 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
                   "migrated the store from format " + std::to_string(store->migrated_from()) +
                       "; to return to the previous release, first run `rejoin node --downgrade "
                       "--store-format " +
-                      std::to_string(std::max<std::int64_t>(store->migrated_from(), 2)) + "`"});
+                      std::to_string(std::clamp<std::int64_t>(store->migrated_from(), 2, 3)) +
+                      "`"});
   }
   const std::string doubt = store->doubt();
   if (!doubt.empty()) {
@@ -175,8 +179,13 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
 
   if (auto taken = histories_.take_up(stored, !doubt.empty()); !taken) return taken.error();
   const auto core = core_.move();
+  if (store->cell_store()) core->use_paging({store->cell_store(), cache});
   for (StoredSpace& space : stored) {
-    for (const ErasureRequest& request : erasures_in(space.name, space.document, {})) {
+    std::vector<ErasureRequest> requests;
+    const Status read =
+        catch_load_error([&] { requests = erasures_in(space.name, space.document, {}); });
+    if (!read) return read.error();
+    for (const ErasureRequest& request : requests) {
       if (!request.told.done.contains(options_.name)) continue;
       erased_before_[space.name].insert(request.told.id);
     }
@@ -184,6 +193,8 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
       return opened.error();
     }
   }
+  cache->load_bytes_max = limits.load_bytes_max;
+  core->trim_cache();
   give_back_spare_memory();
   return store;
 }

@@ -102,9 +102,7 @@ void Space::read(const std::function<void(const Document&)>& look) const {
 }
 
 CausalToken Space::token() const {
-  Clock clock;
-  read([&](const Document& document) { clock = document.clock(); });
-  return CausalToken(name_, std::move(clock));
+  return CausalToken(name_, runtime_->core().read()->document(name_).clock());
 }
 
 Status Space::wait_for(const CausalToken& token, std::chrono::milliseconds timeout) const {
@@ -155,7 +153,9 @@ std::vector<Erasure> Space::erasures() const { return runtime_->erasures(name_);
 
 Result<std::string> Space::export_json(const Path& path, int indent) const {
   Result<Excerpt> subtree = make_error(ErrorCode::not_found, "not read");
-  read([&](const Document& document) { subtree = Excerpt::of(document, path); });
+  const Status loaded = catch_load_error(
+      [&] { read([&](const Document& document) { subtree = Excerpt::of(document, path); }); });
+  if (!loaded) return loaded.error();
   if (!subtree) return subtree.error();
   return json_text(subtree->to_json(), indent);
 }

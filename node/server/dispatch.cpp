@@ -1,6 +1,7 @@
 #include "server/dispatch.h"
 
 #include "rejoin/crdt/json.h"
+#include "rejoin/crdt/paging.h"
 #include "server/commands/table.h"
 #include "server/requests/request_limits.h"
 
@@ -82,6 +83,8 @@ Response run_request(ClientSession& session, json& request) {
     response = co_await command.run(running);
   } catch (const RequestError& refusal) {
     response["error"] = error_json(refusal.error);
+  } catch (const LoadError& failure) {
+    response["error"] = error_json(failure.error());
   } catch (const std::exception& failure) {  // of the JSON library, or out of memory
     response["error"] = error_json(make_error(ErrorCode::invalid_argument, failure.what()));
   }

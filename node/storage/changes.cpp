@@ -12,10 +12,33 @@ namespace {
 
 constexpr std::size_t any_size = std::numeric_limits<std::size_t>::max();
 
+// A batch that drops, moves or writes cells outside a checkpoint begins with this in place of its
+// number of space records.
+constexpr std::uint64_t paging_marker = UINT32_MAX;
+
+void append_cells(Writer& to, const StoredCells& cells) {
+  to.varint(cells.size());
+  for (const Document::StoredCell& cell : cells) {
+    to.bytes(cell.key);
+    to.bytes(cell.bytes);
+  }
+}
+
 }  // namespace
 
 void append_changes(std::string& out, const PersistBatch& batch) {
   Writer to(out);
+  const bool is_paged = !batch.dropped.empty() || !batch.moved.empty() || !batch.cells.empty();
+  if (is_paged) {
+    to.varint(paging_marker);
+    to.varint(batch.dropped.size());
+    for (const std::string& space : batch.dropped) to.bytes(space);
+    to.varint(batch.moved.size());
+    for (const MoveRecord& move : batch.moved) {
+      to.bytes(move.from);
+      to.bytes(move.to);
+    }
+  }
   to.varint(batch.spaces.size());
   for (const SpaceRecord& record : batch.spaces) {
     to.bytes(record.space);
@@ -43,50 +66,131 @@ void append_changes(std::string& out, const PersistBatch& batch) {
     to.varint(checkpoint.last_time.value);
     to.bytes(checkpoint.hash ? encode_hash(*checkpoint.hash) : std::string());
     to.bytes(checkpoint.header);
-    to.varint(checkpoint.dirty_cells.size());
-    for (const Document::StoredCell& cell : checkpoint.dirty_cells) {
-      to.bytes(cell.key);
-      to.bytes(cell.bytes);
-    }
+    append_cells(to, checkpoint.dirty_cells);
+  }
+  if (!is_paged) return;
+  to.varint(batch.cells.size());
+  for (const CellsRecord& record : batch.cells) {
+    to.bytes(record.space);
+    append_cells(to, record.cells);
   }
 }
+
+bool read_changes(std::string_view batch, BatchVisitor& visitor) {
+  Reader in(batch);
+  // Calls `read` with the name that begins each item of a list.
+  const auto for_each_item = [&](const auto& read) {
+    for (std::uint64_t count = in.varint(); count > 0 && in.ok(); --count) read(in.bytes(any_size));
+  };
+  const auto read_cells = [&](std::string_view space) {
+    for_each_item([&](std::string_view key) { visitor.cell(space, key, in.bytes(any_size)); });
+  };
+  const bool is_paged = Reader(batch).varint() == paging_marker;
+  if (is_paged) {
+    in.varint();
+    for_each_item([&](std::string_view space) { visitor.dropped(space); });
+    for_each_item([&](std::string_view from) { visitor.moved(from, in.bytes(any_size)); });
+  }
+  for_each_item([&](std::string_view space) {
+    const ReplicaId replica = in.replica();
+    visitor.replica(space, replica, HybridTime{in.varint()});
+  });
+  for_each_item([&](std::string_view space) { visitor.records(space, in.bytes(any_size)); });
+  for_each_item([&](std::string_view space) {
+    const HybridTime last_time{in.varint()};
+    const std::string_view hash = in.bytes(any_size);
+    if (!hash.empty() && !decode_hash(hash)) in.fail();
+    visitor.checkpoint(space, last_time, decode_hash(hash), in.bytes(any_size));
+    read_cells(space);
+  });
+  if (is_paged) for_each_item(read_cells);
+  return in.ok() && in.at_end();
+}
+
+// ---- Changes ----
 
 Changes::Space& Changes::at(std::string_view name) {
-  const std::size_t number = spaces_.size();
-  const auto [space, is_new] = spaces_.try_emplace(std::string(name));
-  if (is_new) space->second.number = number;
-  return space->second;
+  if (const auto found = spaces_.find(name); found != spaces_.end()) return found->second;
+  Space& space = spaces_[std::string(name)];
+  space.number = next_number_++;
+  if (!vacated_.contains(name)) space.origin = name;
+  return space;
 }
 
-bool Changes::add(std::string_view batch) {
-  Reader in(batch);
-  for (std::uint64_t count = in.varint(); count > 0 && in.ok(); --count) {
-    Space& space = at(in.bytes(any_size));
-    space.replica = in.replica();
-    space.last_time_min = std::max(space.last_time_min, HybridTime{in.varint()});
+void Changes::dropped(std::string_view space) {
+  spaces_.erase(std::string(space));
+  vacated_.emplace(space);
+}
+
+void Changes::moved(std::string_view from, std::string_view to) {
+  Space space = std::move(at(from));
+  dropped(from);
+  dropped(to);
+  spaces_.emplace(to, std::move(space));
+}
+
+void Changes::replica(std::string_view name, const ReplicaId& replica, HybridTime last_time) {
+  Space& space = at(name);
+  space.replica = replica;
+  space.last_time_min = std::max(space.last_time_min, last_time);
+}
+
+void Changes::records(std::string_view name, std::string_view records) {
+  at(name).records += records;
+}
+
+void Changes::checkpoint(std::string_view name, HybridTime last_time,
+                         const std::optional<StateHash>& hash, std::string_view header) {
+  Space& space = at(name);
+  space.last_time = last_time;
+  space.last_time_min = HybridTime{};
+  space.hash = hash;
+  space.header = header;
+  space.has_checkpoint = true;
+  space.records.clear();
+}
+
+void Changes::cell(std::string_view name, std::string_view key, std::string_view bytes) {
+  at(name).cells.insert_or_assign(key, bytes);
+}
+
+Result<std::vector<Changes::Row>> Changes::apply(std::vector<SpaceRow> stored,
+                                                 const std::string& path) const {
+  using Named = const std::pair<const std::string, Space>*;
+  std::map<std::string_view, Named> by_origin;
+  std::map<std::size_t, Named> added;  // in the order in which they were created
+  for (const auto& named : spaces_) {
+    const Space& space = named.second;
+    if (space.origin) by_origin.emplace(*space.origin, &named);
+    added.emplace(space.number, &named);
   }
-  for (std::uint64_t count = in.varint(); count > 0 && in.ok(); --count) {
-    Space& space = at(in.bytes(any_size));
-    space.records += in.bytes(any_size);
-  }
-  for (std::uint64_t count = in.varint(); count > 0 && in.ok(); --count) {
-    Space& space = at(in.bytes(any_size));
-    space.last_time = HybridTime{in.varint()};
-    space.last_time_min = HybridTime{};
-    const std::string_view hash = in.bytes(any_size);
-    space.hash = decode_hash(hash);
-    if (!space.hash && !hash.empty()) return false;
-    const std::string_view header = in.bytes(any_size);
-    space.header = header;
-    space.has_checkpoint = true;
-    space.records.clear();
-    for (std::uint64_t cells = in.varint(); cells > 0 && in.ok(); --cells) {
-      const std::string_view key = in.bytes(any_size);
-      const std::string_view bytes = in.bytes(any_size);
-      space.cells.insert_or_assign(key, bytes);
+  std::vector<Row> rows;
+  const auto add_changed = [&](SpaceRow row, Named named) {
+    row.name = named->first;
+    named->second.apply_to(row);
+    rows.push_back({std::move(row), &named->second});
+  };
+  std::int64_t last_id = stored.empty() ? 0 : stored.back().id;
+  for (SpaceRow& row : stored) {
+    if (const auto found = by_origin.find(row.name); found != by_origin.end()) {
+      added.erase(found->second->second.number);
+      add_changed(std::move(row), found->second);
+    } else {
+      const bool is_dropped = vacated_.contains(row.name);
+      rows.push_back({std::move(row), nullptr, is_dropped});
     }
   }
-  return in.ok() && in.at_end();
+  for (const auto& [number, named] : added) {
+    if (!named->second.replica) {
+      return make_error(
+          ErrorCode::corrupt,
+          "the store is damaged: it contains commits for an unknown space: " + named->first, path);
+    }
+    SpaceRow row;
+    row.id = ++last_id;
+    add_changed(std::move(row), named);
+  }
+  return rows;
 }
 
 void Changes::Space::apply_to(SpaceRow& row) const {
@@ -100,36 +204,20 @@ void Changes::Space::apply_to(SpaceRow& row) const {
 // ---- ChangedVisitor ----
 
 Status ChangedVisitor::space(const SpaceRow& row) {
-  last_id_ = std::max(last_id_, row.id);
-  const auto changes = changes_.spaces().find(row.name);
-  if (changes == changes_.spaces().end()) return to_.space(row);
-  ++met_;
-  changed_.push_back({row.id, &changes->second, changes->second.cells.begin()});
-  SpaceRow now = row;
-  changes->second.apply_to(now);
-  return to_.space(now);
+  stored_.push_back(row);
+  return {};
 }
 
-Status ChangedVisitor::new_spaces() {
-  if (std::exchange(has_new_spaces_, true) || met_ == changes_.spaces().size()) return {};
-  std::set<const Changes::Space*> met;
-  for (const ChangedSpace& space : changed_) met.insert(space.changes);
-  std::map<std::size_t, const std::pair<const std::string, Changes::Space>*> in_order;
-  for (const auto& space : changes_.spaces()) {
-    if (!met.contains(&space.second)) in_order.emplace(space.second.number, &space);
-  }
-  for (const auto& [number, space] : in_order) {
-    const auto& [name, changes] = *space;
-    if (!changes.replica) {
-      return make_error(ErrorCode::corrupt,
-                        "the store is damaged: it contains commits for an unknown space: " + name,
-                        path_);
+Status ChangedVisitor::all_spaces() {
+  if (std::exchange(has_all_spaces_, true)) return {};
+  const auto rows = changes_.apply(std::exchange(stored_, {}), path_);
+  if (!rows) return rows.error();
+  for (const auto& [row, changes, is_dropped] : *rows) {
+    if (is_dropped) {
+      dropped_.insert(row.id);
+      continue;
     }
-    SpaceRow row;
-    row.id = ++last_id_;
-    row.name = name;
-    changes.apply_to(row);
-    changed_.push_back({row.id, &changes, changes.cells.begin()});
+    if (changes != nullptr) changed_.push_back({row.id, changes, changes->cells.begin()});
     if (auto status = to_.space(row); !status.ok()) return status;
   }
   return {};
@@ -156,15 +244,15 @@ Status ChangedVisitor::changed_cells(std::int64_t space, std::string_view key, b
 }
 
 Status ChangedVisitor::cell(std::int64_t space, std::string_view key, std::string_view bytes) {
-  if (auto status = new_spaces(); !status.ok()) return status;
+  if (auto status = all_spaces(); !status.ok()) return status;
   bool is_replaced = false;
   if (auto status = changed_cells(space, key, &is_replaced); !status.ok()) return status;
-  return is_replaced ? Status() : to_.cell(space, key, bytes);
+  return is_replaced || dropped_.contains(space) ? Status() : to_.cell(space, key, bytes);
 }
 
 Status ChangedVisitor::all_cells() {
   if (std::exchange(has_all_cells_, true)) return {};
-  if (auto status = new_spaces(); !status.ok()) return status;
+  if (auto status = all_spaces(); !status.ok()) return status;
   bool is_replaced = false;
   return changed_cells(std::numeric_limits<std::int64_t>::max(), {}, &is_replaced);
 }
@@ -173,7 +261,7 @@ Status ChangedVisitor::record(std::int64_t space, RecordKind kind, std::string_v
   if (auto status = all_cells(); !status.ok()) return status;
   const auto changed = std::ranges::find(changed_, space, &ChangedSpace::id);
   const bool is_gone = changed != changed_.end() && changed->changes->has_checkpoint;
-  return is_gone ? Status() : to_.record(space, kind, bytes);
+  return is_gone || dropped_.contains(space) ? Status() : to_.record(space, kind, bytes);
 }
 
 Status ChangedVisitor::end() {
@@ -197,11 +285,12 @@ Result<Changes> changes_of(const Connection& connection, const FoundCommits& fou
   return changes;
 }
 
-Status scan_changed(Connection& connection, const FoundCommits& found, ScanVisitor& visitor) {
+Status scan_changed(Connection& connection, const FoundCommits& found, ScanVisitor& visitor,
+                    Scan what) {
   const auto changes = changes_of(connection, found);
   if (!changes.ok()) return changes.error();
   ChangedVisitor changed(*changes, visitor, connection.path());
-  auto scanned = scan(connection, changed);
+  auto scanned = scan(connection, changed, what);
   return scanned.ok() ? Status() : Status(std::move(scanned).error());
 }
 

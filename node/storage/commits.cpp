@@ -176,7 +176,11 @@ Result<std::unique_ptr<CommitLog>> CommitLog::open(sqlite3_vfs* vfs, const std::
 
 std::string CommitLog::begin_frame() { return std::string(frame_header_bytes, '\0'); }
 
-Status CommitLog::append(std::string frame) {
+std::string_view CommitLog::batch_in(std::string_view frame, std::size_t batch_bytes) {
+  return frame.substr(frame.size() - sizeof(Position::link) - batch_bytes, batch_bytes);
+}
+
+Status CommitLog::append(std::string& frame) {
   File& file = *files_[file_];
   if (has_remains_) {
     if (auto status = file.truncate(end_); !status.ok()) return status;

@@ -61,7 +61,9 @@ class CommitLog {
   // One commit: its changes are to be appended to what begin_frame() gives. Durable when it
   // succeeds; otherwise nothing of it is kept.
   static std::string begin_frame();
-  Status append(std::string frame);
+  // `frame` then holds what was written, which ends at bytes() in file().
+  Status append(std::string& frame);
+  static std::string_view batch_in(std::string_view frame, std::size_t batch_bytes);
   // From now on files do not grow in advance: syncs are slower, and less is written.
   void grow_as_needed() { grows_ahead_ = false; }
   // From now on commits go to the other file, whose own are lost.

@@ -172,6 +172,7 @@ DiskStore::~DiskStore() { (void)close(); }
 
 Status DiskStore::close() {
   end_snapshot(true);
+  if (reader_) std::exchange(reader_, nullptr)->close();
   if (!std::exchange(loaded_, false) || options_.read_only) return {};
   // Fails at once where the process is gone, as on a simulated disk.
   Status status = acknowledge(false);
@@ -225,11 +226,46 @@ class SpaceNames : public ScanVisitor {
 }  // namespace
 
 Status DiskStore::load(ScanVisitor& visitor) {
+  UnpagedVisitor unpaged(visitor);
+  return read(unpaged, Scan::everything);
+}
+
+Status DiskStore::load_lazily(ScanVisitor& visitor) {
+  const bool verifies = is_small() || may_be_inconsistent_copy();
+  const auto found = read(visitor, verifies ? Scan::everything : Scan::without_cells);
+  if (!found) return found.error();
+  if (format_ != format_version) return {};
+  auto reader = std::make_shared<CellReader>(vfs_, options_.directory, path_);
+  if (auto opened = reader->open(); !opened) return opened;
+  for (const auto& [position, batch] : found->commits) {
+    if (position.commits <= snapshot_commits_) continue;
+    const auto offset_in = [data = batch.data()](const std::string& file) {
+      return reinterpret_cast<std::uintptr_t>(data) - reinterpret_cast<std::uintptr_t>(file.data());
+    };
+    const std::size_t file = offset_in(found->contents[0]) < found->contents[0].size() ? 0 : 1;
+    reader->add_commit(position.commits, batch, file, offset_in(found->contents[file]));
+  }
+  reader_ = std::move(reader);
+  return {};
+}
+
+bool DiskStore::may_be_inconsistent_copy() const {
+  if (!has_real_files(vfs_)) return false;
+  const std::string path = acknowledged_path(options_.directory);
+  const auto read = read_acknowledged(vfs_, path);
+  if (!read.ok()) return true;
+  const std::optional<Acknowledged>& acknowledged = *read;
+  return !acknowledged || (!acknowledged->closed &&
+                           !is_in_its_place(*acknowledged, path, boot_hash(options_.boot_id)));
+}
+
+Result<FoundCommits> DiskStore::read(ScanVisitor& visitor, Scan what) {
   end_snapshot(true);
+  if (reader_) std::exchange(reader_, nullptr)->close();
   loaded_ = false;
   log_.reset();
   if (connection_ == nullptr) {
-    if (auto status = connect(); !status.ok()) return status;
+    if (auto status = connect(); !status.ok()) return std::move(status).error();
   }
   auto root = read_root(*connection_);
   if (!root.ok()) return explain_damage(std::move(root).error());
@@ -237,7 +273,7 @@ Status DiskStore::load(ScanVisitor& visitor) {
                             std::numeric_limits<std::int64_t>::max());
   if (!found.ok()) return std::move(found).error();
   SpaceNames names(visitor);
-  if (auto scanned = scan_changed(*connection_, *found, names); !scanned.ok()) {
+  if (auto scanned = scan_changed(*connection_, *found, names, what); !scanned.ok()) {
     return explain_damage(std::move(scanned).error());
   }
   if (names.is_doubled) return connection_->corrupt("two of its spaces have the same name");
@@ -245,9 +281,12 @@ Status DiskStore::load(ScanVisitor& visitor) {
   last_ = found->last;
   snapshot_commits_ = root->commits;
   if (!judged_) {
-    if (auto status = judge(*found); !status.ok()) return status;
+    if (auto status = judge(*found); !status.ok()) return std::move(status).error();
   }
-  return options_.read_only ? Status() : go_on(*found);
+  if (auto status = options_.read_only ? Status() : go_on(*found); !status) {
+    return std::move(status).error();
+  }
+  return found;
 }
 
 Status DiskStore::load() {
@@ -285,6 +324,7 @@ Status DiskStore::judge(const FoundCommits& found) {
   place_ = has_real_files(vfs_) ? place_of(path) : 0;
   doubt_ = doubt_of(*read, found);
   if (!doubt_.empty()) doubted_ = spaces_;
+  std::erase_if(doubted_, is_staging_name);
   const bool lacks_some = *read && (*read)->commits > found.last.commits;
   const bool may_lack_some = options_.read_only || options_.without_spoiled_commits;
   if (!may_lack_some && lacks_some && is_spoiled(**read)) {
@@ -401,16 +441,36 @@ Status DiskStore::check(const PersistBatch& batch) const {
   std::set<std::string_view> made;
   for (const SpaceRecord& record : batch.spaces) made.insert(record.space);
   const auto check_space = [&](const std::string& space) -> Status {
-    if (spaces_.contains(space) || made.contains(space)) return {};
+    const bool stays = spaces_.contains(space) && std::ranges::count(batch.dropped, space) == 0;
+    if (stays || made.contains(space)) return {};
     return make_error(ErrorCode::invalid_argument,
                       "a batch refers to a space that has not been recorded: " + space, path_);
   };
+  for (const MoveRecord& move : batch.moved) {
+    if (auto status = check_space(move.from); !status.ok()) return status;
+  }
+  for (const CellsRecord& record : batch.cells) {
+    if (auto status = check_space(record.space); !status.ok()) return status;
+  }
   for (const LogRecord& record : batch.log) {
     if (auto status = check_space(record.space); !status.ok()) return status;
   }
   for (const CheckpointRecord& checkpoint : batch.checkpoints) {
     if (auto status = check_space(checkpoint.space); !status.ok()) return status;
   }
+  return {};
+}
+
+Status DiskStore::append(const PersistBatch& batch) {
+  std::string frame = CommitLog::begin_frame();
+  const std::size_t header_bytes = frame.size();
+  append_changes(frame, batch);
+  const std::size_t batch_bytes = frame.size() - header_bytes;
+  if (auto status = log_->append(frame); !status.ok() || !reader_) return status;
+  const std::string_view written = CommitLog::batch_in(frame, batch_bytes);
+  const auto in_frame = static_cast<std::size_t>(written.data() - frame.data());
+  reader_->add_commit(log_->last().commits, written, log_->file(),
+                      log_->bytes() - frame.size() + in_frame);
   return {};
 }
 
@@ -422,19 +482,19 @@ Status DiskStore::write(const PersistBatch& batch) {
     if (auto status = load(); !status.ok()) return status;
   }
   if (batch.empty()) return {};
-  end_snapshot(false);
+  end_snapshot(is_snapshot_overdue());
   if (damage_) return *damage_;
   if (auto known = check(batch); !known.ok()) return known;
-  const auto commit = [&]() -> Status {
-    std::string frame = CommitLog::begin_frame();
-    append_changes(frame, batch);
-    return log_->append(std::move(frame));
-  };
-  auto status = commit();
+  auto status = append(batch);
   const bool is_full = !status.ok() && status.error().code == ErrorCode::disk_full;
-  if (is_full && is_other_copied() && log_->drop_other()) status = commit();
+  if (is_full && is_other_copied() && log_->drop_other()) status = append(batch);
   if (!status.ok()) return status;
   last_ = log_->last();
+  for (const std::string& space : batch.dropped) spaces_.erase(space);
+  for (const MoveRecord& move : batch.moved) {
+    spaces_.erase(move.from);
+    spaces_.insert(move.to);
+  }
   for (const SpaceRecord& record : batch.spaces) {
     spaces_.insert(record.space);
     doubted_.erase(record.space);

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "rejoin/node/sqlite_storage.h"
+#include "storage/cell_reader.h"
 #include "storage/commits.h"
 #include "storage/snapshot/scan.h"
 #include "storage/sqlite/connection.h"
@@ -41,6 +42,12 @@ class DiskStore {
   // Verifies everything and hands it to the visitor; afterwards the store can be written.
   Status load(ScanVisitor& visitor);
   Status load();  // hands it to nobody
+  // Like load(), but a large store's cells are neither verified nor all handed to the visitor,
+  // unless the store may be an inconsistent copy. Then cell_reader() reads them.
+  Status load_lazily(ScanVisitor& visitor);
+  // Null before load_lazily(), and if the store could not be migrated.
+  const std::shared_ptr<CellReader>& cell_reader() const { return reader_; }
+  bool is_small() const { return size_of(path_) <= options_.vacuum_bytes_min; }
   Status write(const PersistBatch& batch);
   // Leaves nothing of what was deleted in its files: writes all of them anew.
   Status scrub();
@@ -75,6 +82,9 @@ class DiskStore {
   Status configure();
   Status recognize();
   Status create();
+  Result<FoundCommits> read(ScanVisitor& visitor, Scan what);
+  bool may_be_inconsistent_copy() const;
+  Status append(const PersistBatch& batch);
   Status judge(const FoundCommits& found);
   std::string doubt_of(const std::optional<Acknowledged>& acknowledged,
                        const FoundCommits& found) const;
@@ -97,6 +107,7 @@ class DiskStore {
     Layout layout;
     std::uint64_t replaced_bytes_max = 0;
     std::size_t unread_file = commit_files;  // of commits; the snapshot has all of them
+    std::shared_ptr<CellReader> reader = {};
 
     bool is_in_place(std::int64_t format, std::uint64_t bytes) const {
       return format == layout.format && has_blocks(format) && bytes > replaced_bytes_max;
@@ -107,6 +118,10 @@ class DiskStore {
   // that it has updated in place.
   static Result<std::uint64_t> write_snapshot(const std::string& directory, sqlite3_vfs* vfs,
                                               const SnapshotJob& job);
+  static Status apply_commits(const std::string& directory, sqlite3_vfs* vfs,
+                              const SnapshotJob& job, Connection& connection,
+                              const LetReadersIn& let_readers_in, std::uint64_t& updated_bytes);
+  bool is_snapshot_overdue() const;
   void begin_snapshot();
   void end_snapshot(bool wait);
   Status write_snapshot_now(const SnapshotJob& job);
@@ -119,6 +134,7 @@ class DiskStore {
   std::unique_ptr<Connection> connection_;  // until it is loaded
   std::unique_ptr<File> acknowledged_;
   std::unique_ptr<CommitLog> log_;
+  std::shared_ptr<CellReader> reader_;
 
   std::int64_t format_ = 0;
   std::int64_t migrated_from_ = 0;

@@ -23,13 +23,15 @@
 namespace rejoin::node::sqlite {
 
 inline constexpr std::int64_t application_id = 0x524A4E31;  // "RJN1": in the file's header
-inline constexpr std::int64_t format_version = 4;           // SQLite's user_version
+inline constexpr std::int64_t format_version = 5;           // SQLite's user_version
 inline constexpr std::int64_t oldest_format_version = 1;    // without retired replica ids
 // Up to this one the database took each commit itself, by a write-ahead log of SQLite's.
 inline constexpr std::int64_t last_version_with_log = 2;
 
 // Up to this one each cell was a row.
 inline constexpr std::int64_t last_version_without_blocks = 3;
+// In format 4, blocks did not record where they end, and there were no index cells.
+
 constexpr bool has_blocks(std::int64_t format) { return format > last_version_without_blocks; }
 
 // The statements that make an empty store, in the order and spelling in which SQLite keeps them.

@@ -68,4 +68,34 @@ Status LoadingVisitor::checked(Status status) const {
   return error;
 }
 
+Status PagedLoader::space(const SpaceRow& row) {
+  spaces_[row.id].row = row;
+  return {};
+}
+
+Status PagedLoader::record(std::int64_t space, RecordKind kind, std::string_view bytes) {
+  spaces_.at(space).records.emplace_back(kind, bytes);
+  return {};
+}
+
+Result<std::vector<StoredSpace>> PagedLoader::open(const PagedStorage& paged,
+                                                   const SpaceLoader::WriteBatch& write,
+                                                   bool verifies) {
+  std::vector<StoredSpace> opened;
+  for (auto& [id, scanned] : spaces_) {
+    const SpaceRow& row = scanned.row;
+    if (is_staging_name(row.name)) continue;
+    SpaceLoader loader(row.name, row.replica, row.last_time);
+    if (row.state_hash) loader.expect_hash(*row.state_hash);
+    Status status = loader.open_paged(row.header, paged, write, verifies);
+    for (auto& [kind, bytes] : scanned.records) {
+      if (status) status = loader.record(kind, std::move(bytes));
+    }
+    auto space = status ? loader.finish() : status.error();
+    if (!space) return std::move(space).error();
+    opened.push_back(*std::move(space));
+  }
+  return opened;
+}
+
 }  // namespace rejoin::node::sqlite

@@ -43,4 +43,23 @@ class LoadingVisitor : public ScanVisitor {
   SpaceLoader* current_ = nullptr;
 };
 
+// Opens the spaces of a store as paged documents. Its scan keeps everything but the cells.
+class PagedLoader : public ScanVisitor {
+ public:
+  Status space(const SpaceRow& row) override;
+  Status cell(std::int64_t, std::string_view, std::string_view) override { return {}; }
+  Status record(std::int64_t space, RecordKind kind, std::string_view bytes) override;
+
+  // After the scan. See SpaceLoader::open_paged().
+  Result<std::vector<StoredSpace>> open(const PagedStorage& paged,
+                                        const SpaceLoader::WriteBatch& write, bool verifies);
+
+ private:
+  struct Scanned {
+    SpaceRow row;
+    std::vector<std::pair<RecordKind, std::string>> records;
+  };
+  std::map<std::int64_t, Scanned> spaces_;
+};
+
 }  // namespace rejoin::node::sqlite

@@ -43,6 +43,29 @@ Result<std::vector<StoredSpace>> SqliteStorage::load() {
   return spaces;
 }
 
+Result<std::vector<StoredSpace>> SqliteStorage::load_paged(
+    const std::shared_ptr<CellCache>& cache) {
+  sqlite::DiskStore& store = *impl_->store;
+  sqlite::PagedLoader loader;
+  if (auto status = store.load_lazily(loader); !status.ok()) return std::move(status).error();
+  if (!store.cell_reader()) return load();
+  auto spaces = loader.open(
+      {store.cell_reader(), cache}, [&](const PersistBatch& batch) { return store.write(batch); },
+      store.is_small());
+  if (!spaces.ok()) {
+    // Without room for the index, the store is still usable if it fits into memory.
+    if (spaces.error().code == ErrorCode::disk_full) return load();
+    Error error = std::move(spaces).error();
+    if (error.where != store.path()) error.message = error.where + ": " + error.message;
+    error.where = store.path();
+    return error;
+  }
+  for (StoredSpace& space : *spaces) space.last_writes_uncertain = store.uncertain();
+  return spaces;
+}
+
+std::shared_ptr<CellStore> SqliteStorage::cell_store() const { return impl_->store->cell_reader(); }
+
 Status SqliteStorage::write(const PersistBatch& batch) { return impl_->store->write(batch); }
 
 Status SqliteStorage::scrub() { return impl_->store->scrub(); }

@@ -37,6 +37,7 @@ struct Envelope {
     piece @22 :Piece;
     pieceAck @23 :PieceAck;
     census @24 :Census;
+    copy @25 :Copy;
   }
 
   receiver @15 :UInt64;       # incarnation that it is meant for; 0 in a hello and a reject
@@ -51,6 +52,7 @@ struct Hello {
   answer @1 :UInt64;          # the challenge that this answers; 0: none
   takesPieces @2 :Bool;       # the sender knows Piece and PieceAck
   takesCensus @3 :Bool;       # and Census
+  takesCopies @4 :Bool;       # and Copy
 }
 
 struct Introduction {
@@ -66,6 +68,7 @@ struct Introduction {
   clock @8 :UInt64;           # what its wall clock shows, in ms since the Unix epoch; 0: not said
   takesCensus @9 :Bool;       # as in Hello
   nameInUse @10 :Bool;        # the sender knows another running process with the receiver's name
+  takesCopies @11 :Bool;      # as in Hello
 }
 
 struct Summary {
@@ -211,6 +214,12 @@ struct WantParts {
   count @1 :UInt32;           # how a state is cut (docs/internals/formats.md): into so many parts,
   depth @2 :UInt32;           # by so many steps of paths
   wanted @3 :Data;            # a varint, which part, and 8 bytes, little-endian: its hash
+}
+
+struct Copy {
+  space @0 :Text;
+  kind @1 :UInt8;             # 0: offer, 1: request, 2: refusal
+  position @2 :Data;          # of the requested page, as the previous page gave it; empty: the first
 }
 
 struct History {

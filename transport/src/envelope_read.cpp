@@ -29,7 +29,8 @@ Result<Body> read(wire::Hello::Reader in) {
   return Body(Hello{.challenge = in.getChallenge(),
                     .answer = in.getAnswer(),
                     .takes_pieces = in.getTakesPieces(),
-                    .takes_census = in.getTakesCensus()});
+                    .takes_census = in.getTakesCensus(),
+                    .takes_copies = in.getTakesCopies()});
 }
 
 Result<Body> read(wire::Introduction::Reader in) {
@@ -43,7 +44,8 @@ Result<Body> read(wire::Introduction::Reader in) {
                                          .clock = in.getClock(),
                                          .name_in_use = in.getNameInUse()},
                     .takes_pieces = in.getTakesPieces(),
-                    .takes_census = in.getTakesCensus()});
+                    .takes_census = in.getTakesCensus(),
+                    .takes_copies = in.getTakesCopies()});
 }
 
 Result<Body> read(wire::Summary::Reader in) {
@@ -260,6 +262,12 @@ Result<Body> read(wire::Rumours::Reader in) {
   return Body(std::move(rumours));
 }
 
+Result<Body> read(wire::Copy::Reader in) {
+  return Body(Copy{.space = string_of(in.getSpace()),
+                   .kind = static_cast<Copy::Kind>(in.getKind()),
+                   .position = string_of(in.getPosition())});
+}
+
 Result<Body> read(wire::Census::Reader in) {
   auto applied = clock_of(in.getApplied());
   if (!applied) return std::move(applied).error();
@@ -332,6 +340,8 @@ Result<Body> read(wire::Envelope::Body::Reader in) {
       return read(in.getPieceAck());
     case wire::Envelope::Body::CENSUS:
       return read(in.getCensus());
+    case wire::Envelope::Body::COPY:
+      return read(in.getCopy());
   }
   return malformed("contains a body of unknown kind " +
                    std::to_string(static_cast<unsigned>(in.which())));

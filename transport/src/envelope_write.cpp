@@ -28,6 +28,7 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
     introduction.setCopied(body.self->copied);
     introduction.setTakesPieces(body.takes_pieces);
     introduction.setTakesCensus(body.takes_census);
+    introduction.setTakesCopies(body.takes_copies);
     introduction.setClock(body.self->clock);
     introduction.setNameInUse(body.self->name_in_use);
     return;
@@ -37,6 +38,7 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
   hello.setAnswer(body.answer);
   hello.setTakesPieces(body.takes_pieces);
   hello.setTakesCensus(body.takes_census);
+  hello.setTakesCopies(body.takes_copies);
 }
 
 void write(const Summary& body, wire::Envelope::Body::Builder out) {
@@ -223,6 +225,13 @@ void write(const Rumours& body, wire::Envelope::Body::Builder out) {
     rumour.setNumber(from.number);
     rumour.setLife(static_cast<std::uint8_t>(from.life));
   }
+}
+
+void write(const Copy& body, wire::Envelope::Body::Builder out) {
+  auto copy = out.initCopy();
+  copy.setSpace(text_of(body.space));
+  copy.setKind(static_cast<std::uint8_t>(body.kind));
+  copy.setPosition(data_of(body.position));
 }
 
 void write(const Census& body, wire::Envelope::Body::Builder out) {

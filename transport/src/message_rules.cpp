@@ -13,7 +13,7 @@ namespace {
 constexpr const char* kind_names[] = {
     "hello",     "summary",    "digests", "clock_report",  "events",    "ack",     "chunk",
     "chunk_ack", "reject",     "sketch",  "sketch_answer", "neighbour", "rumours", "want_history",
-    "history",   "want_parts", "piece",   "piece_ack",     "census"};
+    "history",   "want_parts", "piece",   "piece_ack",     "census",    "copy"};
 static_assert(std::size(kind_names) == std::variant_size_v<Body>);
 
 bool has_control_characters(std::string_view text) {
@@ -136,6 +136,10 @@ const char* broken(const Piece& body) {
 const char* broken(const PieceAck& body) {
   return body.received > message_bytes_max ? "acknowledges more bytes than a message can have"
                                            : nullptr;
+}
+
+const char* broken(const Copy& body) {
+  return body.kind <= Copy::Kind::refusal ? nullptr : "controls a copy in an unknown way";
 }
 
 const char* broken(const Census& body) {

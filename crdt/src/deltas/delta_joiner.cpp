@@ -35,7 +35,12 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
     Result<DecodedBody> decoded = decode_body(body, may_forget, seen_there);
     if (!decoded.ok()) return std::move(decoded).error();
     named.insert(named.end(), decoded->table.begin(), decoded->table.end());
+    if (Status loaded = load([&] { load_targets(*decoded); }); !loaded.ok()) return loaded.error();
     if (bodies.size() == 1) whole = *std::move(decoded);
+  }
+  if (may_forget) {
+    Status loaded = load([&] { load_judged(delta, seen_there); });
+    if (!loaded.ok()) return std::move(loaded).error();
   }
 
   // From here on nothing fails.
@@ -83,6 +88,56 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
   cells_.sweep();
   free_unused_numbers(store_);
   return Applied::applied;
+}
+
+Status DeltaJoiner::load(FunctionRef<void()> loading) {
+  Status loaded = store_.has_evicted() ? catch_load_error(loading) : Status();
+  if (!loaded.ok()) cells_.sweep();
+  return loaded;
+}
+
+void DeltaJoiner::load_targets(const DecodedBody& body) {
+  std::vector<NodeIndex> path{NodeTree::root};
+  const auto walk = [&](const PathRest& rest) {
+    path.resize(rest.shared + 1);
+    for (const Step& step : rest.steps) {
+      path.push_back(tree_.find_or_create_child(path.back(), step.type, step.key));
+    }
+    return path.back();
+  };
+  for (const DecodedBody::Removal& removal : body.removals) {
+    const NodeIndex index = walk(removal.path);
+    if (removal.dot.sequence > writers_.seen(body.table[removal.dot.replica])) {
+      store_.pager->load_below(index);
+    }
+  }
+  for (const DecodedBody::NamedCell& named : body.cells) walk(named.path);
+}
+
+// A cell that the delta does not name changes only if the sender has seen one of its writes.
+void DeltaJoiner::load_judged(const Delta& delta, const SeenThere& seen_there) {
+  std::vector<Sequence> theirs;
+  for (const KnownWriter& writer : writers_) {
+    theirs.push_back(std::min(writer.clock, seen_there(writer.id)));
+  }
+  if (std::ranges::count(theirs, 0) == std::ssize(theirs)) return;
+  std::vector<std::uint64_t> judged = delta.judged;
+  std::ranges::sort(judged);
+  store_.pager->load_matching(NodeTree::root, [&](NodeIndex index) {
+    const Node& node = tree_.node(index);
+    if (delta.scope == Delta::Scope::cells) {
+      return std::ranges::binary_search(judged, node.path_hash.low);
+    }
+    bool is_seen = false;
+    const auto check = [&](const auto& write) {
+      is_seen |= write.sequence <= theirs[write.replica];
+    };
+    std::visit([&](const auto& entries) { std::ranges::for_each(entries, check); }, node.cell);
+    with_existing_sequence(node, [&](const auto& sequence) {
+      sequence.for_each_piece([&](const auto& piece) { check(piece.id); });
+    });
+    return is_seen;
+  });
 }
 
 void DeltaJoiner::join_body(DecodedBody& body, Joining& joining) {

@@ -26,6 +26,10 @@ class DeltaJoiner : StoreWorker {
     std::vector<NodeIndex> below_lists;
     WriteIndex::NewItems items;
   };
+  // These bring all that the join changes into memory, so that it cannot fail halfway.
+  Status load(FunctionRef<void()> loading);
+  void load_targets(const DecodedBody& body);
+  void load_judged(const Delta& delta, const SeenThere& seen_there);
   void join_body(DecodedBody& body, Joining& joining);
   void join_cell(NodeIndex index, DecodedCell& cell, Joining& joining);
   void join_absent(const Delta& delta, Joining& joining);

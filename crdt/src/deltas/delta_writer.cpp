@@ -112,9 +112,21 @@ std::size_t DeltaWriter::whole_bytes_estimate() const {
   return bytes_estimate(std::vector<Sequence>(writers_.size(), 0)) + 24 * writers_.retired().size();
 }
 
+std::vector<NodeIndex> DeltaWriter::touched_since(const std::vector<Sequence>& since) const {
+  std::vector<NodeIndex> nodes = written_.touched_since(since);
+  if (pager_ == nullptr || pager_->is_indexed_since(since)) return nodes;
+  std::ranges::copy(pager_->load_since(since), std::back_inserter(nodes));
+  std::sort(nodes.begin(), nodes.end());
+  nodes.erase(std::unique(nodes.begin(), nodes.end()), nodes.end());
+  return nodes;
+}
+
 std::size_t DeltaWriter::bytes_estimate(const std::vector<Sequence>& since) const {
   std::size_t bytes = 64;
-  for (NodeIndex index : written_.touched_since(since)) {
+  // An estimate loads nothing.
+  const bool needs_loads = pager_ && pager_->has_evicted() && !pager_->is_indexed_since(since);
+  if (needs_loads) bytes += pager_->backlog_bytes(since, pager_->total_bytes());
+  for (NodeIndex index : needs_loads ? written_.touched_since(since) : touched_since(since)) {
     const Node& n = tree_.node(index);
     bytes += 8 + n.key.contents().size();
     if (const auto* counters = std::get_if<CounterEntries>(&n.cell)) {
@@ -148,14 +160,14 @@ Delta DeltaWriter::since(const Clock& base) const {
   Delta delta = begun(Delta::Scope::since, false);
   delta.base = base_of(base);
   const std::vector<Sequence> since = writers_.dense_with_retired(delta.base);
-  encode_body(delta, written_.touched_since(since), since, since, {}, {});
+  encode_body(delta, touched_since(since), since, since, {}, {});
   return delta;
 }
 
 Delta DeltaWriter::whole(bool with_retired) const {
   Delta delta = begun(Delta::Scope::whole, with_retired);
   const std::vector<Sequence> none(writers_.size(), 0);
-  encode_body(delta, written_.touched_since(none), none, none, writers_.floors.any,
+  encode_body(delta, touched_since(none), none, none, writers_.floors.any,
               writers_.floors.elements);
   return delta;
 }
@@ -206,7 +218,7 @@ void DeltaWriter::encode_cells(const std::vector<NodeIndex>& nodes,
 
 Delta DeltaWriter::whole_in_parts(std::size_t part_bytes) const {
   const std::vector<Sequence> none(writers_.size(), 0);
-  std::vector<NodeIndex> nodes = written_.touched_since(none);
+  std::vector<NodeIndex> nodes = touched_since(none);
   Delta delta = begun(Delta::Scope::whole, true);
   delta.partition = partition(part_bytes);
   std::vector<std::vector<NodeIndex>> cut(delta.partition.count);
@@ -238,7 +250,7 @@ std::vector<std::string> DeltaWriter::parts(const Partition& partition,
   for (const std::uint32_t number : numbers) {
     if (number < partition.count) wanted[number] = 1;
   }
-  for (const NodeIndex index : written_.touched_since(std::vector<Sequence>(writers_.size(), 0))) {
+  for (const NodeIndex index : touched_since(std::vector<Sequence>(writers_.size(), 0))) {
     const std::uint32_t number = part_of(index, partition);
     if (wanted[number]) cut[number].push_back(index);
   }
@@ -287,7 +299,7 @@ std::string DeltaWriter::encode_part(std::vector<NodeIndex> nodes) const {
 
 std::vector<Document::CellHash> DeltaWriter::cell_hashes(std::uint64_t seed) const {
   std::vector<Document::CellHash> cells;
-  tree_.for_each([&](NodeIndex index) {
+  const auto add = [&](NodeIndex index) {
     const StateHash content = cells_.content_hash(index);
     if (content == StateHash{}) return;
     const StateHash& place = tree_.node(index).path_hash;
@@ -297,7 +309,15 @@ std::vector<Document::CellHash> DeltaWriter::cell_hashes(std::uint64_t seed) con
       out.fixed64(word);
     }
     cells.push_back({place.low, hash_bytes(bytes, seed).low});
-  });
+  };
+  if (pager_ != nullptr && pager_->has_evicted()) {
+    pager_->load_matching(NodeTree::root, [&](NodeIndex index) {
+      add(index);
+      return false;
+    });
+  } else {
+    tree_.for_each(add);
+  }
   return cells;
 }
 
@@ -308,7 +328,14 @@ std::optional<Delta> DeltaWriter::of_cells(const std::vector<std::uint64_t>& pla
   Delta delta = begun(Delta::Scope::cells, with_retired);
   delta.comparison = comparison;
   const std::vector<Sequence> since = writers_.dense_with_retired(compared);
-  std::vector<NodeIndex> nodes = written_.touched_since(since);
+  std::vector<NodeIndex> nodes = touched_since(since);
+  if (pager_ != nullptr && pager_->has_evicted()) {
+    std::vector<std::uint64_t> sorted = places;
+    std::ranges::sort(sorted);
+    pager_->load_matching(NodeTree::root, [&](NodeIndex index) {
+      return std::ranges::binary_search(sorted, tree_.node(index).path_hash.low);
+    });
+  }
   const std::vector<NodeIndex> differing = tree_.nodes_at(places);
   nodes.insert(nodes.end(), differing.begin(), differing.end());
   std::sort(nodes.begin(), nodes.end());

@@ -15,7 +15,11 @@ namespace rejoin {
 class DeltaWriter {
  public:
   explicit DeltaWriter(const Store& store)
-      : tree_(store.tree), writers_(store.writers), written_(store.written), cells_(store.cells) {}
+      : tree_(store.tree),
+        writers_(store.writers),
+        written_(store.written),
+        cells_(store.cells),
+        pager_(store.pager.get()) {}
 
   bool tells_since(const Clock& base) const;
   Delta since(const Clock& base) const;
@@ -39,6 +43,8 @@ class DeltaWriter {
   Delta begun(Delta::Scope scope, bool with_retired) const;
   // From where on what is missing is told, where it can be (tells_since).
   Clock base_of(const Clock& reported) const;
+  // The cells with writes beyond `since`. Loads those that are evicted.
+  std::vector<NodeIndex> touched_since(const std::vector<Sequence>& since) const;
   std::size_t bytes_estimate(const std::vector<Sequence>& since) const;
   // Fills the body of a delta whose clocks and scope are set: `nodes` with what is new beyond
   // `since`, and removals of subtrees beyond `removed_since`.
@@ -56,6 +62,7 @@ class DeltaWriter {
   const Writers& writers_;
   const WriteIndex& written_;
   const Cells& cells_;
+  Pager* const pager_;  // null unless the document is paged
 };
 
 }  // namespace rejoin

@@ -34,7 +34,10 @@ StateHash Document::hash() const {
 }
 std::size_t Document::cell_count() const { return store_->tree.node(NodeTree::root).live; }
 std::size_t Document::touch_count() const { return store_->cells.touch_count(); }
-bool Document::remembers_removals() const { return store_->cells.remembers_removals(); }
+bool Document::remembers_removals() const {
+  return store_->cells.remembers_removals() ||
+         (store_->pager && store_->pager->index().has_garbage());
+}
 bool Document::remembers_elements() const { return store_->cells.remembers_elements(); }
 std::size_t Document::memory_bytes() const {
   return store_->tree.memory_bytes() + store_->writers.memory_bytes();
@@ -145,7 +148,10 @@ std::vector<Path> Document::take_changes() { return store_->changed.take(); }
 void Document::take_dirty(const std::function<void(StoredCell)>& sink) {
   rejoin::take_dirty(*store_, sink);
 }
-std::size_t Document::dirty_count() const { return store_->cells.dirty_count(); }
+std::size_t Document::dirty_count() const {
+  return store_->cells.dirty_count() +
+         (store_->pager ? store_->pager->index().collected_count() : 0);
+}
 void Document::make_all_dirty() { rejoin::make_all_dirty(*store_); }
 std::string Document::header() const { return header_of(*store_); }
 Status Document::load_header(std::string_view bytes) { return rejoin::load_header(*store_, bytes); }
@@ -156,6 +162,11 @@ Status Document::finish_load() { return rejoin::finish_load(*store_); }
 void Document::finish_loading_place() { rejoin::finish_loading_place(*store_); }
 Status Document::check_invariants() const {
   store_->writes.settle();
+  if (store_->pager) {
+    Status loaded = catch_load_error([&] { store_->pager->load_below(NodeTree::root); });
+    if (!loaded.ok()) return loaded;
+    if (!store_->undo.is_open()) store_->cells.sweep();
+  }
   return rejoin::check_invariants(*store_);
 }
 

@@ -42,6 +42,12 @@ Result<Applied> EventApplier::apply(const Event& event) {
   const bool ready = writers_.includes(event.dependencies());
   if (!ready) return Applied::missing;
 
+  if (store_.has_evicted()) {
+    if (Status loaded = catch_load_error([&] { load_targets(event); }); !loaded.ok()) {
+      cells_.sweep();
+      return std::move(loaded).error();
+    }
+  }
   apply_effects(event, {}, [](const Effect&) { return true; });
   for (const auto& [id, sequence] : event.dependencies()) {
     const ReplicaIndex replica = writers_.find(id);
@@ -49,6 +55,18 @@ Result<Applied> EventApplier::apply(const Event& event) {
     writers_[replica].depended_on = std::max(writers_[replica].depended_on, sequence);
   }
   return Applied::applied;
+}
+
+void EventApplier::load_targets(const Event& event) {
+  EventEffects effects(event);
+  std::vector<NodeIndex> path{NodeTree::root};
+  for (Effect effect; effects.next(effect);) {
+    path.resize(effect.shared + 1);
+    for (const Step& step : effect.steps) {
+      path.push_back(tree_.find_or_create_child(path.back(), step.type, step.key));
+    }
+    if (effect.kind == EffectKind::remove_subtree) store_.pager->load_below(path.back());
+  }
 }
 
 void EventApplier::replay(const Event& event, std::span<const Path> places) {

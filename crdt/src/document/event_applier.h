@@ -27,6 +27,8 @@ class EventApplier : StoreWorker {
  private:
   // What an event's effects refer to: its writer and its table, in this document's numbers.
   struct Context;
+  // Brings all that the event changes into memory, so that applying it cannot fail.
+  void load_targets(const Event& event);
 
   // Those at, below and above these places alone, where there are any.
   template <class IsWanted>

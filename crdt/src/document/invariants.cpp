@@ -33,6 +33,7 @@ Status check_invariants(const Store& store) {
     }
     const auto indexed = [&](ReplicaIndex r, Sequence s) {
       if (s > store.writers[r].clock) return false;
+      if (store.pager && s <= store.pager->unindexed(r)) return true;
       const auto& items = store.writers[r].index;
       const auto range = std::equal_range(
           items.begin(), items.end(), IndexItem{s, {}},

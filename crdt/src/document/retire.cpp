@@ -20,7 +20,8 @@ bool retire(Store& store, const ReplicaId& id) {
 // A number stands in stored cells, too. So it may go to another replica when nothing in memory has
 // it and every cell that could have it is written anew.
 void free_unused_numbers(Store& store) {
-  if (!store.writers.has_many_retired()) return;
+  // Evicted cells may use any number.
+  if (!store.writers.has_many_retired() || store.has_evicted()) return;
   std::vector<bool> used(store.writers.size(), false);
   const Numbering use = [&](ReplicaIndex r) -> std::uint64_t {
     used[r] = true;
@@ -45,6 +46,7 @@ void free_unused_numbers(Store& store) {
     if (is_sequence(node.type)) store.cells.mark_dirty(index);
   });
   store.writers.free_all_but(used);
+  if (store.pager) store.pager->note_renumbering();
   store.tree.for_each([&](NodeIndex index) {
     store.memos.begin_anew(index);
     with_existing_sequence(store.tree.node(index),

@@ -29,6 +29,19 @@ NodeIndex load_path(Store& store, const std::vector<Step>& steps) {
   }
   return index;
 }
+
+Error unparsable_header() { return make_error(ErrorCode::corrupt, "the header cannot be parsed"); }
+
+Status read_writers(Store& store, Reader& in) {
+  const std::uint8_t format = in.u8();
+  if (in.ok() && format != header_format && format != header_format_without_retired) {
+    return make_error(ErrorCode::unsupported_version, "header format " + std::to_string(format) +
+                                                          ", this build reads up to " +
+                                                          std::to_string(header_format));
+  }
+  return store.writers.decode(in, format == header_format) ? Status() : unparsable_header();
+}
+
 }  // namespace
 
 void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& sink) {
@@ -37,8 +50,12 @@ void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& s
   store.cells.take_dirty(deleted, [&](NodeIndex index) {
     Node& n = store.tree.node(index);
     if (!has_content(n)) {
-      if (std::exchange(n.stored, false)) deleted(stored_key(store.tree, index));
-      return;
+      if (!std::exchange(n.stored, false)) return;
+      if (store.pager) store.pager->note_deleted(stored_key(store.tree, index));
+      return deleted(stored_key(store.tree, index));
+    }
+    if (store.pager && has_garbage(n)) {
+      store.pager->index().note_garbage(stored_key(store.tree, index));
     }
     std::string bytes;
     Writer out(bytes);
@@ -51,6 +68,7 @@ void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& s
 }
 
 void make_all_dirty(Store& store) {
+  if (store.pager) store.pager->load_below(NodeTree::root);
   store.tree.for_each([&](NodeIndex index) {
     if (has_content(store.tree.node(index))) store.cells.mark_dirty(index);
   });
@@ -72,18 +90,21 @@ std::string header_of(const Store& store) {
   return bytes;
 }
 
+Status load_writers(Store& store, std::string_view header) {
+  Reader in(header);
+  return read_writers(store, in);
+}
+
 Status load_header(Store& store, std::string_view bytes) {
+  return load_header(store, bytes, [&] { store.tree.set_loading(true); });
+}
+
+Status load_header(Store& store, std::string_view bytes, const std::function<void()>& open_cells) {
   REJOIN_ASSERT(store.writers.clock().empty() && store.tree.size() == 1);
-  store.tree.set_loading(true);
-  const auto corrupt = [] { return make_error(ErrorCode::corrupt, "the header cannot be parsed"); };
+  const auto corrupt = unparsable_header;
   Reader in(bytes);
-  const std::uint8_t format = in.u8();
-  if (in.ok() && format != header_format && format != header_format_without_retired) {
-    return make_error(ErrorCode::unsupported_version, "header format " + std::to_string(format) +
-                                                          ", this build reads up to " +
-                                                          std::to_string(header_format));
-  }
-  if (!store.writers.decode(in, format == header_format)) return corrupt();
+  if (Status read = read_writers(store, in); !read.ok()) return read;
+  open_cells();
   for (std::uint64_t n = in.varint_at_most(in.remaining()); n > 0 && in.ok(); --n) {
     std::vector<Step> steps;
     const std::string_view key = in.bytes(in.remaining());
@@ -116,6 +137,14 @@ Status load_header(Store& store, std::string_view bytes) {
 
 Status load_cell(Store& store, std::string_view key, std::string_view bytes) {
   store.tree.set_loading(true);
+  WriteIndex::NewItems items;
+  Status placed = place_cell(store, key, bytes, items);
+  for (const auto& [replica, item] : items) store.writers[replica].index.push_back(item);
+  return placed;
+}
+
+Status place_cell(Store& store, std::string_view key, std::string_view bytes,
+                  WriteIndex::NewItems& items) {
   const auto corrupt = [&](const char* what) {
     return make_error(ErrorCode::corrupt, std::string("stored cell: ") + what);
   };
@@ -145,7 +174,7 @@ Status load_cell(Store& store, std::string_view key, std::string_view bytes) {
   }
   n.stored = true;
   const auto add_item = [&](ReplicaIndex r, Sequence s) {
-    store.writers[r].index.push_back({s, store.tree.ref(index)});
+    items.push_back({r, {s, store.tree.ref(index)}});
   };
   for (const LocalDot& d : cell.touches) {
     add_item(d.replica, d.sequence);
@@ -166,11 +195,9 @@ Status load_cell(Store& store, std::string_view key, std::string_view bytes) {
     n.cell = std::move(cell.entries);
   }
   if (!cell.sequence.pieces.empty() || !cell.sequence.removals.empty()) {
-    WriteIndex::NewItems items;
     join_sequence(store, index, cell.sequence, std::vector<Sequence>(store.writers.size(), 0),
                   items);
     store.cells.remember_for_settling(index);
-    for (const auto& [replica, item] : items) store.writers[replica].index.push_back(item);
   }
   store.cells.hash += store.cells.cell_hash(n);
   store.tree.count_live(index, false, store.tree.is_live(n));
@@ -187,6 +214,10 @@ void finish_loading_place(Store& store) {
 
 Status finish_load(Store& store) {
   finish_loading_place(store);
+  return check_orphans(store);
+}
+
+Status check_orphans(Store& store) {
   for (const NodeIndex index : std::exchange(store.maybe_orphans, {})) {
     if (!store.tree.node(index).in_use || !store.cells.is_orphan(index)) continue;
     return make_error(ErrorCode::corrupt,

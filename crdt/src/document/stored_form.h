@@ -7,6 +7,7 @@
 
 #include "rejoin/crdt/document.h"
 #include "store/store.h"
+#include "store/write_index.h"
 
 namespace rejoin {
 
@@ -18,6 +19,13 @@ void make_all_dirty(Store& store);
 // Into a document that is new: the header first, then all cells in any order, then the end.
 Status load_header(Store& store, std::string_view bytes);
 Status load_cell(Store& store, std::string_view key, std::string_view bytes);
+// For paging: `open_cells` runs before the header's removals, which refer to cells, are loaded.
+Status load_header(Store& store, std::string_view bytes, const std::function<void()>& open_cells);
+Status load_writers(Store& store, std::string_view header);
+// load_cell() without packing idle nodes. The caller gets the items for the write index.
+Status place_cell(Store& store, std::string_view key, std::string_view bytes,
+                  WriteIndex::NewItems& items);
+Status check_orphans(Store& store);  // among the cells that were loaded since the last call
 Status finish_load(Store& store);
 // The end where only the cells of one place were loaded, and may lie below what is not here.
 void finish_loading_place(Store& store);

@@ -3,7 +3,7 @@
 namespace rejoin {
 
 bool is_empty(const Node& n) {
-  if (n.first_child != no_node) return false;
+  if (n.first_child != no_node || n.partial) return false;
   if (const auto* counters = std::get_if<CounterEntries>(&n.cell)) {
     if (!counters->empty()) return false;
   } else if (!std::get<Entries>(n.cell).empty()) {

@@ -31,10 +31,13 @@ struct Node {
   bool stored = false;           // a stored form exists, so that freeing it must delete a row
   bool changed = false;          // reported by take_changes
   bool doomed = false;           // in the list of nodes that may have become empty
+  bool split = false;            // its children are loaded and evicted separately
+  bool partial = false;          // some of them may be evicted
   std::uint32_t saved_at = 0;    // the transaction epoch that saved it for undo
   bool awaits_prune = false;     // in the list of nodes where stability may let something go
   bool awaits_settling = false;  // the same, of elements of a sequence
   bool has_memo = false;         // in Memos
+  bool used = false;             // since the last attempt to evict it
   Value key;
   Cell cell;
   std::unique_ptr<CellExtra> extra;

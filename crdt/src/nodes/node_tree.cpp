@@ -51,15 +51,48 @@ NodeIndex NodeTree::find_child_hashed(NodeIndex parent, Type type, const Value& 
   }
 }
 
+NodeIndex NodeTree::find_or_load_child(NodeIndex parent, Type type, const Value& key,
+                                       const StateHash& hash) const {
+  const NodeIndex found = find_child_hashed(parent, type, key, hash);
+  if (found == no_node) return loader_->load_child(parent, type, key, hash);
+  pool_[found].used = true;
+  return found;
+}
+
 NodeIndex NodeTree::find_child(NodeIndex parent, Type type, const Value& key) const {
+  if (!node(parent).partial) return find_resident_child(parent, type, key);
+  return find_or_load_child(parent, type, key, child_hash(node(parent).path_hash, type, key));
+}
+
+NodeIndex NodeTree::add_child(NodeIndex parent, Type type, const Value& key) {
+  const std::size_t doomed = doomed_count();
+  const NodeIndex index =
+      new_node(parent, type, key, child_hash(node(parent).path_hash, type, key));
+  forget_doomed(doomed);
+  return index;
+}
+
+void NodeTree::forget_doomed(std::size_t count) {
+  for (; doomed_.size() > count; doomed_.pop_back()) node(doomed_.back()).doomed = false;
+}
+
+void NodeTree::start_generations_after(const NodeTree& other) {
+  generation_min_ = generation_max_ = other.generation_max_ + 1;
+}
+
+NodeIndex NodeTree::find_resident_child(NodeIndex parent, Type type, const Value& key) const {
   if (node(parent).first_child == no_node) return no_node;
   return find_child_hashed(parent, type, key, child_hash(node(parent).path_hash, type, key));
 }
 
 NodeIndex NodeTree::find_or_create_child(NodeIndex parent, Type type, const Value& key) {
   const StateHash hash = child_hash(node(parent).path_hash, type, key);
-  const NodeIndex found =
-      node(parent).first_child == no_node ? no_node : find_child_hashed(parent, type, key, hash);
+  NodeIndex found = no_node;
+  if (node(parent).partial) {
+    found = find_or_load_child(parent, type, key, hash);
+  } else if (node(parent).first_child != no_node) {
+    found = find_child_hashed(parent, type, key, hash);
+  }
   return found != no_node ? found : new_node(parent, type, key, hash);
 }
 
@@ -128,6 +161,7 @@ NodeIndex NodeTree::new_node(NodeIndex parent, Type type, const Value& key, cons
     if (index == pool_.size()) pool_.grow();
   }
   Node& n = node(index);  // as new: free_node resets it
+  n.generation = std::max(n.generation, generation_min_);
   n.next_sibling = no_node;
   n.path_hash = hash;
   n.parent = parent;
@@ -209,6 +243,12 @@ std::optional<NodeIndex> NodeTree::take_empty() {
 }
 
 void NodeTree::remove(NodeIndex index) {
+  const NodeIndex parent = node(index).parent;
+  unlink(index);
+  if (is_empty(node(parent))) doom(parent);
+}
+
+void NodeTree::unlink(NodeIndex index) {
   Node& n = node(index);
   table_erase(index);
   Node& p = node(n.parent);
@@ -218,14 +258,13 @@ void NodeTree::remove(NodeIndex index) {
     p.first_child = n.next_sibling;
   }
   if (n.next_sibling != no_node) node(n.next_sibling).previous_sibling = n.previous_sibling;
-  const NodeIndex parent = n.parent;
   const std::uint32_t generation = n.generation;
   n = Node{};
   n.generation = generation + 1;
   n.next_sibling = free_;
   free_ = index;
   --in_use_;
-  if (is_empty(node(parent))) doom(parent);
+  generation_max_ = std::max(generation_max_, n.generation);
 }
 
 std::vector<NodeIndex> NodeTree::nodes_at(std::vector<std::uint64_t> places) const {

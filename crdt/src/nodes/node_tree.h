@@ -14,6 +14,15 @@
 
 namespace rejoin {
 
+// Loads evicted children of a partial node (paging/pager.h). Throws LoadError.
+class ChildLoader {
+ public:
+  virtual ~ChildLoader() = default;
+  virtual NodeIndex load_child(NodeIndex parent, Type type, const Value& key,
+                               const StateHash& hash) = 0;
+  virtual void load_children(NodeIndex parent) = 0;
+};
+
 class NodeTree {
  public:
   static constexpr NodeIndex root = 0;
@@ -30,7 +39,18 @@ class NodeTree {
   bool had_bounded_counter() const { return had_bounded_counter_; }
   NodePool& pool() { return pool_; }  // which packs what nobody looks at
 
-  // -- by path --
+  // -- paging --
+  void set_loader(ChildLoader* loader) { loader_ = loader; }
+  void note_bounded_counter() { had_bounded_counter_ = true; }
+  // In an empty tree: no reference to a node of `other` will resolve here.
+  void start_generations_after(const NodeTree& other);
+  NodeIndex find_resident_child(NodeIndex parent, Type type, const Value& key) const;
+  NodeIndex add_child(NodeIndex parent, Type type, const Value& key);  // not doomed
+  void unlink(NodeIndex index);                                        // of a node without children
+  std::size_t doomed_count() const { return doomed_.size(); }
+  void forget_doomed(std::size_t count);  // all but the first `count`
+
+  // -- by path; these load evicted nodes --
   NodeIndex find_child(NodeIndex parent, Type type, const Value& key) const;
   NodeIndex find_or_create_child(NodeIndex parent, Type type, const Value& key);
   NodeIndex find(const Path& path) const;
@@ -40,7 +60,7 @@ class NodeTree {
   Type parent_type(const Node& node) const {
     return node.parent == no_node ? Type::map : this->node(node.parent).type;
   }
-  // Calls `visit` for each node in use.
+  // Calls `visit` for each node in memory.
   template <class Visit>
   void for_each(Visit visit) const {
     for (NodeIndex index = 0; index < end_; ++index) {
@@ -50,6 +70,11 @@ class NodeTree {
   // Calls `visit` for each child, in no meaningful order.
   template <class Visit>
   void for_each_child(NodeIndex parent, Visit visit) const {
+    if (node(parent).partial) loader_->load_children(parent);
+    for_each_resident_child(parent, visit);
+  }
+  template <class Visit>
+  void for_each_resident_child(NodeIndex parent, Visit visit) const {
     for (NodeIndex c = node(parent).first_child; c != no_node;) {
       const NodeIndex next = node(c).next_sibling;
       visit(c);
@@ -97,6 +122,8 @@ class NodeTree {
 
   NodeIndex find_child_hashed(NodeIndex parent, Type type, const Value& key,
                               const StateHash& hash) const;
+  NodeIndex find_or_load_child(NodeIndex parent, Type type, const Value& key,
+                               const StateHash& hash) const;
   NodeIndex new_node(NodeIndex parent, Type type, const Value& key, const StateHash& hash);
   void table_insert(Slot entry);
   void table_erase(NodeIndex index);
@@ -110,6 +137,9 @@ class NodeTree {
   std::size_t table_used_ = 0;
   std::vector<NodeIndex> doomed_;
   bool had_bounded_counter_ = false;
+  ChildLoader* loader_ = nullptr;
+  std::uint32_t generation_min_ = 0;
+  std::uint32_t generation_max_ = 0;
 };
 
 }  // namespace rejoin

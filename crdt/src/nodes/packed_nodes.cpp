@@ -13,9 +13,9 @@ namespace rejoin {
 
 namespace {
 
-constexpr bool Node::*flags[] = {&Node::in_use,       &Node::dirty,          &Node::stored,
-                                 &Node::changed,      &Node::doomed,         &Node::has_memo,
-                                 &Node::awaits_prune, &Node::awaits_settling};
+constexpr bool Node::*flags[] = {
+    &Node::in_use,   &Node::dirty,        &Node::stored,          &Node::changed, &Node::doomed,
+    &Node::has_memo, &Node::awaits_prune, &Node::awaits_settling, &Node::split,   &Node::partial};
 constexpr NodeIndex Node::*links[] = {&Node::parent, &Node::first_child, &Node::next_sibling,
                                       &Node::previous_sibling};
 
@@ -42,9 +42,9 @@ class Packer {
   explicit Packer(std::string& bytes) : out_(bytes) {}
 
   void node(const Node& node, NodeIndex index) {
-    std::uint8_t set = 0;
+    std::uint32_t set = 0;
     for (int bit = 0; const auto flag : flags) set |= (node.*flag ? 1 : 0) << bit++;
-    out_.u8(set);
+    out_.varint(set);
     out_.varint(node.generation);
     for (const auto link : links) out_.varint(node.*link == no_node ? 0 : near(node.*link, index));
     if (!node.in_use) return;
@@ -106,7 +106,7 @@ class Unpacker {
   explicit Unpacker(std::string_view bytes) : in_(bytes) {}
 
   Beside node(Node& node, NodeIndex index) {
-    const std::uint8_t set = in_.u8();
+    const std::uint64_t set = in_.varint();
     for (int bit = 0; const auto flag : flags) node.*flag = (set >> bit++ & 1) != 0;
     node.generation = static_cast<std::uint32_t>(in_.varint());
     for (const auto link : links) {

@@ -6,6 +6,7 @@
 
 #include "cells/element_key.h"
 #include "nodes/node_paths.h"
+#include "paging/pager.h"
 
 namespace rejoin {
 
@@ -15,6 +16,7 @@ void Cells::mark_dirty(NodeIndex index) {
   if (n.dirty) return;
   n.dirty = true;
   dirty_.push_back({index, n.generation});
+  if (pager_ != nullptr) pager_->note_change(index);
 }
 
 void Cells::mark_changed(NodeIndex index) {
@@ -31,9 +33,20 @@ void Cells::sweep() {
     if (n.stored) {
       deleted_keys_.push_back(stored_key(tree_, *index));
     }
+    if (pager_ != nullptr) {
+      if (n.stored) pager_->note_deleted(deleted_keys_.back());
+      pager_->note_removal(*index);
+    }
     if (n.changed) mark_changed(n.parent);  // its path goes with it
     memos_.drop(*index);
     tree_.remove(*index);
+  }
+  if (pager_ != nullptr) pager_->recount();
+}
+
+void Cells::drop_stale_awaiting() {
+  for (std::vector<NodeRef>* list : {&awaiting_prune_, &awaiting_settling_}) {
+    std::erase_if(*list, [&](const NodeRef& ref) { return tree_.resolve(ref) == no_node; });
   }
 }
 
@@ -177,6 +190,7 @@ void Cells::forget_removal(std::uint64_t number) {
   ++writers_[removal.dot.replica].stale;
   std::erase(tree_.node(removal.node).extra->removals, number);
   tree_.doom(removal.node);
+  if (pager_ != nullptr) pager_->note_change(removal.node);
   undo_.note_removal(removal.node, RemovalUndo{number, std::move(removal)});
   removals_.erase(found);
 }

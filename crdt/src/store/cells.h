@@ -19,6 +19,8 @@
 
 namespace rejoin {
 
+class Pager;
+
 class Cells {
  public:
   Cells(NodeTree& tree, Writers& writers, Memos& memos, ChangedNodes& changed, UndoLog& undo,
@@ -39,6 +41,11 @@ class Cells {
   SequenceContext context_of(NodeIndex index) const {
     return {writers_.data(), tree_.node(index).path_hash};
   }
+
+  // ---- Paging ----
+  void set_pager(Pager* pager) { pager_ = pager; }
+  void set_touch_count(std::size_t count) { touch_count_ = count; }
+  void drop_stale_awaiting();  // not within a transaction
 
   // ---- Changing a cell ----
 
@@ -144,6 +151,7 @@ class Cells {
   ChangedNodes& changed_;
   UndoLog& undo_;
   Expiries& expiries_;
+  Pager* pager_ = nullptr;
 
   std::map<std::uint64_t, SubtreeRemoval> removals_;  // numbered as they came
   std::uint64_t next_removal_ = 0;

@@ -27,7 +27,8 @@ std::vector<Path> ChangedNodes::take() {
     return false;
   };
   // Nobody reads there.
-  const NodeIndex undone = tree_.find_child(NodeTree::root, Type::reg, Value(undone_register));
+  const NodeIndex undone =
+      tree_.find_resident_child(NodeTree::root, Type::reg, Value(undone_register));
   // Of one that is gone its parent, or the removal's place, stands for it.
   std::erase_if(nodes_, [&](const NodeRef& ref) { return tree_.resolve(ref) == no_node; });
   std::vector<Path> tops;

@@ -13,6 +13,7 @@ class ChangedNodes {
   explicit ChangedNodes(NodeTree& tree) : tree_(tree) {}
 
   void track(bool enabled);
+  bool is_tracking() const { return tracking_; }
   void add(NodeIndex index);
   // Their places, without those below another, and forgets them.
   std::vector<Path> take();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "paging/pager.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/reserved.h"
 
@@ -108,7 +109,21 @@ bool Expiries::set_time(std::int64_t now) {
 
 void Expiries::tell_readers(NodeIndex record) {
   if (!tree_.node(record).key.contents().empty()) return;
-  for (const NodeIndex node : named(mirrored_path(tree_.node(record).parent))) {
+  const Path path = mirrored_path(tree_.node(record).parent);
+  // This may run in the middle of a change, which must not fail. So nothing is loaded: the partial
+  // map above an evicted name stands for it.
+  NodeIndex map = NodeTree::root;
+  for (std::size_t i = 0; pager_ != nullptr && i < path.depth() && map != no_node; ++i) {
+    const Value& name = path.steps()[i].key;
+    const NodeIndex child = tree_.find_resident_child(map, Type::map, name);
+    if (tree_.node(map).partial && (child == no_node || i + 1 == path.depth())) {
+      if (tree_.node(map).has_memo) memos_.begin_anew(map);
+      memos_.tell(map);
+      return changed_.add(map);
+    }
+    map = child;
+  }
+  for (const NodeIndex node : named(path)) {
     memos_.tell(node);
     changed_.add(node);
   }
@@ -136,13 +151,20 @@ bool Expiries::shows_despite_expiries(NodeIndex index) const {
 bool Expiries::shows_below(NodeIndex index, NodeIndex mirror) const {
   const Node& node = tree_.node(index);
   if (mirror == no_node || node.type != Type::map || tree_.is_live(node)) return true;
+  const auto is_shown = [&](NodeIndex child) {
+    if (tree_.node(child).live == 0) return false;
+    const NodeIndex next = below(mirror, tree_.node(child).key);
+    return until(record_at(next)) > now_ && shows_below(child, next);
+  };
   for (NodeIndex child = node.first_child; child != no_node;
        child = tree_.node(child).next_sibling) {
-    if (tree_.node(child).live == 0) continue;
-    const NodeIndex next = below(mirror, tree_.node(child).key);
-    if (until(record_at(next)) > now_ && shows_below(child, next)) return true;
+    if (is_shown(child)) return true;
   }
-  return false;
+  bool found = false;
+  if (node.partial) {
+    pager_->visit_evicted(index, "", [&](NodeIndex child) { return !(found = is_shown(child)); });
+  }
+  return found;
 }
 
 bool Expiries::lists(NodeIndex child) const {

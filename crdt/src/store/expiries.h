@@ -35,6 +35,8 @@ struct Lifetime {
   static Lifetime of(const Value& value);  // endless where it is none
 };
 
+class Pager;
+
 class Expiries {
  public:
   Expiries(NodeTree& tree, Memos& memos, ChangedNodes& changed)
@@ -44,6 +46,7 @@ class Expiries {
   void tell(NodeIndex index) {
     if (tree_.node(index).type == expiry_record_type) index_record(index);
   }
+  void set_pager(Pager* pager) { pager_ = pager; }
   std::int64_t now() const { return now_; }
   bool set_time(std::int64_t now);
 
@@ -106,6 +109,7 @@ class Expiries {
   NodeTree& tree_;
   Memos& memos_;
   ChangedNodes& changed_;
+  Pager* pager_ = nullptr;
   std::int64_t now_ = 0;
   int suspensions_ = 0;
   ByTime by_time_;

@@ -39,6 +39,10 @@ void Memos::begin_anew(NodeIndex index) {
   if (tree_.node(index).has_memo) memos_.at(index)->begin_anew();
 }
 
+void Memos::invalidate_all() {
+  for (const auto& [index, memo] : memos_) memo->begin_anew();
+}
+
 void Memos::undone(NodeIndex index, ReplicaIndex own, Sequence from) {
   if (!tree_.node(index).has_memo) return;
   std::vector<Sequence>& seen = memos_.at(index)->seen_;

@@ -33,6 +33,7 @@ class Memos {
   // That something changed at a cell, to those above it.
   void tell(NodeIndex index);
   void begin_anew(NodeIndex index);
+  void invalidate_all();
   // That elements of a list are gone by undo: those of this replica from there on.
   void undone(NodeIndex index, ReplicaIndex own, Sequence from);
 

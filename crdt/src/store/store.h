@@ -6,9 +6,11 @@
 // one append to the index.
 #pragma once
 
+#include <memory>
 #include <vector>
 
 #include "nodes/node_tree.h"
+#include "paging/pager.h"
 #include "store/cells.h"
 #include "store/changed_nodes.h"
 #include "store/expiries.h"
@@ -38,6 +40,9 @@ class Store {
 
   // While it is loaded: nodes below a list that did not have their element when they came.
   std::vector<NodeIndex> maybe_orphans;
+
+  std::unique_ptr<Pager> pager;  // null unless the document is paged
+  bool has_evicted() const { return pager && pager->has_evicted(); }
 };
 
 // Base of those who do one kind of work on a document: what they have at hand.

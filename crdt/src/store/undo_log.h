@@ -104,6 +104,18 @@ class UndoLog {
     is_open_ = true;
   }
   void close() { is_open_ = false; }
+  // While one exists, changes are not recorded.
+  class Pause {
+   public:
+    explicit Pause(UndoLog& log) : log_(log), was_open_(std::exchange(log.is_open_, false)) {}
+    ~Pause() { log_.is_open_ = was_open_; }
+    Pause(const Pause&) = delete;
+    Pause& operator=(const Pause&) = delete;
+
+   private:
+    UndoLog& log_;
+    const bool was_open_;
+  };
   // All that follows can be undone alone. Gives how much there is to undo now.
   std::size_t mark() {
     ++epoch_;

@@ -24,6 +24,9 @@ class WriteIndex {
   void compact_if_stale(ReplicaIndex replica) {
     if (writers_[replica].wants_compaction()) compact(replica);
   }
+  void compact_all() {
+    for (ReplicaIndex r = 0; r < writers_.size(); ++r) compact(r);
+  }
   // The cells with writes beyond `since`, a clock by number.
   std::vector<NodeIndex> touched_since(const std::vector<Sequence>& since) const;
 

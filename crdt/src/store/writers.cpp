@@ -52,6 +52,12 @@ void Writers::become_successor(ReplicaId successor) {
   has_inherited_ = had_inherited;
 }
 
+void Writers::take_identity(const Writers& predecessor) {
+  become(predecessor.self());
+  has_inherited_ = predecessor.has_inherited_;
+  ended_ = predecessor.ended_;
+}
+
 void Writers::inherit() {
   has_inherited_ = true;
   ended_ = {};

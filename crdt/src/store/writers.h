@@ -71,6 +71,7 @@ class Writers {
   void become(ReplicaId self);
   void become_successor(ReplicaId successor);  // keeps the inheritance
   void inherit();
+  void take_identity(const Writers& predecessor);  // its id and its inheritance
   bool has_inherited() const { return has_inherited_; }
   bool owns(const ReplicaId& id) const;
 

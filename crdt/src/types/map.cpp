@@ -5,6 +5,7 @@
 
 #include "expiry/timetable.h"
 #include "rejoin/crdt/assert.h"
+#include "rejoin/crdt/types/map_walk.h"
 #include "store/store.h"
 #include "types/view_access.h"
 
@@ -15,37 +16,10 @@ NodeRef MapView::find(Type type, std::string_view name) const {
   return i == no_node ? NodeRef{} : store_->tree.ref(store_->tree.find_child(i, type, Value(name)));
 }
 
-std::vector<Child> MapView::children() const {
-  std::vector<Child> out;
-  const NodeIndex i = index();
-  if (i == no_node) return out;
-  store_->tree.for_each_child(i, [&](NodeIndex c) {
-    const Node& n = store_->tree.node(c);
-    if (store_->expiries.lists(c)) out.push_back({std::string(n.key.as_string()), n.type});
-  });
-  std::sort(out.begin(), out.end());
-  return out;
-}
+std::vector<Child> MapView::children() const { return children_from(*this, "", "", SIZE_MAX); }
 
 std::vector<Child> MapView::first_children(std::string_view prefix, std::size_t most) const {
-  std::vector<Child> out;
-  const NodeIndex i = index();
-  if (i == no_node || most == 0) return out;
-  // The greatest of those kept stands on top, and goes when a lesser one comes.
-  store_->tree.for_each_child(i, [&](NodeIndex c) {
-    const Node& n = store_->tree.node(c);
-    const std::string_view name = n.key.as_string();
-    if (!name.starts_with(prefix) || !store_->expiries.lists(c)) return;
-    if (out.size() == most) {
-      if (std::pair(name, n.type) > std::pair(std::string_view(out[0].name), out[0].type)) return;
-      std::pop_heap(out.begin(), out.end());
-      out.pop_back();
-    }
-    out.push_back({std::string(name), n.type});
-    std::push_heap(out.begin(), out.end());
-  });
-  std::sort_heap(out.begin(), out.end());
-  return out;
+  return children_from(*this, prefix, "", most);
 }
 
 bool MapView::contains(std::string_view name, Type type) const {

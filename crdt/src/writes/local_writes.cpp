@@ -231,6 +231,10 @@ void LocalWrites::remove_subtree(NodeIndex index, bool keep_self) {
       clock.set(writer.id, writer.clock);
     }
   }
+  for (ReplicaIndex r = 0; store_.pager && r < writers_.size(); ++r) {
+    const KnownWriter& writer = writers_[r];
+    if (writer.retired && store_.pager->unindexed(r) > 0) clock.set(writer.id, writer.clock);
+  }
   for (const ReplicaIndex r : event_->replicas) {
     if (writers_[r].retired) clock.set(writers_[r].id, writers_[r].clock);
   }

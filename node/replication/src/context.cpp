@@ -43,6 +43,13 @@ bool Context::limit(const std::string& what, Micros interval) {
   return true;
 }
 
+void Context::load_failed(const std::string& space, const Error& error, const std::string& peer) {
+  ++counters.load_failures;
+  if (limit("load " + space, notice_interval)) {
+    notice(Notice::Kind::storage_failed, space, peer, error.to_string());
+  }
+}
+
 void Context::malformed(const std::string& from, const std::string& space,
                         const std::string& reason) {
   ++counters.messages_malformed;

@@ -27,6 +27,7 @@ struct Context {
   HybridClock clock;  // of local writes
   CoreCounters counters;
   Lifecycle lifecycle;
+  PagedStorage paged;             // empty unless the host pages
   std::uint32_t peer_places = 0;  // slots that peers have, or had
 
   void notice(Notice::Kind kind, const std::string& space, const std::string& peer,
@@ -34,6 +35,8 @@ struct Context {
   std::vector<Notice> take_notices() { return std::exchange(notices_, {}); }
   // True when nothing of this name passed within the interval: let it pass.
   bool limit(const std::string& what, Micros interval);
+  // Stored cells could not be loaded.
+  void load_failed(const std::string& space, const Error& error, const std::string& peer = {});
   // Something is wrong with a message.
   void malformed(const std::string& from, const std::string& space, const std::string& reason);
 
@@ -49,6 +52,7 @@ class Changes;
 class Collection;
 class Commits;
 class Comparisons;
+class Copies;
 class Exchange;
 class Expiry;
 class Holdings;

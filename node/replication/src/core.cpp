@@ -50,6 +50,22 @@ Core::~Core() = default;
 
 // ---- In ----
 
+void Core::use_paging(const PagedStorage& paged) {
+  REJOIN_ASSERT(impl_->spaces.all().empty());
+  impl_->context.paged = paged;
+}
+
+const CellCache* Core::cache() const { return impl_->context.paged.cache.get(); }
+
+void Core::trim_cache() { impl_->cache.trim(); }
+
+Status Core::forget_deleted(const std::string& space) {
+  SpaceReplica* replica = impl_->spaces.find(space);
+  if (!replica || !is_paged(replica->document)) return {};
+  impl_->copies.discard(*replica);
+  return forget_deleted_keys(replica->document);
+}
+
 Status Core::open_space(const std::string& name, SpaceOptions options, Now now) {
   impl_->set_time(now);
   return impl_->spaces.open(name, options);
@@ -185,7 +201,10 @@ Outputs Core::take() {
 
 std::vector<Send> Core::take_sends() { return impl_->scheduler.take_sends(); }
 
-std::shared_ptr<const PersistBatch> Core::take_batch() { return impl_->log.take_batch(); }
+std::shared_ptr<const PersistBatch> Core::take_batch() {
+  trim_cache();
+  return impl_->log.take_batch();
+}
 
 std::vector<Notice> Core::take_notices() {
   std::vector<Notice> taken = impl_->context.take_notices();

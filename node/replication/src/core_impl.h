@@ -6,7 +6,7 @@
 //   broadcast/    pushing and relaying new events
 //   catch_up/     anti-entropy: finding what a peer lacks, and the cheapest way to send it
 //   idle/         pauses on idle links
-//   transfers/    states and deltas in chunks
+//   transfers/    states and deltas in chunks, and disk-to-disk copies
 //   sending/      the durability barrier and flow control
 //   garbage/      stability, garbage collection and expiry
 #pragma once
@@ -34,6 +34,7 @@
 #include "peers/wall_clocks.h"
 #include "scheduler.h"
 #include "sending/sender.h"
+#include "space/cache.h"
 #include "space/commits.h"
 #include "space/idle_memory.h"
 #include "space/log.h"
@@ -43,6 +44,7 @@
 #include "space/succession.h"
 #include "space/sync_window.h"
 #include "timers.h"
+#include "transfers/copies.h"
 #include "transfers/sources.h"
 #include "transfers/transfers.h"
 
@@ -63,6 +65,7 @@ struct Core::Impl {
   Log log{context, {window}};
   SyncWindow window{context, {exchange, peers, reports}};
   Room room{context};
+  Cache cache{context, {log, spaces}};
   IdleMemory idle_memory{context, {holdings, membership, peers, spaces, visibility}};
   OwnIds own_ids{context, {changes, log, retirement, spaces, succession, visibility}};
   Succession succession{
@@ -78,26 +81,28 @@ struct Core::Impl {
                          own_ids, peers, retirement, sender, spaces, succession}};
   Neighbours neighbours{context, {exchange, interest, membership, peers, sender}};
   Interest interest{context, {holdings, membership, neighbours, peers, sender, spaces}};
-  Broadcast broadcast{context,
-                      {changes, clocks, exchange, holdings, interest, log, membership, own_ids,
-                       peers, reports, retirement, room, scheduler, sender, timers, visibility}};
+  Broadcast broadcast{
+      context,
+      {changes, clocks, copies, exchange, holdings, interest, log, membership, own_ids, peers,
+       reports, retirement, room, scheduler, sender, timers, visibility}};
   Exchange exchange{
       context,
-      {census, changes, collection, holdings, identities, idle, interest, log, membership,
+      {census, changes, collection, copies, holdings, identities, idle, interest, log, membership,
        neighbours, own_ids, peers, reports, room, sender, spaces, visibility, window}};
   IdleLinks idle{context, {exchange, peers, visibility}};
   Reports reports{
       context,
       {broadcast, catch_up, changes, collection, exchange, holdings, identities, interest, own_ids,
        peers, retirement, room, sender, spaces, timers, transfers, visibility, window}};
-  CatchUp catch_up{context, {broadcast, comparisons, holdings, peers, sender, transfers}};
+  CatchUp catch_up{context, {broadcast, comparisons, copies, holdings, peers, sender, transfers}};
   Comparisons comparisons{context,
                           {exchange, holdings, interest, own_ids, peers, scheduler, sender, timers,
                            transfers, visibility}};
-  Transfers transfers{
-      context,
-      {broadcast, changes, comparisons, exchange, holdings, interest, log, own_ids, peers, reports,
-       retirement, room, scheduler, sender, sources, spaces, timers, visibility, window}};
+  Transfers transfers{context,
+                      {broadcast, changes, comparisons, copies,  exchange,   holdings, interest,
+                       log,       own_ids, peers,       reports, retirement, room,     scheduler,
+                       sender,    sources, spaces,      timers,  visibility, window}};
+  Copies copies{context, {log, own_ids, peers, reports, sender, timers, transfers, visibility}};
   Sources sources{context, {interest, peers, sender, transfers, visibility}};
   Census census{context,
                 {collection, holdings, log, membership, peers, retirement, sender, spaces, timers,
@@ -111,15 +116,16 @@ struct Core::Impl {
   Sender sender{context, {exchange, idle, inbox, log, peers, spaces, window}};
   Visibility visibility{context, {holdings, membership, spaces}};
   Commits commits{context,
-                  {broadcast, changes, clocks, expiry, log, own_ids, peers, retirement, scheduler,
-                   sender, visibility}};
+                  {broadcast, changes, clocks, collection, copies, expiry, log, own_ids, peers,
+                   retirement, scheduler, sender, visibility}};
   Inbox inbox{context,
-              {broadcast, census, comparisons, exchange, identities, idle, membership, neighbours,
-               peers, reports, sender, sources, transfers, visibility}};
-  Scheduler scheduler{context,
-                      {broadcast, census, clocks,     collection, exchange,  expiry,     holdings,
-                       idle,      log,    membership, own_ids,    peers,     reports,    retirement,
-                       sender,    spaces, succession, timers,     transfers, visibility, window}};
+              {broadcast, census, comparisons, copies, exchange, identities, idle, membership,
+               neighbours, peers, reports, sender, sources, transfers, visibility}};
+  Scheduler scheduler{
+      context,
+      {broadcast, census,     clocks,     collection, copies,     exchange, expiry,     holdings,
+       idle,      log,        membership, own_ids,    peers,      reports,  retirement, sender,
+       spaces,    succession, timers,     transfers,  visibility, window}};
   PeerClocks peer_clocks{context, {broadcast, collection, holdings, transfers}};
 };
 

@@ -13,6 +13,7 @@
 #include "peers/visibility.h"
 #include "rejoin/transport/routes.h"
 #include "sending/sender.h"
+#include "transfers/copies.h"
 #include "transfers/sources.h"
 #include "transfers/transfers.h"
 
@@ -108,7 +109,9 @@ void Inbox::take(const std::string& from, transport::Message& message) {
     return context_.malformed(from, "", "its message kind is not one that this node advertised");
   }
   uses_.peers.heard(*peer);
-  dispatch(*peer, message);
+  // An answer that needs unreadable cells is like a lost one: the peer asks again.
+  const Status handled = catch_load_error([&] { dispatch(*peer, message); });
+  if (!handled.ok()) context_.load_failed("", handled.error(), from);
 }
 
 void Inbox::dispatch(const Peer& peer, transport::Message& message) {
@@ -128,6 +131,7 @@ void Inbox::dispatch(const Peer& peer, transport::Message& message) {
           [&](transport::WantParts& m) { uses_.sources.on_want_parts(peer, m); },
           [&](transport::History& m) { on_history(peer, m); },
           [&](transport::Census& m) { uses_.census.on_census(peer, m); },
+          [&](const transport::Copy& m) { uses_.copies.on_copy(peer, m); },
           [&](transport::Piece& m) { uses_.sender.on_piece(peer, m); },
           [&](const transport::PieceAck& m) { uses_.sender.on_piece_ack(peer, m); },
           [](const transport::Neighbour&) {},

@@ -16,6 +16,7 @@ class Inbox : Part {
     Broadcast& broadcast;
     Census& census;
     Comparisons& comparisons;
+    Copies& copies;
     Exchange& exchange;
     Identities& identities;
     IdleLinks& idle;

@@ -23,6 +23,7 @@
 #include "space/succession.h"
 #include "space/sync_window.h"
 #include "timers.h"
+#include "transfers/copies.h"
 #include "transfers/transfers.h"
 
 namespace rejoin::node {
@@ -84,6 +85,7 @@ void Scheduler::run(SpaceReplica& space) {
   Micros next = never;
   const auto also = [&](Micros when) { next = std::min(next, when); };
   also(uses_.reports.drop_what_waited_too_long(space));
+  also(uses_.copies.run(space));
   uses_.census.run(space);
   uses_.retirement.run(space);
   uses_.collection.run(space);

@@ -14,6 +14,7 @@ class Scheduler : Part {
     Census& census;
     WallClocks& clocks;
     Collection& collection;
+    Copies& copies;
     Exchange& exchange;
     Expiry& expiry;
     Holdings& holdings;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "rejoin/crdt/delta.h"
+#include "rejoin/node/core.h"
 
 namespace rejoin::node {
 namespace {
@@ -11,14 +12,22 @@ namespace {
 // unless a newer program wrote it.
 Error damaged(const std::string& space, const std::string& what, const Error& cause) {
   const bool newer = cause.code == ErrorCode::unsupported_version;
+  if (cause.code == ErrorCode::io || cause.code == ErrorCode::disk_full) return cause;
   return make_error(newer ? cause.code : ErrorCode::corrupt, what + ": " + cause.message,
                     "space " + space);
 }
 
 }  // namespace
 
+std::string staging_name(const std::string& space) { return '\1' + space; }
+
+bool is_staging_name(std::string_view name) { return name.starts_with('\1'); }
+
 std::uint64_t PersistBatch::bytes() const {
   std::uint64_t sum = 0;
+  for (const CellsRecord& record : cells) {
+    for (const auto& [key, content] : record.cells) sum += key.size() + content.size();
+  }
   for (const LogRecord& record : log) sum += record.bytes.size();
   for (const CheckpointRecord& checkpoint : checkpoints) {
     sum += checkpoint.header.size();
@@ -44,7 +53,41 @@ Status SpaceLoader::header(std::string_view bytes) {
   return {};
 }
 
+Status SpaceLoader::open_paged(std::string_view header, const PagedStorage& paged,
+                               const WriteBatch& storage, bool verifies) {
+  const Paging paging{paged.store->cells_of(space_.name), paged.cache};
+  if (space_.name == members_space) {  // the protocol reads it everywhere, so it stays in memory
+    Status status = header.empty() ? Status() : this->header(header);
+    const Status scanned =
+        paging.source->scan("", [&](std::string_view key, std::string_view bytes) {
+          if (status) status = cell(key, bytes);
+          return status.ok();
+        });
+    return status ? scanned : status;
+  }
+  Document& document = space_.document;
+  if (header.empty()) {
+    start_paging(document, paging);
+    return {};
+  }
+  space_.header = hash_bytes(header);
+  Status status = rejoin::open_paged(document, header, paging);
+  if (!status && status.error().code == ErrorCode::not_found) {
+    status = build_index(header, expected_, paging, [&](StoredCells cells) {
+      PersistBatch batch;
+      batch.cells.push_back({space_.name, std::move(cells)});
+      return storage(batch);
+    });
+    if (status) status = rejoin::open_paged(document, header, paging);
+  }
+  if (status && verifies && paged.cache->bytes + total_bytes(document) <= paged.cache->bytes_max) {
+    status = preload(document);
+  }
+  return status ? status : damaged(space_.name, "its cells cannot be read", status.error());
+}
+
 Status SpaceLoader::cell(std::string_view key, std::string_view bytes) {
+  if (is_index_key(key)) return {};
   if (auto status = space_.document.load_cell(key, bytes); !status.ok()) {
     return damaged(space_.name, "a cell cannot be read", status.error());
   }

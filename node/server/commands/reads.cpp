@@ -1,6 +1,7 @@
 // Commands that read the present state of a space.
 #include <algorithm>
 
+#include "rejoin/crdt/types/map_walk.h"
 #include "server/commands/table.h"
 #include "server/reads/reading.h"
 
@@ -31,12 +32,8 @@ Response list_children(Request& request) {
   std::vector<Child> children;
   request.space().read([&](const Document& document) {
     const MapView map = document.root().at(path);
-    children = after ? map.children() : map.first_children(prefix, children_max + 1);
+    children = children_from(map, prefix, after ? *after + '\0' : "", children_max + 1);
   });
-  if (after)
-    std::erase_if(children, [&](const Child& one) {
-      return one.name <= *after || !one.name.starts_with(prefix);
-    });
   const bool more = children.size() > children_max;
   json all = json::array();
   for (const auto& [name, type] : children) {

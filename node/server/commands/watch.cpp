@@ -2,6 +2,7 @@
 
 #include "rejoin/crdt/excerpt.h"
 #include "rejoin/crdt/json.h"
+#include "rejoin/crdt/paging.h"
 #include "server/request.h"
 
 namespace rejoin::node {
@@ -65,7 +66,7 @@ Task<std::string> Watch::take_lines() {
   };
   std::vector<Told> told;
   std::size_t bytes = 0;
-  space_.read([&](const Document& document) {
+  const auto look = [&](const Document& document) {
     if (reported_ && changes.all && !reported_->update_all(document) && !changes.is_forced) return;
     if (changes.all) changes.paths.insert(path_.find(document).value_or(path_.path()));
     for (const Path& path : changes.paths) {
@@ -75,7 +76,12 @@ Task<std::string> Watch::take_lines() {
       if (auto value = Excerpt::of(document, path))
         bytes += one.value.emplace(*std::move(value)).bytes();
     }
-  });
+  };
+  if (!catch_load_error([&] { space_.read(look); })) {
+    // The client learns that something changed, and gets the error when it reads it.
+    told.clear();
+    told.push_back({path_.path(), true, {}});
+  }
   return connection_.on_pool_if(bytes > large_json_bytes, [told = std::move(told)] {
     std::string lines;
     for (const Told& one : told) {

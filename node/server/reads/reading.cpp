@@ -6,6 +6,7 @@
 
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/json.h"
+#include "rejoin/crdt/types/map_walk.h"
 #include "server/reads/typed_views.h"
 
 namespace rejoin::node {
@@ -218,7 +219,8 @@ Status Reading::describe(const Cell& cell, const Query& query, Finding& found) {
 }
 
 Status Reading::describe_children(const MapView& map, const Query& query, Finding& found) {
-  std::vector<Child> children = map.children();
+  std::vector<Child> children =
+      children_from(map, query.prefix, query.after.value_or(""), SIZE_MAX);
   for (const Child& child : children) bytes_ += bytes_a_look + child.name.size();
   std::erase_if(children, [&](const Child& child) {
     return !child.name.starts_with(query.prefix) || (query.after && child.name <= *query.after) ||

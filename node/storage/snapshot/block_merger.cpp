@@ -12,94 +12,99 @@ Result<BlockMerger> BlockMerger::prepare(Connection& connection, std::size_t blo
   auto writer = BlockWriter::prepare(connection, block_bytes);
   if (!writer) return std::move(writer).error();
   BlockMerger merger(connection, *std::move(writer));
-  const std::string select = std::string(select_blocks) + " WHERE space = ? AND first = ?";
+  const std::string select = std::string(select_blocks) + covering_block;
   const Status prepared = connection.prepare_all({
-      {&merger.at_or_before_,
-       "SELECT first FROM blocks WHERE space = ? AND first <= ? ORDER BY first DESC LIMIT 1"},
-      {&merger.after_,
-       "SELECT first FROM blocks WHERE space = ? AND first > ? ORDER BY first LIMIT 1"},
       {&merger.select_, select.c_str()},
       {&merger.remove_, "DELETE FROM blocks WHERE space = ? AND first = ?"},
+      {&merger.remove_some_,
+       "DELETE FROM blocks WHERE rowid IN (SELECT rowid FROM blocks WHERE space = ? LIMIT 64)"},
   });
   if (!prepared) return prepared.error();
   return merger;
 }
 
-Status BlockMerger::merge(SpaceRow& space, const Changes::Cells& changes) {
-  for (Cursor cursor{changes.begin(), changes.end()}; cursor.next != cursor.end;) {
-    const auto before = cursor.next;
-    if (auto status = merge_run(space, cursor); !status) return status;
-    if (cursor.next == before) return connection_->corrupt("its blocks are out of order");
+Status BlockMerger::merge(SpaceRow& space, const Changes::Cells& changes, const Pause& pause) {
+  constexpr std::size_t run_bytes_max = 256u << 10;
+  if (space.cells.rows == 0) {
+    writer_.begin_run(space, {});
+    if (auto status = writer_.end_run({}); !status) return status;
   }
-  return {};
-}
-
-Result<BlockMerger::BlockKey> BlockMerger::find(Statement& query, std::int64_t space,
-                                                std::string_view key) {
-  const Result<bool> found = query.bind(1, space).bind_blob(2, key).step();
-  if (!found) return found.error();
-  BlockKey first = *found ? BlockKey(query.bytes(0)) : std::nullopt;
-  query.reset();
-  return first;
-}
-
-// Rewrites the block that covers the next change. If deletions leave little of it, the following
-// blocks join the run.
-Status BlockMerger::merge_run(SpaceRow& space, Cursor& changes) {
-  const std::string_view key = changes.next->first;
-  Result<BlockKey> block = find(at_or_before_, space.id, key);
-  if (block && !*block) block = find(after_, space.id, key);  // the key precedes all blocks
-  if (!block) return std::move(block).error();
-  changes.has_deleted = false;
-  for (BlockKey first = *std::move(block); first;) {
-    auto next = find(after_, space.id, *first);
-    if (!next) return std::move(next).error();
-    if (auto status = merge_block(space, *first, changes); !status) return status;
-    first = *std::move(next);
-    if (!first) break;
-    if (auto status = add_before(space, *first, changes); !status) return status;
-    if (!changes.has_deleted || !writer_.is_underfull()) return writer_.end_run();
-  }
-  if (auto status = add_before(space, std::nullopt, changes); !status) return status;
-  return writer_.end_run();
-}
-
-Status BlockMerger::merge_block(SpaceRow& space, const std::string& first, Cursor& changes) {
-  const Result<bool> found = select_.bind(1, space.id).bind_blob(2, first).step();
-  if (!found) return found.error();
-  if (!*found) {
-    return connection_->corrupt("the block from " + describe_cell(space.id, first) + " is missing");
-  }
-  // The row must be deleted before a new block can take its key.
-  std::vector<std::pair<std::string, std::string>> stored;
-  Status status =
-      read_block(*connection_, select_, [&](std::string_view key, std::string_view bytes) {
-        stored.emplace_back(key, bytes);
-        return Status();
-      });
-  space.cells.remove(select_.integer(2));
-  select_.reset();
-  if (status) status = remove_.bind(1, space.id).bind_blob(2, first).run();
-  if (!status) return status;
-
-  for (const auto& [key, bytes] : stored) {
-    if (auto added = add_before(space, key, changes); !added) return added;
-    const bool is_changed = changes.next != changes.end && changes.next->first == key;
-    if (is_changed) {
-      changes.has_deleted |= changes.next->second.empty();
-    } else if (auto kept = writer_.add(space, key, bytes); !kept) {
-      return kept;
+  for (Cursor cursor{changes.begin(), changes.begin()}; cursor.end != changes.end();) {
+    for (std::size_t bytes = 0; cursor.end != changes.end() && bytes < run_bytes_max;
+         ++cursor.end) {
+      bytes += cursor.end->first.size() + cursor.end->second.size();
+    }
+    while (cursor.next != cursor.end) {
+      if (auto status = merge_run(space, cursor); !status) return status;
+      pause();
     }
   }
   return {};
 }
 
-Status BlockMerger::add_before(SpaceRow& space, std::optional<std::string_view> limit,
-                               Cursor& changes) {
+Status BlockMerger::remove_all(std::int64_t space, const Pause& pause) {
+  while (true) {
+    if (auto status = remove_some_.bind(1, space).run(); !status) return status;
+    if (sqlite3_changes(connection_->handle()) == 0) return {};
+    pause();
+  }
+}
+
+// Rewrites the block that covers the next change. If deletions leave little of it, the following
+// blocks join the run.
+Status BlockMerger::merge_run(SpaceRow& space, Cursor& changes) {
+  changes.has_deleted = false;
+  Result<BlockEnd> end = merge_block(space, changes.next->first, true, changes);
+  while (end && changes.has_deleted && writer_.is_underfull()) {
+    const BlockEnd next = *end;
+    if (!next) break;
+    end = merge_block(space, *next, false, changes);
+  }
+  return end ? writer_.end_run(*end) : Status(end.error());
+}
+
+Result<BlockEnd> BlockMerger::merge_block(SpaceRow& space, std::string_view key, bool begins_run,
+                                          Cursor& changes) {
+  const Result<bool> found = select_.bind(1, space.id).bind_blob(2, key).step();
+  if (!found) return found.error();
+  if (!*found) return missing_block(*connection_, space.id, key);
+  // The row must be deleted before a new block can take its key.
+  std::vector<std::pair<std::string, std::string>> stored;
+  const std::string first(select_.bytes(1));
+  const std::int64_t checksum = select_.integer(2);
+  Result<BlockEnd> read =
+      read_block(*connection_, select_, [&](std::string_view cell, std::string_view bytes) {
+        stored.emplace_back(cell, bytes);
+        return Status();
+      });
+  select_.reset();
+  if (!read) return read;
+  const BlockEnd& end = *read;
+  if (first > key || (end && *end <= key) || (!begins_run && first != key)) {
+    return missing_block(*connection_, space.id, key);
+  }
+  space.cells.remove(checksum);
+  Status status = remove_.bind(1, space.id).bind_blob(2, first).run();
+
+  if (begins_run) writer_.begin_run(space, first);
+  for (const auto& [cell, bytes] : stored) {
+    if (status) status = add_before(cell, changes);
+    if (changes.next != changes.end && changes.next->first == cell) {
+      changes.has_deleted |= changes.next->second.empty();
+    } else if (status) {
+      status = writer_.add(cell, bytes);
+    }
+  }
+  if (status) status = add_before(end, changes);
+  if (!status) return std::move(status).error();
+  return read;
+}
+
+Status BlockMerger::add_before(std::optional<std::string_view> limit, Cursor& changes) {
   for (; changes.next != changes.end && (!limit || changes.next->first < *limit); ++changes.next) {
     const auto& [key, bytes] = *changes.next;
     if (bytes.empty()) continue;
-    if (auto status = writer_.add(space, key, bytes); !status) return status;
+    if (auto status = writer_.add(key, bytes); !status) return status;
   }
   return {};
 }

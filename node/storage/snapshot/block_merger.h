@@ -16,27 +16,29 @@ class BlockMerger {
  public:
   static Result<BlockMerger> prepare(Connection& connection, std::size_t block_bytes);
 
-  // Also updates `space.cells`.
-  Status merge(SpaceRow& space, const Changes::Cells& changes);
+  // Also updates `space.cells`. Between two calls of `pause`, it does a few milliseconds of work;
+  // during one, the blocks are consistent.
+  using Pause = std::function<void()>;
+  Status merge(SpaceRow& space, const Changes::Cells& changes, const Pause& pause);
+  Status remove_all(std::int64_t space, const Pause& pause);
 
  private:
-  // A block is named by its first key. It covers the keys from there to the next block.
-  using BlockKey = std::optional<std::string>;
   struct Cursor {
     Changes::Cells::const_iterator next, end;
     bool has_deleted = false;  // a stored cell, in the current run
   };
 
   BlockMerger(Connection& connection, BlockWriter writer);
-  static Result<BlockKey> find(Statement& query, std::int64_t space, std::string_view key);
   Status merge_run(SpaceRow& space, Cursor& changes);
-  Status merge_block(SpaceRow& space, const std::string& first, Cursor& changes);
+  // Moves the cells of the block that covers `key` into the run, with their changes.
+  Result<BlockEnd> merge_block(SpaceRow& space, std::string_view key, bool begins_run,
+                               Cursor& changes);
   // Writes the changes whose keys are less than `limit`, or all of them.
-  Status add_before(SpaceRow& space, std::optional<std::string_view> limit, Cursor& changes);
+  Status add_before(std::optional<std::string_view> limit, Cursor& changes);
 
   Connection* connection_;
   BlockWriter writer_;
-  Statement at_or_before_, after_, select_, remove_;
+  Statement select_, remove_, remove_some_;
 };
 
 }  // namespace rejoin::node::sqlite

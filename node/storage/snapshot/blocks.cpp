@@ -13,7 +13,8 @@ constexpr std::size_t unpacked_block_bytes_max = std::size_t{1} << 31;
 
 }  // namespace
 
-Status read_block(const Connection& connection, const Statement& select, const CellSink& sink) {
+Result<BlockEnd> read_block(const Connection& connection, const Statement& select,
+                            const CellSink& sink) {
   const std::int64_t space = select.integer(0);
   const std::string_view first = select.bytes(1);
   const std::string_view frame = select.bytes(3);
@@ -32,10 +33,15 @@ Status read_block(const Connection& connection, const Statement& select, const C
     key.resize(in.varint_at_most(key.size()));
     key += in.bytes(in.remaining());
     const std::string_view bytes = in.bytes(in.remaining());
-    if (!in.ok() || (is_first && key != first)) return damaged("cannot be parsed");
-    if (auto status = sink(key, bytes); !status) return status;
+    if (in.ok() && bytes.empty() && in.at_end() && key > first) return BlockEnd(key);
+    if (!in.ok() || bytes.empty() || (is_first && key < first)) return damaged("cannot be parsed");
+    if (auto status = sink(key, bytes); !status) return std::move(status).error();
   }
-  return {};
+  return BlockEnd();
+}
+
+Error missing_block(const Connection& connection, std::int64_t space, std::string_view key) {
+  return connection.corrupt("the block with " + describe_cell(space, key) + " is missing");
 }
 
 BlockWriter::BlockWriter(Statement insert, std::size_t block_bytes)
@@ -47,20 +53,25 @@ Result<BlockWriter> BlockWriter::prepare(Connection& connection, std::size_t blo
   return BlockWriter(*std::move(insert), block_bytes);
 }
 
-Status BlockWriter::add(SpaceRow& space, std::string_view key, std::string_view bytes) {
-  const bool is_large = bytes.size() >= block_bytes_;
-  if (is_large || &space != space_) {
-    if (auto status = end_run(); !status) return status;
-  }
+void BlockWriter::begin_run(SpaceRow& space, std::string first) {
   space_ = &space;
-  if (open_.cells.size() >= block_bytes_) {
-    if (auto status = insert(full_); !status) return status;
-    std::swap(full_, open_);
-  }
-  if (open_.cells.empty()) {
+  open_ = {std::move(first), {}};
+  is_open_large_ = false;
+}
+
+Status BlockWriter::add(std::string_view key, std::string_view bytes) {
+  const bool is_large = bytes.size() >= block_bytes_;
+  if (!open_.cells.empty() && (is_large || is_open_large_)) {
+    if (auto status = end_run(std::string(key)); !status) return status;
     open_.first = key;
-    last_key_.clear();
+  } else if (open_.cells.size() >= block_bytes_) {
+    if (auto status = full_.cells.empty() ? Status() : insert(full_, open_.first); !status) {
+      return status;
+    }
+    full_ = std::exchange(open_, {std::string(key), {}});
   }
+  is_open_large_ = is_large;
+  if (open_.cells.empty()) last_key_.clear();
   const auto shared =
       static_cast<std::size_t>(std::ranges::mismatch(key, last_key_).in1 - key.begin());
   Writer out(open_.cells);
@@ -68,24 +79,33 @@ Status BlockWriter::add(SpaceRow& space, std::string_view key, std::string_view 
   out.bytes(key.substr(shared));
   out.bytes(bytes);
   last_key_ = key;
-  return is_large ? end_run() : Status();
+  return {};
 }
 
-Status BlockWriter::end_run() {
+Status BlockWriter::end_run(const BlockEnd& end) {
   // The first key of a block shares nothing with another, so blocks can be concatenated.
   if (!full_.cells.empty() && open_.cells.size() < block_bytes_ / 2) {
-    full_.cells += std::exchange(open_.cells, {});
+    full_.cells += open_.cells;
+    open_ = std::exchange(full_, {});
   }
-  if (auto status = insert(full_); !status) return status;
-  return insert(open_);
+  if (auto status = full_.cells.empty() ? Status() : insert(full_, open_.first); !status) {
+    return status;
+  }
+  return insert(open_, end.value_or(""));
 }
 
 bool BlockWriter::is_underfull() const {
-  return full_.cells.empty() && !open_.cells.empty() && open_.cells.size() < block_bytes_ / 4;
+  return full_.cells.empty() && open_.cells.size() < block_bytes_ / 4;
 }
 
-Status BlockWriter::insert(Block& block) {
-  if (block.cells.empty()) return {};
+// The end is stored as a last cell without bytes.
+Status BlockWriter::insert(Block& block, std::string_view end) {
+  if (!end.empty()) {
+    Writer out(block.cells);
+    out.varint(0);
+    out.bytes(end);
+    out.bytes("");
+  }
   const std::string frame = packed(block.cells);
   block.cells.clear();
   const std::int64_t checksum = block_checksum(space_->id, block.first, frame);

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -17,8 +18,18 @@ using CellSink = std::function<Status(std::string_view key, std::string_view byt
 // The columns of a row that read_block() expects, in its order.
 inline constexpr const char* select_blocks = "SELECT space, first, checksum, bytes FROM blocks";
 
+// A block covers the keys from its `first` up to its end, which is the `first` of the next block.
+// The blocks of a space cover all keys, so a lost block is not mistaken for absent cells.
+using BlockEnd = std::optional<std::string>;  // nothing: the block is the last one
+
 // Verifies the block at the current row of `select`, and passes its cells to `sink` in key order.
-Status read_block(const Connection& connection, const Statement& select, const CellSink& sink);
+Result<BlockEnd> read_block(const Connection& connection, const Statement& select,
+                            const CellSink& sink);
+
+// Appended to select_blocks, it finds the block of a space that should cover a key.
+inline constexpr const char* covering_block =
+    " WHERE space = ? AND first <= ? ORDER BY first DESC LIMIT 1";
+Error missing_block(const Connection& connection, std::int64_t space, std::string_view key);
 
 // Cuts a run of cells into blocks, and inserts them.
 class BlockWriter {
@@ -27,11 +38,13 @@ class BlockWriter {
   // that a change to its neighbours does not rewrite it.
   static Result<BlockWriter> prepare(Connection& connection, std::size_t block_bytes);
 
-  // Keys must ascend within a run. `space.cells` counts each inserted block, so `space` must stay
-  // valid until the run ends. A cell of another space ends the run.
-  Status add(SpaceRow& space, std::string_view key, std::string_view bytes);
-  Status end_run();
-  // Whether the run has cells, but too few to be worth a block.
+  // A run covers the keys from `first` to `end`, and has at least one block. `space.cells` counts
+  // each inserted block, so `space` must stay valid until the run ends.
+  void begin_run(SpaceRow& space, std::string first);
+  Status add(std::string_view key, std::string_view bytes);  // keys must ascend
+  Status end_run(const BlockEnd& end);
+
+  // Whether the run has too few cells to be worth a block.
   bool is_underfull() const;
 
  private:
@@ -41,7 +54,7 @@ class BlockWriter {
   };
 
   BlockWriter(Statement insert, std::size_t block_bytes);
-  Status insert(Block& block);
+  Status insert(Block& block, std::string_view end);
 
   Statement insert_;
   std::size_t block_bytes_;
@@ -49,6 +62,7 @@ class BlockWriter {
   Block full_;  // held back, so that a short end of the run can join it
   Block open_;
   std::string last_key_;
+  bool is_open_large_ = false;  // it consists of one large cell
 };
 
 }  // namespace rejoin::node::sqlite

@@ -23,8 +23,8 @@ Status DiskStore::end_write_ahead_log() {
   return {};
 }
 
-// Converts format 3, whose commit logs are the same. If that fails, for example on a full disk,
-// the store still works, and the next snapshot converts it.
+// Converts formats 3 and 4, whose commit logs are the same. If that fails, for example on a full
+// disk, the store still works, and the next snapshot converts it.
 void DiskStore::migrate() { note(write_snapshot_now(next_snapshot())); }
 
 Status DiskStore::downgrade(std::int64_t format) {

@@ -51,9 +51,11 @@ class Scanner {
   Scanner(Connection& connection, ScanVisitor& visitor)
       : connection_(connection), visitor_(visitor) {}
 
-  Result<RootRow> run() {
+  Result<RootRow> run(Scan what) {
     for (auto step :
          {&Scanner::structure, &Scanner::root, &Scanner::spaces, &Scanner::cells, &Scanner::log}) {
+      const bool reads_cells = step == &Scanner::structure || step == &Scanner::cells;
+      if (reads_cells && what == Scan::without_cells) continue;
       if (auto status = (this->*step)(); !status.ok()) return std::move(status).error();
     }
     if (auto status = visitor_.end(); !status.ok()) return std::move(status).error();
@@ -120,8 +122,8 @@ class Scanner {
       if (!*row) break;
       if (std::exchange(space, select->integer(0)) != select->integer(0)) last_key.reset();
       sums[space].add(select->integer(2));
-      auto status =
-          in_blocks ? read_block(connection_, *select, deliver) : read_cell(*select, deliver);
+      auto status = in_blocks ? Status(read_block(connection_, *select, deliver))
+                              : read_cell(*select, deliver);
       if (!status.ok()) return status;
     }
     if (auto status = check_sums(sums); !status.ok() || !in_blocks) return status;
@@ -279,8 +281,18 @@ Result<std::vector<SpaceRow>> read_spaces(Connection& connection, const RootRow&
   return rows;
 }
 
-Result<RootRow> scan(Connection& connection, ScanVisitor& visitor) {
-  return Scanner(connection, visitor).run();
+Result<RootRow> scan(Connection& connection, ScanVisitor& visitor, Scan what) {
+  return Scanner(connection, visitor).run(what);
+}
+
+Status UnpagedVisitor::space(const SpaceRow& row) {
+  if (!is_staging_name(row.name)) return to_.space(row);
+  hidden_.insert(row.id);
+  return {};
+}
+
+Status UnpagedVisitor::cell(std::int64_t space, std::string_view key, std::string_view bytes) {
+  return hidden_.contains(space) || is_index_key(key) ? Status() : to_.cell(space, key, bytes);
 }
 
 void append_record(std::string& records, RecordKind kind, std::string_view bytes) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,11 +23,28 @@ class ScanVisitor {
   virtual Status end() { return {}; }  // that was all of it
 };
 
+// Hides index cells and incomplete copies from a visitor that knows neither.
+class UnpagedVisitor : public ScanVisitor {
+ public:
+  explicit UnpagedVisitor(ScanVisitor& to) : to_(to) {}
+  Status space(const SpaceRow& row) override;
+  Status cell(std::int64_t space, std::string_view key, std::string_view bytes) override;
+  Status record(std::int64_t space, RecordKind kind, std::string_view bytes) override {
+    return to_.record(space, kind, bytes);
+  }
+  Status end() override { return to_.end(); }
+
+ private:
+  ScanVisitor& to_;
+  std::set<std::int64_t> hidden_;
+};
+
 Result<RootRow> read_root(Connection& connection);
 // By id, verified against the root row.
 Result<std::vector<SpaceRow>> read_spaces(Connection& connection, const RootRow& root);
 // `corrupt` names the row at which the store is damaged.
-Result<RootRow> scan(Connection& connection, ScanVisitor& visitor);
+enum class Scan : std::uint8_t { everything, without_cells };
+Result<RootRow> scan(Connection& connection, ScanVisitor& visitor, Scan what = Scan::everything);
 
 // Log rows hold records one after the other: kind, length, bytes.
 void append_record(std::string& records, RecordKind kind, std::string_view bytes);

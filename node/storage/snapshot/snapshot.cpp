@@ -69,8 +69,22 @@ Status SnapshotWriter::space(const SpaceRow& row) {
   return {};
 }
 
+// Ends the run of the current space, and gives each space up to `space` a run of its own.
+Status SnapshotWriter::move_to(std::int64_t space, BlockWriter& blocks) {
+  while (current_ < space) {
+    if (auto status = current_ == 0 ? Status() : blocks.end_run({}); !status) return status;
+    const auto next = spaces_.upper_bound(current_);
+    current_ = next == spaces_.end() ? space : next->first;
+    if (next != spaces_.end()) blocks.begin_run(next->second, {});
+  }
+  return {};
+}
+
 Status SnapshotWriter::cell(std::int64_t space, std::string_view key, std::string_view bytes) {
-  if (blocks_) return blocks_->add(spaces_.at(space), key, bytes);
+  if (blocks_) {
+    if (auto status = move_to(space, *blocks_); !status) return status;
+    return blocks_->add(key, bytes);
+  }
   const std::int64_t checksum = cell_checksum(space, key, bytes);
   spaces_.at(space).cells.add(checksum);
   return put_cell_.bind(1, space).bind_blob(2, key).bind(3, checksum).bind_blob(4, bytes).run();
@@ -82,7 +96,7 @@ Status SnapshotWriter::record(std::int64_t space, RecordKind kind, std::string_v
 }
 
 Status SnapshotWriter::end() {
-  if (auto status = blocks_ ? blocks_->end_run() : Status(); !status) return status;
+  if (auto status = blocks_ ? move_to(INT64_MAX, *blocks_) : Status(); !status) return status;
   for (const auto& [space, records] : records_) {
     if (auto status = rows_.append_log(space, records); !status) return status;
   }

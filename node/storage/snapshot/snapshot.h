@@ -34,6 +34,7 @@ class SnapshotWriter : public ScanVisitor {
   SnapshotWriter(sqlite3_vfs* vfs, std::string path) : vfs_(vfs), path_(std::move(path)) {}
   Status create(std::int64_t format);
   Status prepare(Position position, const Layout& layout);
+  Status move_to(std::int64_t space, BlockWriter& blocks);
   void close();
   std::string written_path() const { return path_ + ".new"; }
 
@@ -44,6 +45,7 @@ class SnapshotWriter : public ScanVisitor {
   std::optional<BlockWriter> blocks_;
   Statement put_cell_;  // instead of blocks, for a downgrade
   std::map<std::int64_t, SpaceRow> spaces_;
+  std::int64_t current_ = 0;  // the space whose blocks are being written
   std::map<std::int64_t, std::string> records_;
 };
 

@@ -21,46 +21,89 @@ constexpr std::size_t block_bytes_max = 16u << 10;
 constexpr std::size_t block_bytes_min = 256;
 constexpr std::size_t blocks_per_snapshot_min = 64;  // that its commits would fill
 
+Status replace_snapshot(sqlite3_vfs* vfs, const std::string& path, const FoundCommits& found,
+                        const Layout& layout) {
+  auto connection = open_without_journal(vfs, path);
+  if (!connection.ok()) return std::move(connection).error();
+  auto writer = SnapshotWriter::open(vfs, path, found.last, layout);
+  if (!writer.ok()) return std::move(writer).error();
+  UnpagedVisitor unpaged(**writer);
+  ScanVisitor& visitor = has_blocks(layout.format) ? static_cast<ScanVisitor&>(**writer) : unpaged;
+  const Status status = scan_changed(**connection, found, visitor);
+  connection->reset();
+  return status.ok() ? (*writer)->finish() : status;
+}
+
 }  // namespace
 
 DiskStore::SnapshotJob DiskStore::next_snapshot(std::int64_t format) const {
   const std::size_t block_bytes = std::clamp(options_.vacuum_bytes_min / blocks_per_snapshot_min,
                                              block_bytes_min, block_bytes_max);
-  return {last_, {format, options_.log_row_bytes_max, block_bytes}, options_.vacuum_bytes_min};
+  return {.until = last_,
+          .layout = {format, options_.log_row_bytes_max, block_bytes},
+          .replaced_bytes_max = options_.vacuum_bytes_min,
+          .reader = reader_};
 }
 
 Result<std::uint64_t> DiskStore::write_snapshot(const std::string& directory, sqlite3_vfs* vfs,
                                                 const SnapshotJob& job) {
   const std::string path = database_path(directory);
-  auto opened = open_without_journal(vfs, path);
-  if (!opened.ok()) return std::move(opened).error();
-  Connection& connection = **opened;
-  auto root = read_root(connection);
-  if (!root.ok()) return std::move(root).error();
-  auto files = read_commit_files(vfs, directory, job.unread_file);
-  if (!files.ok()) return std::move(files).error();
-  const FoundCommits found =
-      find_commits(*std::move(files), {root->commits, root->link}, job.until.commits);
-  if (found.last != job.until) {
-    return connection.corrupt("commits that were written cannot be read back");
+  const auto reader = job.reader ? job.reader : std::make_shared<CellReader>(vfs, directory, path);
+  std::uint64_t updated_bytes = 0;
+  Status status = reader->with_database([&](Connection& connection, const LetReadersIn& let_in) {
+    return apply_commits(directory, vfs, job, connection, let_in, updated_bytes);
+  });
+  if (status && job.reader) {
+    std::vector<SpaceRow> rows;
+    status = reader->with_database([&](Connection& connection, const LetReadersIn&) -> Status {
+      const auto root = read_root(connection);
+      auto read = root ? read_spaces(connection, *root) : root.error();
+      if (read) rows = std::move(*read);
+      return read;
+    });
+    if (status) reader->end_snapshot(job.until.commits, rows);
   }
+  if (!status) return std::move(status).error();
+  return updated_bytes;
+}
+
+Status DiskStore::apply_commits(const std::string& directory, sqlite3_vfs* vfs,
+                                const SnapshotJob& job, Connection& connection,
+                                const LetReadersIn& let_readers_in, std::uint64_t& updated_bytes) {
+  const auto root = read_root(connection);
+  if (!root.ok()) return root.error();
   const auto format = connection.query_integer("PRAGMA user_version");
   if (!format.ok()) return format.error();
   const auto bytes = connection.query_integer(
       "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size");
   if (!bytes.ok()) return bytes.error();
-  if (job.is_in_place(*format, static_cast<std::uint64_t>(*bytes))) {
-    const auto changes = changes_of(connection, found);
-    if (!changes.ok()) return changes.error();
-    return update_snapshot(vfs, connection, *changes, job.until, job.layout);
-  }
-  auto writer = SnapshotWriter::open(vfs, path, job.until, job.layout);
-  if (!writer.ok()) return std::move(writer).error();
-  Status status = scan_changed(connection, found, **writer);
-  opened->reset();
-  if (status.ok()) status = (*writer)->finish();
-  if (!status.ok()) return std::move(status).error();
-  return std::uint64_t{0};
+  const bool is_in_place = job.is_in_place(*format, static_cast<std::uint64_t>(*bytes));
+
+  FoundCommits found;
+  Changes changes;
+  const auto read_commits = [&]() -> Status {
+    auto files = read_commit_files(vfs, directory, job.unread_file);
+    if (!files.ok()) return std::move(files).error();
+    found = find_commits(*std::move(files), {root->commits, root->link}, job.until.commits);
+    if (found.last != job.until) {
+      return connection.corrupt("commits that were written cannot be read back");
+    }
+    auto read = is_in_place ? changes_of(connection, found) : Changes();
+    if (read.ok()) changes = std::move(*read);
+    return read;
+  };
+  Status status;
+  let_readers_in([&] {
+    status = read_commits();
+    if (status && !is_in_place)
+      status = replace_snapshot(vfs, connection.path(), found, job.layout);
+  });
+  if (!status || !is_in_place) return status;
+  const auto updated =
+      update_snapshot(vfs, connection, changes, job.until, job.layout, let_readers_in);
+  if (updated) updated_bytes = *updated;
+  let_readers_in([&] { changes = {}, found = {}; });
+  return updated;
 }
 
 Result<std::vector<StoreFile>> DiskStore::hold() {
@@ -72,9 +115,10 @@ Result<std::vector<StoreFile>> DiskStore::hold() {
     return make_error(ErrorCode::busy, "the database is being rewritten; try again", path_);
   }
   // A failed update may have left the file half written.
-  if (auto opened = open_without_journal(vfs_, path_); !opened.ok()) {
-    return std::move(opened).error();
-  }
+  const auto nothing = [](Connection&, const LetReadersIn&) { return Status(); };
+  const Status opened =
+      reader_ ? reader_->with_database(nothing) : Status(open_without_journal(vfs_, path_));
+  if (!opened.ok()) return opened.error();
   is_held_ = true;
   std::vector<StoreFile> files;
   const auto add = [&](const std::string& path, std::uint64_t bytes) {
@@ -87,23 +131,33 @@ Result<std::vector<StoreFile>> DiskStore::hold() {
   return files;
 }
 
+// The next snapshot reads all commits into memory, so writing must not get too far ahead.
+bool DiskStore::is_snapshot_overdue() const {
+  return snapshot_.valid() && log_->file_begins_at() > snapshot_commits_ &&
+         log_->bytes() > std::max(options_.vacuum_bytes_min, options_.vacuum_bytes_max) * 3 / 2;
+}
+
 void DiskStore::begin_snapshot() {
   if (is_held_) {
     if (log_->bytes() <= size_of(path_) + commits_bytes_max) return;
     release();
   }
-  if (snapshot_.valid() || log_->bytes() < options_.vacuum_bytes_min) return;
+  if (snapshot_.valid()) return;
+  // Small cells take several times more memory in an index than in a commit.
+  const bool is_index_large =
+      reader_ && reader_->index_bytes() > options_.vacuum_bytes_max / 2 && wait_until_bytes_ == 0;
   // An update also writes its pages to the journal. Waiting for as many bytes of commits as the
   // last one changed limits both to twice the commits, however scattered the changes are.
   const std::size_t due = std::max<std::size_t>(
       options_.vacuum_bytes_min, std::min<std::size_t>(updated_bytes_, options_.vacuum_bytes_max));
-  if (log_->bytes() < std::max(due, wait_until_bytes_)) return;
+  if (!is_index_large && log_->bytes() < std::max(due, wait_until_bytes_)) return;
   SnapshotJob job = next_snapshot();
   if (!check_room(job).ok()) {
     wait_until_bytes_ = log_->bytes() + due / 4;
     return;
   }
   snapshot_until_ = last_;
+  if (reader_) reader_->begin_snapshot();
   if (is_other_copied()) job.unread_file = log_->other_file();
   // What is in the other file stays until now for those who copy the files one after the other.
   if (log_->file_begins_at() <= snapshot_commits_) log_->turn();
@@ -142,6 +196,7 @@ Status DiskStore::write_snapshot_now(const SnapshotJob& job) {
   if (damage_) return *damage_;
   if (auto room = check_room(job); !room.ok()) return room;
 
+  if (reader_) reader_->begin_snapshot();
   const auto written = write_snapshot(options_.directory, vfs_, job);
   if (!written.ok()) return written.error();
   snapshot_commits_ = last_.commits;

@@ -50,66 +50,40 @@ Status delete_logs(Connection& connection, const std::set<std::int64_t>& spaces,
   return status;
 }
 
-struct ChangedRow {
-  SpaceRow row;
-  const Changes::Space* changes;
-};
-
-// The rows of the changed spaces with their new values, except for the sums of their cells.
-// Removes the old rows from `root`.
-Result<std::vector<ChangedRow>> changed_rows(Connection& connection, const Changes& changes,
-                                             RootRow& root) {
-  auto stored = read_spaces(connection, root);
-  if (!stored) return std::move(stored).error();
-  std::int64_t last_id = stored->empty() ? 0 : stored->back().id;
-  std::vector<ChangedRow> changed;
-  std::set<std::string_view> known;
-  for (SpaceRow& row : *stored) {
-    const auto found = changes.spaces().find(row.name);
-    if (found == changes.spaces().end()) continue;
-    known.insert(found->first);
-    root.spaces.remove(row.checksum());
-    changed.push_back({std::move(row), &found->second});
-  }
-  std::map<std::size_t, ChangedRow> added;  // in the order in which they were created
-  for (const auto& [name, space] : changes.spaces()) {
-    if (known.contains(name)) continue;
-    if (!space.replica) {
-      return connection.corrupt("it contains commits for an unknown space: " + name);
-    }
-    added[space.number].row.name = name;
-    added[space.number].changes = &space;
-  }
-  for (auto& [number, space] : added) {
-    space.row.id = ++last_id;
-    changed.push_back(std::move(space));
-  }
-  for (ChangedRow& space : changed) space.changes->apply_to(space.row);
-  return changed;
-}
-
 Status write_changes(Connection& connection, const Changes& changes, Position until,
-                     const Layout& layout) {
+                     const Layout& layout, const BlockMerger::Pause& pause) {
   auto root = read_root(connection);
   if (!root) return std::move(root).error();
   root->commits = until.commits;
   root->link = until.link;
-  auto spaces = changed_rows(connection, changes, *root);
+  const auto stored = read_spaces(connection, *root);
+  if (!stored) return stored.error();
+  auto spaces = changes.apply(*stored, connection.path());
   if (!spaces) return std::move(spaces).error();
-  std::set<std::int64_t> checkpointed;
-  for (const auto& [row, changed] : *spaces) {
-    if (changed->has_checkpoint) checkpointed.insert(row.id);
+
+  std::set<std::int64_t> without_log;
+  for (std::size_t i = 0; i < stored->size(); ++i) {
+    const auto& [row, changed, is_dropped] = (*spaces)[i];
+    if (is_dropped || changed != nullptr) root->spaces.remove((*stored)[i].checksum());
+    if (is_dropped || (changed != nullptr && changed->has_checkpoint)) without_log.insert(row.id);
   }
-  if (auto status = delete_logs(connection, checkpointed, *root); !status) return status;
+  if (auto status = delete_logs(connection, without_log, *root); !status) return status;
 
   auto rows = RowWriter::prepare(connection, *root, layout.log_row_bytes_max);
   if (!rows) return std::move(rows).error();
   auto blocks = BlockMerger::prepare(connection, layout.block_bytes);
   if (!blocks) return std::move(blocks).error();
-  for (auto& [row, changed] : *spaces) {
-    Status status = blocks->merge(row, changed->cells);
-    if (status) status = rows->append_log(row.id, changed->records);
-    if (status) status = rows->put_space(row);
+  for (auto& [row, changed, is_dropped] : *spaces) {
+    Status status;
+    if (is_dropped) {
+      const std::string sql = "DELETE FROM spaces WHERE id = " + std::to_string(row.id);
+      status = blocks->remove_all(row.id, pause);
+      if (status) status = connection.execute(sql.c_str());
+    } else if (changed != nullptr) {
+      status = blocks->merge(row, changed->cells, pause);
+      if (status) status = rows->append_log(row.id, changed->records);
+      if (status) status = rows->put_space(row);
+    }
     if (!status) return status;
   }
   return rows->put_root();
@@ -148,21 +122,30 @@ Result<std::unique_ptr<Connection>> open_without_journal(sqlite3_vfs* vfs,
 }
 
 Result<std::uint64_t> update_snapshot(sqlite3_vfs* vfs, Connection& connection,
-                                      const Changes& changes, Position until,
-                                      const Layout& layout) {
+                                      const Changes& changes, Position until, const Layout& layout,
+                                      const LetReadersIn& let_readers_in) {
   const auto page_bytes = connection.query_integer("PRAGMA page_size");
   if (!page_bytes) return page_bytes.error();
-  Status status = create_journal(vfs, connection.path());
+  Status status;
+  let_readers_in([&] { status = create_journal(vfs, connection.path()); });
   // Zeroing freed pages would double the writes. Erasure writes a new file instead.
   if (status) {
     status = connection.execute(
         "PRAGMA synchronous=FULL;PRAGMA secure_delete=OFF;PRAGMA temp_store=MEMORY;BEGIN "
         "IMMEDIATE");
   }
-  if (status) status = write_changes(connection, changes, until, layout);
+  if (status) {
+    status = write_changes(connection, changes, until, layout, [&] { let_readers_in([] {}); });
+  }
+  // Readers wait for COMMIT. Most of its writes are therefore synced before.
+  if (status && has_real_files(vfs)) {
+    const int code = sqlite3_db_cacheflush(connection.handle());
+    if (code != SQLITE_OK) return connection.error(code);
+    let_readers_in([&] { status = connection.sync(); });
+  }
   if (status) status = connection.execute("COMMIT");
   // Removing the journal is the commit point.
-  if (status) status = sync_names(vfs, directory_of(connection.path()));
+  if (status) let_readers_in([&] { status = sync_names(vfs, directory_of(connection.path())); });
   if (!status) return std::move(status).error();  // closing the connection rolls back
   int pages = 0;
   int highest = 0;

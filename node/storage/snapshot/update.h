@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -18,9 +19,13 @@ std::string journal_path(const std::string& database);
 // file can then be copied or replaced.
 Result<std::unique_ptr<Connection>> open_without_journal(sqlite3_vfs* vfs, const std::string& path);
 
+// Runs `work`, during which other threads may read through the connection that is being updated.
+using LetReadersIn = std::function<void(const std::function<void()>& work)>;
+
 // Atomic, and durable on success. `until` is the last commit in `changes`. It reads and verifies
 // only the rows that it replaces, and the spaces. Returns the bytes written to the database file.
 Result<std::uint64_t> update_snapshot(sqlite3_vfs* vfs, Connection& connection,
-                                      const Changes& changes, Position until, const Layout& layout);
+                                      const Changes& changes, Position until, const Layout& layout,
+                                      const LetReadersIn& let_readers_in);
 
 }  // namespace rejoin::node::sqlite

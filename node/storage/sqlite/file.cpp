@@ -89,11 +89,16 @@ Result<std::string> File::read_all() {
       !status.ok()) {
     return std::move(status).error();
   }
-  std::string bytes(static_cast<std::size_t>(size), '\0');
+  return read(0, static_cast<std::size_t>(size));
+}
+
+Result<std::string> File::read(std::size_t from, std::size_t size) {
+  std::string bytes(size, '\0');
   for (std::size_t at = 0; at < bytes.size(); at += piece_bytes) {
     const auto count = static_cast<int>(std::min(piece_bytes, bytes.size() - at));
     const int code =
-        get()->pMethods->xRead(get(), bytes.data() + at, count, static_cast<sqlite3_int64>(at));
+        get()->pMethods->xRead(get(), bytes.data() + at, count,
+                               static_cast<sqlite3_int64>(from) + static_cast<sqlite3_int64>(at));
     if (code == SQLITE_IOERR_SHORT_READ) break;  // it was cut off meanwhile; the rest are zeros
     if (auto status = outcome("cannot be read", code); !status.ok()) {
       return std::move(status).error();

@@ -24,6 +24,7 @@ class File {
   File& operator=(const File&) = delete;
 
   Result<std::string> read_all();
+  Result<std::string> read(std::size_t from, std::size_t size);  // zeros beyond the end
   // `disk_full` or `io`; some of it may be written then.
   Status write(std::string_view bytes, std::size_t at);
   // Zeros from the end of what was written up to there.

@@ -13,23 +13,81 @@ std::unique_ptr<Disk> make_disk(DiskStore store, const DiskOptions& options, Dis
   return std::make_unique<ModelDisk>(options, std::move(luck));
 }
 
-Result<std::vector<node::StoredSpace>> ModelDisk::load() {
+class ModelDisk::Cells : public node::CellStore {
+ public:
+  explicit Cells(ModelDisk& disk) : disk_(disk) {}
+
+  std::shared_ptr<CellSource> cells_of(const std::string& space) override {
+    auto& source = sources_[space];
+    if (!source) source = std::make_shared<Source>(disk_, space);
+    return source;
+  }
+
+  void move(const node::MoveRecord& move) {
+    sources_.erase(move.to);
+    if (auto moved = sources_.extract(move.from)) {
+      moved.key() = moved.mapped()->name = move.to;
+      sources_.insert(std::move(moved));
+    }
+  }
+
+ private:
+  struct Source : CellSource {
+    Source(ModelDisk& owner, std::string space) : disk(owner), name(std::move(space)) {}
+
+    Status scan(std::string_view from, const Visitor& visit) override {
+      if (disk.reads_left_ && (*disk.reads_left_)-- == 0) {
+        return make_error(ErrorCode::io, "the simulated disk failed a read");
+      }
+      const auto kept = disk.spaces_.find(name);
+      if (kept == disk.spaces_.end()) return {};
+      const auto& cells = kept->second.cells;
+      for (auto cell = cells.lower_bound(from);
+           cell != cells.end() && visit(cell->first, cell->second);) {
+        ++cell;
+      }
+      return {};
+    }
+
+    ModelDisk& disk;
+    std::string name;
+  };
+
+  ModelDisk& disk_;
+  std::map<std::string, std::shared_ptr<Source>> sources_;
+};
+
+std::shared_ptr<node::CellStore> ModelDisk::cell_store() { return cells_; }
+
+Result<std::vector<node::StoredSpace>> ModelDisk::load() { return load_paged(nullptr); }
+
+Result<std::vector<node::StoredSpace>> ModelDisk::load_paged(
+    const std::shared_ptr<CellCache>& cache) {
   if (has(DiskFault::unreadable)) {
     return make_error(ErrorCode::io, "the simulated disk cannot be read");
   }
-  auto stored = look();
+  cells_ = cache ? std::make_shared<Cells>(*this) : nullptr;
+  auto stored = open(cache);
   uncertain_ = stored.ok() && crashed_ && luck_().chance(options_.uncertain_after_crash);
   if (!stored.ok()) return stored;
   for (auto& space : *stored) space.last_writes_uncertain = uncertain_;
   return stored;
 }
 
-Result<std::vector<node::StoredSpace>> ModelDisk::look() {
+Result<std::vector<node::StoredSpace>> ModelDisk::look() { return open(nullptr); }
+
+Result<std::vector<node::StoredSpace>> ModelDisk::open(const std::shared_ptr<CellCache>& cache) {
   if (damaged_) return make_error(ErrorCode::corrupt, "the simulated store has a flipped bit");
   std::vector<node::StoredSpace> loaded;
   for (const auto& [name, kept] : spaces_) {
+    if (node::is_staging_name(name)) continue;
     node::SpaceLoader loader(name, kept.replica, kept.last_time);
-    if (kept.checkpointed) {
+    if (cache) {
+      if (kept.hash) loader.expect_hash(*kept.hash);
+      const auto write_index = [this](const node::PersistBatch& batch) { return write(batch); };
+      Status opened = loader.open_paged(kept.header, {cells_, cache}, write_index, luck_().coin());
+      if (!opened.ok()) return std::move(opened).error();
+    } else if (kept.checkpointed) {
       if (auto status = loader.header(kept.header); !status.ok()) return std::move(status).error();
       for (const auto& [key, bytes] : kept.cells) {
         if (auto status = loader.cell(key, bytes); !status.ok()) return std::move(status).error();
@@ -84,7 +142,9 @@ std::optional<std::size_t> ModelDisk::bytes_of(const std::string& space) const {
   const auto found = spaces_.find(space);
   if (found == spaces_.end()) return 0;
   std::size_t bytes = found->second.header.size();
-  for (const auto& [key, cell] : found->second.cells) bytes += key.size() + cell.size();
+  for (const auto& [key, cell] : found->second.cells) {
+    if (!is_index_key(key)) bytes += key.size() + cell.size();
+  }
   for (const StoredRecord& record : found->second.log) bytes += record.bytes.size();
   return bytes;
 }
@@ -114,6 +174,21 @@ void ModelDisk::lie(bool lying) {
 }
 
 Status ModelDisk::keep(const node::PersistBatch& batch) {
+  const auto put = [](Kept& kept, const StoredCells& cells) {
+    for (const auto& [key, bytes] : cells) {
+      if (bytes.empty()) {
+        kept.cells.erase(key);
+      } else {
+        kept.cells[key] = bytes;
+      }
+    }
+  };
+  for (const std::string& space : batch.dropped) spaces_.erase(space);
+  for (const node::MoveRecord& move : batch.moved) {
+    spaces_[move.to] = std::move(spaces_.at(move.from));
+    spaces_.erase(move.from);
+    if (cells_) cells_->move(move);
+  }
   for (const auto& record : batch.spaces) {
     Kept& kept = spaces_[record.space];
     kept.replica = record.replica;
@@ -138,15 +213,10 @@ Status ModelDisk::keep(const node::PersistBatch& batch) {
     kept.header = checkpoint.header;
     kept.last_time = checkpoint.last_time;
     kept.hash = checkpoint.hash;
-    for (const auto& cell : checkpoint.dirty_cells) {
-      if (cell.bytes.empty()) {
-        kept.cells.erase(cell.key);
-      } else {
-        kept.cells[cell.key] = cell.bytes;
-      }
-    }
+    put(kept, checkpoint.dirty_cells);
     kept.log.clear();
   }
+  for (const node::CellsRecord& record : batch.cells) put(spaces_.at(record.space), record.cells);
   return {};
 }
 

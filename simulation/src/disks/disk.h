@@ -39,6 +39,20 @@ class Disk : public node::Storage {
   virtual Left crash(const node::PersistBatch* under_way) = 0;
   // What load() would return if the disk could be read. Changes nothing.
   virtual Result<std::vector<node::StoredSpace>> look() = 0;
+  // Like load(), for a core that pages; then cell_store() is null only if the spaces are whole.
+  virtual Result<std::vector<node::StoredSpace>> load_paged(
+      const std::shared_ptr<CellCache>& cache) = 0;
+  virtual std::shared_ptr<node::CellStore> cell_store() = 0;
+  // Runs one input of a core that pages. Now and then, a read from the disk fails during it.
+  template <class Input>
+  void with_failing_loads(const Input& input) {
+    constexpr std::uint64_t inputs_per_failure = 16;
+    constexpr std::uint64_t reads_before_max = 8;
+    Random luck = luck_();
+    if (luck.below(inputs_per_failure) == 0) fail_read_after(luck.below(reads_before_max));
+    input();
+    fail_read_after(std::nullopt);
+  }
   // As of the last load(): the store cannot tell whether its last writes are all there.
   bool uncertain() const { return uncertain_; }
   virtual void wipe() { damaged_ = false; }
@@ -65,6 +79,7 @@ class Disk : public node::Storage {
  protected:
   // Of writes from now on, a sync lies; or what it said comes true.
   virtual void lie(bool lying) = 0;
+  virtual void fail_read_after(std::optional<std::uint64_t> reads) = 0;
 
   const DiskOptions options_;
   const DiskLuck luck_;
@@ -87,6 +102,9 @@ class ModelDisk : public Disk {
   Status write(const node::PersistBatch& batch) override;
   Left crash(const node::PersistBatch* under_way) override;
   Result<std::vector<node::StoredSpace>> look() override;
+  Result<std::vector<node::StoredSpace>> load_paged(
+      const std::shared_ptr<CellCache>& cache) override;
+  std::shared_ptr<node::CellStore> cell_store() override;
   void wipe() override;
   bool is_copyable() const override { return !damaged_ && !unsynced_; }
   void copy(const Disk& other) override;
@@ -104,7 +122,7 @@ class ModelDisk : public Disk {
     ReplicaId replica;
     HybridTime last_time;
     std::string header;
-    std::map<std::string, std::string> cells;
+    std::map<std::string, std::string, std::less<>> cells;
     std::optional<StateHash> hash;  // of header and cells
     bool checkpointed = false;
     std::vector<StoredRecord> log;
@@ -116,12 +134,18 @@ class ModelDisk : public Disk {
     std::vector<node::PersistBatch> since;
   };
 
+  class Cells;
+
+  Result<std::vector<node::StoredSpace>> open(const std::shared_ptr<CellCache>& cache);
+  void fail_read_after(std::optional<std::uint64_t> reads) override { reads_left_ = reads; }
   void lie(bool lying) override;
   Status keep(const node::PersistBatch& batch);
 
   Spaces spaces_;
   std::optional<Unsynced> unsynced_;
   bool crashed_ = false;
+  std::optional<std::uint64_t> reads_left_;  // until one fails
+  std::shared_ptr<Cells> cells_;             // of the running process
 };
 
 }  // namespace rejoin::simulation

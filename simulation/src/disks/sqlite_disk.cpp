@@ -14,7 +14,7 @@ constexpr std::uint64_t calls_of_a_kind = 8;       // in one snapshot or recover
 
 }  // namespace
 
-Result<std::vector<node::StoredSpace>> SqliteDisk::open() {
+Result<std::vector<node::StoredSpace>> SqliteDisk::open(const std::shared_ptr<CellCache>& cache) {
   node::SqliteOptions options;
   options.directory = "/store";
   options.vfs = vfs_.name();
@@ -24,7 +24,7 @@ Result<std::vector<node::StoredSpace>> SqliteDisk::open() {
   auto opened = node::SqliteStorage::open(std::move(options));
   if (!opened.ok()) return std::move(opened).error();
   storage_ = *std::move(opened);
-  auto stored = storage_->load();
+  auto stored = cache ? storage_->load_paged(cache) : storage_->load();
   if (!stored.ok()) kill();
   return stored;
 }
@@ -43,9 +43,12 @@ void SqliteDisk::lose_power(Random& random) {
   vfs_.lose_power(policy, random);
 }
 
-Result<std::vector<node::StoredSpace>> SqliteDisk::load() {
+Result<std::vector<node::StoredSpace>> SqliteDisk::load() { return load_paged(nullptr); }
+
+Result<std::vector<node::StoredSpace>> SqliteDisk::load_paged(
+    const std::shared_ptr<CellCache>& cache) {
   spoil_operations();
-  auto stored = open();
+  auto stored = open(cache);
   end_spoiling();
   if (!stored.ok()) return stored;
   uncertain_ = std::ranges::any_of(

@@ -21,14 +21,20 @@ class SqliteDisk : public Disk {
   Status write(const node::PersistBatch& batch) override;
   Left crash(const node::PersistBatch* under_way) override;
   Result<std::vector<node::StoredSpace>> look() override;
+  Result<std::vector<node::StoredSpace>> load_paged(
+      const std::shared_ptr<CellCache>& cache) override;
+  std::shared_ptr<node::CellStore> cell_store() override { return storage_->cell_store(); }
   void wipe() override;
   std::size_t bytes() const override { return vfs_.used(); }
   void flip_bit() override;
 
  private:
+  void fail_read_after(std::optional<std::uint64_t> reads) override {
+    vfs_.read_errors = reads ? percent(50) : Share();
+  }
   void lie(bool lying) override { vfs_.lie(lying); }
   // A process that opens the store and reads it.
-  Result<std::vector<node::StoredSpace>> open();
+  Result<std::vector<node::StoredSpace>> open(const std::shared_ptr<CellCache>& cache = nullptr);
   // The faults of this time, for one use of the store.
   void spoil_operations();
   void end_spoiling();

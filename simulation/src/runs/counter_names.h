@@ -34,6 +34,9 @@ inline constexpr CoreCounter counter_names[] = {
     {"ids retired", &node::CoreCounters::ids_retired},
     {"replica ids replaced", &node::CoreCounters::replica_ids_replaced},
     {"times ahead", &node::CoreCounters::times_ahead},
+    {"load failures", &node::CoreCounters::load_failures},
+    {"copies adopted", &node::CoreCounters::copies_adopted},
+    {"copies resumed", &node::CoreCounters::copies_resumed},
 };
 static_assert(std::size(counter_names) * sizeof(std::uint64_t) == sizeof(node::CoreCounters),
               "a counter of the core has no name here");

@@ -137,11 +137,25 @@ const std::vector<Knob>& knobs_in_order() {
        [](CoreOptions& o, std::uint64_t v) {
          if (o.overlay) o.overlay->leaves_max = v == 0 ? SIZE_MAX : size(v);
        }},
-      // Last, because it lowers other options.
+      // After the options that it lowers.
       {"memory_max",
        false,
        {16 * mib, 256 * mib},
        [](CoreOptions& o, std::uint64_t v) { node::fit_to_memory(size(v), o); }},
+      // 0: the node does not page. The other sizes are derived so that small states exceed them.
+      {"cache_bytes",
+       false,
+       {1, 64 * kib},
+       [](CoreOptions& o, std::uint64_t v) {
+         if (v == 0) return;
+         o.cache.bytes_max = v % 4 == 1 ? 1 : size(v);
+         o.cache.unit_bytes_max = size(v % 5 * 400);
+         o.cache.journal_keys_min = size(16 << v % 7);
+       }},
+      {"delta_bytes_max",
+       false,
+       {1 * kib, 256 * kib},
+       [](CoreOptions& o, std::uint64_t v) { o.delta_bytes_max = size(v); }},
   };
   return knobs;
 }
@@ -239,7 +253,12 @@ Duration draw_upgrade_time(const Scenario& scenario, Random& random) {
   return named == scenario.core.end() ? Duration(0) : micros(random.draw(named->second));
 }
 
+bool is_paging(const CoreOptions& options) {
+  return options.cache.unit_bytes_max != CellCache().unit_bytes_max;
+}
+
 void leave_out_capabilities(CoreOptions& options) {
+  options.cache = {};
   options.takes_pieces = options.takes_census = options.metered = false;
   options.idle_interval = options.sync_every = Duration(0);
 }

@@ -26,4 +26,7 @@ bool is_duration_knob(const std::string& name);
 // Reports to `table` where peers would count as dead between any two exchanges.
 void check_exchange_interval(TomlTable& table, const CoreKnobs& core);
 
+// Whether `cache_bytes` was drawn, so that the node pages its spaces.
+bool is_paging(const node::CoreOptions& options);
+
 }  // namespace rejoin::simulation

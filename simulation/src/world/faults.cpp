@@ -488,6 +488,8 @@ void Faults::spoil_disk(NodeIndex node, FaultKind kind, Duration lasts) {
 
 void Faults::flip_bit(NodeIndex node) {
   if (hosts_[node]->keeps_unacknowledged()) return;
+  // The checks read the documents of a running node, and need its evicted cells.
+  if (hosts_[node]->up() && hosts_[node]->core().cache() != nullptr) return;
   note({FaultKind::bit_flip, {}, {}, {hosts_[node]->name()}, {}});
   trace("bit_flip " + hosts_[node]->name());
   hosts_[node]->disk().flip_bit();

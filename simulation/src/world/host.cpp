@@ -74,7 +74,12 @@ void Host::mark(Recording::MarkKind kind, const std::string& text) {
 }
 
 bool Host::start() {
-  auto stored = disk_->load();
+  const bool is_upgraded = services_.queue.now() >= options_.upgraded_after;
+  const auto cache = is_upgraded && is_paging(options_.core)
+                         ? std::make_shared<CellCache>(options_.core.cache)
+                         : nullptr;
+  const auto load = [&] { return cache ? disk_->load_paged(cache) : disk_->load(); };
+  auto stored = load();
   const auto disk_fails = [&] {
     if (stored.ok()) return false;
     const ErrorCode code = stored.error().code;
@@ -82,7 +87,7 @@ bool Host::start() {
     return (refuses && disk_->has(DiskFault::refuses_writes)) ||
            (code == ErrorCode::io && disk_->has(DiskFault::unreadable));
   };
-  while (!disk_fails() && judge(stored, false)) stored = disk_->load();
+  while (!disk_fails() && judge(stored, false)) stored = load();
   if (disk_fails()) {
     trace("no_start " + name());
     mark(Recording::MarkKind::disk, "cannot start: " + stored.error().message);
@@ -103,6 +108,7 @@ bool Host::start() {
   Random ids = random_.fork(life_);
   for (auto& word : options.random_seed) word = ids.next();
   core_ = std::make_unique<node::Core>(std::move(options), local_now());
+  if (cache && disk_->cell_store()) core_->use_paging({disk_->cell_store(), cache});
   answers_ = {};
   timer_at_ = Duration::max();
 
@@ -236,7 +242,7 @@ bool Host::receive(const std::string& from, std::string bytes) {
     held_.push_back({from, std::move(bytes)});
     return true;
   }
-  core_->receive(from, bytes, local_now());
+  give_input([&] { core_->receive(from, bytes, local_now()); });
   pump();
   return true;
 }
@@ -488,7 +494,7 @@ void Host::set_timer(Duration deadline) {
     if (life != life_ || when != timer_at_) return;
     timer_at_ = Duration::max();
     if (paused_) return;
-    core_->tick(local_now());
+    give_input([&] { core_->tick(local_now()); });
     pump();
   });
 }

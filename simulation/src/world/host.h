@@ -204,6 +204,10 @@ class Host {
   void lose_disk();
   node::Badge complete(const node::Badge& badge);
   void take_config(HostOptions options);
+  template <class Input>
+  void give_input(const Input& input) {
+    core_->cache() != nullptr ? disk_->with_failing_loads(input) : input();
+  }
   void pump();
   Duration pump_once();  // returns the next deadline
   bool answer_requests();

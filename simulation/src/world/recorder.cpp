@@ -146,6 +146,11 @@ struct Words {
                ? "all fragments received"
                : "received " + std::to_string(ack.received) + " bytes of a fragmented message";
   }
+  std::string operator()(const transport::Copy& m) const {
+    constexpr const char* verbs[] = {"offers a copy of ", "requests a page of ",
+                                     "refuses a copy of "};
+    return verbs[static_cast<std::size_t>(m.kind)] + m.space;
+  }
   std::string operator()(const transport::WantParts& want) const {
     return want.space + ": requests " + std::to_string(want.parts.size()) + " of " +
            std::to_string(want.partition.count) + " parts of the state";

@@ -188,6 +188,13 @@ struct CoreOptions {
   // own writes leave only then. 0: at once. See Core::sync_now.
   std::chrono::microseconds sync_every{0};
   bool marks_replica_ids = false;  // new ones tell whose they are (rejoin/crdt/name_mark.h)
+
+  // These apply to paged spaces (Core::use_paging).
+  CellCache cache = {};  // the host creates the cache from these settings
+  // A peer that has nothing of a space of this size gets a disk-to-disk copy.
+  std::size_t copy_from_bytes = 32u << 20;
+  // So does a peer whose delta would need more memory than this.
+  std::size_t delta_bytes_max = std::size_t{512} << 20;
 };
 
 struct SpaceOptions {
@@ -222,7 +229,8 @@ struct Notice {
     disk_copied,         // another node runs on a copy of this one's disk, or the other way round
     name_doubled,        // two processes run under the peer's name
     space_opened,        // because a peer has it, and CoreOptions::carried says so
-    storage_failed,      // a batch could not be written; it is retried
+    storage_failed,  // a batch could not be written or, if `space` or `peer` is set, stored cells
+                     // could not be loaded; it is retried
     peer_up,
     peer_down,
     member_suspected,  // `peer` may be dead: its neighbours do not hear it
@@ -261,6 +269,9 @@ struct CoreCounters {
   std::uint64_t ids_retired = 0;         // replica ids that were left out of the clock
   std::uint64_t replica_ids_replaced = 0;
   std::uint64_t times_ahead = 0;  // remote times that were not adopted
+  std::uint64_t load_failures = 0;
+  std::uint64_t copies_adopted = 0;
+  std::uint64_t copies_resumed = 0;
 };
 
 struct PeerStatus {
@@ -350,6 +361,16 @@ class Core {
   Core& operator=(const Core&) = delete;
 
   // ---- Spaces ----
+  // Call it before any space is opened. Durable spaces other than the member list then keep only a
+  // cache of their cells in memory, and their documents may throw LoadError.
+  void use_paging(const PagedStorage& paged);
+  const CellCache* cache() const;  // null without paging
+  // Evicts what exceeds the cache. take_batch() does so too. Call it after reading a document.
+  void trim_cache();
+  // The next checkpoint removes the keys of deleted cells from the space's index, and any
+  // incomplete copy of the space is discarded.
+  Status forget_deleted(const std::string& space);
+
   // Opens a space that the storage gave back, or a new one. `invalid_argument` for a bad name or
   // one that is open already with other options; opening twice alike is fine.
   Status open_space(const std::string& name, SpaceOptions options, Now now);

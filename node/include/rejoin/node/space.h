@@ -142,7 +142,9 @@ class Space {
 
   // Runs `look` on a consistent snapshot: whole transactions only, and nothing changes meanwhile.
   // Views must not leave it. Readers run beside each other and keep writers waiting; no call to
-  // this node from within (asserted).
+  // this node from within (asserted). Once the state exceeds the cache, readers take turns, and
+  // views load cells from disk. If that fails they throw LoadError (rejoin/crdt/paging.h), which
+  // read() passes on and transact() returns as an error.
   void read(const std::function<void(const Document&)>& look) const;
 
   // The token of what this node shows now.

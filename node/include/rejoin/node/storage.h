@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,6 +14,7 @@
 #include "rejoin/crdt/hash.h"
 #include "rejoin/crdt/hybrid_time.h"
 #include "rejoin/crdt/id.h"
+#include "rejoin/crdt/paging.h"
 #include "rejoin/crdt/result.h"
 #include "rejoin/node/history_policy.h"
 
@@ -52,7 +55,23 @@ struct CheckpointRecord {
   bool archived = false;  // the space keeps its history
 };
 
-// Written atomically, in this order: spaces, log, checkpoints.
+// Cells that are written outside a checkpoint: a part of an index, or of a copy.
+struct CellsRecord {
+  std::string space;
+  StoredCells cells;  // empty bytes: delete
+};
+
+// Replaces the space `to`, with its cells and its log, by the space `from`.
+struct MoveRecord {
+  std::string from;
+  std::string to;
+};
+
+// A peer's copy of a space is stored under a name that no real space can have.
+std::string staging_name(const std::string& space);
+bool is_staging_name(std::string_view name);
+
+// Written atomically, in this order: dropped, moved, spaces, log, checkpoints, cells.
 struct PersistBatch {
   std::uint64_t ticket = 0;
   std::vector<SpaceRecord> spaces;
@@ -61,7 +80,15 @@ struct PersistBatch {
   // Records that are in no log, because a checkpoint of this batch holds what they brought, of
   // spaces that keep their history.
   std::vector<LogRecord> superseded;
-  bool empty() const { return spaces.empty() && log.empty() && checkpoints.empty(); }
+  // Only a core with a CellStore produces these.
+  std::vector<std::string> dropped = {};
+  std::vector<MoveRecord> moved = {};
+  std::vector<CellsRecord> cells = {};
+
+  bool empty() const {
+    return spaces.empty() && log.empty() && checkpoints.empty() && dropped.empty() &&
+           moved.empty() && cells.empty();
+  }
   std::uint64_t bytes() const;  // of records, headers and cells
 };
 
@@ -81,6 +108,21 @@ struct StoredSpace {
   HistoryPolicy history = HistoryPolicy::none();
 };
 
+// Reads the cells that a storage holds, so that durable spaces need not fit into memory.
+class CellStore {
+ public:
+  virtual ~CellStore() = default;
+  // The source follows the cells when they move to another name. It is empty if the space has not
+  // been written yet.
+  virtual std::shared_ptr<CellSource> cells_of(const std::string& space) = 0;
+};
+
+// What a core needs to page its durable spaces. A storage and its core share one cache.
+struct PagedStorage {
+  std::shared_ptr<CellStore> store;
+  std::shared_ptr<CellCache> cache;
+};
+
 // Puts a StoredSpace together from what a storage holds, the same way for every engine: header,
 // cells in any order, then log records in order. The first error is final.
 class SpaceLoader {
@@ -91,6 +133,12 @@ class SpaceLoader {
   Status record(RecordKind kind, std::string bytes);
   // What header and cells must amount to before the first record: call before that one.
   void expect_hash(const StateHash& hash) { expected_ = hash; }
+  // Replaces header() and cell(): opens the space as a paged document. `header` is empty if there
+  // is no checkpoint. If the cells have no index, it is built and stored through `storage`.
+  // `verifies` loads and verifies all cells, provided that the cache has room.
+  using WriteBatch = std::function<Status(const PersistBatch&)>;
+  Status open_paged(std::string_view header, const PagedStorage& paged, const WriteBatch& storage,
+                    bool verifies);
   Result<StoredSpace> finish();  // also checks the kernel's invariants that loading could break
 
  private:

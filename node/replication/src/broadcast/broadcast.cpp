@@ -19,6 +19,7 @@
 #include "space/own_ids.h"
 #include "space/room.h"
 #include "timers.h"
+#include "transfers/copies.h"
 
 namespace rejoin::node {
 
@@ -110,6 +111,10 @@ Broadcast::Outcome Broadcast::apply(SpaceReplica& space, const EventPtr& event, 
   if (is_next && !uses_.room.take(space, *event)) return Outcome::refused;
   const Dot left_out{event->writer(), space.document.retired().get(event->writer())};
   const Result<Applied> applied = space.document.apply(*event);
+  if (!applied.ok() && is_load_error(applied.error())) {
+    uses_.copies.note_load_failure(space, from, applied.error());
+    return Outcome::refused;
+  }
   if (!applied.ok()) {
     context_.malformed(from.name, space.name, applied.error().message);
     return Outcome::refused;

@@ -17,6 +17,7 @@ class Broadcast : Part {
   struct Uses {
     Changes& changes;
     WallClocks& clocks;
+    Copies& copies;
     Exchange& exchange;
     Holdings& holdings;
     Interest& interest;

@@ -7,6 +7,7 @@
 #include "peers/holdings.h"
 #include "peers/peers.h"
 #include "sending/sender.h"
+#include "transfers/copies.h"
 #include "transfers/transfers.h"
 
 namespace rejoin::node {
@@ -64,7 +65,10 @@ void CatchUp::give(SpaceReplica& space, const Peer& peer, const Clock& reported,
   const Document& document = space.document;
   lack.can_be_told = [&] { return document.tells_since(reported); };
   lack.delta = [&] { return document.delta_bytes_estimate(reported); };
-  lack.packed_delta = [&] { return document.delta_since(reported).encoded().size(); };
+  lack.packed_delta = [&] {
+    // Evicted cells are not loaded merely to compare sizes.
+    return has_evicted(document) ? lack.delta() : document.delta_since(reported).encoded().size();
+  };
   const PlanLimits limits{options().catchup_bytes_max, options().compare_from_bytes};
   Way way = plan(lack, limits);
   if (way == Way::events) {
@@ -90,6 +94,7 @@ void CatchUp::hand_over(SpaceReplica& space, const Peer& peer, const Clock& repo
 }
 
 void CatchUp::transfer(SpaceReplica& space, const Peer& peer, const Clock& reported, Way way) {
+  if (uses_.copies.offer_if_needed(space, peer, reported, way != Way::delta)) return;
   if (!uses_.transfers.make_room()) return;
   if (way == Way::comparison) return uses_.comparisons.start(space, peer);
   if (way == Way::whole) return uses_.transfers.start_whole(space, peer);

@@ -12,6 +12,7 @@ class CatchUp : Part {
   struct Uses {
     Broadcast& broadcast;
     Comparisons& comparisons;
+    Copies& copies;
     Holdings& holdings;
     Peers& peers;
     Sender& sender;

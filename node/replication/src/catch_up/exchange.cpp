@@ -22,6 +22,7 @@
 #include "space/room.h"
 #include "space/spaces.h"
 #include "space/sync_window.h"
+#include "transfers/copies.h"
 
 namespace rejoin::node {
 
@@ -293,6 +294,7 @@ void Exchange::agree(SpaceReplica& space, const Peer& peer, std::uint64_t their_
   links_.at(space, peer).agreed = true;
   uses_.reports.note_agreement(space, peer);
   uses_.room.note_agreement(space);
+  uses_.copies.note_agreement(space, peer);
   const Clock& clock_here = space.document.clock();
   const Clock& durable = space.durable_part();
   Holding& holding = uses_.holdings.at(space, peer);

@@ -16,6 +16,7 @@ class Exchange : Part {
     Census& census;
     Changes& changes;
     Collection& collection;
+    Copies& copies;
     Holdings& holdings;
     Identities& identities;
     IdleLinks& idle;

@@ -17,6 +17,7 @@ namespace rejoin::node {
 namespace {
 constexpr int away_looks = 8;                     // within `member_away_after`
 constexpr std::size_t stored_bytes_a_cell = 128;  // about
+constexpr Micros sweep_pause = std::chrono::milliseconds(20);
 }  // namespace
 
 // A tombstone may go when every member has it for good, and when nothing can come any more that was
@@ -145,8 +146,10 @@ void Collection::collect(SpaceReplica& space) {
   }
   const StateHash retired = space.document.retired_hash();
   const bool more_retired = std::exchange(state.retired, retired) != retired;
+  const bool has_loaded = load_stored_garbage(space, seen_by_all);
+  is_ripe = is_ripe || (has_loaded && !stable(space).empty());
   if (seen_by_all == state.seen_by_all && seen_by_present == state.seen_by_present && !is_ripe &&
-      !more_retired) {
+      !has_loaded && !more_retired) {
     return;
   }
   state.seen_by_all = seen_by_all;
@@ -164,6 +167,17 @@ void Collection::collect(SpaceReplica& space) {
   if (dirty > 0 && (is_much || stable(space).includes(space.document.clock()))) {
     uses_.log.checkpoint(space, false);
   }
+}
+
+// Takes a few cells at a time, so that other work is not held up.
+bool Collection::load_stored_garbage(SpaceReplica& space, const Clock& seen_by_all) {
+  if (!is_paged(space.document)) return false;
+  const Result<bool> loaded = load_garbage(space.document, seen_by_all);
+  if (loaded && !*loaded) return false;
+  if (!loaded) context_.load_failed(space.name, loaded.error());
+  spaces_[space].look_at = now() + (loaded ? sweep_pause : options().exchange_interval);
+  uses_.timers.hurry(space, spaces_[space].look_at);
+  return loaded.ok();
 }
 
 void Collection::tell_of_absence(const SpaceReplica& space, const std::string& member) {

@@ -79,6 +79,7 @@ class Collection : Part {
   };
 
   void collect(SpaceReplica& space);
+  bool load_stored_garbage(SpaceReplica& space, const Clock& seen_by_all);
   // Whether there is something that goes only when all members have kept what is there for long.
   bool waits_for_all(const SpaceReplica& space) const;
   void tell_of_absence(const SpaceReplica& space, const std::string& member);

@@ -4,6 +4,7 @@
 
 #include "broadcast/broadcast.h"
 #include "changes.h"
+#include "garbage/collection.h"
 #include "garbage/expiry.h"
 #include "garbage/retirement.h"
 #include "peers/peers.h"
@@ -15,6 +16,7 @@
 #include "sending/sender.h"
 #include "space/log.h"
 #include "space/own_ids.h"
+#include "transfers/copies.h"
 
 namespace rejoin::node {
 
@@ -44,7 +46,11 @@ Result<Committed> Commits::transact(SpaceReplica& space, const std::string& auth
     Transaction transaction = space.document.begin(
         TransactionOptions{context_.clock.tick(context_.now.wall_millis), author, note});
     if (uses_.peers.has_earlier()) write_as_first_release(transaction);
-    if (Status status = write(transaction); !status.ok()) {
+    Status status;
+    if (Status loaded = catch_load_error([&] { status = write(transaction); }); !loaded.ok()) {
+      status = std::move(loaded);
+    }
+    if (!status.ok()) {
       transaction.abort();
       return status.error();
     }
@@ -98,11 +104,13 @@ void Commits::persisted(std::uint64_t ticket, const Status& outcome) {
                               space.became_durable(std::move(one.clock), uses_.log.durable()));
     uses_.broadcast.became_durable(space, others);
     uses_.changes.clock(space);
+    if (is_paged(space.document)) uses_.collection.look_soon(space);   // it may have stored garbage
     if (uses_.peers.all().empty()) uses_.retirement.look_soon(space);  // no report comes
   }
   // New events leave before the reports that were kept back with them: whoever reads the report
   // then has the events already.
   uses_.scheduler.flush();
+  uses_.copies.note_durable();
   uses_.sender.open_gate(uses_.log.durable());
 }
 

@@ -14,6 +14,8 @@ class Commits : Part {
     Broadcast& broadcast;
     Changes& changes;
     WallClocks& clocks;
+    Collection& collection;
+    Copies& copies;
     Expiry& expiry;
     Log& log;
     OwnIds& own_ids;

@@ -44,7 +44,7 @@ void IdleMemory::plan(const SpaceReplica& space) {
   const std::size_t cells = space.document.cell_count();
   const bool grows = cells >= std::exchange(state.cells, cells) + cells_a_part;
   state.cells_at_rest = std::min(state.cells_at_rest, cells);
-  if (cells < cells_min) return;
+  if (cells < cells_min || has_evicted(space.document)) return;
   const std::size_t parts = 1 + cells / cells_a_part;
   if (grows || cells - state.cells_at_rest < cells / 8) {
     state.parts_due = 1 + parts / seconds_a_pass;

@@ -20,6 +20,7 @@ void Log::add(SpaceReplica& space, SpaceRecord record) {
 
 void Log::add(SpaceReplica& space, RecordKind kind, std::string bytes) {
   spaces_[space].log_bytes += bytes.size();
+  log_bytes_ += bytes.size();
   queue_.add(LogRecord{space.name, kind, std::move(bytes), space.history.is_kept()});
   join_batch(space);
   // After a transfer its sender waits for the word that it is kept.
@@ -45,6 +46,58 @@ void Log::checkpoint(SpaceReplica& space, bool whole) {
   note_record(true);
 }
 
+Position Log::stage(const SpaceReplica& space, StoredCells cells, bool restarts) {
+  const std::string name = staging_name(space.name);
+  if (restarts) {
+    queue_.drop(name);
+    queue_.add(SpaceRecord{name, space.document.self()});
+  }
+  const Position position = queue_.add(CellsRecord{name, std::move(cells)});
+  note_record(true);
+  return position;
+}
+
+Position Log::drop_staged(const SpaceReplica& space) {
+  const Position position = queue_.drop(staging_name(space.name));
+  note_record(true);
+  return position;
+}
+
+Position Log::adopt_staged(SpaceReplica& space, StoredCells cells) {
+  queue_.add(MoveRecord{staging_name(space.name), space.name});
+  queue_.add(SpaceRecord{space.name, space.document.self(), context_.clock.last()});
+  spaces_[space].was_replaced = true;
+  checkpoint(space);
+  return queue_.add(CellsRecord{space.name, std::move(cells)});
+}
+
+CheckpointRecord Log::make_checkpoint(SpaceReplica& space) {
+  State& state = spaces_[space];
+  Document& document = space.document;
+  // If the cells cannot be loaded, the host asks for a whole checkpoint again.
+  const bool is_whole = std::exchange(state.whole_checkpoint_due, false) &&
+                        catch_load_error([&] { document.make_all_dirty(); }).ok();
+  // A history follows the cells through their changes. Those of an adopted copy are not among them.
+  const bool can_be_followed = !std::exchange(state.was_replaced, false) || is_whole;
+  CheckpointRecord record{space.name,
+                          document.header(),
+                          {},
+                          context_.clock.last(),
+                          document.hash(),
+                          is_whole,
+                          space.history.is_kept() && can_be_followed};
+  state.checkpoint_due = false;
+  record.dirty_cells.reserve(document.dirty_count());
+  document.take_dirty(
+      [&](Document::StoredCell cell) { record.dirty_cells.push_back(std::move(cell)); });
+  if (is_paged(document)) {
+    queue_.add(
+        CellsRecord{space.name, take_index_changes(document, record.header, record.dirty_cells)});
+  }
+  log_bytes_ -= std::exchange(state.log_bytes, 0);
+  return record;
+}
+
 void Log::note_record(bool is_urgent) {
   uses_.window.note_record(queue_.bytes());
   if (is_urgent) uses_.window.end();
@@ -68,20 +121,7 @@ std::shared_ptr<const PersistBatch> Log::take_batch() {
     Document& document = space->document;
     state.queued = false;
     if (state.log_bytes >= options().checkpoint_log_bytes || state.checkpoint_due) {
-      if (state.whole_checkpoint_due) document.make_all_dirty();
-      CheckpointRecord record{space->name,
-                              document.header(),
-                              {},
-                              context_.clock.last(),
-                              document.hash(),
-                              std::exchange(state.whole_checkpoint_due, false),
-                              space->history.is_kept()};
-      state.checkpoint_due = false;
-      record.dirty_cells.reserve(document.dirty_count());
-      document.take_dirty(
-          [&](Document::StoredCell cell) { record.dirty_cells.push_back(std::move(cell)); });
-      checkpoints.push_back(std::move(record));
-      state.log_bytes = 0;
+      checkpoints.push_back(make_checkpoint(*space));
     }
     in_flight_.push_back(Written{space, document.clock()});
   }
@@ -101,6 +141,9 @@ std::optional<std::vector<Log::Written>> Log::ended(std::uint64_t ticket, const 
   }
   pause_ = Micros{0};
   queue_.succeeded();
+  for (const Written& written : in_flight_) {
+    if (is_paged(written.space->document)) confirm_checkpoint(written.space->document);
+  }
   return std::exchange(in_flight_, {});
 }
 

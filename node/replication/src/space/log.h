@@ -28,7 +28,17 @@ class Log : Part {
   void checkpoint(SpaceReplica& space, bool whole = false);
   void was_loaded(const SpaceReplica& space, std::size_t log_bytes) {
     spaces_[space].log_bytes = log_bytes;
+    log_bytes_ += log_bytes;
   }
+
+  // ---- A peer's copy of a space (transfers/copies.h) ----
+
+  // `restarts` discards the earlier pages. Returns the position at which these are durable.
+  Position stage(const SpaceReplica& space, StoredCells cells, bool restarts);
+  Position drop_staged(const SpaceReplica& space);
+  // The staged cells replace those of the space, whose document has adopted them. `cells` are
+  // written with that.
+  Position adopt_staged(SpaceReplica& space, StoredCells cells);
 
   // ---- Out ----
   std::shared_ptr<const PersistBatch> take_batch();
@@ -46,6 +56,7 @@ class Log : Part {
   Position last_gate() const { return last_gate_; }  // of any space
   bool is_sound() const { return last_gate_ <= queue_.end(); }
   bool is_writing(const SpaceReplica& space) const;
+  std::size_t log_bytes() const { return log_bytes_; }  // of all spaces, since their checkpoints
   bool is_full() const { return queue_.bytes() > options().persist_queue_bytes_max; }
   // Changes what is being written of a space.
   template <class Change>
@@ -63,12 +74,16 @@ class Log : Part {
     bool checkpoint_due = false;
     bool whole_checkpoint_due = false;
     bool queued = false;  // it has something for the next batch
+    bool was_replaced = false;  // since the last checkpoint
   };
   void note_record(bool is_urgent);
   void join_batch(SpaceReplica& space);
+  CheckpointRecord make_checkpoint(SpaceReplica& space);
+  void on_close(const SpaceReplica& space) override { log_bytes_ -= spaces_[space].log_bytes; }
 
   PersistQueue queue_;
   Position last_gate_ = 0;
+  std::size_t log_bytes_ = 0;
   PerSpace<State> spaces_{context_};
   std::vector<SpaceReplica*> queued_;
   std::vector<Written> in_flight_;

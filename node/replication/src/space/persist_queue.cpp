@@ -19,6 +19,24 @@ Position PersistQueue::add(LogRecord record) {
   return ++end_;
 }
 
+Position PersistQueue::add(CellsRecord record) {
+  for (const auto& [key, bytes] : record.cells) next_bytes_ += key.size() + bytes.size();
+  next_.cells.push_back(std::move(record));
+  return ++end_;
+}
+
+Position PersistQueue::add(MoveRecord record) {
+  next_.moved.push_back(std::move(record));
+  return ++end_;
+}
+
+Position PersistQueue::drop(const std::string& space) {
+  std::erase_if(next_.spaces, [&](const SpaceRecord& record) { return record.space == space; });
+  std::erase_if(next_.cells, [&](const CellsRecord& record) { return record.space == space; });
+  next_.dropped.push_back(space);
+  return ++end_;
+}
+
 std::shared_ptr<const PersistBatch> PersistQueue::begin(std::vector<CheckpointRecord> checkpoints) {
   REJOIN_ASSERT(!flight_);
   for (const CheckpointRecord& checkpoint : checkpoints) {

@@ -17,6 +17,9 @@ class PersistQueue {
  public:
   Position add(SpaceRecord record);
   Position add(LogRecord record);
+  Position add(CellsRecord record);
+  Position add(MoveRecord record);
+  Position drop(const std::string& space);  // also discards what waits to be written to it
 
   // The position of what was added last, and of what is durable.
   Position end() const { return end_; }

@@ -18,6 +18,7 @@ class Room : Part {
   // Each is true, and counts it, when it fits.
   bool take(const SpaceReplica& space, const Event& event);
   bool take(const SpaceReplica& space, const Delta& delta);
+  bool is_exhausted() const { return bytes_ == 0; }
   // Before a transfer of so many bytes is received.
   bool may_fit(const SpaceReplica& space, std::size_t transfer_bytes);
   // A report makes the peer send again what was refused: false for most while that would not fit.

@@ -21,6 +21,7 @@
 #include "space/spaces.h"
 #include "space/sync_window.h"
 #include "timers.h"
+#include "transfers/copies.h"
 #include "transfers/sources.h"
 
 namespace rejoin::node {
@@ -314,6 +315,7 @@ void Transfers::on_chunk(const Peer& peer, transport::Chunk& message) {
     return;
   }
   if (!uses_.room.may_fit(space, message.total_bytes)) {
+    if (!uses_.room.is_exhausted()) uses_.copies.request(space, peer);
     // Its sender is to end it, and to begin anew at the next report.
     Link& link = links_.at(space, peer);
     link.incoming.reset();
@@ -345,6 +347,7 @@ void Transfers::end_incoming(SpaceReplica& space, const Peer& peer) {
   std::string bytes = link.incoming->take();
   link.incoming.reset();
   if (of_parts) return uses_.sources.parts_ended(space, peer);
+  if (bytes.starts_with(copy_page_format)) return uses_.copies.on_page(space, peer, bytes);
   join(space, peer, std::move(bytes));
 }
 
@@ -371,7 +374,10 @@ void Transfers::join(SpaceReplica& space, const Peer& peer, std::string bytes) {
     return;
   }
   if (tells_nothing(space, peer, *delta)) return;
-  if (!uses_.room.take(space, *delta)) return;
+  if (!uses_.room.take(space, *delta)) {
+    if (!uses_.room.is_exhausted()) uses_.copies.request(space, peer);
+    return;
+  }
   if (delta->scope == Delta::Scope::cells &&
       !uses_.comparisons.say_what_it_judges(space, peer, *delta)) {
     return uses_.reports.ask_again(space, peer);
@@ -381,6 +387,9 @@ void Transfers::join(SpaceReplica& space, const Peer& peer, std::string bytes) {
       delta->retired.empty() && !uses_.retirement.leave_out_the_same(space, *delta)
           ? Applied::missing
           : space.document.join(*delta);
+  if (!joined.ok() && is_load_error(joined.error())) {
+    return uses_.copies.note_load_failure(space, peer, joined.error());
+  }
   if (!joined.ok()) return context_.malformed(peer.name, space.name, joined.error().message);
   if (*joined == Applied::missing) return uses_.reports.ask_again(space, peer);
   if (!delta->retired.empty() && *joined == Applied::applied) {
@@ -388,6 +397,14 @@ void Transfers::join(SpaceReplica& space, const Peer& peer, std::string bytes) {
   }
   uses_.holdings.at(space, peer).learn(delta->clock, space.document);
   if (*joined == Applied::applied) note_joined(space, peer, *delta, size, before);
+}
+
+void Transfers::note_adopted(SpaceReplica& space, const Peer& peer, const Delta& brought,
+                             const Clock& before) {
+  uses_.reports.note_caught_up(space);
+  if (!brought.retired.empty()) uses_.retirement.leave_out(space, Clock());
+  uses_.holdings.at(space, peer).learn(brought.clock, space.document);
+  note_joined(space, peer, brought, 0, before);
 }
 
 void Transfers::note_joined(SpaceReplica& space, const Peer& peer, const Delta& delta,

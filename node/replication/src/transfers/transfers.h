@@ -18,6 +18,7 @@ class Transfers : Part {
     Broadcast& broadcast;
     Changes& changes;
     Comparisons& comparisons;
+    Copies& copies;
     Exchange& exchange;
     Holdings& holdings;
     Interest& interest;
@@ -70,6 +71,9 @@ class Transfers : Part {
   IncomingTransfer* incoming(const SpaceReplica& space, const Peer& peer);  // null: none
   // All of it is here.
   void end_incoming(SpaceReplica& space, const Peer& peer);
+  // The document has adopted the peer's copy, whose clocks are those of `brought`.
+  void note_adopted(SpaceReplica& space, const Peer& peer, const Delta& brought,
+                    const Clock& before);
   std::size_t incoming_bytes();
   template <class Visit>
   void for_each_clock(const SpaceReplica& space, const Peer& peer, Visit visit) {

@@ -63,6 +63,7 @@ struct Hello {
   std::optional<Introduction> self = {};  // with it, the body is an `introduction` on the wire
   bool takes_pieces = false;              // the sender knows Piece and PieceAck
   bool takes_census = false;              // and Census
+  bool takes_copies = false;              // and Copy
 };
 
 // What one end of a link on which nothing happens says of being silent.
@@ -265,6 +266,14 @@ struct WantParts {
   std::vector<Part> parts;  // in the order in which they are to come
 };
 
+// Controls a disk-to-disk copy of a space. Each requested page comes as a transfer.
+struct Copy {
+  enum class Kind : std::uint8_t { offer, request, refusal };
+  std::string space;
+  Kind kind = Kind::offer;
+  std::string position = {};  // CopyPage::position of the previous page; empty: the first page
+};
+
 // Why the sender will not talk: another protocol version or another cluster.
 struct Reject {
   ErrorCode code = ErrorCode::invalid_argument;
@@ -273,7 +282,7 @@ struct Reject {
 
 using Body = std::variant<Hello, Summary, Digests, ClockReport, Events, Ack, Chunk, ChunkAck,
                           Reject, Sketch, SketchAnswer, Neighbour, Rumours, WantHistory, History,
-                          WantParts, Piece, PieceAck, Census>;
+                          WantParts, Piece, PieceAck, Census, Copy>;
 
 struct Message {
   std::string cluster;            // nodes of different clusters do not mix

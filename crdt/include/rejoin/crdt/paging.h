@@ -1,0 +1,149 @@
+// Paged documents: storage holds the cells, and memory holds a cache of them
+// (docs/internals/larger-than-memory.md).
+//
+// A paged document loads a subtree when it is first used. Reading a document that has evicted cells
+// therefore changes it, and needs exclusive access.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "rejoin/crdt/document.h"
+
+namespace rejoin {
+
+using StoredCells = std::vector<Document::StoredCell>;
+
+// The stored cells of one document, as of its last durable checkpoint or a later one.
+class CellSource {
+ public:
+  using Visitor = std::function<bool(std::string_view key, std::string_view bytes)>;
+
+  virtual ~CellSource() = default;
+
+  // Visits the cells whose keys are not less than `from`, in key order, until `visit` returns
+  // false. `visit` must not use the source.
+  virtual Status scan(std::string_view from, const Visitor& visit) = 0;
+};
+
+// Thrown by views and other reads of a paged document when cells cannot be loaded: `io`, `corrupt`,
+// or `limit_exceeded` (CellCache::load_bytes_max). The document is unchanged.
+class LoadError : public std::runtime_error {
+ public:
+  explicit LoadError(Error error)
+      : std::runtime_error(error.to_string()), error_(std::make_shared<Error>(std::move(error))) {}
+
+  const Error& error() const { return *error_; }
+
+ private:
+  std::shared_ptr<const Error> error_;
+};
+
+// Runs `work`, and returns its LoadError if it throws one.
+template <class Work>
+Status catch_load_error(const Work& work) {
+  try {
+    work();
+  } catch (const LoadError& failure) {
+    return failure.error();
+  }
+  return {};
+}
+
+// The settings and the memory use that all paged documents of a node share.
+struct CellCache {
+  std::size_t bytes_max = std::size_t{512} << 20;  // the host evicts down to this
+  std::size_t load_bytes_max = SIZE_MAX;           // that one operation may load
+  std::size_t unit_bytes_max = 64u << 10;          // the children of a larger map load separately
+  std::size_t journal_keys_min = 256;
+
+  std::size_t bytes = 0;         // an estimate of what is in memory
+  std::size_t loaded_bytes = 0;  // by the current operation; the host resets it
+  std::size_t partial_maps = 0;  // that have evicted children; 0: no read can load anything
+  std::uint64_t loads = 0;
+  std::uint64_t evictions = 0;
+};
+
+struct Paging {
+  std::shared_ptr<CellSource> source;
+  std::shared_ptr<CellCache> cache;
+};
+
+// ---- Opening ----
+
+// For an empty document of which nothing is stored.
+void start_paging(Document& document, const Paging& paging);
+// Loads the header, the root and the expiry times into an empty document. `not_found` if the source
+// has no index for this header. `predecessor` is a document that this one is about to replace,
+// and whose CellHandles must remain valid.
+Status open_paged(Document& document, std::string_view header, const Paging& paging,
+                  const Document* predecessor = nullptr);
+// Loads the rest of a document that was just opened, and verifies its state hash.
+Status preload(Document& document);
+// Reads and verifies all stored cells in bounded memory, and passes their index to `write` in
+// parts. A cell without bytes is to be deleted. The index is valid only after the last part.
+Status build_index(std::string_view header, const std::optional<StateHash>& hash,
+                   const Paging& paging, const std::function<Status(StoredCells)>& write);
+// Index cells are stored among a document's cells. Document::load_cell() does not accept them.
+bool is_index_key(std::string_view key);
+
+// ---- Checkpoints ----
+
+// Completes a checkpoint that consists of `header` and `dirty_cells`. Returns the index cells,
+// which must be stored atomically with it.
+StoredCells take_index_changes(Document& document, const std::string& header,
+                               const StoredCells& dirty_cells);
+// That checkpoint is durable, and the source shows it. Does nothing if none is pending.
+void confirm_checkpoint(Document& document);
+// The next checkpoint removes the keys of deleted cells from the index.
+Status forget_deleted_keys(Document& document);
+
+// ---- Memory ----
+
+bool is_paged(const Document& document);
+bool has_evicted(const Document& document);
+bool has_unsaved(const Document& document);  // whether a checkpoint would let more be evicted
+std::size_t resident_bytes(const Document& document);
+// Evicts about `bytes` of the least recently used subtrees, and returns how much that was. No
+// transaction may be open, and views become invalid.
+std::size_t evict(Document& document, std::size_t bytes);
+
+// Loads the next few cells whose tombstones `stable` includes, for Document::prune(). Returns false
+// if there are none.
+Result<bool> load_garbage(Document& document, const Clock& stable);
+
+// ---- Copying ----
+
+// Estimates of what must be in memory for Document::whole() and for delta_since(base). They load
+// no cells. The second stops counting beyond `enough`.
+std::size_t total_bytes(const Document& document);
+std::size_t backlog_bytes(const Document& document, const Clock& base, std::size_t enough);
+
+// Applied in order to an empty store, the pages of a document reproduce one of its checkpoints,
+// although it changes meanwhile.
+struct CopyPage {
+  std::string after;      // the position that was asked for
+  bool restarts = false;  // earlier pages are void
+  StoredCells cells;
+  std::string position;  // of the next page
+  std::string header;    // of the checkpoint; empty except in the last page
+
+  std::string encoded() const;
+  static Result<CopyPage> decode(std::string_view bytes);
+};
+
+// `position` is empty for the first page. `not_found` before the first checkpoint.
+Result<CopyPage> copy_page(const Document& document, const std::string& position,
+                           std::size_t bytes);
+// Joins a complete copy, opened with open_paged(), into `document`. It costs what `document` has
+// and the copy lacks, and `document` then uses the copy's source. A failure changes only `copy`.
+Status adopt_copy(Document& document, Document copy);
+
+}  // namespace rejoin

@@ -1,0 +1,182 @@
+// Copying the stored cells of a paged document in pages, and adopting such a copy.
+//
+// The sender keeps no state. A page first repeats the cells before the cursor that checkpoints have
+// changed since the previous page, as the journal lists them, and then advances the cursor.
+#include <algorithm>
+
+#include "cells/packing.h"
+#include "paging/pager.h"
+#include "rejoin/crdt/codec.h"
+#include "store/store.h"
+#include "types/view_access.h"
+
+namespace rejoin {
+
+struct CheckpointIndex::CopyPosition {
+  std::uint64_t checkpoint = 0;  // the cells before the cursor are at least this recent
+  std::uint64_t link = 0;
+  std::uint64_t repeated = 0;  // keys of the next journal entry
+  bool is_at_end = false;
+  std::string cursor = {};
+
+  std::string encoded() const {
+    std::string bytes;
+    Writer out(bytes);
+    out.varint(checkpoint);
+    out.fixed64(link);
+    out.varint(repeated);
+    out.u8(is_at_end ? 1 : 0);
+    out.raw(cursor);
+    return bytes;
+  }
+
+  static std::optional<CopyPosition> decode(std::string_view bytes) {
+    Reader in(bytes);
+    const CopyPosition position{in.varint(), in.fixed64(), in.varint(), in.u8() != 0,
+                                std::string(in.raw(in.remaining()))};
+    return in.ok() ? std::optional(position) : std::nullopt;
+  }
+};
+
+namespace {
+
+void add_to_page(CopyPage& page, std::string_view key, std::string_view bytes,
+                 std::size_t& bytes_left) {
+  page.cells.push_back({std::string(key), std::string(bytes)});
+  bytes_left -= std::min(bytes_left, sizeof(Document::StoredCell) + key.size() + bytes.size());
+}
+
+// What `copy` lacks of `document`, with the ids that `document` has retired.
+Delta difference(const Document& document, const Document& copy) {
+  Delta delta;
+  if (copy.includes(document.clock_with_retired())) {
+    delta.clock = document.clock();
+    delta.retired_hash = document.retired_hash();
+  } else if (copy.includes(document.retired())) {
+    Clock base = copy.clock_with_retired();
+    base.meet(document.clock());
+    delta = document.delta_since(base);
+  } else {
+    delta = document.whole();
+  }
+  delta.retired = document.retired();
+  return delta;
+}
+
+}  // namespace
+
+// Returns false if the journal does not lead from the position to the last checkpoint.
+bool CheckpointIndex::copy_changes(CopyPosition& position, CopyPage& page,
+                                   std::size_t& bytes_left) const {
+  while (position.checkpoint < durable_.number) {
+    const std::string entry_key = JournalEntry::key(position.checkpoint + 1);
+    const std::optional<std::string> encoded = read_cell(source_, entry_key);
+    if (!encoded) return false;
+    JournalEntry entry = JournalEntry::decode(*encoded);
+    if (entry.previous_link != position.link) return false;
+    entry.keys.push_back(entry_key);
+    for (; position.repeated < entry.keys.size(); ++position.repeated) {
+      if (bytes_left == 0) return true;
+      const std::string& key = entry.keys[position.repeated];
+      if (!position.is_at_end && key >= position.cursor) continue;
+      add_to_page(page, key, read_cell(source_, key).value_or(""), bytes_left);
+    }
+    ++position.checkpoint;
+    position.link = hash_bytes(*encoded).low;
+    position.repeated = 0;
+  }
+  return position.checkpoint == durable_.number && position.link == durable_.link;
+}
+
+Result<CopyPage> CheckpointIndex::copy_page(const std::string& after, std::size_t bytes) const {
+  if (durable_.header.empty()) {
+    return make_error(ErrorCode::not_found, "the document has no checkpoint yet");
+  }
+  CopyPage page;
+  page.after = after;
+  std::size_t bytes_left = std::max<std::size_t>(bytes, 1);
+  const std::optional<CopyPosition> asked = CopyPosition::decode(after);
+  CopyPosition position = asked.value_or(CopyPosition());
+  if (!asked || !copy_changes(position, page, bytes_left)) {
+    page.restarts = true;
+    page.cells.clear();
+    position = {durable_.number, durable_.link};
+  }
+
+  if (position.checkpoint == durable_.number && !position.is_at_end) {
+    position.is_at_end = true;
+    scan_cells(source_, std::string(position.cursor),
+               [&](std::string_view key, std::string_view content) {
+                 position.is_at_end = bytes_left > 0;
+                 position.cursor = key;
+                 if (position.is_at_end) add_to_page(page, key, content, bytes_left);
+                 return position.is_at_end;
+               });
+  }
+  // The source may have moved on to the pending checkpoint. If it has not by now, every cell that
+  // was read belongs to the durable one.
+  if (position.checkpoint == durable_.number && position.is_at_end) {
+    const std::string root = read_cell(source_, summary_key({})).value_or("");
+    if (RootSummary::decode(root).link == durable_.link) {
+      page.cells.push_back({summary_key({}), root});
+      page.header = durable_.header;
+    }
+  }
+  page.position = position.encoded();
+  return page;
+}
+
+std::string CopyPage::encoded() const {
+  std::string plain;
+  Writer out(plain);
+  out.bytes(after);
+  out.u8(restarts ? 1 : 0);
+  out.bytes(position);
+  out.bytes(header);
+  for (const auto& [key, bytes] : cells) {
+    out.bytes(key);
+    out.bytes(bytes);
+  }
+  return packed(plain);
+}
+
+Result<CopyPage> CopyPage::decode(std::string_view bytes) {
+  const Result<std::string> plain = unpacked(bytes, "page");
+  if (!plain) return plain.error();
+  Reader in(*plain);
+  CopyPage page;
+  page.after = in.bytes(in.remaining());
+  page.restarts = in.varint_at_most(1) != 0;
+  page.position = in.bytes(in.remaining());
+  page.header = in.bytes(in.remaining());
+  while (in.ok() && !in.at_end()) {
+    Document::StoredCell& cell = page.cells.emplace_back();
+    cell.key = in.bytes(in.remaining());
+    cell.bytes = in.bytes(in.remaining());
+  }
+  if (!in.ok() || page.position.empty()) {
+    return make_error(ErrorCode::malformed, "a page of a copy cannot be parsed");
+  }
+  return page;
+}
+
+Status adopt_copy(Document& document, Document copy) {
+  Delta own;
+  if (Status built = catch_load_error([&] { own = difference(document, copy); }); !built) {
+    return built;
+  }
+  const Result<Applied> joined = copy.join(own);
+  if (!joined) return joined.error();
+  REJOIN_ASSERT(*joined != Applied::missing);
+
+  Store& before = *ViewAccess::store(document.root());
+  Store& after = *ViewAccess::store(copy.root());
+  after.writers.take_identity(before.writers);
+  after.changed.track(before.changed.is_tracking());
+  after.expiries.set_time(before.expiries.now());
+  after.changed.add(NodeTree::root);
+  document = std::move(copy);
+  return {};
+}
+
+}  // namespace rejoin

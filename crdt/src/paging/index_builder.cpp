@@ -1,0 +1,152 @@
+// Builds the index for cells that were stored without one, in a single pass over them.
+#include "document/stored_form.h"
+#include "nodes/node_paths.h"
+#include "paging/index_cells.h"
+#include "rejoin/crdt/reserved.h"
+#include "store/store.h"
+
+namespace rejoin {
+
+namespace {
+
+constexpr std::size_t indexed_bytes_per_part = 1u << 20;
+
+// The length of the leading steps of `key` that lead through maps to the first other type. Cells
+// that share them depend on each other, and are verified together.
+std::size_t group_length(std::string_view key) {
+  std::size_t at = 0;
+  while (const std::size_t length = step_length(key.substr(at))) {
+    const bool is_map = key[at] == static_cast<char>(Type::map);
+    at += length;
+    if (!is_map) break;
+  }
+  return at;
+}
+
+class IndexBuilder {
+ public:
+  IndexBuilder(std::string_view header, const Paging& paging) : header_(header), paging_(paging) {
+    root_.header = hash_bytes(header);
+    root_.link = root_.header.low;
+  }
+
+  bool is_done() const { return is_done_; }
+  const StateHash& hash() const { return root_.state; }
+
+  // Returns index cells for the next part of the source.
+  StoredCells next_part() {
+    Store part{ReplicaId()};
+    if (Status loaded = load_writers(part, header_); !loaded) throw LoadError(loaded.error());
+    std::vector<std::string> garbage;
+    for (const auto& [key, bytes] : read_part()) {
+      if (add_cell(part, key, bytes)) garbage.push_back(key);
+    }
+    if (Status whole = check_orphans(part); !whole) throw LoadError(whole.error());
+    root_.state += part.cells.hash;
+    root_.live += part.tree.node(NodeTree::root).live;
+    root_.touches += part.cells.touch_count();
+    root_.had_bounded_counter |= part.tree.had_bounded_counter();
+    GarbageEntry::append(part.writers.clock(), std::move(garbage), root_.garbage, out_);
+    if (is_done_) {
+      while (!maps_.empty()) close_map();
+      out_.push_back(root_.cell());
+    }
+    return std::exchange(out_, {});
+  }
+
+ private:
+  // A map above the current cell.
+  struct OpenMap {
+    std::string key;
+    std::uint64_t live = 0;
+    std::size_t bytes = 0;
+    bool has_children = false;
+  };
+
+  StoredCells read_part() {
+    StoredCells cells;
+    std::size_t bytes = 0;
+    is_done_ = true;
+    scan_cells(*paging_.source, std::string(cursor_),
+               [&](std::string_view key, std::string_view content) {
+                 if (is_index_key(key)) {
+                   out_.push_back({std::string(key), {}});  // of an outdated index
+                   return true;
+                 }
+                 const std::string_view group = key.substr(0, group_length(key));
+                 if (bytes >= indexed_bytes_per_part && !cells.back().key.starts_with(group)) {
+                   cursor_ = key;
+                   is_done_ = false;
+                   return false;
+                 }
+                 cells.push_back({std::string(key), std::string(content)});
+                 bytes += content.size() + node_overhead_bytes;
+                 return true;
+               });
+    return cells;
+  }
+
+  // Returns whether the cell has garbage.
+  bool add_cell(Store& part, const std::string& key, std::string_view bytes) {
+    WriteIndex::NewItems items;
+    if (Status placed = place_cell(part, key, bytes, items); !placed) {
+      throw LoadError(placed.error());
+    }
+    std::vector<Step> steps;
+    decode_stored_key(key, steps);
+    const bool may_split = !steps.empty() && steps.front().key.contents() != expiry_map;
+    const Node& node = part.tree.node(part.tree.find(Path(std::move(steps))));
+    const std::size_t content = content_size(node);
+    root_.content_bytes += content;
+
+    while (!maps_.empty() && !key.starts_with(maps_.back().key)) close_map();
+    for (std::size_t at = maps_.empty() ? 0 : maps_.back().key.size();
+         may_split && at < key.size() && key[at] == static_cast<char>(Type::map);) {
+      at += step_length(std::string_view(key).substr(at));
+      maps_.push_back({key.substr(0, at)});
+    }
+    for (OpenMap& map : maps_) {
+      map.live += part.tree.is_live(node) ? 1 : 0;
+      map.bytes += content + node_overhead_bytes;
+      map.has_children |= map.key.size() < key.size();
+    }
+    return has_garbage(node);
+  }
+
+  void close_map() {
+    OpenMap& map = maps_.back();
+    if (map.has_children && map.bytes > paging_.cache->unit_bytes_max) {
+      out_.push_back(summary_cell(std::move(map.key), map.live));
+    }
+    maps_.pop_back();
+  }
+
+  const std::string_view header_;
+  const Paging& paging_;
+  RootSummary root_;
+  std::vector<OpenMap> maps_;
+  std::string cursor_;
+  bool is_done_ = false;
+  StoredCells out_;
+};
+
+}  // namespace
+
+Status build_index(std::string_view header, const std::optional<StateHash>& hash,
+                   const Paging& paging, const std::function<Status(StoredCells)>& write) {
+  for (IndexBuilder builder(header, paging); !builder.is_done();) {
+    StoredCells cells;
+    if (Status built = catch_load_error([&] { cells = builder.next_part(); }); !built) return built;
+    if (builder.is_done() && hash && builder.hash() != *hash) {
+      return make_error(ErrorCode::corrupt, "its cells hash to " + builder.hash().to_string() +
+                                                ", but the checkpoint recorded the state hash " +
+                                                hash->to_string());
+    }
+    if (Status written = cells.empty() ? Status() : write(std::move(cells)); !written) {
+      return written;
+    }
+  }
+  return {};
+}
+
+}  // namespace rejoin

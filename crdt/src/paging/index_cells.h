@@ -1,0 +1,89 @@
+// The cells in which a paged document describes its other cells (docs/internals/formats.md). In an
+// index key, a zero byte takes the place of a step's type.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "nodes/node.h"
+#include "rejoin/crdt/paging.h"
+
+namespace rejoin {
+
+// The length of the step at the start of `key`; 0 if there is none.
+std::size_t step_length(std::string_view key);
+// The least key after all that begin with `prefix`, which must begin with a step.
+std::string key_after(std::string prefix);
+
+// These throw LoadError.
+void scan_cells(CellSource& source, std::string_view from, const CellSource::Visitor& visit);
+std::optional<std::string> read_cell(CellSource& source, std::string_view key);
+[[noreturn]] void throw_corrupt(const std::string& what);
+
+// The memory of a node without its content, and an estimate of that content.
+inline constexpr std::size_t node_overhead_bytes = sizeof(Node) + 40;
+std::size_t content_size(const Node& node);
+// Whether garbage collection will shrink the cell.
+bool has_garbage(const Node& node);
+
+// A split map has a summary, between its own cell and its children: its number of live cells.
+std::string summary_key(std::string map_key);
+Document::StoredCell summary_cell(std::string map_key, std::uint64_t live);
+
+// Consecutive numbers of the entries of a queue; `end` is the next one.
+struct EntryRange {
+  std::uint64_t first = 1;
+  std::uint64_t end = 1;
+};
+
+// The summary of the root.
+struct RootSummary {
+  StateHash header = {};  // the index is valid only with this header
+  StateHash state = {};
+  std::uint64_t live = 0;
+  std::uint64_t touches = 0;
+  std::uint64_t content_bytes = 0;
+  bool had_bounded_counter = false;
+  // Each checkpoint has a journal entry with its number. The last one is `journal.end - 1`.
+  EntryRange journal = {};
+  std::uint64_t journal_middle = 1;  // earlier entries are dropped next
+  std::uint64_t journal_keys = 0;    // from the middle on
+  std::uint64_t link = 0;            // a hash of all entries so far
+  EntryRange garbage = {};
+
+  Document::StoredCell cell() const;
+  static RootSummary decode(std::string_view bytes);
+};
+
+// What one checkpoint changed.
+struct JournalEntry {
+  std::uint64_t previous_link = 0;
+  std::uint64_t header = 0;  // a hash
+  std::uint64_t bytes = 0;   // that its cells take in memory
+  std::vector<LocalDot> advanced_from;
+  std::vector<std::string> keys;  // sorted
+
+  static std::string key(std::uint64_t number);
+  std::string encoded() const;
+  static JournalEntry decode(std::string_view bytes);
+};
+
+// Cells with tombstones that `clock` includes.
+struct GarbageEntry {
+  static constexpr std::size_t keys_max = 256;
+
+  Clock clock;
+  std::vector<std::string> keys;  // sorted
+
+  static std::string key(std::uint64_t number);
+  std::string encoded() const;
+  static GarbageEntry decode(std::string_view bytes);
+  // Appends entries for `keys` to a queue.
+  static void append(const Clock& clock, std::vector<std::string> keys, EntryRange& queue,
+                     StoredCells& out);
+};
+
+}  // namespace rejoin

@@ -1,0 +1,351 @@
+#include "paging/pager.h"
+
+#include <algorithm>
+#include <queue>
+
+#include "document/stored_form.h"
+#include "nodes/node_paths.h"
+#include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/reserved.h"
+#include "store/store.h"
+
+namespace rejoin {
+
+namespace {
+
+constexpr std::size_t absence_slots = 256;
+constexpr char least_type = 1;
+
+Step decode_child_step(std::string_view bytes) {
+  Reader in(bytes);
+  Step step = decode_step(in, Type::map);
+  if (!in.ok()) throw_corrupt("the key of a cell cannot be parsed");
+  return step;
+}
+
+bool has_writes_since(const Node& node, const std::vector<Sequence>& since) {
+  bool found = false;
+  const auto check = [&](const auto& writes) {
+    for (const auto& write : writes) found |= write.sequence > since[write.replica];
+  };
+  std::visit(check, node.cell);
+  if (node.extra) check(node.extra->touches);
+  with_existing_sequence(node, [&](const auto& sequence) {
+    sequence.for_each_piece_since(since, [&](const auto&) { found = true; });
+    sequence.removals().for_each_since(since, [&](ReplicaIndex, const auto&) { found = true; });
+  });
+  return found;
+}
+
+}  // namespace
+
+Pager::Pager(Store& store, const Paging& paging)
+    : store_(store),
+      tree_(store.tree),
+      source_(paging.source),
+      cache_(paging.cache),
+      index_(*source_, store.writers, cache_->journal_keys_min) {
+  tree_.set_loader(this);
+  store_.cells.set_pager(this);
+  store_.expiries.set_pager(this);
+  tree_.node(NodeTree::root).split = true;
+}
+
+Pager::~Pager() {
+  cache_->bytes -= counted_bytes_;
+  cache_->partial_maps -= partial_maps_;
+}
+
+std::size_t Pager::total_bytes() const {
+  const std::size_t cells = std::max<std::size_t>(tree_.node(NodeTree::root).live, tree_.size());
+  return Size{total_content_, cells}.bytes();
+}
+
+void Pager::open(const RootSummary& root, std::string_view header) {
+  index_.open(root, header);
+  unindexed_ = index_.saved_clock();
+  total_content_ = root.content_bytes;
+  if (root.had_bounded_counter) tree_.note_bounded_counter();
+  if (Status built = build(NodeTree::root, read_unit({})); !built) fail(built.error());
+  store_.cells.hash = root.state;
+  store_.cells.set_touch_count(root.touches);
+  tree_.node(NodeTree::root).live = static_cast<std::uint32_t>(root.live);
+  set_partial(NodeTree::root, true);
+  load(NodeTree::root, {Type::map, Value(expiry_map)});
+}
+
+void Pager::preload() {
+  load_below(NodeTree::root);
+  if (loaded_hash_ != store_.cells.hash) {
+    throw_corrupt("its cells hash to " + loaded_hash_.to_string() +
+                  ", but the checkpoint recorded the state hash " + store_.cells.hash.to_string());
+  }
+}
+
+// ---- Reading the source ----
+
+Pager::StoredUnit Pager::read_unit(const std::string& key) const {
+  StoredUnit unit;
+  std::size_t bytes = cache_->loaded_bytes;
+  const std::size_t bytes_max = cache_->load_bytes_max;
+  const auto visit = [&](std::string_view found, std::string_view content) {
+    if (!found.starts_with(key)) return false;
+    if (deleted_.contains(found)) return true;
+    if (found.size() == key.size() + 1 && found.back() == '\0') {
+      unit.summary = content;
+      return false;
+    }
+    unit.cells.push_back({std::string(found), std::string(content)});
+    bytes += content.size() + node_overhead_bytes;
+    return bytes <= bytes_max;
+  };
+  if (Status scanned = source_->scan(key, visit); !scanned) fail(scanned.error());
+  if (!unit.cells.empty() && bytes > bytes_max) {
+    fail(make_error(ErrorCode::limit_exceeded,
+                    "the operation needs more than " + std::to_string(bytes_max) +
+                        " bytes of stored data in memory at once; split it into smaller ones, or "
+                        "raise memory_max"));
+  }
+  return unit;
+}
+
+std::optional<std::string> Pager::next_child(const std::string& parent_key,
+                                             std::string_view from) const {
+  std::optional<std::string> child;
+  const auto visit = [&](std::string_view key, std::string_view) {
+    if (!key.starts_with(parent_key)) return false;
+    if (deleted_.contains(key)) return true;
+    child = key.substr(0, parent_key.size() + step_length(key.substr(parent_key.size())));
+    return false;
+  };
+  if (Status scanned = source_->scan(from, visit); !scanned) fail(scanned.error());
+  if (child == parent_key) throw_corrupt("the key of a cell cannot be parsed");
+  return child;
+}
+
+void Pager::for_each_stored_child(NodeIndex parent, FunctionRef<void(const Step&)> visit) const {
+  const std::string prefix = stored_key(tree_, parent);
+  for (auto child = next_child(prefix, prefix + least_type); child;
+       child = next_child(prefix, key_after(*child))) {
+    visit(decode_child_step(std::string_view(*child).substr(prefix.size())));
+  }
+}
+
+void Pager::fail(Error error) const {
+  store_.memos.invalidate_all();  // the exception may interrupt the update of one
+  throw LoadError(std::move(error));
+}
+
+// ---- Building units ----
+
+NodeIndex Pager::load(NodeIndex parent, const Step& step) {
+  std::string key = stored_key(tree_, parent);
+  Writer out(key);
+  encode(step, out);
+  const StoredUnit stored = read_unit(key);
+  if (stored.cells.empty() && !stored.summary) return no_node;
+
+  const NodeIndex top = tree_.add_child(parent, step.type, step.key);
+  if (Status built = build(top, stored); !built) {
+    drop_nodes(top);
+    fail(built.error());
+  }
+  if (stored.summary) {
+    Node& node = tree_.node(top);
+    node.split = true;
+    node.live = static_cast<std::uint32_t>(Reader(*stored.summary).varint());
+    set_partial(top, true);
+  }
+  Unit& unit = units_[top];
+  unit.size = measure(top);
+  unit.live = tree_.node(top).live;
+  resident_content_ += unit.size.content;
+  cache_->loaded_bytes += unit.size.bytes();
+  ++cache_->loads;
+  enqueue(top);
+  recount();
+  return top;
+}
+
+// The totals of the document already include these cells, so what loading adds is taken back.
+Status Pager::build(NodeIndex top, const StoredUnit& stored) {
+  const StateHash hash = store_.cells.hash;
+  const std::size_t touches = store_.cells.touch_count();
+  const std::size_t doomed = tree_.doomed_count();
+  const Cells::Awaiting awaiting = store_.cells.awaiting();
+  const UndoLog::Pause pause(store_.undo);
+  const bool is_expiry = is_expiry_map(tree_.node(top).parent, {Type::map, tree_.node(top).key});
+  is_building_ = true;
+  Status status;
+  WriteIndex::NewItems items;
+  for (const Document::StoredCell& cell : stored.cells) {
+    if (status) status = place_cell(store_, cell.key, cell.bytes, items);
+  }
+  if (Status whole = check_orphans(store_); status) status = std::move(whole);
+  if (stored.summary && (tree_.node(top).type != Type::map || is_expiry)) {
+    status = make_error(ErrorCode::corrupt, "the index has a summary of a unit that is not a map");
+  }
+  is_building_ = false;
+
+  store_.cells.shrink_awaiting(awaiting);  // stored tombstones wait in the garbage queue
+  tree_.forget_doomed(doomed);
+  loaded_hash_ += store_.cells.hash;
+  loaded_hash_ -= hash;
+  store_.cells.hash = hash;
+  store_.cells.set_touch_count(touches);
+  for (NodeIndex i = tree_.node(top).parent; i != no_node; i = tree_.node(i).parent) {
+    tree_.node(i).live -= tree_.node(top).live;
+  }
+  return status;
+}
+
+void Pager::set_partial(NodeIndex map, bool is_partial) {
+  if (std::exchange(tree_.node(map).partial, is_partial) == is_partial) return;
+  for (std::size_t* count : {&partial_maps_, &cache_->partial_maps}) {
+    *count = is_partial ? *count + 1 : *count - 1;
+  }
+}
+
+std::optional<Pager::Absence>& Pager::absence_slot(const StateHash& path_hash) {
+  absent_.resize(absence_slots);
+  return absent_[path_hash.low % absence_slots];
+}
+
+// Expiry times are consulted on every access, so they are always in memory.
+bool Pager::is_expiry_map(NodeIndex parent, const Step& step) const {
+  return parent == NodeTree::root && step.type == Type::map && step.key.contents() == expiry_map;
+}
+
+// ---- On demand ----
+
+NodeIndex Pager::load_child(NodeIndex parent, Type type, const Value& key, const StateHash& hash) {
+  const Step step{type, key};
+  if (is_building_ || is_expiry_map(parent, step)) return no_node;
+  std::optional<Absence>& absence = absence_slot(hash);
+  if (absence && tree_.resolve(absence->parent) == parent && absence->step == step) return no_node;
+  const NodeIndex child = load(parent, step);
+  if (child == no_node) absence = {tree_.ref(parent), step};
+  return child;
+}
+
+void Pager::load_children(NodeIndex parent) {
+  for_each_stored_child(parent, [&](const Step& step) {
+    if (tree_.find_resident_child(parent, step.type, step.key) == no_node) load(parent, step);
+  });
+  set_partial(parent, false);
+  tree_.doom(parent);
+}
+
+void Pager::load_below(NodeIndex index) {
+  if (!has_evicted() || !tree_.node(index).split) return;
+  tree_.for_each_child(index, [&](NodeIndex child) { load_below(child); });
+}
+
+NodeIndex Pager::load_key(std::string_view key) {
+  std::vector<Step> steps;
+  return decode_stored_key(key, steps) ? tree_.find(Path(std::move(steps))) : no_node;
+}
+
+bool Pager::load_matching(NodeIndex index, FunctionRef<bool(NodeIndex)> is_wanted) {
+  bool has_wanted = is_wanted(index);
+  tree_.for_each_resident_child(
+      index, [&](NodeIndex child) { has_wanted |= load_matching(child, is_wanted); });
+  if (!tree_.node(index).partial) return has_wanted;
+  for_each_stored_child(index, [&](const Step& step) {
+    if (tree_.find_resident_child(index, step.type, step.key) != no_node) return;
+    const std::size_t loaded_before = cache_->loaded_bytes;
+    const NodeIndex child = load(index, step);
+    if (child == no_node) return;
+    if (load_matching(child, is_wanted)) {
+      has_wanted = true;
+    } else {
+      unload(child);
+      cache_->loaded_bytes = loaded_before;
+    }
+  });
+  return has_wanted;
+}
+
+// Keys sort by type, then by the length of the name, then by name. So each group of one type and
+// length is in name order, and the groups are merged.
+void Pager::visit_evicted(NodeIndex parent, std::string_view from,
+                          FunctionRef<bool(NodeIndex)> visit) {
+  if (!tree_.node(parent).partial) return;
+  const std::string prefix = stored_key(tree_, parent);
+  struct Head {
+    Step step;
+    std::string key;
+    std::string group;
+  };
+  const auto is_later = [](const Head& a, const Head& b) { return a.step > b.step; };
+  std::priority_queue<Head, std::vector<Head>, decltype(is_later)> heads(is_later);
+  const auto step_of = [&](std::string_view key) {
+    return decode_child_step(key.substr(prefix.size()));
+  };
+  const auto advance = [&](const std::string& group, std::string_view position) {
+    const auto key = next_child(prefix, position);
+    if (key && key->starts_with(group)) heads.push({step_of(*key), *key, group});
+  };
+
+  for (auto key = next_child(prefix, prefix + least_type); key;) {
+    const std::string group = key->substr(0, key->size() - step_of(*key).key.contents().size());
+    advance(group, group + std::string(from));
+    key = next_child(prefix, key_after(group));
+  }
+  while (!heads.empty()) {
+    const Head head = heads.top();
+    heads.pop();
+    advance(head.group, key_after(head.key));
+    if (head.step.key.contents() < from ||
+        tree_.find_resident_child(parent, head.step.type, head.step.key) != no_node) {
+      continue;
+    }
+    const std::size_t loaded_before = cache_->loaded_bytes;
+    const NodeIndex child = load(parent, head.step);
+    if (child == no_node) continue;
+    const bool goes_on = visit(child);
+    unload(child);
+    cache_->loaded_bytes = loaded_before;
+    if (!goes_on) return;
+  }
+}
+
+// ---- For deltas ----
+
+Sequence Pager::unindexed(ReplicaIndex replica) const {
+  return replica < unindexed_.size() ? unindexed_[replica] : 0;
+}
+
+bool Pager::is_indexed_since(const std::vector<Sequence>& since) const {
+  return dense_includes(since, unindexed_);
+}
+
+std::size_t Pager::backlog_bytes(const std::vector<Sequence>& since, std::size_t enough) {
+  std::size_t bytes = 0;
+  const bool is_complete = index_.for_each_entry_since(
+      since, [&](JournalEntry& entry) { return (bytes += entry.bytes) <= enough; });
+  return is_complete ? std::min(bytes, total_bytes()) : total_bytes();
+}
+
+std::vector<NodeIndex> Pager::load_since(const std::vector<Sequence>& since) {
+  std::vector<NodeIndex> nodes;
+  if (is_indexed_since(since)) return nodes;
+  const auto take = [&](NodeIndex index) {
+    const bool is_new = index != no_node && has_writes_since(tree_.node(index), since);
+    if (is_new) nodes.push_back(index);
+    return is_new;
+  };
+  std::vector<std::string> keys;
+  const bool is_complete = index_.for_each_entry_since(since, [&](JournalEntry& entry) {
+    std::ranges::move(entry.keys, std::back_inserter(keys));
+    return true;
+  });
+  if (is_complete) {
+    for (const std::string& key : keys) take(load_key(key));
+  } else {
+    load_matching(NodeTree::root, take);
+  }
+  return nodes;
+}
+
+}  // namespace rejoin

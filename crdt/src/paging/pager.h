@@ -1,0 +1,152 @@
+// Loads and evicts the subtrees of a paged document (docs/internals/larger-than-memory.md).
+//
+// The root, and each large map below maps, is split: each of its children is a unit, which is
+// loaded and evicted as a whole. A split map with evicted children is partial. The state hash and
+// the counts of live cells and tombstones always include what is evicted.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "nodes/node_tree.h"
+#include "paging/checkpoint_index.h"
+#include "values/function_ref.h"
+
+namespace rejoin {
+
+class Store;
+
+// Functions that load throw LoadError, and leave the state unchanged.
+class Pager final : public ChildLoader {
+ public:
+  Pager(Store& store, const Paging& paging);
+  ~Pager() override;
+  Pager(const Pager&) = delete;
+  Pager& operator=(const Pager&) = delete;
+
+  CheckpointIndex& index() { return index_; }
+  CellSource& source() const { return *source_; }
+  bool has_evicted() const { return partial_maps_ > 0; }
+  bool has_unsaved() const { return !unsaved_.empty(); }
+  std::size_t resident_bytes() const { return counted_bytes_; }
+  std::size_t total_bytes() const;
+
+  // ---- Loading (pager.cpp) ----
+
+  // Call it when the writers of `header` have been decoded.
+  void open(const RootSummary& root, std::string_view header);
+  void preload();
+
+  NodeIndex load_child(NodeIndex parent, Type type, const Value& key,
+                       const StateHash& hash) override;
+  void load_children(NodeIndex parent) override;
+  void load_below(NodeIndex index);
+  // The node of a stored key; no_node if there is none, or if it is an index key.
+  NodeIndex load_key(std::string_view key);
+  // Shows every node at and below `index` to `is_wanted`. A unit that was evicted stays in memory
+  // only if one of its nodes is wanted.
+  bool load_matching(NodeIndex index, FunctionRef<bool(NodeIndex)> is_wanted);
+  // Visits the evicted children of a map whose names are not less than `from`, by name and type,
+  // until `visit` returns false. Each is in memory only during its visit.
+  void visit_evicted(NodeIndex parent, std::string_view from, FunctionRef<bool(NodeIndex)> visit);
+
+  // The write index has no items for loaded cells. Their writes are all within this clock.
+  Sequence unindexed(ReplicaIndex replica) const;
+  bool is_indexed_since(const std::vector<Sequence>& since) const;
+  // Loads the cells with writes beyond `since` that the write index may lack.
+  std::vector<NodeIndex> load_since(const std::vector<Sequence>& since);
+  // An estimate of the checkpointed cells with such writes. Stops counting beyond `enough`.
+  std::size_t backlog_bytes(const std::vector<Sequence>& since, std::size_t enough);
+
+  // ---- Checkpoints and eviction (eviction.cpp) ----
+
+  void note_change(NodeIndex index);
+  void note_deleted(const std::string& key);
+  bool is_deleted(const std::string& key) const { return deleted_.contains(key); }
+  void note_removal(NodeIndex index);  // before the tree removes an empty node
+  void note_renumbering();             // numbers of replicas were freed
+  void recount();                      // updates the CellCache
+  StoredCells checkpoint(const std::string& header, const StoredCells& dirty_cells);
+  void confirm_checkpoint();
+  std::size_t evict(std::size_t bytes);
+
+ private:
+  struct Size {
+    std::size_t content = 0;
+    std::size_t nodes = 0;
+
+    std::size_t bytes() const { return content + nodes * node_overhead_bytes; }
+  };
+
+  struct Unit {
+    Size size;                   // when it was last measured; of a split map, without children
+    std::uint32_t live = 0;      // at that time
+    std::uint64_t saved_in = 0;  // the checkpoint that has its last change
+    bool is_unsaved = false;
+    bool is_queued = false;
+  };
+
+  struct StoredUnit {
+    StoredCells cells;
+    std::optional<std::string> summary;
+  };
+
+  // A child that the source lacks. Path hashes of short names collide, so it is stored in full.
+  struct Absence {
+    NodeRef parent;
+    Step step;
+  };
+
+  StoredUnit read_unit(const std::string& key) const;
+  // The key of the first stored child of a map at or after `from`.
+  std::optional<std::string> next_child(const std::string& parent_key, std::string_view from) const;
+  void for_each_stored_child(NodeIndex parent, FunctionRef<void(const Step&)> visit) const;
+  NodeIndex load(NodeIndex parent, const Step& step);
+  Status build(NodeIndex top, const StoredUnit& stored);
+  [[noreturn]] void fail(Error error) const;
+  void set_partial(NodeIndex map, bool is_partial);
+  std::optional<Absence>& absence_slot(const StateHash& path_hash);
+
+  bool is_expiry_map(NodeIndex parent, const Step& step) const;
+  Size measure(NodeIndex top) const;
+  void resize(Unit& unit, Size size);
+  void save_unit(NodeIndex top, StoredCells& summaries);
+  void remove_vacant_maps();
+  void enqueue(NodeIndex top);
+  enum class Pin : std::uint8_t { none, until_reported, until_changed };
+  Pin pin_of(NodeIndex index) const;
+  void unload(NodeIndex top);
+  void drop_nodes(NodeIndex index);
+  void drop_stale_references();
+
+  Store& store_;
+  NodeTree& tree_;
+  const std::shared_ptr<CellSource> source_;
+  const std::shared_ptr<CellCache> cache_;
+  CheckpointIndex index_;
+
+  std::unordered_map<NodeIndex, Unit> units_;  // looked up, never iterated
+  std::deque<NodeRef> queue_;                  // candidates for eviction, in CLOCK order
+  std::vector<NodeRef> unsaved_;
+  std::vector<NodeRef> saving_;  // in the pending checkpoint
+  // Cells that the source may still show, with the checkpoint that deletes each.
+  std::map<std::string, std::uint64_t, std::less<>> deleted_;
+  std::vector<std::string> deleted_summaries_;
+  std::vector<std::optional<Absence>> absent_;  // a direct-mapped cache
+  std::vector<Sequence> unindexed_;  // by replica number
+
+  std::size_t partial_maps_ = 0;
+  std::size_t resident_content_ = 0;
+  std::size_t total_content_ = 0;
+  std::size_t counted_bytes_ = 0;  // this document's share of CellCache::bytes
+  std::size_t dropped_nodes_ = 0;  // since drop_stale_references()
+  StateHash loaded_hash_;          // of all cells that were loaded
+  bool is_building_ = false;
+};
+
+}  // namespace rejoin

@@ -1,0 +1,54 @@
+#include "space/cache.h"
+
+#include "space/log.h"
+#include "space/spaces.h"
+
+namespace rejoin::node {
+
+namespace {
+
+// In its turn, a space gives up this fraction of its memory. So all spaces age at the same rate.
+constexpr std::size_t turns_to_empty_a_space = 16;
+// A checkpoint is requested only beyond this fraction of the cache size, so that it frees enough.
+constexpr std::size_t tolerated_excess_fraction = 8;
+
+}  // namespace
+
+// Cells are measured at checkpoints. Until then, the log stands for their growth.
+std::size_t Cache::excess() const {
+  const CellCache& cache = *context_.paged.cache;
+  const std::size_t bytes = cache.bytes + uses_.log.log_bytes();
+  return bytes - std::min(bytes, cache.bytes_max);
+}
+
+void Cache::trim() {
+  if (!context_.paged.cache) return;
+  CellCache& cache = *context_.paged.cache;
+  cache.loaded_bytes = 0;
+  if (excess() == 0 ||
+      (cache.bytes == stuck_at_bytes_ && uses_.log.durable() == stuck_at_position_ &&
+       excess() <= cache.bytes_max / tolerated_excess_fraction)) {
+    return;
+  }
+  const auto& spaces = uses_.spaces.all();
+  for (std::size_t idle_turns = 0; excess() > 0 && idle_turns <= spaces.size();) {
+    if (quota_ == 0) ++hand_;
+    Document& document = spaces[hand_ % spaces.size()]->document;
+    std::size_t evicted = 0;
+    if (is_paged(document)) {
+      if (quota_ == 0) quota_ = 1 + resident_bytes(document) / turns_to_empty_a_space;
+      evicted = evict(document, std::min(quota_, excess()));
+    }
+    quota_ = evicted == 0 ? 0 : quota_ - std::min(quota_, evicted);
+    idle_turns = evicted == 0 ? idle_turns + 1 : 0;
+  }
+  if (excess() == 0) return;
+  stuck_at_bytes_ = cache.bytes;
+  stuck_at_position_ = uses_.log.durable();
+  if (excess() <= cache.bytes_max / tolerated_excess_fraction) return;
+  for (const auto& space : spaces) {
+    if (is_paged(space->document) && has_unsaved(space->document)) uses_.log.checkpoint(*space);
+  }
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,92 @@
+"""Nodes hold and exchange more state than fits into their memory."""
+
+import random
+import sqlite3
+from pathlib import Path
+
+from fleet import DURABLE, Fleet, Member
+from real_nodes import put, wait_until
+
+BOUND = 64_000_000
+SMALL = 'exchange_interval_ms = 100\nmemory_max = "64MB"'
+ITEMS = 5000  # 100 MB
+
+
+def text_of(number: int) -> str:
+    return random.Random(number).randbytes(10_000).hex()
+
+
+def load(node: Member, count: int = ITEMS) -> None:
+    for first in range(0, count, 50):
+        ops = (put(f"/items/i{n}", {"text": text_of(n)}) for n in range(first, first + 50))
+        assert all(answer["ok"] for answer in node.write_each(ops))
+        node.sync()
+
+
+def check_items(node: Member) -> None:
+    for number in random.Random(1).sample(range(ITEMS), 100):
+        assert node.get(f"/items/i{number}/text") == text_of(number)
+    assert node.memory("VmHWM") < BOUND
+
+
+def counter(node: Member, name: str) -> int:
+    return int(node.ask("status")["counters"][name])
+
+
+def store_of(node: Member) -> Path:
+    return node.socket.parent / "rejoin.db"
+
+
+def test_a_node_serves_more_than_its_memory_and_fills_a_peer_across_restarts(fleet: Fleet) -> None:
+    sender = fleet.add("sender", SMALL)
+    load(sender)
+    check_items(sender)
+    listed = sender.ask("children", space="s", path="/items", prefix="i49", after="i4997")
+    assert [child["name"] for child in listed["children"]] == ["i4998", "i4999"]
+    refusal = sender.answer("export", space="s", path="/items")["error"]
+    assert refusal["code"] == "limit_exceeded" and "memory_max" in refusal["message"]
+
+    sender.kill()
+    receiver = fleet.add("receiver", SMALL)
+    receiver.write(put("/own", 1), wait=DURABLE)
+    sender.start()
+    for restarted, stored in ((receiver, 10_000_000), (sender, 20_000_000)):
+        wait_until(lambda stored=stored: store_of(receiver).stat().st_size > stored)
+        assert receiver.get() == {"own": 1}
+        assert restarted.memory("VmHWM") < BOUND
+        restarted.kill()
+        restarted.start()
+        sender.write(put("/items/i0/seen", stored), wait=DURABLE)
+    fleet.agree()
+    assert counter(receiver, "copies_adopted") == 1 and counter(receiver, "copies_resumed") >= 2
+    for node in (sender, receiver):
+        assert node.get("/own") == 1 and node.get("/items/i0/seen") == 20_000_000
+        check_items(node)
+
+
+def test_a_small_node_follows_a_removal_that_it_cannot_load(fleet: Fleet) -> None:
+    cloud = fleet.add("cloud", "exchange_interval_ms = 100")
+    load(cloud, 2500)
+    device = fleet.add("device", SMALL)
+    fleet.agree()
+    refusal = device.try_write({"op": "remove", "path": "/items"})["error"]
+    assert refusal["code"] == "limit_exceeded"
+    cloud.write({"op": "remove", "path": "/items"}, put("/left", 1))
+    fleet.agree()
+    assert device.get() == {"left": 1} and device.memory("VmHWM") < BOUND
+
+
+def test_a_damaged_block_fails_only_the_reads_that_need_it(fleet: Fleet) -> None:
+    node = fleet.add("device", SMALL)
+    load(node, 1000)
+    node.stop()
+    database = sqlite3.connect(store_of(node))
+    with database:
+        database.execute("DELETE FROM blocks WHERE instr(first, CAST('i500' AS BLOB))")
+    database.close()
+    node.start()
+    error = node.answer("export", space="s", path="/items/i500")["error"]
+    assert error["code"] == "corrupt" and "is missing" in error["message"]
+    assert node.try_write(put("/items/i500/text", ""))["error"]["code"] == "corrupt"
+    assert node.get("/items/i700/text") == text_of(700)
+    node.write(put("/items/i700/text", ""), wait=DURABLE)
