@@ -119,6 +119,7 @@ TEST_F(CoreHostile, flipped_bits_and_cut_ends_never_harm) {
       transport::Rumours{{{"b", 1, transport::Life::dead}}},
       transport::WantHistory{"s", {{event->writer(), 1, 4}}},
       transport::History{"s", {event}},
+      transport::Copy{"s", transport::Copy::Kind::request, "position"},
       transport::WantParts{"s", {4, 1}, {{3, 1}, {0, 2}}},
       transport::Piece{1, 1, 500, 100, std::string(100, 'p')},
       transport::PieceAck{1, 1, 50},

@@ -138,6 +138,7 @@ TEST(Message, kinds_have_names) {
   EXPECT_STREQ(kind_name(Rumours{}), "rumours");
   EXPECT_STREQ(kind_name(WantHistory{}), "want_history");
   EXPECT_STREQ(kind_name(WantParts{}), "want_parts");
+  EXPECT_STREQ(kind_name(Copy{}), "copy");
   EXPECT_STREQ(kind_name(History{}), "history");
   EXPECT_STREQ(kind_name(Piece{}), "piece");
   EXPECT_STREQ(kind_name(PieceAck{}), "piece_ack");

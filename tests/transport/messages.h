@@ -121,6 +121,9 @@ inline std::string to_text(const Message& message) {
       return std::to_string(b.serial) + ": " + std::to_string(b.message) + " up to " +
              std::to_string(b.received);
     }
+    std::string operator()(const Copy& b) {
+      return b.space + ": " + std::to_string(static_cast<int>(b.kind)) + " at " + b.position;
+    }
     std::string operator()(const Reject& b) {
       return std::string(to_string(b.code)) + ": " + b.reason;
     }
@@ -270,6 +273,9 @@ inline rc::Gen<transport::Body> body() {
                           writer, rc::gen::inRange<Sequence>(1, 1000),
                           rc::gen::inRange<Sequence>(1000, limits::sequence_max)))))),
       as_body(rc::gen::construct<History>(name(), events)),
+      as_body(rc::gen::construct<Copy>(
+          name(), rc::gen::element(Copy::Kind::offer, Copy::Kind::request, Copy::Kind::refusal),
+          rc::gen::arbitrary<std::string>())),
       as_body(rc::gen::construct<WantParts>(
           name(), rc::gen::just(Partition{Partition::count_max, 3}),
           rc::gen::nonEmpty(

@@ -77,7 +77,7 @@ def test_a_backup_is_restored_whole_for_the_other_release(fleet, releases, maker
     program, restore = releases[user][0], ["restore", "--config", node.config_file, backup]
     if user == "old":
         refused = subprocess.run([program, *restore], capture_output=True, text=True)
-        assert refused.returncode == 1 and "the store has format 4" in refused.stderr
+        assert refused.returncode == 1 and "the store has format 5" in refused.stderr
     subprocess.run([PROGRAM, *restore], check=True)
     if user == "old":
         node.run(*DOWNGRADE).check_returncode()

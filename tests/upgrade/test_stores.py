@@ -93,7 +93,7 @@ def test_what_the_second_release_added_to_a_store_is_kept(fleet, second_release,
     node.write({"op": "add", "path": "/logged/bounded_counter:seats", "amount": -2}, wait=DURABLE)
     after = contents(node), expiry()
     end(node)
-    assert "the store has format 4" in node.refusal(program=second_release)
+    assert "the store has format 5" in node.refusal(program=second_release)
     node.run("--downgrade", "--store-format=3").check_returncode()
     node.start_as(second_release)
     assert (contents(node), expiry()) == after
@@ -107,7 +107,7 @@ def test_the_release_refuses_a_newer_store_and_harms_nothing(
     for value in range(2):
         node.write(put("/kept", value), wait=DURABLE)
         node.kill() if value == 0 else node.stop()
-        assert "the store has format 4" in node.refusal(program=first_release)
+        assert "the store has format 5" in node.refusal(program=first_release)
         if goes_back:
             node.run("--downgrade").check_returncode()
             node.start_as(first_release)
