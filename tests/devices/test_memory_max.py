@@ -13,6 +13,7 @@ from real_nodes import put, wait_until
 BOUND = 64_000_000
 QUICK = "exchange_interval_ms = 100\n"
 SMALL = QUICK + 'memory_max = "64MB"'
+EPHEMERAL = "durable = false"  # such a space cannot be evicted
 
 
 def values(size: int, cells: int = 1) -> Iterator[Json]:
@@ -36,12 +37,26 @@ def fill(node: Member, ops: Iterator[Json]) -> None:
 
 
 @pytest.mark.parametrize(("size", "cells"), [(10, 50), (3000, 1)], ids=["small", "large"])
-def test_a_full_node_hands_all_on_starts_again_and_can_be_emptied(
-    fleet: Fleet, size: int, cells: int
-) -> None:
-    node = fleet.add("device", SMALL, space='history = "full"')
+def test_a_full_node_hands_all_on_and_can_be_emptied(fleet: Fleet, size: int, cells: int) -> None:
+    node = fleet.add("device", SMALL, space=EPHEMERAL)
     fill(node, values(size, cells))
     wait_until(lambda: "rejects all writes except removals" in node.log())
+    cloud = fleet.add("cloud", QUICK, space=EPHEMERAL)
+    wait_until(lambda: cloud.space()["hash"] == node.space()["hash"])
+    assert node.memory("VmHWM") < BOUND
+    node.write({"op": "remove", "path": "/half0"})
+    wait_until(lambda: node.try_write(put("/new", 1))["ok"], "room")
+    assert node.memory("VmHWM") < BOUND
+
+
+@pytest.mark.parametrize(("size", "cells"), [(10, 50), (3000, 1)], ids=["small", "large"])
+def test_a_durable_space_takes_more_than_fits(fleet: Fleet, size: int, cells: int) -> None:
+    node = fleet.add("device", SMALL, space='history = "full"')
+    for op, answer in zip(values(size, cells), node.write_each(values(size, cells)), strict=True):
+        if not answer["ok"]:
+            assert answer["error"]["code"] == "busy"
+            node.sync()
+            node.write(op)
     fleet.add("cloud", QUICK)
     fleet.agree()
     assert node.memory("VmHWM") < BOUND
@@ -49,8 +64,6 @@ def test_a_full_node_hands_all_on_starts_again_and_can_be_emptied(
     node.kill()
     node.start()
     assert node.space()["hash"] == state
-    node.write({"op": "remove", "path": "/half0"}, wait=DURABLE)
-    wait_until(lambda: node.try_write(put("/new", 1))["ok"], "room")
     assert node.memory("VmHWM") < BOUND
 
 
@@ -65,7 +78,7 @@ def test_one_log_that_grows_leaves_room_for_its_checkpoints(fleet: Fleet) -> Non
 
 
 def test_every_kind_of_removal_is_taken_without_room(fleet: Fleet) -> None:
-    node = fleet.add("device")
+    node = fleet.add("device", SMALL, space=f'[[spaces]]\nname = "ballast"\n{EPHEMERAL}')
     node.write(
         put("/", {"list": [1, 2, 3], "map": {"a": 1}, "value": 1, "secret": 1, "brief": 1}),
         {"op": "add", "path": "/n"},
@@ -73,11 +86,9 @@ def test_every_kind_of_removal_is_taken_without_room(fleet: Fleet) -> None:
         {"op": "create_node", "path": "/tree", "name": "top"},
         {"op": "splice", "path": "/text", "text": "abc"},
     )
-    for number in range(20):
-        node.write(put(f"/ballast/{number}", "x" * 900_000))
-    node.stop()
-    node.configure('memory_max = "40MB"')
-    node.start()
+    for op in values(100_000):
+        if not node.answer("apply", space="ballast", ops=[op])["ok"]:
+            break
     assert "remove data on this node, or raise memory_max" in wait_until(node.health)
     before = node.space()["hash"]
     mixed = node.try_write({"op": "remove", "path": "/map"}, put("/more", 1))
@@ -95,18 +106,19 @@ def test_every_kind_of_removal_is_taken_without_room(fleet: Fleet) -> None:
         once={"client": "k", "number": 1},
     )
     node.ask("erase", space="s", path="/secret")
-    node.write({"op": "remove", "path": "/ballast"})
+    node.ask("apply", space="ballast", ops=[{"op": "remove", "path": "/half0"}])
     wait_until(lambda: not node.health() and node.try_write(put("/more", 1))["ok"], "room")
 
 
 @pytest.mark.parametrize("comes_late", [False, True], ids=["events", "state"])
 def test_what_does_not_fit_stays_at_the_peer(fleet: Fleet, comes_late: bool) -> None:
-    cloud, node = fleet.add("cloud", QUICK), fleet.add("device", SMALL)
+    cloud = fleet.add("cloud", QUICK, space=EPHEMERAL)
+    node = fleet.add("device", SMALL, space=EPHEMERAL)
     node.write(put("/own", 1), wait={"peers": 1})
     if comes_late:
         node.stop()
     for number in range(250):  # next to nothing once it is packed
-        cloud.write(put(f"/bulk/{number}", "x" * 200_000), wait=DURABLE)
+        cloud.write(put(f"/bulk/{number}", "x" * 200_000))
     if comes_late:
         node.start()
     wait_until(lambda: "memory_max" in node.health())

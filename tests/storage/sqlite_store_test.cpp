@@ -216,7 +216,7 @@ TEST(SqliteStore, newer_format_is_refused_with_both_versions) {
   ASSERT_FALSE(store.ok());
   EXPECT_EQ(store.error().code, ErrorCode::unsupported_version);
   EXPECT_NE(store.error().message.find("77"), std::string::npos);
-  EXPECT_NE(store.error().message.find("up to 4"), std::string::npos);
+  EXPECT_NE(store.error().message.find("up to 5"), std::string::npos);
 }
 
 TEST(SqliteStore, older_format_is_read_and_becomes_the_present_one_with_the_next_commit) {
@@ -241,7 +241,7 @@ TEST(SqliteStore, older_format_is_read_and_becomes_the_present_one_with_the_next
   open_or_fail(at(directory.path()));
   EXPECT_EQ(format("PRAGMA user_version"), 1);
   write_to(directory.path(), one_record("s", "an event"));
-  EXPECT_EQ(format("PRAGMA user_version"), 4);
+  EXPECT_EQ(format("PRAGMA user_version"), 5);
   EXPECT_NE(open_or_fail(at(directory.path())), nullptr);
 }
 
