@@ -1,11 +1,11 @@
 """Each view's main task in a browser, against three nodes of which one was cut off."""
 
-import random
 import re
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from ballast import ballast
 from console_stage import SPACE, Cluster, config, demo, op, settle, turn, value, write
 from playwright.sync_api import Page, expect
 from real_nodes import Node, wait_until
@@ -272,10 +272,8 @@ def test_a_name_is_taken_by_a_value_of_any_type(node: Node, page: Page, visit: V
 
 
 def test_a_node_without_memory_is_told_what_to_do(node: Node, page: Page, visit: Visit) -> None:
-    noise = random.Random(1)
-    for i in range(40):  # far too much: at its bound a node is full, and not, in turn
-        grow = op("set", f"/v{i}", value=noise.randbytes(500_000).hex())
-        node.ask("apply", space="plain", ops=[grow], wait={"durable": True}, timeout_ms=60_000)
+    for ops in ballast():
+        node.ask("apply", space="plain", ops=ops, wait={"durable": True}, timeout_ms=60_000)
     node.stop()
     node.configure('memory_max = "40MB"\n' + config())
     node.start()

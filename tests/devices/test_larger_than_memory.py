@@ -19,7 +19,7 @@ def text_of(number: int) -> str:
 def load(node: Member, count: int = ITEMS) -> None:
     for first in range(0, count, 50):
         ops = (put(f"/items/i{n}", {"text": text_of(n)}) for n in range(first, first + 50))
-        assert all(answer["ok"] for answer in node.write_each(ops))
+        assert [answer for answer in node.write_each(ops) if not answer["ok"]] == []
         node.sync()
 
 

@@ -7,6 +7,7 @@ import socket
 from collections.abc import Iterator
 
 import pytest
+from ballast import PARTS, ballast
 from fleet import DURABLE, Fleet, Json, Member
 from real_nodes import put, wait_until
 
@@ -54,9 +55,9 @@ def test_a_durable_space_takes_more_than_fits(fleet: Fleet, size: int, cells: in
     node = fleet.add("device", SMALL, space='history = "full"')
     for op, answer in zip(values(size, cells), node.write_each(values(size, cells)), strict=True):
         if not answer["ok"]:
-            assert answer["error"]["code"] == "busy"
-            node.sync()
-            node.write(op)
+            # A flood can fill the buffers for a moment.
+            assert answer["error"]["code"] in ("busy", "limit_exceeded")
+            wait_until(lambda op=op: node.try_write(op)["ok"], "room")
     fleet.add("cloud", QUICK)
     fleet.agree()
     assert node.memory("VmHWM") < BOUND
@@ -78,7 +79,7 @@ def test_one_log_that_grows_leaves_room_for_its_checkpoints(fleet: Fleet) -> Non
 
 
 def test_every_kind_of_removal_is_taken_without_room(fleet: Fleet) -> None:
-    node = fleet.add("device", SMALL, space=f'[[spaces]]\nname = "ballast"\n{EPHEMERAL}')
+    node = fleet.add("device")
     node.write(
         put("/", {"list": [1, 2, 3], "map": {"a": 1}, "value": 1, "secret": 1, "brief": 1}),
         {"op": "add", "path": "/n"},
@@ -86,9 +87,11 @@ def test_every_kind_of_removal_is_taken_without_room(fleet: Fleet) -> None:
         {"op": "create_node", "path": "/tree", "name": "top"},
         {"op": "splice", "path": "/text", "text": "abc"},
     )
-    for op in values(100_000):
-        if not node.answer("apply", space="ballast", ops=[op])["ok"]:
-            break
+    for ops in ballast():
+        node.write(*ops)
+    node.stop()
+    node.configure(SMALL + '\n[[spaces]]\nname = "s"')
+    node.start()
     assert "remove data on this node, or raise memory_max" in wait_until(node.health)
     before = node.space()["hash"]
     mixed = node.try_write({"op": "remove", "path": "/map"}, put("/more", 1))
@@ -106,7 +109,8 @@ def test_every_kind_of_removal_is_taken_without_room(fleet: Fleet) -> None:
         once={"client": "k", "number": 1},
     )
     node.ask("erase", space="s", path="/secret")
-    node.ask("apply", space="ballast", ops=[{"op": "remove", "path": "/half0"}])
+    for part in range(PARTS):
+        node.write({"op": "remove", "path": f"/ballast/{part}"})
     wait_until(lambda: not node.health() and node.try_write(put("/more", 1))["ok"], "room")
 
 

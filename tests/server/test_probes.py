@@ -6,6 +6,7 @@ import resource
 import socket
 
 import pytest
+from ballast import ballast
 from http_client import HTTP, SPACE, Client, heard, rule
 from proxies import haproxy, nginx
 from real_nodes import Node, put, wait_until
@@ -56,11 +57,9 @@ def test_a_partitioned_node_is_ready_although_it_is_unhealthy(folder):
 
 
 def test_a_node_at_its_memory_limit_is_alive_but_not_ready(folder):
-    noise = random.Random(1)
     with Node(folder, "a", CONFIG) as node:
-        for i in range(40):
-            write = put(f"/v{i}", noise.randbytes(500_000).hex())
-            node.ask("apply", space="s", ops=[write], wait={"durable": True}, timeout_ms=60_000)
+        for ops in ballast():
+            node.ask("apply", space="s", ops=ops, wait={"durable": True}, timeout_ms=60_000)
         node.stop()
         node.configure('memory_max = "40MB"\n' + CONFIG)
         client = Client(node.start())

@@ -19,6 +19,7 @@ constexpr std::size_t full_for_callers = 10;
 constexpr std::size_t full_for_peers = 11;
 constexpr std::size_t transfers_up_to = 14;
 constexpr std::size_t reusable_max = 1;
+constexpr std::size_t uncounted_cache_max = 2;
 // A cell is in a checkpoint and its commit, and a snapshot reads and writes former ones meanwhile.
 constexpr std::size_t rewritten_copies = 8;
 constexpr std::size_t large_cell_bytes = 4096;
@@ -84,6 +85,10 @@ void MemoryBound::measure(const Core& core) {
     used_ = resident.all + latent_;
   }
   reusable_ = std::min(reusable_, max_ / 16 * reusable_max);
+  // The cache is always full, and must not make a snapshot's buffers look like a lack of room.
+  if (const CellCache* cache = core.cache()) {
+    reusable_ += std::min({cache->bytes, cache->bytes_max, max_ / 16 * uncounted_cache_max});
+  }
   used_ = excess(used_, reusable_);
 }
 

@@ -1,8 +1,7 @@
 """On a node at `memory_max`, the adapters still read and clean up."""
 
-import os
-
 import pytest
+from ballast import ballast
 
 import rejoin
 from rejoin.claude_agent import RejoinSessionStore
@@ -29,9 +28,8 @@ async def test_reads_and_removals_are_not_refused(tmp_path, ttl):
             await session.add_items([{"content": "only"}])
         for key in KEY, SUBAGENT:
             await store.append(key, [{"type": "user", "uuid": "u"}])
-        ballast = node.space("ballast", wait="applied")
-        for number in range(80):  # far beyond the limit, so that no removal makes room
-            ballast[str(number)] = os.urandom(500_000)
+        for ops in ballast():
+            node.run(node.space("ballast").apply(ops))
 
     with rejoin.open(tmp_path, memory_max="48MB") as node:
         store, long, last, other = adapters(node, ttl)

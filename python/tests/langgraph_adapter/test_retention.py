@@ -1,9 +1,9 @@
 """Pruning and expiry keep threads bounded, also on a node at its memory limit."""
 
-import os
 from datetime import timedelta
 
 import pytest
+from ballast import ballast
 
 import rejoin
 from rejoin.langgraph import RejoinSaver, RejoinStore
@@ -90,8 +90,8 @@ def test_a_full_node_reads_and_cleans_up(tmp_path, chat_on):
         deleted.say("one")
         for number in range(300):
             store.put(user, str(number), {"number": number})
-        for number in range(400):
-            space["ballast"][str(number)] = os.urandom(100_000)
+        for ops in ballast():
+            node.run(node.space("ballast").apply(ops))
 
     with rejoin.open(tmp_path, memory_max="48MB") as node:
         space = node.space("threads")

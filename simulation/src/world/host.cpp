@@ -152,7 +152,9 @@ bool Host::start() {
 void Host::find_document(const std::string& name, SpaceView& space) {
   if (space.document != nullptr || !core_->has_space(name)) return;
   space.document = &core_->document(name);
-  if (services_.trace.recorder() != nullptr) core_->track_changes(name, true);
+  if (services_.trace.recorder() != nullptr || core_->cache() != nullptr) {
+    core_->track_changes(name, true);
+  }
 }
 
 bool Host::has_all_spaces() const {
@@ -341,6 +343,10 @@ Duration Host::pump_once() {
     begin_writing(std::move(outputs.batch));
   }
   for (const auto& notice : outputs.notices) {
+    // Reading affects what is evicted. So it is done whether or not the run is recorded.
+    if (core_->cache() != nullptr && notice.kind == node::Notice::Kind::changed) {
+      for (const Path& path : notice.paths) (void)core_->document(notice.space).exists(path);
+    }
     Recorder* const recorder = services_.trace.recorder();
     if (recorder != nullptr && notice.kind == node::Notice::Kind::changed) {
       recorder->learned(index_, notice.space, core_->document(notice.space), notice.paths);
