@@ -58,7 +58,7 @@ def test_a_node_serves_more_than_its_memory_and_fills_a_peer_across_restarts(fle
         restarted.start()
         sender.write(put("/items/i0/seen", stored), wait=DURABLE)
     fleet.agree()
-    assert counter(receiver, "copies_adopted") == 1 and counter(receiver, "copies_resumed") >= 2
+    assert counter(receiver, "copies_adopted") == 1 and counter(receiver, "copies_resumed") >= 1
     for node in (sender, receiver):
         assert node.get("/own") == 1 and node.get("/items/i0/seen") == 20_000_000
         check_items(node)

@@ -110,7 +110,7 @@ def test_every_kind_of_removal_is_taken_without_room(fleet: Fleet) -> None:
     )
     node.ask("erase", space="s", path="/secret")
     for part in range(PARTS):
-        node.write({"op": "remove", "path": f"/ballast/{part}"})
+        node.write({"op": "remove", "path": f"/ballast/{part}"}, wait=DURABLE)
     wait_until(lambda: not node.health() and node.try_write(put("/more", 1))["ok"], "room")
 
 

@@ -133,8 +133,10 @@ Result<std::vector<StoreFile>> DiskStore::hold() {
 
 // The next snapshot reads all commits into memory, so writing must not get too far ahead.
 bool DiskStore::is_snapshot_overdue() const {
+  const std::size_t bytes_max =
+      std::max(options_.vacuum_bytes_min, options_.vacuum_bytes_max) * 3 / 2;
   return snapshot_.valid() && log_->file_begins_at() > snapshot_commits_ &&
-         log_->bytes() > std::max(options_.vacuum_bytes_min, options_.vacuum_bytes_max) * 3 / 2;
+         (log_->bytes() > bytes_max || (reader_ && reader_->index_bytes() > bytes_max));
 }
 
 void DiskStore::begin_snapshot() {

@@ -125,7 +125,17 @@ std::shared_ptr<const PersistBatch> Log::take_batch() {
     }
     in_flight_.push_back(Written{space, document.clock()});
   }
+  if (context_.paged.cache) cached_before_flight_ = context_.paged.cache->bytes;
   return queue_.begin(std::move(checkpoints));
+}
+
+bool Log::is_full() const {
+  const std::size_t queue_max = options().persist_queue_bytes_max;
+  if (queue_.bytes() > queue_max) return true;
+  // Small cells take several times the memory of their events, and stay until a checkpoint.
+  const CellCache* cache = context_.paged.cache.get();
+  return cache != nullptr && queue_.in_flight() && cache->bytes > cache->bytes_max &&
+         cache->bytes > cached_before_flight_ + queue_max;
 }
 
 std::optional<std::vector<Log::Written>> Log::ended(std::uint64_t ticket, const Status& outcome) {

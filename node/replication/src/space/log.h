@@ -57,7 +57,7 @@ class Log : Part {
   bool is_sound() const { return last_gate_ <= queue_.end(); }
   bool is_writing(const SpaceReplica& space) const;
   std::size_t log_bytes() const { return log_bytes_; }  // of all spaces, since their checkpoints
-  bool is_full() const { return queue_.bytes() > options().persist_queue_bytes_max; }
+  bool is_full() const;
   // Changes what is being written of a space.
   template <class Change>
   void change_in_flight(const SpaceReplica& space, const Change& change) {
@@ -84,6 +84,7 @@ class Log : Part {
   PersistQueue queue_;
   Position last_gate_ = 0;
   std::size_t log_bytes_ = 0;
+  std::size_t cached_before_flight_ = 0;
   PerSpace<State> spaces_{context_};
   std::vector<SpaceReplica*> queued_;
   std::vector<Written> in_flight_;
