@@ -40,7 +40,7 @@ class Changes : BatchVisitor {
  public:
   using Cells = std::map<std::string_view, std::string_view>;  // an empty value deletes the cell
   struct Space {
-    std::size_t number = 0;  // in the order in which they came
+    std::size_t number = 0;             // in the order in which they came
     std::optional<std::string> origin;  // the name of the snapshot's row that it continues
     std::optional<ReplicaId> replica;
     std::optional<HybridTime> last_time;  // of the last checkpoint

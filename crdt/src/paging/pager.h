@@ -138,7 +138,7 @@ class Pager final : public ChildLoader {
   std::map<std::string, std::uint64_t, std::less<>> deleted_;
   std::vector<std::string> deleted_summaries_;
   std::vector<std::optional<Absence>> absent_;  // a direct-mapped cache
-  std::vector<Sequence> unindexed_;  // by replica number
+  std::vector<Sequence> unindexed_;             // by replica number
 
   std::size_t partial_maps_ = 0;
   std::size_t resident_content_ = 0;
