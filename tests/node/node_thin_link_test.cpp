@@ -85,16 +85,18 @@ TEST_F(NodeThinLink, a_large_value_goes_on_where_the_connection_was_cut) {
   Space there = must(cloud.open_space("large", {.durable = false}));
   must(set(here, "first", 1));
   ASSERT_TRUE(eventually([&] { return get(there, "first") == Value(1); }));
-  const Value large = Value::bytes(bytes_that_nothing_packs(3 * bytes_per_second));
+  // A cut loses what is in flight, which under load is up to a second of data.
+  const std::size_t third = 3 * bytes_per_second;
+  const Value large = Value::bytes(bytes_that_nothing_packs(3 * third));
   const std::uint64_t sent_before = edge.traffic().bytes_sent;
   must(set(here, "value", large));
   for (int cuts = 0; cuts < 2; ++cuts) {
-    const std::uint64_t until = sent_before + (cuts + 1u) * bytes_per_second;
+    const std::uint64_t until = sent_before + (cuts + 1u) * third;
     ASSERT_TRUE(eventually([&] { return edge.traffic().bytes_sent > until; }));
     link.cut();
   }
   ASSERT_TRUE(eventually([&] { return get(there, "value") == large; }));
-  EXPECT_LT(edge.traffic().bytes_sent - sent_before, 4 * bytes_per_second);
+  EXPECT_LT(edge.traffic().bytes_sent - sent_before, 4 * third);
 }
 
 }  // namespace node_thin_link_test
