@@ -7,7 +7,7 @@ PARTS = 40
 
 
 def ballast() -> Iterator[list[dict[str, Any]]]:
-    """Yield the operations of one commit per part: 40 MB of expiry times, which are never evicted."""
+    """Yield the operations of each part: 40 MB of expiry times, which are never evicted."""
     for part in range(PARTS):
         paths = (f"/ballast/{part}/{number}{'x' * 4000}" for number in range(250))
         yield [

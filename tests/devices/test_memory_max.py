@@ -93,6 +93,7 @@ def test_every_kind_of_removal_is_taken_without_room(fleet: Fleet) -> None:
     node.configure(SMALL + '\n[[spaces]]\nname = "s"')
     node.start()
     assert "remove data on this node, or raise memory_max" in wait_until(node.health)
+    wait_until(lambda: node.try_write(put("/more", 1))["error"]["code"] != "busy", "a checkpoint")
     before = node.space()["hash"]
     mixed = node.try_write({"op": "remove", "path": "/map"}, put("/more", 1))
     assert mixed["error"]["code"] == "limit_exceeded" and node.space()["hash"] == before

@@ -63,7 +63,8 @@ def test_a_node_at_its_memory_limit_is_alive_but_not_ready(folder):
         node.stop()
         node.configure('memory_max = "40MB"\n' + CONFIG)
         client = Client(node.start())
-        assert client.post("apply", space="s", ops=[put("/more", 1)]).status == 413
+        # It is busy until its first checkpoint is written.
+        wait_until(lambda: client.post("apply", space="s", ops=[put("/more", 1)]).status == 413)
         assert probe(client) == (200, 503)
 
 

@@ -86,7 +86,7 @@ void MemoryBound::measure(const Core& core) {
   }
   reusable_ = std::min(reusable_, max_ / 16 * reusable_max);
   // The cache is always full, and must not make a snapshot's buffers look like a lack of room.
-  if (const CellCache* cache = core.cache()) {
+  if (const CellCache* cache = core.cache(); cache != nullptr && !writes_history_) {
     reusable_ += std::min({cache->bytes, cache->bytes_max, max_ / 16 * uncounted_cache_max});
   }
   used_ = excess(used_, reusable_);
@@ -121,6 +121,9 @@ void MemoryBound::tell(const std::string& refusal) {
 
 void MemoryBound::note_batch(const Core& core, const PersistBatch& batch) {
   if (max_ == 0 || batch.checkpoints.empty()) return;
+  for (const CheckpointRecord& checkpoint : batch.checkpoints) {
+    writes_history_ = writes_history_ || checkpoint.archived;
+  }
   // What a transfer brought is written once.
   const std::uint64_t joined = core.counters().deltas_joined;
   if (std::exchange(deltas_joined_, joined) != joined) return;
