@@ -87,7 +87,10 @@ void MemoryBound::measure(const Core& core) {
   reusable_ = std::min(reusable_, max_ / 16 * reusable_max);
   // The cache is always full, and must not make a snapshot's buffers look like a lack of room.
   if (const CellCache* cache = core.cache(); cache != nullptr && !writes_history_) {
-    reusable_ += std::min({cache->bytes, cache->bytes_max, max_ / 16 * uncounted_cache_max});
+    std::size_t evictable =
+        std::min({cache->bytes, cache->bytes_max, max_ / 16 * uncounted_cache_max});
+    for (const auto& [space, last] : rewritten_) evictable = excess(evictable, 2 * last.bytes);
+    reusable_ += evictable;
   }
   used_ = excess(used_, reusable_);
 }
