@@ -73,6 +73,7 @@ nav:
       - how-to/http.md
       - how-to/deploying.md
       - how-to/operating.md
+      - how-to/spaces.md
       - how-to/upgrading.md
       - how-to/small-devices.md
       - how-to/console.md

@@ -38,6 +38,7 @@ void add_access_command(CLI::App& app, int& exit_code);
 void add_console_command(CLI::App& app, int& exit_code);
 void add_status_command(CLI::App& app, int& exit_code);
 void add_members_command(CLI::App& app, int& exit_code);
+void add_space_command(CLI::App& app, int& exit_code);
 void add_best_node_command(CLI::App& app, int& exit_code);
 void add_metrics_command(CLI::App& app, int& exit_code);
 void add_health_command(CLI::App& app, int& exit_code);

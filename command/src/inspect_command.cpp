@@ -147,7 +147,7 @@ int print_export(const node::Inspection& store, const Export& wanted) {
 int run_inspect(const InspectOptions& options) {
   std::optional<Export> wanted;
   if (!options.exported.empty()) wanted = parse_export(options.exported);
-  auto store = node::inspect(options.directory);
+  auto store = node::inspect_paged(options.directory);
   if (!store) {
     if (store.error().code != ErrorCode::busy) return fail(store.error());
     return fail(

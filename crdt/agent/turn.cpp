@@ -4,6 +4,7 @@
 
 #include "agent/fields.h"
 #include "agent/record.h"
+#include "rejoin/crdt/json.h"
 
 namespace rejoin::agent {
 namespace {
@@ -51,7 +52,7 @@ class TurnReader {
  public:
   explicit TurnReader(Turn& turn) : turn_(turn) {}
 
-  bool key(std::string& name) {
+  bool key(const std::string& name) {
     if (depth_ == 1) {
       field_ = field_named(name);
       forget(field_);  // the last of several counts
@@ -167,6 +168,22 @@ class TurnReader {
   std::string ToolCall::*call_field_ = nullptr;
 };
 
+// Passes a record whose fields were checked to the reader. False if it has invalid UTF-8.
+bool read_checked(const Json& value, TurnReader& reader) {
+  if (value.is_string()) {
+    std::string text = value.get<std::string>();
+    return is_valid_utf8(text) && reader.string(text);
+  }
+  if (value.is_number_unsigned()) return reader.number_unsigned(value.get<std::uint64_t>());
+  if (!value.is_structured()) return true;
+  value.is_object() ? reader.start_object(0) : reader.start_array(0);
+  for (auto item = value.begin(); item != value.end(); ++item) {
+    if (value.is_object()) reader.key(item.key());
+    if (!read_checked(*item, reader)) return false;
+  }
+  return value.is_object() ? reader.end_object() : reader.end_array();
+}
+
 Status check_call_field(const std::string& key, const Json& value) {
   if (key != "id" && key != "name" && key != "arguments") {
     return make_error(
@@ -265,7 +282,7 @@ Result<Value> encode_turn(const Turn& turn) {
     if (!call.id.empty()) written["id"] = call.id;
     record["tool_calls"].push_back(std::move(written));
   }
-  return Value(record.dump());  // nlohmann keeps keys sorted: equal turns give equal text
+  return Value(json_text(record));  // nlohmann keeps keys sorted: equal turns give equal text
 }
 
 Turn decode_turn(const Value& value) {
@@ -290,14 +307,15 @@ Result<Turn> turn_from_json(const Json& record) {
   for (const auto& [key, value] : record.items()) {
     if (auto ok = check_field(key, value); !ok) return ok.error();
   }
-  if (const auto role = parse_role(text_at(record, "role")); !role) return role.error();
-  std::string text;
-  try {
-    text = record.dump();
-  } catch (const Json::type_error&) {
+  const auto role = parse_role(text_at(record, "role"));
+  if (!role) return role.error();
+  Turn turn;
+  TurnReader reader(turn);
+  if (!read_checked(record, reader)) {
     return make_error(ErrorCode::invalid_argument, "a turn's text is not valid UTF-8");
   }
-  Turn turn = decode_turn(Value(std::move(text)));
+  turn.role = *role;
+  turn.role_name.clear();
   if (auto ok = check_turn(turn); !ok) return ok.error();
   return turn;
 }

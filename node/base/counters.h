@@ -73,6 +73,10 @@ inline constexpr CounterField<CoreCounters> core_counter_fields[] = {
      "Disk-to-disk copies of a space that were received from a peer."},
     {"copies_resumed", &CoreCounters::copies_resumed, "rejoin_copies_resumed_total",
      "Interrupted copies that continued from their last page."},
+    {"loads_awaited", &CoreCounters::loads_awaited, "rejoin_loads_awaited_total",
+     "Times that peers' events waited for stored data to be read."},
+    {"spaces_removed", &CoreCounters::spaces_removed, "rejoin_spaces_removed_total",
+     "Spaces that were dropped from this node or deleted."},
 };
 // A new counter is told by everybody, or does not compile.
 static_assert(std::size(core_counter_fields) == sizeof(CoreCounters) / sizeof(std::uint64_t));

@@ -53,7 +53,7 @@ void fit_to_memory(std::size_t memory_max, CoreOptions& core) {
   constexpr std::size_t reserved_bytes = 40'000'000;
   constexpr std::size_t cache_bytes_min = 1'000'000;
   const std::size_t spare = memory_max - std::min(memory_max, reserved_bytes);
-  core.cache.bytes_max = std::min(core.cache.bytes_max, std::max(cache_bytes_min, spare / 4));
+  core.cache.bytes_max = std::max(cache_bytes_min, spare / 4);
   bound(core.cache.load_bytes_max, 3);
   bound(core.delta_bytes_max, 16);
   core.outgoing_transfers_max = 1;

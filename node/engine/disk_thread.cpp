@@ -86,6 +86,13 @@ void DiskThread::run() {
 Status DiskThread::write_now(const PersistBatch& batch) {
   const std::shared_ptr<history::Archive> archive = node_.archive();
   if (archive) {
+    for (const std::string& space : batch.dropped) {
+      Status cleared = archive->clear(space);
+      if (cleared) continue;
+      if (cleared.error().code != ErrorCode::corrupt) return cleared;
+      watches_.log({log_error, "history_not_deleted",
+                    "cannot delete the history: " + cleared.error().to_string(), space});
+    }
     const auto skipped = history::keep(*archive, batch);
     if (!skipped) return skipped.error();
     if (*skipped) node_.events_missing();

@@ -6,8 +6,9 @@
 namespace rejoin::node {
 
 Result<Space> NodeHandle::space(const std::string& name) const {
-  if (runtime_->core().ask(&Core::has_space, name)) return Space(runtime_, name);
-  return make_error(ErrorCode::not_found, "no space \"" + name + "\" is open here");
+  const auto core = runtime_->core().read();
+  if (core->has_space(name)) return Space(runtime_, name);
+  return space_not_open(*core, name);
 }
 
 std::map<std::string, SpaceOptions> NodeHandle::spaces() const {
@@ -22,6 +23,23 @@ std::map<std::string, SpaceOptions> NodeHandle::spaces() const {
 Result<Space> NodeHandle::open_space(const std::string& name, SpaceOptions options) {
   if (auto opened = runtime_->open_space(name, options); !opened) return opened.error();
   return Space(runtime_, name);
+}
+
+Status NodeHandle::close_space(const std::string& name) { return runtime_->close_space(name); }
+
+Status NodeHandle::drop_space(const std::string& name, const std::string& peer,
+                              std::chrono::milliseconds timeout) {
+  return runtime_->drop_space(name, peer, timeout);
+}
+
+Status NodeHandle::delete_space(const std::string& name, std::chrono::milliseconds timeout,
+                                const std::string& author) {
+  return runtime_->delete_space(name, author, timeout);
+}
+
+Status NodeHandle::repair_space(const std::string& name, const std::string& peer,
+                                std::chrono::milliseconds timeout) {
+  return runtime_->repair_space(name, peer, timeout);
 }
 
 std::string NodeHandle::listen_endpoint() const { return runtime_->network().listen_endpoint(); }

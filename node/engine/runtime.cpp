@@ -23,11 +23,12 @@ bool is_behind_time(const Document& document) {
   return next && *next <= WallTime(std::chrono::milliseconds(time_now().wall_millis));
 }
 
-Error nothing_open(const std::string& space) {
+}  // namespace
+
+Error space_not_open(const Core& core, const std::string& space) {
+  if (Status available = core.check_available(space); !available) return available.error();
   return make_error(ErrorCode::not_found, "no space \"" + space + "\" is open here");
 }
-
-}  // namespace
 
 // ---- Callers ----
 
@@ -38,6 +39,7 @@ Status Runtime::open_space(const std::string& name, SpaceOptions options) {
   }
   const auto core = core_.move();
   if (core.is_closing()) return node_stopped();
+  if (Status available = core->check_available(name); !available) return available;
   const std::optional<SpaceOptions> known = core->space_options(name);
   const bool is_kept = known && known->history->is_kept();
   if (options.history && options.history->is_kept() && options.durable) {
@@ -73,7 +75,7 @@ Result<Committed> Runtime::transact(const std::string& space, const std::string&
   const auto core = core_.move();
   if (core.is_closing()) return node_stopped();
   const std::optional<SpaceOptions> options = core->space_options(space);
-  if (!options) return nothing_open(space);
+  if (!options) return space_not_open(*core, space);
   const SharedCore::CallersCode inside(core_);
   auto committed = commit_for_caller(core, space, author, note, write);
   if (!committed || !committed->event) return committed;
@@ -104,7 +106,7 @@ Result<Committed> Runtime::write_defaults(const std::string& space,
 
 Status Runtime::answer_requests(const std::string& space, const AnswerRule& rule) {
   const auto core = core_.move();
-  if (!core->has_space(space)) return nothing_open(space);
+  if (!core->has_space(space)) return space_not_open(*core, space);
   if (auto added = answers_.add(space, rule); !added) return added;
   core.publish(false);
   return {};
@@ -121,11 +123,9 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
                                             const std::string& author, const std::string& note,
                                             std::chrono::milliseconds timeout) {
   if (auto fits = check_counter_path(counter); !fits) return fits.error();
-  if (!core_.ask(&Core::has_space, space)) return nothing_open(space);
   Status allowed;
-  const Status read_counter = catch_load_error([&] {
-    read(space,
-         [&](const Document& document) { allowed = check_decrement_(document.root(), counter); });
+  const Status read_counter = read(space, [&](const Document& document) {
+    allowed = check_decrement_(document.root(), counter);
   });
   if (!read_counter) return read_counter.error();
   if (!allowed) return allowed.error();
@@ -147,6 +147,7 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
     {
       const auto core = core_.move();
       if (core.is_closing()) return node_stopped();
+      if (!core->has_space(space)) return space_not_open(*core, space);
       const auto commit = [&](const std::function<Status(Transaction&)>& change) {
         return commit_for_caller(core, space, author, note, change);
       };
@@ -164,17 +165,22 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
 
       until = std::min(deadline, std::chrono::steady_clock::time_point(decrement.look_again()));
     }
-    if (wait_until(space, needs_step, until) == false) {
+    if (wait_until(space, needs_step, until) == false && core_.ask(&Core::has_space, space)) {
       return make_error(ErrorCode::closed, "the node stopped before the rights arrived", space);
     }
   }
 }
 
-void Runtime::read(const std::string& space, const std::function<void(const Document&)>& look) {
-  if (const auto core = core_.read();
-      !has_evicted(core->document(space)) && !is_behind_time(core->document(space))) {
-    const SharedCore::CallersCode inside(core_);
-    return look(core->document(space));
+Status Runtime::read(const std::string& space, const std::function<void(const Document&)>& look) {
+  {
+    const auto core = core_.read();
+    if (!core->has_space(space)) return space_not_open(*core, space);
+    const Document& document = core->document(space);
+    if (!has_evicted(document) && !is_behind_time(document)) {
+      const SharedCore::CallersCode inside(core_);
+      look(document);
+      return {};
+    }
   }
   const auto core = core_.move();
   // What has expired is not shown, however late the network thread wakes.
@@ -182,12 +188,13 @@ void Runtime::read(const std::string& space, const std::function<void(const Docu
     core->tick(time_now());
     core.publish(true);
   }
-  const Status loaded = catch_load_error([&] {
+  if (!core->has_space(space)) return space_not_open(*core, space);
+  Status loaded = catch_load_error([&] {
     const SharedCore::CallersCode inside(core_);
     look(core->document(space));
   });
   core->trim_cache();
-  if (!loaded) throw LoadError(loaded.error());
+  return loaded;
 }
 
 std::optional<bool> Runtime::wait_until(const std::string& space, Waits::Test test,
@@ -211,6 +218,7 @@ Status Runtime::wait_or_explain(const std::string& space, Waits::Test test,
                       "after " + std::to_string(timeout.count()) + " ms: " + explain(), space);
   }
   if (*holds) return {};
+  if (const auto core = core_.read(); !core->has_space(space)) return space_not_open(*core, space);
   return make_error(ErrorCode::closed, "the node stopped before the outcome was known", space);
 }
 
@@ -256,6 +264,8 @@ void Runtime::unwatch(std::uint64_t id) {
 
 void Runtime::publish(const SharedCore::Mover& core, bool send_soon) {
   take_notices(core);
+  take_removed(core);
+  loads_.add(core->take_loads());
   while (answer_requests(core)) {
     take_notices(core);  // an answer is a commit like others
     core->sync_now();    // for which somebody waits
@@ -266,6 +276,7 @@ void Runtime::publish(const SharedCore::Mover& core, bool send_soon) {
     // Null while one is being written.
     if (auto batch = core->take_batch()) {
       memory_.note_batch(*core, *batch);
+      deleting_ = batch->dropped;
       disk_.write(std::move(batch));
     }
   }

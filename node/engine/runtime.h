@@ -3,9 +3,12 @@
 //   runtime_start.cpp   how a node starts and stops
 //   runtime.cpp         what callers ask of a space, and what follows each move of the core
 //   runtime_erasing.cpp erasure requests
+//   runtime_paging.cpp  loading ahead of reads and transactions; closing and repairing a space
+//   runtime_removal.cpp dropping and deleting a space
 //   shared_core.h       the core and its lock
 //   network_thread.h    owns the transport: receives, ticks the core, sends what it gives out
 //   disk_thread.h       writes one batch after the other, with no lock held
+//   load_thread.h       reads the cells that peers' events need, with no lock held
 //   device/             little memory, a clock that is not set, a sync window
 //   peers/              whom the node ought to hear, and changing that
 //
@@ -27,6 +30,7 @@
 #include "engine/device/memory_bound.h"
 #include "engine/disk_thread.h"
 #include "engine/histories.h"
+#include "engine/load_thread.h"
 #include "engine/monitoring/health.h"
 #include "engine/monitoring/member_changes.h"
 #include "engine/network_thread.h"
@@ -41,6 +45,9 @@
 #include "rejoin/node/rights.h"
 
 namespace rejoin::node {
+
+// The error for a space that is not open, with the reason if it was removed.
+Error space_not_open(const Core& core, const std::string& space);
 
 // Whoever moved the core publishes before letting go of its lock: that hands the next batch to the
 // disk thread, notices to watchers, log and waiting threads, and wakes the network thread when
@@ -77,7 +84,9 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
                                      std::chrono::milliseconds timeout);
   Status answer_requests(const std::string& space, const AnswerRule& rule);
   void stop_answering(const std::string& space, const Path& counter);
-  void read(const std::string& space, const std::function<void(const Document&)>& look);
+  Status read(const std::string& space, const std::function<void(const Document&)>& look);
+  // Without `may_wait`, `busy` if the disk must be read.
+  Status load(const std::string& space, std::span<const Path> paths, bool may_wait);
   Status wait(const std::string& space, const WaitCondition& condition,
               std::chrono::milliseconds timeout);
   // Returns the function that cancels the wait.
@@ -93,6 +102,15 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Result<EraseCommit> erase(const std::string& space, const Path& path, const std::string& author,
                             const std::string& note);
   std::vector<Erasure> erasures(const std::string& space);
+
+  // ---- Spaces, as NodeHandle has it ----
+  Status close_space(const std::string& name);
+  Status drop_space(const std::string& name, const std::string& peer,
+                    std::chrono::milliseconds timeout);
+  Status delete_space(const std::string& name, const std::string& author,
+                      std::chrono::milliseconds timeout);
+  Status repair_space(const std::string& name, const std::string& peer,
+                      std::chrono::milliseconds timeout);
 
   // ---- The node ----
   const NodeOptions& options() const { return options_; }
@@ -136,6 +154,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
                                       const std::function<Status(Transaction&)>& write);
   void publish(const SharedCore::Mover& core, bool send_soon);
   void take_notices(const SharedCore::Mover& core);
+  void take_removed(const SharedCore::Mover& core);
+  void note_written(const SharedCore::Mover& core);
   bool answer_requests(const SharedCore::Mover& core);
   void log_load_failure(const std::string& space, const Status& loaded);
   void note_opened(const std::string& space);
@@ -156,6 +176,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Contacts contacts_;
   Histories histories_;
   DiskThread disk_;
+  LoadThread loads_{core_};
   NetworkThread network_;
   PeerChanges peer_changes_;
   const DecrementCheck check_decrement_;
@@ -164,6 +185,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   RightsAnswers answers_;
   RightsAnswers handovers_;  // rules that last until the next answer_requests()
   bool has_started_ = false;
+  std::set<std::string> still_stored_;  // removed spaces, until a batch has deleted them
+  std::vector<std::string> deleting_;   // by the batch in flight
   std::unique_ptr<Erasing> erasing_;                            // once a space asks for it
   std::map<std::string, std::set<std::string>> erased_before_;  // Erasing::Node::done_before
 

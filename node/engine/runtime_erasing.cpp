@@ -50,11 +50,9 @@ void Runtime::begin_erasing() {
   Erasing::Node node;
   node.requests = [this](const std::string& space, const std::set<std::string>& without) {
     std::vector<ErasureRequest> requests;
-    log_load_failure(space, catch_load_error([&] {
-                       read(space, [&](const Document& document) {
-                         requests = erasures_in(space, document, without);
-                       });
-                     }));
+    const Status loaded = read(
+        space, [&](const Document& document) { requests = erasures_in(space, document, without); });
+    if (core_.ask(&Core::has_space, space)) log_load_failure(space, loaded);
     return requests;
   };
   node.scrub_storage = [this](const std::set<std::string>& spaces) {
@@ -76,8 +74,9 @@ void Runtime::begin_erasing() {
 Status Runtime::scrub_storage(const std::set<std::string>& spaces) {
   {
     const auto core = core_.move();
-    const bool any = std::ranges::any_of(
-        spaces, [&](const std::string& space) { return core->space_options(space)->durable; });
+    const bool any = std::ranges::any_of(spaces, [&](const std::string& space) {
+      return core->has_space(space) && core->space_options(space)->durable;
+    });
     if (!any) return {};
     for (const std::string& space : spaces) {
       if (Status forgotten = core->forget_deleted(space); !forgotten) return forgotten;

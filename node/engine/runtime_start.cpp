@@ -7,6 +7,7 @@
 #include "config/config.h"
 #include "config/spellings.h"
 #include "engine/device/unset_clock.h"
+#include "engine/migration_log.h"
 #include "engine/monitoring/log.h"
 #include "engine/runtime.h"
 #include "platform/spare_memory.h"
@@ -66,6 +67,7 @@ Runtime::Runtime(NodeOptions options, DecrementCheck check_decrement)
                  [this](std::uint64_t ticket, const Status& outcome) {
                    const auto core = core_.move();
                    core->persisted(ticket, outcome, time_now());
+                   if (outcome) note_written(core);
                    core.publish(true);
                  }}),
       network_(options_, core_, contacts_, watches_, memory_),
@@ -75,10 +77,17 @@ Runtime::Runtime(NodeOptions options, DecrementCheck check_decrement)
 Runtime::~Runtime() { stop(); }
 
 Status Runtime::start() {
+  watches_.start();  // a migration logs its progress
   // The store comes first: its lock keeps a second process from this directory.
   auto store = open_store();
   if (!store) return store.error();
   for (const SpaceConfig& space : options_.spaces) {
+    if (core_.ask(&Core::is_deleted, space.name)) {
+      watches_.log({log_warn, "space_deleted",
+                    "the space " + space.name + " was deleted; remove it from the configuration",
+                    space.name});
+      continue;
+    }
     if (auto opened = open_space(space.name, SpaceOptions{space.durable, space.history}); !opened) {
       return opened;
     }
@@ -100,7 +109,6 @@ Status Runtime::start() {
   for (const std::string& warning : options_.warnings) {
     watches_.log({log_warn, "config_adjusted", warning});
   }
-  watches_.start();
   if (*store) disk_.start(*std::move(store));
   {
     const auto core = core_.move();
@@ -127,6 +135,7 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
   sqlite.directory = options_.directory;
   sqlite.without_spoiled_commits = options_.set_aside_damaged_store;
   sqlite.has_sync_window = options_.sync_every.count() > 0;
+  sqlite.on_migration = MigrationLog(watches_);
   fit_to_memory(options_.memory_max, sqlite);
 
   const CellCache limits = core_.ask(&Core::options).cache;
@@ -209,6 +218,7 @@ void Runtime::stop(const std::function<void()>& stop_clients) {
   }
   disk_.end_scrubbing();
   erasing_.reset();  // before the threads that it waits for
+  loads_.end();
   disk_.end();
   network_.end();
   histories_.end_upkeep();

@@ -98,7 +98,29 @@ Receipt Space::receipt_of(Committed committed) const {
 }
 
 void Space::read(const std::function<void(const Document&)>& look) const {
-  runtime_->read(name_, look);
+  if (Status read = runtime_->read(name_, look); !read) throw LoadError(read.error());
+}
+
+void Space::read(std::span<const Path> paths,
+                 const std::function<void(const Document&)>& look) const {
+  if (Status loaded = load(paths); !loaded) throw LoadError(loaded.error());
+  read(look);
+}
+
+Result<Receipt> Space::transact(std::span<const Path> paths, const CommitOptions& options,
+                                const std::function<Status(Transaction&)>& write) {
+  if (Status loaded = load(paths); !loaded) return loaded.error();
+  return transact(options, write);
+}
+
+Status Space::load(std::span<const Path> paths) const { return runtime_->load(name_, paths, true); }
+
+bool Space::try_load(std::span<const Path> paths) const {
+  return runtime_->load(name_, paths, false).ok();
+}
+
+bool Space::has_evicted() const {
+  return rejoin::has_evicted(runtime_->core().read()->document(name_));
 }
 
 CausalToken Space::token() const {
@@ -122,6 +144,7 @@ Status Space::check(const WaitCondition& condition) const {
   const auto core = runtime_->core().read();
   if (holds(*core, name_, condition)) return {};
   if (core.is_closing()) return node_stopped(name_);
+  if (!core->has_space(name_)) return space_not_open(*core, name_);
   return make_error(ErrorCode::timeout,
                     how_far(*core, name_, condition, time_now(), runtime_->disk().error()), name_);
 }
@@ -153,8 +176,8 @@ std::vector<Erasure> Space::erasures() const { return runtime_->erasures(name_);
 
 Result<std::string> Space::export_json(const Path& path, int indent) const {
   Result<Excerpt> subtree = make_error(ErrorCode::not_found, "not read");
-  const Status loaded = catch_load_error(
-      [&] { read([&](const Document& document) { subtree = Excerpt::of(document, path); }); });
+  const Status loaded = runtime_->read(
+      name_, [&](const Document& document) { subtree = Excerpt::of(document, path); });
   if (!loaded) return loaded.error();
   if (!subtree) return subtree.error();
   return json_text(subtree->to_json(), indent);

@@ -128,8 +128,8 @@ Result<std::vector<PastEvent>> SpaceHistory::history(const Path& path,
 
 Result<std::vector<Reason>> SpaceHistory::why(const Path& path) const {
   std::vector<Origin> origins;
-  const Status loaded = catch_load_error(
-      [&] { space_.read([&](const Document& document) { origins = document.origins(path); }); });
+  const Status loaded = runtime_->read(
+      space_.name(), [&](const Document& document) { origins = document.origins(path); });
   if (!loaded) return loaded.error();
   return history::reasons_for(*archive_, space_.name(), origins);
 }

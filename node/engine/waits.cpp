@@ -107,7 +107,7 @@ std::uint64_t Waits::add(const Core& core, const std::string& space, Test test, 
   const bool is_over = test(core);
   const std::lock_guard guard(mutex_);
   ++last_id_;
-  if (is_over || closed_) {
+  if (is_over || closed_ || !core.has_space(space)) {
     done(is_over);
   } else {
     waiters_[space].emplace(last_id_, Waiter{std::move(test), std::move(done)});
@@ -120,8 +120,9 @@ void Waits::check(const Core& core, const std::string& space) {
   const auto found = waiters_.find(space);
   if (found == waiters_.end()) return;
   std::erase_if(found->second, [&](const auto& entry) {
-    if (!entry.second.test(core)) return false;
-    entry.second.done(true);
+    const bool holds = entry.second.test(core);
+    if (!holds && core.has_space(space)) return false;
+    entry.second.done(holds);
     return true;
   });
 }

@@ -30,7 +30,8 @@ class Waits {
   using Test = std::function<bool(const Core&)>;
   using Done = std::function<void(bool holds)>;
 
-  // These need the core's lock, so that no change is missed. `done` is called at most once.
+  // These need the core's lock, so that no change is missed. `done` is called at most once,
+  // with false if the space is removed.
   std::uint64_t add(const Core& core, const std::string& space, Test test, Done done);
   void check(const Core& core, const std::string& space);
 

@@ -7,7 +7,7 @@ namespace rejoin::node {
 
 Result<Audit> audit_store(const std::string& directory,
                           const std::map<std::string, Heads>& expected) {
-  auto store = inspect(directory);
+  auto store = inspect_paged(directory);
   if (!store.ok()) return std::move(store).error();
   auto archive = history::Archive::open({directory, true});
   if (!archive.ok()) return std::move(archive).error();

@@ -2,6 +2,7 @@
 
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/paging.h"
+#include "server/access/places.h"
 #include "server/commands/table.h"
 #include "server/requests/request_limits.h"
 
@@ -46,6 +47,22 @@ std::chrono::milliseconds timeout_of(const ClientSession& session, const Command
   return timeout;
 }
 
+// Reads evicted cells on the thread pool, so that neither the node nor the event loop waits for the
+// disk. A command that needs cells that cannot be loaded reports the error itself.
+Task<> load_places(const Command& command, const json& request, Request& running) {
+  std::vector<Path> paths;
+  ClientSession& session = running.session;
+  if (!session.is_large) {
+    paths = typed_places(command, request);
+    if (paths.empty() || running.space().try_load(paths)) co_return {};
+  }
+  const auto load = [&] {
+    return running.space().load(paths.empty() ? typed_places(command, request) : paths).ok();
+  };
+  co_await session.connection.on_pool(load);
+  co_return {};
+}
+
 }  // namespace
 
 void parse_request(std::string_view text, json& request) {
@@ -73,12 +90,16 @@ Response run_request(ClientSession& session, json& request) {
     Request running{session, fields, steady_now() + timeout};
     if (command.takes("space")) {
       auto space = running.node().space(fields.text("space"));
-      if (space || command.name != "open") running.open_space = require(std::move(space));
+      if (space || (command.name != "open" && command.name != "delete_space"))
+        running.open_space = require(std::move(space));
     }
     if (running.open_space && session.after && !session.after->clock().empty()) {
       const WaitCondition applied{.clock = session.after->clock()};
       const Status outcome = co_await session.wait(running.space(), applied, running.deadline);
       require(outcome);
+    }
+    if (running.open_space && running.space().has_evicted()) {
+      co_await load_places(command, request, running);
     }
     response = co_await command.run(running);
   } catch (const RequestError& refusal) {

@@ -15,6 +15,8 @@ namespace {
 constexpr std::size_t cached_block_bytes_max = 1u << 20;
 constexpr std::size_t location_overhead_bytes = 128;
 
+Error not_cached() { return make_error(ErrorCode::busy, "not cached"); }
+
 }  // namespace
 
 class CellReader::Source : public CellSource {
@@ -23,7 +25,13 @@ class CellReader::Source : public CellSource {
       : reader_(std::move(reader)), space_(std::move(space)) {}
 
   Status scan(std::string_view from, const Visitor& visit) override {
-    return reader_->scan(*space_, from, visit);
+    const auto lock = reader_->lock_to_read();
+    return reader_->scan(*space_, from, visit, true);
+  }
+
+  Status scan_cached(std::string_view from, const Visitor& visit) override {
+    const std::unique_lock lock(reader_->mutex_, std::try_to_lock);
+    return lock ? reader_->scan(*space_, from, visit, false) : not_cached();
   }
 
  private:
@@ -185,9 +193,8 @@ Status CellReader::with_database(const Use& use) {
 
 // ---- Reading ----
 
-Status CellReader::scan(const Space& space, std::string_view from,
-                        const CellSource::Visitor& visit) {
-  const auto lock = lock_to_read();
+Status CellReader::scan(const Space& space, std::string_view from, const CellSource::Visitor& visit,
+                        bool may_wait) {
   if (is_closed_ || space.is_dropped) {
     return make_error(ErrorCode::closed, "the stored space is closed", database_);
   }
@@ -205,7 +212,7 @@ Status CellReader::scan(const Space& space, std::string_view from,
   };
 
   for (std::string position(from); space.id != 0;) {
-    const Result<const Block*> found = block_with(space.id, position);
+    const Result<const Block*> found = block_with(space.id, position, may_wait);
     if (!found) return found.error();
     const Block& block = **found;
     for (auto cell = std::ranges::lower_bound(block.cells, position, {},
@@ -224,13 +231,15 @@ Status CellReader::scan(const Space& space, std::string_view from,
   return status;
 }
 
-Result<const CellReader::Block*> CellReader::block_with(std::int64_t space, std::string_view key) {
+Result<const CellReader::Block*> CellReader::block_with(std::int64_t space, std::string_view key,
+                                                        bool may_wait) {
   const auto cached = std::ranges::find_if(
       blocks_, [&](const Block& block) { return block.space == space && block.covers(key); });
   if (cached != blocks_.end()) {
     blocks_.splice(blocks_.begin(), blocks_, cached);
     return &blocks_.front();
   }
+  if (!may_wait) return not_cached();
   std::size_t bytes = 0;
   std::erase_if(
       blocks_, [&](const Block& block) { return (bytes += block.bytes) > cached_block_bytes_max; });

@@ -76,8 +76,10 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   std::unique_lock<std::mutex> lock_to_read();
   const std::shared_ptr<Space>& space_named(std::string_view name);
   void drop(std::string_view name);
-  Status scan(const Space& space, std::string_view from, const CellSource::Visitor& visit);
-  Result<const Block*> block_with(std::int64_t space, std::string_view key);
+  // The cells of recent commits count as cached, because the kernel has just written them.
+  Status scan(const Space& space, std::string_view from, const CellSource::Visitor& visit,
+              bool may_wait);
+  Result<const Block*> block_with(std::int64_t space, std::string_view key, bool may_wait);
   Result<Block> read_covering_block(std::int64_t space, std::string_view key);
   Result<std::string> read_recent(const Location& location);
   Status connect();

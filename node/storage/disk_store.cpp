@@ -230,8 +230,8 @@ Status DiskStore::load(ScanVisitor& visitor) {
   return read(unpaged, Scan::everything);
 }
 
-Status DiskStore::load_lazily(ScanVisitor& visitor) {
-  const bool verifies = is_small() || may_be_inconsistent_copy();
+Status DiskStore::load_lazily(ScanVisitor& visitor, bool always_verifies) {
+  const bool verifies = always_verifies || is_small() || may_be_inconsistent_copy();
   const auto found = read(visitor, verifies ? Scan::everything : Scan::without_cells);
   if (!found) return found.error();
   if (format_ != format_version) return {};
@@ -482,7 +482,9 @@ Status DiskStore::write(const PersistBatch& batch) {
     if (auto status = load(); !status.ok()) return status;
   }
   if (batch.empty()) return {};
-  end_snapshot(is_snapshot_overdue());
+  // The pages of a dropped space are freed at once, because no further write may come.
+  const bool drops_space = !std::ranges::all_of(batch.dropped, is_staging_name);
+  end_snapshot(drops_space || is_snapshot_overdue());
   if (damage_) return *damage_;
   if (auto known = check(batch); !known.ok()) return known;
   auto status = append(batch);
@@ -501,7 +503,7 @@ Status DiskStore::write(const PersistBatch& batch) {
   }
   // When this fails the file says less than it could, which is never wrong.
   note(acknowledge(!batch.spaces.empty()));
-  begin_snapshot();
+  begin_snapshot(drops_space);
   return {};
 }
 

@@ -44,7 +44,7 @@ class DiskStore {
   Status load();  // hands it to nobody
   // Like load(), but a large store's cells are neither verified nor all handed to the visitor,
   // unless the store may be an inconsistent copy. Then cell_reader() reads them.
-  Status load_lazily(ScanVisitor& visitor);
+  Status load_lazily(ScanVisitor& visitor, bool always_verifies = false);
   // Null before load_lazily(), and if the store could not be migrated.
   const std::shared_ptr<CellReader>& cell_reader() const { return reader_; }
   bool is_small() const { return size_of(path_) <= options_.vacuum_bytes_min; }
@@ -63,6 +63,10 @@ class DiskStore {
   Result<std::vector<StoreFile>> hold();
   bool is_held() const { return is_held_; }
   void release() { is_held_ = false; }
+
+  void report_migration(SqliteOptions::MigrationStep step, std::size_t cells) const {
+    if (options_.on_migration) options_.on_migration(step, cells);
+  }
 
   const std::string& path() const { return path_; }
   std::int64_t format() const { return format_; }
@@ -108,6 +112,7 @@ class DiskStore {
     std::uint64_t replaced_bytes_max = 0;
     std::size_t unread_file = commit_files;  // of commits; the snapshot has all of them
     std::shared_ptr<CellReader> reader = {};
+    std::function<void()> on_cell = {};  // that is written to a new file
 
     bool is_in_place(std::int64_t format, std::uint64_t bytes) const {
       return format == layout.format && has_blocks(format) && bytes > replaced_bytes_max;
@@ -122,7 +127,7 @@ class DiskStore {
                               const SnapshotJob& job, Connection& connection,
                               const LetReadersIn& let_readers_in, std::uint64_t& updated_bytes);
   bool is_snapshot_overdue() const;
-  void begin_snapshot();
+  void begin_snapshot(bool is_urgent);
   void end_snapshot(bool wait);
   Status write_snapshot_now(const SnapshotJob& job);
   Status check_room(const SnapshotJob& job) const;

@@ -9,31 +9,31 @@
 namespace rejoin::node {
 namespace {
 
-// Counts what passes on its way to the loaders.
-class CountingVisitor : public sqlite::LoadingVisitor {
+// Counts what passes on its way to a loader.
+class CountingVisitor : public sqlite::ScanVisitor {
  public:
-  using LoadingVisitor::LoadingVisitor;
+  explicit CountingVisitor(sqlite::ScanVisitor& loader) : loader_(loader) {}
 
   Status space(const sqlite::SpaceRow& row) override {
     counts_[row.id].header_bytes = row.header.size();
-    return LoadingVisitor::space(row);
+    return loader_.space(row);
   }
   Status cell(std::int64_t space, std::string_view key, std::string_view bytes) override {
     InspectedSpace& counts = counts_[space];
     ++counts.stored_cells;
     counts.stored_cell_bytes += key.size() + bytes.size();
-    return LoadingVisitor::cell(space, key, bytes);
+    return loader_.cell(space, key, bytes);
   }
   Status record(std::int64_t space, RecordKind kind, std::string_view bytes) override {
     InspectedSpace& counts = counts_[space];
     if (kind == RecordKind::event) ++counts.log_events;
     if (kind == RecordKind::delta) ++counts.log_deltas;
     counts.log_bytes += bytes.size();
-    return LoadingVisitor::record(space, kind, bytes);
+    return loader_.record(space, kind, bytes);
   }
+  Status end() override { return loader_.end(); }
 
-  std::vector<InspectedSpace> take_counted() {
-    std::vector<StoredSpace> spaces = take();
+  std::vector<InspectedSpace> take_counted(std::vector<StoredSpace> spaces) {
     std::vector<InspectedSpace> out;
     for (auto& [id, counts] : counts_) {  // by id, as the loaders are
       counts.space = std::move(spaces[out.size()]);
@@ -43,35 +43,75 @@ class CountingVisitor : public sqlite::LoadingVisitor {
   }
 
  private:
+  sqlite::ScanVisitor& loader_;
   std::map<std::int64_t, InspectedSpace> counts_;
 };
 
-}  // namespace
-
-Result<Inspection> inspect(const std::string& directory) {
+Result<std::unique_ptr<sqlite::DiskStore>> open_to_inspect(const std::string& directory,
+                                                           Inspection& out) {
   SqliteOptions options;
   options.directory = directory;
   options.read_only = true;
-  const std::string path = sqlite::database_path(directory);
-  Inspection out;
   out.directory = directory;
-  out.database_bytes = sqlite::size_of(path);
+  out.database_bytes = sqlite::size_of(sqlite::database_path(directory));
   out.write_ahead_bytes = sqlite::commit_bytes(directory);
+  return sqlite::DiskStore::open(std::move(options));
+}
 
-  auto store = sqlite::DiskStore::open(std::move(options));
-  if (!store.ok()) return std::move(store).error();
-  CountingVisitor visitor(path);
-  if (auto status = (*store)->load(visitor); !status.ok()) return std::move(status).error();
-  out.format = (*store)->format();
-  out.commits = (*store)->commits();
-  out.certain = (*store)->doubt().empty();
-  out.doubt = (*store)->doubt();
-  out.free_bytes = (*store)->free_bytes();
-  for (InspectedSpace& inspected : visitor.take_counted()) {
+void describe_loaded(sqlite::DiskStore& store, std::vector<InspectedSpace> spaces,
+                     Inspection& out) {
+  out.format = store.format();
+  out.commits = store.commits();
+  out.certain = store.doubt().empty();
+  out.doubt = store.doubt();
+  out.free_bytes = store.free_bytes();
+  for (InspectedSpace& inspected : spaces) {
     inspected.space.last_writes_uncertain = !out.certain;
     const bool is_system = inspected.space.name == members_space;
     (is_system ? out.system_spaces : out.spaces).push_back(std::move(inspected));
   }
+}
+
+}  // namespace
+
+Result<Inspection> inspect(const std::string& directory) {
+  Inspection out;
+  auto store = open_to_inspect(directory, out);
+  if (!store.ok()) return std::move(store).error();
+  sqlite::LoadingVisitor loader((*store)->path());
+  CountingVisitor counter(loader);
+  if (auto status = (*store)->load(counter); !status.ok()) return std::move(status).error();
+  describe_loaded(**store, counter.take_counted(loader.take()), out);
+  return out;
+}
+
+Result<Inspection> inspect_paged(const std::string& directory) {
+  Inspection out;
+  auto opened = open_to_inspect(directory, out);
+  if (!opened) return std::move(opened).error();
+  std::shared_ptr<sqlite::DiskStore> store = *std::move(opened);
+  const auto inspect_whole = [&] {
+    store.reset();
+    return inspect(directory);
+  };
+  if (store->is_small() || store->format() != sqlite::format_version) return inspect_whole();
+
+  sqlite::PagedLoader loader;
+  CountingVisitor counter(loader);
+  sqlite::UnpagedVisitor without_index(counter);
+  if (auto status = store->load_lazily(without_index, true); !status) return status.error();
+  const PagedStorage paged{store->cell_reader(), std::make_shared<CellCache>()};
+  if (auto status = loader.verify(paged); !status) return status.error();
+  bool lacks_index = false;  // after an interrupted migration
+  const auto refuse_to_write = [&](const PersistBatch&) -> Status {
+    lacks_index = true;
+    return make_error(ErrorCode::not_found, "the stored cells have no index");
+  };
+  auto spaces = loader.open(paged, refuse_to_write, false);
+  if (lacks_index) return inspect_whole();
+  if (!spaces) return std::move(spaces).error();
+  describe_loaded(*store, counter.take_counted(*std::move(spaces)), out);
+  out.open_store = std::move(store);
   return out;
 }
 

@@ -78,6 +78,18 @@ Status PagedLoader::record(std::int64_t space, RecordKind kind, std::string_view
   return {};
 }
 
+Status PagedLoader::verify(const PagedStorage& paged) const {
+  for (const auto& [id, scanned] : spaces_) {
+    const SpaceRow& row = scanned.row;
+    if (row.header.empty() || is_staging_name(row.name)) continue;
+    const Status sound =
+        build_index(row.header, row.state_hash, {paged.store->cells_of(row.name), paged.cache},
+                    [](const StoredCells&, std::size_t) { return Status(); });
+    if (!sound) return make_error(sound.error().code, sound.error().message, "space " + row.name);
+  }
+  return {};
+}
+
 Result<std::vector<StoredSpace>> PagedLoader::open(const PagedStorage& paged,
                                                    const SpaceLoader::WriteBatch& write,
                                                    bool verifies) {

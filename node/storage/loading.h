@@ -53,6 +53,8 @@ class PagedLoader : public ScanVisitor {
   // After the scan. See SpaceLoader::open_paged().
   Result<std::vector<StoredSpace>> open(const PagedStorage& paged,
                                         const SpaceLoader::WriteBatch& write, bool verifies);
+  // Reads all cells, and compares them with the state hashes of the checkpoints.
+  Status verify(const PagedStorage& paged) const;
 
  private:
   struct Scanned {

@@ -49,9 +49,12 @@ Result<std::vector<StoredSpace>> SqliteStorage::load_paged(
   sqlite::PagedLoader loader;
   if (auto status = store.load_lazily(loader); !status.ok()) return std::move(status).error();
   if (!store.cell_reader()) return load();
+  const auto on_indexed = [&](std::size_t cells) {
+    store.report_migration(SqliteOptions::MigrationStep::indexing, cells);
+  };
   auto spaces = loader.open(
-      {store.cell_reader(), cache}, [&](const PersistBatch& batch) { return store.write(batch); },
-      store.is_small());
+      {store.cell_reader(), cache, on_indexed},
+      [&](const PersistBatch& batch) { return store.write(batch); }, store.is_small());
   if (!spaces.ok()) {
     // Without room for the index, the store is still usable if it fits into memory.
     if (spaces.error().code == ErrorCode::disk_full) return load();

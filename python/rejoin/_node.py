@@ -83,6 +83,27 @@ class Node(Handle[M]):
         return Space(self, fields)
 
     @calls
+    def close_space(self, name: str) -> Steps[None]:
+        """Free the memory of a space. It stays replicated, and is loaded again when it is used."""
+        yield {"command": "close_space", "space": name}
+
+    @calls
+    def drop_space(self, name: str, *, peer: str, timeout: float | None = None) -> Steps[None]:
+        """Remove this node's copy of a space, once `peer` confirms that it stores all of it."""
+        yield given(command="drop_space", space=name, peer=peer, timeout_ms=milliseconds(timeout))
+        self._mode.pool.spaces.pop(name, None)
+
+    @calls
+    def delete_space(
+        self, name: str, *, author: str | None = None, timeout: float | None = None
+    ) -> Steps[None]:
+        """Delete a space and its history on all members. The name can never be used again."""
+        yield given(
+            command="delete_space", space=name, author=author, timeout_ms=milliseconds(timeout)
+        )
+        self._mode.pool.spaces.pop(name, None)
+
+    @calls
     def status(self) -> Steps[Json]:
         """Return the state of spaces, peers, storage and traffic (docs/reference/commands.md)."""
         return (yield {"command": "status"})

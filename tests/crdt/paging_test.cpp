@@ -336,7 +336,7 @@ TEST(Paging, an_index_is_built_for_cells_that_lack_one) {
   std::erase_if(site.disk->cells, [](const auto& cell) { return is_index_key(cell.first); });
   Document opened(two);
   EXPECT_EQ(open_paged(opened, site.header, site.paging()).error().code, ErrorCode::not_found);
-  const auto write = [&](const StoredCells& cells) {
+  const auto write = [&](const StoredCells& cells, std::size_t) {
     site.disk->write(cells);
     return Status();
   };

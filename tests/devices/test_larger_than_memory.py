@@ -1,11 +1,14 @@
 """Nodes hold and exchange more state than fits into their memory."""
 
+import json
 import random
 import sqlite3
+import subprocess
 from pathlib import Path
+from typing import Any
 
 from fleet import DURABLE, Fleet, Member
-from real_nodes import put, wait_until
+from real_nodes import PROGRAM, put, wait_until
 
 BOUND = 64_000_000
 SMALL = 'exchange_interval_ms = 100\nmemory_max = "64MB"'
@@ -76,9 +79,42 @@ def test_a_small_node_follows_a_removal_that_it_cannot_load(fleet: Fleet) -> Non
     assert device.get() == {"left": 1} and device.memory("VmHWM") < BOUND
 
 
-def test_a_damaged_block_fails_only_the_reads_that_need_it(fleet: Fleet) -> None:
+def test_a_small_node_removes_more_than_it_can_load_in_steps(fleet: Fleet) -> None:
+    device = fleet.add("device", SMALL)
+    load(device, 2500)
+    peer = fleet.add("peer", SMALL)
+    device.write(put("/left", 1))
+    fleet.agree()
+    assert store_of(device).stat().st_size > 20_000_000
+    remove = [PROGRAM, "remove", "--in-steps", "--config", device.config_file, "/items"]
+    subprocess.run(remove, check=True)
+    fleet.agree()
+    assert counter(peer, "loads_awaited") > 0 and counter(peer, "copies_adopted") == 1
+    for node in (device, peer):
+        assert node.get() == {"left": 1} and node.memory("VmHWM") < BOUND
+
+
+def test_inspect_verifies_a_store_in_less_memory_than_its_content(fleet: Fleet) -> None:
+    node = fleet.add("device", SMALL)
+    load(node)
+    state_hash = node.space()["hash"]
+    node.stop()
+
+    def inspect(*flags: str) -> Any:
+        command = ["prlimit", f"--data={BOUND}", PROGRAM, "inspect", node.directory, *flags]
+        return json.loads(subprocess.run(command, check=True, capture_output=True).stdout)
+
+    (space,) = inspect("--json")["spaces"]
+    assert space["hash"] == state_hash and space["stored_cells"] >= ITEMS
+    assert inspect("--export", "s:/items/i77") == {"text": text_of(77)}
+
+
+def test_a_damaged_block_fails_only_its_reads_until_a_peer_repairs_it(fleet: Fleet) -> None:
+    peer = fleet.add("peer", SMALL)
     node = fleet.add("device", SMALL)
     load(node, 1000)
+    fleet.agree()
+    peer.stop()
     node.stop()
     database = sqlite3.connect(store_of(node))
     with database:
@@ -90,3 +126,12 @@ def test_a_damaged_block_fails_only_the_reads_that_need_it(fleet: Fleet) -> None
     assert node.try_write(put("/items/i500/text", ""))["error"]["code"] == "corrupt"
     assert node.get("/items/i700/text") == text_of(700)
     node.write(put("/items/i700/text", ""), wait=DURABLE)
+
+    peer.start()
+    fleet.meet()
+    repair = [PROGRAM, "space", "repair", "s", "--peer", "peer", "--config", node.config_file]
+    subprocess.run(repair, check=True, capture_output=True)
+    assert node.get("/items/i500/text") == text_of(500) and node.get("/items/i700/text") == ""
+    fleet.agree()
+    node.stop()
+    subprocess.run([PROGRAM, "inspect", node.directory], check=True, capture_output=True)

@@ -376,6 +376,27 @@ const Command commands[] = {
      },
      true},
     {"open", of_space},
+    {"close_space",
+     [](const FullNode&) {
+       return json{{"space", "absent"}};
+     },
+     true},
+    {"delete_space",
+     [](const FullNode&) {
+       return json{{"space", "absent"}};
+     },
+     true},
+    {"drop_space",
+     [](const FullNode&) {
+       return json{{"space", "s"}, {"peer", "absent"}};
+     },
+     true},
+    {"repair_space",
+     [](const FullNode&) {
+       return json{{"space", "s"}, {"peer", "absent"}};
+     },
+     true},
+    {"remove_in_steps", [](const FullNode&) { return at("/m/register:k9"); }},
     {"spaces"},
     {"children", [](const FullNode&) { return at("/sessions"); }},
     {"export", [](const FullNode&) { return at("/m/k3"); }},

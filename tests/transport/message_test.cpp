@@ -257,6 +257,7 @@ TEST(Message, the_largest_of_each_kind_come_back) {
     wide.set(ReplicaId::from_words(i, i), limits::sequence_max);
   }
   comes_back(ClockReport{.space = "s", .applied = wide, .durable = wide, .state = {}});
+  comes_back(Copy{.space = "s", .kind = Copy::Kind::check, .position = wide.encoded()});
 }
 
 TEST(Message, too_long_a_message_is_malformed_unseen) {

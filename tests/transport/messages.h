@@ -274,7 +274,9 @@ inline rc::Gen<transport::Body> body() {
                           rc::gen::inRange<Sequence>(1000, limits::sequence_max)))))),
       as_body(rc::gen::construct<History>(name(), events)),
       as_body(rc::gen::construct<Copy>(
-          name(), rc::gen::element(Copy::Kind::offer, Copy::Kind::request, Copy::Kind::refusal),
+          name(),
+          rc::gen::element(Copy::Kind::offer, Copy::Kind::request, Copy::Kind::refusal,
+                           Copy::Kind::check, Copy::Kind::confirmation),
           rc::gen::arbitrary<std::string>())),
       as_body(rc::gen::construct<WantParts>(
           name(), rc::gen::just(Partition{Partition::count_max, 3}),

@@ -151,3 +151,20 @@ def test_a_sync_window_is_no_silence_to_the_release(fleet: Fleet, released: str)
     wait_until(is_heard_within_a_window)
     new.sync()
     fleet.agree()
+
+
+@pytest.mark.parametrize("links", ["", "[overlay]"], ids=["peers", "overlay"])
+def test_a_space_is_deleted_only_when_all_members_are_upgraded(
+    fleet: Fleet, released: str, links: str
+) -> None:
+    old, new = fleet.add("old", QUICK + links, released), fleet.add("new", QUICK + links)
+    new.write(put("/kept", 1), wait={"peers": 1})
+    for command in ({"command": "delete_space"}, {"command": "drop_space", "peer": "old"}):
+        refusal = new.answer(space="s", **command)["error"]
+        assert refusal["code"] == "unsupported_version" and "'old'" in refusal["message"]
+    fleet.agree()
+
+    old.stop()
+    old.start_as(PROGRAM)
+    wait_until(lambda: new.answer("delete_space", space="s")["ok"], "the deletion")
+    wait_until(lambda: not old.answer("token", space="s")["ok"], "the deletion on the peer")

@@ -57,6 +57,7 @@ def test_a_store_is_opened_whole_and_goes_back(
     end(node)
     node.start_as(PROGRAM)
     assert query(node, "SELECT count(*) > 1 FROM blocks") == [(1,)]
+    wait_until(lambda: "step 1 of 2" in node.log() and "step 2 of 2" in node.log(), "progress")
     assert contents(node) == before
     assert node.ask("at", space="s", path="/ballast", version=then)["json"] == "then"
     wait_until(lambda: f"migrated the store from format {store_format}" in node.log())

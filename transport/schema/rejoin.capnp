@@ -218,7 +218,7 @@ struct WantParts {
 
 struct Copy {
   space @0 :Text;
-  kind @1 :UInt8;             # 0: offer, 1: request, 2: refusal
+  kind @1 :UInt8;             # 0: offer, 1: request, 2: refusal, 3: check, 4: confirmation
   position @2 :Data;          # of the requested page, as the previous page gave it; empty: the first
 }
 

@@ -291,6 +291,7 @@ std::size_t words_max(const Message& message) {
         if constexpr (requires { body.entries; }) words += text(body.entries.size() * (1 + 8 + 4));
         if constexpr (requires { body.wanted; }) words += text(body.wanted.size() * 8);
         if constexpr (requires { body.bytes; }) words += text(body.bytes.size());
+        if constexpr (requires { body.position; }) words += text(body.position.size());
         if constexpr (requires { body.reason; }) words += text(reject_reason_bytes_max);
         if constexpr (requires { body.digests; }) {
           for (const SpaceDigest& d : body.digests) words += 5 + text(d.space.size());

@@ -139,7 +139,7 @@ const char* broken(const PieceAck& body) {
 }
 
 const char* broken(const Copy& body) {
-  return body.kind <= Copy::Kind::refusal ? nullptr : "controls a copy in an unknown way";
+  return body.kind <= Copy::Kind::confirmation ? nullptr : "controls a copy in an unknown way";
 }
 
 const char* broken(const Census& body) {

@@ -1,5 +1,7 @@
 // `rejoin remove`: removes one thing from a running node.
 #include <CLI/CLI.hpp>
+#include <chrono>
+#include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
 
@@ -11,7 +13,19 @@
 namespace rejoin::command {
 namespace {
 
-int run_remove(const Writing& writing) {
+int remove_in_steps(const Writing& writing, node::AdminClient& client, nlohmann::json request) {
+  constexpr std::chrono::milliseconds timeout = std::chrono::hours(1);
+  request.update({{"command", "remove_in_steps"},
+                  {"author", writing.author},
+                  {"note", writing.note},
+                  {"timeout_ms", timeout.count()}});
+  const auto answer = client.call(request, 2 * timeout);
+  if (!answer) return fail(answer.error());
+  if (writing.as_json) std::cout << answer->dump(2) << '\n';
+  return exit_done;
+}
+
+int run_remove(const Writing& writing, bool in_steps) {
   auto client = writing.place.node.connect();
   if (!client) return fail(client.error());
   const auto found = writing.place.request(*client, {{"path", writing.place.path}});
@@ -29,6 +43,7 @@ int run_remove(const Writing& writing) {
     return fail(
         make_error(ErrorCode::not_found, "nothing exists at this path in space " + space, path));
   }
+  if (in_steps) return remove_in_steps(writing, *client, *found);
   return writing.commit(*client, space, operations);
 }
 
@@ -39,6 +54,9 @@ void add_remove_command(CLI::App& app, int& exit_code) {
   auto writing = std::make_shared<Writing>();
   writing->place.add_options(*command)->required();
   writing->add_options(*command);
+  auto in_steps = std::make_shared<bool>(false);
+  command->add_flag("--in-steps", *in_steps,
+                    "Use several commits, for a subtree that does not fit into memory");
   command->footer(
       std::string(
           "Waits until the removal is durable. If the space has history, the old value remains in "
@@ -49,7 +67,8 @@ void add_remove_command(CLI::App& app, int& exit_code) {
       "  rejoin remove --config node.toml /sessions/s1/user\n\n"
       "Exit codes: 0 success, 1 the path does not exist or the node is unreachable,\n"
       "2 usage error.");
-  command->callback([writing, &exit_code] { exit_code = run_remove(*writing); });
+  command->callback(
+      [writing, in_steps, &exit_code] { exit_code = run_remove(*writing, *in_steps); });
 }
 
 }  // namespace rejoin::command

@@ -64,6 +64,10 @@ NodeIndex NodeTree::find_child(NodeIndex parent, Type type, const Value& key) co
   return find_or_load_child(parent, type, key, child_hash(node(parent).path_hash, type, key));
 }
 
+StateHash NodeTree::hash_of_child(NodeIndex parent, const Step& step) const {
+  return child_hash(node(parent).path_hash, step.type, step.key);
+}
+
 NodeIndex NodeTree::add_child(NodeIndex parent, Type type, const Value& key) {
   const std::size_t doomed = doomed_count();
   const NodeIndex index =

@@ -45,6 +45,7 @@ class NodeTree {
   // In an empty tree: no reference to a node of `other` will resolve here.
   void start_generations_after(const NodeTree& other);
   NodeIndex find_resident_child(NodeIndex parent, Type type, const Value& key) const;
+  StateHash hash_of_child(NodeIndex parent, const Step& step) const;
   NodeIndex add_child(NodeIndex parent, Type type, const Value& key);  // not doomed
   void unlink(NodeIndex index);                                        // of a node without children
   std::size_t doomed_count() const { return doomed_.size(); }

@@ -31,6 +31,7 @@ class IndexBuilder {
   }
 
   bool is_done() const { return is_done_; }
+  std::size_t cells_in_part() const { return cells_in_part_; }
   const StateHash& hash() const { return root_.state; }
 
   // Returns index cells for the next part of the source.
@@ -38,7 +39,9 @@ class IndexBuilder {
     Store part{ReplicaId()};
     if (Status loaded = load_writers(part, header_); !loaded) throw LoadError(loaded.error());
     std::vector<std::string> garbage;
-    for (const auto& [key, bytes] : read_part()) {
+    const StoredCells cells = read_part();
+    cells_in_part_ = cells.size();
+    for (const auto& [key, bytes] : cells) {
       if (add_cell(part, key, bytes)) garbage.push_back(key);
     }
     if (Status whole = check_orphans(part); !whole) throw LoadError(whole.error());
@@ -127,13 +130,14 @@ class IndexBuilder {
   std::vector<OpenMap> maps_;
   std::string cursor_;
   bool is_done_ = false;
+  std::size_t cells_in_part_ = 0;
   StoredCells out_;
 };
 
 }  // namespace
 
 Status build_index(std::string_view header, const std::optional<StateHash>& hash,
-                   const Paging& paging, const std::function<Status(StoredCells)>& write) {
+                   const Paging& paging, const WriteIndexPart& write) {
   for (IndexBuilder builder(header, paging); !builder.is_done();) {
     StoredCells cells;
     if (Status built = catch_load_error([&] { cells = builder.next_part(); }); !built) return built;
@@ -142,9 +146,7 @@ Status build_index(std::string_view header, const std::optional<StateHash>& hash
                                                 ", but the checkpoint recorded the state hash " +
                                                 hash->to_string());
     }
-    if (Status written = cells.empty() ? Status() : write(std::move(cells)); !written) {
-      return written;
-    }
+    if (Status written = write(std::move(cells), builder.cells_in_part()); !written) return written;
   }
   return {};
 }

@@ -23,6 +23,10 @@ Step decode_child_step(std::string_view bytes) {
   return step;
 }
 
+std::span<const Document::StoredCell> without_summary(std::span<const Document::StoredCell> unit) {
+  return !unit.empty() && is_index_key(unit.back().key) ? unit.first(unit.size() - 1) : unit;
+}
+
 bool has_writes_since(const Node& node, const std::vector<Sequence>& since) {
   bool found = false;
   const auto check = [&](const auto& writes) {
@@ -66,7 +70,8 @@ void Pager::open(const RootSummary& root, std::string_view header) {
   unindexed_ = index_.saved_clock();
   total_content_ = root.content_bytes;
   if (root.had_bounded_counter) tree_.note_bounded_counter();
-  if (Status built = build(NodeTree::root, read_unit({})); !built) fail(built.error());
+  const StoredCells cells = read_unit({});
+  if (Status built = build(NodeTree::root, without_summary(cells)); !built) fail(built.error());
   store_.cells.hash = root.state;
   store_.cells.set_touch_count(root.touches);
   tree_.node(NodeTree::root).live = static_cast<std::uint32_t>(root.live);
@@ -84,29 +89,35 @@ void Pager::preload() {
 
 // ---- Reading the source ----
 
-Pager::StoredUnit Pager::read_unit(const std::string& key) const {
-  StoredUnit unit;
-  std::size_t bytes = cache_->loaded_bytes;
-  const std::size_t bytes_max = cache_->load_bytes_max;
-  const auto visit = [&](std::string_view found, std::string_view content) {
+Status read_unit(FunctionRef<Status(const CellSource::Visitor&)> scan, std::string_view key,
+                 StoredCells& cells, std::size_t& bytes, std::size_t bytes_max) {
+  bool fits = true;
+  const Status scanned = scan([&](std::string_view found, std::string_view content) {
     if (!found.starts_with(key)) return false;
-    if (deleted_.contains(found)) return true;
-    if (found.size() == key.size() + 1 && found.back() == '\0') {
-      unit.summary = content;
-      return false;
-    }
-    unit.cells.push_back({std::string(found), std::string(content)});
+    cells.push_back({std::string(found), std::string(content)});
+    if (found.size() == key.size() + 1 && found.back() == '\0') return false;  // the summary
     bytes += content.size() + node_overhead_bytes;
-    return bytes <= bytes_max;
-  };
-  if (Status scanned = source_->scan(key, visit); !scanned) fail(scanned.error());
-  if (!unit.cells.empty() && bytes > bytes_max) {
-    fail(make_error(ErrorCode::limit_exceeded,
+    fits = bytes <= bytes_max;
+    return fits;
+  });
+  if (!scanned || fits) return scanned;
+  return make_error(ErrorCode::limit_exceeded,
                     "the operation needs more than " + std::to_string(bytes_max) +
                         " bytes of stored data in memory at once; split it into smaller ones, or "
-                        "raise memory_max"));
-  }
-  return unit;
+                        "raise memory_max");
+}
+
+StoredCells Pager::read_unit(const std::string& key) const {
+  const auto scan = [&](const CellSource::Visitor& visit) {
+    return source_->scan(key, [&](std::string_view found, std::string_view content) {
+      return deleted_.contains(found) ? found.starts_with(key) : visit(found, content);
+    });
+  };
+  StoredCells cells;
+  std::size_t bytes = cache_->loaded_bytes;
+  const Status read = rejoin::read_unit(scan, key, cells, bytes, cache_->load_bytes_max);
+  if (!read) fail(read.error());
+  return cells;
 }
 
 std::optional<std::string> Pager::next_child(const std::string& parent_key,
@@ -142,18 +153,25 @@ NodeIndex Pager::load(NodeIndex parent, const Step& step) {
   std::string key = stored_key(tree_, parent);
   Writer out(key);
   encode(step, out);
-  const StoredUnit stored = read_unit(key);
-  if (stored.cells.empty() && !stored.summary) return no_node;
+  return add_unit(parent, step, read_unit(key));
+}
 
+NodeIndex Pager::add_unit(NodeIndex parent, const Step& step,
+                          std::span<const Document::StoredCell> cells) {
+  if (cells.empty()) return no_node;
+  const bool is_split = without_summary(cells).size() < cells.size();
+  if (is_split && (step.type != Type::map || is_expiry_map(parent, step))) {
+    fail(make_error(ErrorCode::corrupt, "the index has a summary of a unit that is not a map"));
+  }
   const NodeIndex top = tree_.add_child(parent, step.type, step.key);
-  if (Status built = build(top, stored); !built) {
+  if (Status built = build(top, without_summary(cells)); !built) {
     drop_nodes(top);
     fail(built.error());
   }
-  if (stored.summary) {
+  if (is_split) {
     Node& node = tree_.node(top);
     node.split = true;
-    node.live = static_cast<std::uint32_t>(Reader(*stored.summary).varint());
+    node.live = static_cast<std::uint32_t>(Reader(cells.back().bytes).varint());
     set_partial(top, true);
   }
   Unit& unit = units_[top];
@@ -168,23 +186,19 @@ NodeIndex Pager::load(NodeIndex parent, const Step& step) {
 }
 
 // The totals of the document already include these cells, so what loading adds is taken back.
-Status Pager::build(NodeIndex top, const StoredUnit& stored) {
+Status Pager::build(NodeIndex top, std::span<const Document::StoredCell> cells) {
   const StateHash hash = store_.cells.hash;
   const std::size_t touches = store_.cells.touch_count();
   const std::size_t doomed = tree_.doomed_count();
   const Cells::Awaiting awaiting = store_.cells.awaiting();
   const UndoLog::Pause pause(store_.undo);
-  const bool is_expiry = is_expiry_map(tree_.node(top).parent, {Type::map, tree_.node(top).key});
   is_building_ = true;
   Status status;
   WriteIndex::NewItems items;
-  for (const Document::StoredCell& cell : stored.cells) {
+  for (const Document::StoredCell& cell : cells) {
     if (status) status = place_cell(store_, cell.key, cell.bytes, items);
   }
   if (Status whole = check_orphans(store_); status) status = std::move(whole);
-  if (stored.summary && (tree_.node(top).type != Type::map || is_expiry)) {
-    status = make_error(ErrorCode::corrupt, "the index has a summary of a unit that is not a map");
-  }
   is_building_ = false;
 
   store_.cells.shrink_awaiting(awaiting);  // stored tombstones wait in the garbage queue
@@ -211,6 +225,12 @@ std::optional<Pager::Absence>& Pager::absence_slot(const StateHash& path_hash) {
   return absent_[path_hash.low % absence_slots];
 }
 
+bool Pager::is_known_absent(NodeIndex parent, const Step& step, const StateHash& hash) {
+  if (is_expiry_map(parent, step)) return true;
+  const std::optional<Absence>& absence = absence_slot(hash);
+  return absence && tree_.resolve(absence->parent) == parent && absence->step == step;
+}
+
 // Expiry times are consulted on every access, so they are always in memory.
 bool Pager::is_expiry_map(NodeIndex parent, const Step& step) const {
   return parent == NodeTree::root && step.type == Type::map && step.key.contents() == expiry_map;
@@ -220,11 +240,9 @@ bool Pager::is_expiry_map(NodeIndex parent, const Step& step) const {
 
 NodeIndex Pager::load_child(NodeIndex parent, Type type, const Value& key, const StateHash& hash) {
   const Step step{type, key};
-  if (is_building_ || is_expiry_map(parent, step)) return no_node;
-  std::optional<Absence>& absence = absence_slot(hash);
-  if (absence && tree_.resolve(absence->parent) == parent && absence->step == step) return no_node;
+  if (is_building_ || is_known_absent(parent, step, hash)) return no_node;
   const NodeIndex child = load(parent, step);
-  if (child == no_node) absence = {tree_.ref(parent), step};
+  if (child == no_node) absence_slot(hash) = {tree_.ref(parent), step};
   return child;
 }
 

@@ -21,6 +21,11 @@ namespace rejoin {
 
 class Store;
 
+// Appends the cells of the unit at `key` to `cells`, up to its summary if it is a split map, and
+// adds their memory to `bytes`. `limit_exceeded` if that comes to more than `bytes_max`.
+Status read_unit(FunctionRef<Status(const CellSource::Visitor&)> scan, std::string_view key,
+                 StoredCells& cells, std::size_t& bytes, std::size_t bytes_max);
+
 // Functions that load throw LoadError, and leave the state unchanged.
 class Pager final : public ChildLoader {
  public:
@@ -30,7 +35,8 @@ class Pager final : public ChildLoader {
   Pager& operator=(const Pager&) = delete;
 
   CheckpointIndex& index() { return index_; }
-  CellSource& source() const { return *source_; }
+  const std::shared_ptr<CellSource>& source() const { return source_; }
+  const CellCache& cache() const { return *cache_; }
   bool has_evicted() const { return partial_maps_ > 0; }
   bool has_unsaved() const { return !unsaved_.empty(); }
   std::size_t resident_bytes() const { return counted_bytes_; }
@@ -54,6 +60,12 @@ class Pager final : public ChildLoader {
   // Visits the evicted children of a map whose names are not less than `from`, by name and type,
   // until `visit` returns false. Each is in memory only during its visit.
   void visit_evicted(NodeIndex parent, std::string_view from, FunctionRef<bool(NodeIndex)> visit);
+
+  // For a Prefetch: the key of the first unit on a path that must be read from the source.
+  std::optional<std::string> first_evicted(std::span<const Step> steps);
+  // Builds that unit from cells that were read since the last durable checkpoint, if it is still
+  // evicted. Returns whether it is a split map.
+  bool install(const std::string& key, const StoredCells& cells);
 
   // The write index has no items for loaded cells. Their writes are all within this clock.
   Sequence unindexed(ReplicaIndex replica) const;
@@ -91,26 +103,27 @@ class Pager final : public ChildLoader {
     bool is_queued = false;
   };
 
-  struct StoredUnit {
-    StoredCells cells;
-    std::optional<std::string> summary;
-  };
-
   // A child that the source lacks. Path hashes of short names collide, so it is stored in full.
   struct Absence {
     NodeRef parent;
     Step step;
   };
 
-  StoredUnit read_unit(const std::string& key) const;
+  StoredCells read_unit(const std::string& key) const;
   // The key of the first stored child of a map at or after `from`.
   std::optional<std::string> next_child(const std::string& parent_key, std::string_view from) const;
   void for_each_stored_child(NodeIndex parent, FunctionRef<void(const Step&)> visit) const;
   NodeIndex load(NodeIndex parent, const Step& step);
-  Status build(NodeIndex top, const StoredUnit& stored);
+  NodeIndex add_unit(NodeIndex parent, const Step& step,
+                     std::span<const Document::StoredCell> cells);
+  Status build(NodeIndex top, std::span<const Document::StoredCell> cells);
+  // The partial map at which a path leaves the resident nodes, and the next step.
+  std::optional<std::pair<NodeIndex, Step>> first_missing(std::span<const Step> steps);
+  bool has_deleted_below(std::string_view key) const;
   [[noreturn]] void fail(Error error) const;
   void set_partial(NodeIndex map, bool is_partial);
   std::optional<Absence>& absence_slot(const StateHash& path_hash);
+  bool is_known_absent(NodeIndex parent, const Step& step, const StateHash& hash);
 
   bool is_expiry_map(NodeIndex parent, const Step& step) const;
   Size measure(NodeIndex top) const;

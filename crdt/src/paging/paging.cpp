@@ -61,7 +61,7 @@ Status forget_deleted_keys(Document& document) {
   pager.index().clear_journal();
   return catch_load_error([&] {
     pager.index().filter_garbage([&](const std::string& key) {
-      return !pager.is_deleted(key) && read_cell(pager.source(), key).has_value();
+      return !pager.is_deleted(key) && read_cell(*pager.source(), key).has_value();
     });
   });
 }
@@ -71,6 +71,10 @@ bool is_paged(const Document& document) { return store_of(document).pager != nul
 bool has_evicted(const Document& document) { return store_of(document).has_evicted(); }
 
 bool has_unsaved(const Document& document) { return pager_of(document).has_unsaved(); }
+
+std::size_t uncollected_removals(const Document& document) {
+  return store_of(document).cells.removals().size();
+}
 
 std::size_t resident_bytes(const Document& document) { return pager_of(document).resident_bytes(); }
 

@@ -91,6 +91,8 @@ class Archive {
   Status store_all(const std::string& space, const CheckpointRecord* checkpoint = nullptr);
   // The storage has taken what this was told before.
   void confirm();
+  // Deletes all events and states of a space, durably. Its policy stays.
+  Status clear(const std::string& space);
 
   // ---- Reading ----
   std::vector<std::string> spaces() const;

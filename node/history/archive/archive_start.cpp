@@ -230,6 +230,18 @@ Result<ArchivedSpaces> load_spaces(ArchiveFile& file) {
   return loaded;
 }
 
+Status Archive::clear(const std::string& space) {
+  const std::lock_guard guard(mutex_);
+  ArchivedSpace* known = find(space);
+  if (known == nullptr) return {};
+  known->newest.clear();
+  known->newest_links.clear();
+  known->newest_bytes = 0;
+  known->new_gaps.clear();
+  if (auto status = drop_all(*file_, *known); !status.ok()) return status;
+  return sqlite::sync_log(file_->connection->handle());
+}
+
 Status Archive::begin(const std::string& space, const Clock& clock,
                       const std::optional<StateHash>& header) {
   const std::lock_guard guard(mutex_);

@@ -10,6 +10,7 @@
 #include "membership/membership.h"
 #include "peers/peers.h"
 #include "space/own_ids.h"
+#include "space/removals.h"
 #include "space/succession.h"
 
 namespace rejoin::node {
@@ -20,6 +21,7 @@ void Changes::state(SpaceReplica& space) {
   if (space.name == members_space) {
     uses_.membership.changed();
     uses_.succession.look_for_rivals();
+    uses_.removals.members_changed(space);
   }
   uses_.own_ids.changed(space);
   uses_.expiry.changed(space);

@@ -46,6 +46,7 @@ struct Context {
 };
 
 class Broadcast;
+class Cache;
 class CatchUp;
 class Census;
 class Changes;
@@ -60,12 +61,14 @@ class Identities;
 class IdleLinks;
 class Inbox;
 class Interest;
+class Loads;
 class Log;
 class Membership;
 class Neighbours;
 class OwnIds;
 class PeerClocks;
 class Peers;
+class Removals;
 class Reports;
 class Retirement;
 class Room;

@@ -45,6 +45,12 @@ Status Core::Impl::open(StoredSpace& stored) {
   return {};
 }
 
+Result<SpaceReplica*> Core::Impl::find_open(const std::string& name) const {
+  if (SpaceReplica* space = spaces.find(name)) return space;
+  if (Status available = spaces.check_available(name); !available) return available.error();
+  return make_error(ErrorCode::not_found, "the space is not open on this node", name);
+}
+
 Core::Core(CoreOptions options, Now now) : impl_(std::make_unique<Impl>(std::move(options), now)) {}
 Core::~Core() = default;
 
@@ -76,27 +82,52 @@ Status Core::open_space(StoredSpace stored, Now now) {
   return impl_->open(stored);
 }
 
-Status Core::close_space(const std::string& name, Now now) {
+Status Core::close_space(const std::string& name) {
+  const Result<SpaceReplica*> space = impl_->find_open(name);
+  if (!space) return space.error();
+  if (!(*space)->durable) {
+    return make_error(ErrorCode::invalid_argument,
+                      "an ephemeral space exists only in memory; drop or delete it instead", name);
+  }
+  impl_->cache.release(**space);
+  return {};
+}
+
+Status Core::drop_space(const std::string& name, const std::string& peer, Now now) {
   impl_->set_time(now);
-  return impl_->spaces.close(name);
+  const Result<SpaceReplica*> space = impl_->find_open(name);
+  return space ? impl_->removals.drop(**space, peer) : space.error();
+}
+
+void Core::cancel_drop(const std::string& name) {
+  if (SpaceReplica* space = impl_->spaces.find(name)) impl_->removals.cancel_drop(*space);
+}
+
+Status Core::delete_space(const std::string& name, const std::string& author, Now now) {
+  impl_->set_time(now);
+  return impl_->removals.delete_everywhere(name, author);
+}
+
+Status Core::repair_space(const std::string& name, const std::string& peer, Now now) {
+  impl_->set_time(now);
+  const Result<SpaceReplica*> space = impl_->find_open(name);
+  return space ? impl_->copies.repair(**space, peer) : space.error();
 }
 
 Result<Committed> Core::transact(const std::string& space, const std::string& author,
                                  const std::string& note,
                                  const std::function<Status(Transaction&)>& write, Now now) {
   impl_->set_time(now);
-  SpaceReplica* replica = impl_->spaces.find(space);
-  if (!replica)
-    return make_error(ErrorCode::not_found, "the space is not open on this node", space);
-  return impl_->commits.transact(*replica, author, note, write);
+  const Result<SpaceReplica*> replica = impl_->find_open(space);
+  if (!replica) return replica.error();
+  return impl_->commits.transact(**replica, author, note, write);
 }
 
 Result<Committed> Core::take_up(const std::string& space, const EventPtr& event, Now now) {
   impl_->set_time(now);
-  SpaceReplica* replica = impl_->spaces.find(space);
-  if (!replica)
-    return make_error(ErrorCode::not_found, "the space is not open on this node", space);
-  return impl_->commits.take_up(*replica, event);
+  const Result<SpaceReplica*> replica = impl_->find_open(space);
+  if (!replica) return replica.error();
+  return impl_->commits.take_up(**replica, event);
 }
 
 const char* Core::receive(const std::string& from, std::string_view bytes, Now now) {
@@ -112,6 +143,11 @@ void Core::tick(Now now) {
 void Core::persisted(std::uint64_t ticket, const Status& outcome, Now now) {
   impl_->set_time(now);
   impl_->commits.persisted(ticket, outcome);
+}
+
+void Core::loaded(Load load, Now now) {
+  impl_->set_time(now);
+  impl_->loads.loaded(load);
 }
 
 void Core::track_changes(const std::string& space, bool enabled) {
@@ -196,6 +232,8 @@ Outputs Core::take() {
   outputs.dials = take_dials();
   outputs.history = take_history();
   outputs.deadline = next_deadline();
+  outputs.loads = take_loads();
+  outputs.removed = take_removed();
   return outputs;
 }
 
@@ -215,6 +253,10 @@ std::vector<Notice> Core::take_notices() {
 std::vector<Dial> Core::take_dials() { return impl_->neighbours.take_dials(); }
 
 std::vector<HistoryMessage> Core::take_history() { return impl_->inbox.take_history(); }
+
+std::vector<Load> Core::take_loads() { return impl_->loads.take(); }
+
+std::vector<RemovedSpace> Core::take_removed() { return impl_->removals.take(); }
 
 std::chrono::microseconds Core::next_deadline() const { return impl_->scheduler.deadline(); }
 

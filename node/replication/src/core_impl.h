@@ -1,6 +1,6 @@
 // The parts of the protocol, and which of them each one is given.
 //
-//   space/        open spaces, local commits, the log, replica ids
+//   space/        open spaces, local commits, the log, the cache, replica ids
 //   peers/        peer processes, their identities and clocks, and what they hold
 //   membership/   the member list, liveness and neighbours
 //   broadcast/    pushing and relaying new events
@@ -37,8 +37,10 @@
 #include "space/cache.h"
 #include "space/commits.h"
 #include "space/idle_memory.h"
+#include "space/loads.h"
 #include "space/log.h"
 #include "space/own_ids.h"
+#include "space/removals.h"
 #include "space/room.h"
 #include "space/spaces.h"
 #include "space/succession.h"
@@ -55,17 +57,21 @@ struct Core::Impl {
 
   void set_time(Now now) { context.now = now; }
   Status open(StoredSpace& stored);
+  Result<SpaceReplica*> find_open(const std::string& name) const;
 
   Context context;
+  const Document removed_document{ReplicaId()};
   Timers timers{context};
-  Changes changes{
-      context,
-      {census, collection, exchange, expiry, membership, own_ids, peers, retirement, succession}};
+  Changes changes{context,
+                  {census, collection, exchange, expiry, membership, own_ids, peers, removals,
+                   retirement, succession}};
   Spaces spaces{context, {log, own_ids, succession}};
   Log log{context, {window}};
   SyncWindow window{context, {exchange, peers, reports}};
   Room room{context};
   Cache cache{context, {log, spaces}};
+  Loads loads{context, {broadcast, cache, peers, spaces, visibility}};
+  Removals removals{context, {commits, log, membership, peers, sender, spaces, visibility}};
   IdleMemory idle_memory{context, {holdings, membership, peers, spaces, visibility}};
   OwnIds own_ids{context, {changes, log, retirement, spaces, succession, visibility}};
   Succession succession{
@@ -118,14 +124,14 @@ struct Core::Impl {
   Commits commits{context,
                   {broadcast, changes, clocks, collection, copies, expiry, log, own_ids, peers,
                    retirement, scheduler, sender, visibility}};
-  Inbox inbox{context,
-              {broadcast, census, comparisons, copies, exchange, identities, idle, membership,
-               neighbours, peers, reports, sender, sources, transfers, visibility}};
-  Scheduler scheduler{
+  Inbox inbox{
       context,
-      {broadcast, census,     clocks,     collection, copies,     exchange, expiry,     holdings,
-       idle,      log,        membership, own_ids,    peers,      reports,  retirement, sender,
-       spaces,    succession, timers,     transfers,  visibility, window}};
+      {broadcast, census, comparisons, copies, exchange, identities, idle, loads, membership,
+       neighbours, peers, removals, reports, sender, sources, transfers, visibility}};
+  Scheduler scheduler{context, {broadcast,  census,   clocks,    collection, copies,     exchange,
+                                expiry,     holdings, idle,      log,        membership, own_ids,
+                                peers,      removals, reports,   retirement, sender,     spaces,
+                                succession, timers,   transfers, visibility, window}};
   PeerClocks peer_clocks{context, {broadcast, collection, holdings, transfers}};
 };
 

@@ -13,6 +13,8 @@
 #include "peers/visibility.h"
 #include "rejoin/transport/routes.h"
 #include "sending/sender.h"
+#include "space/loads.h"
+#include "space/removals.h"
 #include "transfers/copies.h"
 #include "transfers/sources.h"
 #include "transfers/transfers.h"
@@ -120,7 +122,7 @@ void Inbox::dispatch(const Peer& peer, transport::Message& message) {
           [&](const transport::Summary& m) { uses_.exchange.on_summary(peer, m); },
           [&](const transport::Digests& m) { uses_.exchange.on_digests(peer, m); },
           [&](const transport::ClockReport& m) { uses_.reports.on_report(peer, m); },
-          [&](transport::Events& m) { uses_.broadcast.on_events(peer, m); },
+          [&](transport::Events& m) { uses_.loads.on_events(peer, m); },
           [&](const transport::Ack& m) { uses_.broadcast.on_ack(peer, m); },
           [&](transport::Chunk& m) { uses_.transfers.on_chunk(peer, m); },
           [&](const transport::ChunkAck& m) { uses_.transfers.on_chunk_ack(peer, m); },
@@ -131,7 +133,7 @@ void Inbox::dispatch(const Peer& peer, transport::Message& message) {
           [&](transport::WantParts& m) { uses_.sources.on_want_parts(peer, m); },
           [&](transport::History& m) { on_history(peer, m); },
           [&](transport::Census& m) { uses_.census.on_census(peer, m); },
-          [&](const transport::Copy& m) { uses_.copies.on_copy(peer, m); },
+          [&](const transport::Copy& m) { on_copy(peer, m); },
           [&](transport::Piece& m) { uses_.sender.on_piece(peer, m); },
           [&](const transport::PieceAck& m) { uses_.sender.on_piece_ack(peer, m); },
           [](const transport::Neighbour&) {},
@@ -139,6 +141,13 @@ void Inbox::dispatch(const Peer& peer, transport::Message& message) {
           [](const transport::Reject&) {},
       },
       message.body);
+}
+
+void Inbox::on_copy(const Peer& peer, const transport::Copy& message) {
+  using Kind = transport::Copy::Kind;
+  if (message.kind == Kind::check) return uses_.removals.on_check(peer, message);
+  if (message.kind == Kind::confirmation) return uses_.removals.on_confirmation(peer, message);
+  uses_.copies.on_copy(peer, message);
 }
 
 template <class Body>

@@ -20,9 +20,11 @@ class Inbox : Part {
     Exchange& exchange;
     Identities& identities;
     IdleLinks& idle;
+    Loads& loads;
     Membership& membership;
     Neighbours& neighbours;
     Peers& peers;
+    Removals& removals;
     Reports& reports;
     Sender& sender;
     Sources& sources;
@@ -41,6 +43,7 @@ class Inbox : Part {
   const Uses uses_;
 
   void dispatch(const Peer& peer, transport::Message& message);
+  void on_copy(const Peer& peer, const transport::Copy& message);
   template <class Body>
   void on_history(const Peer& peer, Body& body);
 

@@ -32,9 +32,20 @@ std::map<std::string, std::vector<std::string>> Core::spaces_elsewhere() const {
 }
 
 const Document& Core::document(const std::string& space) const {
-  const SpaceReplica* replica = impl_->spaces.find(space);
-  REJOIN_ASSERT(replica);
-  return replica->document;
+  if (const SpaceReplica* replica = impl_->spaces.find(space)) return replica->document;
+  REJOIN_ASSERT(impl_->spaces.was_removed(space));
+  return impl_->removed_document;
+}
+
+bool Core::is_deleted(const std::string& name) const { return impl_->spaces.is_deleted(name); }
+
+Status Core::check_available(const std::string& name) const {
+  return impl_->spaces.check_available(name);
+}
+
+bool Core::is_repairing(const std::string& name) const {
+  const SpaceReplica* space = impl_->spaces.find(name);
+  return space != nullptr && impl_->copies.is_repairing(*space);
 }
 
 bool Core::shows(const std::string& space, const Clock& token) const {
@@ -48,10 +59,10 @@ bool Core::keeps_replica_id(const std::string& space) const {
 
 SpaceStatus Core::status(const std::string& space, Now now) const {
   const SpaceReplica* replica = impl_->spaces.find(space);
-  REJOIN_ASSERT(replica);
-  const Document& document = replica->document;
+  const Document& document = this->document(space);
   SpaceStatus status;
-  status.name = replica->name;
+  status.name = space;
+  if (!replica) return status;
   status.durable = replica->durable;
   status.replica = document.self();
   status.clock = document.clock();
@@ -99,11 +110,7 @@ SpaceStatus Core::status(const std::string& space, Now now) const {
 
 bool Core::durable_here(const std::string& space, const Dot& dot) const {
   const SpaceReplica* replica = impl_->spaces.find(space);
-  if (!replica) return false;
-  if (replica->document.retired().includes(dot)) {
-    return replica->retired_gate() <= impl_->log.durable();
-  }
-  return replica->durable_part().includes(dot);
+  return replica && impl_->log.is_durable(*replica, dot);
 }
 
 bool Core::durable_here(const std::string& space, const Clock& writes) const {
@@ -233,7 +240,8 @@ std::map<std::string, std::size_t> Core::room_wanted() const { return impl_->roo
 // ---- For tests ----
 
 std::size_t Core::buffered_bytes() const {
-  std::size_t bytes = impl_->sender.buffered_bytes() + impl_->transfers.incoming_bytes();
+  std::size_t bytes = impl_->sender.buffered_bytes() + impl_->transfers.incoming_bytes() +
+                      impl_->loads.held_bytes();
   for (const auto& space : impl_->spaces.all()) bytes += space->waiting.bytes();
   return bytes;
 }

@@ -19,6 +19,7 @@
 #include "sending/sender.h"
 #include "space/log.h"
 #include "space/own_ids.h"
+#include "space/removals.h"
 #include "space/spaces.h"
 #include "space/succession.h"
 #include "space/sync_window.h"
@@ -44,6 +45,7 @@ std::vector<Send> Scheduler::take_sends() {
 
 void Scheduler::tick() {
   uses_.clocks.watch_own();
+  uses_.removals.tick();
   uses_.log.tick();
   uses_.window.tick();
   uses_.membership.tick();
@@ -70,7 +72,7 @@ Micros Scheduler::deadline() const {
   Micros earliest =
       std::min({uses_.log.deadline(), uses_.window.deadline(), uses_.membership.deadline(),
                 uses_.expiry.deadline(), uses_.timers.deadline(), uses_.own_ids.deadline(),
-                uses_.succession.deadline()});
+                uses_.succession.deadline(), uses_.removals.deadline()});
   for (const Peer& peer : uses_.peers.all()) {
     if (uses_.peers.is_dormant(peer)) continue;
     const Micros of_talk = uses_.idle.is_idle(peer) ? uses_.idle.deadline(peer)

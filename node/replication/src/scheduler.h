@@ -23,6 +23,7 @@ class Scheduler : Part {
     Membership& membership;
     OwnIds& own_ids;
     Peers& peers;
+    Removals& removals;
     Reports& reports;
     Retirement& retirement;
     Sender& sender;

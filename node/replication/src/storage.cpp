@@ -73,7 +73,9 @@ Status SpaceLoader::open_paged(std::string_view header, const PagedStorage& page
   space_.header = hash_bytes(header);
   Status status = rejoin::open_paged(document, header, paging);
   if (!status && status.error().code == ErrorCode::not_found) {
-    status = build_index(header, expected_, paging, [&](StoredCells cells) {
+    status = build_index(header, expected_, paging, [&](StoredCells cells, std::size_t count) {
+      if (paged.on_indexed) paged.on_indexed(count);
+      if (cells.empty()) return Status();
       PersistBatch batch;
       batch.cells.push_back({space_.name, std::move(cells)});
       return storage(batch);

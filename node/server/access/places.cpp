@@ -1,5 +1,10 @@
 #include "server/access/places.h"
 
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "base/named_path.h"
 #include "rejoin/crdt/agent/session.h"
 #include "server/commands/table.h"
 
@@ -7,12 +12,18 @@ namespace rejoin::node {
 namespace {
 
 using nlohmann::json;
-using PlaceVisitor = std::function<void(const Path&)>;
 
-Path path_or_everything(const json& text) {
+struct Place {
+  Path path = {};
+  const std::string* text = nullptr;  // if the request has it as a path
+};
+using PlaceVisitor = std::function<void(const Place&)>;
+
+Place path_or_everything(const json& text) {
   if (!text.is_string()) return {};
-  auto path = Path::parse(text.get_ref<const std::string&>());
-  return path ? *std::move(path) : Path();
+  const auto& written = text.get_ref<const std::string&>();
+  auto path = Path::parse(written);
+  return path ? Place{*std::move(path), &written} : Place();
 }
 
 void visit_queries(const json& queries, const PlaceVisitor& visit) {
@@ -32,16 +43,14 @@ void visit_operations(const json& operations, const PlaceVisitor& visit) {
       visit_operations(member_of(operation, "else"), visit);
       continue;
     }
-    if (session.is_string()) visit(agent::session_path(session.get_ref<const std::string&>()));
+    if (session.is_string()) visit({agent::session_path(session.get_ref<const std::string&>())});
     if (!session.is_string() || operation.contains("path")) {
       visit(path_or_everything(member_of(operation, "path")));
     }
   }
 }
 
-}  // namespace
-
-void for_each_place(const Command& command, const json& request, const PlaceVisitor& visit) {
+void visit_request(const Command& command, const json& request, const PlaceVisitor& visit) {
   bool is_told = false;
   for (const Field& field : command.request.fields()) {
     const std::string_view kind = field.kind;
@@ -57,7 +66,25 @@ void for_each_place(const Command& command, const json& request, const PlaceVisi
     }
     is_told = true;
   }
-  if (!is_told) visit(Path());
+  if (!is_told) visit(Place());
+}
+
+}  // namespace
+
+void for_each_place(const Command& command, const json& request,
+                    const std::function<void(const Path&)>& visit) {
+  visit_request(command, request, [&](const Place& place) { visit(place.path); });
+}
+
+std::vector<Path> typed_places(const Command& command, const json& request) {
+  std::vector<Path> paths;
+  Path previous;
+  visit_request(command, request, [&](const Place& place) {
+    if (place.path.is_root() || place.path == std::exchange(previous, place.path)) return;
+    const auto named = place.text ? NamedPath::parse(*place.text) : NamedPath(place.path);
+    if (named) std::ranges::move(named->places(), std::back_inserter(paths));
+  });
+  return paths;
 }
 
 }  // namespace rejoin::node

@@ -52,6 +52,7 @@ inline const std::string committed = "dot: dot | null, token: token, ";
 
 std::vector<Command> node_commands();
 std::vector<Command> access_commands();
+std::vector<Command> space_commands();
 std::vector<Command> read_commands();
 std::vector<Command> write_commands();
 std::vector<Command> history_commands();

@@ -77,10 +77,10 @@ Task<std::string> Watch::take_lines() {
         bytes += one.value.emplace(*std::move(value)).bytes();
     }
   };
-  if (!catch_load_error([&] { space_.read(look); })) {
+  if (const Status read = catch_load_error([&] { space_.read(look); }); !read) {
     // The client learns that something changed, and gets the error when it reads it.
     told.clear();
-    told.push_back({path_.path(), true, {}});
+    told.push_back({path_.path(), read.error().code != ErrorCode::not_found, {}});
   }
   return connection_.on_pool_if(bytes > large_json_bytes, [told = std::move(told)] {
     std::string lines;

@@ -135,6 +135,16 @@ Response erase_path(Request& request) {
   co_return response;
 }
 
+Response remove_in_steps(Request& request) {
+  RequestedCommit commit(request);
+  const auto remove = [&] {
+    return require(
+        request.space().remove_in_steps(request.place(), commit.options(), request.time_left()));
+  };
+  const Receipt receipt = co_await request.session.connection.on_pool(remove);
+  co_return co_await commit.respond(receipt);
+}
+
 json list_erasures(Request& request) {
   json all = json::array();
   for (const Erasure& one : request.space().erasures()) {
@@ -184,6 +194,8 @@ std::vector<Command> write_commands() {
        "space: text, dot?: dot, token?: token, wait: safety, " + timeout, "", wait_for_receipt},
       {"erase", Needs::write, "Permanently erase a path's content and history on all members",
        "space: text, path: path, " + commit, committed + "erasure: text", erase_path},
+      {"remove_in_steps", Needs::write, "Remove a path of any size, in several commits",
+       "space: text, path: path, " + commit, committed, remove_in_steps},
       {"erasures", Needs::read, "List erasure requests and their progress", "space: text",
        "erasures: [{erasure: text, time_ms: integer, author: text, note: text, done_ms: <integer>, "
        "open: [text]}]",

@@ -23,7 +23,7 @@ struct Connection::Waits {
   bool for_hangup = false;
 };
 
-Connection::Connection(IoContexts& io, Descriptor socket, Load& load)
+Connection::Connection(IoContexts& io, Descriptor socket, ServiceLoad& load)
     : io_(io),
       load_(load),
       waits_(new Waits{WatchedSocket(io.loop.get_executor(), socket.get()),

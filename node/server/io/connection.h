@@ -20,7 +20,7 @@ inline Deadline steady_now() { return std::chrono::steady_clock::now(); }
 struct IoContexts;
 
 // The number of connections of one listener whose requests are in progress.
-struct Load {
+struct ServiceLoad {
   std::size_t working = 0;
   std::size_t connections_max = 0;
 };
@@ -32,7 +32,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // A client has one timeout for each piece of this size.
   static constexpr std::size_t piece_bytes = 16U << 10;
 
-  Connection(IoContexts& io, Descriptor socket, Load& load);
+  Connection(IoContexts& io, Descriptor socket, ServiceLoad& load);
   ~Connection();
   void use_tls(const TlsContext& tls);
   std::string peer_address() const;
@@ -98,7 +98,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool may_retry(long outcome);
 
   IoContexts& io_;
-  Load& load_;
+  ServiceLoad& load_;
   const std::unique_ptr<Waits> waits_;
   std::unique_ptr<ssl_st, void (*)(ssl_st*)> tls_;
   std::coroutine_handle<> waiting_;

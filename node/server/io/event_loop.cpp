@@ -91,7 +91,7 @@ class EventLoop::Listener {
   WatchedSocket socket_;
   LoopTimer pause_;
   const Service service_;
-  Load load_;
+  ServiceLoad load_;
   std::list<Client> clients_;
 };
 

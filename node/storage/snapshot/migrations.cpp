@@ -25,7 +25,11 @@ Status DiskStore::end_write_ahead_log() {
 
 // Converts formats 3 and 4, whose commit logs are the same. If that fails, for example on a full
 // disk, the store still works, and the next snapshot converts it.
-void DiskStore::migrate() { note(write_snapshot_now(next_snapshot())); }
+void DiskStore::migrate() {
+  SnapshotJob job = next_snapshot();
+  job.on_cell = [this] { report_migration(SqliteOptions::MigrationStep::converting, 1); };
+  note(write_snapshot_now(job));
+}
 
 Status DiskStore::downgrade(std::int64_t format) {
   if (!loaded_) {

@@ -81,6 +81,7 @@ Status SnapshotWriter::move_to(std::int64_t space, BlockWriter& blocks) {
 }
 
 Status SnapshotWriter::cell(std::int64_t space, std::string_view key, std::string_view bytes) {
+  if (on_cell) on_cell();
   if (blocks_) {
     if (auto status = move_to(space, *blocks_); !status) return status;
     return blocks_->add(key, bytes);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -29,6 +30,8 @@ class SnapshotWriter : public ScanVisitor {
 
   // After that: replaces the file, durably.
   Status finish();
+
+  std::function<void()> on_cell;  // optional
 
  private:
   SnapshotWriter(sqlite3_vfs* vfs, std::string path) : vfs_(vfs), path_(std::move(path)) {}

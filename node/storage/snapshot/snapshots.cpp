@@ -22,11 +22,12 @@ constexpr std::size_t block_bytes_min = 256;
 constexpr std::size_t blocks_per_snapshot_min = 64;  // that its commits would fill
 
 Status replace_snapshot(sqlite3_vfs* vfs, const std::string& path, const FoundCommits& found,
-                        const Layout& layout) {
+                        const Layout& layout, const std::function<void()>& on_cell) {
   auto connection = open_without_journal(vfs, path);
   if (!connection.ok()) return std::move(connection).error();
   auto writer = SnapshotWriter::open(vfs, path, found.last, layout);
   if (!writer.ok()) return std::move(writer).error();
+  (*writer)->on_cell = on_cell;
   UnpagedVisitor unpaged(**writer);
   ScanVisitor& visitor = has_blocks(layout.format) ? static_cast<ScanVisitor&>(**writer) : unpaged;
   const Status status = scan_changed(**connection, found, visitor);
@@ -96,7 +97,7 @@ Status DiskStore::apply_commits(const std::string& directory, sqlite3_vfs* vfs,
   let_readers_in([&] {
     status = read_commits();
     if (status && !is_in_place)
-      status = replace_snapshot(vfs, connection.path(), found, job.layout);
+      status = replace_snapshot(vfs, connection.path(), found, job.layout, job.on_cell);
   });
   if (!status || !is_in_place) return status;
   const auto updated =
@@ -139,7 +140,7 @@ bool DiskStore::is_snapshot_overdue() const {
          (log_->bytes() > bytes_max || (reader_ && reader_->index_bytes() > bytes_max));
 }
 
-void DiskStore::begin_snapshot() {
+void DiskStore::begin_snapshot(bool is_urgent) {
   if (is_held_) {
     if (log_->bytes() <= size_of(path_) + commits_bytes_max) return;
     release();
@@ -152,7 +153,7 @@ void DiskStore::begin_snapshot() {
   // last one changed limits both to twice the commits, however scattered the changes are.
   const std::size_t due = std::max<std::size_t>(
       options_.vacuum_bytes_min, std::min<std::size_t>(updated_bytes_, options_.vacuum_bytes_max));
-  if (!is_index_large && log_->bytes() < std::max(due, wait_until_bytes_)) return;
+  if (!is_urgent && !is_index_large && log_->bytes() < std::max(due, wait_until_bytes_)) return;
   SnapshotJob job = next_snapshot();
   if (!check_room(job).ok()) {
     wait_until_bytes_ = log_->bytes() + due / 4;

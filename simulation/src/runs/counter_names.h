@@ -37,6 +37,8 @@ inline constexpr CoreCounter counter_names[] = {
     {"load failures", &node::CoreCounters::load_failures},
     {"copies adopted", &node::CoreCounters::copies_adopted},
     {"copies resumed", &node::CoreCounters::copies_resumed},
+    {"loads awaited", &node::CoreCounters::loads_awaited},
+    {"spaces removed", &node::CoreCounters::spaces_removed},
 };
 static_assert(std::size(counter_names) * sizeof(std::uint64_t) == sizeof(node::CoreCounters),
               "a counter of the core has no name here");

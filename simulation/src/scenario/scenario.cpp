@@ -237,6 +237,7 @@ void read_workload(TomlTable table, WorkloadOptions& workload) {
   table.read("shown_within", workload.shown_within);
   table.read("token_wait", workload.token_wait);
   table.read("expiry", workload.expiry);
+  table.read("removable_spaces", workload.removable_spaces);
   std::vector<std::string> names;
   table.read("types", names);
   for (const auto& name : names) {

@@ -200,6 +200,7 @@ void write_workload(Table table, const WorkloadOptions& workload, const Workload
   table.differing("shown_within", workload.shown_within, standard.shown_within);
   table.differing("token_wait", workload.token_wait, standard.token_wait);
   table.differing("expiry", workload.expiry, standard.expiry);
+  table.differing("removable_spaces", workload.removable_spaces, standard.removable_spaces);
   if (!workload.types.empty()) {
     std::vector<std::string_view> names;
     for (const Type type : workload.types) names.push_back(to_string(type));

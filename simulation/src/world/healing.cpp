@@ -232,6 +232,7 @@ std::string Healing::unsettled() const {
   if (auto wrong = all_are_there ? uncollected_expiry() : ""; !wrong.empty()) return wrong;
   if (auto wrong = all_are_there ? outgrown_clock() : ""; !wrong.empty()) return wrong;
   if (auto wrong = rights_out_of_reach(); !wrong.empty()) return wrong;
+  if (auto wrong = world_.removable_.unsettled(); !wrong.empty()) return wrong;
   for (const Host* host : world_.all_hosts()) {
     if (auto wrong = misbelief(*host); !wrong.empty()) return wrong;
     for (const auto& space : world_.services_->spaces) {

@@ -115,7 +115,7 @@ bool Host::start() {
   const bool uncertain = disk_->uncertain();
   for (auto& space : *stored) {
     const std::string space_name = space.name;
-    spaces_.at(space_name).loaded = space.document.hash();
+    if (spaces_.contains(space_name)) spaces_.at(space_name).loaded = space.document.hash();
     if (has_new_image_) borrowed_.insert(space.replica);
     if (auto status = core_->open_space(std::move(space), local_now()); !status.ok()) {
       services_.observer.broken(Promise::durability, name() + " cannot open its stored space " +
@@ -180,6 +180,7 @@ void Host::crash(bool keep_disk) {
   }
   paused_ = false;
   held_.clear();
+  held_loads_.clear();
   add(past_counters_, core_->counters());
   core_.reset();
   if (!keep_disk) lose_disk();
@@ -227,6 +228,7 @@ void Host::resume() {
     write_done_while_paused_ = false;
     finish_writing();
   }
+  for (node::Load& load : std::exchange(held_loads_, {})) finish_load(std::move(load));
   std::deque<Waiting> held;
   held.swap(held_);
   for (auto& message : held) {
@@ -333,6 +335,7 @@ Duration Host::pump_once() {
   core_->set_room(room_);
   node::Outputs outputs = core_->take();
   for (auto& send : outputs.sends) services_.observer.send(*this, std::move(send));
+  for (node::Load& load : outputs.loads) begin_load(std::move(load));
   if (options_.core.badge != core_->badge()) options_.core.badge = core_->badge();
   if (outputs.batch) {
     if (writing_) {

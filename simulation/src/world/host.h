@@ -70,6 +70,7 @@ struct HostOptions {
   std::int64_t drift_ppm = 0;
   // Looks at a space when the core says that it changed, as a real node does, not after each input.
   bool trusts_notices = false;
+  bool has_load_faults = true;  // loads of evicted cells stall and fail
   Duration upgraded_after{0};  // a process that starts earlier is of the first release
 };
 
@@ -175,6 +176,12 @@ class Host {
   void doubt(const std::string& peer);
   void free_idle_memory();
 
+  // Gives the running core an input that the workload knows nothing about.
+  void operate(const std::function<void(node::Core&)>& input) {
+    input(*core_);
+    pump();
+  }
+
   // From the members; false when it is none.
   bool take_out(const std::string& member);
   // From now on also talks to this peer.
@@ -206,11 +213,14 @@ class Host {
   void take_config(HostOptions options);
   template <class Input>
   void give_input(const Input& input) {
-    core_->cache() != nullptr ? disk_->with_failing_loads(input) : input();
+    core_->cache() != nullptr&& options_.has_load_faults ? disk_->with_failing_loads(input)
+                                                         : input();
   }
   void pump();
   Duration pump_once();  // returns the next deadline
   bool answer_requests();
+  void begin_load(node::Load load);
+  void finish_load(node::Load load);
   void begin_writing(std::shared_ptr<const node::PersistBatch> batch);
   void finish_writing();
   void note_durable(const Writing& writing);
@@ -253,6 +263,7 @@ class Host {
   bool pause_recorded_ = false;
   bool write_done_while_paused_ = false;
   std::deque<Waiting> held_;  // while paused
+  std::vector<node::Load> held_loads_;
   Duration wall_skew_{0};
   std::uint64_t latest_wall_millis_ = 0;  // that the wall clock showed before it jumped
   HybridTime last_time_;                  // of an own write in a durable space

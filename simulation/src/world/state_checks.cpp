@@ -106,7 +106,7 @@ void StateChecks::look(Host& host) {
 
 void StateChecks::check_peers_claims(Host& host) {
   const auto& options = host.core_options();
-  std::size_t bound = world_.services_->spaces.size() * options.waiting_bytes_max +
+  std::size_t bound = (world_.services_->spaces.size() + 1) * options.waiting_bytes_max +
                       world_.hosts_.size() * options.incoming_transfer_bytes_max;
   if (host.core().buffered_bytes() > bound) {
     world_.fail(Promise::invariants, host.name() + " buffers " +

@@ -21,6 +21,7 @@ enum Stream : std::uint64_t {
   for_badges,
   for_turnover,
   for_radios,
+  for_removals,
 };
 
 // Of a node's own generators: by its name, so that a cluster that lacks another draws the same.

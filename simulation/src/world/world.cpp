@@ -49,6 +49,7 @@ RunResult World::run() {
   }
   members_.schedule();
   workload_->start(*this);
+  removable_.start();
   faults_->start();
   queue_.at(scenario_.duration, [this] { healing_.begin(); });
   const auto broken_off = [&] { return result_.steps >= steps_end_; };

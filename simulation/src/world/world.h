@@ -19,6 +19,7 @@
 #include "world/healing.h"
 #include "world/host.h"
 #include "world/member_changes.h"
+#include "world/removable_spaces.h"
 #include "world/state_checks.h"
 #include "world/step_limit.h"
 #include "world/trace.h"
@@ -90,6 +91,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   friend class Connections;
   friend class Healing;
   friend class MemberChanges;
+  friend class RemovableSpaces;
   friend class StateChecks;
 
   struct Writer {
@@ -165,6 +167,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   Connections connections_{*this, scenario_.nodes.size()};
   Clones clones_{*this};
   MemberChanges members_{*this};
+  RemovableSpaces removable_{*this};
   StateChecks checks_{*this};
   Healing healing_{*this};
 };

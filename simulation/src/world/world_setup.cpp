@@ -122,6 +122,9 @@ void World::make_hosts() {
     exchange_interval = std::min(exchange_interval, options.core.exchange_interval);
     options.disk = scenario_.disk;
     options.trusts_notices = scenario_.deployment.has_value();
+    // Latency limits hold for a healthy disk.
+    options.has_load_faults =
+        !scenario_.deployment && scenario_.workload.shown_within == Duration(0);
     options.wall_skew = options_random.draw(scenario_.clocks.skew);
     const auto drift = static_cast<std::int64_t>(options_random.draw(scenario_.clocks.drift_ppm));
     options.drift_ppm = options_random.coin() ? drift : -drift;

@@ -8,8 +8,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -31,6 +33,10 @@ class CellSource {
   // Visits the cells whose keys are not less than `from`, in key order, until `visit` returns
   // false. `visit` must not use the source.
   virtual Status scan(std::string_view from, const Visitor& visit) = 0;
+  // Like scan(), but fails instead of waiting for the disk or for another thread.
+  virtual Status scan_cached(std::string_view /*from*/, const Visitor& /*visit*/) {
+    return make_error(ErrorCode::busy, "not cached");
+  }
 };
 
 // Thrown by views and other reads of a paged document when cells cannot be loaded: `io`, `corrupt`,
@@ -59,7 +65,7 @@ Status catch_load_error(const Work& work) {
 
 // The settings and the memory use that all paged documents of a node share.
 struct CellCache {
-  std::size_t bytes_max = std::size_t{512} << 20;  // the host evicts down to this
+  std::size_t bytes_max = std::size_t{128} << 20;  // the host evicts down to this
   std::size_t load_bytes_max = SIZE_MAX;           // that one operation may load
   std::size_t unit_bytes_max = 64u << 10;          // the children of a larger map load separately
   std::size_t journal_keys_min = 256;
@@ -88,11 +94,48 @@ Status open_paged(Document& document, std::string_view header, const Paging& pag
 // Loads the rest of a document that was just opened, and verifies its state hash.
 Status preload(Document& document);
 // Reads and verifies all stored cells in bounded memory, and passes their index to `write` in
-// parts. A cell without bytes is to be deleted. The index is valid only after the last part.
+// parts, each with the number of cells that it covers. A cell without bytes is to be deleted. The
+// index is valid only after the last part.
+using WriteIndexPart = std::function<Status(StoredCells index, std::size_t cells)>;
 Status build_index(std::string_view header, const std::optional<StateHash>& hash,
-                   const Paging& paging, const std::function<Status(StoredCells)>& write);
+                   const Paging& paging, const WriteIndexPart& write);
 // Index cells are stored among a document's cells. Document::load_cell() does not accept them.
 bool is_index_key(std::string_view key);
+
+// ---- Loading ahead ----
+
+// Loads evicted subtrees in three steps, so that the slow one needs no access to the document.
+class Prefetch {
+ public:
+  // Each prefetch descends through one large map. After so many for the same paths, the caller
+  // loads on demand, so that evictions and checkpoints cannot delay it for ever.
+  static constexpr int rounds_max = 4;
+
+  // Requests the first evicted subtree on a path, or on each path that an event writes.
+  void add(const Document& document, const Path& path);
+  void add(const Document& document, const Event& event);
+
+  // Reads the requested cells, on any thread. It stops when they would take much of the cache.
+  void read();
+  // Returns true if that was possible without waiting, or if nothing was requested.
+  bool read_cached();
+
+  // Puts the subtrees that were read into the document, unless they may have changed meanwhile.
+  // Returns true if the same paths may need another prefetch: for that reason, or because a
+  // subtree is a large map whose children load separately.
+  Result<bool> install(const Document& document);
+
+ private:
+  void add(const Document& document, std::span<const Step> steps);
+  Status read(bool may_wait);
+
+  std::shared_ptr<CellSource> source_;
+  std::uint64_t checkpoint_ = 0;  // the durable one at the time of the requests
+  std::size_t bytes_max_ = 0;
+  std::size_t unit_bytes_max_ = 0;
+  std::map<std::string, std::optional<StoredCells>> units_;  // by key
+  Status outcome_;
+};
 
 // ---- Checkpoints ----
 
@@ -110,6 +153,8 @@ Status forget_deleted_keys(Document& document);
 bool is_paged(const Document& document);
 bool has_evicted(const Document& document);
 bool has_unsaved(const Document& document);  // whether a checkpoint would let more be evicted
+// Removals of subtrees stay in memory until they are garbage-collected.
+std::size_t uncollected_removals(const Document& document);
 std::size_t resident_bytes(const Document& document);
 // Evicts about `bytes` of the least recently used subtrees, and returns how much that was. No
 // transaction may be open, and views become invalid.

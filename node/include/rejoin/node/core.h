@@ -272,6 +272,8 @@ struct CoreCounters {
   std::uint64_t load_failures = 0;
   std::uint64_t copies_adopted = 0;
   std::uint64_t copies_resumed = 0;
+  std::uint64_t loads_awaited = 0;
+  std::uint64_t spaces_removed = 0;
 };
 
 struct PeerStatus {
@@ -340,6 +342,20 @@ struct Committed {
   Clock clock;     // of the space right after: the causal token of this commit
 };
 
+// Cells that peers' events need. The host calls prefetch.read() on any thread, and then
+// Core::loaded().
+struct Load {
+  std::string space;
+  Prefetch prefetch;
+};
+
+// A space that has left this node.
+struct RemovedSpace {
+  std::string name;
+  bool is_deleted = false;   // on all members; otherwise only the local copy was dropped
+  bool was_durable = false;  // a batch lists it as dropped
+};
+
 // Everything that a core wants after an input.
 struct Outputs {
   std::vector<Send> sends;
@@ -351,6 +367,8 @@ struct Outputs {
   std::vector<Dial> dials;  // who is to be dialled from now on, and who no more
   std::vector<HistoryMessage> history;
   std::chrono::microseconds deadline;  // when tick() wants to be called next; max() when never
+  std::vector<Load> loads = {};
+  std::vector<RemovedSpace> removed = {};
 };
 
 class Core {
@@ -375,17 +393,29 @@ class Core {
   // one that is open already with other options; opening twice alike is fine.
   Status open_space(const std::string& name, SpaceOptions options, Now now);
   Status open_space(StoredSpace stored, Now now);
-  // Drops the replica and all protocol state of the space; peers learn that this node lacks it. It
-  // cannot be opened again before a restart, and the host must delete it from storage before that:
-  // members no longer wait for this copy when they collect garbage. `busy` while writes of the
-  // space wait for the disk.
-  Status close_space(const std::string& name, Now now);
+  // Writes a checkpoint, and then evicts all of the space. It stays open and replicated.
+  Status close_space(const std::string& name);
+  // Removes the local copy once `peer` has confirmed that it stores all of it, and take_removed()
+  // reports that. Until then, or until cancel_drop(), writes fail with `busy`. The space cannot be
+  // opened again before a restart.
+  Status drop_space(const std::string& name, const std::string& peer, Now now);
+  void cancel_drop(const std::string& name);
+  // Deletes the space on all members, whether or not it is open here. Its name can never be used
+  // again. `unsupported_version` names a member that does not support that.
+  Status delete_space(const std::string& name, const std::string& author, Now now);
+  bool is_deleted(const std::string& name) const;
+  // Why a space that is not open cannot be opened: it was dropped or deleted.
+  Status check_available(const std::string& name) const;
+  // Replaces the stored cells by a copy from `peer`, and keeps the writes that the peer lacks.
+  Status repair_space(const std::string& name, const std::string& peer, Now now);
+  bool is_repairing(const std::string& name) const;
   bool has_space(const std::string& name) const;
   std::vector<std::string> spaces() const;
   std::optional<SpaceOptions> space_options(const std::string& space) const;  // nothing: not open
   // Spaces that are not open here, and the peers that are heard and have them.
   std::map<std::string, std::vector<std::string>> spaces_elsewhere() const;
-  const Document& document(const std::string& space) const;  // asserts that it is open
+  // Asserts that it is open, or was removed: then the document is empty.
+  const Document& document(const std::string& space) const;
   // Whether what is read there now is all that a causal token stands for, or more.
   bool shows(const std::string& space, const Clock& token) const;
   // False from a restart until the first commit, while the node's escrow rights in the space await
@@ -408,6 +438,7 @@ class Core {
   void tick(Now now);
   // The batch with this ticket is durable, or could not be written (it is handed out again).
   void persisted(std::uint64_t ticket, const Status& outcome, Now now);
+  void loaded(Load load, Now now);
   void track_changes(const std::string& space, bool enabled);
   // The next batch brings a checkpoint of this space, if it is durable, however short its log is;
   // with `whole`, one of all cells and not only of those that changed since the last.
@@ -449,6 +480,8 @@ class Core {
   std::vector<Notice> take_notices();
   std::vector<Dial> take_dials();
   std::vector<HistoryMessage> take_history();
+  std::vector<Load> take_loads();
+  std::vector<RemovedSpace> take_removed();
   // As it is to be kept now; nothing where CoreOptions had none.
   const std::optional<Badge>& badge() const;
   // When tick() wants to be called next; microseconds::max() when never.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -31,11 +32,15 @@ struct Inspection {
   std::vector<InspectedSpace> spaces;   // the application's
   std::string doubt;  // where it is not `certain`: why, and what may be missing
   std::vector<InspectedSpace> system_spaces = {};  // the node's own: the list of members
+  std::shared_ptr<void> open_store = {};           // from which paged documents load
 };
 
 // Reads the whole store, verifies everything in it as a starting node would, and leaves every file
 // as it is. `not_found`: there is no store. `busy`: a process has it open. `corrupt` names file and
 // row; `unsupported_version` both versions. O(store).
 Result<Inspection> inspect(const std::string& directory);
+// The same in bounded memory. The documents of a large store are paged (rejoin/crdt/paging.h), and
+// it stays locked as long as the result exists.
+Result<Inspection> inspect_paged(const std::string& directory);
 
 }  // namespace rejoin::node

@@ -71,6 +71,27 @@ class NodeHandle {
   Result<Space> space(const std::string& name) const;
   std::map<std::string, SpaceOptions> spaces() const;
   Result<Space> open_space(const std::string& name, SpaceOptions options = {});
+
+  // ---- The lifecycle of a space (docs/how-to/spaces.md) ----
+
+  // Frees the cached cells of a durable space after its next checkpoint. It stays replicated, and
+  // is loaded again when it is used.
+  Status close_space(const std::string& name);
+  // Removes this node's copy and its history, once the connected peer `peer` has confirmed that it
+  // stores all of the space. Writes fail with `busy` meanwhile. After a `timeout` the copy stays.
+  // The space cannot be opened again before a restart.
+  Status drop_space(const std::string& name, const std::string& peer,
+                    std::chrono::milliseconds timeout);
+  // Deletes the space and its history on all members, and waits until that is durable here. Absent
+  // members follow when they return. The name can never be used again. `unsupported_version` names
+  // a member that must be upgraded first.
+  Status delete_space(const std::string& name, std::chrono::milliseconds timeout,
+                      const std::string& author = "");
+  // Replaces the stored cells by a copy from the connected peer `peer`, and keeps the writes that
+  // it lacks. After a `timeout` the repair continues.
+  Status repair_space(const std::string& name, const std::string& peer,
+                      std::chrono::milliseconds timeout);
+
   std::string listen_endpoint() const;
   // Dials a peer, which becomes one of ours if it was not; or dials it at another endpoint from now
   // on.

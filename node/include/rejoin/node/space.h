@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -115,7 +116,8 @@ struct CommitOptions {
 };
 
 // One space of a running node. A cheap handle; all calls are thread-safe. It may outlive the node:
-// what was read last can still be read, and everything else fails with `closed`.
+// what was read last can still be read, and everything else fails with `closed`. After the space
+// is dropped or deleted, calls fail with `not_found`.
 class Space {
  public:
   const std::string& name() const { return name_; }
@@ -146,6 +148,24 @@ class Space {
   // views load cells from disk. If that fails they throw LoadError (rejoin/crdt/paging.h), which
   // read() passes on and transact() returns as an error.
   void read(const std::function<void(const Document&)>& look) const;
+
+  // ---- State larger than memory (docs/internals/larger-than-memory.md) ----
+
+  // These first load the evicted cells at `paths` without the node's lock, so that the disk delays
+  // no other caller. The callback may use other paths too. A path to a large map, such as
+  // /sessions, does not load its children.
+  void read(std::span<const Path> paths, const std::function<void(const Document&)>& look) const;
+  Result<Receipt> transact(std::span<const Path> paths, const CommitOptions& options,
+                           const std::function<Status(Transaction&)>& write);
+  Status load(std::span<const Path> paths) const;
+  bool try_load(std::span<const Path> paths) const;  // false if it would have to wait for the disk
+  bool has_evicted() const;                          // false: there is nothing to load
+
+  // Removes a path of any size, in as many commits as it takes, and returns the receipt of the
+  // last. Readers and peers see the steps. After an error, such as a `timeout`, call it again to
+  // remove the rest. All ancestors must be maps.
+  Result<Receipt> remove_in_steps(const Path& path, const CommitOptions& options,
+                                  std::chrono::milliseconds timeout);
 
   // The token of what this node shows now.
   CausalToken token() const;

@@ -31,6 +31,10 @@ struct SqliteOptions {
   // Commits come long after their writes were shown (NodeOptions::sync_every). So a store that was
   // not closed is in doubt, and its files do not grow in advance, which writes each byte twice.
   bool has_sync_window = false;
+  // A migration first converts all cells, and then indexes them. This is called with each further
+  // number of cells.
+  enum class MigrationStep : std::uint8_t { converting, indexing };
+  std::function<void(MigrationStep, std::size_t cells)> on_migration = {};
 };
 
 // One of a store's files, as it is at some moment.

@@ -121,6 +121,7 @@ class CellStore {
 struct PagedStorage {
   std::shared_ptr<CellStore> store;
   std::shared_ptr<CellCache> cache;
+  std::function<void(std::size_t cells)> on_indexed = {};  // while a missing index is built
 };
 
 // Puts a StoredSpace together from what a storage holds, the same way for every engine: header,

@@ -13,7 +13,8 @@ namespace rejoin::node {
 // One value, as text: there is one for every member at every member, and a register for each thing
 // that it says would take more than all else that is known of it. Lines: the endpoint, the region,
 // "leaf" where it cannot be dialled, then each space that it has and some neighbour lacks. Empty
-// ones at the end are left out.
+// ones at the end are left out. Capabilities are listed as spaces with the reserved prefix, which
+// earlier releases ignore.
 class MemberEntry {
  public:
   explicit MemberEntry(std::string_view text) {
@@ -43,6 +44,9 @@ class MemberEntry {
     for_each_space([&](std::string_view one) { has = has || one == space; });
     return has;
   }
+
+  static constexpr std::string_view deleting_capability = "rejoin.delete";
+  bool deletes_spaces() const { return has_space(deleting_capability); }
 
  private:
   static constexpr std::string_view leaf_line = "leaf";

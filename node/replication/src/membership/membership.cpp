@@ -182,10 +182,12 @@ void Membership::tell_members_apart() {
 // The space may come to lack this node: it is new, or was taken out while it was away.
 void Membership::enter_self() {
   // Where all talk with all, nobody need be found.
-  const std::vector<std::string> rare =
+  std::vector<std::string> listed =
       has_full_mesh() ? std::vector<std::string>() : uses_.interest.rare_spaces();
+  if (options().takes_census) listed.emplace_back(MemberEntry::deleting_capability);
   const std::string& name = options().name;
-  const std::string entry = has_overlay() ? MemberEntry::encode(*options().overlay, rare) : "";
+  const std::string entry =
+      MemberEntry::encode(options().overlay.value_or(OverlayOptions()), listed);
   const auto found = members_.find(name);
   if (leaving_ || (found != members_.end() && is_name_contested(found->second))) return;
   const bool is_there = found != members_.end() && found->second == entry;

@@ -331,4 +331,14 @@ bool Peers::is_away(const Peer* member) const {
   return silent_for(member) >= options().member_away_after;
 }
 
+Result<const Peer*> Peers::find_copying(const std::string& name) const {
+  const Peer* peer = find(name);
+  if (peer == nullptr || !peer->alive) {
+    return make_error(ErrorCode::not_found, "'" + name + "' is not a connected peer of this node");
+  }
+  if (peer->takes_copies) return peer;
+  return make_error(ErrorCode::unsupported_version,
+                    "'" + name + "' has no store or runs an earlier release; name another peer");
+}
+
 }  // namespace rejoin::node

@@ -39,6 +39,8 @@ class Peers : Part {
   };
   Peers(Context& context, const Uses& uses);
 
+  // A reachable peer that supports disk-to-disk copies, or why it is none.
+  Result<const Peer*> find_copying(const std::string& name) const;
   const std::deque<Peer>& all() const { return all_; }  // by slot
   const Peer& at(std::uint32_t slot) const { return all_[slot]; }
   const Peer* find(const std::string& name) const;

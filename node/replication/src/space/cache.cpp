@@ -21,10 +21,26 @@ std::size_t Cache::excess() const {
   return bytes - std::min(bytes, cache.bytes_max);
 }
 
+void Cache::release(SpaceReplica& space) {
+  if (!is_paged(space.document)) return;
+  uses_.log.checkpoint(space);
+  released_.insert(space.index);
+}
+
+void Cache::evict_released() {
+  std::erase_if(released_, [&](std::uint32_t index) {
+    SpaceReplica& space = uses_.spaces.at(index);
+    if (uses_.log.awaits_checkpoint(space)) return false;
+    evict(space.document, SIZE_MAX);
+    return true;
+  });
+}
+
 void Cache::trim() {
   if (!context_.paged.cache) return;
   CellCache& cache = *context_.paged.cache;
   cache.loaded_bytes = 0;
+  evict_released();
   if (excess() == 0 ||
       (cache.bytes == stuck_at_bytes_ && uses_.log.durable() == stuck_at_position_ &&
        excess() <= cache.bytes_max / tolerated_excess_fraction)) {

@@ -1,6 +1,8 @@
 // Keeps the cells of paged spaces within the cache size (docs/internals/larger-than-memory.md).
 #pragma once
 
+#include <set>
+
 #include "space/persist_queue.h"
 #include "tables.h"
 
@@ -16,12 +18,17 @@ class Cache : Part {
 
   // Evicts what exceeds the cache, and requests checkpoints if too much of that is unsaved.
   void trim();
+  // Evicts all of a space as soon as a checkpoint allows it.
+  void release(SpaceReplica& space);
 
  private:
   const Uses uses_;
 
+  void on_close(const SpaceReplica& space) override { released_.erase(space.index); }
   std::size_t excess() const;
+  void evict_released();
 
+  std::set<std::uint32_t> released_;  // by index
   std::size_t hand_ = 0;   // the space whose turn it is
   std::size_t quota_ = 0;  // the bytes that it has yet to give up in this turn
   // The state in which nothing more could be evicted.

@@ -20,6 +20,15 @@
 
 namespace rejoin::node {
 
+Status Commits::check_writable(const SpaceReplica& space) const {
+  if (space.is_leaving) {
+    return make_error(ErrorCode::busy, "the space is being dropped from this node", space.name);
+  }
+  if (!space.durable || !uses_.log.is_full()) return {};
+  return make_error(ErrorCode::busy, "too many commits are waiting for the disk; try again later",
+                    space.name);
+}
+
 Result<Committed> Commits::transact(SpaceReplica& space, const std::string& author,
                                     const std::string& note,
                                     const std::function<Status(Transaction&)>& write) {
@@ -32,10 +41,7 @@ Result<Committed> Commits::transact(SpaceReplica& space, const std::string& auth
     return make_error(ErrorCode::invalid_argument, "a commit's author or note is not valid UTF-8",
                       space.name);
   }
-  if (space.durable && uses_.log.is_full()) {
-    return make_error(ErrorCode::busy, "too many commits are waiting for the disk; try again later",
-                      space.name);
-  }
+  if (Status writable = check_writable(space); !writable.ok()) return writable.error();
   uses_.clocks.watch_own();
   uses_.own_ids.make_ready(space);
   uses_.expiry.tell_time(space);
@@ -73,10 +79,7 @@ Result<Committed> Commits::transact(SpaceReplica& space, const std::string& auth
 
 // It may leave before it is durable: whoever writes the same again writes this event.
 Result<Committed> Commits::take_up(SpaceReplica& space, const EventPtr& event) {
-  if (space.durable && uses_.log.is_full()) {
-    return make_error(ErrorCode::busy, "too many commits are waiting for the disk; try again later",
-                      space.name);
-  }
+  if (Status writable = check_writable(space); !writable.ok()) return writable.error();
   const Dot left_out{event->writer(), space.document.retired().get(event->writer())};
   const Result<Applied> applied = space.document.apply(*event);
   if (!applied.ok()) return applied.error();

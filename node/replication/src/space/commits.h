@@ -36,6 +36,8 @@ class Commits : Part {
 
  private:
   const Uses uses_;
+
+  Status check_writable(const SpaceReplica& space) const;
 };
 
 }  // namespace rejoin::node

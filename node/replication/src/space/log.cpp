@@ -157,9 +157,25 @@ std::optional<std::vector<Log::Written>> Log::ended(std::uint64_t ticket, const 
   return std::exchange(in_flight_, {});
 }
 
-bool Log::is_writing(const SpaceReplica& space) const {
-  return spaces_[space].queued || space.gate() > durable() ||
+bool Log::awaits_checkpoint(const SpaceReplica& space) const {
+  return spaces_[space].checkpoint_due ||
          std::ranges::count(in_flight_, &space, &Written::space) > 0;
+}
+
+bool Log::is_durable(const SpaceReplica& space, const Dot& write) const {
+  if (space.document.retired().includes(write)) return space.retired_gate() <= durable();
+  return space.durable_part().includes(write);
+}
+
+void Log::drop(const SpaceReplica& space) {
+  queue_.drop(space.name);
+  drop_staged(space);
+}
+
+void Log::on_close(const SpaceReplica& space) {
+  log_bytes_ -= spaces_[space].log_bytes;
+  std::erase(queued_, &space);
+  std::erase_if(in_flight_, [&](const Written& written) { return written.space == &space; });
 }
 
 void Log::tick() {

@@ -26,6 +26,8 @@ class Log : Part {
   void retires(SpaceReplica& space);
   // The next batch brings a checkpoint.
   void checkpoint(SpaceReplica& space, bool whole = false);
+  // The store deletes the space, and its records that wait are discarded.
+  void drop(const SpaceReplica& space);
   void was_loaded(const SpaceReplica& space, std::size_t log_bytes) {
     spaces_[space].log_bytes = log_bytes;
     log_bytes_ += log_bytes;
@@ -55,7 +57,8 @@ class Log : Part {
   Position durable() const { return queue_.durable(); }
   Position last_gate() const { return last_gate_; }  // of any space
   bool is_sound() const { return last_gate_ <= queue_.end(); }
-  bool is_writing(const SpaceReplica& space) const;
+  bool awaits_checkpoint(const SpaceReplica& space) const;  // or another write is in flight
+  bool is_durable(const SpaceReplica& space, const Dot& write) const;
   std::size_t log_bytes() const { return log_bytes_; }  // of all spaces, since their checkpoints
   bool is_full() const;
   // Changes what is being written of a space.
@@ -79,7 +82,7 @@ class Log : Part {
   void note_record(bool is_urgent);
   void join_batch(SpaceReplica& space);
   CheckpointRecord make_checkpoint(SpaceReplica& space);
-  void on_close(const SpaceReplica& space) override { log_bytes_ -= spaces_[space].log_bytes; }
+  void on_close(const SpaceReplica& space) override;
 
   PersistQueue queue_;
   Position last_gate_ = 0;

@@ -33,6 +33,8 @@ Position PersistQueue::add(MoveRecord record) {
 Position PersistQueue::drop(const std::string& space) {
   std::erase_if(next_.spaces, [&](const SpaceRecord& record) { return record.space == space; });
   std::erase_if(next_.cells, [&](const CellsRecord& record) { return record.space == space; });
+  std::erase_if(next_.log, [&](const LogRecord& record) { return record.space == space; });
+  std::erase_if(next_.moved, [&](const MoveRecord& record) { return record.to == space; });
   next_.dropped.push_back(space);
   return ++end_;
 }

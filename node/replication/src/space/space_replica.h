@@ -35,6 +35,7 @@ class SpaceReplica {
   const std::uint32_t index;  // among all
   const bool durable;
   HistoryPolicy history = HistoryPolicy::none();
+  bool is_leaving = false;  // the local copy is being dropped, and takes no local writes
   Document document;
   RecentEvents recent;
   WaitingEvents waiting;

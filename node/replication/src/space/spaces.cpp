@@ -5,15 +5,29 @@
 #include "rejoin/crdt/assert.h"
 #include "space/log.h"
 #include "space/own_ids.h"
+#include "space/removals.h"
 #include "space/succession.h"
 
 namespace rejoin::node {
 
-Status Spaces::check_name(const std::string& name) const {
-  if (closed_.contains(name)) {
-    // Peers keep what they know about this process's replica, and would take it for the new one.
-    return make_error(ErrorCode::closed, "the space was closed; restart to open it again", name);
+bool Spaces::is_deleted(const std::string& name) const {
+  const SpaceReplica* members = find(members_space);
+  return members != nullptr && name != members_space && is_deleted_in(members->document, name);
+}
+
+Status Spaces::check_available(const std::string& name) const {
+  if (is_deleted(name)) {
+    return make_error(ErrorCode::not_found,
+                      "the space was deleted, and its name cannot be used again", name);
   }
+  if (!was_removed(name)) return {};
+  // Peers keep what they know about this process's replica, and would take it for the new one.
+  return make_error(ErrorCode::not_found,
+                    "the space was dropped from this node; restart the node to open it again",
+                    name);
+}
+
+Status Spaces::check_name(const std::string& name) {
   if (transport::is_valid_name(name)) return {};
   return make_error(ErrorCode::invalid_argument,
                     "a space's name must have 1 to 255 bytes of UTF-8 without control characters",
@@ -36,26 +50,16 @@ SpaceReplica& Spaces::add(std::string name, bool durable, Document document) {
   return space;
 }
 
-Status Spaces::close(const std::string& name) {
-  const SpaceReplica* space = find(name);
-  if (space == nullptr) {
-    return make_error(ErrorCode::not_found, "the space is not open on this node", name);
-  }
-  if (name == members_space) {
-    return make_error(ErrorCode::invalid_argument, "the member list cannot be closed", name);
-  }
-  if (uses_.log.is_writing(*space)) {
-    return make_error(ErrorCode::busy, "writes of the space are waiting for the disk", name);
-  }
-  context_.lifecycle.close(*space);
-  by_index_[space->index] = nullptr;
-  by_name_.erase(*closed_.insert(name).first);
-  std::erase_if(all_, [&](const auto& open) { return open.get() == space; });
-  return {};
+void Spaces::remove(const SpaceReplica& space) {
+  context_.lifecycle.close(space);
+  by_index_[space.index] = nullptr;
+  by_name_.erase(*removed_.insert(space.name).first);
+  std::erase_if(all_, [&](const auto& open) { return open.get() == &space; });
 }
 
 Status Spaces::open(const std::string& name, const SpaceOptions& wanted) {
   if (Status status = check_name(name); !status.ok()) return status;
+  if (Status status = check_available(name); !status.ok()) return status;
   if (wanted.history && wanted.history->is_kept() && !wanted.durable) {
     return make_error(ErrorCode::invalid_argument, "only a durable space can keep its history",
                       name);

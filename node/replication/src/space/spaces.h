@@ -32,18 +32,22 @@ class Spaces : Part {
   Status open(const std::string& name, const SpaceOptions& wanted);
   // One that was stored.
   Result<SpaceReplica*> load(StoredSpace& stored);
-  Status close(const std::string& name);
+  void remove(const SpaceReplica& space);
+
+  static Status check_name(const std::string& name);
+  bool is_deleted(const std::string& name) const;
+  bool was_removed(const std::string& name) const { return removed_.contains(name); }
+  Status check_available(const std::string& name) const;
 
  private:
   const Uses uses_;
 
-  Status check_name(const std::string& name) const;
   SpaceReplica& add(std::string name, bool durable, Document document);
 
   std::vector<std::unique_ptr<SpaceReplica>> all_;
   std::map<std::string, SpaceReplica*, std::less<>> by_name_;
-  std::vector<SpaceReplica*> by_index_;  // null once closed; an index is not used again
-  std::set<std::string> closed_;
+  std::vector<SpaceReplica*> by_index_;  // null once removed; an index is not used again
+  std::set<std::string> removed_;
 };
 
 }  // namespace rejoin::node

@@ -18,6 +18,8 @@ using CopyKind = transport::Copy::Kind;
 
 // An index cell of the staged space: the sender's name, and the position of the next page.
 constexpr std::string_view progress_key("\0c", 2);
+// More than any key, and little enough to be sent back in a request.
+constexpr std::size_t position_bytes_max = transport::message_bytes_max / 2;
 
 }  // namespace
 
@@ -115,6 +117,20 @@ void Copies::request(SpaceReplica& space, const Peer& peer) {
   uses_.timers.hurry(space, now());
 }
 
+Status Copies::repair(SpaceReplica& space, const std::string& peer) {
+  if (!is_paged(space.document)) {
+    return make_error(ErrorCode::invalid_argument, "the space is not read from disk", space.name);
+  }
+  const Result<const Peer*> found = uses_.peers.find_copying(peer);
+  if (!found) return found.error();
+  if (!uses_.visibility.hears(**found, space)) {
+    return make_error(ErrorCode::not_found, "'" + peer + "' does not have the space", space.name);
+  }
+  spaces_[space].repair_from = peer;
+  uses_.timers.hurry(space, now());
+  return {};
+}
+
 void Copies::note_load_failure(SpaceReplica& space, const Peer& peer, const Error& error) {
   context_.load_failed(space.name, error);
   // The peer has applied it, so its copy contains the result.
@@ -127,6 +143,9 @@ void Copies::on_page(SpaceReplica& space, const Peer& peer, std::string_view byt
   Incoming& incoming = *state.incoming;
   Result<CopyPage> page = CopyPage::decode(bytes.substr(1));
   if (!page) return context_.malformed(peer.name, space.name, page.error().message);
+  if (page->position.size() > position_bytes_max) {
+    return context_.malformed(peer.name, space.name, "the position in a copy is too long");
+  }
   if (page->after != incoming.position || !incoming.header.empty()) return;  // a duplicate
   if (incoming.position.empty() && !page->restarts) {
     return context_.malformed(peer.name, space.name, "a copy does not begin with its first page");
@@ -164,13 +183,20 @@ void Copies::discard(const SpaceReplica& space) {
 
 void Copies::note_agreement(const SpaceReplica& space, const Peer& peer) {
   const State& state = spaces_[space];
-  if (!state.may_be_staged || !is_paged(space.document)) return;
+  if (!state.may_be_staged || !is_paged(space.document) || is_repairing(space)) return;
   const std::string sender = state.incoming ? state.incoming->peer : staged_progress(space).peer;
   const bool is_abandoned = !state.incoming && uses_.peers.is_away(uses_.peers.find(sender));
   if (sender.empty() || sender == peer.name || is_abandoned) discard(space);
 }
 
 Micros Copies::run(SpaceReplica& space) {
+  if (!is_repairing(space)) return receive(space);
+  const Peer* peer = uses_.peers.find(spaces_[space].repair_from);
+  if (peer && peer->alive && uses_.visibility.hears(*peer, space)) request(space, *peer);
+  return std::min(receive(space), now() + options().exchange_interval);
+}
+
+Micros Copies::receive(SpaceReplica& space) {
   State& state = spaces_[space];
   if (!state.incoming || state.staged_at > uses_.log.durable()) return never;
   Incoming& incoming = *state.incoming;
@@ -219,6 +245,7 @@ void Copies::adopt(SpaceReplica& space, const Peer& peer, const std::string& hea
   }
 
   ++counters().copies_adopted;
+  state.repair_from.clear();
   state.may_be_staged = false;
   state.staged_at = uses_.log.adopt_staged(space, {{std::string(progress_key), {}}});
   uses_.transfers.note_adopted(space, peer, brought, before);

@@ -47,6 +47,9 @@ class Copies : Part {
 
   // Starts or resumes a copy from this peer, unless one is under way.
   void request(SpaceReplica& space, const Peer& peer);
+  // Requests a copy, although the peer may have no new writes, until one is adopted.
+  Status repair(SpaceReplica& space, const std::string& peer);
+  bool is_repairing(const SpaceReplica& space) const { return !spaces_[space].repair_from.empty(); }
   // What the peer sent could not be applied because of this error.
   void note_load_failure(SpaceReplica& space, const Peer& peer, const Error& error);
   void on_copy(const Peer& peer, const transport::Copy& message);
@@ -73,6 +76,7 @@ class Copies : Part {
     Position staged_at = 0;  // the staged cells can be read when this is durable
     bool may_be_staged = true;
     Micros retry_at{0};  // after a failure
+    std::string repair_from;
   };
   struct Link {
     Micros refused_until{0};
@@ -83,6 +87,7 @@ class Copies : Part {
   void send(const SpaceReplica& space, const Peer& peer, transport::Copy::Kind kind,
             const std::string& position = {});
   void send_page(SpaceReplica& space, const Peer& peer, const std::string& position);
+  Micros receive(SpaceReplica& space);
   Incoming staged_progress(const SpaceReplica& space) const;
   void adopt(SpaceReplica& space, const Peer& peer, const std::string& header);
 

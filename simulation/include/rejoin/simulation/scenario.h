@@ -133,6 +133,8 @@ struct WorkloadOptions {
   Duration shown_within{0};
   // Half of the runs also write entries with a TTL, to a space of their own, "expiring".
   bool expiry = true;
+  // Further spaces, which operators close, drop, repair and delete at random.
+  std::uint64_t removable_spaces = 0;
 
   bool writes_type(Type type) const { return types.empty() || types.contains(type); }
   // Step 0, a client's arrival, happens for those that take any.

@@ -267,8 +267,11 @@ struct WantParts {
 };
 
 // Controls a disk-to-disk copy of a space. Each requested page comes as a transfer.
+//
+// A node that is about to drop its own copy sends a `check`, whose position names the writes that
+// the peer must have. The `confirmation` repeats that position.
 struct Copy {
-  enum class Kind : std::uint8_t { offer, request, refusal };
+  enum class Kind : std::uint8_t { offer, request, refusal, check, confirmation };
   std::string space;
   Kind kind = Kind::offer;
   std::string position = {};  // CopyPage::position of the previous page; empty: the first page

@@ -1,0 +1,25 @@
+// Logs the progress of a store's migration.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+
+#include "engine/watches.h"
+#include "rejoin/node/sqlite_storage.h"
+
+namespace rejoin::node {
+
+// For SqliteOptions::on_migration. Logs at the start of each step, and then every few seconds.
+class MigrationLog {
+ public:
+  explicit MigrationLog(Watches& watches) : watches_(&watches) {}
+  void operator()(SqliteOptions::MigrationStep step, std::size_t cells);
+
+ private:
+  Watches* watches_;
+  std::size_t converted_ = 0;
+  std::size_t indexed_ = 0;
+  std::chrono::steady_clock::time_point next_at_;
+};
+
+}  // namespace rejoin::node

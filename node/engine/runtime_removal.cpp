@@ -1,0 +1,65 @@
+// Dropping the local copy of a space, and deleting a space on all members.
+#include "engine/node_stopped.h"
+#include "engine/runtime.h"
+
+namespace rejoin::node {
+
+Status Runtime::drop_space(const std::string& name, const std::string& peer,
+                           std::chrono::milliseconds timeout) {
+  {
+    const auto core = core_.move();
+    if (core.is_closing()) return node_stopped();
+    if (Status begun = core->drop_space(name, peer, time_now()); !begun) return begun;
+    core.publish(true);
+  }
+  // The wait is filed under the member list, because those of a space end when it is removed.
+  const auto is_gone = [&](const Core& core) {
+    return !core.has_space(name) && !still_stored_.contains(name);
+  };
+  Status waited = wait_or_explain(members_space, is_gone, timeout, [&]() -> std::string {
+    const auto core = core_.move();
+    if (!core->has_space(name)) return "the space is dropped, but the disk has not confirmed it";
+    core->cancel_drop(name);
+    return "'" + peer + "' has not confirmed that it stores all of the space; nothing was dropped";
+  });
+  if (waited) return {};
+  return make_error(waited.error().code, waited.error().message, name);
+}
+
+Status Runtime::delete_space(const std::string& name, const std::string& author,
+                             std::chrono::milliseconds timeout) {
+  WaitCondition recorded{WaitCondition::Kind::durable};
+  {
+    const auto core = core_.move();
+    if (core.is_closing()) return node_stopped();
+    const bool is_known = core->has_space(name) || !core->check_available(name) ||
+                          core->spaces_elsewhere().contains(name);
+    if (!is_known) return space_not_open(*core, name);
+    if (Status deleted = core->delete_space(name, author, time_now()); !deleted) return deleted;
+    recorded.clock = core->document(members_space).clock();
+    core.publish(true);
+  }
+  return wait(members_space, recorded, timeout);
+}
+
+void Runtime::take_removed(const SharedCore::Mover& core) {
+  for (const RemovedSpace& space : core->take_removed()) {
+    if (space.was_durable) still_stored_.insert(space.name);
+    watches_.log({log_info, space.is_deleted ? "space_deleted" : "space_dropped",
+                  space.is_deleted ? "deleted the space " + space.name
+                                   : "dropped the local copy of the space " + space.name,
+                  space.name});
+    memory_.note_removal(space.name);
+    watches_.changed(space.name, {Path()});
+    waits_.check(*core, space.name);
+    waits_.check(*core, members_space);
+  }
+}
+
+void Runtime::note_written(const SharedCore::Mover& core) {
+  if (deleting_.empty()) return;
+  for (const std::string& space : std::exchange(deleting_, {})) still_stored_.erase(space);
+  waits_.check(*core, members_space);
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,120 @@
+// Removing a subtree that may not fit into memory.
+#include <algorithm>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "base/named_path.h"
+#include "engine/runtime.h"
+#include "rejoin/crdt/reserved.h"
+#include "rejoin/crdt/types/map_walk.h"
+
+namespace rejoin::node {
+namespace {
+
+constexpr std::size_t children_per_commit = 128;
+// Each stays in memory, and in every checkpoint, until all members have seen it.
+constexpr std::size_t uncollected_removals_max = 20'000;
+constexpr std::chrono::milliseconds retry_interval{20};
+
+class StepwiseRemoval {
+ public:
+  StepwiseRemoval(Space& space, const CommitOptions& options, std::chrono::milliseconds timeout)
+      : space_(space),
+        options_(options),
+        deadline_(std::chrono::steady_clock::now() + std::min(timeout, longest_wait)) {}
+
+  // Throws LoadError.
+  Status remove(const Path& path) {
+    if (path.type() == Type::map) {
+      if (Status emptied = remove_children(path); !emptied) return emptied;
+    }
+    return commit(std::span(&path, 1));
+  }
+
+  const Receipt& receipt() const { return receipt_; }
+
+ private:
+  Status remove_children(const Path& map) {
+    for (std::string from;;) {
+      std::vector<Path> children;
+      space_.read([&](const Document& document) {
+        for (const auto& [name, type] :
+             children_from(document.root().at(map), "", from, children_per_commit)) {
+          children.push_back(map.child(type, Value(name)));
+        }
+      });
+      if (children.empty()) return {};
+      from = children.back().steps().back().key.contents();
+      if (Status removed = remove_some(children); !removed) return removed;
+    }
+  }
+
+  Status remove_some(std::span<const Path> paths) {
+    Status removed = commit(paths);
+    if (removed || removed.error().code != ErrorCode::limit_exceeded) return removed;
+    if (paths.size() == 1)
+      return paths.front().type() == Type::map ? remove(paths.front()) : removed;
+    removed = remove_some(paths.first(paths.size() / 2));
+    return removed ? remove_some(paths.subspan(paths.size() / 2)) : removed;
+  }
+
+  Status commit(std::span<const Path> paths) {
+    if (Status ready = wait_for_collection(); !ready) return ready;
+    auto committed = space_.transact(paths, options_, [&](Transaction& transaction) -> Status {
+      for (const Path& path : paths) {
+        MapRef parent = transaction.root().at(path.parent());
+        Status removed = parent.remove(path.steps().back().key.contents(), path.type());
+        if (!removed) return removed;
+      }
+      return {};
+    });
+    if (!committed) return committed.error();
+    receipt_ = *std::move(committed);
+    return receipt_.wait_durable(time_left());
+  }
+
+  Status wait_for_collection() {
+    for (;; std::this_thread::sleep_for(retry_interval)) {
+      std::size_t uncollected = 0;
+      space_.read([&](const Document& document) { uncollected = uncollected_removals(document); });
+      const bool has_room = uncollected < uncollected_removals_max;
+      if (time_left().count() == 0) {
+        return make_error(ErrorCode::timeout,
+                          has_room ? "only a part was removed; repeat the command for the rest"
+                                   : "only a part was removed, because some member has not "
+                                     "received these removals; repeat the command when it has",
+                          space_.name());
+      }
+      if (has_room) return {};
+    }
+  }
+
+  std::chrono::milliseconds time_left() const {
+    using std::chrono::milliseconds;
+    return std::max(milliseconds(0),
+                    std::chrono::ceil<milliseconds>(deadline_ - std::chrono::steady_clock::now()));
+  }
+
+  Space& space_;
+  const CommitOptions& options_;
+  const std::chrono::steady_clock::time_point deadline_;
+  Receipt receipt_;
+};
+
+}  // namespace
+
+Result<Receipt> Space::remove_in_steps(const Path& path, const CommitOptions& options,
+                                       std::chrono::milliseconds timeout) {
+  if (path.is_root() || !is_below_maps(path) || is_hidden(path.steps())) {
+    return make_error(ErrorCode::invalid_argument,
+                      "the path must name an entry whose ancestors are all maps", path.to_string());
+  }
+  StepwiseRemoval removal(*this, options, timeout);
+  Status removed;
+  const Status loaded = catch_load_error([&] { removed = removal.remove(path); });
+  if (!loaded || !removed) return (loaded ? removed : loaded).error();
+  return removal.receipt();
+}
+
+}  // namespace rejoin::node
