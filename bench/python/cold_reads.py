@@ -80,7 +80,9 @@ def compare(readers: dict[str, Callable[[str], Turns]], sessions: Sessions) -> N
     own = statistics.median(seconds["Rejoin"])
     for name, times in seconds.items():
         median = statistics.median(times)
-        print(f"{name:10} median {median * 1e6:6.0f} µs; Rejoin takes {own / median:.1f} times that")
+        print(
+            f"{name:10} median {median * 1e6:6.0f} µs; Rejoin takes {own / median:.1f} times that"
+        )
 
 
 def main() -> None:

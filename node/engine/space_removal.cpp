@@ -1,5 +1,6 @@
 // Removing a subtree that may not fit into memory.
 #include <algorithm>
+#include <optional>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -26,27 +27,30 @@ class StepwiseRemoval {
 
   // Throws LoadError.
   Status remove(const Path& path) {
-    if (path.type() == Type::map) {
-      if (Status emptied = remove_children(path); !emptied) return emptied;
-    }
-    return commit(std::span(&path, 1));
+    if (path.type() != Type::map) return commit(std::span(&path, 1));
+    if (Status emptied = remove_children(path); !emptied) return emptied;
+    // Removing the map's own cell loads the tombstones below it. If they are too many, it stays.
+    Status removed = commit(std::span(&path, 1));
+    return !removed && removed.error().code == ErrorCode::limit_exceeded ? Status() : removed;
   }
 
   const Receipt& receipt() const { return receipt_; }
 
  private:
   Status remove_children(const Path& map) {
-    for (std::string from;;) {
-      std::vector<Path> children;
+    for (std::optional<Child> last;;) {
+      std::vector<Child> children;
       space_.read([&](const Document& document) {
-        for (const auto& [name, type] :
-             children_from(document.root().at(map), "", from, children_per_commit)) {
-          children.push_back(map.child(type, Value(name)));
-        }
+        const std::string from = last ? last->name : "";
+        children = children_from(document.root().at(map), "", from, children_per_commit);
       });
+      std::erase_if(children, [&](const Child& child) { return child <= last; });
       if (children.empty()) return {};
-      from = children.back().steps().back().key.contents();
-      if (Status removed = remove_some(children); !removed) return removed;
+      last = children.back();
+      std::vector<Path> paths;
+      paths.reserve(children.size());
+      for (const auto& [name, type] : children) paths.push_back(map.child(type, Value(name)));
+      if (Status removed = remove_some(paths); !removed) return removed;
     }
   }
 
@@ -106,9 +110,13 @@ class StepwiseRemoval {
 
 Result<Receipt> Space::remove_in_steps(const Path& path, const CommitOptions& options,
                                        std::chrono::milliseconds timeout) {
-  if (path.is_root() || !is_below_maps(path) || is_hidden(path.steps())) {
+  if (path.is_root() || !is_below_maps(path) || !path.steps().back().key.is_string()) {
     return make_error(ErrorCode::invalid_argument,
                       "the path must name an entry whose ancestors are all maps", path.to_string());
+  }
+  if (is_hidden(path.steps()) || path.steps().front().key.contents() == erasures_map) {
+    return make_error(ErrorCode::invalid_argument, "this path is reserved for internal use",
+                      path.to_string());
   }
   StepwiseRemoval removal(*this, options, timeout);
   Status removed;

@@ -86,6 +86,9 @@ def test_a_small_node_removes_more_than_it_can_load_in_steps(fleet: Fleet) -> No
     device.write(put("/left", 1))
     fleet.agree()
     assert store_of(device).stat().st_size > 20_000_000
+    for reserved in ("/", "/rejoin.erasures", "/map:rejoin.expiry/at"):
+        refusal = device.answer("remove_in_steps", space="s", path=reserved)["error"]
+        assert refusal["code"] == "invalid_argument"
     remove = [PROGRAM, "remove", "--in-steps", "--config", device.config_file, "/items"]
     subprocess.run(remove, check=True)
     fleet.agree()

@@ -48,7 +48,9 @@ def test_a_deleted_space_leaves_every_member_with_its_history_and_disk_space(fle
         assert "was deleted" in node.answer("open", space="s")["error"]["message"]
         node.stop()
         assert archived_chunks(node) == 0
-        subprocess.run([PROGRAM, "audit", "verify", node.directory], check=True, capture_output=True)
+        subprocess.run(
+            [PROGRAM, "audit", "verify", node.directory], check=True, capture_output=True
+        )
         assert not has_space(node.start())
     assert "remove it from the configuration" in absent.log()
     assert hub.answer("delete_space", space="typo")["error"]["code"] == "not_found"

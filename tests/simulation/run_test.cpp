@@ -132,7 +132,7 @@ TEST(Run, node_whose_disk_lied_takes_another_replica_id_and_catches_up) {
                      {FaultKind::crash, every(2), every(1), {}}};
   scenario.core["forget_after"] = {5'000'000, 5'000'000};  // longer than a disk lies
   CampaignOptions options;
-  options.last_seed = 10;
+  options.last_seed = 30;
   options.threads = 2;
   const CampaignResult result = run_campaign(scenario, options);
   EXPECT_EQ(result.failed, 0u) << result.failures[0].failure;
