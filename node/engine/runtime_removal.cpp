@@ -45,10 +45,12 @@ Status Runtime::delete_space(const std::string& name, const std::string& author,
 void Runtime::take_removed(const SharedCore::Mover& core) {
   for (const RemovedSpace& space : core->take_removed()) {
     if (space.was_durable) still_stored_.insert(space.name);
-    watches_.log({log_info, space.is_deleted ? "space_deleted" : "space_dropped",
-                  space.is_deleted ? "deleted the space " + space.name
-                                   : "dropped the local copy of the space " + space.name,
-                  space.name});
+    if (space.is_deleted) {
+      watches_.log({log_info, "space_deleted", "deleted the space " + space.name, space.name});
+    } else {
+      watches_.log({log_info, "space_dropped", "dropped the local copy of the space " + space.name,
+                    space.name});
+    }
     memory_.note_removal(space.name);
     watches_.changed(space.name, {Path()});
     waits_.check(*core, space.name);

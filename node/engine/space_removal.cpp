@@ -1,7 +1,6 @@
 // Removing a subtree that may not fit into memory.
 #include <algorithm>
 #include <optional>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -79,7 +78,7 @@ class StepwiseRemoval {
   }
 
   Status wait_for_collection() {
-    for (;; std::this_thread::sleep_for(retry_interval)) {
+    for (;;) {
       std::size_t uncollected = 0;
       space_.read([&](const Document& document) { uncollected = uncollected_removals(document); });
       const bool has_room = uncollected < uncollected_removals_max;
@@ -91,6 +90,10 @@ class StepwiseRemoval {
                           space_.name());
       }
       if (has_room) return {};
+      // A pause that ends when the node stops.
+      const WaitCondition written{WaitCondition::Kind::durable_beyond, space_.token().clock()};
+      Status paused = space_.wait(written, retry_interval);
+      if (!paused && paused.error().code != ErrorCode::timeout) return paused;
     }
   }
 

@@ -47,11 +47,6 @@ Task<> Request::wait_for_after() {
   co_return {};
 }
 
-std::chrono::milliseconds Request::time_left() const {
-  return std::max(std::chrono::milliseconds(0),
-                  std::chrono::ceil<std::chrono::milliseconds>(deadline - steady_now()));
-}
-
 std::size_t Request::limit() const {
   constexpr std::int64_t limit_max = 100'000;
   if (fields.integer("limit") >= 1 && fields.integer("limit") <= limit_max)

@@ -51,7 +51,6 @@ struct Request {
   // The token in a field, which must be of this space.
   CausalToken token_in(const char* key);
   Task<> wait_for_after();  // the field of that name, if it is given
-  std::chrono::milliseconds time_left() const;
   std::size_t limit() const;
   // The field "path". Without a type in its last step, it is what is there now, or a map.
   Path place();

@@ -102,6 +102,7 @@ void Server::close() {
   guard.unlock();
   loop.reset();
   if (std::exchange(has_admin_socket_, false)) ::unlink(options_.admin_socket.c_str());
+  slow_jobs_.end();
 }
 
 Status Server::reload(const NodeOptions& options) {

@@ -10,6 +10,7 @@
 #include "rejoin/node/options.h"
 #include "server/access/tokens.h"
 #include "server/io/event_loop.h"
+#include "server/slow_jobs.h"
 
 namespace rejoin::node {
 
@@ -28,6 +29,7 @@ class Server {
   NodeHandle& node() { return node_; }
   const NodeOptions& options() const { return options_; }  // as they were at the start
   AccessTokens& tokens() { return tokens_; }
+  SlowJobs& slow_jobs() { return slow_jobs_; }
   // These are empty without that server.
   const std::string& http_url() const { return http_url_; }
   const std::string& metrics_address() const { return metrics_address_; }
@@ -48,6 +50,7 @@ class Server {
   const NodeOptions options_;
   const std::function<void(LogEntry)> log_;
   AccessTokens tokens_;
+  SlowJobs slow_jobs_;
   std::string http_url_;
   std::string metrics_address_;
   bool has_admin_socket_ = false;

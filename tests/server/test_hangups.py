@@ -48,13 +48,21 @@ def waiting(folder, node):
         ("undo", replicated),
         ("redo", replicated),
         ("erase", {"path": "/register:a", **replicated}),
+        ("remove_in_steps", {"path": "/register:a", **replicated}),
+        ("drop_space", {"space": "t", "peer": "c"}),
+        ("repair_space", {"space": "t", "peer": "c"}),  # behind the drop
     ]
     requests = [(name, {"space": "s", **fields}) for name, fields in requests]
     requests.append(("wait_token", {"token": unseen}))
     table = node.ask("commands")["commands"]
     can_wait = {one["command"] for one in table if "timeout_ms" in json.dumps(one["fields"])}
-    assert {name for name, _ in requests} == can_wait
-    return requests
+    # A deletion waits only for the local disk, in the same way as wait_receipt.
+    assert {name for name, _ in requests} == can_wait - {"delete_space"}
+    with Node(folder, "c") as without_spaces:
+        node.ask("open", space="t")
+        node.dial(without_spaces)
+        wait_until(lambda: any(p["alive"] for p in node.ask("status")["spaces"][0]["peers"]))
+        yield requests
 
 
 def send_admin(node, command, fields):

@@ -133,8 +133,10 @@ class World:
             yield command, {}
         for command in ["link", "connect", "remove_member", "stop"]:
             yield command, {"never": "runs"}
+        for command in ["drop_space", "delete_space", "repair_space"]:
+            yield command, space | {"never": "runs"}
         yield "best_node", {"session": "mine"}
-        for command in ["token", "erasures", "open", "watch"]:
+        for command in ["token", "erasures", "open", "close_space", "watch"]:
             yield command, space
         yield "export", {"space": "other"}
         yield "wait_token", {"token": token}
@@ -166,6 +168,8 @@ class World:
         for path in ["/t/a/register:x", "/t/a/never", "/t/b"]:
             yield "erase", space | {"path": path}
         yield "export", space | {"path": "/t/a"}
+        for path in PATHS + FORBIDDEN_PATHS:
+            yield "remove_in_steps", space | {"path": path}
 
 
 def canonical(value, key=""):

@@ -63,7 +63,7 @@ def rows_of_path(path: str, readers: set[str], writers: set[str]) -> Iterator[Ro
         {"op": "delete", "path": path},
     ]:
         yield "apply", {"space": "s", "ops": [put("/shared", 2), operation]}, writers
-    for command in ["undo", "redo", "erase"]:
+    for command in ["undo", "redo", "erase", "remove_in_steps"]:
         yield command, at, writers
 
 
@@ -78,7 +78,10 @@ def rows(events: dict[str, str], token: str) -> Iterator[Row]:
         yield command, {"never": "runs"}, {"root"}
     for command in ["hold_files", "ticket", "load_access"]:
         yield command, {}, set()
-    yield "open", space, {"root", "keeper"}
+    for command in ["drop_space", "delete_space", "repair_space"]:
+        yield command, space | {"never": "runs"}, {"root"}
+    for command in ["open", "close_space"]:
+        yield command, space, {"root", "keeper"}
     yield "apply", space | {"ops": [put("/shared", 1)], "defaults": True}, {"root", "keeper"}
     yield "apply", space | {"ops": [], "author": "writer"}, {"writer"}
     yield "token", space, READ_S1

@@ -40,10 +40,7 @@ std::vector<Child> list_children(const MapView& map, std::string_view prefix, st
     return true;
   };
   store.tree.for_each_resident_child(parent, offer);
-  // An emptied map may have many evicted children that hold only tombstones.
-  const Node& own = store.tree.node(parent);
-  const bool has_live_children = own.live > (store.tree.is_live(own) ? 1U : 0U);
-  if (store.pager && has_live_children) store.pager->visit_evicted(parent, from, offer);
+  if (store.pager) store.pager->visit_evicted(parent, from, offer);
   std::sort(out.begin(), out.end());
   return out;
 }

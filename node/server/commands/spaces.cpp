@@ -12,25 +12,31 @@ json close_space(Request& request) {
   return {};
 }
 
-json drop_space(Request& request) {
-  const Fields& fields = request.fields;
-  require(
-      request.node().drop_space(fields.text("space"), fields.text("peer"), request.time_left()));
-  return {};
+template <auto operation>
+Response run_with_peer(Request& request) {
+  SlowJobs::Work work =
+      [node = request.node(), space = request.fields.text("space"),
+       peer = request.fields.text("peer")](std::chrono::milliseconds time_left) mutable {
+        return (node.*operation)(space, peer, time_left);
+      };
+  ClientSession& session = request.session;
+  const Status outcome =
+      co_await session.server.slow_jobs().run(session, request.deadline, std::move(work));
+  require(outcome);
+  co_return json();
 }
 
-json delete_space(Request& request) {
+Response delete_space(Request& request) {
   const Fields& fields = request.fields;
-  require(request.node().delete_space(fields.text("space"), request.time_left(),
-                                      fields.text("author")));
-  return {};
-}
-
-json repair_space(Request& request) {
-  const Fields& fields = request.fields;
-  require(
-      request.node().repair_space(fields.text("space"), fields.text("peer"), request.time_left()));
-  return {};
+  const Status deleted =
+      request.node().delete_space(fields.text("space"), {}, fields.text("author"));
+  if (deleted) co_return json();
+  if (deleted.error().code != ErrorCode::timeout) require(deleted);
+  const Space members = require(request.node().space(members_space));
+  const WaitCondition recorded{WaitCondition::Kind::durable, members.token().clock()};
+  const Status outcome = co_await request.session.wait(members, recorded, request.deadline);
+  require(outcome);
+  co_return json();
 }
 
 }  // namespace
@@ -41,11 +47,11 @@ std::vector<Command> space_commands() {
       {"close_space", Needs::operate, "Free the memory of a space until it is used again",
        "space: text", "", blocking<close_space>},
       {"drop_space", Needs::everything, "Remove this node's copy of a space that a peer stores",
-       "space: text, peer: text, " + timeout, "", blocking<drop_space>},
+       "space: text, peer: text, " + timeout, "", run_with_peer<&NodeHandle::drop_space>},
       {"delete_space", Needs::everything, "Delete a space and its history on all members",
-       "space: text, author: text = '', " + timeout, "", blocking<delete_space>},
+       "space: text, author: text = '', " + timeout, "", delete_space},
       {"repair_space", Needs::everything, "Replace the stored data of a space by a peer's copy",
-       "space: text, peer: text, " + timeout, "", blocking<repair_space>},
+       "space: text, peer: text, " + timeout, "", run_with_peer<&NodeHandle::repair_space>},
   };
 }
 

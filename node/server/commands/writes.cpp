@@ -137,12 +137,20 @@ Response erase_path(Request& request) {
 
 Response remove_in_steps(Request& request) {
   RequestedCommit commit(request);
-  const auto remove = [&] {
-    return require(
-        request.space().remove_in_steps(request.place(), commit.options(), request.time_left()));
+  const auto receipt = std::make_shared<Receipt>();
+  SlowJobs::Work work = [space = request.space(), path = request.place(),
+                         options = commit.options(),
+                         receipt](std::chrono::milliseconds time_left) mutable -> Status {
+    Result<Receipt> removed = space.remove_in_steps(path, options, time_left);
+    if (!removed) return removed.error();
+    *receipt = *std::move(removed);
+    return {};
   };
-  const Receipt receipt = co_await request.session.connection.on_pool(remove);
-  co_return co_await commit.respond(receipt);
+  ClientSession& session = request.session;
+  const Status outcome =
+      co_await session.server.slow_jobs().run(session, request.deadline, std::move(work));
+  require(outcome);
+  co_return co_await commit.respond(*receipt);
 }
 
 json list_erasures(Request& request) {
