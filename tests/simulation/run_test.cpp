@@ -75,6 +75,12 @@ TEST(Run, a_failed_close_after_reading_loses_nothing) {
   options.seed = 5520014;
   EXPECT_EQ(run(shipped("failing_calls"), options).failure, "");
 }
+// In this run, a clock jumps back by 61 s, and the node's next write comes 1.3 s later.
+TEST(Run, timestamps_may_restart_after_a_jump_just_beyond_the_limit) {
+  RunOptions options;
+  options.seed = 724300261;
+  EXPECT_EQ(run(shipped("everything"), options).failure, "");
+}
 TEST(Run, seeds_of_disk_faults_pass) { expect_seeds_pass("disk_faults", 12); }
 TEST(Run, seeds_of_edge_link_pass) { expect_seeds_pass("edge_link", 10); }
 TEST(Run, seeds_of_mixed_versions_pass) { expect_seeds_pass("mixed_versions", 10); }

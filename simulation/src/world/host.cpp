@@ -467,6 +467,11 @@ void Host::look_for_changes() {
   }
 }
 
+bool Host::is_last_time_far_ahead() const {
+  const auto ahead_max = static_cast<std::uint64_t>(options_.core.clock_ahead_max.count());
+  return last_time_.millis() > local_now().wall_millis + ahead_max;
+}
+
 void Host::check_write(const std::string& space, const Event& event) {
   if (borrowed_.erase(event.writer()) > 0) {
     services_.observer.writes_as(*this, space, event.writer());
@@ -479,7 +484,8 @@ void Host::check_write(const std::string& space, const Event& event) {
   };
   const auto ahead = static_cast<std::uint64_t>(options_.core.clock_ahead_max.count());
   // Times of a clock that was far ahead, and is no more, may end with that.
-  const bool was_ahead = last_time_.millis() > local_now().wall_millis + ahead;
+  // The node may have reset its clock at the jump, although the wall clock has come closer since.
+  const bool was_ahead = was_ahead_ || is_last_time_far_ahead();
   if (time <= last_time_ && !was_ahead) {
     return broken("but had already written at " + last_time_.to_string());
   }
@@ -490,7 +496,10 @@ void Host::check_write(const std::string& space, const Event& event) {
   }
   const auto declared = std::ranges::find_if(
       declared_, [&](const Workload::Space& one) { return one.name == space; });
-  if (declared != declared_.end() && declared->durable) last_time_ = time;
+  if (declared != declared_.end() && declared->durable) {
+    last_time_ = time;
+    was_ahead_ = false;
+  }
 }
 
 void Host::set_timer(Duration deadline) {

@@ -162,6 +162,7 @@ class Host {
   void jump_wall_clock(Duration by) {
     latest_wall_millis_ = std::max(latest_wall_millis_, local_now().wall_millis);
     wall_skew_ += by;
+    was_ahead_ = was_ahead_ || is_last_time_far_ahead();
   }
   Disk& disk() { return *disk_; }
   // The disk of the crashed process holds a batch that was not acknowledged. Nobody has seen it,
@@ -229,6 +230,7 @@ class Host {
   bool judge(Result<std::vector<node::StoredSpace>>& stored, bool lied);
   void find_document(const std::string& name, SpaceView& space);
   void look_for_changes();
+  bool is_last_time_far_ahead() const;
   void check_write(const std::string& space, const Event& event);
   void set_timer(Duration deadline);
   Duration virtual_time_of(Duration monotonic) const;
@@ -267,6 +269,7 @@ class Host {
   Duration wall_skew_{0};
   std::uint64_t latest_wall_millis_ = 0;  // that the wall clock showed before it jumped
   HybridTime last_time_;                  // of an own write in a durable space
+  bool was_ahead_ = false;                // of the wall clock, by too much, at some time since
   HybridTime last_time_on_disk_;
   Duration boot_{0};
   std::uint64_t disks_lost_ = 0;

@@ -29,8 +29,8 @@ class Cache : Part {
   void evict_released();
 
   std::set<std::uint32_t> released_;  // by index
-  std::size_t hand_ = 0;   // the space whose turn it is
-  std::size_t quota_ = 0;  // the bytes that it has yet to give up in this turn
+  std::size_t hand_ = 0;              // the space whose turn it is
+  std::size_t quota_ = 0;             // the bytes that it has yet to give up in this turn
   // The state in which nothing more could be evicted.
   std::size_t stuck_at_bytes_ = 0;
   Position stuck_at_position_ = 0;
