@@ -92,7 +92,7 @@ void Pager::preload() {
 Status read_unit(FunctionRef<Status(const CellSource::Visitor&)> scan, std::string_view key,
                  StoredCells& cells, std::size_t& bytes, std::size_t bytes_max) {
   bool fits = true;
-  const Status scanned = scan([&](std::string_view found, std::string_view content) {
+  Status scanned = scan([&](std::string_view found, std::string_view content) {
     if (!found.starts_with(key)) return false;
     cells.push_back({std::string(found), std::string(content)});
     if (found.size() == key.size() + 1 && found.back() == '\0') return false;  // the summary
