@@ -81,6 +81,12 @@ TEST(Run, timestamps_may_restart_after_a_jump_just_beyond_the_limit) {
   options.seed = 724300261;
   EXPECT_EQ(run(shipped("everything"), options).failure, "");
 }
+// In this run, a leaf retires replica ids after its last checkpoint, and the hub needs its copy.
+TEST(Run, a_copy_includes_the_retired_ids) {
+  RunOptions options;
+  options.seed = 724300751;
+  EXPECT_EQ(run(shipped("star"), options).failure, "");
+}
 TEST(Run, seeds_of_disk_faults_pass) { expect_seeds_pass("disk_faults", 12); }
 TEST(Run, seeds_of_edge_link_pass) { expect_seeds_pass("edge_link", 10); }
 TEST(Run, seeds_of_mixed_versions_pass) { expect_seeds_pass("mixed_versions", 10); }

@@ -60,6 +60,7 @@ class Log : Part {
   bool awaits_checkpoint(const SpaceReplica& space) const;  // or another write is in flight
   bool is_durable(const SpaceReplica& space, const Dot& write) const;
   std::size_t log_bytes() const { return log_bytes_; }  // of all spaces, since their checkpoints
+  std::size_t log_bytes(const SpaceReplica& space) const { return spaces_[space].log_bytes; }
   bool is_full() const;
   // Changes what is being written of a space.
   template <class Change>

@@ -46,6 +46,11 @@ void Copies::on_copy(const Peer& peer, const transport::Copy& message) {
 
 // ---- Sending ----
 
+// A copy reproduces a checkpoint. Retiring a replica id changes no cell, but must be in it too.
+void Copies::checkpoint_if_behind(SpaceReplica& space) {
+  if (has_unsaved(space.document) || uses_.log.log_bytes(space) > 0) uses_.log.checkpoint(space);
+}
+
 bool Copies::offer_if_needed(SpaceReplica& space, const Peer& peer, const Clock& reported,
                              bool needs_whole) {
   const Document& document = space.document;
@@ -59,7 +64,7 @@ bool Copies::offer_if_needed(SpaceReplica& space, const Peer& peer, const Clock&
   if (!needs_whole && backlog_bytes(document, reported, limit) <= limit) return false;
   if (now() >= link.offer_at) {
     link.offer_at = now() + options().resend_after;
-    if (has_unsaved(document)) uses_.log.checkpoint(space);
+    checkpoint_if_behind(space);
     send(space, peer, CopyKind::offer);
   }
   return true;
@@ -68,7 +73,7 @@ bool Copies::offer_if_needed(SpaceReplica& space, const Peer& peer, const Clock&
 void Copies::send_page(SpaceReplica& space, const Peer& peer, const std::string& position) {
   // The receiver asks again.
   if (uses_.transfers.is_sending(space, peer) || !uses_.transfers.make_room()) return;
-  if (position.empty() && has_unsaved(space.document)) uses_.log.checkpoint(space);
+  if (position.empty()) checkpoint_if_behind(space);
   const Result<CopyPage> page = copy_page(space.document, position, options().part_bytes);
   if (page) {
     uses_.transfers.start_bytes(space, peer, copy_page_format + page->encoded());

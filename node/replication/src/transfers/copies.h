@@ -86,6 +86,7 @@ class Copies : Part {
   void on_close(const SpaceReplica& space) override { std::erase(writing_, &space); }
   void send(const SpaceReplica& space, const Peer& peer, transport::Copy::Kind kind,
             const std::string& position = {});
+  void checkpoint_if_behind(SpaceReplica& space);
   void send_page(SpaceReplica& space, const Peer& peer, const std::string& position);
   Micros receive(SpaceReplica& space);
   Incoming staged_progress(const SpaceReplica& space) const;
