@@ -87,6 +87,18 @@ TEST(Run, a_copy_includes_the_retired_ids) {
   options.seed = 724300751;
   EXPECT_EQ(run(shipped("star"), options).failure, "");
 }
+// In this run, a node crashes before its neighbours can tell it which ids they have retired.
+TEST(Run, a_restarted_node_learns_of_retired_ids) {
+  RunOptions options;
+  options.seed = 724301569;
+  EXPECT_EQ(run(shipped("ring_races"), options).failure, "");
+}
+// In this run, the hub takes a new replica id after the last stability round.
+TEST(Run, an_id_is_retired_although_the_last_round_found_it_in_use) {
+  RunOptions options;
+  options.seed = 673540034;
+  EXPECT_EQ(run(shipped("star"), options).failure, "");
+}
 TEST(Run, seeds_of_disk_faults_pass) { expect_seeds_pass("disk_faults", 12); }
 TEST(Run, seeds_of_edge_link_pass) { expect_seeds_pass("edge_link", 10); }
 TEST(Run, seeds_of_mixed_versions_pass) { expect_seeds_pass("mixed_versions", 10); }

@@ -233,8 +233,10 @@ void Retirement::retire_by_census(SpaceReplica& space) {
   const std::set<ReplicaId> present = present_ids(space);
   Clock gone;
   bool others_wait = false;
+  std::size_t in_use = 0;
   for (const auto& [id, last] : document.clock()) {
     const bool is_in_use = present.contains(id) || uses_.census.is_written_under(space, id);
+    in_use += is_in_use ? 1 : 0;
     if (is_in_use || !document.is_depended_on(id)) continue;
     if (is_counted && uses_.collection.stable(space).get(id) == last) {
       gone.set(id, last);
@@ -242,7 +244,8 @@ void Retirement::retire_by_census(SpaceReplica& space) {
       others_wait = true;
     }
   }
-  spaces_[space].has_strangers = others_wait;
+  // A member has one id, so a surplus means that one has changed it since the last round.
+  spaces_[space].has_strangers = others_wait || in_use > options().members.size();
   uses_.collection.look_soon(space);
   retire(space, gone);
 }
@@ -289,6 +292,13 @@ void Retirement::note_what_is_named(const SpaceReplica& space, const Peer& peer,
 void Retirement::greet(const Peer& peer) {
   for (const auto& space : uses_.spaces.all()) {
     const Link* link = links_.find(*space, peer);
+    // A restart of either node loses pending announcements of retired ids. The node whose clock
+    // may still contain such ids therefore requests a report.
+    const std::size_t writers = std::max(options().members.size(), options().peers.size() + 1);
+    if (!link && space->document.clock().size() > writers) {
+      links_.at(*space, peer).tell_due = now();
+      link = links_.find(*space, peer);
+    }
     if (link && link->tell_due != never) uses_.timers.hurry(*space, now());
   }
 }
