@@ -12,13 +12,30 @@
 
 namespace rejoin {
 
+namespace {
+
+constexpr auto is_living_element = [](const auto& piece) {
+  return (piece.live || piece.away) && !piece.holder;
+};
+
+}  // namespace
+
+bool has_element_within(const Node& node, const std::vector<Sequence>& clock) {
+  bool has = false;
+  with_existing_sequence(node, [&](const auto& sequence) {
+    sequence.for_each_piece(
+        [&](const auto& piece) { has = has || piece.id.sequence <= clock[piece.id.replica]; });
+  });
+  return has;
+}
+
 Result<Applied> DeltaJoiner::join(const Delta& delta) {
   REJOIN_ASSERT(!store_.undo.is_open());
   if (!writers_.includes(delta.base)) return Applied::missing;
   std::optional<Clock> retired = delta.retired;
   if (retired->empty()) retired = writers_.retired_there(delta.clock, delta.retired_hash);
   if (!retired) return Applied::missing;
-  if (writers_.includes(delta.clock) && writers_.includes(*retired)) {
+  if (!stale_parts_ && writers_.includes(delta.clock) && writers_.includes(*retired)) {
     const bool is_news = writers_.adopt_retired(delta.retired);
     free_unused_numbers(store_);
     return is_news ? Applied::applied : Applied::duplicate;
@@ -187,6 +204,10 @@ void DeltaJoiner::join_cell(NodeIndex index, DecodedCell& cell, Joining& joining
       const bool theirs_too =
           std::any_of(cell.counters.begin(), cell.counters.end(),
                       [&](const CounterEntry& t) { return t.replica == e.replica; });
+      if (stale_parts_ && !theirs_too && !they_saw(e.replica, e.sequence) && e.live() &&
+          they_saw(e.replica, e.base_sequence + 1)) {
+        stale_parts_->push_back({tree_.path_of(index), writers_.id(e.replica)});
+      }
       if (theirs_too || !they_saw(e.replica, e.sequence)) continue;
       ++writers_[e.replica].stale;  // they forgot it: a reset took it away, and was stable
       mine.erase(mine.begin() + static_cast<std::ptrdiff_t>(i));
@@ -222,7 +243,9 @@ void DeltaJoiner::join_cell(NodeIndex index, DecodedCell& cell, Joining& joining
       if (remove_wins && !t.value.as_bool()) cells_.remember_for_prune(index);
       std::get<Entries>(tree_.node(index).cell).push_back(std::move(t));
     }
-    if (!cell.sequence.pieces.empty() || !cell.sequence.removals.empty()) {
+    if (stale_parts_ && has_element_within(tree_.node(index), theirs)) {
+      adopt_sequence(index, cell.sequence, joining);
+    } else if (!cell.sequence.pieces.empty() || !cell.sequence.removals.empty()) {
       join_sequence(store_, index, cell.sequence, ours, items);
     }
     if (joining.complete) {
@@ -267,20 +290,52 @@ void DeltaJoiner::join_absent(const Delta& delta, Joining& joining) {
 // left that tells of it.
 void DeltaJoiner::remove_untold(NodeIndex index, const DecodedSequence& decoded,
                                 const std::vector<Sequence>& theirs) {
-  const auto lives = [](const auto& piece) { return (piece.live || piece.away) && !piece.holder; };
   std::vector<ElementRange> alive;
   for (const DecodedSequence::Piece& piece : decoded.pieces) {
-    if (lives(piece)) alive.push_back({piece.id, piece.count});
+    if (is_living_element(piece)) alive.push_back({piece.id, piece.count});
   }
+  remove_unlisted(index, std::move(alive), theirs);
+}
+
+void DeltaJoiner::adopt_sequence(NodeIndex index, DecodedSequence& decoded, Joining& joining) {
+  std::vector<ElementRange> alive;
+  std::vector<std::pair<ReplicaIndex, SequenceRemoval>> unsent;
+  with_existing_sequence(tree_.node(index), [&](const auto& sequence) {
+    sequence.for_each_piece([&](const auto& piece) {
+      if (is_living_element(piece)) alive.push_back({piece.id, piece.count});
+    });
+    sequence.removals().for_each_since(
+        joining.theirs, [&](ReplicaIndex by, const auto& note) { unsent.emplace_back(by, note); });
+    cells_.hash -= sequence.hash(cells_.context_of(index));
+  });
+  tree_.node(index).extra->list.reset();
+  tree_.node(index).extra->text.reset();
+  store_.memos.begin_anew(index);
+
+  join_sequence(store_, index, decoded, std::vector<Sequence>(joining.ours.size(), 0),
+                joining.items);
+  with_sequence(tree_.node(index), [&](auto& sequence) {
+    for (const auto& [by, note] : unsent) sequence.removals().note(by, note);
+  });
+  cells_.remember_for_prune(index);
+  remove_unlisted(index, std::move(alive), joining.ours);
+  tree_.for_each_child(index, [&](NodeIndex child) {
+    if (cells_.is_orphan(child)) cells_.drop(child);
+  });
+}
+
+// Removes the elements that `seen` includes and that are not among `alive`.
+void DeltaJoiner::remove_unlisted(NodeIndex index, std::vector<ElementRange> alive,
+                                  const std::vector<Sequence>& seen) {
   std::sort(alive.begin(), alive.end(),
             [](const ElementRange& a, const ElementRange& b) { return a.id < b.id; });
   std::vector<ElementRange> gone;
   with_existing_sequence(tree_.node(index), [&](const auto& sequence) {
     sequence.for_each_piece([&](const auto& piece) {
-      if (!lives(piece)) return;
+      if (!is_living_element(piece)) return;
       const ReplicaIndex replica = piece.id.replica;
       Sequence from = piece.id.sequence;
-      const Sequence end = std::min(from + piece.count, theirs[replica] + 1);
+      const Sequence end = std::min(from + piece.count, seen[replica] + 1);
       auto next = std::partition_point(alive.begin(), alive.end(), [&](const ElementRange& range) {
         return range.id.replica < replica ||
                (range.id.replica == replica && range.id.sequence + range.count <= from);

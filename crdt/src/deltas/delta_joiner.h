@@ -9,11 +9,27 @@
 
 namespace rejoin {
 
+// Whether a node is a sequence with an element, live or not, that `clock` includes.
+bool has_element_within(const Node& node, const std::vector<Sequence>& clock);
+
 class DeltaJoiner : StoreWorker {
  public:
   using StoreWorker::StoreWorker;
 
   Result<Applied> join(const Delta& delta);
+
+  // One replica's part of a counter. It includes increments that the sender has reset and
+  // forgotten, and later ones.
+  struct StalePart {
+    Path counter;
+    ReplicaId replica;
+  };
+  // Joins a complete delta for a rebase. A sequence of which the sender knows any element becomes
+  // the sender's, without the elements that were removed here; it must have no other live element.
+  Result<Applied> join_adopting(const Delta& delta, std::vector<StalePart>& stale_parts) {
+    stale_parts_ = &stale_parts;
+    return join(delta);
+  }
 
  private:
   // What a join has to remember until its end.
@@ -35,6 +51,11 @@ class DeltaJoiner : StoreWorker {
   void join_absent(const Delta& delta, Joining& joining);
   void remove_untold(NodeIndex index, const DecodedSequence& decoded,
                      const std::vector<Sequence>& theirs);
+  void remove_unlisted(NodeIndex index, std::vector<ElementRange> alive,
+                       const std::vector<Sequence>& seen);
+  void adopt_sequence(NodeIndex index, DecodedSequence& decoded, Joining& joining);
+
+  std::vector<StalePart>* stale_parts_ = nullptr;  // null unless sequences are adopted
 };
 
 }  // namespace rejoin

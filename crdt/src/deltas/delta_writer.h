@@ -30,6 +30,8 @@ class DeltaWriter {
   std::vector<std::string> parts(const Partition& partition,
                                  const std::vector<std::uint32_t>& numbers) const;
   std::size_t whole_bytes_estimate() const;
+  // The cells with writes beyond `since`. Loads those that are evicted.
+  std::vector<NodeIndex> touched_since(const std::vector<Sequence>& since) const;
 
   // For comparing states cell by cell.
   std::vector<Document::CellHash> cell_hashes(std::uint64_t seed) const;
@@ -43,8 +45,6 @@ class DeltaWriter {
   Delta begun(Delta::Scope scope, bool with_retired) const;
   // From where on what is missing is told, where it can be (tells_since).
   Clock base_of(const Clock& reported) const;
-  // The cells with writes beyond `since`. Loads those that are evicted.
-  std::vector<NodeIndex> touched_since(const std::vector<Sequence>& since) const;
   std::size_t bytes_estimate(const std::vector<Sequence>& since) const;
   // Fills the body of a delta whose clocks and scope are set: `nodes` with what is new beyond
   // `since`, and removals of subtrees beyond `removed_since`.

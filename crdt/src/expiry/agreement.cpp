@@ -50,7 +50,14 @@ class ExpiryCollector : StoreWorker {
         expiries_(store_.expiries),
         timetable_(store_),
         votes_(root.map(expiry_map)),
-        members_(members) {}
+        members_(members) {
+    for (const std::string& name : members.dependents) {
+      ExpiryVote vote = ExpiryVote::of(votes_.reg(name));
+      if (!dependents_) dependents_ = vote;
+      dependents_->passed = std::min(dependents_->passed, vote.passed);
+      dependents_->seen.meet(vote.seen);
+    }
+  }
 
   Result<ExpiryCollection> run() {
     if (bring_back()) return ExpiryCollection{0, true};
@@ -59,7 +66,7 @@ class ExpiryCollector : StoreWorker {
       if (Status done = timetable_.collect(record); !done) return done.error();
     }
     if (records.size() == collected_at_once_max) return ExpiryCollection{0, true};
-    return vote();
+    return members_.votes ? vote() : ExpiryCollection();
   }
 
  private:
@@ -69,6 +76,18 @@ class ExpiryCollector : StoreWorker {
       dots.advance(writers_.to_dot(entry.dot()));
     }
     return dots;
+  }
+
+  bool awaits_dependents(std::int64_t due, NodeIndex record) const {
+    if (!dependents_) return false;
+    if (due <= dependents_->passed && dependents_->seen.includes(dots_of(record))) return false;
+    std::int64_t latest = due;
+    for (const Entry& entry : std::get<Entries>(tree_.node(record).cell)) {
+      // A writer's clock may be far ahead.
+      const auto written = static_cast<std::int64_t>(entry.time.millis());
+      if (written <= expiries_.now()) latest = std::max(latest, written);
+    }
+    return expiries_.now() - latest < members_.patience.count();
   }
 
   // Only who set it aside does, so that it comes back once. True when anything did.
@@ -116,6 +135,7 @@ class ExpiryCollector : StoreWorker {
     for (const auto& [due, record] : expiries_.by_time()) {
       if (due > passed || records.size() == collected_at_once_max) break;
       if (seen && !seen->includes(dots_of(record))) continue;
+      if (awaits_dependents(due, record)) continue;
       if (!is_needed(record, passed)) records.push_back(record);
     }
     return records;
@@ -133,6 +153,7 @@ class ExpiryCollector : StoreWorker {
     ExpiryVote vote{0, {}, members_.lacking};
     for (const auto& [due, record] : expiries_.by_time()) {
       if (due > expiries_.now()) break;
+      if (awaits_dependents(due, record)) continue;
       const std::int64_t time =
           expiries_.is_of_copy(record) ? timetable_.lifetime_of_copy(record).until : due;
       if (time <= expiries_.now()) vote.passed = std::max(vote.passed, time);
@@ -156,7 +177,8 @@ class ExpiryCollector : StoreWorker {
 
   // Those that are too old to count for anything, should they be members elsewhere.
   Status drop_votes_of_strangers() {
-    const std::set<std::string> others(members_.others.begin(), members_.others.end());
+    std::set<std::string> others(members_.others.begin(), members_.others.end());
+    others.insert(members_.dependents.begin(), members_.dependents.end());
     for (const Child& child : votes_.children()) {
       if (child.type != Type::reg || child.name == members_.self || others.contains(child.name))
         continue;
@@ -171,6 +193,7 @@ class ExpiryCollector : StoreWorker {
   Timetable timetable_;
   MapRef votes_;
   const ExpiryMembers& members_;
+  std::optional<ExpiryVote> dependents_;  // what all of them have voted for
 };
 
 }  // namespace

@@ -11,31 +11,36 @@ namespace {
 
 class CellCopier : StoreWorker {
  public:
-  using StoreWorker::StoreWorker;
+  CellCopier(Store& source, Store& target) : StoreWorker(target), source_(source) {}
 
   Status copy(NodeIndex from, NodeIndex to) {
     store_.writes.settle();
     if (Status fits = store_.writes.check_writable(to); !fits) return fits;
-    const Type type = tree_.node(from).type;
-    if (type == Type::counter) return at<CounterRef>(to).add(at<CounterView>(from).value());
-    if (const auto value = at<RegisterView>(from).get()) {
+    const Type type = source_.tree.node(from).type;
+    if (type == Type::counter) return at<CounterRef>(to).add(read<CounterView>(from).value());
+    if (const auto value = read<RegisterView>(from).get()) {
       if (type == Type::max_register || type == Type::min_register) {
         return at<RegisterRef>(to).set(*value);
       }
       if (!at<RegisterView>(to).get()) {
         store_.writes.put(to,
-                          type == Type::disable_flag ? Value(at<FlagView>(from).get()) : *value);
+                          type == Type::disable_flag ? Value(read<FlagView>(from).get()) : *value);
       }
     }
-    if (type == Type::log) return at<LogRef>(to).append(at<LogView>(from).values());
-    if (type == Type::text) return copy_text(at<TextView>(from), at<TextRef>(to));
-    return type == Type::list ? copy_list(at<ListView>(from), to) : copy_children(from, to);
+    if (type == Type::log) return at<LogRef>(to).append(read<LogView>(from).values());
+    if (type == Type::text) return copy_text(read<TextView>(from), at<TextRef>(to));
+    return type == Type::list ? copy_list(read<ListView>(from), to) : copy_children(from, to);
   }
 
  private:
   template <class Kind>
   Kind at(NodeIndex index) {
     return Kind(&store_, tree_.ref(index));
+  }
+
+  template <class Kind>
+  Kind read(NodeIndex index) const {
+    return Kind(&source_, source_.tree.ref(index));
   }
 
   static Status copy_text(const TextView& from, TextRef to) {
@@ -64,27 +69,33 @@ class CellCopier : StoreWorker {
   }
 
   Status copy_children(NodeIndex from, NodeIndex to) {
-    const bool are_accounts = tree_.node(from).type == Type::bounded_counter;
+    const bool are_accounts = source_.tree.node(from).type == Type::bounded_counter;
     std::vector<NodeIndex> children;
-    tree_.for_each_child(from, [&](NodeIndex child) {
-      const Node& node = tree_.node(child);
-      if (are_accounts && !writers_.owns(Reader(node.key.contents()).replica())) return;
+    source_.tree.for_each_child(from, [&](NodeIndex child) {
+      const Node& node = source_.tree.node(child);
+      if (are_accounts && !source_.writers.owns(Reader(node.key.contents()).replica())) return;
       if (node.live > 0) children.push_back(child);
     });
     for (const NodeIndex child : children) {
-      const Step step{tree_.node(child).type, tree_.node(child).key};
+      const Step step{source_.tree.node(child).type, source_.tree.node(child).key};
       if (Status done = copy(child, tree_.find_or_create_child(to, step.type, step.key)); !done) {
         return done;
       }
     }
     return {};
   }
+
+  Store& source_;
 };
 
 }  // namespace
 
 Status copy_cells(Store& store, NodeIndex from, NodeIndex to) {
-  return CellCopier(store).copy(from, to);
+  return copy_cells(store, from, store, to);
+}
+
+Status copy_cells(Store& source, NodeIndex from, Store& target, NodeIndex to) {
+  return CellCopier(source, target).copy(from, to);
 }
 
 }  // namespace rejoin

@@ -10,5 +10,7 @@ namespace rejoin {
 // one that is read is copied; of a bounded counter this replica's rights alone, as no two may come
 // to hold the same. After an error a part is written.
 Status copy_cells(Store& store, NodeIndex from, NodeIndex to);
+// The same from one document to another.
+Status copy_cells(Store& source, NodeIndex from, Store& target, NodeIndex to);
 
 }  // namespace rejoin

@@ -80,6 +80,10 @@ bool has_expiries(const Document& document) {
   return !expiries_of(document.root()).by_time().empty();
 }
 
+bool has_due_expiries(const Document& document) {
+  return expiries_of(document.root()).is_any_due();
+}
+
 std::optional<WallTime> next_expiry(const Document& document) {
   const Expiries& expiries = expiries_of(document.root());
   const auto next = expiries.by_time().upper_bound({expiries.now(), no_node});

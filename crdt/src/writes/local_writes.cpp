@@ -192,22 +192,24 @@ void LocalWrites::counter_add(NodeIndex index, std::int64_t amount) {
   cells_.subsume_touches(index, writers_.own());
 }
 
-void LocalWrites::counter_reset(NodeIndex index) {
+void LocalWrites::counter_reset(NodeIndex index, std::optional<ReplicaIndex> only) {
   const Sequence sequence = begin_write(EffectKind::counter_reset, index);
   cells_.save_cell(index);
   Cells::Change change(cells_, index);
   CounterEntries& entries = std::get<CounterEntries>(tree_.node(index).cell);
   Writer out(event_->effects);
-  out.varint(static_cast<std::uint64_t>(
-      std::count_if(entries.begin(), entries.end(), [](const auto& e) { return e.live(); })));
+  const auto is_reset = [&](const CounterEntry& e) {
+    return e.live() && e.replica == only.value_or(e.replica);
+  };
+  out.varint(static_cast<std::uint64_t>(std::count_if(entries.begin(), entries.end(), is_reset)));
   for (CounterEntry& e : entries) {
-    if (!e.live()) continue;
+    if (!is_reset(e)) continue;
     encode_dot({e.replica, e.sequence}, out);
     out.zigzag(e.total);
     e.base_sequence = e.sequence;
     e.base = e.total;
   }
-  cells_.clear_touches(index);
+  if (!only) cells_.clear_touches(index);
   cells_.add_touch(index, {writers_.own(), sequence});
 }
 

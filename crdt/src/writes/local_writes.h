@@ -66,7 +66,7 @@ class LocalWrites {
   void remove_entries(NodeIndex index, const std::optional<Dot>& only = std::nullopt);
   void counter_add(NodeIndex index, std::int64_t amount);
   bool counter_would_overflow(NodeIndex index, std::int64_t amount) const;
-  void counter_reset(NodeIndex index);
+  void counter_reset(NodeIndex index, std::optional<ReplicaIndex> only = std::nullopt);
   void remove_subtree(NodeIndex index, bool keep_self);
 
   // ---- Sequences (sequence_writes.cpp) ----

@@ -42,6 +42,7 @@ std::optional<WallTime> expiry_of(const View& view);
 // passed an expiry: Document::take_changes() has the paths. No transaction may be open.
 bool set_time(Document& document, WallTime now);
 bool has_expiries(const Document& document);
+bool has_due_expiries(const Document& document);  // that have passed, and are not collected
 // The first time after the document's at which set_time() has something to do.
 std::optional<WallTime> next_expiry(const Document& document);
 // Whether collect_expired() may have something to do for the member `self`.
@@ -52,6 +53,11 @@ struct ExpiryMembers {
   std::vector<std::string> others;        // all who must agree
   std::vector<std::string> lacking = {};  // of these, who is known here not to have the document
   bool are_complete = true;               // else nothing is removed
+  // Writers that are not members. This member votes for an expiry only when they have, or when
+  // both its time and the write that set it are older than `patience`.
+  std::vector<std::string> dependents = {};
+  std::chrono::milliseconds patience{0};
+  bool votes = true;  // false: nobody counts this replica's vote, so it writes none
 };
 struct ExpiryCollection {
   std::size_t waiting = 0;  // expiries that have passed here, and wait for others

@@ -17,10 +17,11 @@ inline constexpr std::string_view undone_register = "rejoin.undone";
 // where erasing finds it.
 inline constexpr std::string_view expiry_map = "rejoin.expiry";  // expiry.h
 inline constexpr std::string_view calls_map = "rejoin.calls";    // a node's clients' last writes
+inline constexpr std::string_view held_map = "rejoin.held";      // held_writes.h
 inline constexpr std::size_t mirror_depth = 2;
 
 inline bool is_hidden_name(std::string_view name) {
-  return name == expiry_map || name == calls_map;
+  return name == expiry_map || name == calls_map || name == held_map;
 }
 inline bool is_hidden(std::span<const Step> steps) {
   return !steps.empty() && is_hidden_name(steps.front().key.contents());

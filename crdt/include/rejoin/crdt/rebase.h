@@ -1,0 +1,39 @@
+// Merging a replica that the others have stopped waiting for (docs/internals/fleets.md).
+//
+// They may have garbage-collected what its unsent writes refer to, so a plain join could diverge or
+// revive deleted data. The replica therefore moves these writes onto the others' state, in three
+// steps that must become durable together. Most writes need no change and keep their dots.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "rejoin/crdt/document.h"
+#include "rejoin/crdt/transaction.h"
+
+namespace rejoin {
+
+class Rebase {
+ public:
+  // `upstream` is a whole state or the result of a reconciliation. Both must outlive the rebase,
+  // and a paged document must evict nothing meanwhile.
+  Rebase(Document& document, const Delta& upstream);
+  ~Rebase();
+  Rebase(const Rebase&) = delete;
+  Rebase& operator=(const Rebase&) = delete;
+
+  // 1. Removes the unsent elements of the lists, logs and texts that the upstream replica knows.
+  Status withdraw(Transaction& transaction);
+  // 2. Like Document::join(), but these sequences also adopt the upstream order and tombstones.
+  Result<Applied> join();
+  // 3. Inserts the elements again, and holds the writes whose target is gone (held_writes.h).
+  // Returns how many were held. It must follow a committed withdraw() even if join() failed, and
+  // may be repeated after its transaction was aborted.
+  Result<std::size_t> restore(Transaction& transaction, const std::string& node);
+
+ private:
+  class Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace rejoin

@@ -1,0 +1,153 @@
+#include "rejoin/crdt/held_writes.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <optional>
+
+#include "expiry/copy.h"
+#include "expiry/timetable.h"
+#include "rebase/holding.h"
+#include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/json.h"
+#include "rejoin/crdt/limits.h"
+#include "rejoin/crdt/reserved.h"
+#include "types/view_access.h"
+
+namespace rejoin {
+namespace {
+
+// The register beside the mirror has only the depth of the path, so that erasing the mirror leaves
+// no name behind.
+struct StoredHeldWrite {
+  HeldWrite write;
+  NodeIndex mirror;
+};
+
+std::optional<StoredHeldWrite> find_held_write(const MapView& root, const std::string& id) {
+  const Store& store = *ViewAccess::store(root);
+  const Value about = root.map(held_map).reg(id).get().value_or(Value());
+  Reader in(about.contents());
+  HeldWrite write;
+  write.id = id;
+  write.reason = static_cast<HeldWrite::Reason>(
+      in.varint_at_most(static_cast<std::uint64_t>(HeldWrite::Reason::element_removed)));
+  const std::uint64_t depth = in.varint_at_most(limits::path_depth_max);
+  write.held_at = WallTime(std::chrono::milliseconds(in.varint_at_most(Lifetime::time_max)));
+  write.node = in.bytes(in.remaining());
+  const NodeIndex mirror = store.tree.find(Path().map(held_map).map(id));
+  if (!in.ok() || depth == 0 || mirror == no_node) return std::nullopt;
+
+  for (NodeIndex at = mirror; write.path.depth() < depth;) {
+    NodeIndex next = no_node;
+    store.tree.for_each_child(at, [&](NodeIndex child) {
+      if (store.tree.node(child).live > 0) next = child;
+    });
+    if (next == no_node || store.tree.node(at).type != Type::map) return std::nullopt;
+    write.path = write.path.child(Type::map, store.tree.node(next).key);
+    at = next;
+  }
+  return StoredHeldWrite{std::move(write), mirror};
+}
+
+std::vector<StoredHeldWrite> list_held_writes(const MapView& root) {
+  std::vector<StoredHeldWrite> all;
+  for (const Child& child : root.map(held_map).children()) {
+    if (child.type != Type::reg) continue;
+    if (auto found = find_held_write(root, child.name)) all.push_back(*std::move(found));
+  }
+  return all;
+}
+
+Error no_such_held_write(const std::string& id) {
+  return make_error(ErrorCode::not_found, "no held write has this id", id);
+}
+
+Status remove_held_write(Transaction& transaction, const std::string& id) {
+  MapRef held = transaction.root().map(held_map);
+  if (Status removed = held.remove(id, Type::map); !removed) return removed;
+  return held.remove(id, Type::reg);
+}
+
+}  // namespace
+
+const char* to_string(HeldWrite::Reason reason) {
+  constexpr const char* names[] = {"entry_expired", "counter_reset", "element_removed"};
+  return names[static_cast<std::size_t>(reason)];
+}
+
+Result<NodeIndex> begin_held_write(Store& store, const Path& path, HeldWrite::Reason reason,
+                                   const std::string& node) {
+  const std::string id = store.writes.next_dot().full_name();
+  std::string about;
+  Writer out(about);
+  out.varint(static_cast<std::uint64_t>(reason));
+  out.varint(path.depth());
+  out.varint(store.writes.time().millis());
+  out.bytes(node);
+  const NodeIndex cell =
+      store.tree.find_or_create(Path().map(held_map).child(Type::reg, Value(id)));
+  if (Status fits = store.writes.check_writable(cell); !fits) return fits.error();
+  store.writes.put(cell, Value::bytes(about));
+
+  NodeIndex parent = store.tree.find_or_create(Path().map(held_map).map(id));
+  for (std::size_t i = 0; i + 1 < path.depth(); ++i) {
+    parent = store.tree.find_or_create_child(parent, Type::map, path.steps()[i].key);
+  }
+  return parent;
+}
+
+std::vector<HeldWrite> held_writes(const Document& document) {
+  const Store& store = *ViewAccess::store(document.root());
+  std::vector<HeldWrite> writes;
+  for (auto& [write, mirror] : list_held_writes(document.root())) {
+    const NodeIndex content = store.expiries.named(write.path, mirror).front();
+    const Result<nlohmann::json> json = to_json(document, store.tree.path_of(content));
+    const bool is_json_text = write.reason == HeldWrite::Reason::element_removed;
+    write.json = json_text(json ? *json : nlohmann::json());
+    if (is_json_text && json && json->is_string()) {
+      const Result<nlohmann::json> parsed = parse_json(json->get_ref<const std::string&>());
+      if (parsed) write.json = json_text(*parsed);
+    }
+    writes.push_back(std::move(write));
+  }
+  return writes;
+}
+
+Status reapply_held_write(Transaction& transaction, const std::string& id) {
+  const std::optional<StoredHeldWrite> held = find_held_write(transaction.root(), id);
+  if (!held) return no_such_held_write(id);
+  const Path& path = held->write.path;
+  if (held->write.reason == HeldWrite::Reason::element_removed) {
+    return make_error(ErrorCode::invalid_argument,
+                      "a write inside a list or a tree cannot be reapplied; write its value again, "
+                      "and then discard it",
+                      path.to_string());
+  }
+  Store& store = *ViewAccess::store(transaction.root());
+  for (const NodeIndex from : store.expiries.named(path, held->mirror)) {
+    const NodeIndex to = store.tree.find_or_create(
+        path.parent().child(store.tree.node(from).type, path.steps().back().key));
+    if (Status cleared = make_way(store, to); !cleared) return cleared;
+    if (Status copied = copy_cells(store, from, to); !copied) return copied;
+  }
+  return remove_held_write(transaction, id);
+}
+
+Status discard_held_write(Transaction& transaction, const std::string& id) {
+  if (!find_held_write(transaction.root(), id)) return no_such_held_write(id);
+  return remove_held_write(transaction, id);
+}
+
+Status erase_from_held_writes(Transaction& transaction, const Path& path) {
+  Store& store = *ViewAccess::store(transaction.root());
+  for (const auto& [write, mirror] : list_held_writes(transaction.root())) {
+    for (const NodeIndex node : store.expiries.named(path, mirror)) {
+      if (Status removed = remove_cells(store, node); !removed) return removed;
+    }
+    if (store.tree.node(mirror).live > 0) continue;
+    if (Status removed = remove_held_write(transaction, write.id); !removed) return removed;
+  }
+  return {};
+}
+
+}  // namespace rejoin

@@ -1,0 +1,16 @@
+// Adding to the held writes of a document (docs/internals/formats.md, "Held writes").
+#pragma once
+
+#include <string>
+
+#include "rejoin/crdt/held_writes.h"
+#include "store/store.h"
+
+namespace rejoin {
+
+// Starts a held write in the open transaction. Returns the map that stands for the parent of
+// `path`, in which the caller puts the content under the path's last name.
+Result<NodeIndex> begin_held_write(Store& store, const Path& path, HeldWrite::Reason reason,
+                                   const std::string& node);
+
+}  // namespace rejoin

@@ -1,0 +1,286 @@
+#include "rejoin/crdt/rebase.h"
+
+#include <algorithm>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <vector>
+
+#include "cells/element_key.h"
+#include "deltas/delta_joiner.h"
+#include "deltas/delta_writer.h"
+#include "document/looks.h"
+#include "expiry/copy.h"
+#include "expiry/timetable.h"
+#include "rebase/holding.h"
+#include "rebase/withdrawn_elements.h"
+#include "rejoin/crdt/json.h"
+#include "rejoin/crdt/reserved.h"
+#include "types/view_access.h"
+
+namespace rejoin {
+namespace {
+
+// The longest start of a path whose ancestors are all maps, with every step as a map.
+Path enclosing_entry(const Path& path) {
+  Path entry;
+  for (const Step& step : path.steps()) {
+    entry = entry.child(Type::map, step.key);
+    if (step.type != Type::map) break;
+  }
+  return entry;
+}
+
+}  // namespace
+
+class Rebase::Impl : StoreWorker {
+ public:
+  Impl(Document& document, const Delta& upstream)
+      : StoreWorker(*ViewAccess::store(document.root())),
+        upstream_(upstream),
+        known_(upstream.clock),
+        scratch_(document.self()) {
+    known_.join(
+        upstream.retired.empty()
+            ? writers_.retired_there(upstream.clock, upstream.retired_hash).value_or(Clock())
+            : upstream.retired);
+  }
+
+  Status withdraw() {
+    const Expiries::Suspension as_held(store_.expiries);
+    const std::vector<Sequence> known = writers_.dense(known_);
+    // In the order of their paths, so that the result does not depend on what was in memory.
+    std::map<Path, NodeIndex> unsent;
+    for (const NodeIndex cell : DeltaWriter(store_).touched_since(known)) {
+      unsent.emplace(tree_.path_of(cell), cell);
+    }
+    for (const auto& [path, cell] : unsent) {
+      note_expiring_entries(path, cell);
+      note_writes_in_elements(path, cell);
+    }
+    std::erase_if(expiring_, [&](const Path& entry) { return !has_known_part(entry); });
+
+    Transaction copying = scratch_.begin({});
+    for (const auto& [path, cell] : unsent) {
+      if (!has_element_within(tree_.node(cell), known)) continue;
+      Status done = sequences_.emplace_back().withdraw(store_, cell, known, scratch());
+      if (!done) return done;
+    }
+    copying.commit();
+    return {};
+  }
+
+  Result<Applied> join() {
+    Result<Applied> joined = DeltaJoiner(store_).join_adopting(upstream_, stale_parts_);
+    has_joined_ = joined && *joined == Applied::applied;
+    return joined;
+  }
+
+  Result<std::size_t> restore(const std::string& node) {
+    const Expiries::Suspension as_held(store_.expiries);
+    node_ = node;
+    held_ = 0;
+    unplaced_.clear();
+    for (const WithdrawnElements& elements : sequences_) {
+      if (Status done = elements.restore(store_, scratch()); !done) return done.error();
+    }
+    if (!has_joined_) return held_;
+    std::ranges::sort(stale_parts_, {}, [](const DeltaJoiner::StalePart& part) {
+      return std::tie(part.counter, part.replica);
+    });
+    for (const DeltaJoiner::StalePart& part : stale_parts_) {
+      if (Status done = hold_counter_part(part); !done) return done.error();
+    }
+    for (const Path& entry : expiring_) {
+      if (Status done = hold_if_expired(entry); !done) return done.error();
+    }
+    if (Status done = hold_writes_in_removed_elements(); !done) return done.error();
+    return held_;
+  }
+
+ private:
+  Store& scratch() { return *ViewAccess::store(scratch_.root()); }
+
+  // ---- Entries that expire ----
+
+  void note_expiring_entries(const Path& path, NodeIndex cell) {
+    const Expiries& expiries = store_.expiries;
+    if (tree_.node(cell).live == 0) return;
+    NodeIndex mirror = expiries.timetable();
+    if (is_hidden(path.steps())) {
+      const bool is_renewal = path.depth() > mirror_depth + 1 &&
+                              path.starts_with(Path().map(expiry_map).map(timetable_name)) &&
+                              expiries.record_at(tree_.node(cell).parent) == cell;
+      if (is_renewal) expiring_.insert(expiries.mirrored_path(tree_.node(cell).parent));
+      return;
+    }
+    const Path entry = enclosing_entry(path);
+    for (const Step& step : entry.steps()) {
+      mirror = expiries.below(mirror, step.key);
+      if (expiries.record_at(mirror) != no_node) expiring_.insert(expiries.mirrored_path(mirror));
+    }
+  }
+
+  NodeIndex record_of(const Path& entry) const {
+    NodeIndex mirror = store_.expiries.timetable();
+    for (const Step& step : entry.steps()) mirror = store_.expiries.below(mirror, step.key);
+    return store_.expiries.record_at(mirror);
+  }
+
+  // Whether the upstream replica has seen the expiry of an entry, or any of its live content.
+  bool has_known_part(const Path& entry) const {
+    std::vector<NodeIndex> cells = store_.expiries.named(entry);
+    if (const NodeIndex record = record_of(entry); record != no_node) cells.push_back(record);
+    return std::ranges::any_of(cells, [&](NodeIndex cell) { return has_known_write(cell); });
+  }
+
+  bool has_known_write(NodeIndex cell) const {
+    const Node& node = tree_.node(cell);
+    if (node.live == 0) return false;
+    bool has = false;
+    const auto check = [&](ReplicaIndex replica, Sequence sequence) {
+      has = has || sequence <= known_.get(writers_.id(replica));
+    };
+    if (const auto* parts = std::get_if<CounterEntries>(&node.cell)) {
+      for (const CounterEntry& part : *parts) {
+        if (part.live()) check(part.replica, part.base_sequence + 1);
+      }
+    } else {
+      for (const Entry& entry : std::get<Entries>(node.cell)) check(entry.replica, entry.sequence);
+    }
+    with_existing_sequence(node, [&](const auto& sequence) {
+      sequence.for_each_piece([&](const auto& piece) {
+        if (piece.live || piece.away) check(piece.id.replica, piece.id.sequence);
+      });
+    });
+    tree_.for_each_child(cell, [&](NodeIndex child) { has = has || has_known_write(child); });
+    return has;
+  }
+
+  Status hold_if_expired(const Path& entry) {
+    store_.writes.settle();
+    const std::vector<NodeIndex> cells = store_.expiries.named(entry);
+    const NodeIndex record = record_of(entry);
+    const bool is_renewed = record != no_node && tree_.node(record).live > 0;
+    if (has_known_part(entry) || (cells.empty() && !is_renewed)) return {};
+
+    const Result<NodeIndex> parent = begin_holding(entry, HeldWrite::Reason::entry_expired);
+    if (!parent) return parent.error();
+    const Value& name = entry.steps().back().key;
+    if (cells.empty()) {  // only the expiry was written
+      store_.writes.put(tree_.find_or_create_child(*parent, Type::map, name), Value());
+    }
+    for (const NodeIndex cell : cells) {
+      const NodeIndex copy = tree_.find_or_create_child(*parent, tree_.node(cell).type, name);
+      if (Status copied = copy_cells(store_, cell, copy); !copied) return copied;
+      if (Status removed = remove_cells(store_, cell); !removed) return removed;
+    }
+    return Timetable(store_).forget(entry, false);
+  }
+
+  // ---- Counters ----
+
+  Status hold_counter_part(const DeltaJoiner::StalePart& part) {
+    const NodeIndex counter = tree_.find(part.counter);
+    if (counter == no_node || cells_.is_below_orphan(counter)) return {};
+    const CounterEntries& parts = std::get<CounterEntries>(tree_.node(counter).cell);
+    const auto* stale =
+        std::ranges::find(parts, writers_.find(part.replica), &CounterEntry::replica);
+    const auto amount = static_cast<std::int64_t>(static_cast<std::uint64_t>(stale->total) -
+                                                  static_cast<std::uint64_t>(stale->base));
+    store_.writes.counter_reset(counter, stale->replica);
+    if (is_hidden(part.counter.steps())) return {};
+
+    const Path entry = enclosing_entry(part.counter);
+    if (entry.depth() < part.counter.depth()) {
+      unplaced_[entry][part.counter.to_string()].push_back(amount);
+      return {};
+    }
+    const Result<NodeIndex> parent = begin_holding(entry, HeldWrite::Reason::counter_reset);
+    if (!parent) return parent.error();
+    store_.writes.counter_add(
+        tree_.find_or_create_child(*parent, Type::counter, entry.steps().back().key), amount);
+    return {};
+  }
+
+  // ---- Writes inside list elements, which the join drops if the element was removed ----
+
+  void note_writes_in_elements(const Path& path, NodeIndex cell) {
+    if (is_hidden(path.steps())) return;
+    const std::vector<Step>& steps = path.steps();
+    const auto list = std::ranges::find(steps, Type::list, &Step::type);
+    if (list == steps.end() || list + 1 == steps.end() ||
+        !known_.includes(element_of_key((list + 1)->key))) {
+      return;
+    }
+    for (Origin& origin : origins(store_, cell)) {
+      if (origin.path != path ||
+          known_.includes(Dot{origin.first.replica, origin.first.sequence + origin.count - 1})) {
+        continue;
+      }
+      in_elements_.push_back(std::move(origin));
+    }
+  }
+
+  // Inner elements that were inserted here have new ids, so only known ones are looked for.
+  bool is_in_removed_element(const Path& path) {
+    NodeIndex at = NodeTree::root;
+    for (const Step& step : path.steps()) {
+      if (tree_.node(at).type == Type::list && !known_.includes(element_of_key(step.key))) break;
+      at = tree_.find_or_create_child(at, step.type, step.key);
+      if (cells_.is_orphan(at)) return true;
+    }
+    return false;
+  }
+
+  Status hold_writes_in_removed_elements() {
+    for (const Origin& write : in_elements_) {
+      if (!is_in_removed_element(write.path)) continue;
+      unplaced_[enclosing_entry(write.path)][write.path.to_string()].push_back(
+          value_to_json(write.value));
+    }
+    for (const auto& [entry, values] : unplaced_) {
+      const Result<NodeIndex> parent = begin_holding(entry, HeldWrite::Reason::element_removed);
+      if (!parent) return parent.error();
+      const std::string text = json_text(values);
+      const NodeIndex copy =
+          tree_.find_or_create_child(*parent, Type::text, entry.steps().back().key);
+      if (Status done = TextRef(&store_, tree_.ref(copy)).insert(0, text); !done) return done;
+    }
+    return {};
+  }
+
+  Result<NodeIndex> begin_holding(const Path& entry, HeldWrite::Reason reason) {
+    ++held_;
+    return begin_held_write(store_, entry, reason, node_);
+  }
+
+  const Delta& upstream_;
+  Clock known_;  // to the upstream replica, with its retired ids
+  Document scratch_;
+  std::vector<WithdrawnElements> sequences_;
+  std::set<Path> expiring_;  // entries that have both unsent writes and known parts
+  std::vector<Origin> in_elements_;
+  std::vector<DeltaJoiner::StalePart> stale_parts_;
+  std::map<Path, nlohmann::json> unplaced_;  // by enclosing entry: the values written at each path
+  bool has_joined_ = false;
+  std::string node_;
+  std::size_t held_ = 0;
+};
+
+Rebase::Rebase(Document& document, const Delta& upstream)
+    : impl_(std::make_unique<Impl>(document, upstream)) {
+  REJOIN_ASSERT(upstream.scope != Delta::Scope::since);
+}
+
+Rebase::~Rebase() = default;
+
+Status Rebase::withdraw(Transaction& /*transaction*/) { return impl_->withdraw(); }
+
+Result<Applied> Rebase::join() { return impl_->join(); }
+
+Result<std::size_t> Rebase::restore(Transaction& /*transaction*/, const std::string& node) {
+  return impl_->restore(node);
+}
+
+}  // namespace rejoin

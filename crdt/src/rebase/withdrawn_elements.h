@@ -1,0 +1,44 @@
+// The unsent insertions and moves of one list, log or text, while a rebase replaces the sequence.
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "store/store.h"
+
+namespace rejoin {
+
+class WithdrawnElements {
+ public:
+  // Removes the insertions that `known` does not include, in the open transactions of both stores.
+  // `scratch` keeps the maps that some of them are.
+  Status withdraw(Store& store, NodeIndex sequence, const std::vector<Sequence>& known,
+                  Store& scratch);
+  // Inserts them again, each after the nearest known element that preceded it. A log gets them at
+  // its end. Does nothing if the sequence was inside an element that is gone.
+  Status restore(Store& store, Store& scratch) const;
+
+ private:
+  // Consecutive live elements.
+  struct Run {
+    enum class Kind { known, inserted, moved };
+    Kind kind = Kind::known;
+    Dot first;
+    std::size_t count = 1;
+    std::string text = {};
+    std::vector<Value> values = {};
+  };
+
+  template <class Elements>
+  void read(const Store& store, const Elements& elements, const std::vector<Sequence>& known);
+  Status insert(Store& store, NodeIndex sequence, std::size_t at, const Run& run,
+                Store& scratch) const;
+  // `renamed` has the new first dot of each inserted run.
+  static Status move_marks(Store& store, NodeIndex text,
+                           const std::map<Dot, std::pair<const Run*, Dot>>& renamed);
+
+  Path path_;
+  std::vector<Run> runs_;
+};
+
+}  // namespace rejoin
