@@ -69,6 +69,14 @@ struct Introduction {
   takesCensus @9 :Bool;       # as in Hello
   nameInUse @10 :Bool;        # the sender knows another running process with the receiver's name
   takesCopies @11 :Bool;      # as in Hello
+  terms @12 :Terms;           # only on a link of a leaf
+}
+
+struct Terms {
+  rebases @0 :Bool;           # of a leaf: it accepts grants, and rebases after a long absence
+  patience @1 :UInt64;        # of a hub: for how many ms it waits for such a leaf
+  grant @2 :Data;             # of a hub: what the receiver, a device, may do
+  contact @3 :Text;           # of a leaf: how the devices at its site reach it
 }
 
 struct Summary {
@@ -108,6 +116,13 @@ struct ClockReport {
   retiredHigh @9 :UInt64;
   puzzled @10 :Bool;
   writer @11 :Data;           # 16 bytes: a replica id
+  currency @12 :Currency;     # only on a link of a leaf
+}
+
+struct Currency {
+  syncedAt @0 :UInt64;        # when the sender last agreed with a hub, in ms by that hub's clock
+  needsRebase @1 :Bool;       # the sender asks for the receiver's state
+  stable @2 :Data;            # a clock, within which a device may collect garbage
 }
 
 struct Events {
@@ -218,7 +233,8 @@ struct WantParts {
 
 struct Copy {
   space @0 :Text;
-  kind @1 :UInt8;             # 0: offer, 1: request, 2: refusal, 3: check, 4: confirmation
+  kind @1 :UInt8;             # 0: offer, 1: request, 2: refusal, 3: check, 4: confirmation,
+                              # 5: deletion
   position @2 :Data;          # of the requested page, as the previous page gave it; empty: the first
 }
 

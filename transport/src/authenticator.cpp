@@ -51,6 +51,12 @@ void Authenticator::set_names(Names names) {
   std::erase_if(refused_keys_, [&](const auto& refused) { return names_.contains(refused.first); });
 }
 
+std::string Authenticator::holder_of(const std::string& key) const {
+  const std::lock_guard guard(mutex_);
+  const auto found = names_.find(key);
+  return found == names_.end() ? "" : found->second;
+}
+
 std::string Authenticator::failure() const {
   const std::lock_guard guard(mutex_);
   return failure_;
@@ -106,24 +112,22 @@ void Authenticator::serve() {
     } while (frames.back().more());
     if (frames.size() < 2) frames.resize(2);  // cannot be answered properly: refused
 
-    std::string name;
+    std::string key;
     const bool asks_for_key = frames.size() == request_frames &&
                               frames[domain_at].to_string_view() == domain &&
                               frames[mechanism_at].to_string_view() == "CURVE" &&
                               frames[credentials_at].size() == key_bytes;
-    if (asks_for_key) {
-      name = name_of(z85(frames[credentials_at]), frames[address_at].to_string());
-    }
-    if (name.empty()) refused_.fetch_add(1, std::memory_order_relaxed);
-    answer(frames[request_id_at], name);
+    if (asks_for_key) key = z85(frames[credentials_at]);
+    if (!asks_for_key || !accepts(key, frames[address_at].to_string())) key.clear();
+    if (key.empty()) refused_.fetch_add(1, std::memory_order_relaxed);
+    answer(frames[request_id_at], key);
   }
 }
 
-// Empty: nobody has that key, which is noted.
-std::string Authenticator::name_of(const std::string& key, const std::string& address) {
+// Records a key that nobody has.
+bool Authenticator::accepts(const std::string& key, const std::string& address) {
   const std::lock_guard guard(mutex_);
-  const auto found = names_.find(key);
-  if (found != names_.end()) return found->second;
+  if (names_.contains(key)) return true;
   if (refused_keys_.size() >= refused_keys_max && !refused_keys_.contains(key)) {
     refused_keys_.erase(std::ranges::min_element(
         refused_keys_, {}, [](const auto& refused) { return refused.second.last; }));
@@ -132,20 +136,20 @@ std::string Authenticator::name_of(const std::string& key, const std::string& ad
   constexpr std::string_view mapped = "::ffff:";
   refused_keys_[key] = {address.substr(address.starts_with(mapped) ? mapped.size() : 0),
                         std::chrono::steady_clock::now()};
-  return "";
+  return false;
 }
 
-// The name becomes the "User-Id" of every message on the connection. An empty one refuses.
-void Authenticator::answer(const zmq::message_t& request_id, const std::string& name) {
+// The key becomes the "User-Id" of every message on the connection. An empty one refuses.
+void Authenticator::answer(const zmq::message_t& request_id, const std::string& key) {
   const auto frame = [&](std::string_view contents, int flags) {
     must_succeed(
         [&] { return zmq_send(requests_.handle(), contents.data(), contents.size(), flags); });
   };
   frame("1.0", ZMQ_SNDMORE);
   frame(request_id.to_string_view(), ZMQ_SNDMORE);
-  frame(name.empty() ? "400" : "200", ZMQ_SNDMORE);
-  frame(name.empty() ? "unknown key" : "OK", ZMQ_SNDMORE);
-  frame(name, ZMQ_SNDMORE);
+  frame(key.empty() ? "400" : "200", ZMQ_SNDMORE);
+  frame(key.empty() ? "unknown key" : "OK", ZMQ_SNDMORE);
+  frame(key, ZMQ_SNDMORE);
   frame("", 0);
 }
 

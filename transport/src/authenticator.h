@@ -27,6 +27,7 @@ class Authenticator {
 
   // All from any thread.
   void set_names(Names names);
+  std::string holder_of(const std::string& key) const;  // empty if it is not accepted
   std::uint64_t refused() const { return refused_.load(std::memory_order_relaxed); }
   // Why no key can be checked at the moment, and so nobody is let in; empty: they are checked.
   std::string failure() const;
@@ -42,8 +43,8 @@ class Authenticator {
   void fail(const std::string& reason);
   void run();
   void serve();
-  std::string name_of(const std::string& key, const std::string& address);
-  void answer(const zmq::message_t& request_id, const std::string& name);
+  bool accepts(const std::string& key, const std::string& address);
+  void answer(const zmq::message_t& request_id, const std::string& key);
 
   zmq::context_t& context_;
   zmq::socket_t requests_;

@@ -34,18 +34,22 @@ Result<Body> read(wire::Hello::Reader in) {
 }
 
 Result<Body> read(wire::Introduction::Reader in) {
-  return Body(Hello{.challenge = in.getChallenge(),
-                    .answer = in.getAnswer(),
-                    .self = Introduction{.store = in.getStore(),
-                                         .cluster = in.getCluster(),
-                                         .settled = in.getSettled(),
-                                         .owns_ids = in.getOwnsIds(),
-                                         .copied = in.getCopied(),
-                                         .clock = in.getClock(),
-                                         .name_in_use = in.getNameInUse()},
-                    .takes_pieces = in.getTakesPieces(),
-                    .takes_census = in.getTakesCensus(),
-                    .takes_copies = in.getTakesCopies()});
+  const auto terms = in.getTerms();
+  return Body(Hello{
+      .challenge = in.getChallenge(),
+      .answer = in.getAnswer(),
+      .self = Introduction{.store = in.getStore(),
+                           .cluster = in.getCluster(),
+                           .settled = in.getSettled(),
+                           .owns_ids = in.getOwnsIds(),
+                           .copied = in.getCopied(),
+                           .clock = in.getClock(),
+                           .name_in_use = in.getNameInUse(),
+                           .terms = {terms.getRebases(), terms.getPatience(),
+                                     string_of(terms.getGrant()), string_of(terms.getContact())}},
+      .takes_pieces = in.getTakesPieces(),
+      .takes_census = in.getTakesCensus(),
+      .takes_copies = in.getTakesCopies()});
 }
 
 Result<Body> read(wire::Summary::Reader in) {
@@ -81,16 +85,21 @@ Result<Body> read(wire::ClockReport::Reader in) {
     return malformed("contains an invalid replica id");
   }
   std::copy(id.begin(), id.end(), writer.bytes.begin());
-  return Body(ClockReport{.space = string_of(in.getSpace()),
-                          .applied = *std::move(applied),
-                          .durable = *std::move(durable),
-                          .state = {.low = in.getStateLow(), .high = in.getStateHigh()},
-                          .want_reply = in.getWantReply(),
-                          .gap = in.getGap(),
-                          .view = in.getView(),
-                          .retired = {.low = in.getRetiredLow(), .high = in.getRetiredHigh()},
-                          .puzzled = in.getPuzzled(),
-                          .writer = writer});
+  const auto currency = in.getCurrency();
+  auto stable = currency.hasStable() ? clock_of(currency.getStable()) : Clock();
+  if (!stable) return std::move(stable).error();
+  return Body(ClockReport{
+      .space = string_of(in.getSpace()),
+      .applied = *std::move(applied),
+      .durable = *std::move(durable),
+      .state = {.low = in.getStateLow(), .high = in.getStateHigh()},
+      .want_reply = in.getWantReply(),
+      .gap = in.getGap(),
+      .view = in.getView(),
+      .retired = {.low = in.getRetiredLow(), .high = in.getRetiredHigh()},
+      .puzzled = in.getPuzzled(),
+      .writer = writer,
+      .currency = {currency.getSyncedAt(), currency.getNeedsRebase(), *std::move(stable)}});
 }
 
 using DecodeEvent = Result<EventPtr> (*)(std::string bytes);

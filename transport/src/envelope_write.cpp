@@ -31,6 +31,13 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
     introduction.setTakesCopies(body.takes_copies);
     introduction.setClock(body.self->clock);
     introduction.setNameInUse(body.self->name_in_use);
+    if (const Terms& from = body.self->terms; from != Terms()) {
+      auto terms = introduction.initTerms();
+      terms.setRebases(from.rebases);
+      terms.setPatience(from.patience_millis);
+      terms.setGrant(data_of(from.grant));
+      terms.setContact(text_of(from.contact));
+    }
     return;
   }
   auto hello = out.initHello();
@@ -83,6 +90,12 @@ void write(const ClockReport& body, wire::Envelope::Body::Builder out) {
   report.setPuzzled(body.puzzled);
   if (!body.writer.is_nil()) {
     report.setWriter(capnp::Data::Reader(body.writer.bytes.data(), body.writer.bytes.size()));
+  }
+  if (body.currency != Currency()) {
+    auto currency = report.initCurrency();
+    currency.setSyncedAt(body.currency.synced_at);
+    currency.setNeedsRebase(body.currency.needs_rebase);
+    currency.setStable(data_of(body.currency.stable.encoded()));
   }
 }
 
@@ -274,6 +287,13 @@ std::size_t words_max(const Message& message) {
         if constexpr (requires { body.applied; }) words += clock(body.applied);
         if constexpr (requires { body.durable; }) words += clock(body.durable);
         if constexpr (requires { body.clock; }) words += clock(body.clock);
+        if constexpr (requires { body.currency; }) words += 4 + clock(body.currency.stable);
+        if constexpr (requires { body.self; }) {
+          if (body.self) {
+            words +=
+                5 + text(body.self->terms.grant.size()) + text(body.self->terms.contact.size());
+          }
+        }
         if constexpr (requires { body.enough; }) words += text(body.enough.size() * 16);
         if constexpr (requires { body.endpoint; }) words += text(body.endpoint.size());
         if constexpr (requires { body.others; }) {

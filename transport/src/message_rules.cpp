@@ -21,19 +21,24 @@ bool has_control_characters(std::string_view text) {
                      [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7F; });
 }
 
-const char* broken(const Hello&) { return nullptr; }
+bool can_be_endpoint(const std::string& endpoint) {
+  return endpoint.size() <= endpoint_bytes_max && is_valid_utf8(endpoint) &&
+         !has_control_characters(endpoint);
+}
+
+const char* broken(const Hello& body) {
+  if (!body.self) return nullptr;
+  if (body.self->terms.grant.size() > grant_bytes_max) return "contains a grant that is too long";
+  return can_be_endpoint(body.self->terms.contact) ? nullptr : "contains an invalid endpoint";
+}
 const char* broken(const Summary&) { return nullptr; }
 const char* broken(const ClockReport&) { return nullptr; }
 const char* broken(const Neighbour& body) {
-  const auto can_be = [](const std::string& endpoint) {
-    return endpoint.size() <= endpoint_bytes_max && is_valid_utf8(endpoint) &&
-           !has_control_characters(endpoint);
-  };
-  if (!can_be(body.endpoint)) return "contains an invalid endpoint";
+  if (!can_be_endpoint(body.endpoint)) return "contains an invalid endpoint";
   if (body.others.size() > contacts_max) return "lists too many contacts";
   for (const Neighbour::Contact& contact : body.others) {
     if (!is_valid_name(contact.name)) return "lists a node with an invalid name";
-    if (!can_be(contact.endpoint)) return "contains an invalid endpoint";
+    if (!can_be_endpoint(contact.endpoint)) return "contains an invalid endpoint";
   }
   return nullptr;
 }
@@ -139,7 +144,7 @@ const char* broken(const PieceAck& body) {
 }
 
 const char* broken(const Copy& body) {
-  return body.kind <= Copy::Kind::confirmation ? nullptr : "controls a copy in an unknown way";
+  return body.kind <= Copy::Kind::deletion ? nullptr : "controls a copy in an unknown way";
 }
 
 const char* broken(const Census& body) {

@@ -41,13 +41,9 @@ Status ZmqTransport::Impl::set_keys(const ZmqOptions& wanted) {
                       options.name);
   }
   if (!authenticator) return {};
-  const Authenticator::Names before = names_by_key(options), now = names_by_key(changed);
+  const Authenticator::Names now = names_by_key(changed);
   const bool is_same_node = changed.keys.secret_key == options.keys.secret_key;
-  const bool keeps_all = std::ranges::all_of(before, [&](const auto& one) {
-    const auto found = now.find(one.first);
-    return found != now.end() && found->second == one.second;
-  });
-  if (listener && !(is_same_node && keeps_all)) {
+  if (listener && !is_same_node) {
     // Ends all connections of those who dialled in: who may will come again.
     router = listening_router(context, changed, *listener);
     for (const auto& [socket, peer] : std::exchange(dialled_in, {})) note_disconnected(peer.name);
@@ -55,6 +51,15 @@ Status ZmqTransport::Impl::set_keys(const ZmqOptions& wanted) {
   }
   options = std::move(changed);
   authenticator->set_names(now);
+  std::erase_if(dialled_in, [&](const auto& entry) {
+    const auto& [connection, peer] = entry;
+    const auto holder = now.find(peer.key);
+    if (holder != now.end() && holder->second == key_holder(options, peer.name)) return false;
+    close_incoming(peer.routing_id);
+    note_disconnected(peer.name);
+    routes.close(connection);
+    return true;
+  });
   for (auto peer = peers.begin(); peer != peers.end();) {
     const std::vector<std::string> keys = keys_of(options, peer->first);
     const bool is_right = std::ranges::find(keys, peer->second.way.key) != keys.end();

@@ -41,11 +41,6 @@ bool is_ipv6_in_brackets(const std::string& host) {
   return inet_pton(AF_INET6, inside.substr(0, inside.find('%')).c_str(), &address) == 1;
 }
 
-bool is_key(const std::string& text) {
-  std::uint8_t key[32];
-  return text.size() == 40 && zmq_z85_decode(key, text.c_str()) != nullptr;
-}
-
 Status check_endpoint(const std::string& endpoint, const char* example) {
   const auto wrong = [&] {
     return invalid(std::string("not a valid endpoint; expected one like ") + example +
@@ -105,6 +100,12 @@ constexpr int dealer_events = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNE
 
 }  // namespace
 
+bool CurveKeys::is_key(const std::string& text) {
+  std::uint8_t key[32];
+  return text.size() == 40 && text.find('\0') == std::string::npos &&
+         zmq_z85_decode(key, text.c_str()) != nullptr;
+}
+
 Status check_keys(const ZmqOptions& options) {
   if (options.keys.public_key.empty() && options.keys.secret_key.empty()) {
     if (options.peer_public_keys.empty()) return {};
@@ -112,7 +113,7 @@ Status check_keys(const ZmqOptions& options) {
                    options.name);
   }
   char derived[41] = {};
-  const bool pair = is_key(options.keys.secret_key) &&
+  const bool pair = CurveKeys::is_key(options.keys.secret_key) &&
                     zmq_curve_public(derived, options.keys.secret_key.c_str()) == 0 &&
                     options.keys.public_key == derived;
   if (!pair) return invalid("the public key does not match the secret key", options.name);
@@ -120,7 +121,8 @@ Status check_keys(const ZmqOptions& options) {
   for (const auto& [name, first_key] : options.peer_public_keys) {
     if (!is_valid_name(name)) return invalid("a peer with a key has an invalid name", name);
     for (const std::string& key : keys_of(options, name)) {
-      if (!is_key(key)) return invalid("the peer's public key is not 40 characters of Z85", name);
+      if (!CurveKeys::is_key(key))
+        return invalid("the peer's public key is not 40 characters of Z85", name);
       if (!seen.insert(key).second) return invalid("another peer has the same public key", name);
     }
   }

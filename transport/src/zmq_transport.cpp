@@ -168,18 +168,35 @@ bool ZmqTransport::Impl::send_back(Routes::Connection connection, const std::str
   return false;
 }
 
+// A ROUTER in raw mode closes the connection to which an empty message is sent. That fails while
+// the connection's queue is full; admit() then tries again.
+void ZmqTransport::Impl::close_incoming(std::string_view routing_id) {
+  void* const socket = router.socket.handle();
+  const auto set_raw = [&](int is_raw) {
+    zmq_setsockopt(socket, ZMQ_ROUTER_RAW, &is_raw, sizeof is_raw);
+  };
+  set_raw(1);
+  if (zmq_send(socket, routing_id.data(), routing_id.size(), ZMQ_DONTWAIT | ZMQ_SNDMORE) >= 0) {
+    zmq_send(socket, "", 0, ZMQ_DONTWAIT);
+  }
+  set_raw(0);
+}
+
 std::optional<std::string> ZmqTransport::Impl::admit(const zmq::message_t& routing_id,
                                                      zmq::message_t& message) {
   const char* const claimed = zmq_msg_gets(message.handle(), "Identity");
   if (claimed == nullptr || !is_valid_name(claimed)) return std::nullopt;
   std::string name = claimed;
   bool is_authorized = true;
+  std::string key;
   if (has_keys(options)) {
-    const char* holder = zmq_msg_gets(message.handle(), "User-Id");
-    is_authorized = holder && key_holder(options, name) == holder;
-    if (holder && !is_authorized) {
-      note_refused("the node with the key of " + std::string(holder) + " identifies itself as " +
-                   name);
+    if (const char* presented = zmq_msg_gets(message.handle(), "User-Id")) key = presented;
+    const std::string holder = authenticator->holder_of(key);
+    is_authorized = key_holder(options, name) == holder;
+    if (holder.empty()) {  // it was removed after the handshake
+      close_incoming(routing_id.to_string_view());
+    } else if (!is_authorized) {
+      note_refused("the node with the key of " + holder + " identifies itself as " + name);
     }
   }
   const auto connection = static_cast<Routes::Connection>(zmq_msg_get(message.handle(), ZMQ_SRCFD));
@@ -189,7 +206,9 @@ std::optional<std::string> ZmqTransport::Impl::admit(const zmq::message_t& routi
     dialled_in.erase(known);
   }
   if (!routes.admit(connection, name, is_authorized, message.to_string_view())) return std::nullopt;
-  if (!dialled_in.contains(connection)) dialled_in[connection] = {routing_id.to_string(), name};
+  if (!dialled_in.contains(connection)) {
+    dialled_in[connection] = {routing_id.to_string(), name, key};
+  }
   return name;
 }
 

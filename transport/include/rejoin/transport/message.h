@@ -36,11 +36,22 @@ inline constexpr std::size_t missing_writes_max = 1u << 12;  // of one WantHisto
 inline constexpr std::size_t census_members_max = 1u << 16;
 inline constexpr std::uint64_t census_number_max = std::uint64_t{1} << 62;
 inline constexpr std::uint8_t census_rounds = 3;
+inline constexpr std::size_t grant_bytes_max = 1u << 20;
 inline constexpr std::size_t reject_reason_bytes_max = 1024;
 
 // What may name a node, a cluster or a space: 1 to name_bytes_max bytes of UTF-8 without control
 // characters, so that a name can be a routing id and can be logged as it is.
 bool is_valid_name(std::string_view name);
+
+// What a hub and a leaf agree on (docs/internals/fleets.md).
+struct Terms {
+  bool rebases = false;  // of a leaf: it accepts grants, and rebases after a long absence
+  std::uint64_t patience_millis = 0;  // of a hub: how long it waits for such a leaf; 0: for ever
+  std::string grant = {};             // of a hub: an encoded node::Grant, if the leaf is a device
+  std::string contact = {};           // of a leaf: how the devices at its site reach it
+
+  friend bool operator==(const Terms&, const Terms&) = default;
+};
 
 // What a process says of itself beyond its name. 0: it does not say.
 struct Introduction {
@@ -51,6 +62,7 @@ struct Introduction {
   std::uint64_t copied = 0;   // the receiver's disk, where the sender knows another node with it
   std::uint64_t clock = 0;    // what its wall clock shows, in ms since the Unix epoch
   bool name_in_use = false;   // the sender knows another running process with the receiver's name
+  Terms terms = {};
 
   friend bool operator==(const Introduction&, const Introduction&) = default;
 };
@@ -99,6 +111,15 @@ struct Digests {
   std::uint64_t view = 0;  // as in Summary
 };
 
+// How current a replica is, on a link of a leaf.
+struct Currency {
+  std::uint64_t synced_at = 0;  // when the sender last agreed with a hub, by that hub's wall clock
+  bool needs_rebase = false;    // it asks for the receiver's state, and takes nothing less
+  Clock stable = {};            // a device that has all of the report may collect garbage within it
+
+  friend bool operator==(const Currency&, const Currency&) = default;
+};
+
 // The clock of a space with the certificate: what the sender has applied, and how much of it would
 // survive its power loss. `want_reply` asks for the receiver's clock in return; `gap` says that
 // events wait at the sender for some that it lacks, so what the receiver sent last did not all
@@ -117,6 +138,7 @@ struct ClockReport {
   // It could not be told from the receiver's last report what the receiver leaves out.
   bool puzzled = false;
   ReplicaId writer = {};  // what the sender writes under
+  Currency currency = {};
 };
 
 // New or missing events, in causal order.
@@ -269,9 +291,10 @@ struct WantParts {
 // Controls a disk-to-disk copy of a space. Each requested page comes as a transfer.
 //
 // A node that is about to drop its own copy sends a `check`, whose position names the writes that
-// the peer must have. The `confirmation` repeats that position.
+// the peer must have. The `confirmation` repeats that position. A `deletion` tells a device
+// that the space was deleted.
 struct Copy {
-  enum class Kind : std::uint8_t { offer, request, refusal, check, confirmation };
+  enum class Kind : std::uint8_t { offer, request, refusal, check, confirmation, deletion };
   std::string space;
   Kind kind = Kind::offer;
   std::string position = {};  // CopyPage::position of the previous page; empty: the first page

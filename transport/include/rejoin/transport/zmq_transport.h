@@ -21,6 +21,7 @@ struct CurveKeys {
 
   // Fresh keys from the system's randomness.
   static CurveKeys generate();
+  static bool is_key(const std::string& text);
 };
 
 // Stands among public keys for all nodes that have none of their own.
