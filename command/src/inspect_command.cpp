@@ -128,7 +128,7 @@ json to_json(const node::Inspection& store) {
 }
 
 int print_export(const node::Inspection& store, const Export& wanted) {
-  const bool is_system = wanted.space == node::members_space;
+  const bool is_system = node::is_system_space(wanted.space);
   for (const node::InspectedSpace& inspected : is_system ? store.system_spaces : store.spaces) {
     if (inspected.space.name != wanted.space) continue;
     auto subtree = rejoin::to_json(inspected.space.document, wanted.path);

@@ -160,7 +160,7 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
   }
   about.spaces.clear();
   Status sound = verify_store(directory, files, about.spaces);
-  std::erase(about.spaces, members_space);  // it is not restored
+  std::erase_if(about.spaces, is_system_space);
   const std::string history = history::archive_path(directory);
   const auto is_history = [&](const StoreFile& file) {
     return directory + "/" + file.name == history;

@@ -224,6 +224,7 @@ Result<std::vector<RestoredSpace>> adopt_store(const std::string& folder, bool b
       batch.checkpoints.push_back(emptied(space));
       continue;
     }
+    if (is_system_space(space.name)) continue;
     RestoredSpace& out = restored.emplace_back();
     out.name = space.name;
     out.cells = space.document.cell_count();

@@ -77,6 +77,14 @@ inline constexpr CounterField<CoreCounters> core_counter_fields[] = {
      "Times that peers' events waited for stored data to be read."},
     {"spaces_removed", &CoreCounters::spaces_removed, "rejoin_spaces_removed_total",
      "Spaces that were dropped from this node or deleted."},
+    {"messages_denied", &CoreCounters::messages_denied, "rejoin_messages_denied_total",
+     "Messages from devices that were dropped because they exceeded a permission or a limit."},
+    {"leaves_given_up", &CoreCounters::leaves_given_up, "rejoin_leaves_given_up_total",
+     "Times that this node stopped waiting for an absent leaf."},
+    {"rebases", &CoreCounters::rebases, "rejoin_rebases_total",
+     "Times that a space was rebased after a long absence."},
+    {"writes_held", &CoreCounters::writes_held, "rejoin_writes_held_total",
+     "Offline writes that a rebase held because their target was gone."},
 };
 // A new counter is told by everybody, or does not compile.
 static_assert(std::size(core_counter_fields) == sizeof(CoreCounters) / sizeof(std::uint64_t));

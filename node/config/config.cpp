@@ -251,6 +251,13 @@ void read_carried(ConfigTable& reader, SpacePattern& carried) {
   carried.history = history.value_or(false);
 }
 
+void read_device_rule(ConfigTable& reader, DeviceRule& rule) {
+  reader.read("names", rule.names);
+  reader.read("read", rule.read);
+  reader.read("write", rule.write);
+  reader.bytes("space_bytes_max", rule.space_bytes_max);
+}
+
 void read_device_bounds(ConfigTable& top, NodeOptions& options) {
   top.bytes("memory_max", options.memory_max);
   top.milliseconds("sync_every_ms", options.sync_every, sync_every_max.count());
@@ -331,6 +338,8 @@ Result<NodeOptions> NodeOptions::from_toml(std::string_view text, const std::str
                   [&](auto& inner) { read_space(inner, options.spaces.emplace_back()); });
   top.with_tables("carry", "carry", "pattern",
                   [&](auto& inner) { read_carried(inner, options.carried.emplace_back()); });
+  top.with_tables("devices", "devices", "rule",
+                  [&](auto& inner) { read_device_rule(inner, options.devices.emplace_back()); });
   top.finish();
   if (problems.first) return *problems.first;
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string>
 #include <utility>
@@ -177,6 +178,45 @@ Check check_carried(const NodeOptions& options) {
   return {};
 }
 
+Check check_devices(const NodeOptions& options) {
+  for (std::size_t i = 0; i < options.devices.size(); ++i) {
+    const std::string prefix = "devices[" + std::to_string(i) + "].";
+    const DeviceRule& rule = options.devices[i];
+    if (Status valid = check_device_rule(rule); !valid) {
+      return Flaw{prefix + valid.error().where, valid.error().message};
+    }
+    const auto is_device = [&](const std::string& name) {
+      return permissions_of({&rule, 1}, name).has_value();
+    };
+    const auto peer = std::ranges::find_if(std::views::keys(options.peers), is_device).base();
+    if (is_device(options.name) || peer != options.peers.end()) {
+      return Flaw{prefix + "names",
+                  "must not match this node or one of its [peers], but matches \"" +
+                      (is_device(options.name) ? options.name : peer->first) + '"'};
+    }
+  }
+  if (options.devices.empty()) return {};
+  const std::string rule = "devices[0].names";
+  if (!options.overlay || options.overlay->leaf) {
+    return Flaw{rule,
+                "only a hub can have [[devices]]; add an [overlay] table without leaf = true"};
+  }
+  if (options.key_file.empty()) {
+    return Flaw{rule,
+                "without keys, a device could use any name; create a key with `rejoin keys FILE` "
+                "and set key_file to its path"};
+  }
+  if (options.keys.contains(transport::any_node)) {
+    return Flaw{"keys.*", "a shared key would let a device use any name; give each node its own"};
+  }
+  for (const auto& [name, endpoint] : options.peers) {
+    if (options.keys.contains(name)) continue;
+    return Flaw{"peers." + name,
+                "its public key is missing from [keys]; with [[devices]], each node needs its own"};
+  }
+  return {};
+}
+
 Check check(const NodeOptions& options) {
   if (auto flaw = check_name("name", options.name)) return flaw;
   if (auto flaw = check_name("cluster", options.cluster)) return flaw;
@@ -194,6 +234,7 @@ Check check(const NodeOptions& options) {
   if (auto flaw = check_overlay(options)) return flaw;
   if (auto flaw = check_spaces(options)) return flaw;
   if (auto flaw = check_carried(options)) return flaw;
+  if (auto flaw = check_devices(options)) return flaw;
   const std::pair<const char*, std::chrono::milliseconds> intervals[] = {
       {"exchange_interval_ms", options.exchange_interval},
       {"peer_timeout_ms", options.peer_timeout},

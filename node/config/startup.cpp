@@ -32,6 +32,13 @@ CoreOptions core_options(const NodeOptions& options) {
   core.clock_ahead_max = options.clock_ahead_max;
   core.link_bytes_per_second = options.link_bytes_per_second;
   core.carried = options.carried;
+  core.takes_rebases = true;
+  core.devices = options.devices;
+  for (const DeviceRule& rule : options.devices) {
+    for (std::string& pattern : writable_patterns(rule)) {
+      core.carried.push_back({std::move(pattern), !options.directory.empty()});
+    }
+  }
   core.marks_replica_ids = true;
   core.sync_every = options.sync_every;
   fit_to_memory(options.memory_max, core);

@@ -4,6 +4,8 @@
 #include <future>
 #include <utility>
 
+#include "engine/fleet/device_keys.h"
+#include "engine/fleet/enrolment.h"
 #include "engine/monitoring/log.h"
 #include "engine/node_stopped.h"
 #include "engine/waits.h"
@@ -42,7 +44,9 @@ Result<transport::ZmqOptions> keys_of(const NodeOptions& options) {
   if (!keys) return keys.error();
   zmq.keys = *std::move(keys);
   zmq.peer_public_keys = options.keys;
-  if (options.keys.empty()) zmq.peer_public_keys[transport::any_node] = zmq.keys.public_key;
+  if (options.keys.empty() && options.devices.empty()) {
+    zmq.peer_public_keys[transport::any_node] = zmq.keys.public_key;
+  }
   zmq.further_public_keys = options.further_keys;
   for (const auto& [name, key] : options.keys) {
     if (key != zmq.keys.public_key || name == options.name || name == transport::any_node) continue;
@@ -70,6 +74,7 @@ NetworkThread::NetworkThread(const NodeOptions& options, SharedCore& core, Conta
 Status NetworkThread::open_transport() {
   auto zmq = keys_of(options_);
   if (!zmq) return zmq.error();
+  configured_keys_ = accepted_keys_ = *zmq;
   zmq->name = options_.name;
   zmq->listen = options_.listen;
   zmq->peers = options_.peers;
@@ -85,6 +90,34 @@ Status NetworkThread::open_transport() {
                       "docs/reference/configuration.md)"});
   }
   return {};
+}
+
+Status NetworkThread::set_keys(const transport::ZmqOptions& configured) {
+  transport::ZmqOptions accepted;
+  {
+    const auto core = core_.read();
+    accepted = with_device_keys(configured, *core, time_now());
+    keys_version_ = core->keys_version();
+    siblings_.clear();
+    if (const Grant* grant = core->grant()) {
+      for (const auto& [name, sibling] : grant->siblings) siblings_.insert(name);
+    }
+  }
+  if (Status set = transport_->set_keys(accepted); !set) return set;
+  accepted_keys_ = std::move(accepted);
+  const auto core = core_.move();
+  configured_keys_ = configured;
+  return {};
+}
+
+Status NetworkThread::update_keys() {
+  if (core_.ask(&Core::keys_version) == keys_version_) return {};
+  return set_keys(transport::ZmqOptions(configured_keys_));
+}
+
+std::string NetworkThread::public_key() const {
+  const auto core = core_.read();
+  return configured_keys_.keys.public_key;
 }
 
 void NetworkThread::start(TakeHistory take_history) {
@@ -145,6 +178,7 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
   std::optional<std::string> known_peers;
   const bool looks_around = look_around_at_ <= time_now().monotonic;
   bool last = false;
+  bool has_other_keys = false;
   {
     const auto core = core_.move();
     last = ends_;
@@ -160,6 +194,7 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
     outbox = take_sends(*core);
     dials = core->take_dials();
     badge = core->badge();
+    has_other_keys = core->keys_version() != keys_version_;
     core.publish(false);
     const Now now = time_now();
     wake_at_ = deadline_ = std::min(core->next_deadline(), now.monotonic + look_around_interval);
@@ -167,7 +202,13 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
   }
   if (looks_around) look_around();
   keep_badge(badge);
+  if (const Status set = has_other_keys ? update_keys() : Status(); !set) {
+    watches_.log({log_error, "keys_unchecked",
+                  "cannot update the keys of devices: " + set.error().to_string()});
+  }
   for (const Dial& wanted : dials) dial(wanted);
+  for (const Send& send : std::exchange(enrolment_answers_, {}))
+    transport_->send(send.to, send.bytes);
   for (const Send& send : outbox) transport_->send_to_process(send.to, send.process, send.bytes);
   keep_known_peers(known_peers);
   if (looks_around || pack_at_ <= time_now().monotonic) pack_idle_cells();
@@ -178,6 +219,12 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
 void NetworkThread::take_in(Core& core, const std::vector<transport::Incoming>& inbox) {
   for (const transport::Incoming& incoming : inbox) {
     if (links_down_.contains(incoming.from)) continue;
+    if (!options_.devices.empty() && incoming.from.starts_with(enrolling_prefix)) {
+      if (auto answer = answer_enrolment(core, incoming, accepted_keys_, time_now())) {
+        enrolment_answers_.push_back({incoming.from, *std::move(answer), "enrolment"});
+      }
+      continue;
+    }
     MessageCount& count = received_[core.receive(incoming.from, incoming.bytes, time_now())];
     ++count.messages;
     count.bytes += incoming.bytes.size();
@@ -234,7 +281,8 @@ void NetworkThread::dial(const Dial& dial) {
   const auto configured = options_.peers.find(dial.peer);
   const bool is_known = !dial.endpoint.empty() || configured != options_.peers.end();
   if (!is_known) return;
-  const std::string& endpoint = dial.endpoint.empty() ? configured->second : dial.endpoint;
+  std::string endpoint = dial.endpoint.empty() ? configured->second : dial.endpoint;
+  if (siblings_.contains(dial.peer)) endpoint = endpoint_of_contact(dial.endpoint);
   if (auto dialled = transport_->dial(dial.peer, endpoint); !dialled) {
     watches_.log({log_warn, "dial_failed",
                   "cannot connect to " + dial.peer + ": " + dialled.error().to_string(), "",

@@ -66,6 +66,10 @@ class NetworkThread {
   Status ask(Request request);
   // Node::responds.
   bool responds(std::chrono::milliseconds within);
+  // On this thread. The keys of the configuration have changed; those of devices may have.
+  Status set_keys(const transport::ZmqOptions& configured);
+  Status update_keys();
+  std::string public_key() const;
   // On this thread. Who has no endpoint is a leaf, which has dialled us, or one of the peers.
   void dial(const Dial& dial);
 
@@ -108,6 +112,7 @@ class NetworkThread {
 
   // Under the core's lock.
   std::set<std::string> links_down_;
+  transport::ZmqOptions configured_keys_;
   MessageCounts sent_;
   MessageCounts received_;
   bool ends_ = false;
@@ -117,6 +122,10 @@ class NetworkThread {
   std::chrono::microseconds wake_at_{0};         // the same deadline
   std::chrono::microseconds look_around_at_{0};  // when to look for idle cells again
   std::chrono::microseconds pack_at_ = std::chrono::microseconds::max();  // to go on with them
+  transport::ZmqOptions accepted_keys_;                                   // with those of devices
+  std::uint64_t keys_version_ = 0;  // Core::keys_version() of these
+  std::set<std::string> siblings_;
+  std::vector<Send> enrolment_answers_;
   SpareMemory spare_;                // what that freed, and malloc still has
   std::optional<Badge> kept_badge_;  // as its file has it
 

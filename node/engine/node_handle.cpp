@@ -65,6 +65,25 @@ Status NodeHandle::connect(const std::string& peer, const std::string& endpoint)
   return runtime_->peers().connect(peer, endpoint);
 }
 
+Status NodeHandle::merge_cluster(const std::string& peer, const std::string& author) {
+  return runtime_->merge_cluster(peer, author);
+}
+
+std::vector<DeviceStatus> NodeHandle::devices() const {
+  const auto core = runtime_->core().read();
+  return core->devices(time_now());
+}
+
+Result<std::string> NodeHandle::invite_device(const std::string& name,
+                                              std::chrono::milliseconds valid_for,
+                                              const std::string& author) {
+  return runtime_->invite_device(name, valid_for, author);
+}
+
+Status NodeHandle::revoke_device(const std::string& name, const std::string& author) {
+  return runtime_->revoke_device(name, author);
+}
+
 void NodeHandle::set_link(const std::string& peer, bool up) {
   runtime_->network().set_link(peer, up);
 }

@@ -313,7 +313,8 @@ void Runtime::take_notices(const SharedCore::Mover& core) {
         }
         continue;
       case Notice::Kind::peer_up:
-        contacts_.known().up(notice.peer, now);
+        // Devices are in the hubs' registry instead.
+        if (!permissions_of(options_.devices, notice.peer)) contacts_.known().up(notice.peer, now);
         break;
       case Notice::Kind::peer_down:
         contacts_.known().down(notice.peer, now);

@@ -10,6 +10,7 @@
 //   disk_thread.h       writes one batch after the other, with no lock held
 //   load_thread.h       reads the cells that peers' events need, with no lock held
 //   device/             little memory, a clock that is not set, a sync window
+//   fleet/              enrolment, and the keys of devices
 //   peers/              whom the node ought to hear, and changing that
 //
 // Other threads: one calls watchers and writes the log (watches.h), and two maintain histories and
@@ -112,6 +113,13 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Status repair_space(const std::string& name, const std::string& peer,
                       std::chrono::milliseconds timeout);
 
+  // ---- Devices and clusters, as NodeHandle has it ----
+
+  Result<std::string> invite_device(const std::string& name, std::chrono::milliseconds valid_for,
+                                    const std::string& author);
+  Status revoke_device(const std::string& name, const std::string& author);
+  Status merge_cluster(const std::string& peer, const std::string& author);
+
   // ---- The node ----
   const NodeOptions& options() const { return options_; }
   const SharedCore& core() const { return core_; }
@@ -138,6 +146,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Runtime(NodeOptions options, DecrementCheck check_decrement);
   Status start();
   Result<std::unique_ptr<SqliteStorage>> open_store();
+  // Writes to a system space, and returns when that is durable and the transport has its keys.
+  Status record(const std::string& space, const std::function<Status(Core&)>& write);
   void wait_for_own_id(const std::string& space);
   void end_sync_window_for(const std::string& space, const WaitCondition& goal);
   // Returns whether the test holds, which it does not if the node stops; nothing at the deadline.

@@ -60,6 +60,7 @@ void Runtime::begin_erasing() {
   };
   node.archive = [this] { return histories_.archive(); };
   node.say_erased = [this](const std::string& space, const std::string& id) -> Status {
+    if (core_.ask(&Core::is_read_only, space)) return {};  // nobody waits for a device's word
     const auto committed =
         transact(space, "", "erased what was asked for", [&](Transaction& transaction) {
           return say_erased(transaction, id, options_.name, time_now().wall_millis);

@@ -7,6 +7,7 @@
 #include "config/config.h"
 #include "config/spellings.h"
 #include "engine/device/unset_clock.h"
+#include "engine/fleet/device_keys.h"
 #include "engine/migration_log.h"
 #include "engine/monitoring/log.h"
 #include "engine/runtime.h"
@@ -25,6 +26,7 @@ std::uint64_t random_word(std::random_device& device) {
 CoreOptions options_of_process(const NodeOptions& options) {
   CoreOptions core = core_options(options);
   core.badge = load_badge(options.directory);
+  if (options.overlay && options.overlay->leaf) core.overlay->site_contact = site_contact(options);
   std::random_device device;
   core.random_seed[0] = random_word(device);
   core.random_seed[1] = random_word(device);

@@ -17,7 +17,7 @@ Result<Audit> audit_store(const std::string& directory,
     space.name = name;
     Clock reached;
     bool takes_over = false;
-    const bool is_system = name == members_space;
+    const bool is_system = is_system_space(name);
     for (const InspectedSpace& inspected : is_system ? store->system_spaces : store->spaces) {
       if (inspected.space.name != name) continue;
       // What the store's log has is not in the archive yet.

@@ -67,7 +67,7 @@ void describe_loaded(sqlite::DiskStore& store, std::vector<InspectedSpace> space
   out.free_bytes = store.free_bytes();
   for (InspectedSpace& inspected : spaces) {
     inspected.space.last_writes_uncertain = !out.certain;
-    const bool is_system = inspected.space.name == members_space;
+    const bool is_system = is_system_space(inspected.space.name);
     (is_system ? out.system_spaces : out.spaces).push_back(std::move(inspected));
   }
 }

@@ -7,6 +7,7 @@
 
 #include "answer_fields.h"
 #include "command.h"
+#include "device_summary.h"
 #include "running_node.h"
 #include "text/table.h"
 
@@ -18,6 +19,7 @@ using nlohmann::json;
 struct MembersOptions {
   RunningNode node;
   std::string removed;
+  std::string merged;
   std::string author = "operator";
   bool as_json = false;
 };
@@ -32,11 +34,23 @@ int run_members(const MembersOptions& options) {
                  "reconnects\n";
     return exit_done;
   }
+  if (!options.merged.empty()) {
+    const auto merged = options.node.call(
+        {{"command", "merge_cluster"}, {"peer", options.merged}, {"author", options.author}});
+    if (!merged) return fail(merged.error());
+    std::cout << "this cluster and that of " << options.merged
+              << " merge their members and data at the next contact\n";
+    return exit_done;
+  }
   const auto answer = options.node.call({{"command", "members"}});
   if (!answer) return fail(answer.error());
   if (options.as_json) {
     std::cout << answer->dump(2) << std::endl;
     return exit_done;
+  }
+  if (const std::string devices = device_summary_text(object_of(*answer, "devices"));
+      !devices.empty()) {
+    std::cout << devices << " (see `rejoin devices list`)\n\n";
   }
   Table table({"member", "state", "", "region", "endpoint"});
   const char* field = answer->contains("all_members") ? "all_members" : "members";  // an older node
@@ -59,7 +73,12 @@ void add_members_command(CLI::App& app, int& exit_code) {
       ->add_option("--remove", options->removed,
                    "Remove a lost member, or this node before you decommission it")
       ->type_name("NAME");
-  command->add_option("--author", options->author, "Record this author for the removal")
+  command
+      ->add_option("--merge", options->merged,
+                   "Merge this cluster with that of a peer that it has refused")
+      ->type_name("NAME")
+      ->excludes("--remove");
+  command->add_option("--author", options->author, "Record this author for the change")
       ->type_name("NAME")
       ->capture_default_str();
   command->add_flag("--json", options->as_json,

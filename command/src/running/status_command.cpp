@@ -9,6 +9,7 @@
 
 #include "answer_fields.h"
 #include "command.h"
+#include "device_summary.h"
 #include "running_node.h"
 #include "text/table.h"
 #include "text/units.h"
@@ -65,6 +66,8 @@ void print_status(const json& status, std::ostream& out) {
   for (const std::string& reason : texts_of(status, "refused")) {
     out << "  REFUSED     " << node::plain_text(reason) << "\n";
   }
+  const std::string devices = device_summary_text(object_of(status, "devices"));
+  if (!devices.empty()) out << "  fleet       " << devices << " (see `rejoin devices list`)\n";
   const json traffic = object_of(status, "traffic");
   const json counters = object_of(status, "counters");
   out << "  traffic     sent " << number(traffic, "bytes_sent") << " bytes in "
@@ -74,7 +77,12 @@ void print_status(const json& status, std::ostream& out) {
       << number(counters, "events_applied") << " from peers; " << number(counters, "divergences")
       << " divergences, " << number(counters, "messages_malformed") << " malformed messages\n";
 
-  for (const json& space : objects_of(status, "spaces")) {
+  // A hub has a space for each device.
+  constexpr std::size_t hub_spaces_shown = 10;
+  std::vector<json> spaces = objects_of(status, "spaces");
+  const std::size_t all_spaces = spaces.size();
+  if (!devices.empty()) spaces.resize(std::min(all_spaces, hub_spaces_shown));
+  for (const json& space : spaces) {
     out << "\nspace " << text_of(space, "name")
         << (flag_of(space, "durable", true) ? ", durable" : ", ephemeral") << "\n"
         << "  replica " << text_of(space, "replica") << "\n"
@@ -91,6 +99,9 @@ void print_status(const json& status, std::ostream& out) {
                  writes(peer, "durable"), number(peer, "lag")});
     }
     table.print(out, "  ");
+  }
+  if (all_spaces > spaces.size()) {
+    out << "\nand " << all_spaces - spaces.size() << " more spaces; --json shows all\n";
   }
   const json elsewhere = object_of(status, "spaces_elsewhere");
   if (!elsewhere.empty()) out << "\nspaces hosted only by peers\n";

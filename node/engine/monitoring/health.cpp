@@ -82,9 +82,25 @@ void find_key_flaws(Runtime& runtime, std::vector<std::string>& out) {
       troubles.missing.empty() ? "" : "; unreachable: " + listed(troubles.missing);
   const auto long_ago = std::chrono::steady_clock::now() - refusal_counts_for;
   for (const auto& [reason, refusal] : troubles.keys.refused) {
-    if (refusal.last < long_ago || (refusal.may_pass && missing.empty())) continue;
+    // A revoked device keeps trying, and must not make a hub unhealthy.
+    const bool may_pass = refusal.may_pass || !runtime.options().devices.empty();
+    if (refusal.last < long_ago || (may_pass && missing.empty())) continue;
     out.push_back("refused a connection: " + reason + missing);
   }
+}
+
+void find_lagging_devices(Runtime& runtime, std::vector<std::string>& out) {
+  const Now now = time_now();
+  const auto patience = static_cast<std::uint64_t>(runtime.options().acknowledge_within.count());
+  std::set<std::string> lagging;
+  for (const DeviceStatus& device : runtime.core().ask(&Core::devices, now)) {
+    if (device.lag > 0 && now.wall_millis - device.since_millis > patience)
+      lagging.insert(device.name);
+  }
+  if (lagging.empty()) return;
+  out.push_back("connected devices have not taken this hub's data for " +
+                seconds_text(runtime.options().acknowledge_within) + ": " + listed(lagging) +
+                "; see `rejoin devices list --state behind`");
 }
 
 }  // namespace
@@ -142,6 +158,7 @@ std::vector<std::string> remarks_of(Runtime& runtime) {
   }
   std::ranges::move(runtime.core().ask(&Core::repaired_clocks, time_now()),
                     std::back_inserter(out));
+  find_lagging_devices(runtime, out);
   if (const auto earlier = runtime.core().ask(&Core::earlier_peers); !earlier.empty()) {
     out.push_back("an earlier release is running on " + listed({earlier.begin(), earlier.end()}) +
                   ": until it is upgraded, entries do not expire there, and setting a counter adds "

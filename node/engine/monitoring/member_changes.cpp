@@ -48,6 +48,7 @@ void MemberChanges::note(const Core& core, const Notice& notice, std::uint64_t t
   const bool members_changed =
       notice.kind == Notice::Kind::changed && notice.space == members_space;
   if (word == nullptr && !members_changed) return;
+  if (word != nullptr && permissions_of(core.options().devices, notice.peer)) return;
   const std::lock_guard guard(mutex_);
   if (!has_begun_) return;
   if (word != nullptr) return add({time_ms, notice.peer, word});

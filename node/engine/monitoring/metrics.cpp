@@ -93,12 +93,20 @@ std::uint64_t writes_of(const Clock& clock) {
   return sum;
 }
 
+// A hub has a space for each device, so those that its configuration does not list share a label.
+std::string space_label(const NodeOptions& options, const std::string& space) {
+  const bool is_listed = std::ranges::count(options.spaces, space, &SpaceConfig::name) > 0;
+  return options.devices.empty() || is_listed || is_system_space(space) ? space : "*";
+}
+
 void add_spaces(Families& out, Runtime& runtime, const std::vector<SpaceStatus>& spaces) {
   const auto each = [&](const char* name, const char* meaning, const auto& value_of) {
-    auto family = out.begin(name, meaning);
+    std::map<std::string, double> sums;
     for (const SpaceStatus& space : spaces) {
-      family.add(static_cast<double>(value_of(space)), {{"space", space.name}});
+      sums[space_label(runtime.options(), space.name)] += static_cast<double>(value_of(space));
     }
+    auto family = out.begin(name, meaning);
+    for (const auto& [label, sum] : sums) family.add(sum, {{"space", label}});
   };
   each("rejoin_space_writes", "Writes covered by the space's clock, from all replicas.",
        [](const SpaceStatus& space) { return writes_of(space.clock); });
@@ -116,17 +124,35 @@ void add_spaces(Families& out, Runtime& runtime, const std::vector<SpaceStatus>&
 
   auto lag = out.begin("rejoin_peer_lag_writes",
                        "Writes on this node that the peer is not known to have, per space.");
+  std::map<std::pair<std::string, std::string>, double> lags, ages;  // by space and peer
   for (const SpaceStatus& space : spaces) {
-    for (const PeerStatus& peer : space.peers) {
-      lag.add(static_cast<double>(peer.lag), {{"space", space.name}, {"peer", peer.name}});
-    }
+    const std::string label = space_label(runtime.options(), space.name);
+    for (const PeerStatus& peer : space.peers)
+      lags[{label, peer.name}] += static_cast<double>(peer.lag);
   }
+  for (const auto& [where, sum] : lags)
+    lag.add(sum, {{"space", where.first}, {"peer", where.second}});
   auto behind =
       out.begin("rejoin_peer_behind_seconds",
                 "How long the peer has been missing a write that this node has, measured from the "
                 "first health check or scrape that saw it. Absent if the peer is up to date.");
   for (const auto& [where, age] : runtime.lag_ages(spaces)) {
-    behind.add(seconds(age), {{"space", where.first}, {"peer", where.second}});
+    double& oldest = ages[{space_label(runtime.options(), where.first), where.second}];
+    oldest = std::max(oldest, seconds(age));
+  }
+  for (const auto& [where, age] : ages)
+    behind.add(age, {{"space", where.first}, {"peer", where.second}});
+}
+
+void add_devices(Families& out, Runtime& runtime) {
+  std::map<DeviceStatus::State, int> counts;
+  for (const DeviceStatus& device : runtime.core().ask(&Core::devices, time_now()))
+    ++counts[device.state];
+  auto family =
+      out.begin("rejoin_devices", "Devices by state. Absent without `[[devices]]` rules.");
+  for (std::size_t i = 0; i < std::size(device_state_names) && !runtime.options().devices.empty();
+       ++i) {
+    family.add(counts[static_cast<DeviceStatus::State>(i)], {{"state", device_state_names[i]}});
   }
 }
 
@@ -204,6 +230,7 @@ std::vector<MetricFamily> collect(Runtime& runtime) {
   add_spaces(out, runtime, spaces);
   add_peers(out, spaces);
   add_members(out, runtime);
+  add_devices(out, runtime);
   return out.take();
 }
 

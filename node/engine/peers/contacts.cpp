@@ -17,7 +17,9 @@ constexpr std::size_t refusals_logged_max = 10;
 
 std::vector<std::string> shown_spaces(const Core& core) {
   std::vector<std::string> names = core.spaces();
-  if (!core.options().overlay) std::erase(names, members_space);
+  if (!core.options().overlay || core.grant()) std::erase(names, members_space);
+  std::erase(names, devices_space);
+  std::erase(names, local_space);
   return names;
 }
 
@@ -69,6 +71,10 @@ LinkTroubles Contacts::troubles(const Core& core) const {
       troubles.missing.insert(member.name);
     }
   }
+  std::erase_if(troubles.missing, [&](const std::string& name) {
+    const bool has_hub = core.grant() && !core.neighbours().empty() && !keys_.peers.contains(name);
+    return has_hub || permissions_of(options_.devices, name).has_value();
+  });
   troubles.missing.erase(options_.name);
   troubles.missing.erase(transport::any_node);
   return troubles;

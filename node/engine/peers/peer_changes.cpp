@@ -24,6 +24,7 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"overlay", now.overlay == wanted.overlay},
       {"spaces", now.spaces == wanted.spaces},
       {"carry", now.carried == wanted.carried},
+      {"devices", now.devices == wanted.devices},
       {"exchange_interval_ms", now.exchange_interval == wanted.exchange_interval},
       {"peer_timeout_ms", now.peer_timeout == wanted.peer_timeout},
       {"idle_interval_ms", now.idle_interval == wanted.idle_interval},
@@ -104,14 +105,18 @@ Status PeerChanges::reload(const Result<NodeOptions>& options, const TakeUp& ser
 Status PeerChanges::take_up(NodeOptions wanted, const TakeUp& servers) {
   canonicalize(wanted);
   if (auto valid = validate(wanted); !valid) return valid;
-  const auto keys = keys_of(wanted);
+  // The rules that are in force decide which keys are safe.
+  NodeOptions in_force = wanted;
+  in_force.devices = options_.devices;
+  if (auto valid = validate(in_force); !valid) return valid;
+  const auto keys = keys_of(in_force);
   if (!keys) return keys.error();
   if (auto taken = servers(wanted); !taken) return taken;
   const std::string later = needs_restart(options_, wanted);
   Status taken = network_.ask([&](transport::ZmqTransport& transport) -> Status {
     const bool had_keys = !options_.key_file.empty(), will_have = !wanted.key_file.empty();
     if (had_keys && will_have) {
-      if (auto set = transport.set_keys(*keys); !set) return set;
+      if (auto set = network_.set_keys(*keys); !set) return set;
       const auto core = core_.move();
       options_.key_file = wanted.key_file;
       options_.keys = wanted.keys;

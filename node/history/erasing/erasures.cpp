@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "rejoin/crdt/held_writes.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/map.h"
 #include "rejoin/node/space.h"
@@ -112,6 +113,7 @@ Result<std::string> ask_to_erase(Transaction& transaction, const std::string& sp
     return removed.error();
   }
   if (auto gone = remove_from_results(transaction.root(), path); !gone) return gone.error();
+  if (auto gone = erase_from_held_writes(transaction, path); !gone) return gone.error();
   std::string id = dot.full_name();
   MapRef request = transaction.root().map(erasures_map).map(id);
   const std::pair<std::string_view, Value> fields[] = {

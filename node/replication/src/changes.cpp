@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "catch_up/exchange.h"
+#include "fleet/registry.h"
 #include "garbage/census.h"
 #include "garbage/collection.h"
 #include "garbage/expiry.h"
@@ -23,6 +24,7 @@ void Changes::state(SpaceReplica& space) {
     uses_.succession.look_for_rivals();
     uses_.removals.members_changed(space);
   }
+  if (space.name == devices_space) uses_.registry.changed();
   uses_.own_ids.changed(space);
   uses_.expiry.changed(space);
 }

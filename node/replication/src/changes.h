@@ -18,6 +18,7 @@ class Changes : Part {
     Membership& membership;
     OwnIds& own_ids;
     Peers& peers;
+    Registry& registry;
     Removals& removals;
     Retirement& retirement;
     Succession& succession;

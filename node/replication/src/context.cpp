@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "peers/peer.h"
 #include "rejoin/crdt/assert.h"
 
 namespace rejoin::node {
@@ -9,6 +10,7 @@ namespace rejoin::node {
 namespace {
 constexpr std::size_t notices_max = 4096;
 constexpr std::size_t limited_names_max = 1024;
+constexpr std::size_t limited_per_device_max = 16;
 }  // namespace
 
 Context::Context(CoreOptions options_in, Now now_in)
@@ -22,6 +24,8 @@ Context::Context(CoreOptions options_in, Now now_in)
   options.chunk_bytes = std::clamp<std::size_t>(options.chunk_bytes, 1, transport::chunk_bytes_max);
   options.digests_per_message =
       std::clamp<std::size_t>(options.digests_per_message, 1, transport::digests_max);
+  options.takes_rebases = options.takes_rebases && options.overlay && options.badge;
+  REJOIN_ASSERT(options.devices.empty() || (options.takes_rebases && !options.overlay->leaf));
   options.chunk_window = std::max<std::size_t>(options.chunk_window, 1);
 }
 
@@ -41,6 +45,13 @@ bool Context::limit(const std::string& what, Micros interval) {
   }
   limited_.insert_or_assign(what, now.monotonic);
   return true;
+}
+
+bool Context::limit(const Peer& peer, const std::string& what, Micros interval) {
+  if (!peer.is_device) return limit(peer.name + " " + what, interval);
+  std::erase_if(peer.limited_until, [&](const auto& one) { return one.second <= now.monotonic; });
+  return peer.limited_until.size() < limited_per_device_max &&
+         peer.limited_until.try_emplace(what, now.monotonic + interval).second;
 }
 
 void Context::load_failed(const std::string& space, const Error& error, const std::string& peer) {

@@ -28,13 +28,18 @@ struct Context {
   CoreCounters counters;
   Lifecycle lifecycle;
   PagedStorage paged;             // empty unless the host pages
-  std::uint32_t peer_places = 0;  // slots that peers have, or had
+  std::uint32_t peer_places = 0;  // slots that peers other than devices have, or had
+  std::optional<Grant> grant;     // set while this node is a device
+  std::uint64_t keys_version = 0;              // Core::keys_version()
+  std::vector<std::uint32_t> touched_devices;  // slots; see Peer::touch()
 
   void notice(Notice::Kind kind, const std::string& space, const std::string& peer,
               std::string detail);
   std::vector<Notice> take_notices() { return std::exchange(notices_, {}); }
   // True when nothing of this name passed within the interval: let it pass.
   bool limit(const std::string& what, Micros interval);
+  // The same for something that a peer causes. A device cannot use up the room of others.
+  bool limit(const Peer& peer, const std::string& what, Micros interval);
   // Stored cells could not be loaded.
   void load_failed(const std::string& space, const Error& error, const std::string& peer = {});
   // Something is wrong with a message.
@@ -45,6 +50,7 @@ struct Context {
   std::map<std::string, Micros> limited_;  // when something of this name last passed
 };
 
+class Absences;
 class Broadcast;
 class Cache;
 class CatchUp;
@@ -54,6 +60,7 @@ class Collection;
 class Commits;
 class Comparisons;
 class Copies;
+class Devices;
 class Exchange;
 class Expiry;
 class Holdings;
@@ -62,12 +69,15 @@ class IdleLinks;
 class Inbox;
 class Interest;
 class Loads;
+class LocalState;
 class Log;
 class Membership;
 class Neighbours;
 class OwnIds;
 class PeerClocks;
 class Peers;
+class Rebases;
+class Registry;
 class Removals;
 class Reports;
 class Retirement;
@@ -80,6 +90,7 @@ class Succession;
 class SyncWindow;
 class Timers;
 class Transfers;
+class Uplink;
 class Visibility;
 class WallClocks;
 
@@ -92,6 +103,13 @@ class Part : Listener {
   const CoreOptions& options() const { return context_.options; }
   CoreCounters& counters() { return context_.counters; }
   bool limit(const std::string& what, Micros interval) { return context_.limit(what, interval); }
+  bool limit(const Peer& peer, const std::string& what, Micros interval) {
+    return context_.limit(peer, what, interval);
+  }
+  bool is_device() const { return context_.grant.has_value(); }
+  bool is_rebasing_leaf() const {
+    return options().takes_rebases && options().overlay && options().overlay->leaf;
+  }
   void notice(Notice::Kind kind, const std::string& space, const std::string& peer,
               std::string detail) {
     context_.notice(kind, space, peer, std::move(detail));

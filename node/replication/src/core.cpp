@@ -29,6 +29,7 @@ Status Core::Impl::open(StoredSpace& stored) {
   context.clock.restore(stored.last_time);
   clocks.compare_with_events(space);
   own_ids.was_loaded(space);
+  if (space.name == local_space) return {};
   if (!identities.former_owner().empty()) {
     own_ids.replace(space,
                     "the data directory belonged to '" + identities.former_owner() +
@@ -214,11 +215,34 @@ Status Core::recall_members(const std::vector<std::string>& members, Now now) {
   return impl_->membership.recall(members);
 }
 
+Status Core::merge_cluster(const std::string& peer, const std::string& author, Now now) {
+  impl_->set_time(now);
+  return impl_->identities.merge_cluster(peer, author);
+}
+
+Status Core::invite_device(const std::string& name, const DeviceRecord::Invitation& invitation,
+                           const std::string& author, Now now) {
+  impl_->set_time(now);
+  return impl_->registry.invite(name, invitation, author);
+}
+
+Status Core::enrol_device(const std::string& name, const std::string& key, Now now) {
+  impl_->set_time(now);
+  return impl_->registry.enrol(name, key);
+}
+
+Status Core::revoke_device(const std::string& name, const std::string& author, Now now) {
+  impl_->set_time(now);
+  return impl_->registry.revoke(name, author);
+}
+
 void Core::send_history(HistoryMessage message) {
   const Peer* peer = impl_->peers.find(message.peer);
   const std::string& space =
       std::visit([](const auto& body) -> const std::string& { return body.space; }, message.body);
   if (!peer || !peer->alive || !impl_->visibility.find_for(*peer, space)) return;
+  // The hub would deny the events of a device that only reads.
+  if (is_read_only(space) && std::holds_alternative<transport::History>(message.body)) return;
   std::visit([&](auto& body) { impl_->sender.send(*peer, std::move(body), 0); }, message.body);
 }
 

@@ -9,6 +9,7 @@
 //   transfers/    states and deltas in chunks, and disk-to-disk copies
 //   sending/      the durability barrier and flow control
 //   garbage/      stability, garbage collection and expiry
+//   fleet/        devices and their permissions, and leaves that are absent for long
 #pragma once
 
 #include "broadcast/broadcast.h"
@@ -17,6 +18,12 @@
 #include "catch_up/exchange.h"
 #include "catch_up/reports.h"
 #include "changes.h"
+#include "fleet/absences.h"
+#include "fleet/devices.h"
+#include "fleet/local_state.h"
+#include "fleet/rebases.h"
+#include "fleet/registry.h"
+#include "fleet/uplink.h"
 #include "garbage/census.h"
 #include "garbage/collection.h"
 #include "garbage/expiry.h"
@@ -63,8 +70,8 @@ struct Core::Impl {
   const Document removed_document{ReplicaId()};
   Timers timers{context};
   Changes changes{context,
-                  {census, collection, exchange, expiry, membership, own_ids, peers, removals,
-                   retirement, succession}};
+                  {census, collection, exchange, expiry, membership, own_ids, peers, registry,
+                   removals, retirement, succession}};
   Spaces spaces{context, {log, own_ids, succession}};
   Log log{context, {window}};
   SyncWindow window{context, {exchange, peers, reports}};
@@ -76,63 +83,79 @@ struct Core::Impl {
   OwnIds own_ids{context, {changes, log, retirement, spaces, succession, visibility}};
   Succession succession{
       context, {broadcast, commits, exchange, holdings, membership, own_ids, peers, spaces}};
-  Peers peers{context,
-              {broadcast, census, clocks, collection, exchange, holdings, identities, idle,
-               membership, neighbours, retirement, sender, spaces, transfers}};
-  Identities identities{context, {idle, own_ids, peers, sender}};
+  Peers peers{
+      context,
+      {broadcast, census, clocks, collection, devices, exchange, holdings, identities, idle,
+       membership, neighbours, rebases, registry, retirement, sender, spaces, transfers, uplink}};
+  Identities identities{context, {commits, idle, own_ids, peers, sender, spaces}};
   WallClocks clocks{context, {holdings, identities, log, peers, spaces}};
   Holdings holdings{context, {peer_clocks}};
   Membership membership{context,
-                        {census, collection, commits, exchange, holdings, interest, neighbours,
-                         own_ids, peers, retirement, sender, spaces, succession}};
-  Neighbours neighbours{context, {exchange, interest, membership, peers, sender}};
-  Interest interest{context, {holdings, membership, neighbours, peers, sender, spaces}};
-  Broadcast broadcast{
-      context,
-      {changes, clocks, copies, exchange, holdings, interest, log, membership, own_ids, peers,
-       reports, retirement, room, scheduler, sender, timers, visibility}};
-  Exchange exchange{
-      context,
-      {census, changes, collection, copies, holdings, identities, idle, interest, log, membership,
-       neighbours, own_ids, peers, reports, room, sender, spaces, visibility, window}};
-  IdleLinks idle{context, {exchange, peers, visibility}};
-  Reports reports{
-      context,
-      {broadcast, catch_up, changes, collection, exchange, holdings, identities, interest, own_ids,
-       peers, retirement, room, sender, spaces, timers, transfers, visibility, window}};
-  CatchUp catch_up{context, {broadcast, comparisons, copies, holdings, peers, sender, transfers}};
+                        {absences, census, collection, commits, exchange, holdings, interest,
+                         neighbours, own_ids, peers, retirement, sender, spaces, succession}};
+  Neighbours neighbours{context, {devices, exchange, interest, membership, peers, sender, uplink}};
+  Interest interest{context,
+                    {devices, holdings, membership, neighbours, peers, sender, spaces, visibility}};
+  Broadcast broadcast{context,
+                      {changes,    clocks,     copies,     devices, exchange, holdings,  interest,
+                       log,        membership, neighbours, own_ids, peers,    rebases,   reports,
+                       retirement, room,       scheduler,  sender,  timers,   visibility}};
+  Exchange exchange{context,
+                    {census,  changes,  collection, copies,     devices,    holdings,   identities,
+                     idle,    interest, log,        membership, neighbours, own_ids,    peers,
+                     rebases, reports,  room,       sender,     spaces,     visibility, window}};
+  IdleLinks idle{context, {exchange, peers, rebases, visibility}};
+  Reports reports{context,
+                  {broadcast,  catch_up, changes, collection, devices,    exchange,   holdings,
+                   identities, interest, own_ids, peers,      rebases,    retirement, room,
+                   sender,     spaces,   timers,  transfers,  visibility, window}};
+  CatchUp catch_up{
+      context, {broadcast, comparisons, copies, holdings, peers, sender, transfers, visibility}};
   Comparisons comparisons{context,
-                          {exchange, holdings, interest, own_ids, peers, scheduler, sender, timers,
-                           transfers, visibility}};
-  Transfers transfers{context,
-                      {broadcast, changes, comparisons, copies,  exchange,   holdings, interest,
-                       log,       own_ids, peers,       reports, retirement, room,     scheduler,
-                       sender,    sources, spaces,      timers,  visibility, window}};
-  Copies copies{context, {log, own_ids, peers, reports, sender, timers, transfers, visibility}};
+                          {exchange, holdings, interest, own_ids, peers, rebases, scheduler, sender,
+                           timers, transfers, visibility}};
+  Transfers transfers{context, {broadcast, changes,    comparisons, copies,    devices, exchange,
+                                holdings,  interest,   log,         own_ids,   peers,   rebases,
+                                reports,   retirement, room,        scheduler, sender,  sources,
+                                spaces,    timers,     visibility,  window}};
+  Copies copies{
+      context,
+      {holdings, log, own_ids, peers, rebases, reports, sender, timers, transfers, visibility}};
   Sources sources{context, {interest, peers, sender, transfers, visibility}};
   Census census{context,
                 {collection, holdings, log, membership, peers, retirement, sender, spaces, timers,
                  visibility}};
-  Collection collection{context,
-                        {census, exchange, idle, log, membership, peers, retirement, timers}};
+  Collection collection{
+      context,
+      {census, exchange, idle, log, membership, peers, reports, retirement, spaces, timers}};
   Retirement retirement{context,
                         {broadcast, census, changes, collection, exchange, holdings, log,
                          membership, peer_clocks, peers, reports, spaces, timers}};
-  Expiry expiry{context, {changes, commits, holdings, membership, peers, spaces}};
-  Sender sender{context, {exchange, idle, inbox, log, peers, spaces, window}};
-  Visibility visibility{context, {holdings, membership, spaces}};
+  Expiry expiry{context,
+                {changes, commits, holdings, membership, peers, registry, spaces, visibility}};
+  Sender sender{context, {devices, exchange, idle, inbox, log, peers, spaces, window}};
+  Visibility visibility{context, {devices, holdings, membership, rebases, spaces}};
   Commits commits{context,
                   {broadcast, changes, clocks, collection, copies, expiry, log, own_ids, peers,
                    retirement, scheduler, sender, visibility}};
   Inbox inbox{
       context,
-      {broadcast, census, comparisons, copies, exchange, identities, idle, loads, membership,
-       neighbours, peers, removals, reports, sender, sources, transfers, visibility}};
-  Scheduler scheduler{context, {broadcast,  census,   clocks,    collection, copies,     exchange,
-                                expiry,     holdings, idle,      log,        membership, own_ids,
-                                peers,      removals, reports,   retirement, sender,     spaces,
-                                succession, timers,   transfers, visibility, window}};
+      {broadcast, census, comparisons, copies, devices, exchange, identities, idle, loads,
+       membership, neighbours, peers, removals, reports, sender, sources, transfers, visibility}};
+  Scheduler scheduler{
+      context, {broadcast,  census, clocks,     collection, copies, exchange,  expiry,     holdings,
+                idle,       log,    membership, own_ids,    peers,  registry,  removals,   reports,
+                retirement, sender, spaces,     succession, timers, transfers, visibility, window}};
   PeerClocks peer_clocks{context, {broadcast, collection, holdings, transfers}};
+
+  LocalState local{context, {commits, spaces}};
+  Registry registry{context, {commits, devices, identities, membership, neighbours, peers, spaces}};
+  Absences absences{context, {commits, membership, peers, spaces}};
+  Uplink uplink{context, {exchange, local, membership, neighbours, peers}};
+  Rebases rebases{context, {collection, commits, local, log, peers, reports, visibility}};
+  // Last, so that the others still find a space's devices when they hear that it is closed.
+  Devices devices{context,
+                  {exchange, holdings, identities, idle, peers, registry, spaces, visibility}};
 };
 
 }  // namespace rejoin::node

@@ -4,6 +4,7 @@
 #include "catch_up/comparisons.h"
 #include "catch_up/exchange.h"
 #include "catch_up/reports.h"
+#include "fleet/devices.h"
 #include "garbage/census.h"
 #include "idle/idle_links.h"
 #include "membership/membership.h"
@@ -24,6 +25,7 @@ namespace rejoin::node {
 namespace {
 
 constexpr std::size_t history_inbox_max = 64;
+constexpr std::size_t history_inbox_devices_max = 16;  // so that there is room for members
 
 template <class... F>
 struct Overloaded : F... {
@@ -111,9 +113,11 @@ void Inbox::take(const std::string& from, transport::Message& message) {
     return context_.malformed(from, "", "its message kind is not one that this node advertised");
   }
   uses_.peers.heard(*peer);
+  if (peer->is_device && !uses_.devices.admits(*peer, message.body)) return;
   // An answer that needs unreadable cells is like a lost one: the peer asks again.
   const Status handled = catch_load_error([&] { dispatch(*peer, message); });
   if (!handled.ok()) context_.load_failed("", handled.error(), from);
+  if (peer->is_device) uses_.devices.note_progress(*peer);
 }
 
 void Inbox::dispatch(const Peer& peer, transport::Message& message) {
@@ -147,13 +151,15 @@ void Inbox::on_copy(const Peer& peer, const transport::Copy& message) {
   using Kind = transport::Copy::Kind;
   if (message.kind == Kind::check) return uses_.removals.on_check(peer, message);
   if (message.kind == Kind::confirmation) return uses_.removals.on_confirmation(peer, message);
+  if (message.kind == Kind::deletion) return uses_.removals.on_deletion(message.space);
   uses_.copies.on_copy(peer, message);
 }
 
 template <class Body>
 void Inbox::on_history(const Peer& peer, Body& body) {
-  const bool wanted = !peer.is_twin && uses_.visibility.find_for(peer, body.space) &&
-                      history_.size() < history_inbox_max;
+  const bool wanted =
+      !peer.is_twin && uses_.visibility.find_for(peer, body.space) &&
+      history_.size() < (peer.is_device ? history_inbox_devices_max : history_inbox_max);
   if (wanted) history_.push_back({peer.name, std::move(body)});
 }
 

@@ -17,6 +17,7 @@ class Inbox : Part {
     Census& census;
     Comparisons& comparisons;
     Copies& copies;
+    Devices& devices;
     Exchange& exchange;
     Identities& identities;
     IdleLinks& idle;

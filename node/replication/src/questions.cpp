@@ -74,7 +74,8 @@ SpaceStatus Core::status(const std::string& space, Now now) const {
   const std::vector<ClockFlaw> clocks = wrong_clocks(now);
   for (const Peer& peer : impl_->peers.all()) {
     const bool belongs = peer.belongs && !impl_->membership.has_overlay();
-    const bool is_sought = impl_->membership.entries().size() <= 1 &&
+    const bool has_hub = grant() && impl_->peers.together_since() != never;
+    const bool is_sought = impl_->membership.entries().size() <= 1 && !has_hub &&
                            std::ranges::count(options().peers, peer.name) > 0;
     // A leaf that no hub accepts shows their reasons.
     const bool is_refusing = impl_->membership.has_overlay() &&
@@ -100,6 +101,10 @@ SpaceStatus Core::status(const std::string& space, Now now) const {
     }
     const auto clock = std::ranges::find(clocks, peer.name, &ClockFlaw::node);
     there.trouble = clock != clocks.end() ? clock->what : impl_->identities.trouble_with(peer, now);
+    if (grant() && !impl_->visibility.find_for(peer, space)) {
+      there.carries = false;
+      if (peer.alive) there.trouble = "its [[devices]] rule does not include this space";
+    }
     there.lag = document.clock().distance_beyond(there.applied);
     status.peers.push_back(std::move(there));
   }
@@ -181,6 +186,10 @@ std::vector<MemberStatus> Core::members() const {
         peer && (peer->alive || peer->configured || peer->belongs);
     if (member.is_watched && !peer->alive) member.life = Life::dead;
   }
+  for (std::string& name : impl_->absences.given_up()) {
+    const auto place = std::ranges::lower_bound(members, name, {}, &MemberStatus::name);
+    members.insert(place, {std::move(name), "", "", true, false, Life::dead});
+  }
   return members;
 }
 
@@ -224,6 +233,29 @@ std::vector<std::string> Core::peer_problems(Now now) const {
   if (std::string limit = impl_->neighbours.leaf_limit_problem(now); !limit.empty()) {
     problems.push_back(std::move(limit));
   }
+  std::ranges::move(impl_->identities.refused_clusters(now), std::back_inserter(problems));
+  for (const std::string& member : impl_->collection.blockers()) {
+    problems.push_back("garbage collection and expiry have been blocked by '" + member +
+                       "' for longer than member_away_after_ms; start it, or remove it with "
+                       "`rejoin members --remove " +
+                       member + "`");
+  }
+  for (const auto& space : impl_->spaces.all()) {
+    const Document& document = space->document;
+    const auto is_own = [&](const auto& entry) { return entry.first.is_kin_of(document.self()); };
+    const auto lacks_own = [&](const Peer& hub) {
+      const Holding* holding = impl_->holdings.find(*space, hub);
+      return hub.alive && holding && !holding->writes_as().is_nil() &&
+             std::ranges::any_of(holding->applied().lacks_of(document.clock()), is_own);
+    };
+    if (!impl_->visibility.is_read_only(*space) ||
+        std::ranges::none_of(impl_->peers.all(), lacks_own))
+      continue;
+    problems.push_back(
+        "the space '" + space->name +
+        "' is read-only on this device, but has local writes from before that; allow "
+        "them in the hub's rule, or discard them with `rejoin space drop`");
+  }
   return problems;
 }
 
@@ -236,6 +268,30 @@ std::vector<std::string> Core::earlier_peers() const {
 }
 
 std::map<std::string, std::size_t> Core::room_wanted() const { return impl_->room.wanted(); }
+
+// ---- Devices ----
+
+const DeviceRecords& Core::device_records() const { return impl_->registry.records(); }
+std::vector<DeviceStatus> Core::devices(Now now) const { return impl_->registry.status(now); }
+std::uint64_t Core::keys_version() const { return impl_->context.keys_version; }
+
+const Grant* Core::grant() const {
+  const std::optional<Grant>& grant = impl_->context.grant;
+  return grant ? &*grant : nullptr;
+}
+
+std::vector<std::string> Core::hubs() const {
+  std::vector<std::string> names;
+  for (const auto& [name, entry] : impl_->membership.entries()) {
+    if (MemberEntry(entry).device_patience().count() > 0) names.push_back(name);
+  }
+  return names;
+}
+
+bool Core::is_read_only(const std::string& space) const {
+  const SpaceReplica* replica = impl_->spaces.find(space);
+  return replica != nullptr && impl_->visibility.is_read_only(*replica);
+}
 
 // ---- For tests ----
 

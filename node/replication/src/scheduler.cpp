@@ -5,6 +5,7 @@
 #include "broadcast/broadcast.h"
 #include "catch_up/exchange.h"
 #include "catch_up/reports.h"
+#include "fleet/registry.h"
 #include "garbage/census.h"
 #include "garbage/collection.h"
 #include "garbage/expiry.h"
@@ -50,16 +51,15 @@ void Scheduler::tick() {
   uses_.window.tick();
   uses_.membership.tick();
   uses_.expiry.tick();
-  for (std::uint32_t slot = 0; slot < uses_.peers.all().size(); ++slot) {
-    const Peer& peer = uses_.peers.at(slot);
-    if (uses_.idle.is_idle(peer)) {
-      uses_.idle.tick(peer);
-    } else {
-      uses_.peers.tick(peer);
-      uses_.exchange.tick(peer);
-    }
-    uses_.sender.tick(peer);
+  for (std::uint32_t slot = 0; slot < uses_.peers.all().size(); ++slot) tick(uses_.peers.at(slot));
+  order_touched_devices();
+  while (!device_order_.empty() && device_order_.begin()->first <= now()) {
+    const Peer& device =
+        uses_.peers.at(device_order_.extract(device_order_.begin()).value().second);
+    device.touch();
+    tick(device);
   }
+  uses_.registry.tick();
   // Each can make the other due: a review requests the claim, and a won claim needs a review.
   while (std::min(uses_.own_ids.deadline(), uses_.succession.deadline()) <= now()) {
     uses_.own_ids.tick();
@@ -72,15 +72,41 @@ Micros Scheduler::deadline() const {
   Micros earliest =
       std::min({uses_.log.deadline(), uses_.window.deadline(), uses_.membership.deadline(),
                 uses_.expiry.deadline(), uses_.timers.deadline(), uses_.own_ids.deadline(),
-                uses_.succession.deadline(), uses_.removals.deadline()});
-  for (const Peer& peer : uses_.peers.all()) {
-    if (uses_.peers.is_dormant(peer)) continue;
-    const Micros of_talk = uses_.idle.is_idle(peer) ? uses_.idle.deadline(peer)
-                                                    : std::min(uses_.exchange.deadline(peer),
-                                                               uses_.peers.deadline(peer));
-    earliest = std::min({earliest, of_talk, uses_.sender.deadline(peer)});
+                uses_.succession.deadline(), uses_.removals.deadline(), uses_.registry.deadline()});
+  for (const Peer& peer : uses_.peers.all()) earliest = std::min(earliest, deadline(peer));
+  order_touched_devices();
+  return device_order_.empty() ? earliest : std::min(earliest, device_order_.begin()->first);
+}
+
+void Scheduler::tick(const Peer& peer) {
+  if (uses_.idle.is_idle(peer)) {
+    uses_.idle.tick(peer);
+  } else {
+    uses_.peers.tick(peer);
+    uses_.exchange.tick(peer);
   }
-  return earliest;
+  uses_.sender.tick(peer);
+}
+
+Micros Scheduler::deadline(const Peer& peer) const {
+  if (uses_.peers.is_dormant(peer)) return never;
+  const Micros of_talk = uses_.idle.is_idle(peer)
+                             ? uses_.idle.deadline(peer)
+                             : std::min(uses_.exchange.deadline(peer), uses_.peers.deadline(peer));
+  return std::min(of_talk, uses_.sender.deadline(peer));
+}
+
+// An entry that is left over from the slot's previous device only causes a needless tick.
+void Scheduler::order_touched_devices() const {
+  for (const std::uint32_t slot : context_.touched_devices) {
+    const Peer& device = uses_.peers.at(slot);
+    device.is_touched = false;
+    Micros& at = device_timers_[device].at;
+    device_order_.erase({at, slot});
+    at = deadline(device);
+    if (at != never) device_order_.emplace(at, slot);
+  }
+  context_.touched_devices.clear();
 }
 
 void Scheduler::run(SpaceReplica& space) {
@@ -91,7 +117,7 @@ void Scheduler::run(SpaceReplica& space) {
   uses_.census.run(space);
   uses_.retirement.run(space);
   uses_.collection.run(space);
-  for (const Peer& peer : uses_.peers.all()) {
+  for (const Peer& peer : uses_.peers.of(space)) {
     if (uses_.peers.is_dormant(peer)) continue;
     uses_.holdings.at(space, peer);
     also(uses_.transfers.run(space, peer));

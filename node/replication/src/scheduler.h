@@ -1,6 +1,8 @@
 // Runs the work that is due in all parts, and computes the next deadline.
 #pragma once
 
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "tables.h"
@@ -23,6 +25,7 @@ class Scheduler : Part {
     Membership& membership;
     OwnIds& own_ids;
     Peers& peers;
+    Registry& registry;
     Removals& removals;
     Reports& reports;
     Retirement& retirement;
@@ -46,6 +49,16 @@ class Scheduler : Part {
 
  private:
   const Uses uses_;
+
+  void tick(const Peer& peer);
+  Micros deadline(const Peer& peer) const;
+  void order_touched_devices() const;
+
+  struct Timer {
+    Micros at = never;
+  };
+  mutable PerPeer<Timer> device_timers_;
+  mutable std::set<std::pair<Micros, std::uint32_t>> device_order_;  // deadline and slot
 };
 
 }  // namespace rejoin::node

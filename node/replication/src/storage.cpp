@@ -56,7 +56,7 @@ Status SpaceLoader::header(std::string_view bytes) {
 Status SpaceLoader::open_paged(std::string_view header, const PagedStorage& paged,
                                const WriteBatch& storage, bool verifies) {
   const Paging paging{paged.store->cells_of(space_.name), paged.cache};
-  if (space_.name == members_space) {  // the protocol reads it everywhere, so it stays in memory
+  if (is_system_space(space_.name)) {  // the protocol reads it everywhere, so it stays in memory
     Status status = header.empty() ? Status() : this->header(header);
     const Status scanned =
         paging.source->scan("", [&](std::string_view key, std::string_view bytes) {

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -34,11 +35,13 @@ class PerSpace final : Listener {
   std::vector<std::unique_ptr<State>> states_;  // so that they stay where they are
 };
 
-// Begins anew when the peer's place is given to another one.
-template <class State>
+// Begins anew when the peer's place is given to another one. `has_deadlines`: Scheduler
+// reads them.
+template <class State, bool has_deadlines = false>
 class PerPeer {
  public:
   State& operator[](const Peer& peer) {
+    if constexpr (has_deadlines) peer.touch();
     Kept* kept = find(peer);
     return kept ? kept->state : begin(peer);
   }
@@ -57,37 +60,46 @@ class PerPeer {
   static constexpr std::size_t block_size = 4;
   using Block = std::array<Kept, block_size>;
 
+  static std::size_t block_of(const Peer& peer) {
+    return peer.slot % Peer::first_device_slot / block_size;
+  }
   Kept& place(const Peer& peer) const {
-    return (*blocks_[peer.slot / block_size])[peer.slot % block_size];
+    return (*blocks_[peer.is_device][block_of(peer)])[peer.slot % block_size];
   }
   Kept* find(const Peer& peer) const {
     const bool is_kept =
-        peer.slot / block_size < blocks_.size() && place(peer).tenure == peer.tenure;
+        block_of(peer) < blocks_[peer.is_device].size() && place(peer).tenure == peer.tenure;
     return is_kept ? &place(peer) : nullptr;
   }
   [[gnu::noinline]] State& begin(const Peer& peer) {
-    while (blocks_.size() <= peer.slot / block_size) blocks_.push_back(std::make_unique<Block>());
+    auto& blocks = blocks_[peer.is_device];
+    while (blocks.size() <= block_of(peer)) blocks.push_back(std::make_unique<Block>());
     place(peer) = Kept{peer.tenure, State{}};
     return place(peer).state;
   }
 
-  std::vector<std::unique_ptr<Block>> blocks_;
+  std::array<std::vector<std::unique_ptr<Block>>, 2> blocks_;  // of other peers, and of devices
 };
 
 // What is known of one space at one peer. Begins anew with each epoch of the peer. References are
-// valid until a peer is added.
+// valid until a peer is added. A device has entries only for the spaces that it shares.
 template <class State>
 class PerLink final : Listener {
  public:
   explicit PerLink(Context& context) : context_(context) { context.lifecycle.add_table(*this); }
 
   State& at(const SpaceReplica& space, const Peer& peer) {
+    if (peer.is_device) return devices_[peer][space.index];
     State* state = find(space, peer);
     const bool has_all_places = state && spaces_[space.index].size() == context_.peer_places;
     return has_all_places ? *state : begin(space, peer);
   }
   // Null where at() would begin anew.
   const State* find(const SpaceReplica& space, const Peer& peer) const {
+    if (peer.is_device) {
+      const auto found = devices_[peer].find(space.index);
+      return found == devices_[peer].end() ? nullptr : &found->second;
+    }
     if (spaces_.size() <= space.index) return nullptr;
     const std::vector<Kept>& links = spaces_[space.index];
     const bool is_kept = peer.slot < links.size() && links[peer.slot].epoch == peer.epoch;
@@ -100,9 +112,11 @@ class PerLink final : Listener {
  private:
   void on_close(const SpaceReplica& space) override {
     if (space.index < spaces_.size()) spaces_[space.index] = std::vector<Kept>();
+    for (const Peer* device : space.devices) devices_[*device].erase(space.index);
   }
   // The next epoch would start afresh anyway, but the state may be large.
   void on_reset(const Peer& peer) override {
+    if (peer.is_device) return devices_[peer].clear();
     for (std::vector<Kept>& links : spaces_) {
       if (peer.slot < links.size()) links[peer.slot] = Kept{};
     }
@@ -126,6 +140,7 @@ class PerLink final : Listener {
 
   const Context& context_;
   std::vector<std::vector<Kept>> spaces_;
+  PerPeer<std::map<std::uint32_t, State>> devices_;  // by the index of the space
 };
 
 }  // namespace rejoin::node

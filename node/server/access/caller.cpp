@@ -32,7 +32,7 @@ Caller::Caller(AccessRule rule) : rule_(std::move(rule)) {
 
 bool Caller::reaches_space(std::string_view space) const {
   // Who writes there says who gets all the others.
-  if (space == members_space) return runs_the_node();
+  if (is_system_space(space)) return runs_the_node();
   return std::ranges::any_of(rule_.spaces, [&](std::string_view his) {
     return his.ends_with('*') ? space.starts_with(his.substr(0, his.size() - 1)) : space == his;
   });

@@ -60,7 +60,7 @@ const char* const status_fields =
     "integer, "
     "peers: [{name: text, alive: boolean, idle: boolean, silent_ms: integer | null, lag: integer, "
     "carries: boolean, replica: text | null, trouble: text, applied: clock, durable: clock}]}], "
-    "spaces_elsewhere: <[text]>, counters: <integer>, traffic: <integer>";
+    "spaces_elsewhere: <[text]>, devices: <integer>, counters: <integer>, traffic: <integer>";
 
 json report_status(Request& request) {
   const Server& server = request.session.server;
@@ -92,6 +92,7 @@ json report_status(Request& request) {
           {"refused", network.refused},
           {"spaces", std::move(spaces)},
           {"spaces_elsewhere", network.spaces_elsewhere},
+          {"devices", device_summary(node.devices())},
           {"counters", counters_json(node.counters(), core_counter_fields)},
           {"traffic", counters_json(node.traffic(), traffic_counter_fields)}};
 }
@@ -139,6 +140,11 @@ json remove_member(Request& request) {
   return {};
 }
 
+json merge_cluster(Request& request) {
+  require(request.node().merge_cluster(request.fields.text("peer"), request.fields.text("author")));
+  return {};
+}
+
 json list_members_and_changes(Request& request) {
   json all = json::array();
   for (const MemberStatus& member : request.node().all_members()) {
@@ -155,6 +161,7 @@ json list_members_and_changes(Request& request) {
   }
   return {{"members", request.session.server.options().overlay ? all : json::array()},
           {"all_members", all},
+          {"devices", device_summary(request.node().devices())},
           {"changes", std::move(changes)}};
 }
 
@@ -214,12 +221,14 @@ std::vector<Command> node_commands() {
        blocking<connect_peer>},
       {"members", Needs::operate, "List the cluster's members and their liveness", "",
        "all_members: [member], members: [member], changes: [{time_ms: integer, name: text, what: "
-       "text}]",
+       "text}], devices: <integer>",
        blocking<list_members_and_changes>},
       {"best_node", Needs::token, "Rank the nodes by their affinity for a session",
        "session: text, region?: text", "nodes: [{name: text, region: text}]", blocking<rank_nodes>},
       {"remove_member", Needs::everything, "Remove a member from the cluster",
        "member: text, author: text = ''", "", blocking<remove_member>},
+      {"merge_cluster", Needs::everything, "Merge this cluster with one that it has refused",
+       "peer: text, author: text = ''", "", blocking<merge_cluster>},
       {"hold_files", Needs::owner, "Keep the store's files unchanged while a backup copies them",
        "",
        "name: text, cluster: text, version: text, directory: text, files: [{name: text, bytes: "

@@ -53,6 +53,7 @@ inline const std::string committed = "dot: dot | null, token: token, ";
 std::vector<Command> node_commands();
 std::vector<Command> access_commands();
 std::vector<Command> space_commands();
+std::vector<Command> device_commands();
 std::vector<Command> read_commands();
 std::vector<Command> write_commands();
 std::vector<Command> history_commands();
@@ -61,6 +62,9 @@ Command feed_command();
 Command sessions_command();
 Command branches_command();
 Command writers_command();
+
+// The number of devices in each state that occurs.
+nlohmann::json device_summary(const std::vector<DeviceStatus>& devices);
 
 const std::vector<Command>& command_table();         // sorted by name
 const Command* find_command(std::string_view name);  // null if there is none

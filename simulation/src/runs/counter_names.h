@@ -39,6 +39,10 @@ inline constexpr CoreCounter counter_names[] = {
     {"copies resumed", &node::CoreCounters::copies_resumed},
     {"loads awaited", &node::CoreCounters::loads_awaited},
     {"spaces removed", &node::CoreCounters::spaces_removed},
+    {"messages denied", &node::CoreCounters::messages_denied},
+    {"leaves given up", &node::CoreCounters::leaves_given_up},
+    {"rebases", &node::CoreCounters::rebases},
+    {"writes held", &node::CoreCounters::writes_held},
 };
 static_assert(std::size(counter_names) * sizeof(std::uint64_t) == sizeof(node::CoreCounters),
               "a counter of the core has no name here");

@@ -22,6 +22,7 @@
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/transaction.h"
 #include "rejoin/node/affinity.h"
+#include "rejoin/node/devices.h"
 #include "rejoin/node/history_policy.h"
 #include "rejoin/node/storage.h"
 #include "rejoin/transport/message.h"
@@ -58,6 +59,13 @@ inline constexpr std::uint64_t link_bytes_per_second_max = std::uint64_t{1} << 4
 // The space in which a cluster keeps who its members are: a map by node name. A node enters itself
 // when it starts, and anybody may take one out. Whoever hosts a core opens it with the others.
 inline constexpr char members_space[] = "rejoin.members";
+// The hubs' records of their devices (DeviceRecord). A core that has device rules opens it.
+inline constexpr char devices_space[] = "rejoin.devices";
+// What a leaf must remember about its hubs. It is never replicated.
+inline constexpr char local_space[] = "rejoin.local";
+inline bool is_system_space(std::string_view name) {
+  return name == members_space || name == devices_space || name == local_space;
+}
 // Up to so many members everybody talks with everybody.
 inline constexpr std::size_t mesh_members_max = 8;
 
@@ -78,6 +86,8 @@ struct OverlayOptions {
   std::chrono::microseconds refute_within = defaults::refute_within;
   // One that was dead for so long, while more than half were alive, is taken out. 0: never.
   std::chrono::microseconds remove_dead_after{0};
+  // Of a leaf: how the devices at its site reach it. They get it as Dial::endpoint.
+  std::string site_contact = {};
 };
 
 // What a node shows beside its name: it tells its disk, and those with whom it belongs, from others
@@ -195,6 +205,12 @@ struct CoreOptions {
   std::size_t copy_from_bytes = 32u << 20;
   // So does a peer whose delta would need more memory than this.
   std::size_t delta_bytes_max = std::size_t{512} << 20;
+
+  // These need an overlay and a badge (docs/internals/fleets.md).
+  // A leaf can be a device, and rebases after a long absence. Any other node stops waiting for such
+  // a leaf after `member_away_after`.
+  bool takes_rebases = false;
+  std::vector<DeviceRule> devices = {};
 };
 
 struct SpaceOptions {
@@ -274,6 +290,10 @@ struct CoreCounters {
   std::uint64_t copies_resumed = 0;
   std::uint64_t loads_awaited = 0;
   std::uint64_t spaces_removed = 0;
+  std::uint64_t messages_denied = 0;  // beyond a device's permissions or limits
+  std::uint64_t leaves_given_up = 0;
+  std::uint64_t rebases = 0;
+  std::uint64_t writes_held = 0;
 };
 
 struct PeerStatus {
@@ -468,8 +488,30 @@ class Core {
   // `member_away_after` to show before any member forgets what they would need.
   Status recall_members(const std::vector<std::string>& members, Now now);
 
+  // Merges this cluster with that of `peer`, which this node has refused because the two have grown
+  // apart under one name.
+  Status merge_cluster(const std::string& peer, const std::string& author, Now now);
   // Nothing when the peer is not heard, or may not hear of that space.
   void send_history(HistoryMessage message);
+
+  // ---- Devices ----
+
+  // Each returns `invalid_argument` unless a rule matches the name. An invitation replaces the
+  // previous one.
+  Status invite_device(const std::string& name, const DeviceRecord::Invitation& invitation,
+                       const std::string& author, Now now);
+  // Uses up the invitation, and replaces the device's key. Repeating it changes nothing. `expired`
+  // if the invitation has expired or was used with another key.
+  Status enrol_device(const std::string& name, const std::string& key, Now now);
+  // All hubs refuse the device until it is enrolled again.
+  Status revoke_device(const std::string& name, const std::string& author, Now now);
+  const DeviceRecords& device_records() const;
+  std::vector<DeviceStatus> devices(Now now) const;
+  std::vector<std::string> hubs() const;  // the members that have device rules
+  const Grant* grant() const;             // null unless this node is a device
+  bool is_read_only(const std::string& space) const;
+  // Changes with the keys, invitations and revocations in device_records(), and with grant().
+  std::uint64_t keys_version() const;
 
   // ---- Outputs ----
   Outputs take();
@@ -503,7 +545,8 @@ class Core {
   // right for less than an hour.
   std::vector<ClockFlaw> wrong_clocks(Now now) const;
   std::vector<std::string> repaired_clocks(Now now) const;
-  // Describes the duplicate node names and the leaf limit that currently affect this node.
+  // Describes the duplicate node names, refused clusters, limits, missing permissions and absent
+  // members that currently affect this node.
   std::vector<std::string> peer_problems(Now now) const;
   // Peers whose last hello was that of the first release.
   std::vector<std::string> earlier_peers() const;

@@ -110,6 +110,20 @@ class NodeHandle {
   // is asked first: a round trip, or `peer_timeout` where it has vanished.
   std::vector<AffinityCandidate> nodes_for(
       std::string_view session, const std::optional<std::string>& region = std::nullopt) const;
+  // Merges this cluster with that of a peer which health() reports as refused, because the two have
+  // grown apart under one name.
+  Status merge_cluster(const std::string& peer, const std::string& author = "");
+
+  // ---- Devices (docs/how-to/fleets.md) ----
+
+  std::vector<DeviceStatus> devices() const;  // by name; empty without device rules
+  // Returns a token for enrol() (rejoin/node/enrolment.h), which this node accepts once. Both
+  // return when the change is durable here; `invalid_argument` unless a rule matches the name.
+  Result<std::string> invite_device(const std::string& name, std::chrono::milliseconds valid_for,
+                                    const std::string& author = "");
+  // All hubs end the device's connections, and refuse it until it is enrolled again.
+  Status revoke_device(const std::string& name, const std::string& author = "");
+
   // Cuts or restores the link to a peer, both ways, for tests and demonstrations.
   void set_link(const std::string& peer, bool up);
 

@@ -121,6 +121,8 @@ struct NodeOptions {
   std::chrono::milliseconds sync_every{0};
   // Values that from_toml() had to adjust, and why. The node logs them when it starts or reloads.
   std::vector<std::string> warnings = {};
+  // Peers whose names match one of these are devices, and get only the spaces that it lists.
+  std::vector<DeviceRule> devices = {};
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;

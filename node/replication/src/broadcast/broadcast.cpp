@@ -6,9 +6,12 @@
 #include "catch_up/exchange.h"
 #include "catch_up/reports.h"
 #include "changes.h"
+#include "fleet/devices.h"
+#include "fleet/rebases.h"
 #include "garbage/retirement.h"
 #include "membership/interest.h"
 #include "membership/membership.h"
+#include "membership/neighbours.h"
 #include "peers/holdings.h"
 #include "peers/peers.h"
 #include "peers/visibility.h"
@@ -54,6 +57,7 @@ void Broadcast::on_events(const Peer& peer, transport::Events& message) {
   SpaceReplica& space = *found;
   Link& link = links_.at(space, peer);
   uses_.exchange.set_lacks(space, peer, false);
+  if (!uses_.rebases.is_level(space, peer)) return;
   bool stream_broken = false;
   for (const EventPtr& event : message.events) {
     switch (apply(space, event, peer)) {
@@ -90,7 +94,7 @@ Broadcast::Outcome Broadcast::apply(SpaceReplica& space, const EventPtr& event, 
   those.advance(event->id());
   if (space.document.includes(those)) {
     ++counters().events_duplicate;
-    if (!uses_.membership.has_full_mesh() &&
+    if ((!uses_.membership.has_full_mesh() || is_rebasing_leaf()) &&
         holding.applied().get(event->writer()) < event->first()) {
       links_.at(space, from).enough.insert(event->writer());  // it came by another branch
     }
@@ -131,10 +135,14 @@ Broadcast::Outcome Broadcast::apply(SpaceReplica& space, const EventPtr& event, 
     uses_.log.add(space, RecordKind::event, event->encoded());
   }
   space.recent.add(event, 0, from.slot, now());
-  for (const Peer& peer : uses_.peers.all()) {
+  for (const Peer& peer : uses_.peers.of(space)) {
     // The entries of many that join together go on together.
     if (peer.slot == from.slot || space.name == members_space) continue;
-    if (!relays_at_once(peer, links_.at(space, peer), event->writer())) continue;
+    // A device sends its events to one hub only.
+    const bool has_no_other_way = from.is_device && !is_device();
+    if (!has_no_other_way && !relays_at_once(peer, links_.at(space, peer), event->writer())) {
+      continue;
+    }
     spaces_[space].relays[peer.slot].push_back(event);
     want_flush(space);
   }
@@ -164,7 +172,11 @@ void Broadcast::on_ack(const Peer& peer, const transport::Ack& message) {
   SpaceReplica* found = uses_.visibility.find_for(peer, message.space);
   if (!found) return;
   SpaceReplica& space = *found;
-  if (!uses_.own_ids.allows(space, peer, message.durable.get(space.document.self()))) return;
+  const bool only_reads = peer.is_device && !uses_.devices.may_write(peer, space.name);
+  if (!only_reads &&
+      !uses_.own_ids.allows(space, peer, message.durable.get(space.document.self()))) {
+    return;
+  }
   Holding& holding = uses_.holdings.at(space, peer);
   const bool had_to_take_over = holding.must_take_over();
   holding.learn(message.durable, space.document);
@@ -265,7 +277,7 @@ void Broadcast::push_soon(SpaceReplica& space, std::vector<EventPtr> events) {
 }
 
 void Broadcast::became_durable(SpaceReplica& space, bool others) {
-  for (const Peer& peer : uses_.peers.all()) {
+  for (const Peer& peer : uses_.peers.of(space)) {
     if (Link* link = links_.find(space, peer)) link->ack_now |= link->ack_wanted;
   }
   if (others) acknowledge_to_others(space);
@@ -282,7 +294,7 @@ void Broadcast::flush() {
     spaces_[*space].to_flush = false;
     push(*space);
     relay_at_once(*space);
-    for (const Peer& peer : uses_.peers.all()) {
+    for (const Peer& peer : uses_.peers.of(*space)) {
       const Link* link = links_.find(*space, peer);
       if (!link || (!link->ack_now && (space->durable || !link->ack_wanted))) continue;
       if (peer.alive && uses_.visibility.hears(peer, *space)) send_ack(*space, peer);
@@ -296,7 +308,7 @@ void Broadcast::push(SpaceReplica& space) {
   std::size_t bytes = 0;
   const auto send_group = [&] {
     if (group.empty()) return;
-    for (const Peer& peer : uses_.peers.all()) {
+    for (const Peer& peer : uses_.peers.of(space)) {
       if (peer.alive) push_to(space, peer, group);
     }
     group.clear();
@@ -313,11 +325,15 @@ void Broadcast::push(SpaceReplica& space) {
   send_group();
 }
 
+bool Broadcast::takes_events(SpaceReplica& space, const Peer& peer) {
+  return !uses_.holdings.at(space, peer).must_take_over() &&
+         uses_.visibility.may_send_writes(peer, space);
+}
+
 // `events` are consecutive ones of one writer.
 void Broadcast::push_to(SpaceReplica& space, const Peer& peer,
                         const std::vector<EventPtr>& events) {
-  if (!uses_.visibility.hears(peer, space) || uses_.holdings.at(space, peer).must_take_over())
-    return;
+  if (!uses_.visibility.hears(peer, space) || !takes_events(space, peer)) return;
   // The next exchange brings what has become of it by then.
   if (uses_.sender.is_crowded(space, peer)) return;
   const Sequence known = reach(space, peer, events.front()->writer());
@@ -357,7 +373,9 @@ void Broadcast::send_events(SpaceReplica& space, const Peer& peer,
 
 bool Broadcast::send_missing(SpaceReplica& space, const Peer& peer, const Clock& base) {
   const Clock have = space.sendable_clock();
-  if (!space.recent.bytes_beyond(base, have)) return false;
+  if (!space.recent.bytes_beyond(base, have) || !uses_.visibility.may_send_writes(peer, space)) {
+    return false;
+  }
   const std::vector<EventPtr> events =
       space.recent.collect(base, have, uses_.log.durable(), options().catchup_bytes_max);
   if (events.empty()) return false;
@@ -376,16 +394,22 @@ bool Broadcast::send_missing(SpaceReplica& space, const Peer& peer, const Clock&
 // after all, and its link is a branch again. (A link that is superfluous for one writer is often
 // the shortest way for another.)
 bool Broadcast::relays_at_once(const Peer& peer, const Link& link, const ReplicaId& writer) const {
-  if (!uses_.membership.has_full_mesh()) return peer.alive && !link.lazy.contains(writer);
+  if (is_on_tree(peer)) return peer.alive && !link.lazy.contains(writer);
   const auto until = link.relay_at_once_until.find(writer);
   return until != link.relay_at_once_until.end() && until->second > now();
+}
+
+// Leaves do not hear each other, however small the cluster is.
+bool Broadcast::is_on_tree(const Peer& peer) const {
+  if (peer.is_device) return !is_device();
+  return !uses_.membership.has_full_mesh() ||
+         (uses_.neighbours.is_leaf(peer) && uses_.rebases.patience_with(peer) != never);
 }
 
 void Broadcast::relay_at_once(SpaceReplica& space) {
   for (auto& [slot, events] : std::exchange(spaces_[space].relays, {})) {
     const Peer& peer = uses_.peers.at(slot);
-    if (!peer.alive || !uses_.visibility.hears(peer, space) ||
-        uses_.holdings.at(space, peer).must_take_over()) {
+    if (!peer.alive || !uses_.visibility.hears(peer, space) || !takes_events(space, peer)) {
       continue;
     }
     if (uses_.sender.is_crowded(space, peer)) continue;
@@ -406,7 +430,7 @@ void Broadcast::relay_at_once(SpaceReplica& space) {
 // It waits for relay_wait(): by the triangle inequality the writer's own copy and its
 // acknowledgement have arrived by then, so that in a full mesh no event is sent twice.
 Micros Broadcast::relay(SpaceReplica& space, const Peer& peer) {
-  if (uses_.holdings.at(space, peer).must_take_over()) return never;
+  if (!takes_events(space, peer)) return never;
   const Micros wait = relay_wait(peer);
   if (uses_.sender.is_crowded(space, peer)) return now() + wait;
   const RecentEvents& recent = space.recent;
@@ -429,7 +453,7 @@ Micros Broadcast::relay(SpaceReplica& space, const Peer& peer) {
     }
     due.push_back(entry.event);
     taken.advance(entry.event->id());
-    if (uses_.membership.has_full_mesh()) {
+    if (!is_on_tree(peer)) {
       link.relay_at_once_until[writer] =
           now() + relay_at_once_intervals * options().exchange_interval;
     } else {

@@ -18,13 +18,16 @@ class Broadcast : Part {
     Changes& changes;
     WallClocks& clocks;
     Copies& copies;
+    Devices& devices;
     Exchange& exchange;
     Holdings& holdings;
     Interest& interest;
     Log& log;
     Membership& membership;
+    Neighbours& neighbours;
     OwnIds& own_ids;
     Peers& peers;
+    Rebases& rebases;
     Reports& reports;
     Retirement& retirement;
     Room& room;
@@ -122,6 +125,8 @@ class Broadcast : Part {
   void push(SpaceReplica& space);
   void push_to(SpaceReplica& space, const Peer& peer, const std::vector<EventPtr>& events);
   void send_events(SpaceReplica& space, const Peer& peer, const std::vector<EventPtr>& events);
+  bool takes_events(SpaceReplica& space, const Peer& peer);
+  bool is_on_tree(const Peer& peer) const;
   bool relays_at_once(const Peer& peer, const Link& link, const ReplicaId& writer) const;
   void relay_at_once(SpaceReplica& space);
   // How far it is with this writer's events, if everything that we sent arrives.

@@ -6,6 +6,7 @@
 #include "catch_up/comparisons.h"
 #include "peers/holdings.h"
 #include "peers/peers.h"
+#include "peers/visibility.h"
 #include "sending/sender.h"
 #include "transfers/copies.h"
 #include "transfers/transfers.h"
@@ -48,6 +49,7 @@ std::optional<Clock> CatchUp::missing_from(SpaceReplica& space, const Peer& peer
 }
 
 void CatchUp::give(SpaceReplica& space, const Peer& peer, const Clock& reported, bool gap) {
+  if (!uses_.visibility.may_send_writes(peer, space)) return;
   const Clock have = space.sendable_clock();
   if (reported.includes(have) || uses_.transfers.is_sending(space, peer)) return;
   // On its way. A gap proves that something before it was lost.
@@ -80,8 +82,9 @@ void CatchUp::give(SpaceReplica& space, const Peer& peer, const Clock& reported,
 }
 
 void CatchUp::hand_over(SpaceReplica& space, const Peer& peer, const Clock& reported) {
+  if (!uses_.visibility.may_send_writes(peer, space, true)) return;
   if (uses_.transfers.is_sending(space, peer) || !uses_.transfers.may_begin(space, peer) ||
-      !uses_.transfers.make_room()) {
+      !uses_.transfers.make_room(peer)) {
     return;
   }
   uses_.broadcast.delivery(space, peer).go_back_to(reported);
@@ -95,7 +98,7 @@ void CatchUp::hand_over(SpaceReplica& space, const Peer& peer, const Clock& repo
 
 void CatchUp::transfer(SpaceReplica& space, const Peer& peer, const Clock& reported, Way way) {
   if (uses_.copies.offer_if_needed(space, peer, reported, way != Way::delta)) return;
-  if (!uses_.transfers.make_room()) return;
+  if (!uses_.transfers.make_room(peer)) return;
   if (way == Way::comparison) return uses_.comparisons.start(space, peer);
   if (way == Way::whole) return uses_.transfers.start_whole(space, peer);
   uses_.transfers.start_since(space, peer, reported);

@@ -17,6 +17,7 @@ class CatchUp : Part {
     Peers& peers;
     Sender& sender;
     Transfers& transfers;
+    Visibility& visibility;
   };
   CatchUp(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 

@@ -30,9 +30,10 @@ inline std::vector<std::uint64_t> places_of(const std::vector<Document::CellHash
   return places;
 }
 
-// The side that has more: sends symbols until the other one knows what it wants. 16 bytes a cell
-// for the cells, 24 for the sketch.
+// The side that has more: sends symbols until the other one knows what it wants.
 struct OutgoingComparison {
+  static constexpr std::size_t cell_bytes = 16 + 24;  // for the cells, and for the sketch
+
   OutgoingComparison(std::uint64_t id_in, const Document& document, Micros now)
       : id(id_in),
         clock(document.clock()),

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "catch_up/exchange.h"
+#include "fleet/rebases.h"
 #include "membership/interest.h"
 #include "peers/holdings.h"
 #include "peers/peers.h"
@@ -106,6 +107,11 @@ void Comparisons::on_sketch_answer(const Peer& peer, const transport::SketchAnsw
 
 // ---- The side that lacks something ----
 
+bool Comparisons::needs_nothing(const SpaceReplica& space, const Peer& peer, const Clock& theirs,
+                                const StateHash& retired) const {
+  return Retirement::has_all(space, theirs, retired) && !uses_.rebases.is_wanted(space, peer);
+}
+
 void Comparisons::on_sketch(const Peer& peer, const transport::Sketch& message) {
   SpaceReplica* found = uses_.visibility.find_for(peer, message.space);
   if (!found) return uses_.interest.tell_absent(peer, message.space);
@@ -113,11 +119,11 @@ void Comparisons::on_sketch(const Peer& peer, const transport::Sketch& message) 
   Link& link = links_.at(space, peer);
   uses_.exchange.set_lacks(space, peer, false);
   if (!uses_.own_ids.allows(space, peer, message.clock.get(space.document.self()))) return;
-  if (Retirement::has_all(space, message.clock, message.retired)) return;
+  if (needs_nothing(space, peer, message.clock, message.retired)) return;
   if (!link.incoming || link.incoming->id != message.comparison) {
     // Each costs a look at every cell.
     if (message.from != 0 ||
-        !limit("compare " + peer.name + " " + message.space, options().exchange_interval / 2)) {
+        !limit(peer, "compare " + message.space, options().exchange_interval / 2)) {
       return;
     }
     link.incoming = std::make_unique<IncomingComparison>(message.comparison, space.document,
@@ -193,7 +199,7 @@ Micros Comparisons::run(SpaceReplica& space, const Peer& peer) {
   }
   if (link.incoming) {
     const Micros end = link.incoming->progress_at + options().transfer_timeout;
-    if (end <= now() || Retirement::has_all(space, link.incoming->theirs, link.incoming->retired)) {
+    if (end <= now() || needs_nothing(space, peer, link.incoming->theirs, link.incoming->retired)) {
       link.incoming.reset();
     } else {
       next = std::min(next, end);

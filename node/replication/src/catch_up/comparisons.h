@@ -19,6 +19,7 @@ class Comparisons : Part {
     Interest& interest;
     OwnIds& own_ids;
     Peers& peers;
+    Rebases& rebases;
     Scheduler& scheduler;
     Sender& sender;
     Timers& timers;
@@ -50,6 +51,8 @@ class Comparisons : Part {
     std::unique_ptr<OutgoingComparison> outgoing;
     std::unique_ptr<IncomingComparison> incoming;
   };
+  bool needs_nothing(const SpaceReplica& space, const Peer& peer, const Clock& theirs,
+                     const StateHash& retired) const;
   void send_symbols(SpaceReplica& space, const Peer& peer);
   void answer(const SpaceReplica& space, const Peer& peer);
 

@@ -5,6 +5,8 @@
 
 #include "catch_up/reports.h"
 #include "changes.h"
+#include "fleet/devices.h"
+#include "fleet/rebases.h"
 #include "garbage/census.h"
 #include "garbage/collection.h"
 #include "idle/idle_links.h"
@@ -50,6 +52,7 @@ StateHash hash_of(const StateHash& a, const StateHash& b, std::string_view name 
 
 void Exchange::on_open(const SpaceReplica& space) {
   stale_.push_back(space.index);
+  if (space.name == local_space) return;
   uses_.idle.stir_all();
   for (const Peer& peer : uses_.peers.all()) {
     if (!peers_[peer].all_unagreed) peers_[peer].unagreed.push_back(space.index);
@@ -59,7 +62,7 @@ void Exchange::on_open(const SpaceReplica& space) {
 void Exchange::on_close(const SpaceReplica& space) {
   summary_of_all_ -= spaces_[space].part;
   std::erase(stale_, space.index);
-  for (const Peer& peer : uses_.peers.all()) {
+  for (const Peer& peer : uses_.peers.of(space)) {
     std::erase(peers_[peer].unagreed, space.index);
     std::erase(peers_[peer].lacking, space.index);
   }
@@ -88,7 +91,7 @@ void Exchange::refresh(const SpaceReplica& space) {
   digest.clock = hash_of(space.document.fingerprint(), durable);
   digest.part = hash_of(digest.clock, space.document.hash(), space.name);
   summary_of_all_ += digest.part;
-  for (const Peer& peer : uses_.peers.all()) {
+  for (const Peer& peer : uses_.peers.of(space)) {
     Link* link = links_.find(space, peer);
     if (link && std::exchange(link->agreed, false)) peers_[peer].unagreed.push_back(space.index);
   }
@@ -101,8 +104,8 @@ void Exchange::greet(const Peer& peer) {
   put_off(peer);
 }
 
-void Exchange::hurry_others(Micros when, const Peer& except) {
-  for (const Peer& peer : uses_.peers.all()) {
+void Exchange::hurry_others(const SpaceReplica& space, Micros when, const Peer& except) {
+  for (const Peer& peer : uses_.peers.of(space)) {
     if (peer.alive && peer.slot != except.slot) hurry(peer, when);
   }
 }
@@ -123,7 +126,7 @@ void Exchange::exchange(const Peer& peer) {
     if (options().badge && !uses_.identities.is_introduced(peer)) uses_.peers.challenge(peer);
     return send_summary(peer);
   }
-  if (uses_.peers.is_away(&peer)) {
+  if (!peer.is_device && uses_.peers.is_away(&peer)) {
     for (const auto& space : uses_.spaces.all()) uses_.collection.look_soon(*space);
   }
   if (!peer.configured) {
@@ -143,17 +146,36 @@ void Exchange::on_reset(const Peer& peer) {
   state.next = next;
 }
 
+void Exchange::begin_anew(const Peer& peer) {
+  uses_.peers.forget(peer);
+  if (peer.incarnation == 0) return;
+  for (const auto& space : uses_.spaces.all()) uses_.holdings.expect_takeover(*space, peer);
+}
+
 // ---- Summaries ----
 
 transport::Summary Exchange::summary_for(const Peer& peer) {
   const Spaces& spaces = uses_.spaces;
   for (const std::uint32_t index : std::exchange(stale_, {})) refresh(spaces.at(index));
+  if (peer.is_device || is_device()) {  // it says nothing of the members
+    transport::Summary shared;
+    for (const SpaceReplica* space : uses_.peers.spaces_of(peer)) {
+      if (!uses_.visibility.hears(peer, *space)) continue;
+      shared.of_all += spaces_[*space].part;
+      ++shared.spaces;
+    }
+    return shared;
+  }
   const std::vector<std::uint32_t>& lacking = peers_[peer].lacking;
   transport::Summary summary{{}, 0, uses_.peers.view(), uses_.membership.beliefs()};
   if (uses_.membership.is_member(peer)) {
     summary.of_all = summary_of_all_;
     for (const std::uint32_t index : lacking) summary.of_all -= spaces_[spaces.at(index)].part;
     summary.spaces = static_cast<std::uint32_t>(spaces.all().size() - lacking.size());
+    if (const SpaceReplica* local = spaces.find(local_space)) {
+      summary.of_all -= spaces_[*local].part;
+      --summary.spaces;
+    }
   } else if (const SpaceReplica* members = uses_.spaces.find(members_space);
              members && uses_.visibility.hears(peer, *members)) {
     summary.of_all = spaces_[*members].part;
@@ -174,7 +196,7 @@ void Exchange::send_summary(const Peer& peer) {
 void Exchange::on_summary(const Peer& peer, const transport::Summary& message) {
   const transport::Summary ours = summary_for(peer);
   if (message.life != ours.life) uses_.membership.tell_beliefs(peer);
-  uses_.census.note_view(peer, message.view);
+  if (!peer.is_device && !is_device()) uses_.census.note_view(peer, message.view);
   State& state = peers_[peer];
   if (ours.of_all != message.of_all || ours.spaces != message.spaces) {
     uses_.idle.stir(peer);
@@ -191,11 +213,13 @@ void Exchange::on_summary(const Peer& peer, const transport::Summary& message) {
   const bool first_in_view = same_view && std::exchange(state.agreed_view, view) != view;
   if (same_view) state.agreed_at = now();
   if (std::exchange(state.all_unagreed, false) || first_in_view) {
-    for (const auto& space : uses_.spaces.all()) agree_in(*space);
+    for (SpaceReplica* space : uses_.peers.spaces_of(peer)) agree_in(*space);
   } else {
-    for (const std::uint32_t index : state.unagreed) agree_in(uses_.spaces.at(index));
+    // A copy, because an agreement may open a space.
+    for (const std::uint32_t index : std::vector(state.unagreed)) agree_in(uses_.spaces.at(index));
   }
   state.unagreed.clear();
+  uses_.rebases.note_equal_summary(peer);
   if (message.life != ours.life) return uses_.idle.stir(peer);
   uses_.idle.on_equal_summary(peer, message.pause);
 }
@@ -211,12 +235,13 @@ std::vector<std::uint32_t> Exchange::list_unagreed(const Peer& peer) {
                    state.differing_summaries >= differing_summaries_busy_max ||
                    (state.unagreed.empty() && state.differing_summaries >= differing_summaries_max);
   if (all) {
+    const std::vector<SpaceReplica*> shared = uses_.peers.spaces_of(peer);
     std::vector<std::uint32_t> listed;
-    for (const auto& space : spaces.all()) listed.push_back(space->index);
+    for (const SpaceReplica* space : shared) listed.push_back(space->index);
     state.differing_summaries = 0;
     state.all_unagreed = false;
     state.unagreed.clear();
-    for (const auto& space : spaces.all()) {
+    for (const SpaceReplica* space : shared) {
       if (uses_.visibility.hears(peer, *space) && !links_.at(*space, peer).agreed) {
         state.unagreed.push_back(space->index);
       }
@@ -242,7 +267,7 @@ void Exchange::send_digests(const Peer& peer) {
   const std::vector<std::uint32_t> listed = list_unagreed(peer);
   if (listed.empty()) return;
   state.digests_sent_at = now();
-  const std::uint64_t view = uses_.peers.view();
+  const std::uint64_t view = uses_.peers.view_for(peer);
   const Position gate = uses_.log.last_gate();
   transport::Digests page{{}, view};
   for (const std::uint32_t index : listed) {
@@ -275,7 +300,10 @@ void Exchange::on_digests(const Peer& peer, const transport::Digests& message) {
     if (none) continue;
     refresh(*space);
     if (digest.clock != spaces_[*space].clock) {
-      if (uses_.reports.may_come_to_match(*space, peer)) uses_.reports.ask(*space, peer);
+      // One that only reads has nothing to give, and asks by itself.
+      const bool may_give = !peer.is_device || uses_.devices.may_write(peer, space->name);
+      if (may_give && uses_.reports.may_come_to_match(*space, peer))
+        uses_.reports.ask(*space, peer);
     } else if (digest.state != space->document.hash()) {
       ++counters().certificate_checks;
       uses_.reports.note_divergence(*space, peer, digest.state);
@@ -309,6 +337,7 @@ void Exchange::agree(SpaceReplica& space, const Peer& peer, std::uint64_t their_
   if (!holding.writes_as().is_kin_of(space.document.self())) {
     uses_.own_ids.confirm(space, peer, durable);
   }
+  uses_.rebases.note_agreement(space, peer);
   uses_.changes.progressed(space);
 }
 
@@ -328,6 +357,7 @@ void Exchange::set_lacks(SpaceReplica& space, const Peer& peer, bool lacks) {
   State& state = peers_[peer];
   if (lacks) {
     state.lacking.push_back(space.index);
+    if (peer.is_device) return;
     uses_.interest.note_rare(space);
     uses_.census.note_lacks(space, peer);
     if (space.name == members_space) uses_.own_ids.review_soon();

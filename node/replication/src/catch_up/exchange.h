@@ -17,6 +17,7 @@ class Exchange : Part {
     Changes& changes;
     Collection& collection;
     Copies& copies;
+    Devices& devices;
     Holdings& holdings;
     Identities& identities;
     IdleLinks& idle;
@@ -26,6 +27,7 @@ class Exchange : Part {
     Neighbours& neighbours;
     OwnIds& own_ids;
     Peers& peers;
+    Rebases& rebases;
     Reports& reports;
     Room& room;
     Sender& sender;
@@ -47,8 +49,8 @@ class Exchange : Part {
   void hurry(const Peer& peer, Micros when) {
     peers_[peer].next = std::min(peers_[peer].next, when);
   }
-  // All who are heard but one.
-  void hurry_others(Micros when, const Peer& except);
+  // All who are heard and may have the space, but one.
+  void hurry_others(const SpaceReplica& space, Micros when, const Peer& except);
   void put_off(const Peer& peer) { peers_[peer].next = now() + options().exchange_interval; }
   void exchange(const Peer& peer);  // now
   void stop(const Peer& peer) { peers_[peer].next = never; }
@@ -62,6 +64,8 @@ class Exchange : Part {
   // The peer may lack something, whatever was agreed before: a summary that is equal tells.
   void doubt(const SpaceReplica& space, const Peer& peer);
   void doubt_all(const Peer& peer) { peers_[peer].all_unagreed = true; }
+  // The spaces that the peer may see have changed.
+  void begin_anew(const Peer& peer);
   // Whether the peer has the space at all.
   void set_lacks(SpaceReplica& space, const Peer& peer, bool lacks);
   // Since when the peer is known to have the same, under our present view of the members; nothing
@@ -105,7 +109,7 @@ class Exchange : Part {
   void agree(SpaceReplica& space, const Peer& peer, std::uint64_t their_view);
 
   PerSpace<Digest> spaces_{context_};
-  PerPeer<State> peers_;
+  PerPeer<State, true> peers_;
   PerLink<Link> links_{context_};
   StateHash summary_of_all_;
   std::vector<std::uint32_t> stale_;

@@ -7,6 +7,8 @@
 #include "catch_up/catch_up.h"
 #include "catch_up/exchange.h"
 #include "changes.h"
+#include "fleet/devices.h"
+#include "fleet/rebases.h"
 #include "garbage/collection.h"
 #include "garbage/retirement.h"
 #include "membership/interest.h"
@@ -34,6 +36,7 @@ constexpr Micros waiting_age_max = std::chrono::seconds(10);
 // ---- Asking ----
 
 bool Reports::is_catching_up_from_other(const SpaceReplica& space, const Peer& peer) const {
+  if (peer.is_device) return false;
   const Space& state = spaces_[space];
   return (state.asked_until > now() && state.asked_slot != peer.slot) ||
          uses_.transfers.is_receiving_from_other(space, peer);
@@ -50,8 +53,10 @@ void Reports::ask(SpaceReplica& space, const Peer& peer) {
   const Micros patience = uses_.peers.resend_after(peer);
   if (link.asked_at >= Micros{0} && now() - link.asked_at < patience) return;
   link.asked_at = now();
-  spaces_[space].asked_slot = peer.slot;
-  spaces_[space].asked_until = now() + patience;
+  if (!peer.is_device) {  // which must not keep this node from asking members
+    spaces_[space].asked_slot = peer.slot;
+    spaces_[space].asked_until = now() + patience;
+  }
   send(space, peer, true);
 }
 
@@ -72,14 +77,15 @@ void Reports::send(SpaceReplica& space, const Peer& peer, bool want_reply, bool 
   uses_.sender.send(
       peer,
       transport::ClockReport{space.name, document.clock(), space.durable_part(), document.hash(),
-                             want_reply, gap, uses_.peers.view(), document.retired_hash(),
-                             links_.at(space, peer).puzzling, document.self()},
+                             want_reply, gap, uses_.peers.view_for(peer), document.retired_hash(),
+                             links_.at(space, peer).puzzling, document.self(),
+                             uses_.rebases.currency_for(space, peer)},
       space.gate());
 }
 
 // As questions: an answer that comes so late would count as a round trip.
 void Reports::make_up(const Peer& peer) {
-  for (const auto& space : uses_.spaces.all()) {
+  for (SpaceReplica* space : uses_.peers.spaces_of(peer)) {
     const Link* link = links_.find(*space, peer);
     if (link && link->is_put_off && uses_.visibility.hears(peer, *space)) send(*space, peer, true);
   }
@@ -103,11 +109,20 @@ void Reports::on_report(const Peer& peer, const transport::ClockReport& message)
       !own_ids.give_up(space, peer)) {
     return;
   }
-  if (!own_ids.allows(space, peer, message.applied.get(space.document.self()))) return;
+  // Nothing that a reader claims changes this replica.
+  const bool only_reads = peer.is_device && !uses_.devices.may_write(peer, space.name);
+  if (!only_reads && !own_ids.allows(space, peer, message.applied.get(space.document.self()))) {
+    return;
+  }
   Holding& holding = uses_.holdings.at(space, peer);
   holding.set_writes_as(message.writer);
-  const std::optional<Retirement::Told> told = uses_.retirement.understand(space, message);
+  std::optional<Retirement::Told> told = uses_.retirement.understand(space, message, !only_reads);
+  const bool is_comparable = told && !told->lacks_retired;
+  uses_.rebases.note_report(space, peer, message.currency,
+                            is_comparable ? &told->applied : nullptr);
   if (!told) return on_puzzling_report(space, peer, message);
+  // It takes nothing less than the state, like a peer that lacks writes of a retired id.
+  if (message.currency.needs_rebase) told->lacks_retired = true;
   Link& link = links_.at(space, peer);
   link.puzzling = false;
   const bool holds_more = std::ranges::any_of(told->applied, [&](const auto& entry) {
@@ -145,7 +160,10 @@ void Reports::on_report(const Peer& peer, const transport::ClockReport& message)
   }
   const bool is_puzzled = message.puzzled && !uses_.transfers.is_sending(space, peer);
   if (!told->lacks_retired) {
-    uses_.retirement.retire_what_is_retired_there(space, message.applied, told->applied);
+    // A hub decides by itself what is stable.
+    if ((!peer.is_device || is_device()) && uses_.rebases.is_level(space, peer)) {
+      uses_.retirement.retire_what_is_retired_there(space, message.applied, told->applied);
+    }
     uses_.retirement.note_what_is_named(space, peer, message.applied);
   }
   if (is_puzzled || (message.want_reply && !is_catching_up_from_other(space, peer))) {
@@ -182,12 +200,12 @@ void Reports::on_puzzling_report(SpaceReplica& space, const Peer& peer,
   links_.at(space, peer).puzzling = true;
   uses_.holdings.at(space, peer).set_may_lack_retired(true);
   uses_.exchange.doubt(space, peer);
-  if (message.puzzled) {
+  if (message.puzzled || message.currency.needs_rebase) {
     Clock known = Retirement::listed(space, message.applied);
     known.meet(space.document.clock());
     uses_.catch_up.hand_over(space, peer, known);
   }
-  if (limit("puzzled " + peer.name + " " + space.name, options().gap_report_interval)) {
+  if (limit(peer, "puzzled " + space.name, options().gap_report_interval)) {
     send(space, peer, false);
   }
 }
@@ -268,7 +286,7 @@ bool Reports::may_come_to_match(const SpaceReplica& space, const Peer& peer) {
   const std::string what =
       "its digests never match, although it reports the same state as this node";
   uses_.identities.note_flaw(peer, what);
-  if (!limit("unmatched " + peer.name + " " + space.name, unmatched_pause)) return false;
+  if (!limit(peer, "unmatched " + space.name, unmatched_pause)) return false;
   notice(
       Notice::Kind::never_matches, space.name, peer.name,
       what + "; it is an incompatible or faulty implementation, and is now polled once a minute");
@@ -281,10 +299,13 @@ void Reports::note_agreement(const SpaceReplica& space, const Peer& peer) {
 
 void Reports::note_divergence(const SpaceReplica& space, const Peer& peer,
                               const StateHash& theirs) {
+  if (peer.is_device) {  // it reports a real divergence itself
+    return uses_.identities.note_flaw(peer, "it reports another state of '" + space.name + "'");
+  }
   ++counters().divergences;
   Link& link = links_.at(space, peer);
   if (std::exchange(link.divergent_state, theirs) == theirs) return;
-  if (!limit("diverged " + peer.name + " " + space.name, notice_interval)) return;
+  if (!limit(peer, "diverged " + space.name, notice_interval)) return;
   notice(Notice::Kind::divergence, space.name, peer.name,
          "at clock " + space.document.clock().to_string() + " the local state hash is " +
              space.document.hash().to_string() + " and the peer's is " + theirs.to_string());

@@ -13,12 +13,14 @@ class Reports : Part {
     CatchUp& catch_up;
     Changes& changes;
     Collection& collection;
+    Devices& devices;
     Exchange& exchange;
     Holdings& holdings;
     Identities& identities;
     Interest& interest;
     OwnIds& own_ids;
     Peers& peers;
+    Rebases& rebases;
     Retirement& retirement;
     Room& room;
     Sender& sender;

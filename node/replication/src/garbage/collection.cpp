@@ -4,12 +4,15 @@
 #include <utility>
 
 #include "catch_up/exchange.h"
+#include "catch_up/reports.h"
 #include "garbage/census.h"
 #include "garbage/retirement.h"
 #include "idle/idle_links.h"
 #include "membership/membership.h"
 #include "peers/peers.h"
+#include "rejoin/crdt/expiry.h"
 #include "space/log.h"
+#include "space/spaces.h"
 #include "timers.h"
 
 namespace rejoin::node {
@@ -26,6 +29,7 @@ constexpr Micros sweep_pause = std::chrono::milliseconds(20);
 // and we have everything in the report. (What is merely applied there does not count: the member
 // may crash and lose it. Acknowledgements do not count either: they are not complete.)
 void Collection::note_kept(SpaceReplica& space, const Peer& peer, const Clock& durable) {
+  if (peer.is_device || is_device()) return;
   uses_.census.greet(space, peer);
   const bool caught_up = space.document.clock().includes(durable);
   if (!caught_up) return;
@@ -41,7 +45,7 @@ void Collection::note_kept(SpaceReplica& space, const Peer& peer, const Clock& d
 void Collection::note_kept_in_view(SpaceReplica& space, const Peer& peer, const Clock& applied,
                                    const Clock& durable, std::uint64_t their_view) {
   const bool caught_up = space.document.clock().includes(applied);
-  if (!uses_.peers.shares_view(their_view)) return;
+  if (peer.is_device || !uses_.peers.shares_view(their_view)) return;
   if (!caught_up) return;
   Link& link = links_.at(space, peer);
   const std::uint64_t view = uses_.peers.view();
@@ -49,6 +53,27 @@ void Collection::note_kept_in_view(SpaceReplica& space, const Peer& peer, const 
   link.kept_in_view.join(durable);
   link.kept_in_view_at = now();
   uses_.retirement.look_soon(space);
+}
+
+void Collection::note_stable(SpaceReplica& space, const Clock& stable) {
+  Clock told = stable;
+  told.meet(space.durable_part());
+  State& state = spaces_[space];
+  if (state.stable.clock().includes(told)) return;
+  state.stable.adopt(told);
+  state.is_told_more = true;
+  look_soon(space);
+}
+
+// No member knows which devices have what. So all keep every removal for as long as hubs wait.
+bool Collection::has_devices(const SpaceReplica& space) const {
+  return !is_system_space(space.name) &&
+         (is_device() || uses_.membership.device_patience() > Micros{0});
+}
+
+Micros Collection::patience(const SpaceReplica& space) const {
+  return has_devices(space) ? std::max(options().forget_after, uses_.membership.device_patience())
+                            : options().forget_after;
 }
 
 void Collection::look_soon(SpaceReplica& space) {
@@ -74,12 +99,12 @@ void Collection::run(SpaceReplica& space) {
   collect(space);
   // On an idle link it may not come for an hour.
   if (waited_for_word && spaces_[space].ripe_at != never && !uses_.census.is_needed(space)) {
-    uses_.idle.stir(space);
+    uses_.idle.stir_members(space);
   }
   Micros census_at = never;
   if (waits_for_all(space) && uses_.census.is_needed(space)) {
-    census_at = spaces_[space].stable.wants_word_at(
-        space.durable_part(), space.document.retired_hash(), options().forget_after);
+    census_at = spaces_[space].stable.wants_word_at(space.durable_part(),
+                                                    space.document.retired_hash(), patience(space));
   }
   uses_.census.want(space, census_at);
 }
@@ -120,7 +145,9 @@ void Collection::collect(SpaceReplica& space) {
   }
   if (counted) seen_by_present.join(counted->clock);
   bool is_ripe = false;
-  if (waits) {
+  if (is_device() && has_devices(space)) {
+    is_ripe = std::exchange(state.is_told_more, false);
+  } else if (waits) {
     std::optional<StableClock::Kept> kept = census.take_kept(space);
     // The last report of a member that is now unreachable must not hide a later stability round.
     auto reported = kept_by_all(space);
@@ -128,9 +155,8 @@ void Collection::collect(SpaceReplica& space) {
     if (reported && !is_outdated) kept = std::move(reported);
     const Micros complete_from = uses_.membership.complete_from();
     if (complete_from > now()) kept.reset();
-    is_ripe = state.stable.advance(kept, options().forget_after);
-    state.ripe_at =
-        state.stable.look_again(now(), options().forget_after, options().exchange_interval);
+    is_ripe = state.stable.advance(kept, patience(space));
+    state.ripe_at = state.stable.look_again(now(), patience(space), options().exchange_interval);
     for (const Micros change : {vouched_until, complete_from}) {
       if (change > now()) state.ripe_at = std::min(state.ripe_at, change);
     }
@@ -139,11 +165,15 @@ void Collection::collect(SpaceReplica& space) {
     state.stable.forget_candidates();
   }
   if (is_ripe && uses_.retirement.has_strangers(space)) uses_.retirement.retire(space);
+  for (const Peer* device : space.devices) {
+    if (is_ripe && device->alive) uses_.reports.send(space, *device, false);
+  }
   const bool are_named = uses_.membership.has_overlay() || !options().members.empty();
   if (are_named) {
     seen_by_all = stable(space);
     seen_by_all.meet(seen_by_present);
   }
+  if (has_devices(space)) seen_by_present = seen_by_all;
   const StateHash retired = space.document.retired_hash();
   const bool more_retired = std::exchange(state.retired, retired) != retired;
   const bool has_loaded = load_stored_garbage(space, seen_by_all);
@@ -180,11 +210,34 @@ bool Collection::load_stored_garbage(SpaceReplica& space, const Clock& seen_by_a
   return loaded.ok();
 }
 
-void Collection::tell_of_absence(const SpaceReplica& space, const std::string& member) {
+bool Collection::is_held_up_by(const SpaceReplica& space, const std::string& member) const {
   const Census& census = uses_.census;
-  const bool holds_up =
-      census.is_needed(space) ? census.has_long_waited_for(space, member) : waits_for_all(space);
-  if (!holds_up || !limit("away " + member, options().member_away_after)) return;
+  return census.is_needed(space) ? census.has_long_waited_for(space, member) : waits_for_all(space);
+}
+
+std::vector<std::string> Collection::blockers() const {
+  const Membership& membership = uses_.membership;
+  std::vector<std::string> names;
+  for (const std::string& member : membership.names()) {
+    const Peer* peer = uses_.peers.find(member);
+    const bool is_missed = membership.has_overlay() && membership.life_of(member) != Life::alive;
+    const bool is_away =
+        is_missed ? now() - membership.missed_since(member) >= options().member_away_after
+                  : !membership.has_overlay() && uses_.peers.is_away(peer);
+    if (member == options().name || !is_away) continue;
+    const auto waits_for_it = [&](const auto& space) {
+      return !is_system_space(space->name) &&
+             (is_held_up_by(*space, member) ||
+              ((is_missed || peer) && has_due_expiries(space->document)));
+    };
+    if (std::ranges::any_of(uses_.spaces.all(), waits_for_it)) names.push_back(member);
+  }
+  return names;
+}
+
+void Collection::tell_of_absence(const SpaceReplica& space, const std::string& member) {
+  if (!is_held_up_by(space, member) || !limit("away " + member, options().member_away_after))
+    return;
   notice(Notice::Kind::member_dead, space.name, member,
          "it has blocked garbage collection for longer than member_away_after_ms; if it is "
          "permanently gone, remove it with `rejoin members --remove`");

@@ -22,7 +22,9 @@ class Collection : Part {
     Log& log;
     Membership& membership;
     Peers& peers;
+    Reports& reports;
     Retirement& retirement;
+    Spaces& spaces;
     Timers& timers;
   };
   Collection(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
@@ -32,6 +34,8 @@ class Collection : Part {
   // The same under the sender's view of who the members are.
   void note_kept_in_view(SpaceReplica& space, const Peer& peer, const Clock& applied,
                          const Clock& durable, std::uint64_t their_view);
+  // On a device, which collects only within what its hub has found stable.
+  void note_stable(SpaceReplica& space, const Clock& stable);
   void look_soon(SpaceReplica& space);
   // What is due; gives when to look again.
   void run(SpaceReplica& space);
@@ -41,6 +45,8 @@ class Collection : Part {
 
   // Up to where every member has kept it for long.
   const Clock& stable(const SpaceReplica& space) const { return spaces_[space].stable.clock(); }
+  // The members that have held up garbage collection or expiry for `member_away_after`.
+  std::vector<std::string> blockers() const;
   // Ids were left out of the document's clock: out of all others, too.
   void leave_out(SpaceReplica& space, const std::function<void(Clock&)>& drop);
   // It is not known what the peer keeps.
@@ -65,6 +71,7 @@ class Collection : Part {
     Clock seen_by_present;  // but for members that are away
     StateHash retired;      // what these leave out
     StableClock stable;
+    bool is_told_more = false;  // note_stable()
   };
   struct Link {
     // The durable clock of its last complete report that we have caught up with: below it nothing
@@ -82,6 +89,9 @@ class Collection : Part {
   bool load_stored_garbage(SpaceReplica& space, const Clock& seen_by_all);
   // Whether there is something that goes only when all members have kept what is there for long.
   bool waits_for_all(const SpaceReplica& space) const;
+  bool has_devices(const SpaceReplica& space) const;
+  Micros patience(const SpaceReplica& space) const;
+  bool is_held_up_by(const SpaceReplica& space, const std::string& member) const;
   void tell_of_absence(const SpaceReplica& space, const std::string& member);
   std::optional<StableClock::Kept> kept_by_all(const SpaceReplica& space) const;
 

@@ -3,6 +3,9 @@
 #pragma once
 
 #include <map>
+#include <optional>
+#include <set>
+#include <utility>
 
 #include "rejoin/crdt/expiry.h"
 #include "tables.h"
@@ -17,7 +20,9 @@ class Expiry : Part {
     Holdings& holdings;
     Membership& membership;
     Peers& peers;
+    Registry& registry;
     Spaces& spaces;
+    Visibility& visibility;
   };
   Expiry(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
@@ -29,14 +34,26 @@ class Expiry : Part {
  private:
   const Uses uses_;
 
-  void on_close(const SpaceReplica& space) override { collect_from_.erase(space.index); }
+  struct State {
+    Micros collect_from{0};
+    Micros rest_until{0};  // unless the space changes, or another expiry passes
+    Micros collect_at = never;
+    std::optional<WallTime> next_expiry;
+  };
 
-  void plan(const SpaceReplica& space, Micros collect_from);
-  // Gives the pause until the next time.
-  Micros collect(SpaceReplica& space);
+  void on_close(const SpaceReplica& space) override;
+  bool awaits_collection(const SpaceReplica& space) const;
+  void visit(SpaceReplica& space);
+  void plan(const SpaceReplica& space, State& state);
+  void unplan(std::uint32_t index, State& state);
+  void update_deadline();
+  void collect(SpaceReplica& space, State& state);
   ExpiryMembers members_of(const SpaceReplica& space) const;
 
-  std::map<std::uint32_t, Micros> collect_from_;  // of the spaces that have expiries, by index
+  std::map<std::uint32_t, State> spaces_;  // those that have expiries, by index
+  std::set<std::pair<Micros, std::uint32_t>> collections_;
+  std::set<std::pair<WallTime, std::uint32_t>> expiries_;
+  WallTime told_{};  // the latest time that a document was told
   Micros deadline_ = never;
 };
 

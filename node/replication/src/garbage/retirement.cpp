@@ -30,7 +30,8 @@ constexpr std::size_t lone_clock_entries_max = 8;
 // ---- What others leave out ----
 
 std::optional<Retirement::Told> Retirement::understand(SpaceReplica& space,
-                                                       const transport::ClockReport& message) {
+                                                       const transport::ClockReport& message,
+                                                       bool may_write) {
   Document& document = space.document;
   if (!document.seen_there(message.applied, message.retired)) return std::nullopt;
   Clock again;
@@ -38,7 +39,7 @@ std::optional<Retirement::Told> Retirement::understand(SpaceReplica& space,
     const Sequence last = document.retired().get(id);
     if (last != 0 && sequence > last) again.set(id, last);
   }
-  restore(space, again);
+  if (may_write) restore(space, again);
   const auto seen = document.seen_there(message.applied, message.retired);
   if (!seen) return std::nullopt;
   Told told{seen->clock, message.durable, seen->lacks_retired};
@@ -65,13 +66,13 @@ void Retirement::restore(SpaceReplica& space, const Clock& ids) {
   }
   if (space.durable) uses_.log.add(space, RecordKind::restored, ids.encoded());
   // What peers keep of them was left out with them, too, and is known when a summary is equal.
-  for (const Peer& peer : uses_.peers.all()) uses_.exchange.doubt(space, peer);
+  for (const Peer& peer : uses_.peers.of(space)) uses_.exchange.doubt(space, peer);
   uses_.changes.clock(space);
 }
 
 void Retirement::named_again(const SpaceReplica& space, const Dot& last) {
   if (last.sequence == 0) return;
-  for (const Peer& peer : uses_.peers.all()) {
+  for (const Peer& peer : uses_.peers.of(space)) {
     if (uses_.holdings.find(space, peer)) uses_.holdings.at(space, peer).named_again(last);
   }
 }
@@ -107,7 +108,7 @@ bool Retirement::has_all(const SpaceReplica& space, const Clock& clock, const St
 // Whoever is not known to have an id would be taken to have it from now on.
 void Retirement::leave_out(SpaceReplica& space, const Clock& known) {
   const auto drop = [&](Clock& kept) { kept = listed(space, std::move(kept)); };
-  for (const Peer& peer : uses_.peers.all()) {
+  for (const Peer& peer : uses_.peers.of(space)) {
     if (!uses_.holdings.find(space, peer)) continue;
     Holding& holding = uses_.holdings.at(space, peer);
     const bool has_all = !known.empty() && holding.durable().includes(known);
@@ -167,6 +168,7 @@ bool Retirement::leave_out_the_same(SpaceReplica& space, const Delta& delta) {
 void Retirement::look_soon(SpaceReplica& space) {
   State& state = spaces_[space];
   if (state.due != never || space.document.clock().empty()) return;
+  if (is_device() && space.name != members_space) return;  // it follows its hub
   if (uses_.peers.view() == 0 && !uses_.census.is_needed(space)) return;
   state.due = state.looked_at < Micros{0}
                   ? now()
@@ -180,6 +182,7 @@ void Retirement::retire(SpaceReplica& space) {
   State& state = spaces_[space];
   state.due = never;
   state.looked_at = now();
+  if (is_device() && space.name != members_space) return;
   if (uses_.census.is_needed(space)) return retire_by_census(space);
   if (uses_.peers.view() == 0) return;
   const std::set<ReplicaId> present = present_ids(space);
@@ -209,8 +212,10 @@ void Retirement::retire(SpaceReplica& space) {
     return;
   }
   // Of others nothing is to be found out here.
-  if (!state.has_strangers) state.due = never;
-  const bool is_lone = uses_.peers.all().empty() && uses_.membership.is_alone() &&
+  // Devices always write under such ids, and Collection calls again when more is stable.
+  const bool has_devices = uses_.membership.device_patience() > Micros{0};
+  if (!state.has_strangers || has_devices) state.due = never;
+  const bool is_lone = !has_devices && uses_.peers.all().empty() && uses_.membership.is_alone() &&
                        clock_here.size() > lone_clock_entries_max;
   Clock gone;
   for (const auto& entry : clock_here) {
@@ -266,7 +271,7 @@ void Retirement::retire(SpaceReplica& space, const Clock& gone) {
 // Equal digests say neither what is left out nor who writes under which id. So both are told until
 // a report shows that they are known.
 void Retirement::tell_all(SpaceReplica& space) {
-  for (const Peer& peer : uses_.peers.all()) {
+  for (const Peer& peer : uses_.peers.of(space)) {
     if (uses_.holdings.find(space, peer)) links_.at(space, peer).tell_due = now();
   }
   uses_.timers.hurry(space, now());
@@ -290,7 +295,7 @@ void Retirement::note_what_is_named(const SpaceReplica& space, const Peer& peer,
 }
 
 void Retirement::greet(const Peer& peer) {
-  for (const auto& space : uses_.spaces.all()) {
+  for (const SpaceReplica* space : uses_.peers.spaces_of(peer)) {
     const Link* link = links_.find(*space, peer);
     // A restart of either node loses pending announcements of retired ids. The node whose clock
     // may still contain such ids therefore requests a report.

@@ -35,8 +35,10 @@ class Retirement : Part {
     std::optional<Clock> durable;  // nothing where our clocks cannot say it
     bool lacks_retired;
   };
-  // Nothing when it cannot be told. Names ids again of which the peer has more than they wrote.
-  std::optional<Told> understand(SpaceReplica& space, const transport::ClockReport& message);
+  // Nothing when it cannot be told. Names ids again of which the peer has more than they wrote,
+  // if it `may_write`.
+  std::optional<Told> understand(SpaceReplica& space, const transport::ClockReport& message,
+                                 bool may_write);
   // Without the ids that are retired here.
   static Clock listed(const SpaceReplica& space, Clock clock);
   // Whether everything is here that somebody has whose clock leaves `retired` out.

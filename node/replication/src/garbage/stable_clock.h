@@ -29,6 +29,8 @@ class StableClock {
   Micros look_again(Micros now, Micros patience, Micros interval) const;
   // From when on the members' word would bring anything, while this is here; `never`: it is stable.
   Micros wants_word_at(const Clock& here, const StateHash& retired, Micros patience) const;
+  // Another node has found this.
+  void adopt(const Clock& stable) { stable_.join(stable); }
   // Nothing waits for it.
   void forget_candidates() { candidates_.clear(); }
   template <class Change>

@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "catch_up/exchange.h"
+#include "fleet/rebases.h"
 #include "peers/peers.h"
 #include "peers/visibility.h"
 
@@ -19,6 +20,13 @@ void IdleLinks::stir_all() {
 }
 
 void IdleLinks::stir(const SpaceReplica& space) {
+  stir_members(space);
+  for (const Peer* device : space.devices) {
+    if (uses_.visibility.hears(*device, space)) stir(*device);
+  }
+}
+
+void IdleLinks::stir_members(const SpaceReplica& space) {
   for (const Peer& peer : uses_.peers.all()) {
     if (uses_.visibility.hears(peer, space)) stir(peer);
   }
@@ -42,8 +50,13 @@ void IdleLinks::doubt(const Peer& peer) {
 transport::Pause IdleLinks::offer(const Peer& peer) {
   const CoreOptions& own = options();
   const bool is_metered = own.metered || std::ranges::count(own.metered_peers, peer.name) > 0;
-  return peers_[peer].offer(
-      now(), {own.exchange_interval, own.idle_interval, own.metered_idle_interval}, is_metered);
+  // Equal summaries keep a leaf current, and it would have to rebase without them.
+  constexpr int summaries_per_patience = 8;
+  const Micros longest = uses_.rebases.patience_with(peer) / summaries_per_patience;
+  return peers_[peer].offer(now(),
+                            {own.exchange_interval, std::min(own.idle_interval, longest),
+                             std::min(own.metered_idle_interval, longest)},
+                            is_metered);
 }
 
 void IdleLinks::on_equal_summary(const Peer& peer, const transport::Pause& theirs) {

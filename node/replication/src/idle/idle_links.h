@@ -14,6 +14,7 @@ class IdleLinks : Part {
   struct Uses {
     Exchange& exchange;
     Peers& peers;
+    Rebases& rebases;
     Visibility& visibility;
   };
   IdleLinks(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
@@ -22,6 +23,7 @@ class IdleLinks : Part {
   void stir(const Peer& peer);
   void stir_all();
   void stir(const SpaceReplica& space);  // all who have it
+  void stir_members(const SpaceReplica& space);  // but not devices
   // One that is sent, or has come.
   void note_message(const Peer& peer, const transport::Body& body);
   // If its link is idle, the peer is asked at once whether it is there.
@@ -35,6 +37,7 @@ class IdleLinks : Part {
   Micros deadline(const Peer& peer) const;
 
   bool is_idle(const Peer& peer) const { return peers_[peer].is_idle(); }
+  Micros woke_at(const Peer& peer) const { return peers_[peer].woke_at(); }
   // Its link was idle, and it has not been heard since.
   bool is_in_doubt(const Peer& peer) const {
     return peer.alive && peers_[peer].woke_at() > peer.last_heard;
@@ -49,7 +52,7 @@ class IdleLinks : Part {
 
   void on_reset(const Peer& peer) override { stir(peer); }
 
-  PerPeer<IdleLink> peers_;
+  PerPeer<IdleLink, true> peers_;
 };
 
 }  // namespace rejoin::node

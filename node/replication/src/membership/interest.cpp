@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "fleet/devices.h"
 #include "membership/member_entry.h"
 #include "membership/membership.h"
 #include "membership/neighbours.h"
 #include "peers/holdings.h"
 #include "peers/peers.h"
+#include "peers/visibility.h"
 #include "sending/sender.h"
 #include "space/spaces.h"
 
@@ -50,8 +52,13 @@ bool matches(std::string_view pattern, std::string_view name) {
 
 SpaceReplica* Interest::carry(const Peer& peer, const std::string& space) {
   // It may be here, and not for this peer.
-  if (uses_.spaces.find(space) || !uses_.membership.is_member(peer)) return nullptr;
+  if (peer.is_device && !is_device() && uses_.devices.may_read(peer, space) &&
+      uses_.spaces.is_deleted(space)) {
+    uses_.sender.send(peer, transport::Copy{space, transport::Copy::Kind::deletion}, 0);
+  }
+  if (uses_.spaces.find(space) || !uses_.visibility.may_offer(peer, space)) return nullptr;
   SpaceReplica* opened = open_wanted(space, peer.name);
+  if (peer.is_device) return opened;
   std::set<std::string>& elsewhere = peers_[peer].elsewhere;
   if (!opened && elsewhere.size() < spaces_elsewhere_max) elsewhere.insert(space);
   return opened;
@@ -59,7 +66,7 @@ SpaceReplica* Interest::carry(const Peer& peer, const std::string& space) {
 
 void Interest::tell_absent(const Peer& peer, const std::string& space) {
   if (carry(peer, space)) return;  // the next exchange brings what is in it
-  if (!limit("absent " + peer.name + " " + space, options().exchange_interval)) return;
+  if (!limit(peer, "absent " + space, options().exchange_interval)) return;
   uses_.sender.send(peer, transport::Digests{{transport::SpaceDigest{space, {}, {}}}}, 0);
 }
 
@@ -100,7 +107,9 @@ std::map<std::string, std::vector<std::string>> Interest::carriers() const {
 // ---- Rare ones ----
 
 void Interest::note_rare(const SpaceReplica& space) {
-  if (!uses_.membership.has_overlay() || space.name.starts_with(own_spaces_prefix)) return;
+  const bool is_everywhere =
+      space.name.starts_with(own_spaces_prefix) && space.name != devices_space;
+  if (!uses_.membership.has_overlay() || is_everywhere || is_device()) return;
   if (rare_.size() < rare_spaces_max) rare_.try_emplace(space.name, Rare{now(), now()});
   uses_.membership.look_again(options().exchange_interval / 10);
 }

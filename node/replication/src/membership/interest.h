@@ -15,12 +15,14 @@ namespace rejoin::node {
 class Interest : Part {
  public:
   struct Uses {
+    Devices& devices;
     Holdings& holdings;
     Membership& membership;
     Neighbours& neighbours;
     Peers& peers;
     Sender& sender;
     Spaces& spaces;
+    Visibility& visibility;
   };
   Interest(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <algorithm>
+#include <charconv>
+#include <chrono>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,6 +49,19 @@ class MemberEntry {
 
   static constexpr std::string_view deleting_capability = "rejoin.delete";
   bool deletes_spaces() const { return has_space(deleting_capability); }
+  static constexpr std::string_view rebasing_capability = "rejoin.rebase";
+  bool rebases() const { return leaf && has_space(rebasing_capability); }
+  // Followed by the milliseconds for which this hub waits for its devices.
+  static constexpr std::string_view hub_capability = "rejoin.hub=";
+  std::chrono::milliseconds device_patience() const {
+    std::uint64_t millis = 0;
+    for_each_space([&](std::string_view one) {
+      if (one.starts_with(hub_capability)) {
+        std::from_chars(one.data() + hub_capability.size(), one.data() + one.size(), millis);
+      }
+    });
+    return std::chrono::milliseconds(std::min(millis, std::uint64_t{1} << 48));
+  }
 
  private:
   static constexpr std::string_view leaf_line = "leaf";

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "catch_up/exchange.h"
+#include "fleet/absences.h"
 #include "garbage/census.h"
 #include "garbage/collection.h"
 #include "garbage/retirement.h"
@@ -37,7 +38,9 @@ constexpr char complete_from_name[] = "complete_from";
 }  // namespace
 
 bool Membership::is_alone() const {
-  if (has_overlay()) return false;
+  if (has_overlay()) {
+    return !options().devices.empty() && options().peers.empty() && members_.size() == 1;
+  }
   return std::ranges::all_of(names(), [&](const auto& member) { return member == options().name; });
 }
 
@@ -94,6 +97,7 @@ void Membership::tick() {
     spread(death, RecentEvents::from_here);
   }
   remove_the_dead();
+  uses_.absences.review();
   uses_.neighbours.tend();
   const Micros suspicion = liveness_.oldest_suspicion();
   if (suspicion != never) {
@@ -110,6 +114,7 @@ void Membership::read_members() {
   members.reserve(children.size());
   for (const Child& child : children) {
     if (child.type != Type::reg || !transport::is_valid_name(child.name)) continue;
+    if (is_device() && child.name != options().name) continue;  // from when it was a member
     const std::optional<Value> entry = root.reg(child.name).get();
     if (!entry || !entry->is_string()) continue;
     members.emplace_hint(members.end(), child.name, entry->as_string());
@@ -119,6 +124,10 @@ void Membership::read_members() {
   std::erase_if(heard_,
                 [&](const auto& name) { return members_.contains(name) || enter(name, ""); });
   read_patience(space->document.root());
+  device_patience_ = options().devices.empty() ? Micros{0} : options().member_away_after;
+  for (const auto& [name, entry] : members_) {
+    device_patience_ = std::max<Micros>(device_patience_, MemberEntry(entry).device_patience());
+  }
   uses_.interest.carry_what_members_have();
 
   std::vector<std::string> names;
@@ -126,7 +135,7 @@ void Membership::read_members() {
   std::ranges::merge(std::views::keys(members_), heard_, std::back_inserter(names));
   if (!is_listed_ && names != options().members) take_up(std::move(names));
   for (const Peer& peer : uses_.peers.all()) {
-    if (!former.contains(peer.name) || members_.contains(peer.name)) continue;
+    if (!former.contains(peer.name) || members_.contains(peer.name) || is_device()) continue;
     uses_.peers.stop_counting(peer);
     if (has_overlay() && uses_.neighbours.standing(peer) == Standing::neighbour) {
       uses_.neighbours.part(peer, true);
@@ -185,6 +194,11 @@ void Membership::enter_self() {
   std::vector<std::string> listed =
       has_full_mesh() ? std::vector<std::string>() : uses_.interest.rare_spaces();
   if (options().takes_census) listed.emplace_back(MemberEntry::deleting_capability);
+  if (is_rebasing_leaf()) listed.emplace_back(MemberEntry::rebasing_capability);
+  if (!options().devices.empty()) {
+    const auto patience = std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after);
+    listed.push_back(std::string(MemberEntry::hub_capability) + std::to_string(patience.count()));
+  }
   const std::string& name = options().name;
   const std::string entry =
       MemberEntry::encode(options().overlay.value_or(OverlayOptions()), listed);
@@ -227,7 +241,9 @@ bool Membership::enter(const std::string& name, const std::string& entry) {
 
 Status Membership::remove(const std::string& member, const std::string& author) {
   SpaceReplica* space = uses_.spaces.find(members_space);
+  const bool was_absent = uses_.absences.forget(member, author);
   if (!space || !space->document.root().contains(member, Type::reg)) {
+    if (was_absent) return {};
     return make_error(ErrorCode::not_found, "this cluster has no such member", member);
   }
   const bool is_self = member == options().name;
@@ -264,8 +280,8 @@ void Membership::remove_the_dead() {
 
 // ---- Who is alive ----
 
-void Membership::suspect(const Peer& peer) {
-  spread(liveness_.suspect(peer.name, now()), RecentEvents::from_here);
+void Membership::suspect(const std::string& member) {
+  spread(liveness_.suspect(member, now()), RecentEvents::from_here);
 }
 
 void Membership::spread(const std::optional<Rumour>& rumour, std::uint32_t from) {
@@ -285,7 +301,7 @@ void Membership::on_rumours(const Peer& peer, const transport::Rumours& message)
 
 void Membership::tell_news() {
   const auto news = std::exchange(news_, {});
-  if (news.empty()) return;
+  if (news.empty() || is_device()) return;
   for (const Peer& peer : uses_.peers.all()) {
     if (!peer.alive || uses_.neighbours.standing(peer) != Standing::neighbour) continue;
     transport::Rumours rumours;
@@ -301,6 +317,7 @@ void Membership::tell_news() {
 }
 
 void Membership::tell_beliefs(const Peer& peer) {
+  if (peer.is_device || is_device()) return;
   const std::uint64_t beliefs = this->beliefs();
   State& state = peers_[peer];
   const bool told = state.beliefs_told == beliefs && state.told_at >= Micros{0} &&

@@ -19,6 +19,7 @@ namespace rejoin::node {
 class Membership : Part {
  public:
   struct Uses {
+    Absences& absences;
     Census& census;
     Collection& collection;
     Commits& commits;
@@ -66,6 +67,8 @@ class Membership : Part {
   using Entries = boost::container::flat_map<std::string, std::string, std::less<>>;
   const Entries& entries() const { return members_; }
   bool is_leaving() const { return leaving_; }
+  // For how long the hubs among the members wait for their devices; 0 if there is no hub.
+  Micros device_patience() const { return device_patience_; }
 
   void greet(const Peer& peer);  // it is heard, and was not
   Status recall(const std::vector<std::string>& members);
@@ -81,7 +84,8 @@ class Membership : Part {
   std::uint64_t beliefs() const { return has_overlay() ? liveness_.hash() : 0; }
   Life life_of(const std::string& member) const { return liveness_.of(member); }
   std::vector<std::string> missed() const { return liveness_.missed(); }
-  void suspect(const Peer& peer);
+  Micros missed_since(const std::string& member) const { return liveness_.since(member); }
+  void suspect(const std::string& member);
   void on_rumours(const Peer& peer, const transport::Rumours& message);
   void tell_news();
   // Everything, when beliefs differ: some rumour was lost.
@@ -121,6 +125,7 @@ class Membership : Part {
   int overwritten_ = 0;             // how often this node's entry named another endpoint
   std::int64_t patient_until_ = 0;  // by the wall clock, as it was read last
   Micros complete_from_{0};
+  Micros device_patience_ = options().devices.empty() ? Micros{0} : options().member_away_after;
   Micros outnumbered_at_{0};  // when last no more than half were believed alive
   Micros due_;                // when to look after all this
 };

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "catch_up/exchange.h"
+#include "fleet/devices.h"
+#include "fleet/uplink.h"
 #include "membership/interest.h"
 #include "membership/member_entry.h"
 #include "membership/membership.h"
@@ -70,13 +72,14 @@ const Peer& Neighbours::draw() const {
 // ---- Seeking ----
 
 void Neighbours::tend() {
+  if (is_device()) return uses_.uplink.tend();
   for (const Peer& peer : uses_.peers.all()) {
     if (standing(peer) != Standing::candidate) continue;
     const Micros answer_by =
         peers_[peer].candidate_since + candidate_intervals * options().exchange_interval;
     if (answer_by <= now()) {
       // Those who watched it may have died with it.
-      if (peer.incarnation == 0) uses_.membership.suspect(peer);
+      if (peer.incarnation == 0) uses_.membership.suspect(peer.name);
       part(peer, false);
     } else {
       uses_.membership.look_again(answer_by - now());
@@ -240,6 +243,7 @@ void Neighbours::ask(const Peer& peer) {
 void Neighbours::on_neighbour(const Peer& peer, const transport::Neighbour& message) {
   using Step = transport::Neighbour::Step;
   if (!options().overlay) return;
+  if (peer.is_device) return on_device(peer, message.step);
   State& state = peers_[peer];
   switch (message.step) {
     case Step::ask: {
@@ -279,9 +283,26 @@ void Neighbours::on_neighbour(const Peer& peer, const transport::Neighbour& mess
   }
 }
 
+// Nothing that a device says of itself or of others counts.
+void Neighbours::on_device(const Peer& peer, transport::Neighbour::Step step) {
+  using Step = transport::Neighbour::Step;
+  const Standing now_is = standing(peer);
+  if (step == Step::ask) {
+    const bool has_room = now_is == Standing::neighbour || is_device() ||
+                          (!uses_.membership.is_leaving() && accepts_leaf(peer, true));
+    if (!has_room) return turn_away(peer, Step::refuse);
+    uses_.sender.send(peer, transport::Neighbour{Step::accept}, 0);
+    become(peer);
+  } else if (step == Step::accept) {
+    now_is == Standing::none ? tell_parted(peer) : become(peer);
+  } else if (now_is == (step == Step::part ? Standing::neighbour : Standing::candidate)) {
+    part(peer, false);
+  }
+}
+
 bool Neighbours::accepts_leaf(const Peer& leaf, bool is_urgent) {
   const OverlayOptions& overlay = *options().overlay;
-  const std::size_t leaves = count(true, false);
+  const std::size_t leaves = count(true, false) + uses_.devices.connected();
   if (leaves >= overlay.leaves_max) {
     refused_leaf_ = leaf.name;
     refused_leaf_at_ = now();
@@ -324,7 +345,8 @@ void Neighbours::become(const Peer& peer) {
   peers_[peer].standing = Standing::neighbour;
   uses_.peers.set_configured(peer, true);
   tried_.erase(peer.name);
-  refusals_ = seed_rounds_ = 0;
+  if (!peer.is_device) refusals_ = seed_rounds_ = 0;
+  if (is_device()) uses_.membership.look_again(Micros{0});
   uses_.peers.heard(peer);
   uses_.membership.tell_beliefs(peer);
 }
@@ -334,7 +356,8 @@ void Neighbours::part(const Peer& peer, bool tell) {
   peers_[peer].standing = Standing::none;
   uses_.exchange.stop(peer);
   uses_.peers.leave(peer);
-  tried_[peer.name] = now();
+  if (peer.is_device && !is_device()) return;
+  if (!is_device()) tried_[peer.name] = now();
   uses_.membership.look_again(tend_delay);
 }
 
@@ -352,6 +375,7 @@ void Neighbours::turn_away(const Peer& peer, transport::Neighbour::Step step) {
   transport::Neighbour message{step};
   for (const Peer& other : uses_.peers.all()) {
     const bool is_known = standing(other) == Standing::neighbour && !is_leaf(other);
+    if (peer.is_device || is_device()) break;
     if (is_known && other.slot != peer.slot && message.others.size() < transport::contacts_max) {
       message.others.push_back({other.name, peers_[other].endpoint});
     }
@@ -361,7 +385,7 @@ void Neighbours::turn_away(const Peer& peer, transport::Neighbour::Step step) {
 
 void Neighbours::lost(const Peer& peer) {
   if (!options().overlay) return;
-  uses_.membership.suspect(peer);
+  uses_.membership.suspect(peer.name);
   part(peer, true);  // it may hear us, and look for somebody whom it hears
 }
 

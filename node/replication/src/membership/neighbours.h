@@ -20,11 +20,13 @@ enum class Standing {
 class Neighbours : Part {
  public:
   struct Uses {
+    Devices& devices;
     Exchange& exchange;
     Interest& interest;
     Membership& membership;
     Peers& peers;
     Sender& sender;
+    Uplink& uplink;
   };
   Neighbours(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
@@ -35,6 +37,8 @@ class Neighbours : Part {
 
   // Parts with those who are too many or do not answer, and seeks others.
   void tend();
+  void make_candidate(const std::string& name, const std::string& endpoint);
+  void hang_up(const std::string& name) { dials_.push_back(Dial{name, "", true}); }
   void ask(const Peer& peer);
   void on_neighbour(const Peer& peer, const transport::Neighbour& message);
   void become(const Peer& peer);
@@ -73,7 +77,7 @@ class Neighbours : Part {
   void seek();
   void seek_earlier_name();
   void seek_referred(std::size_t have, std::size_t wanted);
-  void make_candidate(const std::string& name, const std::string& endpoint);
+  void on_device(const Peer& peer, transport::Neighbour::Step step);
   bool accepts_leaf(const Peer& leaf, bool is_urgent);
   void turn_away(const Peer& peer, transport::Neighbour::Step step);
 

@@ -7,7 +7,9 @@
 #include "idle/idle_links.h"
 #include "peers/peers.h"
 #include "sending/sender.h"
+#include "space/commits.h"
 #include "space/own_ids.h"
+#include "space/spaces.h"
 
 namespace rejoin::node {
 
@@ -16,6 +18,8 @@ constexpr Micros alarm_interval = std::chrono::minutes(1);
 constexpr Micros flaws_told_for = std::chrono::minutes(1);
 // A new cluster number travels one link per exchange interval, and must reach all nodes first.
 constexpr int settle_intervals_min = 20;
+// A map in the member list, with a flag for each cluster number that was merged into one cluster.
+constexpr char merged_clusters_map[] = "merged_clusters";
 constexpr char rename_advice[] = "; stop one of them, or give each its own name";
 
 std::string describe_duplicate(std::size_t processes, const std::string& name) {
@@ -31,6 +35,10 @@ std::string describe_own_duplicate(const Peer& reporter, const std::string& own_
 }  // namespace
 
 transport::Introduction Identities::introduction_to(const Peer& peer) const {
+  if (peer.is_device) {
+    return {.clock = context_.now.wall_millis,
+            .name_in_use = uses_.peers.processes_named_as(peer) > 1};
+  }
   const Badge& own = *options().badge;
   transport::Introduction self{own.store,   own.cluster,
                                own.settled, uses_.own_ids.are_all_certain(),
@@ -43,12 +51,14 @@ transport::Introduction Identities::introduction_to(const Peer& peer) const {
            (there.owns_ids || !state.owns_ids);
   });
   if (is_elsewhere) self.copied = state.store;
+  if (is_merged(state.cluster)) self.cluster = state.cluster;  // it may not know of the merge yet
   self.name_in_use = uses_.peers.processes_named_as(peer) > 1;
   return self;
 }
 
 void Identities::introduce_anew() {
   for (const Peer& peer : uses_.peers.all()) introduce_anew(peer);
+  for (const Peer& peer : uses_.peers.devices()) introduce_anew(peer);
 }
 
 void Identities::introduce_anew(const Peer& peer) {
@@ -78,11 +88,19 @@ void Identities::note_store(const Peer& peer, const transport::Introduction& the
 bool Identities::admits(const Peer& peer, std::uint64_t process,
                         const transport::Introduction& theirs) {
   const std::optional<Badge>& own = options().badge;
-  if (!own || theirs.cluster == own->cluster || !theirs.settled || !own->settled) return true;
+  State& state = peers_[peer];
+  state.cluster = theirs.cluster;
+  state.cluster_refused_at = never;
+  if (!own || theirs.cluster == own->cluster || !theirs.settled || !own->settled ||
+      is_merged(theirs.cluster)) {
+    return true;
+  }
+  state.cluster_refused_at = now();
   reject(peer.name, process, ErrorCode::invalid_argument,
          "'" + peer.name + "' and '" + options().name +
              "' belong to two different clusters that are both named '" + options().cluster +
-             "'; correct the peer address that connects them");
+             "'; correct the peer address that connects them, or run `rejoin members --merge " +
+             peer.name + "` on '" + options().name + "'");
   return false;
 }
 
@@ -91,7 +109,9 @@ void Identities::meet(const Peer& peer, const transport::Introduction& theirs) {
   // It may have answered a hello from before this node followed another. Left at that, each of the
   // two would settle with a number of its own, and they would refuse each other for ever.
   const std::uint64_t own = options().badge->cluster;
-  if (own != 0 && theirs.cluster != 0 && theirs.cluster != own) peers_[peer].introduced = false;
+  if (own != 0 && theirs.cluster != 0 && theirs.cluster != own && !is_merged(theirs.cluster)) {
+    peers_[peer].introduced = false;
+  }
   look_for_copies(peer, theirs);
   const bool was_reported = std::exchange(peers_[peer].reports_our_name, theirs.name_in_use);
   // The report may have been overtaken by its withdrawal. The answer to a new challenge is current.
@@ -126,6 +146,48 @@ void Identities::settle_cluster() {
   }
   context_.options.badge->settled = true;
   introduce_anew();
+}
+
+bool Identities::is_merged(std::uint64_t cluster) const {
+  const SpaceReplica* members = uses_.spaces.find(members_space);
+  if (members == nullptr || cluster == options().badge->cluster) return false;
+  const MapView merged = members->document.root().map(merged_clusters_map);
+  return merged.flag(std::to_string(cluster)).get() &&
+         merged.flag(std::to_string(options().badge->cluster)).get();
+}
+
+Status Identities::merge_cluster(const std::string& name, const std::string& author) {
+  const Peer* peer = uses_.peers.find(name);
+  SpaceReplica* members = uses_.spaces.find(members_space);
+  if (peer == nullptr || members == nullptr || peers_[*peer].cluster_refused_at == never) {
+    return make_error(ErrorCode::not_found,
+                      "this node has not refused a cluster at this peer; run the command on the "
+                      "node whose `rejoin health` names it",
+                      name);
+  }
+  const auto written =
+      uses_.commits.transact(*members, author, "merges a cluster", [&](Transaction& transaction) {
+        MapRef merged = transaction.root().map(merged_clusters_map);
+        Status done = merged.flag(std::to_string(options().badge->cluster)).set(true);
+        return done ? merged.flag(std::to_string(peers_[*peer].cluster)).set(true) : done;
+      });
+  if (written) peers_[*peer].cluster_refused_at = never;
+  return written;
+}
+
+std::vector<std::string> Identities::refused_clusters(Now at) const {
+  std::vector<std::string> texts;
+  for (const Peer& peer : uses_.peers.all()) {
+    const State& state = peers_[peer];
+    if (state.cluster_refused_at == never || is_merged(state.cluster) ||
+        at.monotonic - state.cluster_refused_at > flaws_told_for) {
+      continue;
+    }
+    texts.push_back("refused '" + peer.name +
+                    "', which belongs to another cluster that is named '" + options().cluster +
+                    "'; if the two should be one, run `rejoin members --merge " + peer.name + "`");
+  }
+  return texts;
 }
 
 // ---- Copied disks ----
@@ -177,7 +239,7 @@ void Identities::note_twins(const Peer& twin, bool was_added) {
   // The first twin and the last one change what all the others must be told.
   const std::size_t processes = uses_.peers.processes_named_as(twin);
   const bool is_news_to_all = processes <= 2;
-  for (const Peer& peer : uses_.peers.all()) {
+  for (const Peer& peer : twin.is_device ? uses_.peers.devices() : uses_.peers.all()) {
     if (peer.name != twin.name || peer.incarnation == 0) continue;
     if (!is_news_to_all && peer.slot != twin.slot) continue;
     introduce_anew(peer);

@@ -13,10 +13,12 @@ namespace rejoin::node {
 class Identities : Part {
  public:
   struct Uses {
+    Commits& commits;
     IdleLinks& idle;
     OwnIds& own_ids;
     Peers& peers;
     Sender& sender;
+    Spaces& spaces;
   };
   Identities(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
@@ -31,6 +33,7 @@ class Identities : Part {
   void note_introduced(const Peer& peer) { peers_[peer].introduced = true; }
   // All peers are told with the next exchange, until they have answered.
   void introduce_anew();
+  void introduce_anew(const Peer& peer);
   void settle_cluster();
 
   // ---- What others say ----
@@ -40,6 +43,11 @@ class Identities : Part {
   void note_store(const Peer& peer, const transport::Introduction& theirs, bool is_of_peer);
   // A hello of the peer's present process, or of one that has just answered.
   void meet(const Peer& peer, const transport::Introduction& theirs);
+
+  // ---- Clusters that have grown apart ----
+
+  Status merge_cluster(const std::string& peer, const std::string& author);
+  std::vector<std::string> refused_clusters(Now at) const;
 
   // ---- Processes of one name ----
   // One of them was added or has gone: tells the other processes with its name.
@@ -59,6 +67,8 @@ class Identities : Part {
 
   struct State {
     std::uint64_t store = 0;
+    std::uint64_t cluster = 0;  // as in its last hello
+    Micros cluster_refused_at = never;
     bool owns_ids = false;
     bool introduced = false;        // it has heard what we say of ourselves now
     bool reports_our_name = false;  // it knows another process with this node's name
@@ -66,7 +76,7 @@ class Identities : Part {
     std::string flaw;          // what was wrong with it last, and when
     Micros flaw_at{0};
   };
-  void introduce_anew(const Peer& peer);
+  bool is_merged(std::uint64_t cluster) const;  // with this node's
   void follow_cluster(const transport::Introduction& theirs);
   void look_for_copies(const Peer& peer, const transport::Introduction& theirs);
   void take_own_disk(const Peer& peer, const std::string& reason);

@@ -3,7 +3,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "micros.h"
 
@@ -26,6 +29,8 @@ class RoundTrip {
 
 // Written by Peers alone.
 struct Peer {
+  static constexpr std::uint32_t first_device_slot = 1u << 24;
+
   std::string name;
   std::uint32_t slot = 0;    // its place among all
   std::uint32_t tenure = 0;  // how many had this place before
@@ -36,6 +41,9 @@ struct Peer {
   // A further running process with the name of another peer, such as a clone. It is served like any
   // peer, but Peers::find(name) does not return it, so it never speaks for the member.
   bool is_twin = false;
+  // Restricted to some spaces (fleet/devices.h). Peers::all() does not list it, so no part trusts
+  // or visits it unless it does so on purpose.
+  bool is_device = false;
   bool configured = false;  // we talk to it of our own accord; others only while they talk to us
   bool heard = false;       // ever
   bool belongs = false;  // is told of also while it is silent: it was heard, and not removed since
@@ -54,6 +62,16 @@ struct Peer {
 
   bool takes_copies = false;  // likewise
   RoundTrip round_trip;
+
+  // ---- Of a device ----
+
+  // Its deadlines may change. There are too many devices to compute all of them after each input.
+  void touch() const {
+    if (is_device && !std::exchange(is_touched, true)) touched->push_back(slot);
+  }
+  std::vector<std::uint32_t>* touched = nullptr;
+  mutable bool is_touched = false;
+  mutable std::map<std::string, Micros> limited_until;  // Context::limit()
 };
 
 }  // namespace rejoin::node

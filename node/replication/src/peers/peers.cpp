@@ -6,6 +6,10 @@
 
 #include "broadcast/broadcast.h"
 #include "catch_up/exchange.h"
+#include "fleet/devices.h"
+#include "fleet/rebases.h"
+#include "fleet/registry.h"
+#include "fleet/uplink.h"
 #include "garbage/census.h"
 #include "garbage/collection.h"
 #include "garbage/retirement.h"
@@ -34,12 +38,21 @@ Peers::Peers(Context& context, const Uses& uses) : Part(context), uses_(uses) {
 
 const Peer* Peers::find(const std::string& name) const {
   const auto found = slots_.find(name);
-  return found == slots_.end() ? nullptr : &all_[found->second];
+  return found == slots_.end() ? nullptr : &at(found->second);
+}
+
+std::vector<SpaceReplica*> Peers::spaces_of(const Peer& peer) const {
+  if (peer.is_device) return uses_.devices.spaces_of(peer);
+  std::vector<SpaceReplica*> spaces;
+  spaces.reserve(uses_.spaces.all().size());
+  for (const auto& space : uses_.spaces.all()) spaces.push_back(space.get());
+  return spaces;
 }
 
 // ---- Who there is ----
 
 const Peer& Peers::add(const std::string& name, bool configured) {
+  if (uses_.devices.is_device_name(name)) return add_device(name);
   if (uses_.membership.has_overlay() && all_.size() >= peers_kept) {
     Peer* oldest = nullptr;
     for (Peer& peer : all_) {
@@ -49,14 +62,42 @@ const Peer& Peers::add(const std::string& name, bool configured) {
     }
     if (oldest) return reuse(*oldest, name);
   }
-  Peer& peer = new_slot();
+  Peer& peer = new_slot(false);
   reuse(peer, name);
   peer.configured = configured;
   if (configured) context_.options.peers.push_back(name);
   return peer;
 }
 
-Peer& Peers::new_slot() {
+const Peer& Peers::add_device(const std::string& name) {
+  for (auto slot = vacant_devices_.begin(); slot != vacant_devices_.end();) {
+    const Peer& peer = at(*slot);
+    if (is_dormant(peer) && now() - peer.last_message < options().peer_timeout) {
+      ++slot;
+      continue;
+    }
+    slot = vacant_devices_.erase(slot);
+    if (is_dormant(peer)) return reuse(own(peer), name);
+  }
+  return reuse(new_slot(true), name);
+}
+
+void Peers::release_device(const Peer& peer) {
+  for (SpaceReplica* space : spaces_of(peer)) space->waiting.drop_from(peer.slot);
+  uses_.devices.note_connected(peer, false);
+  uses_.devices.detach(peer);
+  uses_.sender.begin_anew(peer);
+  if (!peer.is_twin) vacant_devices_.insert(peer.slot);
+}
+
+Peer& Peers::new_slot(bool is_device) {
+  if (is_device) {
+    Peer& device = devices_.emplace_back();
+    device.slot = Peer::first_device_slot + static_cast<std::uint32_t>(devices_.size() - 1);
+    device.is_device = true;
+    device.touched = &context_.touched_devices;
+    return device;
+  }
   Peer& peer = all_.emplace_back();
   peer.slot = static_cast<std::uint32_t>(all_.size() - 1);
   context_.peer_places = static_cast<std::uint32_t>(all_.size());
@@ -72,6 +113,10 @@ const Peer* Peers::find_or_add(const std::string& name, std::uint64_t process) {
     known = first;
   }
   if (known) return known;
+  if (uses_.devices.is_device_name(name)) {
+    const bool is_expected = !is_device() || context_.grant->siblings.contains(name);
+    return is_expected ? &add_device(name) : nullptr;
+  }
   std::size_t strangers = 0;
   Peer* oldest = nullptr;
   for (Peer& peer : all_) {
@@ -98,6 +143,9 @@ const Peer& Peers::reuse(Peer& peer, const std::string& name, bool is_twin) {
   if (!is_twin) slots_.erase(peer.name);
   Peer fresh;
   fresh.is_twin = is_twin;
+  fresh.is_device = peer.is_device;
+  fresh.touched = peer.touched;
+  fresh.is_touched = peer.is_touched;
   fresh.name = name;
   fresh.slot = peer.slot;
   fresh.tenure = peer.tenure + 1;
@@ -112,10 +160,28 @@ const Peer& Peers::reuse(Peer& peer, const std::string& name, bool is_twin) {
 
 void Peers::send_hello(const Peer& peer, std::uint64_t process, transport::Hello hello) {
   if (options().badge) hello.self = uses_.identities.introduction_to(peer);
+  if (options().takes_rebases) hello.self->terms = terms_for(peer);
   hello.takes_pieces = options().takes_pieces;
   hello.takes_census = options().takes_census;
   hello.takes_copies = context_.paged.store != nullptr;
   uses_.sender.send_to_stranger(peer.name, process, hello);
+}
+
+transport::Terms Peers::terms_for(const Peer& peer) const {
+  if (is_rebasing_leaf()) return {.rebases = true, .contact = options().overlay->site_contact};
+  const auto patience = std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after);
+  return {.patience_millis = static_cast<std::uint64_t>(patience.count()),
+          .grant = peer.is_device ? uses_.registry.grant_for(peer.name).encoded() : ""};
+}
+
+void Peers::note_terms(const Peer& peer, const transport::Hello& hello) {
+  if (!hello.self) return;
+  if (peer.is_device) {
+    uses_.devices.note_introduction(peer, *hello.self);
+  } else {
+    uses_.uplink.note_grant(peer, hello.self->terms.grant);
+  }
+  uses_.rebases.note_introduction(peer, *hello.self);
 }
 
 std::uint64_t Peers::challenge_for(Peer& peer) {
@@ -142,7 +208,10 @@ void Peers::void_challenge(const Peer& peer) {
 
 void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello) {
   Identities& identities = uses_.identities;
-  if (hello.self && !identities.admits(from, sender, *hello.self)) return;
+  if (from.is_device && !uses_.devices.accepts(from, sender, hello)) return;
+  // What a device says of disks, clusters and clocks has no effect here.
+  const bool is_believed = hello.self && !from.is_device;
+  if (is_believed && !identities.admits(from, sender, *hello.self)) return;
   const bool answered = hello.answer != 0 && (hello.answer == from.challenge);
   const bool is_new_twin = answered && runs_beside(from, sender);
   Peer& peer = own(is_new_twin ? add_twin(from, sender) : from);
@@ -152,8 +221,8 @@ void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::He
     identities.note_introduced(peer);
   }
   const bool is_trusted = answered || sender == peer.incarnation;
-  if (hello.self) identities.note_store(peer, *hello.self, is_trusted || !peer.alive);
-  if (options().badge && hello.self && is_trusted) identities.meet(peer, *hello.self);
+  if (is_believed) identities.note_store(peer, *hello.self, is_trusted || !peer.alive);
+  if (options().badge && is_believed && is_trusted) identities.meet(peer, *hello.self);
   // The process that this one replaces may be a clone that is still running.
   const std::uint64_t replaced =
       is_running(peer) && peer.incarnation != sender ? peer.incarnation : 0;
@@ -168,13 +237,14 @@ void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::He
                {.challenge = confirmed ? 0 : challenge_for(peer), .answer = hello.challenge});
   }
   if (!confirmed) return;
+  note_terms(peer, hello);
   uses_.census.set_takes_part(peer, hello.takes_census && options().takes_census);
-  peer.is_of_first_release = !hello.takes_census;
+  peer.is_of_first_release = !hello.takes_census && !peer.is_device;
   peer.takes_copies = hello.takes_copies;
   has_met_earlier_ |= peer.is_of_first_release;
   if (uses_.neighbours.standing(peer) == Standing::candidate) uses_.neighbours.ask(peer);
   if (uses_.neighbours.standing(peer) == Standing::neighbour) heard(peer);
-  if (hello.self) uses_.clocks.note(peer, hello.self->clock, answered);
+  if (is_believed) uses_.clocks.note(peer, hello.self->clock, answered);
 }
 
 void Peers::confirm(const Peer& which, std::uint64_t seen) {
@@ -187,8 +257,8 @@ void Peers::confirm(const Peer& which, std::uint64_t seen) {
   note_replaced(peer, std::exchange(peer.incarnation, seen));
   peer.confirmed_at = now();
   uses_.sender.begin_anew(peer);
-  refresh_view();
-  for (const auto& space : uses_.spaces.all()) {
+  peer.is_device ? uses_.devices.attach(peer) : refresh_view();
+  for (SpaceReplica* space : spaces_of(peer)) {
     uses_.holdings.expect_takeover(*space, peer);
     // What waits came from a process that no longer counts, and may never be in a report.
     space->waiting.drop_from(peer.slot);
@@ -207,7 +277,7 @@ void Peers::leave(const Peer& which) {
   forget(peer);
   peer.incarnation = peer.challenge = 0;
   peer.challenged_at = Micros{-1};
-  refresh_view();
+  peer.is_device ? release_device(peer) : refresh_view();
 }
 
 void Peers::stop_listening(const Peer& which) {
@@ -268,7 +338,11 @@ void Peers::heard(const Peer& which) {
   peer.alive = true;
   peer.alive_since = now();
   peer.belongs = true;
-  together_since_ = std::min(together_since_, now());
+  if (peer.is_device) {
+    uses_.devices.note_connected(peer, true);
+  } else {
+    together_since_ = std::min(together_since_, now());
+  }
   uses_.sender.let_flow(peer);
   uses_.identities.note_refusal(peer.name, "");
   if (!peer.is_twin) notice(Notice::Kind::peer_up, "", peer.name, "");
@@ -277,7 +351,10 @@ void Peers::heard(const Peer& which) {
   if (joins_twins) uses_.identities.note_twins(peer, true);
   uses_.exchange.greet(peer);
   uses_.retirement.greet(peer);
-  for (const auto& space : uses_.spaces.all()) uses_.census.greet(*space, peer);
+  uses_.rebases.greet(peer);
+  if (!peer.is_device) {
+    for (const auto& space : uses_.spaces.all()) uses_.census.greet(*space, peer);
+  }
   uses_.transfers.resume(peer);
 }
 
@@ -295,6 +372,7 @@ void Peers::gone(Peer& peer) {
                  std::chrono::duration_cast<std::chrono::milliseconds>(now() - peer.last_heard)
                      .count()) +
              " ms");
+  if (peer.is_device) return uses_.neighbours.part(peer, true);
   // What it wrote under may be left out, if it is no member.
   for (const auto& space : uses_.spaces.all()) {
     uses_.retirement.look_soon(*space);
@@ -333,7 +411,7 @@ bool Peers::is_away(const Peer* member) const {
 
 Result<const Peer*> Peers::find_copying(const std::string& name) const {
   const Peer* peer = find(name);
-  if (peer == nullptr || !peer->alive) {
+  if (peer == nullptr || !peer->alive || peer->is_device) {
     return make_error(ErrorCode::not_found, "'" + name + "' is not a connected peer of this node");
   }
   if (peer->takes_copies) return peer;

@@ -10,10 +10,12 @@
 
 #include <boost/container/flat_map.hpp>
 #include <deque>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "context.h"
+#include "peers/audience.h"
 #include "peers/peer.h"
 #include "tables.h"
 
@@ -26,23 +28,33 @@ class Peers : Part {
     Census& census;
     WallClocks& clocks;
     Collection& collection;
+    Devices& devices;
     Exchange& exchange;
     Holdings& holdings;
     Identities& identities;
     IdleLinks& idle;
     Membership& membership;
     Neighbours& neighbours;
+    Rebases& rebases;
+    Registry& registry;
     Retirement& retirement;
     Sender& sender;
     Spaces& spaces;
     Transfers& transfers;
+    Uplink& uplink;
   };
   Peers(Context& context, const Uses& uses);
 
   // A reachable peer that supports disk-to-disk copies, or why it is none.
   Result<const Peer*> find_copying(const std::string& name) const;
-  const std::deque<Peer>& all() const { return all_; }  // by slot
-  const Peer& at(std::uint32_t slot) const { return all_[slot]; }
+  const std::deque<Peer>& all() const { return all_; }  // by slot; without devices
+  const std::deque<Peer>& devices() const { return devices_; }
+  const Peer& at(std::uint32_t slot) const {
+    return slot < Peer::first_device_slot ? all_[slot] : devices_[slot - Peer::first_device_slot];
+  }
+  Audience of(const SpaceReplica& space) const { return {all_, space.devices}; }
+  // The open spaces; for a device, those that it shares.
+  std::vector<SpaceReplica*> spaces_of(const Peer& peer) const;
   const Peer* find(const std::string& name) const;
   // The twin with this incarnation, if there is one; otherwise as above.
   const Peer* find(const std::string& name, std::uint64_t process) const;
@@ -78,6 +90,7 @@ class Peers : Part {
   // Hash of the members' names and of the incarnation of each that was confirmed last. 0 while one
   // is unknown, and where `options.members` does not say who they are.
   std::uint64_t view() const { return view_; }
+  std::uint64_t view_for(const Peer& peer) const { return peer.is_device ? 0 : view_; }
   bool shares_view(std::uint64_t their_view) const;
   void refresh_view();
   // It runs the first release, and is heard or may come back.
@@ -109,10 +122,17 @@ class Peers : Part {
  private:
   const Uses uses_;
 
-  Peer& own(const Peer& peer) { return all_[peer.slot]; }
+  Peer& own(const Peer& peer) {
+    peer.touch();
+    return const_cast<Peer&>(at(peer.slot));
+  }
   // Gives the place of one who is silent to another.
   const Peer& reuse(Peer& peer, const std::string& name, bool is_twin = false);
-  Peer& new_slot();
+  Peer& new_slot(bool is_device);
+  const Peer& add_device(const std::string& name);
+  transport::Terms terms_for(const Peer& peer) const;
+  void note_terms(const Peer& peer, const transport::Hello& hello);
+  void release_device(const Peer& peer);
   void challenge(const Peer& peer, std::uint64_t process);
   bool is_running(const Peer& peer) const;
   void note_replaced(const Peer& peer, std::uint64_t process);
@@ -127,6 +147,8 @@ class Peers : Part {
   Micros silent_at(const Peer& peer) const;  // unless it is heard before
 
   std::deque<Peer> all_;
+  std::deque<Peer> devices_;
+  std::set<std::uint32_t> vacant_devices_;  // slots of those that have left
   boost::container::flat_map<std::string, std::uint32_t> slots_;
   boost::container::flat_map<std::uint64_t, std::uint32_t> twins_;  // slots, by incarnation
   PerPeer<std::vector<std::uint64_t>> replaced_;  // the latest processes that had the name before

@@ -16,11 +16,12 @@ namespace rejoin::node {
 namespace {
 constexpr std::size_t replaced_processes_max = 16;
 constexpr std::size_t twins_max = 4096;
+constexpr std::size_t processes_per_device_max = 8;
 }  // namespace
 
 const Peer* Peers::find(const std::string& name, std::uint64_t process) const {
   const auto twin = twins_.find(process);
-  if (twin != twins_.end() && all_[twin->second].name == name) return &all_[twin->second];
+  if (twin != twins_.end() && at(twin->second).name == name) return &at(twin->second);
   return find(name);
 }
 
@@ -35,7 +36,7 @@ std::size_t Peers::processes_named_as(const Peer& peer) const {
   const Peer* first = find(peer.name);
   std::size_t count = first != nullptr && is_running(*first) ? 1 : 0;
   for (const auto& [process, slot] : twins_) {
-    count += all_[slot].name == peer.name && is_running(all_[slot]) ? 1 : 0;
+    count += at(slot).name == peer.name && is_running(at(slot)) ? 1 : 0;
   }
   return count;
 }
@@ -50,13 +51,15 @@ void Peers::note_replaced(const Peer& peer, std::uint64_t process) {
 bool Peers::runs_beside(const Peer& peer, std::uint64_t process) const {
   if (!options().badge || process == peer.incarnation || !is_running(peer)) return false;
   if (twins_.size() >= twins_max || twins_.contains(process)) return false;
+  if (peer.is_device && processes_named_as(peer) >= processes_per_device_max) return false;
   return std::ranges::count(replaced_[peer], process) > 0 || processes_named_as(peer) > 1;
 }
 
 const Peer& Peers::add_twin(const Peer& of, std::uint64_t process) {
+  std::deque<Peer>& slots = of.is_device ? devices_ : all_;
   const auto unused = std::ranges::find_if(
-      all_, [&](const Peer& peer) { return peer.is_twin && !is_running(peer); });
-  Peer& twin = unused == all_.end() ? new_slot() : *unused;
+      slots, [&](const Peer& peer) { return peer.is_twin && !is_running(peer); });
+  Peer& twin = unused == slots.end() ? new_slot(of.is_device) : *unused;
   if (twin.is_twin) release_twin(twin);
   reuse(twin, of.name, true);
   twin.last_message = now();
@@ -70,7 +73,8 @@ void Peers::release_twin(Peer& twin) {
   twins_.erase(twin.incarnation);
   if (const Peer* first = find(twin.name)) note_replaced(*first, twin.incarnation);
   forget(twin);
-  for (const auto& space : uses_.spaces.all()) space->waiting.drop_from(twin.slot);
+  for (SpaceReplica* space : spaces_of(twin)) space->waiting.drop_from(twin.slot);
+  if (twin.is_device) release_device(twin);
   reuse(twin, std::string(twin.name), true);
   uses_.exchange.stop(twin);
   if (std::ranges::none_of(all_, &Peer::alive)) together_since_ = never;

@@ -190,6 +190,7 @@ void WallClocks::watch_own() {
 }
 
 void WallClocks::note_event(const SpaceReplica& space, const Event& event, const Peer& from) {
+  if (from.is_device) return;
   const auto writes_it = [&](const Peer& peer) {
     const Holding* holding = uses_.holdings.find(space, peer);
     return holding && holding->writes_as() == event.writer();

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "catch_up/exchange.h"
+#include "fleet/devices.h"
 #include "idle/idle_links.h"
 #include "inbox.h"
 #include "peers/peers.h"
@@ -130,8 +131,9 @@ void Sender::take(std::vector<Send>& leaving) {
 }
 
 void Sender::on_piece(const Peer& peer, transport::Piece& piece) {
-  Inflow::Taken taken =
-      peers_[peer].in.take(std::move(piece), options().incoming_transfer_bytes_max, now());
+  const std::size_t bytes_max =
+      peer.is_device ? uses_.devices.space_bytes_max(peer) : options().incoming_transfer_bytes_max;
+  Inflow::Taken taken = peers_[peer].in.take(std::move(piece), bytes_max, now());
   const char* kind = transport::kind_name(taken.answer);
   outbox_.add({Send{peer.name, encode(peer.incarnation, taken.answer), kind, peer.incarnation}}, 0,
               uses_.log.durable());
@@ -230,6 +232,7 @@ std::uint64_t Sender::chunk_bytes_max(const Peer& peer, std::uint64_t envelope) 
 std::size_t Sender::buffered_bytes() const {
   std::size_t bytes = outbox_.gated_bytes();
   for (const Peer& peer : uses_.peers.all()) bytes += peers_[peer].in.buffered();
+  for (const Peer& peer : uses_.peers.devices()) bytes += peers_[peer].in.buffered();
   return bytes;
 }
 

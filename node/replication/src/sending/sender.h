@@ -24,6 +24,7 @@ namespace rejoin::node {
 class Sender : Part {
  public:
   struct Uses {
+    Devices& devices;
     Exchange& exchange;
     IdleLinks& idle;
     Inbox& inbox;
@@ -104,7 +105,7 @@ class Sender : Part {
   void leave(const Peer& peer, Send message, std::string_view content, std::vector<Send>& leaving);
 
   Outbox outbox_;
-  PerPeer<State> peers_;
+  PerPeer<State, true> peers_;
   std::vector<std::uint32_t> flowing_;  // slots of peers to whom something may have to leave
   std::uint64_t last_waiting_ = 0;      // number of a message that had to wait
 };

@@ -24,6 +24,12 @@ Status Commits::check_writable(const SpaceReplica& space) const {
   if (space.is_leaving) {
     return make_error(ErrorCode::busy, "the space is being dropped from this node", space.name);
   }
+  if (uses_.visibility.is_read_only(space)) {
+    return make_error(ErrorCode::invalid_argument,
+                      "the space is read-only on this device; to change that, add it to `write` in "
+                      "the hub's [[devices]] rule",
+                      space.name);
+  }
   if (!space.durable || !uses_.log.is_full()) return {};
   return make_error(ErrorCode::busy, "too many commits are waiting for the disk; try again later",
                     space.name);
@@ -42,6 +48,12 @@ Result<Committed> Commits::transact(SpaceReplica& space, const std::string& auth
                       space.name);
   }
   if (Status writable = check_writable(space); !writable.ok()) return writable.error();
+  return commit(space, author, note, write);
+}
+
+Result<Committed> Commits::commit(SpaceReplica& space, const std::string& author,
+                                  const std::string& note,
+                                  const std::function<Status(Transaction&)>& write) {
   uses_.clocks.watch_own();
   uses_.own_ids.make_ready(space);
   uses_.expiry.tell_time(space);

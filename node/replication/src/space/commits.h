@@ -30,6 +30,9 @@ class Commits : Part {
   Result<Committed> transact(SpaceReplica& space, const std::string& author,
                              const std::string& note,
                              const std::function<Status(Transaction&)>& write);
+  // The same for a write that must not be refused, and whose author and note are valid.
+  Result<Committed> commit(SpaceReplica& space, const std::string& author, const std::string& note,
+                           const std::function<Status(Transaction&)>& write);
   // Commits an event that every node derives alike (Core::take_up).
   Result<Committed> take_up(SpaceReplica& space, const EventPtr& event);
   void persisted(std::uint64_t ticket, const Status& outcome);

@@ -24,7 +24,8 @@ void Log::add(SpaceReplica& space, RecordKind kind, std::string bytes) {
   queue_.add(LogRecord{space.name, kind, std::move(bytes), space.history.is_kept()});
   join_batch(space);
   // After a transfer its sender waits for the word that it is kept.
-  note_record(kind == RecordKind::delta || space.name == members_space);
+  note_record(kind == RecordKind::delta || space.name == members_space ||
+              space.name == devices_space);
 }
 
 void Log::add_own(SpaceReplica& space, const EventPtr& event) {

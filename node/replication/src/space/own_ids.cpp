@@ -47,12 +47,13 @@ void OwnIds::replace(SpaceReplica& space, const std::string& reason, Heir heir) 
 
 void OwnIds::start_new_lineage(const std::string& reason) {
   for (const auto& space : uses_.spaces.all()) {
-    if (space->durable) replace(*space, reason, Heir::no);
+    if (space->durable && space->name != local_space) replace(*space, reason, Heir::no);
   }
   uses_.succession.start();
 }
 
 void OwnIds::was_loaded(SpaceReplica& space) {
+  if (space.name == local_space) return;  // no other node ever sees its dots
   State& state = spaces_[space];
   state.has_loaded_id = state.awaits_rights = state.in_doubt = true;
 }
@@ -67,7 +68,8 @@ bool OwnIds::allows(SpaceReplica& space, const Peer& peer, Sequence claimed, boo
   const ReplicaId self = space.document.self();
   if (claimed <= space.document.seen(self)) return true;
   const bool is_fresh = !spaces_[space].has_loaded_id;
-  if (is_fresh && !is_shown) {
+  // A device must not make this node give up the ids of other spaces.
+  if (is_fresh && (!is_shown || peer.is_device)) {
     // Nobody can have seen what we never wrote, unless somebody runs on a copy of this disk.
     context_.malformed(peer.name, space.name,
                        "it claims to have writes that this node never made (" +
@@ -88,7 +90,8 @@ bool OwnIds::allows(SpaceReplica& space, const Peer& peer, Sequence claimed, boo
 
 // The disk may have been copied without what tells it from others.
 bool OwnIds::give_up(SpaceReplica& space, const Peer& peer) {
-  if (!limit("same id " + peer.name + " " + space.name, same_id_interval)) return false;
+  if (peer.is_device && !is_device()) return false;
+  if (!limit(peer, "same id " + space.name, same_id_interval)) return false;
   const std::string reason = "'" + peer.name +
                              "' also writes under the old id or a successor of it; one of the two "
                              "nodes uses a copy of the other's data directory";
@@ -97,6 +100,7 @@ bool OwnIds::give_up(SpaceReplica& space, const Peer& peer) {
 }
 
 void OwnIds::confirm(SpaceReplica& space, const Peer& peer, const Clock& durable) {
+  if (peer.is_device) return;
   if (space.name == members_space) uses_.succession.confirm(peer, durable);
   State& state = spaces_[space];
   if (state.awaits_rights && state.confirmed_by.insert(peer.name).second) review(space);

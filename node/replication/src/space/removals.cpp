@@ -23,8 +23,11 @@ constexpr std::string_view tombstones_map = "deleted_spaces";
 std::string tombstone_name(std::string_view space) { return hash_bytes(space).to_string(); }
 
 Status check_removable(const std::string& space) {
-  if (space != members_space) return {};
-  return make_error(ErrorCode::invalid_argument, "the member list cannot be removed", space);
+  if (!is_system_space(space)) return {};
+  return make_error(ErrorCode::invalid_argument,
+                    space == members_space ? "the member list cannot be removed"
+                                           : "a system space cannot be removed",
+                    space);
 }
 
 }  // namespace
@@ -60,6 +63,10 @@ Status Removals::drop(SpaceReplica& space, const std::string& peer_name) {
   if (Status removable = check_removable(space.name); !removable) return removable;
   if (space.is_leaving) {
     return make_error(ErrorCode::busy, "the space is already being dropped", space.name);
+  }
+  if (uses_.visibility.is_read_only(space)) {  // no peer would ever take what is only here
+    remove(space, false);
+    return {};
   }
   if (auto peer = uses_.peers.find_copying(peer_name); !peer) return peer.error();
   Drop drop{peer_name, {}};
@@ -111,6 +118,7 @@ void Removals::on_confirmation(const Peer& peer, const transport::Copy& message)
 // ---- Deleting everywhere ----
 
 Status Removals::check_support() const {
+  if (is_device()) return {};
   const Membership::Entries& entries = uses_.membership.entries();
   std::vector<std::string> members = uses_.membership.names();
   for (const auto& [name, entry] : entries) members.push_back(name);
@@ -130,6 +138,18 @@ Status Removals::check_support() const {
 
 Status Removals::delete_everywhere(const std::string& space, const std::string& author) {
   if (Status removable = check_removable(space); !removable) return removable;
+  if (is_device()) {
+    return make_error(ErrorCode::invalid_argument,
+                      "a device cannot delete a space; run the command on a hub", space);
+  }
+  return write_tombstone(space, author);
+}
+
+void Removals::on_deletion(const std::string& space) {
+  if (is_device() && check_removable(space)) (void)write_tombstone(space, options().name);
+}
+
+Status Removals::write_tombstone(const std::string& space, const std::string& author) {
   SpaceReplica* members = uses_.spaces.find(members_space);
   if (members == nullptr) {
     return make_error(ErrorCode::not_found, "the member list is not open on this node");

@@ -34,6 +34,7 @@ class Removals : Part {
   void on_confirmation(const Peer& peer, const transport::Copy& message);
 
   Status delete_everywhere(const std::string& space, const std::string& author);
+  void on_deletion(const std::string& space);  // a hub tells this device
   void members_changed(const SpaceReplica& members);
 
   void tick();
@@ -51,6 +52,7 @@ class Removals : Part {
   void on_open(const SpaceReplica& space) override;
   void on_close(const SpaceReplica& space) override { drops_.erase(space.name); }
   Status check_support() const;
+  Status write_tombstone(const std::string& space, const std::string& author);
   void remove_deleted();
   void remove(SpaceReplica& space, bool is_deleted);
 

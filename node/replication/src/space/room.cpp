@@ -46,7 +46,7 @@ bool Room::may_fit(const SpaceReplica& space, std::size_t transfer_bytes) {
 bool Room::may_report(const SpaceReplica& space, const Peer& peer) {
   const auto wanted = wanted_.find(space.name);
   return wanted == wanted_.end() || wanted->second <= bytes_ ||
-         limit("no room " + peer.name + " " + space.name, report_pause_without_room);
+         limit(peer, "no room " + space.name, report_pause_without_room);
 }
 
 }  // namespace rejoin::node

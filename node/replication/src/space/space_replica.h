@@ -14,6 +14,8 @@
 
 namespace rejoin::node {
 
+struct Peer;
+
 // THE GATE. Nothing leaves that reveals a write of this node which a crash could still take back:
 // after a restart the same dot would name another write, and whoever saw the first would never
 // accept the second. So own events are kept back here until they are durable, and each message that
@@ -39,6 +41,7 @@ class SpaceReplica {
   Document document;
   RecentEvents recent;
   WaitingEvents waiting;
+  std::vector<const Peer*> devices;  // that are connected and may read it; written by Devices
 
   // What a crash would leave; of a space that is not durable, all.
   const Clock& durable_part() const { return durable ? durable_clock_ : document.clock(); }

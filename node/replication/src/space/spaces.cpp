@@ -77,7 +77,7 @@ Status Spaces::open(const std::string& name, const SpaceOptions& wanted) {
   const ReplicaId id = uses_.own_ids.draw();
   SpaceReplica& space = add(name, wanted.durable, Document(id));
   if (wanted.history) space.history = *wanted.history;
-  if (wanted.durable && context_.paged.store && name != members_space) {
+  if (wanted.durable && context_.paged.store && !is_system_space(name)) {
     start_paging(space.document, {context_.paged.store->cells_of(name), context_.paged.cache});
   }
   if (wanted.durable) uses_.log.add(space, SpaceRecord{name, id});

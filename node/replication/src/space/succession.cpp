@@ -83,7 +83,7 @@ void Succession::request() {
 // Nobody can arbitrate for a node without witnesses, or whose witnesses keep no member list.
 bool Succession::needs_claim() const {
   const SpaceReplica* space = members();
-  if (space == nullptr || !options().confirm_replica_ids) return false;
+  if (space == nullptr || !options().confirm_replica_ids || is_device()) return false;
   return std::ranges::any_of(uses_.membership.witnesses(), [&](const std::string& member) {
     const Peer* peer = uses_.peers.find(member);
     return member != options().name && !(peer && uses_.holdings.lacks(*space, *peer));
@@ -132,6 +132,11 @@ Micros Succession::all_confirm_at(const SpaceReplica& space,
                                   const std::set<std::string>& confirmed_by, Micros since) const {
   const Membership& membership = uses_.membership;
   if (!options().confirm_replica_ids) return Micros{0};
+  // A device reaches one hub at a time.
+  if (is_device()) {
+    return confirmed_by.empty() && context_.grant->permissions.may_read(space.name) ? never
+                                                                                    : Micros{0};
+  }
   if (membership.has_overlay() && options().members.empty()) return never;  // not read yet
   Micros latest{0};
   for (const std::string& member : membership.witnesses()) {

@@ -33,17 +33,20 @@ bool SyncWindow::puts_off(const Peer& peer, Position gate) {
     return false;
   }
   is_owed_[peer] = true;
+  owes_devices_ = owes_devices_ || peer.is_device;
   return true;
 }
 
 void SyncWindow::note_batch(Position end) {
   taken_ = end;
   if (!std::exchange(has_records_, false)) return;
-  for (const Peer& peer : uses_.peers.all()) {
-    if (!std::exchange(is_owed_[peer], false) || !peer.alive) continue;
+  const auto make_up = [&](const Peer& peer) {
+    if (!std::exchange(is_owed_[peer], false) || !peer.alive) return;
     uses_.reports.make_up(peer);
     uses_.exchange.greet(peer);
-  }
+  };
+  std::ranges::for_each(uses_.peers.all(), make_up);
+  if (std::exchange(owes_devices_, false)) std::ranges::for_each(uses_.peers.devices(), make_up);
 }
 
 }  // namespace rejoin::node

@@ -39,6 +39,7 @@ class SyncWindow : Part {
   Position taken_ = 0;
   bool has_records_ = false;  // since then
   PerPeer<bool> is_owed_;     // talk that was put off
+  bool owes_devices_ = false;
 };
 
 }  // namespace rejoin::node

@@ -1,6 +1,8 @@
 #include "transfers/copies.h"
 
 #include "catch_up/reports.h"
+#include "fleet/rebases.h"
+#include "peers/holdings.h"
 #include "peers/peers.h"
 #include "peers/visibility.h"
 #include "rejoin/crdt/codec.h"
@@ -35,7 +37,8 @@ void Copies::on_copy(const Peer& peer, const transport::Copy& message) {
     links_.at(*space, peer).refused_until = now() + options().transfer_timeout;
     std::optional<Incoming>& incoming = spaces_[*space].incoming;
     if (incoming && incoming->peer == peer.name) incoming.reset();
-  } else if (!is_paged(space->document) || (message.kind == CopyKind::offer && peer.is_twin)) {
+  } else if (!is_paged(space->document) ||
+             (message.kind == CopyKind::offer && !takes_copy_from(*space, peer))) {
     send(*space, peer, CopyKind::refusal);
   } else if (message.kind == CopyKind::offer) {
     request(*space, peer);
@@ -71,8 +74,9 @@ bool Copies::offer_if_needed(SpaceReplica& space, const Peer& peer, const Clock&
 }
 
 void Copies::send_page(SpaceReplica& space, const Peer& peer, const std::string& position) {
+  if (!uses_.visibility.may_send_writes(peer, space, true)) return;
   // The receiver asks again.
-  if (uses_.transfers.is_sending(space, peer) || !uses_.transfers.make_room()) return;
+  if (uses_.transfers.is_sending(space, peer) || !uses_.transfers.make_room(peer)) return;
   if (position.empty()) checkpoint_if_behind(space);
   const Result<CopyPage> page = copy_page(space.document, position, options().part_bytes);
   if (page) {
@@ -101,10 +105,18 @@ Copies::Incoming Copies::staged_progress(const SpaceReplica& space) const {
   return progress;
 }
 
+// A copy bypasses the limits of a device, and joins the writes that are here without a rebase.
+bool Copies::takes_copy_from(const SpaceReplica& space, const Peer& peer) const {
+  if (peer.is_twin || peer.is_device) return false;
+  const Holding* holding = uses_.holdings.find(space, peer);
+  return uses_.rebases.is_level(space, peer) || (holding && holding->has(space.document.clock())) ||
+         uses_.visibility.is_read_only(space);
+}
+
 void Copies::request(SpaceReplica& space, const Peer& peer) {
   State& state = spaces_[space];
-  if (!peer.takes_copies || peer.is_twin || !is_paged(space.document) || state.incoming ||
-      now() < std::max(state.retry_at, links_.at(space, peer).refused_until) ||
+  if (!peer.takes_copies || !takes_copy_from(space, peer) || !is_paged(space.document) ||
+      state.incoming || now() < std::max(state.retry_at, links_.at(space, peer).refused_until) ||
       state.staged_at > uses_.log.durable()) {
     return;
   }
@@ -239,6 +251,11 @@ void Copies::adopt(SpaceReplica& space, const Peer& peer, const std::string& hea
   if (status && !uses_.own_ids.allows(space, peer, copy.seen(space.document.self()))) {
     return discard(space);
   }
+  const bool is_rebase = !uses_.rebases.is_level(space, peer);
+  if (status && is_rebase && !copy.includes(space.document.clock()) &&
+      !uses_.visibility.is_read_only(space)) {
+    return discard(space);
+  }
   const Clock before = space.document.clock_with_retired();
   if (status) status = adopt_copy(space.document, std::move(copy));
   if (!status) {
@@ -254,7 +271,7 @@ void Copies::adopt(SpaceReplica& space, const Peer& peer, const std::string& hea
   state.may_be_staged = false;
   state.staged_at = uses_.log.adopt_staged(space, {{std::string(progress_key), {}}});
   uses_.transfers.note_adopted(space, peer, brought, before);
-  uses_.reports.ask_again(space, peer);
+  is_rebase ? uses_.rebases.note_rebased(space, peer) : uses_.reports.ask_again(space, peer);
 }
 
 }  // namespace rejoin::node

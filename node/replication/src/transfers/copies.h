@@ -26,9 +26,11 @@ inline bool is_load_error(const Error& error) {
 class Copies : Part {
  public:
   struct Uses {
+    Holdings& holdings;
     Log& log;
     OwnIds& own_ids;
     Peers& peers;
+    Rebases& rebases;
     Reports& reports;
     Sender& sender;
     Timers& timers;
@@ -86,6 +88,7 @@ class Copies : Part {
   void on_close(const SpaceReplica& space) override { std::erase(writing_, &space); }
   void send(const SpaceReplica& space, const Peer& peer, transport::Copy::Kind kind,
             const std::string& position = {});
+  bool takes_copy_from(const SpaceReplica& space, const Peer& peer) const;
   void checkpoint_if_behind(SpaceReplica& space);
   void send_page(SpaceReplica& space, const Peer& peer, const std::string& position);
   Micros receive(SpaceReplica& space);

@@ -25,9 +25,10 @@ bool Sources::is_large(const SpaceReplica& space) const {
 void Sources::on_want_parts(const Peer& peer, const transport::WantParts& message) {
   SpaceReplica* space = uses_.visibility.find_for(peer, message.space);
   if (!space) return uses_.interest.tell_absent(peer, message.space);
-  if (uses_.transfers.is_sending(*space, peer) || !uses_.transfers.make_room()) return;
+  if (!uses_.visibility.may_send_writes(peer, *space)) return;
+  if (uses_.transfers.is_sending(*space, peer) || !uses_.transfers.make_room(peer)) return;
   // Each costs a look at every cell.
-  if (!limit("parts " + peer.name + " " + message.space, options().exchange_interval / 2)) return;
+  if (!limit(peer, "parts " + message.space, options().exchange_interval / 2)) return;
   std::vector<std::uint32_t> numbers;
   for (const transport::WantParts::Part& part : message.parts) numbers.push_back(part.number);
   const std::vector<std::string> parts = space->document.parts(message.partition, numbers);
@@ -50,7 +51,7 @@ void Sources::look_into(SpaceReplica& space, const Peer& peer) {
       transfer.skip(1);
     } else if (const auto beginning = Delta::decode_beginning(transfer.data())) {
       transfer.content = Content::delta;
-      if (!beginning->delta.parts.empty()) {
+      if (!beginning->delta.parts.empty() && !peer.is_device) {
         transfer.gathering = std::make_unique<Gathering>(*beginning);
         take_over_parts(space, transfer);
       }

@@ -7,11 +7,14 @@
 #include "catch_up/exchange.h"
 #include "catch_up/reports.h"
 #include "changes.h"
+#include "fleet/devices.h"
+#include "fleet/rebases.h"
 #include "garbage/retirement.h"
 #include "membership/interest.h"
 #include "peers/holdings.h"
 #include "peers/peers.h"
 #include "peers/visibility.h"
+#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/limits.h"
 #include "scheduler.h"
 #include "sending/sender.h"
@@ -30,16 +33,40 @@ namespace {
 constexpr Micros transfer_pause_max = std::chrono::seconds(60);
 // Of a message that carries a chunk: at most so much is not the chunk, beside the names.
 constexpr std::uint64_t chunk_envelope_bytes = 224;
+// Devices have slots of their own, so that they cannot hold up the members.
+constexpr std::size_t device_slots_factor = 16;
+constexpr std::size_t slots_per_device = 2;
 }  // namespace
 
 // ---- Beginning ----
 
-bool Transfers::make_room() {
+bool Transfers::has_room_for_device(const Peer& device) const {
+  std::size_t slots = 0, own_slots = 0, bytes = 0;
+  for (const auto& [index, slot] : out_) {
+    const Peer& peer = uses_.peers.at(slot);
+    if (!peer.is_device) continue;
+    const SpaceReplica& space = uses_.spaces.at(index);
+    const Link* link = links_.find(space, peer);
+    ++slots;
+    own_slots += peer.name == device.name ? 1 : 0;
+    bytes += link && link->outgoing ? link->outgoing->bytes.size()
+                                    : space.document.cell_count() * OutgoingComparison::cell_bytes;
+  }
+  return own_slots < slots_per_device &&
+         slots < options().outgoing_transfers_max * device_slots_factor &&
+         (slots == 0 || bytes < options().delta_bytes_max / 2);
+}
+
+bool Transfers::make_room(const Peer& for_peer) {
   const Spaces& spaces = uses_.spaces;
   std::erase_if(out_, [&](const auto& at) {
     return !is_sending(spaces.at(at.first), uses_.peers.at(at.second));
   });
-  if (out_.size() < options().outgoing_transfers_max) return true;
+  if (for_peer.is_device) return has_room_for_device(for_peer);
+  const auto is_to_member = [&](const auto& at) { return !uses_.peers.at(at.second).is_device; };
+  if (std::cmp_less(std::ranges::count_if(out_, is_to_member), options().outgoing_transfers_max)) {
+    return true;
+  }
   // A short outage costs no transfer, so that peers on flapping links do not displace each other.
   const auto stalled = std::ranges::find_if(out_, [&](const auto& at) {
     const Peer& peer = uses_.peers.at(at.second);
@@ -115,7 +142,7 @@ void Transfers::on_close(const SpaceReplica& space) {
 }
 
 void Transfers::on_reset(const Peer& peer) {
-  for (const auto& space : uses_.spaces.all()) {
+  for (const SpaceReplica* space : uses_.peers.spaces_of(peer)) {
     const Link* link = links_.find(*space, peer);
     const bool ends =
         (link && (link->outgoing || link->incoming)) || uses_.comparisons.is_sending(*space, peer);
@@ -275,6 +302,17 @@ std::size_t Transfers::incoming_bytes() {
   return bytes;
 }
 
+// Devices get half of the room together, and one of them no more than its limit for a space.
+bool Transfers::may_buffer(const Peer& peer, std::size_t bytes) {
+  const std::size_t total = incoming_bytes() + bytes;
+  if (!peer.is_device) return total <= options().incoming_transfer_bytes_max;
+  for (const SpaceReplica* space : uses_.peers.spaces_of(peer)) {
+    if (const IncomingTransfer* transfer = incoming(*space, peer)) bytes += transfer->buffered();
+  }
+  return total <= options().incoming_transfer_bytes_max / 2 &&
+         bytes <= uses_.devices.space_bytes_max(peer);
+}
+
 IncomingTransfer* Transfers::transfer_of(SpaceReplica& space, const Peer& peer,
                                          const transport::Chunk& message) {
   Link& link = links_.at(space, peer);
@@ -307,7 +345,7 @@ void Transfers::on_chunk(const Peer& peer, transport::Chunk& message) {
         peer, transport::ChunkAck{message.space, message.transfer, message.total_bytes}, 0);
   }
   if (message.total_bytes > options().incoming_transfer_bytes_max) {
-    if (limit("large " + peer.name, options().exchange_interval)) {
+    if (limit(peer, "large", options().exchange_interval)) {
       context_.malformed(peer.name, message.space,
                          "a transfer of " + std::to_string(message.total_bytes) +
                              " bytes exceeds this node's limit");
@@ -329,7 +367,7 @@ void Transfers::on_chunk(const Peer& peer, transport::Chunk& message) {
     return context_.malformed(peer.name, message.space, "a transfer changed its length");
   }
   const std::size_t size = message.bytes.size();
-  if (incoming_bytes() + size > options().incoming_transfer_bytes_max) return;
+  if (!may_buffer(peer, size)) return;
   if (space.durable && uses_.log.is_full()) return;
   transfer->add(message.offset, std::move(message.bytes),
                 options().chunk_window * std::max(options().chunk_bytes, size), now());
@@ -364,7 +402,7 @@ bool Transfers::tells_nothing(const SpaceReplica& space, const Peer& peer, const
 }
 
 void Transfers::join(SpaceReplica& space, const Peer& peer, std::string bytes) {
-  uses_.reports.note_caught_up(space);
+  if (!peer.is_device) uses_.reports.note_caught_up(space);
   const std::size_t size = bytes.size();
   Result<Delta> delta = Delta::decode(std::move(bytes));
   if (!delta.ok()) return context_.malformed(peer.name, space.name, delta.error().message);
@@ -373,7 +411,13 @@ void Transfers::join(SpaceReplica& space, const Peer& peer, std::string bytes) {
                             std::max(delta->clock.get(self), delta->retired.get(self)))) {
     return;
   }
-  if (tells_nothing(space, peer, *delta)) return;
+  if (peer.is_device && unpacked_bytes(*delta) > uses_.devices.space_bytes_max(peer)) {
+    return uses_.devices.deny(peer, "a state of '" + space.name + "' beyond space_bytes_max");
+  }
+  const bool rebases = uses_.rebases.is_wanted(space, peer) && delta->scope != Delta::Scope::since;
+  if (!rebases && (!uses_.rebases.is_level(space, peer) || tells_nothing(space, peer, *delta))) {
+    return;
+  }
   if (!uses_.room.take(space, *delta)) {
     if (!uses_.room.is_exhausted()) uses_.copies.request(space, peer);
     return;
@@ -382,21 +426,27 @@ void Transfers::join(SpaceReplica& space, const Peer& peer, std::string bytes) {
       !uses_.comparisons.say_what_it_judges(space, peer, *delta)) {
     return uses_.reports.ask_again(space, peer);
   }
+  const auto merge_by = [&](const Rebases::Join& join) { merge(space, peer, *delta, size, join); };
+  if (rebases) return uses_.rebases.rebase(space, peer, *delta, merge_by);
+  merge_by([&] { return space.document.join(*delta); });
+}
+
+void Transfers::merge(SpaceReplica& space, const Peer& peer, const Delta& delta, std::size_t size,
+                      const std::function<Result<Applied>()>& join) {
   const Clock before = space.document.clock_with_retired();
   const Result<Applied> joined =
-      delta->retired.empty() && !uses_.retirement.leave_out_the_same(space, *delta)
-          ? Applied::missing
-          : space.document.join(*delta);
+      delta.retired.empty() && !uses_.retirement.leave_out_the_same(space, delta) ? Applied::missing
+                                                                                  : join();
   if (!joined.ok() && is_load_error(joined.error())) {
     return uses_.copies.note_load_failure(space, peer, joined.error());
   }
   if (!joined.ok()) return context_.malformed(peer.name, space.name, joined.error().message);
   if (*joined == Applied::missing) return uses_.reports.ask_again(space, peer);
-  if (!delta->retired.empty() && *joined == Applied::applied) {
+  if (!delta.retired.empty() && *joined == Applied::applied) {
     uses_.retirement.leave_out(space, {});
   }
-  uses_.holdings.at(space, peer).learn(delta->clock, space.document);
-  if (*joined == Applied::applied) note_joined(space, peer, *delta, size, before);
+  uses_.holdings.at(space, peer).learn(delta.clock, space.document);
+  if (*joined == Applied::applied) note_joined(space, peer, delta, size, before);
 }
 
 void Transfers::note_adopted(SpaceReplica& space, const Peer& peer, const Delta& brought,
@@ -430,7 +480,7 @@ void Transfers::note_joined(SpaceReplica& space, const Peer& peer, const Delta& 
   uses_.changes.state(space);
   uses_.broadcast.apply_waiting(space);
   // What came as a delta cannot be relayed as events.
-  uses_.exchange.hurry_others(now() + options().relay_delay, peer);
+  uses_.exchange.hurry_others(space, now() + options().relay_delay, peer);
 }
 
 }  // namespace rejoin::node

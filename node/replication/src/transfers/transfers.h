@@ -19,12 +19,14 @@ class Transfers : Part {
     Changes& changes;
     Comparisons& comparisons;
     Copies& copies;
+    Devices& devices;
     Exchange& exchange;
     Holdings& holdings;
     Interest& interest;
     Log& log;
     OwnIds& own_ids;
     Peers& peers;
+    Rebases& rebases;
     Reports& reports;
     Retirement& retirement;
     Room& room;
@@ -47,7 +49,7 @@ class Transfers : Part {
   void start_bytes(SpaceReplica& space, const Peer& peer, std::string bytes);
   bool is_sending(const SpaceReplica& space, const Peer& peer) const;  // or comparing
   // Whether one more transfer may begin. May abandon one to a peer that has become unreachable.
-  bool make_room();
+  bool make_room(const Peer& for_peer);
   // A comparison counts as one.
   void count(const SpaceReplica& space, const Peer& peer) {
     out_.emplace_back(space.index, peer.slot);
@@ -101,6 +103,10 @@ class Transfers : Part {
   IncomingTransfer* transfer_of(SpaceReplica& space, const Peer& peer,
                                 const transport::Chunk& message);
   void join(SpaceReplica& space, const Peer& peer, std::string bytes);
+  void merge(SpaceReplica& space, const Peer& peer, const Delta& delta, std::size_t size,
+             const std::function<Result<Applied>()>& join);
+  bool has_room_for_device(const Peer& device) const;
+  bool may_buffer(const Peer& peer, std::size_t bytes);
   bool tells_nothing(const SpaceReplica& space, const Peer& peer, const Delta& delta);
   void note_joined(SpaceReplica& space, const Peer& peer, const Delta& delta, std::size_t bytes,
                    const Clock& before);

@@ -1,0 +1,69 @@
+#include "engine/fleet/device_keys.h"
+
+#include <algorithm>
+#include <set>
+
+#include "engine/fleet/enrolment.h"
+#include "rejoin/node/key_file.h"
+
+namespace rejoin::node {
+namespace {
+
+constexpr std::size_t contact_key_bytes = 40;
+// For so long, the holder of an expired token is told so by the hub.
+constexpr std::uint64_t expired_token_known_millis = std::uint64_t{24} * 3600 * 1000;
+
+}  // namespace
+
+std::string site_contact(const NodeOptions& options) {
+  if (!options.overlay || options.overlay->advertise.empty()) return "";
+  const Result<transport::CurveKeys> keys = read_key_file(options.key_file);
+  std::string contact = keys ? keys->public_key + options.overlay->advertise : "";
+  const bool is_plain = std::ranges::all_of(contact, [](char c) { return c >= ' ' && c <= '~'; });
+  return is_plain && contact.size() <= transport::endpoint_bytes_max ? contact : "";
+}
+
+std::string endpoint_of_contact(const std::string& contact) {
+  return contact.substr(std::min(contact.size(), contact_key_bytes));
+}
+
+transport::ZmqOptions with_device_keys(transport::ZmqOptions configured, const Core& core,
+                                       Now now) {
+  if (configured.keys.secret_key.empty()) return configured;
+  const auto is_device = [&](const std::string& name) {
+    return permissions_of(core.options().devices, name).has_value();
+  };
+  for (const auto& [name, record] : core.device_records()) {
+    if (!is_device(name) || (!record.is_revoked && record.key.empty())) continue;
+    configured.peer_public_keys.erase(name);
+    configured.further_public_keys.erase(name);
+  }
+  std::set<std::string> taken{configured.keys.public_key};
+  for (const auto& [name, key] : configured.peer_public_keys) taken.insert(key);
+  for (const auto& [name, keys] : configured.further_public_keys)
+    taken.insert(keys.begin(), keys.end());
+  // One bad key must not make the transport refuse all of them.
+  const auto accept = [&](const std::string& name, const std::string& key) {
+    if (transport::is_valid_name(name) && transport::CurveKeys::is_key(key) &&
+        taken.insert(key).second) {
+      configured.peer_public_keys.try_emplace(name, key);
+    }
+  };
+  for (const auto& [name, record] : core.device_records()) {
+    if (!is_device(name)) continue;
+    if (!record.is_revoked) accept(name, record.key);
+    const auto& invitation = record.invitation;
+    if (invitation && invitation->hub == core.options().name &&
+        invitation->expires_at_millis + expired_token_known_millis > now.wall_millis) {
+      accept(std::string(enrolling_prefix) + name, invitation->token_key);
+    }
+  }
+  if (const Grant* grant = core.grant()) {
+    for (const auto& [name, sibling] : grant->siblings) {
+      accept(name, sibling.contact.substr(0, contact_key_bytes));
+    }
+  }
+  return configured;
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,22 @@
+// The keys that a node accepts without having them in its configuration: on a hub those of enrolled
+// devices and of tokens, and on a device those of its siblings.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "rejoin/node/core.h"
+#include "rejoin/node/options.h"
+#include "rejoin/transport/zmq_transport.h"
+
+namespace rejoin::node {
+
+// OverlayOptions::site_contact: the public key, followed by the advertised endpoint. Empty unless
+// the node has both.
+std::string site_contact(const NodeOptions& options);
+std::string endpoint_of_contact(const std::string& contact);
+
+// A record that is revoked or has an enrolled key replaces what `configured` has under its name.
+transport::ZmqOptions with_device_keys(transport::ZmqOptions configured, const Core& core, Now now);
+
+}  // namespace rejoin::node

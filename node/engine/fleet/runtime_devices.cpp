@@ -1,0 +1,63 @@
+// The operator's commands for devices and clusters.
+#include "engine/fleet/enrolment.h"
+#include "engine/node_stopped.h"
+#include "engine/runtime.h"
+
+namespace rejoin::node {
+namespace {
+
+constexpr std::chrono::seconds record_durable_within{10};
+
+}  // namespace
+
+Status Runtime::record(const std::string& space, const std::function<Status(Core&)>& write) {
+  WaitCondition recorded{WaitCondition::Kind::durable};
+  {
+    const auto core = core_.move();
+    if (core.is_closing()) return node_stopped();
+    if (Status written = write(*core); !written) return written;
+    recorded.clock = core->document(space).clock();
+    core.publish(true);
+  }
+  if (Status durable = wait(space, recorded, record_durable_within); !durable) return durable;
+  return network_.ask([&](transport::ZmqTransport&) { return network_.update_keys(); });
+}
+
+Result<std::string> Runtime::invite_device(const std::string& name,
+                                           std::chrono::milliseconds valid_for,
+                                           const std::string& author) {
+  if (name.size() + enrolling_prefix.size() > transport::name_bytes_max) {
+    return make_error(ErrorCode::limit_exceeded,
+                      "the name of a device may have at most " +
+                          std::to_string(transport::name_bytes_max - enrolling_prefix.size()) +
+                          " bytes");
+  }
+  EnrolmentToken token{name, options_.name, "", network_.public_key(),
+                       transport::CurveKeys::generate()};
+  const Status recorded = record(devices_space, [&](Core& core) {
+    const Now now = time_now();
+    if (core.options().overlay) token.hub_endpoint = core.options().overlay->endpoint;
+    const auto millis = static_cast<std::uint64_t>(std::max<std::int64_t>(valid_for.count(), 0));
+    return core.invite_device(name, {token.hub, token.keys.public_key, now.wall_millis + millis},
+                              author, now);
+  });
+  if (!recorded) return recorded.error();
+  return token.to_string();
+}
+
+Status Runtime::revoke_device(const std::string& name, const std::string& author) {
+  const Status revoked = record(devices_space, [&](Core& core) -> Status {
+    const bool is_known = core.device_records().contains(name) || options_.keys.contains(name);
+    if (is_known || options_.devices.empty()) return core.revoke_device(name, author, time_now());
+    return make_error(ErrorCode::not_found, "this hub knows no such device", name);
+  });
+  if (revoked) watches_.log({log_info, "device_revoked", "revoked the device " + name, "", name});
+  return revoked;
+}
+
+Status Runtime::merge_cluster(const std::string& peer, const std::string& author) {
+  return record(members_space,
+                [&](Core& core) { return core.merge_cluster(peer, author, time_now()); });
+}
+
+}  // namespace rejoin::node

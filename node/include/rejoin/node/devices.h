@@ -1,0 +1,120 @@
+// Devices: leaves that a hub serves under a rule, and that are not members of its cluster
+// (docs/how-to/fleets.md).
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "rejoin/crdt/result.h"
+
+namespace rejoin::node {
+
+// A [[devices]] table. In a pattern, `*` stands for any characters.
+struct DeviceRule {
+  std::string names = {};  // may contain {site} once, for one or more characters
+  // Patterns of spaces. {name} and {site} are replaced by those of the device.
+  std::vector<std::string> read = {};
+  std::vector<std::string> write = {};  // includes reading
+  // The hub refuses a device's writes to a space that has reached this size.
+  std::uint64_t space_bytes_max = std::uint64_t{256} << 20;
+
+  friend bool operator==(const DeviceRule&, const DeviceRule&) = default;
+};
+
+// What one device may do. Spaces whose names start with "rejoin." are never included.
+struct Permissions {
+  std::vector<std::string> read = {};
+  std::vector<std::string> write = {};
+  // The part of `write` that is specific to the device or its site. Only there does it vote on
+  // expiries; the votes of a whole fleet would cost too much.
+  std::vector<std::string> vote = {};
+  std::string site = {};  // empty: it has none
+  std::uint64_t space_bytes_max = 0;
+
+  bool may_read(std::string_view space) const;
+  bool may_write(std::string_view space) const;
+  bool votes_in(std::string_view space) const;
+
+  friend bool operator==(const Permissions&, const Permissions&) = default;
+};
+
+// Applies the first rule that matches the name. Nothing if none does: the node is not a device.
+std::optional<Permissions> permissions_of(std::span<const DeviceRule> rules, std::string_view name);
+// Patterns that cover all spaces that any device may write.
+std::vector<std::string> writable_patterns(const DeviceRule& rule);
+// The message names the key of the rule that is wrong, in Error::where.
+Status check_device_rule(const DeviceRule& rule);
+
+inline constexpr std::size_t site_devices_max = 32;
+
+// What a hub tells a device.
+struct Grant {
+  // Another device at the same site.
+  struct Sibling {
+    std::string contact;             // OverlayOptions::site_contact
+    std::vector<std::string> write;  // as in Permissions
+
+    friend bool operator==(const Sibling&, const Sibling&) = default;
+  };
+  Permissions permissions;
+  std::chrono::milliseconds patience{0};  // the hub's member_away_after
+  std::map<std::string, Sibling> siblings = {};
+
+  std::string encoded() const;
+  static std::optional<Grant> decode(std::string_view bytes);
+
+  friend bool operator==(const Grant&, const Grant&) = default;
+};
+
+// What the hubs know about a device that was invited or has connected.
+struct DeviceRecord {
+  // A token that only `hub` accepts.
+  struct Invitation {
+    std::string hub;
+    std::string token_key;  // the public half
+    std::uint64_t expires_at_millis = 0;
+    std::string used_by = {};  // the public key that was enrolled with it
+
+    friend bool operator==(const Invitation&, const Invitation&) = default;
+  };
+  // The last change of the connection to one hub.
+  struct Link {
+    bool is_up = false;
+    std::uint64_t since_millis = 0;
+
+    friend bool operator==(const Link&, const Link&) = default;
+  };
+  std::string key;  // enrolled public key; empty: its key, if any, is in the configuration
+  bool is_revoked = false;
+  std::optional<Invitation> invitation;
+  std::string contact;
+  std::map<std::string, Link> links;  // by hub
+};
+using DeviceRecords = std::map<std::string, DeviceRecord>;
+
+struct DeviceStatus {
+  enum class State : std::uint8_t {
+    behind,     // connected to this hub, and lacks writes or has a problem
+    offline,    // connected to no hub
+    invited,    // has never connected
+    revoked,    // is refused by all hubs
+    elsewhere,  // connected to another hub, which knows whether it is behind
+    synced,     // connected to this hub, and has all writes
+  };
+  std::string name;
+  State state = State::offline;
+  std::string hub;                 // to which it is, or was last, connected
+  std::uint64_t since_millis = 0;  // since when it has been in this state; 0: not known
+  std::uint64_t lag = 0;           // writes that it lacks, if it is connected to this hub
+  std::string reason;              // why it is behind, if that is known
+};
+inline constexpr const char* device_state_names[] = {"behind",  "offline",   "invited",
+                                                     "revoked", "elsewhere", "synced"};
+
+}  // namespace rejoin::node

@@ -1,0 +1,216 @@
+#include "fleet/rebases.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "catch_up/reports.h"
+#include "fleet/local_state.h"
+#include "garbage/collection.h"
+#include "garbage/retirement.h"
+#include "peers/peers.h"
+#include "peers/visibility.h"
+#include "rejoin/crdt/rebase.h"
+#include "space/commits.h"
+#include "space/log.h"
+
+namespace rejoin::node {
+namespace {
+
+constexpr char synced_map[] = "synced";
+constexpr char rebase_author[] = "rejoin.rebase";
+constexpr std::uint64_t wall_millis_max = std::uint64_t{1} << 48;
+
+// Parts of the patience.
+constexpr int stale_after_parts = 2;
+constexpr int store_every_parts = 16;
+
+// Siblings that rebased the same writes at the same time would each insert their elements again.
+// So they take turns of this many exchange intervals.
+constexpr int rebase_turn_intervals = 10;
+constexpr int restore_attempts = 3;
+
+std::int64_t whole_millis(Micros time) { return time / std::chrono::milliseconds(1); }
+
+std::int64_t bounded_millis(std::uint64_t millis) {
+  return static_cast<std::int64_t>(std::min(millis, wall_millis_max));
+}
+
+}  // namespace
+
+// ---- What peers say ----
+
+void Rebases::note_introduction(const Peer& peer, const transport::Introduction& theirs) {
+  PeerState& state = peers_[peer];
+  state.patience = never;
+  if (!is_rebasing_leaf()) {
+    if (options().takes_rebases && theirs.terms.rebases)
+      state.patience = options().member_away_after;
+  } else if (peer.is_device) {
+    state.patience = context_.grant->patience;
+  } else if (theirs.terms.patience_millis > 0) {
+    state.patience = std::chrono::milliseconds(bounded_millis(theirs.terms.patience_millis));
+    state.clock_base = bounded_millis(theirs.clock) - whole_millis(now());
+  }
+}
+
+void Rebases::greet(const Peer& peer) {
+  if (!is_device() || !peer.is_device) return;
+  for (SpaceReplica* space : uses_.peers.spaces_of(peer)) uses_.reports.send(*space, peer, true);
+}
+
+void Rebases::note_report(SpaceReplica& space, const Peer& peer, const transport::Currency& theirs,
+                          const Clock* applied) {
+  if (!is_rebasing_leaf() || is_system_space(space.name)) return;
+  Link& link = links_.at(space, peer);
+  if (peer.is_device) link.synced_at = bounded_millis(theirs.synced_at);
+  const std::optional<Millis> time = synced_at(space, peer);
+  if (!time) return;
+  // A replica that has shared nothing yet is as current as the first one that it meets.
+  if (synced_at(space) == 0 || space.document.clock().empty()) advance(space, peer, *time);
+  if (applied == nullptr || compare(space, peer) != Order::level) return link.mark.reset();
+
+  const auto confirm_mark = [&] {
+    if (!link.mark || !applied->includes(Retirement::listed(space, link.mark->second))) return;
+    advance(space, peer, std::exchange(link.mark, std::nullopt)->first);
+  };
+  confirm_mark();
+  if (!space.document.includes(*applied)) return;
+  if (is_device()) uses_.collection.note_stable(space, theirs.stable);
+  if (!link.mark) link.mark.emplace(*time, space.document.clock());
+  confirm_mark();
+}
+
+void Rebases::note_agreement(SpaceReplica& space, const Peer& peer) {
+  if (!is_rebasing_leaf() || is_system_space(space.name)) return;
+  if (const std::optional<Millis> time = synced_at(space, peer)) advance(space, peer, *time);
+}
+
+void Rebases::note_equal_summary(const Peer& peer) {
+  PeerState& state = peers_[peer];
+  if (!is_rebasing_leaf() || now() - state.summarized_at < state.patience / store_every_parts) {
+    return;
+  }
+  state.summarized_at = now();
+  for (SpaceReplica* space : uses_.peers.spaces_of(peer)) {
+    if (uses_.visibility.hears(peer, *space)) note_agreement(*space, peer);
+  }
+}
+
+// A hub's clock may have been corrected, so its time replaces a later one.
+void Rebases::advance(SpaceReplica& space, const Peer& peer, Millis time) {
+  if (peer.is_device && time <= synced_at(space)) return;
+  const Millis step = std::max<Millis>(1, whole_millis(patience_with(peer) / store_every_parts));
+  synced_at(space);
+  Space& state = spaces_[space];
+  state.synced_at = time;
+  if (std::abs(time - state.stored) < step) return;
+  if (uses_.local.set(synced_map, space.name, Value(time))) state.stored = time;
+  for (const Peer* sibling : space.devices) {
+    if (sibling->alive) uses_.reports.send(space, *sibling, false);
+  }
+}
+
+// ---- Questions ----
+
+Micros Rebases::patience_with(const Peer& peer) const { return peers_[peer].patience; }
+
+Rebases::Millis Rebases::synced_at(const SpaceReplica& space) const {
+  Space& state = spaces_[space];
+  if (!state.synced_at) {
+    const std::optional<Value> stored = uses_.local.get(synced_map, space.name);
+    state.stored = stored && stored->is_integer() ? stored->as_integer() : 0;
+    state.synced_at = state.stored;
+  }
+  return *state.synced_at;
+}
+
+std::optional<Rebases::Millis> Rebases::synced_at(const SpaceReplica& space,
+                                                  const Peer& peer) const {
+  if (patience_with(peer) == never) return std::nullopt;
+  if (!peer.is_device) return peers_[peer].clock_base + whole_millis(now());
+  const Link* link = links_.find(space, peer);
+  return link ? link->synced_at : std::nullopt;
+}
+
+Rebases::Order Rebases::compare(const SpaceReplica& space, const Peer& peer) const {
+  if (patience_with(peer) == never || is_system_space(space.name)) return Order::level;
+  const std::optional<Millis> there = synced_at(space, peer);
+  if (!there) return Order::unknown;
+  const Millis here = synced_at(space);
+  const bool is_close =
+      std::abs(*there - here) < whole_millis(patience_with(peer)) / stale_after_parts;
+  if (is_close || here == 0 || *there == 0) return Order::level;
+  return peer.is_device && here > *there ? Order::ahead : Order::behind;
+}
+
+bool Rebases::is_wanted(const SpaceReplica& space, const Peer& peer) const {
+  if (!is_rebasing_leaf() || compare(space, peer) != Order::behind) return false;
+  if (peer.is_device) return true;
+  int turns = 0;
+  for (const Peer* sibling : space.devices) {
+    if (!sibling->alive) continue;
+    turns += compare(space, *sibling) == Order::behind ? 3 : sibling->name < options().name ? 1 : 0;
+  }
+  return now() >= peer.alive_since + turns * rebase_turn_intervals * options().exchange_interval;
+}
+
+transport::Currency Rebases::currency_for(const SpaceReplica& space, const Peer& peer) {
+  transport::Currency currency;
+  if (peer.is_device) currency.stable = uses_.collection.stable(space);
+  if (!is_rebasing_leaf()) return currency;
+  if (peer.is_device) currency.synced_at = static_cast<std::uint64_t>(synced_at(space));
+  currency.needs_rebase = is_wanted(space, peer);
+  std::optional<Millis>& asked_at = links_.at(space, peer).asked_at;
+  if (!currency.needs_rebase || !asked_at) {
+    asked_at = currency.needs_rebase ? synced_at(space, peer) : std::nullopt;
+  }
+  return currency;
+}
+
+// ---- Rebasing ----
+
+void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstream,
+                     const std::function<void(const Join&)>& merge) {
+  const Clock unsent = space.document.clock().beyond(upstream.clock);
+  Rebase steps(space.document, upstream);
+  const auto commit = [&](const char* note, const std::function<Status(Transaction&)>& write) {
+    const Status done = uses_.commits.commit(space, rebase_author, note, write);
+    if (!done) context_.load_failed(space.name, done.error(), peer.name);
+    return done.ok();
+  };
+  if (!commit("withdraws offline insertions", [&](Transaction& t) { return steps.withdraw(t); })) {
+    return;
+  }
+  bool has_joined = false;
+  const Status merged = catch_load_error([&] {
+    merge([&] {
+      Result<Applied> joined = steps.join();
+      has_joined = joined && *joined == Applied::applied;
+      return joined;
+    });
+  });
+  if (!merged) context_.load_failed(space.name, merged.error(), peer.name);
+
+  Result<std::size_t> held = std::size_t{0};
+  const auto restore = [&](Transaction& t) {
+    return Status(held = steps.restore(t, options().name));
+  };
+  for (int i = 0; i < restore_attempts && !commit("restores offline writes", restore); ++i) {
+  }
+  // Peers must get the result as cells, and a restart must not replay the delta as a plain join.
+  for (const auto& [writer, last] : unsent) space.recent.forget(writer);
+  space.recent.forget(space.document.self());
+  if (space.durable) uses_.log.checkpoint(space);
+  if (held) counters().writes_held += *held;
+  if (has_joined) note_rebased(space, peer);
+}
+
+void Rebases::note_rebased(SpaceReplica& space, const Peer& peer) {
+  ++counters().rebases;
+  const std::optional<Millis> asked_at = std::exchange(links_.at(space, peer).asked_at, {});
+  advance(space, peer, asked_at.value_or(synced_at(space, peer).value_or(0)));
+  uses_.reports.ask_again(space, peer);
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,96 @@
+// A leaf's side of a long absence (docs/internals/fleets.md, "Absence").
+//
+// For each space, the leaf records when it last agreed with a hub, by that hub's clock. Hubs wait
+// for it for their `patience`. After half of that, it exchanges no writes of the space with a more
+// current node until it has rebased its replica on that node's (rejoin/crdt/rebase.h).
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "context.h"
+#include "peers/peer.h"
+#include "tables.h"
+
+namespace rejoin::node {
+
+class Rebases : Part {
+ public:
+  struct Uses {
+    Collection& collection;
+    Commits& commits;
+    LocalState& local;
+    Log& log;
+    Peers& peers;
+    Reports& reports;
+    Visibility& visibility;
+  };
+  Rebases(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
+
+  // ---- What peers say ----
+
+  void note_introduction(const Peer& peer, const transport::Introduction& theirs);
+  void greet(const Peer& peer);
+  // `applied` is the report's clock in this node's terms; null if it cannot be interpreted.
+  void note_report(SpaceReplica& space, const Peer& peer, const transport::Currency& theirs,
+                   const Clock* applied);
+  void note_agreement(SpaceReplica& space, const Peer& peer);
+  void note_equal_summary(const Peer& peer);
+
+  // ---- Questions ----
+
+  // Of the hub on this link, or `never` if neither end rebases.
+  Micros patience_with(const Peer& peer) const;
+  // Whether the two replicas may exchange writes in the usual way.
+  bool is_level(const SpaceReplica& space, const Peer& peer) const {
+    return !is_rebasing_leaf() || compare(space, peer) == Order::level;
+  }
+  bool is_ahead_of(const SpaceReplica& space, const Peer& peer) const {
+    return is_rebasing_leaf() && compare(space, peer) == Order::ahead;
+  }
+  // Whether this replica is to be rebased on the peer's now.
+  bool is_wanted(const SpaceReplica& space, const Peer& peer) const;
+  transport::Currency currency_for(const SpaceReplica& space, const Peer& peer);
+
+  // ---- Rebasing ----
+
+  // `merge` must call the function that it gets in place of Document::join().
+  using Join = std::function<Result<Applied>()>;
+  void rebase(SpaceReplica& space, const Peer& peer, const Delta& upstream,
+              const std::function<void(const Join&)>& merge);
+  // The replica has taken over the peer's, and had no write that the peer lacked.
+  void note_rebased(SpaceReplica& space, const Peer& peer);
+
+ private:
+  const Uses uses_;
+
+  using Millis = std::int64_t;  // by a hub's wall clock; 0: never
+  enum class Order { level, behind, ahead, unknown };
+
+  struct Space {
+    std::optional<Millis> synced_at;  // unset until it is read
+    Millis stored = 0;
+  };
+  struct PeerState {
+    Micros patience = never;
+    Millis clock_base = 0;  // of a hub: its wall clock minus the monotonic clock here
+    Micros summarized_at{0};
+  };
+  struct Link {
+    std::optional<Millis> synced_at;  // of a sibling
+    std::optional<Millis> asked_at;   // for its state
+    // This replica when it had everything that the peer had at that time.
+    std::optional<std::pair<Millis, Clock>> mark;
+  };
+
+  Order compare(const SpaceReplica& space, const Peer& peer) const;
+  Millis synced_at(const SpaceReplica& space) const;
+  std::optional<Millis> synced_at(const SpaceReplica& space, const Peer& peer) const;
+  void advance(SpaceReplica& space, const Peer& peer, Millis time);
+
+  mutable PerSpace<Space> spaces_{context_};
+  PerPeer<PeerState> peers_;
+  PerLink<Link> links_{context_};
+};
+
+}  // namespace rejoin::node

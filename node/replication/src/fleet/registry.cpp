@@ -1,0 +1,310 @@
+#include "fleet/registry.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "fleet/devices.h"
+#include "membership/membership.h"
+#include "membership/neighbours.h"
+#include "peers/identities.h"
+#include "peers/peers.h"
+#include "rejoin/crdt/codec.h"
+#include "space/commits.h"
+#include "space/spaces.h"
+
+namespace rejoin::node {
+namespace {
+
+// The fields of a record (docs/internals/formats.md, "System spaces").
+constexpr char key_field[] = "key";
+constexpr char revoked_field[] = "revoked";
+constexpr char invitation_field[] = "invitation";
+constexpr char contact_field[] = "contact";
+constexpr char links_field[] = "links";  // by hub: the time, negative for a disconnection
+
+Value invitation_value(const DeviceRecord::Invitation& invitation) {
+  std::string bytes;
+  Writer out(bytes);
+  out.bytes(invitation.hub);
+  out.bytes(invitation.token_key);
+  out.varint(invitation.expires_at_millis);
+  out.bytes(invitation.used_by);
+  return Value::bytes(bytes);
+}
+
+DeviceRecord read_device_record(const MapView& stored) {
+  const auto bytes_of = [&](const char* field) {
+    return std::string(stored.reg(field).get().value_or(Value()).contents());
+  };
+  DeviceRecord record;
+  record.key = bytes_of(key_field);
+  record.is_revoked = stored.flag(revoked_field).get();
+  record.contact = bytes_of(contact_field).substr(0, transport::endpoint_bytes_max);
+
+  const std::string bytes = bytes_of(invitation_field);
+  Reader in(bytes);
+  DeviceRecord::Invitation invitation;
+  invitation.hub = in.bytes(transport::name_bytes_max);
+  invitation.token_key = in.bytes(transport::name_bytes_max);
+  invitation.expires_at_millis = in.varint();
+  invitation.used_by = in.bytes(transport::name_bytes_max);
+  if (in.ok()) record.invitation = std::move(invitation);
+
+  const MapView links = stored.map(links_field);
+  for (const Child& hub : links.children()) {
+    const std::optional<Value> time = links.reg(hub.name).get();
+    if (!time || !time->is_integer()) continue;
+    record.links[hub.name] = {time->as_integer() > 0,
+                              static_cast<std::uint64_t>(std::abs(time->as_integer()))};
+  }
+  return record;
+}
+
+bool differ_only_in_links(const DeviceRecords::value_type& a, const DeviceRecords::value_type& b) {
+  const auto rest = [](const DeviceRecords::value_type& entry) {
+    const auto& [name, record] = entry;
+    return std::tie(name, record.key, record.is_revoked, record.invitation, record.contact);
+  };
+  return rest(a) == rest(b) && a.second.links.empty() == b.second.links.empty();
+}
+
+}  // namespace
+
+// ---- Commands ----
+
+Status Registry::write(const std::string& name, const std::string& author, const char* note,
+                       const std::function<Status(MapRef)>& change) {
+  SpaceReplica* space = uses_.spaces.find(devices_space);
+  if (options().devices.empty() || space == nullptr) {
+    return make_error(ErrorCode::invalid_argument,
+                      "this node is not a hub; add a [[devices]] rule to its configuration");
+  }
+  if (!transport::is_valid_name(name) || name.find('*') != std::string::npos ||
+      !uses_.devices.is_device_name(name)) {
+    return make_error(ErrorCode::invalid_argument, "no [[devices]] rule matches this name", name);
+  }
+  const Status written = uses_.commits.transact(
+      *space, author, note, [&](Transaction& t) { return change(t.root().map(name)); });
+  read_records();
+  return written;
+}
+
+Status Registry::invite(const std::string& name, const DeviceRecord::Invitation& invitation,
+                        const std::string& author) {
+  return write(name, author, "invites a device", [&](MapRef record) {
+    return record.reg(invitation_field).set(invitation_value(invitation));
+  });
+}
+
+Status Registry::enrol(const std::string& name, const std::string& key) {
+  read_records();
+  const auto refused = [&](const char* why) { return make_error(ErrorCode::expired, why, name); };
+  const auto found = records_.find(name);
+  if (found == records_.end() || !found->second.invitation ||
+      found->second.invitation->hub != options().name) {
+    return refused("the token was withdrawn; ask for a new one");
+  }
+  DeviceRecord::Invitation invitation = *found->second.invitation;
+  if (invitation.used_by == key) return {};
+  if (!invitation.used_by.empty()) return refused("the token was already used; ask for a new one");
+  if (invitation.expires_at_millis <= context_.now.wall_millis) {
+    return refused("the token has expired; ask for a new one");
+  }
+  invitation.used_by = key;
+  return write(name, name, "enrols", [&](MapRef record) {
+    Status done = record.reg(invitation_field).set(invitation_value(invitation));
+    if (done) done = record.reg(key_field).set(Value(key));
+    return done ? record.flag(revoked_field).set(false) : done;
+  });
+}
+
+// The flag wins over a concurrent enrolment.
+Status Registry::revoke(const std::string& name, const std::string& author) {
+  return write(name, author, "revokes a device", [&](MapRef record) {
+    Status done = record.reg(invitation_field).clear();
+    if (done) done = record.reg(contact_field).clear();
+    return done ? record.flag(revoked_field).set(true) : done;
+  });
+}
+
+// ---- Observations ----
+
+void Registry::note_link(const std::string& name, bool is_up) {
+  unwritten_links_[name] = {is_up, context_.now.wall_millis};
+  due_ = std::min(due_, std::max(now(), write_at_));
+}
+
+void Registry::note_contact(const std::string& name, const std::string& contact) {
+  const auto record = records_.find(name);
+  if (contact == (record == records_.end() ? "" : record->second.contact)) return;
+  unwritten_contacts_[name] = contact;
+  due_ = std::min(due_, std::max(now(), write_at_));
+}
+
+void Registry::write_observations(SpaceReplica& space) {
+  write_at_ = now() + options().exchange_interval;
+  const auto write_all = [&](Transaction& transaction) -> Status {
+    for (const auto& [name, link] : unwritten_links_) {
+      const auto time = static_cast<std::int64_t>(link.since_millis);
+      RegisterRef cell = transaction.root().map(name).map(links_field).reg(options().name);
+      if (Status set = cell.set(Value(link.is_up ? time : -time)); !set) return set;
+    }
+    for (const auto& [name, contact] : unwritten_contacts_) {
+      RegisterRef cell = transaction.root().map(name).reg(contact_field);
+      if (Status set = cell.set(Value(contact)); !set) return set;
+    }
+    return {};
+  };
+  if (!uses_.commits.transact(space, options().name, "", write_all)) return;
+  unwritten_links_.clear();
+  unwritten_contacts_.clear();
+}
+
+void Registry::changed() {
+  is_stale_ = true;
+  if (!options().devices.empty()) due_ = now();
+}
+
+void Registry::tick() {
+  if (due_ > now()) return;
+  const SpaceReplica* members = uses_.spaces.find(members_space);
+  if (members == nullptr || !uses_.spaces.open(devices_space, {members->durable})) {
+    due_ = now() + options().exchange_interval;
+    return;
+  }
+  if (!std::exchange(has_started_, true)) {
+    read_records();
+    for (const auto& [name, record] : records_) {  // the previous process had no time to say so
+      const auto link = record.links.find(options().name);
+      if (link == record.links.end() || !link->second.is_up) continue;
+      unwritten_links_.try_emplace(name, DeviceRecord::Link{false, context_.now.wall_millis});
+    }
+  }
+  const auto has_unwritten = [&] {
+    return !unwritten_links_.empty() || !unwritten_contacts_.empty();
+  };
+  if (has_unwritten() && write_at_ <= now()) write_observations(*uses_.spaces.find(devices_space));
+  read_records();
+  due_ = has_unwritten() ? std::max(write_at_, now() + Micros{1}) : never;
+}
+
+// ---- Reading ----
+
+void Registry::read_records() {
+  const SpaceReplica* space = uses_.spaces.find(devices_space);
+  if (space == nullptr || !std::exchange(is_stale_, false)) return;
+  const MapView root = space->document.root();
+  DeviceRecords records;
+  for (const Child& child : root.children()) {
+    if (child.type != Type::map || !transport::is_valid_name(child.name)) continue;
+    records.emplace_hint(records.end(), child.name, read_device_record(root.map(child.name)));
+  }
+  const DeviceRecords before = std::exchange(records_, std::move(records));
+  if (std::ranges::equal(before, records_, differ_only_in_links)) return;
+  ++context_.keys_version;
+  index_records();
+}
+
+void Registry::index_records() {
+  writers_by_space_.clear();
+  writers_by_pattern_.clear();
+  const std::map<std::string, Site> former_sites = std::exchange(sites_, {});
+  for (const auto& [name, record] : records_) {
+    const std::optional<Permissions> permissions = permissions_of(options().devices, name);
+    if (!permissions || record.is_revoked || record.links.empty()) continue;
+    for (const std::string& pattern : permissions->write) {
+      const bool is_exact = pattern.find('*') == std::string::npos;
+      (is_exact ? writers_by_space_ : writers_by_pattern_)[pattern].push_back(name);
+    }
+    if (permissions->site.empty() || record.contact.empty()) continue;
+    Site& site = sites_[permissions->site];
+    if (site.size() < site_devices_max) site[name] = {record.contact, permissions->write};
+  }
+
+  for (const Peer& peer : uses_.peers.devices()) {
+    if (peer.incarnation != 0 && is_revoked(peer.name)) uses_.neighbours.part(peer, true);
+  }
+  for (const auto& [name, site] : sites_) {
+    const auto former = former_sites.find(name);
+    if (former != former_sites.end() && former->second == site) continue;
+    for (const auto& [device, sibling] : site) {
+      if (const Peer* peer = uses_.peers.find(device)) uses_.identities.introduce_anew(*peer);
+    }
+  }
+}
+
+bool Registry::is_revoked(const std::string& name) const {
+  const auto record = records_.find(name);
+  return record != records_.end() && record->second.is_revoked;
+}
+
+Grant Registry::grant_for(const std::string& name) const {
+  Grant grant{permissions_of(options().devices, name).value_or(Permissions()),
+              std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after)};
+  if (const auto site = sites_.find(grant.permissions.site); site != sites_.end()) {
+    grant.siblings = site->second;
+  }
+  if (grant.siblings.erase(name) == 0) grant.siblings.clear();
+  // It learns no name of a space that only the sibling may write.
+  for (auto& [other, sibling] : grant.siblings) {
+    std::erase_if(sibling.write, [&](const std::string& pattern) {
+      return !grant.permissions.may_write(pattern);
+    });
+  }
+  return grant;
+}
+
+std::vector<std::string> Registry::writers_of(const std::string& space) const {
+  const auto exact = writers_by_space_.find(space);
+  Names writers = exact == writers_by_space_.end() ? Names() : exact->second;
+  for (const auto& [pattern, names] : writers_by_pattern_) {
+    if (matches(pattern, space)) writers.insert(writers.end(), names.begin(), names.end());
+  }
+  return writers;
+}
+
+std::vector<DeviceStatus> Registry::status(Now at) const {
+  std::map<std::string, DeviceStatus> by_name;
+  for (const Peer& peer : uses_.peers.devices()) {
+    if (is_device() || !peer.alive || peer.is_twin) continue;
+    by_name.emplace(peer.name, uses_.devices.status_of(peer, at));
+  }
+  for (const auto& [name, record] : records_) {
+    if (!by_name.contains(name)) by_name.emplace(name, status_of(name, record));
+  }
+  std::vector<DeviceStatus> all;
+  for (auto& [name, status] : by_name) all.push_back(std::move(status));
+  return all;
+}
+
+DeviceStatus Registry::status_of(const std::string& name, const DeviceRecord& record) const {
+  using State = DeviceStatus::State;
+  std::map<std::string, DeviceRecord::Link> links = record.links;
+  if (const auto unwritten = unwritten_links_.find(name); unwritten != unwritten_links_.end()) {
+    links[options().name] = unwritten->second;
+  }
+  DeviceStatus status;
+  status.name = name;
+  status.state = links.empty() ? State::invited : State::offline;
+  for (const auto& [hub, link] : links) {
+    const bool is_other_hub = hub != options().name;
+    const bool is_up = link.is_up && is_other_hub && uses_.membership.is_member(hub) &&
+                       uses_.membership.life_of(hub) == Life::alive;
+    const bool is_better = std::pair(is_up, link.since_millis) >
+                           std::pair(status.state == State::elsewhere, status.since_millis);
+    if (!is_better) continue;
+    status.state = is_up ? State::elsewhere : State::offline;
+    status.hub = hub;
+    status.since_millis = link.since_millis;
+    status.reason = link.is_up && is_other_hub && !is_up ? "its last hub is unreachable" : "";
+  }
+  if (record.is_revoked) status.state = State::revoked;
+  const Peer* peer = uses_.peers.find(name);
+  if (peer != nullptr && status.reason.empty() && !record.is_revoked) {
+    status.reason = uses_.identities.trouble_with(*peer, context_.now);
+  }
+  return status;
+}
+
+}  // namespace rejoin::node
