@@ -88,12 +88,21 @@ interface Peer {
   carries: boolean;
   trouble: string;
 }
+interface Device {
+  name: string;
+  state: string;
+  hub: string;
+  since_ms: number | null;
+  lag: number;
+  reason: string;
+}
 
 interface Answers {
   apply: object;
   at: { json: unknown };
   branches: { forks: Fork[]; looked_at: number; more: boolean; missing: boolean };
   children: { children: { name: string; type: string }[]; more: boolean };
+  devices: { summary: Record<string, number>; matching: number; devices: Device[] };
   diff: { differences: Change[] };
   health: { healthy: boolean; reasons: string[]; remarks: string[] };
   hello: { name: string; version: string; time_ms: number };

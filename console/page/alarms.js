@@ -27,6 +27,10 @@ const ADVICE = [
     "Reads continue, and peers keep the writes that this node rejects. Raising memory_max requires a restart.",
   ],
   [/^an earlier release/, "Upgrade the listed nodes one at a time. The cluster stays available."],
+  [/^connected devices have not/, "The device list gives the reason for each device that is behind."],
+  [/^garbage collection and expiry/, "Deleted and expired data accumulates until that member returns or is removed."],
+  [/belongs to another cluster/, "Otherwise, correct the peer address that connects the two clusters."],
+  [/is read-only on this device/, "These writes stay on this device until then."],
   [/clock/, "Correct the time on that node: timestamps decide last-writer-wins conflicts."],
 ];
 

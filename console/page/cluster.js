@@ -1,16 +1,21 @@
-// The view "cluster": the members as this node knows them, and its own health.
+// The view "cluster": the members as this node knows them, its devices, and its own health.
 import { me } from "./access.js";
 import { alarms } from "./alarms.js";
 import { ask, pause } from "./api.js";
+import { deviceCard } from "./devices.js";
 import { h, spelledOut, svg } from "./dom.js";
 import { count, counted, duration, moment, size } from "./format.js";
-import { panel } from "./panel.js";
+import { panel, redraw } from "./panel.js";
 import { linkTo } from "./route.js";
 import { badge, card, empty, facts, hint, link, row, table } from "./widgets.js";
 import { giveColours, hueOf, nodeChip } from "./writers.js";
 
 const LOOK_EVERY_MS = 1500;
+/** A poll is followed by a pause of at least this many times its duration. */
+const REST_FACTOR = 10;
+const REST_MAX_MS = 10_000;
 const DRAWN_MAX = 12;
+const SPACES_LISTED_MAX = 20;
 /** @type {Record<string, string>} */
 const TONES = {
   connected: "good",
@@ -98,7 +103,7 @@ function tiles({ status, others, skew }) {
       "reachable",
       others.some(({ tone }) => tone === "bad"),
     ),
-    tile("Lag", counted(Math.max(0, ...others.map(({ lag }) => lag)), "write"), "on the peer furthest behind"),
+    tile("Lag", counted(Math.max(0, ...others.map(({ lag }) => lag)), "write"), "on the member furthest behind"),
     tile(
       "Disk",
       size(storage.file_bytes),
@@ -118,8 +123,8 @@ function tiles({ status, others, skew }) {
 }
 
 /** @param {Awaited<ReturnType<typeof load>>} data */
-function draw(data) {
-  const { status, health, others, changes } = data;
+function overview(data) {
+  const { status, health, others } = data;
   return [
     row(
       h("h1", "", "Cluster ", h("bdi", "", status.cluster)),
@@ -127,6 +132,32 @@ function draw(data) {
     ),
     alarms(health, others),
     tiles(data),
+  ];
+}
+
+/** A hub has a space for each device, so a long list is cut to the largest. @param {Answers["status"]["spaces"]} spaces */
+function spacesCard(spaces) {
+  const isCut = spaces.length > SPACES_LISTED_MAX;
+  const listed = isCut ? [...spaces].sort((a, b) => b.cells - a.cells).slice(0, SPACES_LISTED_MAX) : spaces;
+  return card(
+    "Spaces",
+    table(
+      ["Space", "Storage", "Cells", "Tombstones", "Hash"],
+      listed.map((space) => [
+        link(linkTo("state", { space: space.name }), space.name, "item name"),
+        space.durable ? "on disk" : "in memory",
+        count(space.cells),
+        count(space.touches),
+        h("code", "", space.hash.slice(0, 8)),
+      ]),
+    ),
+    isCut && hint(`The ${listed.length} largest of ${count(spaces.length)} spaces`),
+  );
+}
+
+/** @param {Awaited<ReturnType<typeof load>>} data */
+function details({ status, others, changes }) {
+  return [
     h(
       "div",
       "halves",
@@ -146,19 +177,7 @@ function draw(data) {
         ),
       ),
       card("Peer links", picture(status.name, others)),
-      card(
-        "Spaces",
-        table(
-          ["Space", "Storage", "Cells", "Tombstones", "Hash"],
-          status.spaces.map((space) => [
-            link(linkTo("state", { space: space.name }), space.name, "item name"),
-            space.durable ? "on disk" : "in memory",
-            count(space.cells),
-            count(space.touches),
-            h("code", "", space.hash.slice(0, 8)),
-          ]),
-        ),
-      ),
+      spacesCard(status.spaces),
       card(
         "This node",
         facts([
@@ -177,6 +196,16 @@ function draw(data) {
   ];
 }
 
+/** @param {() => Promise<unknown>} refresh @param {AbortSignal} signal */
+async function poll(refresh, signal) {
+  await pause(LOOK_EVERY_MS);
+  while (!signal.aborted) {
+    const began = performance.now();
+    if (!document.hidden) await refresh();
+    await pause(Math.min(Math.max(LOOK_EVERY_MS, REST_FACTOR * (performance.now() - began)), REST_MAX_MS));
+  }
+}
+
 /** @param {Scope} scope @returns {View} */
 export function mount({ signal }) {
   if (me.may !== "operate") {
@@ -188,14 +217,22 @@ export function mount({ signal }) {
       show() {},
     };
   }
-  const element = h("div", "page");
-  const refresh = panel(element, load, draw);
-  async function keepLooking() {
-    while (!signal.aborted) {
-      if (!document.hidden) await refresh();
-      await pause(LOOK_EVERY_MS);
-    }
-  }
-  pause(LOOK_EVERY_MS).then(keepLooking);
-  return { element, show: refresh };
+  const [above, below] = [h("div", "stack"), h("div", "stack")];
+  const devices = deviceCard();
+  const refresh = panel(above, load, (data) => {
+    redraw(below, details(data));
+    return overview(data);
+  });
+  poll(refresh, signal);
+  poll(devices.refresh, signal);
+  let shownAt = "";
+  return {
+    element: h("div", "page", above, devices.element, below),
+    show(params) {
+      // A new URL only filters or sorts the devices, and a hub's status is expensive.
+      if (!shownAt || shownAt === location.hash) refresh();
+      shownAt = location.hash;
+      devices.show(params);
+    },
+  };
 }

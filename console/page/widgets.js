@@ -33,7 +33,7 @@ export const facts = (pairs) =>
     pairs.map(([name, value]) => !!value && [h("dt", "", name), h("dd", "", value)]),
   );
 
-/** @param {string[]} heads @param {Child[][]} rows */
+/** @param {Child[]} heads @param {Child[][]} rows */
 export const table = (heads, rows) =>
   h(
     "div",
