@@ -73,6 +73,7 @@ nav:
       - how-to/http.md
       - how-to/deploying.md
       - how-to/operating.md
+      - how-to/fleets.md
       - how-to/spaces.md
       - how-to/upgrading.md
       - how-to/small-devices.md
@@ -93,6 +94,7 @@ nav:
       - internals/sequence.md
       - internals/protocol.md
       - internals/replication.md
+      - internals/fleets.md
       - internals/formats.md
       - internals/larger-than-memory.md
       - internals/simulator.md
