@@ -7,6 +7,7 @@ import socket
 import time
 
 import pytest
+from held_writes import SHOP, held_writes
 from http_client import HTTP, SPACE, Client, heard, rule
 from proxies import nginx
 from real_nodes import PATIENCE, PROGRAM, Node, put, wait_until
@@ -14,7 +15,9 @@ from real_nodes import PATIENCE, PROGRAM, Node, put, wait_until
 DESCRIPTORS = 160
 ADMIN_SLOTS = DESCRIPTORS * 3 // 4 * 3 // 4
 HTTP_SLOTS = 30
-CONFIG = SPACE + rule("root", "operate") + HTTP + "connections_max = 40\n"
+SERVER = rule("root", "operate") + HTTP + "connections_max = 40\n"
+CONFIG = SPACE + SERVER
+HELD_COMMANDS = ["reapply_held", "discard_held"]  # they need a hub, and have their own test
 
 
 @pytest.fixture
@@ -57,7 +60,7 @@ def waiting(folder, node):
     table = node.ask("commands")["commands"]
     can_wait = {one["command"] for one in table if "timeout_ms" in json.dumps(one["fields"])}
     # A deletion waits only for the local disk, in the same way as wait_receipt.
-    assert {name for name, _ in requests} == can_wait - {"delete_space"}
+    assert {name for name, _ in requests} | set(HELD_COMMANDS) == can_wait - {"delete_space"}
     with Node(folder, "c") as without_spaces:
         node.ask("open", space="t")
         node.dial(without_spaces)
@@ -122,6 +125,24 @@ def test_closing_an_http_connection_releases_its_slot(node, client, waiting):
         for connection in connections:
             connection.close()
         assert not is_busy(), command
+
+
+@pytest.mark.parametrize("command", HELD_COMMANDS)
+def test_closing_a_connection_releases_the_slot_of_a_held_write(folder, command):
+    def is_busy():
+        return client.post("wait_token", token=shown, timeout_ms=60_000).status == 503
+
+    notes = {f"/order{number}": "late" for number in range(HTTP_SLOTS)}
+    with held_writes(folder, notes, SERVER) as (hub, _):
+        client, shown = Client(hub), hub.ask("token", space=SHOP)["token"]
+        fields = {"space": SHOP, "wait": {"peers": 2}, "timeout_ms": 60_000}
+        held = hub.ask("held")["held"]
+        connections = [send_http(client, command, fields | {"write": one["id"]}) for one in held]
+        wait_until(lambda: not hub.ask("held")["held"], "the commits")
+        assert is_busy()
+        for connection in connections:
+            connection.close()
+        assert not is_busy()
 
 
 def test_abandoned_polls_behind_nginx_do_not_use_up_the_connections(folder, node, client):

@@ -131,8 +131,14 @@ class World:
             yield command, {}
         for command in ["health", "members", "hold_files", "ticket", "load_access"]:
             yield command, {}
+        for command in ["devices", "held"]:
+            yield command, {}
         for command in ["link", "connect", "remove_member", "stop"]:
             yield command, {"never": "runs"}
+        for command in ["invite_device", "revoke_device", "merge_cluster"]:
+            yield command, {"never": "runs"}
+        for command in ["reapply_held", "discard_held"]:
+            yield command, space | {"never": "runs"}
         for command in ["drop_space", "delete_space", "repair_space"]:
             yield command, space | {"never": "runs"}
         yield "best_node", {"session": "mine"}

@@ -30,6 +30,7 @@ INSIDE = ["/sessions/s1", "/sessions/s1/note", "/map:sessions/map:s%31", "/regis
 OUTSIDE = [
     *["/", "/sessions", "/sessions/s2", "/sessions/s10", "/sessions/S1", "/sessions/s1%2F.."],
     *["/tree:sessions/s1", "/x/sessions/s1", "/rejoin.calls", "/sessions//s1", "/%zz", ""],
+    "/rejoin.held",
 ]
 SECRET = "only-for-s2"
 
@@ -72,13 +73,15 @@ def rows(events: dict[str, str], token: str) -> Iterator[Row]:
     for command in ["hello", "commands", "whoami", "spaces"]:
         yield command, {}, ANYBODY
     yield "best_node", {"session": "s1"}, ANYBODY
-    for command in ["status", "traffic", "metrics", "health", "members"]:
+    for command in ["status", "traffic", "metrics", "health", "members", "devices"]:
         yield command, {}, OPERATORS
     for command in ["link", "connect", "remove_member", "stop"]:
         yield command, {"never": "runs"}, {"root"}
+    for command in ["invite_device", "revoke_device", "merge_cluster", "held"]:
+        yield command, {"never": "runs"}, {"root"}
     for command in ["hold_files", "ticket", "load_access"]:
         yield command, {}, set()
-    for command in ["drop_space", "delete_space", "repair_space"]:
+    for command in ["drop_space", "delete_space", "repair_space", "reapply_held", "discard_held"]:
         yield command, space | {"never": "runs"}, {"root"}
     for command in ["open", "close_space"]:
         yield command, space, {"root", "keeper"}
@@ -93,7 +96,8 @@ def rows(events: dict[str, str], token: str) -> Iterator[Row]:
         yield command, space, READ_ALL
     yield "export", {"space": "s-1"}, {"root", "writer", "tenant"}
     yield "export", {"space": "ss"}, {"root", "writer"}
-    yield "apply", {"space": "rejoin.members", "ops": []}, {"root"}
+    for system in ["rejoin.members", "rejoin.devices", "rejoin.local"]:
+        yield "apply", {"space": system, "ops": []}, {"root"}
     for name, event in events.items():
         for command in ["preview_revert", "revert"]:
             yield command, space | {"event": event}, WRITE_S1 if "own" in name else WRITE_ALL
