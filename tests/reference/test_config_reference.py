@@ -22,6 +22,7 @@ TABLES = {
     "spaces": '[[spaces]]\nname = "s"\n',
     "spaces.answers": '[[spaces]]\nname = "s"\n[[spaces.answers]]\ncounter = "/c"\n',
     "carry": '[[carry]]\nspaces = "t*"\n',
+    "devices": 'key_file = "KEY_FILE"\n[overlay]\n[[devices]]\nnames = "d*"\n',
 }
 # A reload does not report changes to these, so it cannot confirm their defaults.
 NOT_REPORTED = {"log_level", "set_aside_damaged_store"}
@@ -65,6 +66,9 @@ def test_setting_the_documented_defaults_changes_nothing(tmp_path, table):
     explicit = "".join(f"{key} = {value}\n" for key, value in defaults.items())
     with socket.create_server(("127.0.0.1", 0)) as peer:
         minimal = TABLES[table].replace("PORT", str(peer.getsockname()[1]))
+        if "KEY_FILE" in minimal:
+            subprocess.run([PROGRAM, "keys", tmp_path / "a.key"], capture_output=True, check=True)
+            minimal = minimal.replace("KEY_FILE", str(tmp_path / "a.key"))
         with Node(tmp_path, "a", minimal) as node:
             node.configure(minimal + explicit)
             node.reload()

@@ -7,6 +7,7 @@ import re
 import subprocess
 from fnmatch import fnmatch
 
+from hubs import Chain
 from real_nodes import PROGRAM, ROOT, Node, put, wait_until
 
 PAGE = (ROOT / "docs/reference/metrics.md").read_text()
@@ -38,5 +39,7 @@ def test_every_metric_has_the_documented_labels(tmp_path):
         a.ask("apply", space="s", ops=[put("/k", 1)])
         wait_until(lambda: "rejoin_peer_behind_seconds" in exported_labels(a), "the lag")
         exported = exported_labels(a)
+    with Chain(tmp_path) as chain:
+        exported["rejoin_devices"] = exported_labels(chain.hub())["rejoin_devices"]
     metrics = re.findall(r"^\| `(rejoin_\w+)` \|", PAGE, re.MULTILINE)
     assert exported == {metric: documented_labels(metric) for metric in metrics}
