@@ -107,11 +107,12 @@ void add_enrol_command(CLI::App& app, int& exit_code) {
   command
       ->add_option("TOKEN", options->token, "From `rejoin devices invite`; - reads standard input")
       ->required();
-  command->add_option("--config", options->config, "Write this config file, and the key beside it")
+  command
+      ->add_option("--config,-c", options->config, "Write this config file, and the key beside it")
       ->type_name("FILE")
       ->required();
   command
-      ->add_option("--directory", options->directory,
+      ->add_option("--directory,-d", options->directory,
                    "Keep the store here instead of beside the config file")
       ->type_name("DIR");
   command

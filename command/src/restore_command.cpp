@@ -37,6 +37,7 @@ std::string described(const node::Backup& backup) {
 
 // Peers may have forgotten what tells them how an older state goes together with theirs.
 Status check_age(const node::Backup& backup, const node::NodeOptions& options) {
+  if (backup.can_rebase && options.overlay && options.overlay->leaf) return {};
   const bool may_be_dialled = !options.listen.empty() && !options.listen.ends_with('*');
   const bool peers_forget = options.members.empty()
                                 ? options.overlay || !options.peers.empty() || may_be_dialled

@@ -160,6 +160,7 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
   }
   about.spaces.clear();
   Status sound = verify_store(directory, files, about.spaces);
+  about.can_rebase = std::ranges::count(about.spaces, local_space) > 0;
   std::erase_if(about.spaces, is_system_space);
   const std::string history = history::archive_path(directory);
   const auto is_history = [&](const StoreFile& file) {
@@ -172,9 +173,13 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
 
   BlockWriter blocks(out);
   Status done = blocks.begin();
-  const nlohmann::json head{{"node", about.node},       {"cluster", about.cluster},
-                            {"version", about.version}, {"time_ms", about.time_millis},
-                            {"spaces", about.spaces},   {"bytes", about.bytes}};
+  const nlohmann::json head{{"node", about.node},
+                            {"cluster", about.cluster},
+                            {"version", about.version},
+                            {"time_ms", about.time_millis},
+                            {"spaces", about.spaces},
+                            {"bytes", about.bytes},
+                            {"can_rebase", about.can_rebase}};
   if (done) done = blocks.write(BlockKind::head, head.dump());
   std::uint64_t sum = 0;
   const auto count = [&](std::uint64_t bytes) { return progress(sum += bytes, about.bytes); };

@@ -65,7 +65,8 @@ Result<Backup> read_head(BlockReader& blocks) {
                   head->at("version").get<std::string>(),
                   head->at("time_ms").get<std::uint64_t>(),
                   head->at("spaces").get<std::vector<std::string>>(),
-                  head->at("bytes").get<std::uint64_t>()};
+                  head->at("bytes").get<std::uint64_t>(),
+                  head->value("can_rebase", false)};
   } catch (const json::exception&) {
     return blocks.damaged("its header is incomplete");
   }

@@ -49,7 +49,7 @@ struct ZmqTransport::Impl {
   bool send(const std::string& peer, std::uint64_t process, const std::string& bytes,
             bool both_ways);
   bool send_back(Routes::Connection connection, const std::string& bytes);
-  void close_incoming(std::string_view routing_id);
+  void close_incoming(std::string_view routing_id, int descriptor, std::uint64_t inode);
   // Returns the name of the sender of a message from the ROUTER, or nothing if it is refused.
   std::optional<std::string> admit(const zmq::message_t& routing_id, zmq::message_t& message);
 
@@ -88,6 +88,7 @@ struct ZmqTransport::Impl {
     std::string routing_id;
     std::string name;
     std::string key;  // empty without keys
+    std::uint64_t inode = 0;  // of its socket
   };
   std::map<Routes::Connection, Accepted> dialled_in;
   Routes routes;

@@ -55,7 +55,7 @@ Status ZmqTransport::Impl::set_keys(const ZmqOptions& wanted) {
     const auto& [connection, peer] = entry;
     const auto holder = now.find(peer.key);
     if (holder != now.end() && holder->second == key_holder(options, peer.name)) return false;
-    close_incoming(peer.routing_id);
+    close_incoming(peer.routing_id, static_cast<int>(connection), peer.inode);
     note_disconnected(peer.name);
     routes.close(connection);
     return true;

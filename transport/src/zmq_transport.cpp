@@ -1,3 +1,8 @@
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <utility>
@@ -9,6 +14,14 @@
 #include "zmq_impl.h"
 
 namespace rejoin::transport {
+namespace {
+
+std::uint64_t inode_of(int descriptor) {
+  struct stat about {};
+  return fstat(descriptor, &about) == 0 ? about.st_ino : 0;
+}
+
+}  // namespace
 namespace {
 
 // What is taken from one socket before the others have their turn. The bytes bound what waits in
@@ -168,18 +181,26 @@ bool ZmqTransport::Impl::send_back(Routes::Connection connection, const std::str
   return false;
 }
 
-// A ROUTER in raw mode closes the connection to which an empty message is sent. That fails while
-// the connection's queue is full; admit() then tries again.
-void ZmqTransport::Impl::close_incoming(std::string_view routing_id) {
+// A ROUTER in raw mode drops the queue to which an empty message is sent, but libzmq keeps the
+// socket open. Its descriptor may have been reused, so it is shut down only if the ROUTER still
+// knows the connection and the socket is the same.
+void ZmqTransport::Impl::close_incoming(std::string_view routing_id, int descriptor,
+                                        std::uint64_t inode) {
   void* const socket = router.socket.handle();
   const auto set_raw = [&](int is_raw) {
     zmq_setsockopt(socket, ZMQ_ROUTER_RAW, &is_raw, sizeof is_raw);
   };
   set_raw(1);
-  if (zmq_send(socket, routing_id.data(), routing_id.size(), ZMQ_DONTWAIT | ZMQ_SNDMORE) >= 0) {
-    zmq_send(socket, "", 0, ZMQ_DONTWAIT);
-  }
+  const bool has_room =
+      zmq_send(socket, routing_id.data(), routing_id.size(), ZMQ_DONTWAIT | ZMQ_SNDMORE) >= 0;
+  const bool is_open = has_room || errno == EAGAIN;
+  if (has_room) zmq_send(socket, "", 0, ZMQ_DONTWAIT);
   set_raw(0);
+
+  const int copy = is_open ? fcntl(descriptor, F_DUPFD_CLOEXEC, 0) : -1;
+  if (copy < 0) return;
+  if (inode_of(copy) == inode) ::shutdown(copy, SHUT_RDWR);
+  ::close(copy);
 }
 
 std::optional<std::string> ZmqTransport::Impl::admit(const zmq::message_t& routing_id,
@@ -187,6 +208,7 @@ std::optional<std::string> ZmqTransport::Impl::admit(const zmq::message_t& routi
   const char* const claimed = zmq_msg_gets(message.handle(), "Identity");
   if (claimed == nullptr || !is_valid_name(claimed)) return std::nullopt;
   std::string name = claimed;
+  const int descriptor = zmq_msg_get(message.handle(), ZMQ_SRCFD);
   bool is_authorized = true;
   std::string key;
   if (has_keys(options)) {
@@ -194,12 +216,12 @@ std::optional<std::string> ZmqTransport::Impl::admit(const zmq::message_t& routi
     const std::string holder = authenticator->holder_of(key);
     is_authorized = key_holder(options, name) == holder;
     if (holder.empty()) {  // it was removed after the handshake
-      close_incoming(routing_id.to_string_view());
+      close_incoming(routing_id.to_string_view(), descriptor, inode_of(descriptor));
     } else if (!is_authorized) {
       note_refused("the node with the key of " + holder + " identifies itself as " + name);
     }
   }
-  const auto connection = static_cast<Routes::Connection>(zmq_msg_get(message.handle(), ZMQ_SRCFD));
+  const auto connection = static_cast<Routes::Connection>(descriptor);
   const auto known = dialled_in.find(connection);
   if (known != dialled_in.end() && known->second.routing_id != routing_id.to_string_view()) {
     routes.close(connection);
@@ -207,7 +229,7 @@ std::optional<std::string> ZmqTransport::Impl::admit(const zmq::message_t& routi
   }
   if (!routes.admit(connection, name, is_authorized, message.to_string_view())) return std::nullopt;
   if (!dialled_in.contains(connection)) {
-    dialled_in[connection] = {routing_id.to_string(), name, key};
+    dialled_in[connection] = {routing_id.to_string(), name, key, inode_of(descriptor)};
   }
   return name;
 }

@@ -64,7 +64,7 @@ void add_held_action(CLI::App& parent, const std::string& name, const char* desc
   command->callback([name, done, options, &exit_code] {
     const auto answer = options->node.call({{"command", name + "_held"},
                                             {"space", options->space},
-                                            {"id", options->id},
+                                            {"write", options->id},
                                             {"author", options->author},
                                             {"wait", {{"durable", true}}}});
     exit_code = answer ? exit_done : fail(answer.error());

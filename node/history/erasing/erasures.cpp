@@ -104,6 +104,11 @@ std::vector<ErasureRequest> erasures_in(const std::string& space, const Document
 Result<std::string> ask_to_erase(Transaction& transaction, const std::string& space,
                                  const Clock& known, const Path& path, const Erasure& told) {
   if (auto fits = check_place(path); !fits) return fits.error();
+  if (path.steps().front().key.contents() == held_map) {
+    return make_error(ErrorCode::invalid_argument,
+                      "this name is reserved for internal use; discard a held write instead",
+                      path.to_string());
+  }
   const Dot dot = transaction.root().next_dot();
   Clock version = known;
   version.advance(dot);

@@ -75,7 +75,9 @@ Status Core::forget_deleted(const std::string& space) {
 
 Status Core::open_space(const std::string& name, SpaceOptions options, Now now) {
   impl_->set_time(now);
-  return impl_->spaces.open(name, options);
+  Status opened = impl_->spaces.open(name, options);
+  if (opened) impl_->rebases.begin_record(*impl_->spaces.find(name));
+  return opened;
 }
 
 Status Core::open_space(StoredSpace stored, Now now) {

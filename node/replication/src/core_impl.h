@@ -125,9 +125,9 @@ struct Core::Impl {
   Census census{context,
                 {collection, holdings, log, membership, peers, retirement, sender, spaces, timers,
                  visibility}};
-  Collection collection{
-      context,
-      {census, exchange, idle, log, membership, peers, reports, retirement, spaces, timers}};
+  Collection collection{context,
+                        {census, exchange, idle, log, membership, peers, reports, retirement,
+                         spaces, timers, visibility}};
   Retirement retirement{context,
                         {broadcast, census, changes, collection, exchange, holdings, log,
                          membership, peer_clocks, peers, reports, spaces, timers}};
@@ -152,10 +152,12 @@ struct Core::Impl {
   Registry registry{context, {commits, devices, identities, membership, neighbours, peers, spaces}};
   Absences absences{context, {commits, membership, peers, spaces}};
   Uplink uplink{context, {exchange, local, membership, neighbours, peers}};
-  Rebases rebases{context, {collection, commits, local, log, peers, reports, visibility}};
+  Rebases rebases{context,
+                  {collection, commits, comparisons, local, log, peers, reports, transfers,
+                   visibility, window}};
   // Last, so that the others still find a space's devices when they hear that it is closed.
   Devices devices{context,
-                  {exchange, holdings, identities, idle, peers, registry, spaces, visibility}};
+                  {exchange, holdings, identities, idle, log, peers, registry, spaces, visibility}};
 };
 
 }  // namespace rejoin::node

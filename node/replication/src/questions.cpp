@@ -72,7 +72,8 @@ SpaceStatus Core::status(const std::string& space, Now now) const {
   status.touches = document.touch_count();
   status.waiting_events = replica->waiting.count();
   const std::vector<ClockFlaw> clocks = wrong_clocks(now);
-  for (const Peer& peer : impl_->peers.all()) {
+  const std::vector<const Peer*> no_devices;  // a hub lists them in devices()
+  for (const Peer& peer : Audience(impl_->peers.all(), grant() ? replica->devices : no_devices)) {
     const bool belongs = peer.belongs && !impl_->membership.has_overlay();
     const bool has_hub = grant() && impl_->peers.together_since() != never;
     const bool is_sought = impl_->membership.entries().size() <= 1 && !has_hub &&
@@ -308,7 +309,8 @@ Status Core::check_invariants() const {
   };
   for (const auto& space : impl_->spaces.all()) {
     if (Status status = space->document.check_invariants(); !status.ok()) return status;
-    if (const char* wrong = space->check(impl_->log.last_gate())) return broken(*space, wrong);
+    const Position last_gate = space->name == local_space ? space->gate() : impl_->log.last_gate();
+    if (const char* wrong = space->check(last_gate)) return broken(*space, wrong);
     if (space->waiting.bytes() > options().waiting_bytes_max) {
       return broken(*space, "too many events are waiting for dependencies");
     }

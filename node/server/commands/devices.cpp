@@ -1,6 +1,7 @@
 // Commands about a hub's devices, and about the offline writes that they could not merge.
 #include <algorithm>
-#include <tuple>
+#include <cstdint>
+#include <utility>
 
 #include "rejoin/crdt/held_writes.h"
 #include "rejoin/crdt/json.h"
@@ -20,10 +21,13 @@ const char* state_name(const DeviceStatus& device) {
 
 // The devices that need attention most come first. They arrive in the order of their names.
 void sort_devices(std::vector<DeviceStatus>& devices, const std::string& key) {
+  const auto since = [](const DeviceStatus& device) {
+    return device.since_millis == 0 ? UINT64_MAX : device.since_millis;
+  };
   std::ranges::stable_sort(devices, [&](const DeviceStatus& a, const DeviceStatus& b) {
     if (key == "lag") return a.lag > b.lag;
-    if (key == "since") return a.since_millis < b.since_millis;
-    return key == "state" && std::tie(a.state, a.since_millis) < std::tie(b.state, b.since_millis);
+    if (key == "since") return since(a) < since(b);
+    return key == "state" && std::pair(a.state, since(a)) < std::pair(b.state, since(b));
   });
 }
 
@@ -95,7 +99,7 @@ Response resolve_held_write(Request& request) {
   Receipt receipt;
   const auto write = [&] {
     receipt = require(request.space().transact(commit.options(), [&](Transaction& transaction) {
-      return resolve(transaction, request.fields.text("id"));
+      return resolve(transaction, request.fields.text("write"));
     }));
     return json();
   };
@@ -116,7 +120,7 @@ json device_summary(const std::vector<DeviceStatus>& devices) {
 std::vector<Command> device_commands() {
   using namespace declared;
   const std::string state = "'behind' | 'offline' | 'invited' | 'revoked' | 'elsewhere' | 'synced'";
-  const std::string held_write = "space: text, id: text, " + commit;
+  const std::string held_write = "space: text, write: text, " + commit;
   return {
       {"devices", Needs::operate, "List a hub's devices, and why some are behind",
        "names: text = '*', state?: " + state +

@@ -30,7 +30,8 @@ struct Command {
 
   const Field* takes(std::string_view field) const { return request.find(field); }
   bool only_reads() const {
-    return needs <= Needs::read || (needs == Needs::operate && request.fields().empty());
+    return needs <= Needs::read || name == "devices" || name == "held" ||
+           (needs == Needs::operate && request.fields().empty());
   }
 };
 

@@ -39,6 +39,7 @@ constexpr std::array<PromiseWords, promises> words = {{
     {"workload", "the workload's own checks pass"},
     {"survival", "the process does not crash or fail an assertion"},
     {"goal", "the deployment meets its goals"},
+    {"permissions", "a device reads and changes nothing beyond its rule"},
 }};
 
 }  // namespace

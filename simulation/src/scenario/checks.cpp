@@ -11,6 +11,7 @@
 #include "scenario/knobs.h"
 #include "scenario/places.h"
 #include "scenario/read_configs.h"
+#include "scenario/read_fleet.h"
 
 namespace rejoin::simulation {
 
@@ -164,6 +165,9 @@ Status Scenario::validate() const {
   }
   if (const std::string why = turnover ? why_no_turnover(*this, *turnover) : ""; !why.empty()) {
     return wrong("turnover: " + why);
+  }
+  if (const std::string why = fleet ? why_no_fleet(*this) : ""; !why.empty()) {
+    return wrong("fleet: " + why);
   }
   if (leaf_nodes > 0 &&
       (topology != Topology::overlay || leaf_nodes + seeds_of(*this) > nodes.size())) {

@@ -163,6 +163,7 @@ const std::vector<Knob>& knobs_in_order() {
 // Limits a value that the scenario did not ask for, so that it cannot make a correct run fail.
 std::uint64_t feasible(std::string_view knob, std::uint64_t drawn, const Scenario& scenario) {
   if (knob == "sync_every" && scenario.workload.shown_within > Duration(0)) return 0;
+  if (knob == "leaves_max" && scenario.fleet) return scenario.nodes.size();
   if (knob != "leaves_max" || scenario.leaf_nodes == 0) return drawn;
   // Leave a place for every leaf, even if all others connect to as many hubs as they can.
   constexpr std::uint64_t neighbours_max = 6;
@@ -260,6 +261,7 @@ bool is_paging(const CoreOptions& options) {
 void leave_out_capabilities(CoreOptions& options) {
   options.cache = {};
   options.takes_pieces = options.takes_census = options.metered = false;
+  options.takes_rebases = !options.devices.empty();
   options.idle_interval = options.sync_every = Duration(0);
 }
 

@@ -14,6 +14,7 @@
 #include "scenario/knobs.h"
 #include "scenario/read_deployment.h"
 #include "scenario/read_faults.h"
+#include "scenario/read_fleet.h"
 #include "scenario/read_recorded.h"
 #include "scenario/shipped.h"
 #include "scenario/toml_reader.h"
@@ -336,6 +337,7 @@ void read_all(TomlTable& top, Scenario& scenario, TomlProblems& problems) {
   top.read("description", scenario.description);
   read_replay(top, scenario);
   read_nodes(top, scenario);
+  read_fleet(top, scenario, problems);
   read_deployment(top, scenario, problems);
   int topology = static_cast<int>(scenario.topology);
   top.read_choice("topology", {"mesh", "line", "ring", "star", "random", "overlay"}, topology);

@@ -247,6 +247,20 @@ void write_turnover(Table table, const Turnover& turnover) {
   table.differing("clock_entries_max", turnover.clock_entries_max, Turnover().clock_entries_max);
 }
 
+void write_fleet(Table table, const FleetOptions& fleet) {
+  const FleetOptions standard;
+  table.line("rules", written(fleet.rules));
+  table.differing("shared_writes", fleet.shared_writes, standard.shared_writes);
+  table.differing("only_expiring", fleet.only_expiring, standard.only_expiring);
+  table.differing("write_every", fleet.write_every, standard.write_every);
+  table.differing("ttl", fleet.ttl, standard.ttl);
+  table.differing("absent", fleet.absent, standard.absent);
+  table.differing("absent_for", fleet.absent_for, standard.absent_for);
+  table.differing("cut_off", fleet.cut_off, standard.cut_off);
+  table.differing("restored", fleet.restored, standard.restored);
+  table.differing("replaced_every", fleet.replaced_every, standard.replaced_every);
+}
+
 void write_random(Table table, const RandomFault& fault) {
   table.line("kind", toml_text(to_string(fault.kind)));
   table.line("every", written(fault.every));
@@ -326,6 +340,7 @@ std::string Scenario::to_toml() const {
   write_workload(Table(out, "[workload]"), workload, standard.workload);
   if (liveness) write_liveness(Table(out, "[liveness]"), *liveness);
   if (turnover) write_turnover(Table(out, "[turnover]"), *turnover);
+  if (fleet) write_fleet(Table(out, "[fleet]"), *fleet);
   write_core(Table(out, "[core]"), core);
   for (const auto& join : joins) write_member_change(Table(out, "[[join]]"), join);
   for (const auto& leave : leaves) write_member_change(Table(out, "[[leave]]"), leave);

@@ -4,6 +4,7 @@ namespace rejoin::simulation {
 
 namespace {
 constexpr std::size_t stored_bytes_an_id = 24;
+}  // namespace
 
 // Some stay whatever is stable, such as those at which a mark ends.
 bool could_forget_elements(const Document& document) {
@@ -13,8 +14,6 @@ bool could_forget_elements(const Document& document) {
   copy.prune(copy.clock(), copy.clock(), copy.clock());
   return copy.forget_elements(copy.clock()) > 0;
 }
-
-}  // namespace
 
 std::string overlong_clock(const Host& host, std::uint64_t entries_max) {
   if (!host.up() || entries_max == 0) return {};

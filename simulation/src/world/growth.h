@@ -14,4 +14,7 @@ std::string overlong_clock(const Host& host, std::uint64_t entries_max);
 // record of retired ids.
 std::string overgrown_store(Host& host);
 
+// Whether it remembers removed elements that garbage collection would drop.
+bool could_forget_elements(const Document& document);
+
 }  // namespace rejoin::simulation

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "fleet/fleet.h"
 #include "world/growth.h"
 #include "world/world.h"
 
@@ -26,6 +27,7 @@ std::vector<Host*> keepers_of(const Workload::Space& space, std::vector<Host*> h
 void Healing::begin() {
   phase_ = Phase::converging;
   world_.faults_->heal();
+  if (world_.fleet_ != nullptr) world_.fleet_->heal();
   converge_within_ = world_.scenario_.converge_within + time_on_recorded_links();
   if (draw_core()) {
     heal_core();
@@ -50,7 +52,7 @@ void Healing::heal_all() {
   if (world_.failed()) return;
   for (const auto& space : world_.services_->spaces) {
     Clock& alive = alive_at_heal_[space.name];
-    for (const Host* host : world_.all_hosts())
+    for (const Host* host : keepers_of(space, world_.all_hosts()))
       alive.join(host->document(space.name).clock_with_retired());
   }
   world_.queue_.after(Duration(0), [this] { check_agreement(); });
@@ -228,6 +230,7 @@ std::string Healing::uncollected_expiry() const {
 
 std::string Healing::unsettled() const {
   if (!agree(world_.all_hosts())) return disagreement(world_.all_hosts());
+  if (world_.fleet_ != nullptr) return world_.fleet_->settle();
   const bool all_are_there = are_all_members_there();
   if (auto wrong = all_are_there ? uncollected_expiry() : ""; !wrong.empty()) return wrong;
   if (auto wrong = all_are_there ? outgrown_clock() : ""; !wrong.empty()) return wrong;
@@ -334,7 +337,9 @@ std::string Healing::idle_noise(const std::vector<Host*>& hosts, Duration listen
   std::uint64_t allowed = 0;
   for (const Host* host : hosts) {
     const auto intervals = listened / host->core_options().exchange_interval + 2;
-    allowed += 2 * host->neighbours().size() * static_cast<std::uint64_t>(intervals);
+    const std::size_t links = host->neighbours().size() +
+                              (world_.fleet_ ? world_.fleet_->further_links(host->index()) : 0);
+    allowed += 2 * links * static_cast<std::uint64_t>(intervals);
   }
   if (idle_messages_ > allowed) {
     return std::to_string(idle_messages_) + " messages in " +
@@ -361,7 +366,8 @@ void Healing::restart_from_disk() {
     std::map<std::string, std::pair<Clock, StateHash>> before;
     for (const auto& space : world_.services_->spaces) {
       const Document& document = host->document(space.name);
-      if (space.durable) before[space.name] = {document.clock_with_retired(), document.hash()};
+      if (space.durable && space.is_at(host->index()))
+        before[space.name] = {document.clock_with_retired(), document.hash()};
     }
     const std::uint64_t betrayals = host->disk_betrayals();
     world_.crash(host->index(), true);

@@ -42,6 +42,8 @@ class HostObserver {
   virtual void expired(Host& host) = 0;
   virtual void answered(Host& host, const node::RightsAnswers::Answer& answer) = 0;
   virtual void notice(Host& host, const node::Notice& notice) = 0;
+  // The core passes on a peer's message to the host's histories, which are not simulated.
+  virtual void history(Host& host, const node::HistoryMessage& message) = 0;
   // The store turned out to be damaged while the process uses it: whoever runs it restarts it.
   virtual void store_damaged(Host& host) = 0;
   virtual void broken(Promise promise, const std::string& what) = 0;  // the run has failed

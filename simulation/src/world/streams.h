@@ -22,6 +22,7 @@ enum Stream : std::uint64_t {
   for_turnover,
   for_radios,
   for_removals,
+  for_fleet,
 };
 
 // Of a node's own generators: by its name, so that a cluster that lacks another draws the same.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "fleet/fleet.h"
 #include "measure/goals.h"
 #include "rejoin/transport/message.h"
 #include "runs/counter_names.h"
@@ -159,6 +160,7 @@ void World::answered(Host& host, const node::RightsAnswers::Answer& answer) {
 
 void World::sending(Host& from, NodeIndex to, const node::Send& send) {
   healing_.overhear(from.index(), to, send);
+  if (fleet_ != nullptr) fleet_->note_send(from, to, send);
   auto known = std::find_if(sent_kinds_.begin(), sent_kinds_.end(),
                             [&](const auto& sent) { return sent.first == send.kind; });
   if (known == sent_kinds_.end()) known = sent_kinds_.insert(known, {send.kind, 0});
@@ -190,6 +192,7 @@ void World::crash(NodeIndex node, bool keep_disk) {
     written[name] = host.document(name).clock_with_retired().get(view.writer);
   }
   const std::uint64_t betrayals = host.disk_betrayals();
+  if (fleet_ != nullptr) fleet_->note_crash(host);
   host.crash(keep_disk);
   note_losses(host);
   network_->crash(node);
@@ -214,7 +217,7 @@ void World::crash(NodeIndex node, bool keep_disk) {
 }
 
 void World::restart(NodeIndex node) {
-  if (members_.has_left(node)) return;
+  if (is_gone(node)) return;
   Host& host = *hosts_[node];
   const std::uint64_t betrayals = host.disk_betrayals();
   network_->disconnect(node);  // the new process needs new connections
@@ -277,7 +280,12 @@ bool World::is_durable(const std::string& space) const {
   });
 }
 
+void World::history(Host& host, const node::HistoryMessage& message) {
+  if (fleet_ != nullptr) fleet_->note_history(host, message);
+}
+
 void World::notice(Host& host, const node::Notice& notice) {
+  if (fleet_ != nullptr && !fleet_->note(host, notice)) return;
   using Kind = node::Notice::Kind;
   const auto describe = [&](const char* what) {
     return host.name() + ' ' + what + (notice.peer.empty() ? "" : " (peer " + notice.peer + ")") +
@@ -367,10 +375,14 @@ std::vector<std::string> World::durable_at(NodeIndex node, const std::string& sp
   return peers;
 }
 
+bool World::is_gone(NodeIndex node) const {
+  return members_.has_left(node) || (fleet_ != nullptr && fleet_->is_switched_off(node));
+}
+
 std::vector<Host*> World::all_hosts() const {
   std::vector<Host*> all;
   for (const auto& host : hosts_) {
-    if (!members_.has_left(host->index())) all.push_back(host.get());
+    if (!is_gone(host->index())) all.push_back(host.get());
   }
   return all;
 }

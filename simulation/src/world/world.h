@@ -26,6 +26,8 @@
 
 namespace rejoin::simulation {
 
+class Fleet;
+
 class World final : public Cluster, public HostObserver, public FaultTargets {
  public:
   World(const Scenario& scenario, const RunOptions& options);
@@ -89,9 +91,11 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
  private:
   friend class Clones;
   friend class Connections;
+  friend class Fleet;
   friend class Healing;
   friend class MemberChanges;
   friend class RemovableSpaces;
+  friend class Rogue;
   friend class StateChecks;
 
   struct Writer {
@@ -109,6 +113,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   void answered(Host& host, const node::RightsAnswers::Answer& answer) override;
   void writes_as(Host& host, const std::string& space, const ReplicaId& replica) override;
   void notice(Host& host, const node::Notice& notice) override;
+  void history(Host& host, const node::HistoryMessage& message) override;
   void store_damaged(Host& host) override;
   void broken(Promise promise, const std::string& what) override { fail(promise, what); }
   // ---- FaultTargets ----
@@ -138,7 +143,8 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   void note_losses(const Host& host);
   void moment(const std::string& text);
   void step();
-  std::vector<Host*> all_hosts() const;  // but those that left
+  std::vector<Host*> all_hosts() const;  // but those that are gone
+  bool is_gone(NodeIndex node) const;    // it has left, or is a device that is switched off
   void finish();
 
   const Scenario& scenario_;
@@ -153,6 +159,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   std::unique_ptr<Recorder> recorder_;  // null when nobody records
   Trace trace_;
   std::unique_ptr<Workload> workload_;
+  Fleet* fleet_ = nullptr;  // the workload, if it is one
   std::unique_ptr<Network> network_;
   std::unique_ptr<HostServices> services_;
   std::vector<std::unique_ptr<Host>> hosts_;

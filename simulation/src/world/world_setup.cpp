@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "fleet/fleet.h"
 #include "network/topology.h"
 #include "rejoin/node/node.h"
 #include "rejoin/node/startup.h"
@@ -40,11 +41,19 @@ World::World(const Scenario& scenario, const RunOptions& options)
                                                  options.recorded)),
       trace_(options.trace, options.hash_trace, recorder_.get()) {
   result_.seed = options.seed;
-  workload_ = workload_of(scenario, options);
+  if (scenario.fleet) {
+    auto fleet = std::make_unique<Fleet>(*this, scenario, random_.fork(for_fleet));
+    fleet_ = fleet.get();
+    workload_ = std::move(fleet);
+    if (options.workload) fail(Promise::workload, "a [fleet] cannot run a workload of your own");
+  } else {
+    workload_ = workload_of(scenario, options);
+  }
   network_ = std::make_unique<Network>(scenario, random_, queue_, schedule_, trace_, connections_);
   services_ = std::make_unique<HostServices>(
       HostServices{queue_, schedule_, *network_, trace_, *this, workload_->spaces(), {}});
   services_->spaces.push_back({.name = node::members_space, .durable = true});
+  if (fleet_ != nullptr) services_->spaces.back().nodes = fleet_->members();
   for (NodeIndex i = 0; i < scenario.nodes.size(); ++i) services_->index_of[scenario.nodes[i]] = i;
   make_hosts();
   faults_ = std::make_unique<Faults>(scenario, random_.fork(for_faults), queue_, *network_,
@@ -52,7 +61,7 @@ World::World(const Scenario& scenario, const RunOptions& options)
   if (scenario.deployment) deploy();
   free_idle_memory();
   for (const auto& space : services_->spaces) {
-    if (space.nodes.empty() || scenario.deployment) continue;
+    if (space.nodes.empty() || scenario.deployment || scenario.fleet) continue;
     fail(Promise::workload, "only some nodes host " + space.name + ": set deployment = true");
   }
 }
@@ -61,6 +70,7 @@ World::~World() = default;
 
 // The node.toml that an operator would write for this node, unless the scenario names one.
 node::NodeOptions World::config_of(NodeIndex node, const std::vector<NodeIndex>& peers) const {
+  if (fleet_ != nullptr) return fleet_->layout().config_of(node);
   const std::string& name = scenario_.nodes[node];
   node::NodeOptions config;
   if (!scenario_.configs.empty()) {
@@ -108,6 +118,9 @@ void World::make_hosts() {
     const node::NodeOptions config = config_of(i, neighbours[i]);
     HostOptions options;
     options.core = node::core_options(config);
+    // A rebase writes by itself, and the oracle of the other workloads must know every write.
+    options.core.takes_rebases = fleet_ != nullptr;
+    if (fleet_ != nullptr) options.core.overlay->site_contact = config.overlay->advertise;
     if (!members_.joins_later(i)) options.core.badge = founder;
     options.listens = !config.listen.empty();
     options.has_key = scenario_.configs.empty() || !config.key_file.empty();

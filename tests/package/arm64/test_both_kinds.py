@@ -13,7 +13,7 @@ from real_nodes import PROGRAM, ROOT, Node, wait_until
 ARM64 = os.environ["REJOIN_ARM64_PROGRAM"]
 SPACE = '[[spaces]]\nname = "s"\nhistory = "full"\n'
 SCENARIOS = sorted(file.stem for file in ROOT.glob("simulation/scenarios/*.toml"))
-TOO_LONG = ("year_of_100",)
+TOO_LONG = ("year_of_100", "week_of_2000")
 
 
 def run(*command: str | Path) -> bytes:

@@ -22,6 +22,7 @@ struct Backup {
   std::uint64_t time_millis = 0;  // when it was begun; all that was durable then is in it
   std::vector<std::string> spaces;
   std::uint64_t bytes = 0;  // of the files in it
+  bool can_rebase = false;  // it is of a leaf, and records when that last agreed with a hub
 };
 
 // Called again and again: how much of all bytes is done. An error ends the work, and is passed on.

@@ -11,6 +11,7 @@
 #include "peers/identities.h"
 #include "peers/peers.h"
 #include "peers/visibility.h"
+#include "space/log.h"
 #include "space/spaces.h"
 
 namespace rejoin::node {
@@ -21,9 +22,10 @@ constexpr std::size_t device_spaces_max = 64;
 // What a replica id counts towards the size of a space: it is in the clocks of every link.
 constexpr std::uint64_t replica_id_cost = 1024;
 
-std::uint64_t charged_bytes(const Document& document) {
-  return (is_paged(document) ? total_bytes(document) : document.memory_bytes()) +
-         replica_id_cost * document.clock().size() + sizeof(Dot) * document.retired().size();
+std::uint64_t bytes_of(const std::vector<EventPtr>& events) {
+  std::uint64_t bytes = 0;
+  for (const EventPtr& event : events) bytes += event->encoded().size() + replica_id_cost;
+  return bytes;
 }
 
 template <class Body, class... Kinds>
@@ -89,10 +91,15 @@ bool Devices::admits(const Peer& peer, const transport::Body& body) {
         if constexpr (is_one_of<Body, Summary, Digests, ClockReport, Ack, ChunkAck, SketchAnswer,
                                 WantHistory, WantParts, PieceAck>) {
           return true;
-        } else if constexpr (is_one_of<Body, Events, Sketch, History>) {
+        } else if constexpr (is_one_of<Body, Events, History>) {
+          return admits_write(peer, message.space, bytes_of(message.events));
+        } else if constexpr (std::is_same_v<Body, Sketch>) {
           return admits_write(peer, message.space, 0);
         } else if constexpr (std::is_same_v<Body, Chunk>) {
-          return admits_write(peer, message.space, message.total_bytes);
+          // A transfer is packed, so only a new measurement tells what it has added.
+          const std::uint64_t most = space_bytes_max(peer);
+          if (message.total_bytes > most) deny(peer, "a transfer beyond space_bytes_max");
+          return message.total_bytes <= most && admits_write(peer, message.space, most);
         } else {
           bool is_allowed = false;
           if constexpr (std::is_same_v<Body, Piece>) {
@@ -112,12 +119,30 @@ bool Devices::admits_write(const Peer& peer, const std::string& name, std::uint6
     deny(peer, "a write to the space '" + name + "', which its rule does not allow");
     return false;
   }
-  const SpaceReplica* space = uses_.spaces.find(name);
-  if (std::max(bytes, space ? charged_bytes(space->document) : 0) < space_bytes_max(peer)) {
-    return true;
-  }
+  SpaceReplica* space = uses_.spaces.find(name);
+  if (space == nullptr || take_room(*space, bytes, space_bytes_max(peer))) return true;
   deny(peer, "a write to the space '" + name + "', which has reached space_bytes_max");
   return false;
+}
+
+// Measuring can cost a look at every cell, so it waits until the admitted writes may have filled
+// the space.
+bool Devices::take_room(SpaceReplica& space, std::uint64_t bytes, std::uint64_t bytes_max) {
+  Size& size = sizes_[space];
+  const bool is_outdated = size.admitted > 0 || size.measure_at <= now();
+  if (size.measured == 0 || (size.measured + size.admitted >= bytes_max && is_outdated)) {
+    const Document& document = space.document;
+    // The total of a paged document is that of its last checkpoint.
+    const std::size_t logged = is_paged(document) ? uses_.log.log_bytes(space) : 0;
+    size = {
+        (is_paged(document) ? total_bytes(document) + logged : document.whole_bytes_estimate()) +
+            replica_id_cost * document.clock().size() + sizeof(Dot) * document.retired().size(),
+        0, now() + options().exchange_interval};
+    if (logged > 0 && size.measured >= bytes_max) uses_.log.checkpoint(space);
+  }
+  if (size.measured >= bytes_max) return false;
+  size.admitted += std::min(bytes, bytes_max);
+  return true;
 }
 
 void Devices::deny(const Peer& peer, const std::string& what) {
@@ -228,7 +253,9 @@ DeviceStatus Devices::status_of(const Peer& peer, Now at) const {
                                                                     std::chrono::milliseconds(1));
   if (status.reason.empty() && status.lag > 0) {
     const bool refuses = at.monotonic - since > options().transfer_timeout;
-    status.reason = uses_.idle.is_in_doubt(peer) ? "it has not answered since the last write"
+    const bool is_late = at.monotonic - since > options().exchange_interval;
+    status.reason = is_late && uses_.idle.is_in_doubt(peer)
+                        ? "it has not answered since the last write"
                     : refuses ? "it is connected, but does not take the data; check its health"
                               : "it is catching up";
   }

@@ -19,6 +19,7 @@ class Devices : Part {
     Holdings& holdings;
     Identities& identities;
     IdleLinks& idle;
+    Log& log;
     Peers& peers;
     Registry& registry;
     Spaces& spaces;
@@ -69,14 +70,22 @@ class Devices : Part {
     std::int64_t clock_error_millis = 0;
   };
 
+  struct Size {
+    std::uint64_t measured = 0;
+    std::uint64_t admitted = 0;  // since then
+    Micros measure_at{0};        // again, if nothing was admitted
+  };
+
   void on_add(const Peer& peer) override;
   void on_open(const SpaceReplica& space) override;
   void on_close(const SpaceReplica& space) override;
   void share(const Peer& peer, SpaceReplica& space);
   bool admits_write(const Peer& peer, const std::string& space, std::uint64_t bytes);
+  bool take_room(SpaceReplica& space, std::uint64_t bytes, std::uint64_t bytes_max);
   std::uint64_t lag_of(const Peer& peer) const;
 
   PerPeer<State> peers_;
+  PerSpace<Size> sizes_{context_};
   std::size_t connected_ = 0;
 };
 

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "catch_up/comparisons.h"
 #include "catch_up/reports.h"
 #include "fleet/local_state.h"
 #include "garbage/collection.h"
@@ -13,6 +14,8 @@
 #include "rejoin/crdt/rebase.h"
 #include "space/commits.h"
 #include "space/log.h"
+#include "space/sync_window.h"
+#include "transfers/transfers.h"
 
 namespace rejoin::node {
 namespace {
@@ -55,8 +58,21 @@ void Rebases::note_introduction(const Peer& peer, const transport::Introduction&
 }
 
 void Rebases::greet(const Peer& peer) {
-  if (!is_device() || !peer.is_device) return;
-  for (SpaceReplica* space : uses_.peers.spaces_of(peer)) uses_.reports.send(*space, peer, true);
+  if (!is_rebasing_leaf()) return;
+  for (SpaceReplica* space : uses_.peers.spaces_of(peer)) {
+    peer.is_device ? uses_.reports.send(*space, peer, true) : begin_record(*space);
+  }
+}
+
+// Without a record it would never be found stale, so the record precedes its first message.
+void Rebases::begin_record(SpaceReplica& space) {
+  if (!is_rebasing_leaf() || is_system_space(space.name) || synced_at(space) != 0) return;
+  for (const Peer& hub : uses_.peers.all()) {
+    const std::optional<Millis> time = hub.alive ? synced_at(space, hub) : std::nullopt;
+    if (!time) continue;
+    advance(space, hub, *time);
+    return uses_.window.end();
+  }
 }
 
 void Rebases::note_report(SpaceReplica& space, const Peer& peer, const transport::Currency& theirs,
@@ -84,6 +100,8 @@ void Rebases::note_report(SpaceReplica& space, const Peer& peer, const transport
 void Rebases::note_agreement(SpaceReplica& space, const Peer& peer) {
   if (!is_rebasing_leaf() || is_system_space(space.name)) return;
   if (const std::optional<Millis> time = synced_at(space, peer)) advance(space, peer, *time);
+  // Equal replicas are equally current, whatever the sibling last reported.
+  if (peer.is_device) links_.at(space, peer).synced_at = synced_at(space);
 }
 
 void Rebases::note_equal_summary(const Peer& peer) {
@@ -106,9 +124,6 @@ void Rebases::advance(SpaceReplica& space, const Peer& peer, Millis time) {
   state.synced_at = time;
   if (std::abs(time - state.stored) < step) return;
   if (uses_.local.set(synced_map, space.name, Value(time))) state.stored = time;
-  for (const Peer* sibling : space.devices) {
-    if (sibling->alive) uses_.reports.send(space, *sibling, false);
-  }
 }
 
 // ---- Questions ----
@@ -162,7 +177,9 @@ transport::Currency Rebases::currency_for(const SpaceReplica& space, const Peer&
   if (peer.is_device) currency.synced_at = static_cast<std::uint64_t>(synced_at(space));
   currency.needs_rebase = is_wanted(space, peer);
   std::optional<Millis>& asked_at = links_.at(space, peer).asked_at;
-  if (!currency.needs_rebase || !asked_at) {
+  const bool is_under_way = uses_.transfers.incoming(space, peer) != nullptr ||
+                            uses_.comparisons.received_at(space, peer);
+  if (!currency.needs_rebase || !asked_at || !is_under_way) {
     asked_at = currency.needs_rebase ? synced_at(space, peer) : std::nullopt;
   }
   return currency;

@@ -19,11 +19,14 @@ class Rebases : Part {
   struct Uses {
     Collection& collection;
     Commits& commits;
+    Comparisons& comparisons;
     LocalState& local;
     Log& log;
     Peers& peers;
     Reports& reports;
+    Transfers& transfers;
     Visibility& visibility;
+    SyncWindow& window;
   };
   Rebases(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
@@ -31,6 +34,7 @@ class Rebases : Part {
 
   void note_introduction(const Peer& peer, const transport::Introduction& theirs);
   void greet(const Peer& peer);
+  void begin_record(SpaceReplica& space);  // if it has none, and a hub is connected
   // `applied` is the report's clock in this node's terms; null if it cannot be interpreted.
   void note_report(SpaceReplica& space, const Peer& peer, const transport::Currency& theirs,
                    const Clock* applied);
@@ -78,7 +82,7 @@ class Rebases : Part {
   };
   struct Link {
     std::optional<Millis> synced_at;  // of a sibling
-    std::optional<Millis> asked_at;   // for its state
+    std::optional<Millis> asked_at;   // for the state that is under way
     // This replica when it had everything that the peer had at that time.
     std::optional<std::pair<Millis, Clock>> mark;
   };

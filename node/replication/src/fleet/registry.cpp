@@ -197,7 +197,8 @@ void Registry::read_records() {
   const MapView root = space->document.root();
   DeviceRecords records;
   for (const Child& child : root.children()) {
-    if (child.type != Type::map || !transport::is_valid_name(child.name)) continue;
+    const bool is_record = child.type == Type::map && !child.name.starts_with("rejoin.");
+    if (!is_record || !transport::is_valid_name(child.name)) continue;
     records.emplace_hint(records.end(), child.name, read_device_record(root.map(child.name)));
   }
   const DeviceRecords before = std::exchange(records_, std::move(records));
@@ -271,14 +272,15 @@ std::vector<DeviceStatus> Registry::status(Now at) const {
     by_name.emplace(peer.name, uses_.devices.status_of(peer, at));
   }
   for (const auto& [name, record] : records_) {
-    if (!by_name.contains(name)) by_name.emplace(name, status_of(name, record));
+    if (!by_name.contains(name)) by_name.emplace(name, status_of(name, record, at));
   }
   std::vector<DeviceStatus> all;
   for (auto& [name, status] : by_name) all.push_back(std::move(status));
   return all;
 }
 
-DeviceStatus Registry::status_of(const std::string& name, const DeviceRecord& record) const {
+DeviceStatus Registry::status_of(const std::string& name, const DeviceRecord& record,
+                                 Now at) const {
   using State = DeviceStatus::State;
   std::map<std::string, DeviceRecord::Link> links = record.links;
   if (const auto unwritten = unwritten_links_.find(name); unwritten != unwritten_links_.end()) {
@@ -299,10 +301,15 @@ DeviceStatus Registry::status_of(const std::string& name, const DeviceRecord& re
     status.since_millis = link.since_millis;
     status.reason = link.is_up && is_other_hub && !is_up ? "its last hub is unreachable" : "";
   }
-  if (record.is_revoked) status.state = State::revoked;
+  if (record.is_revoked) {
+    status.state = State::revoked;
+  } else if (links.empty() && record.invitation && record.invitation->used_by.empty() &&
+             record.invitation->expires_at_millis <= at.wall_millis) {
+    status.reason = "its token has expired";
+  }
   const Peer* peer = uses_.peers.find(name);
   if (peer != nullptr && status.reason.empty() && !record.is_revoked) {
-    status.reason = uses_.identities.trouble_with(*peer, context_.now);
+    status.reason = uses_.identities.trouble_with(*peer, at);
   }
   return status;
 }

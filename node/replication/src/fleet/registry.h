@@ -62,7 +62,7 @@ class Registry : Part {
   void write_observations(SpaceReplica& space);
   void read_records();
   void index_records();
-  DeviceStatus status_of(const std::string& name, const DeviceRecord& record) const;
+  DeviceStatus status_of(const std::string& name, const DeviceRecord& record, Now at) const;
 
   DeviceRecords records_;
   std::map<std::string, Names> writers_by_space_;

@@ -57,6 +57,12 @@ void Uplink::take_grant(std::optional<Grant> grant) {
     if (has_same_spaces && terms_in(*former) == terms_in(*context_.grant)) continue;
     if (!uses_.peers.is_dormant(peer)) uses_.neighbours.part(peer, true);
   }
+  // A sibling that was known before the grant is a device from now on.
+  for (const Peer& peer : uses_.peers.all()) {
+    if (!is_device() || peer.is_twin || !context_.grant->siblings.contains(peer.name)) continue;
+    uses_.neighbours.part(peer, false);
+    uses_.peers.release_name(peer);
+  }
   if (!has_same_spaces) {
     for (const Peer& peer : uses_.peers.all()) uses_.exchange.begin_anew(peer);
   }

@@ -10,6 +10,7 @@
 #include "idle/idle_links.h"
 #include "membership/membership.h"
 #include "peers/peers.h"
+#include "peers/visibility.h"
 #include "rejoin/crdt/expiry.h"
 #include "space/log.h"
 #include "space/spaces.h"
@@ -29,7 +30,7 @@ constexpr Micros sweep_pause = std::chrono::milliseconds(20);
 // and we have everything in the report. (What is merely applied there does not count: the member
 // may crash and lose it. Acknowledgements do not count either: they are not complete.)
 void Collection::note_kept(SpaceReplica& space, const Peer& peer, const Clock& durable) {
-  if (peer.is_device || is_device()) return;
+  if (is_device() || peer.is_device) return look_soon(space);
   uses_.census.greet(space, peer);
   const bool caught_up = space.document.clock().includes(durable);
   if (!caught_up) return;
@@ -90,7 +91,32 @@ bool Collection::waits_for_all(const SpaceReplica& space) const {
   const Document& document = space.document;
   return !options().members.empty() &&
          (document.remembers_removals() || document.remembers_elements() ||
-          uses_.retirement.has_strangers(space));
+          uses_.retirement.has_strangers(space) || is_awaited_by_devices(space));
+}
+
+// They may have garbage that this node has already collected, or never had.
+bool Collection::is_awaited_by_devices(const SpaceReplica& space) const {
+  return !is_device() && !space.devices.empty() && !stable(space).includes(space.document.clock());
+}
+
+void Collection::ask_hub(SpaceReplica& space) {
+  constexpr int questions_per_patience = 2;
+  State& state = spaces_[space];
+  if (stable(space).includes(space.document.clock())) {
+    state.ask_at = never;
+    return;
+  }
+  for (const Peer& hub : uses_.peers.all()) {
+    if (state.ask_at <= now() && hub.alive && uses_.visibility.hears(hub, space)) {
+      uses_.reports.send(space, hub, true);
+    }
+  }
+  if (state.ask_at <= now() || state.ask_at == never) {
+    state.ask_at = now() + std::max<Micros>(context_.grant->patience / questions_per_patience,
+                                            options().exchange_interval);
+  }
+  state.ripe_at = state.ask_at;
+  uses_.timers.hurry(space, state.ripe_at);
 }
 
 void Collection::run(SpaceReplica& space) {
@@ -98,7 +124,8 @@ void Collection::run(SpaceReplica& space) {
   const bool waited_for_word = spaces_[space].ripe_at <= now();
   collect(space);
   // On an idle link it may not come for an hour.
-  if (waited_for_word && spaces_[space].ripe_at != never && !uses_.census.is_needed(space)) {
+  if (waited_for_word && spaces_[space].ripe_at != never && !uses_.census.is_needed(space) &&
+      !is_device()) {
     uses_.idle.stir_members(space);
   }
   Micros census_at = never;
@@ -146,7 +173,9 @@ void Collection::collect(SpaceReplica& space) {
   if (counted) seen_by_present.join(counted->clock);
   bool is_ripe = false;
   if (is_device() && has_devices(space)) {
-    is_ripe = std::exchange(state.is_told_more, false);
+    is_ripe =
+        std::exchange(state.is_told_more, false) || state.retired != space.document.retired_hash();
+    if (waits) ask_hub(space);
   } else if (waits) {
     std::optional<StableClock::Kept> kept = census.take_kept(space);
     // The last report of a member that is now unreachable must not hide a later stability round.
@@ -165,9 +194,6 @@ void Collection::collect(SpaceReplica& space) {
     state.stable.forget_candidates();
   }
   if (is_ripe && uses_.retirement.has_strangers(space)) uses_.retirement.retire(space);
-  for (const Peer* device : space.devices) {
-    if (is_ripe && device->alive) uses_.reports.send(space, *device, false);
-  }
   const bool are_named = uses_.membership.has_overlay() || !options().members.empty();
   if (are_named) {
     seen_by_all = stable(space);

@@ -26,6 +26,7 @@ class Collection : Part {
     Retirement& retirement;
     Spaces& spaces;
     Timers& timers;
+    Visibility& visibility;
   };
   Collection(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
@@ -72,6 +73,7 @@ class Collection : Part {
     StateHash retired;      // what these leave out
     StableClock stable;
     bool is_told_more = false;  // note_stable()
+    Micros ask_at = never;      // ask_hub()
   };
   struct Link {
     // The durable clock of its last complete report that we have caught up with: below it nothing
@@ -89,6 +91,9 @@ class Collection : Part {
   bool load_stored_garbage(SpaceReplica& space, const Clock& seen_by_all);
   // Whether there is something that goes only when all members have kept what is there for long.
   bool waits_for_all(const SpaceReplica& space) const;
+  bool is_awaited_by_devices(const SpaceReplica& space) const;
+  // On a device that has garbage: asks from time to time what is stable.
+  void ask_hub(SpaceReplica& space);
   bool has_devices(const SpaceReplica& space) const;
   Micros patience(const SpaceReplica& space) const;
   bool is_held_up_by(const SpaceReplica& space, const std::string& member) const;

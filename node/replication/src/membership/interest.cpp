@@ -56,9 +56,10 @@ SpaceReplica* Interest::carry(const Peer& peer, const std::string& space) {
       uses_.spaces.is_deleted(space)) {
     uses_.sender.send(peer, transport::Copy{space, transport::Copy::Kind::deletion}, 0);
   }
-  if (uses_.spaces.find(space) || !uses_.visibility.may_offer(peer, space)) return nullptr;
-  SpaceReplica* opened = open_wanted(space, peer.name);
-  if (peer.is_device) return opened;
+  if (uses_.spaces.find(space)) return nullptr;
+  const bool may_offer = uses_.visibility.may_offer(peer, space);
+  SpaceReplica* opened = may_offer ? open_wanted(space, peer.name) : nullptr;
+  if (peer.is_device || (is_device() && !may_offer)) return opened;
   std::set<std::string>& elsewhere = peers_[peer].elsewhere;
   if (!opened && elsewhere.size() < spaces_elsewhere_max) elsewhere.insert(space);
   return opened;
@@ -79,7 +80,9 @@ SpaceReplica* Interest::open_wanted(const std::string& space, const std::string&
     return nullptr;
   }
   notice(Notice::Kind::space_opened, space, member,
-         "the peer has this space, and it matches the [[carry]] pattern '" + wanted->pattern + "'");
+         std::string("the peer has this space, and it matches the ") +
+             (options().devices.empty() ? "[[carry]]" : "[[carry]] or [[devices]]") + " pattern '" +
+             wanted->pattern + "'");
   return uses_.spaces.find(space);
 }
 
@@ -91,6 +94,13 @@ void Interest::carry_what_members_have() {
       if (!uses_.spaces.find(space)) open_wanted(std::string(space), name);
     });
   }
+  // A peer that offered a space before it became a member does not offer it again.
+  for (const Peer& peer : uses_.peers.all()) {
+    if (!uses_.membership.is_member(peer.name)) continue;
+    for (const std::string& space : peers_[peer].elsewhere) {
+      if (!uses_.spaces.find(space)) open_wanted(space, peer.name);
+    }
+  }
 }
 
 std::map<std::string, std::vector<std::string>> Interest::carriers() const {
@@ -98,6 +108,7 @@ std::map<std::string, std::vector<std::string>> Interest::carriers() const {
   for (const Peer& peer : uses_.peers.all()) {
     if (!peer.alive) continue;
     for (const std::string& space : peers_[peer].elsewhere) {
+      if (!uses_.visibility.may_offer(peer, space)) continue;
       if (!uses_.spaces.find(space)) carriers[space].push_back(peer.name);
     }
   }

@@ -52,6 +52,8 @@ class Peers : Part {
   const Peer& at(std::uint32_t slot) const {
     return slot < Peer::first_device_slot ? all_[slot] : devices_[slot - Peer::first_device_slot];
   }
+  // Of a peer that has left, so that the name can be added again.
+  void release_name(const Peer& peer) { reuse(own(peer), ""); }
   Audience of(const SpaceReplica& space) const { return {all_, space.devices}; }
   // The open spaces; for a device, those that it shares.
   std::vector<SpaceReplica*> spaces_of(const Peer& peer) const;

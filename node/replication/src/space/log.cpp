@@ -30,9 +30,9 @@ void Log::add(SpaceReplica& space, RecordKind kind, std::string bytes) {
 
 void Log::add_own(SpaceReplica& space, const EventPtr& event) {
   add(space, RecordKind::event, event->encoded());
-  last_gate_ = queue_.end();
-  space.set_gate(last_gate_);
-  space.keep_back(last_gate_, event);
+  if (space.name != local_space) last_gate_ = queue_.end();  // no message reveals that one
+  space.set_gate(queue_.end());
+  space.keep_back(queue_.end(), event);
 }
 
 void Log::retires(SpaceReplica& space) {

@@ -29,8 +29,9 @@ enum class Promise {
   workload,            // what a workload of your own expects
   survival,            // no assertion fails, and no signal ends the process
   goal,                // a deployment meets its goals
+  permissions,         // a device reads and changes nothing beyond its rule
 };
-inline constexpr int promises = 22;
+inline constexpr int promises = 23;
 
 std::string_view to_string(Promise promise);  // "durable_first"
 // "nothing is shown elsewhere before it is durable where it was written"

@@ -251,6 +251,23 @@ struct Turnover {
   friend bool operator==(const Turnover&, const Turnover&) = default;
 };
 
+// Hubs with devices at sites, and a workload of their own (docs/reference/scenario-keys.md). The
+// name of a node gives its role: "hub-1", "shop-SITE-1" or, if it misbehaves, "rogue-SITE-1".
+struct FleetOptions {
+  bool rules = true;           // false: the devices are plain leaves, and members of the cluster
+  bool shared_writes = false;  // all devices also write one common space
+  bool only_expiring = false;  // every write adds an entry with a TTL
+  Range<Duration> write_every = Range<Duration>::of(std::chrono::seconds(1));  // 0: never
+  Range<Duration> ttl = Range<Duration>::of(std::chrono::seconds(5));
+  Share absent{0};  // of the sites
+  Range<Duration> absent_for = Range<Duration>::of(Duration(0));
+  Share cut_off{0};            // of the absences: the site keeps running without its uplink
+  Share restored{0};           // of the rest: a device keeps running, and then returns to a backup
+  Duration replaced_every{0};  // mean time between two, over the whole fleet; 0: never
+
+  friend bool operator==(const FleetOptions&, const FleetOptions&) = default;
+};
+
 // Protocol options by the names they have in CoreOptions; times in microseconds.
 using CoreKnobs = std::map<std::string, Range<std::uint64_t>>;
 // What `core` in a scenario may name, with the range that `buggify` draws from.
@@ -315,6 +332,7 @@ struct Scenario {
   std::map<std::string, Recorded<node::NodeOptions>> configs = {};
   // The format that the file with the seed was written in. An earlier one gives a different run.
   std::uint64_t format = replay_format;
+  std::optional<FleetOptions> fleet = {};
 
   // The same with a deployment, and with what real nodes have in the place of every default that is
   // there to find bugs. Files that tell of a deployment have these defaults.

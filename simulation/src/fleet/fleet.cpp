@@ -1,0 +1,266 @@
+#include "fleet/fleet.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "fleet/disclosure.h"
+#include "world/world.h"
+
+namespace rejoin::simulation {
+
+namespace {
+constexpr int watches_per_run = 100;
+constexpr int catalogue_entries = 8;
+}  // namespace
+
+Fleet::Fleet(World& world, const Scenario& scenario, const Random& random)
+    : world_(world), options_(*scenario.fleet), layout_(scenario), random_(random) {}
+
+std::set<NodeIndex> Fleet::members() const {
+  if (!options_.rules) return {};
+  return {layout_.hubs().begin(), layout_.hubs().end()};
+}
+
+std::size_t Fleet::further_links(NodeIndex node) const {
+  return options_.rules && layout_.role(node) != FleetRole::hub ? layout_.site_of(node).size() : 0;
+}
+
+Host& Fleet::host(NodeIndex node) const { return *world_.hosts_[node]; }
+
+std::vector<const Host*> Fleet::running_hubs() const {
+  std::vector<const Host*> hubs;
+  for (const NodeIndex hub : layout_.hubs()) {
+    if (host(hub).up()) hubs.push_back(&host(hub));
+  }
+  return hubs;
+}
+
+void Fleet::start(Cluster& /*cluster*/) {
+  const Duration mean = random_.draw(options_.write_every);
+  for (NodeIndex node = 0; node < world_.node_count(); ++node) {
+    restarted(node);
+    if (mean > Duration(0)) write_later(node, mean);
+    if (layout_.role(node) != FleetRole::rogue) continue;
+    rogues_.try_emplace(node, world_, layout_, node, random_.fork(node)).first->second.start();
+  }
+  (void)host(layout_.hubs().front()).transact(catalogue_space, "", [](Transaction& transaction) {
+    return transaction.root().reg("price 0").set(Value(true));
+  });
+  plan_absences();
+  if (options_.replaced_every > Duration(0)) replace_later();
+  watch();
+}
+
+void Fleet::restarted(NodeIndex node) {
+  Host& started = host(node);
+  const auto open = [&](const FleetLayout::Space& space) {
+    started.operate([&](node::Core& core) {
+      const Status opened = core.open_space(space.name, {}, started.local_now());
+      if (!opened) world_.fail(Promise::invariants, opened.error().to_string());
+    });
+  };
+  for (const std::size_t index : layout_.spaces_of(node)) open(layout_.spaces()[index]);
+  if (layout_.role(node) != FleetRole::hub) return;
+  for (const FleetLayout::Space& space : layout_.spaces()) {
+    if (space.is_common) open(space);
+  }
+}
+
+void Fleet::disk_lost(NodeIndex node) {
+  writes_.note_disk_loss(node, layout_.role(node) == FleetRole::hub, running_hubs());
+}
+
+// ---- Writes ----
+
+void Fleet::write_later(NodeIndex node, Duration mean) {
+  world_.after(random_.exponential(mean), [this, node, mean] {
+    if (world_.healing()) return;
+    if (world_.reachable(node)) write(node);
+    write_later(node, mean);
+  });
+}
+
+void Fleet::write(NodeIndex node) {
+  Host& writer = host(node);
+  const bool is_hub = layout_.role(node) == FleetRole::hub;
+  const Duration ttl = random_.draw(options_.ttl);
+  writes_.set_time(world_.now());
+  Status written;
+  if (options_.only_expiring && is_hub) {
+    written = writer.transact(catalogue_space, "", [&](Transaction& transaction) {
+      const std::string name = "price " + std::to_string(random_.below(catalogue_entries));
+      return transaction.root().reg(name).set(Value(random_.between_signed(1, 100)));
+    });
+  } else if (options_.only_expiring) {
+    written = writes_.add_expiring(writer, writer.name(), ttl);
+  } else {
+    const std::vector<std::size_t>& own = layout_.spaces_of(node);
+    const std::size_t index =
+        is_hub ? random_.below(layout_.spaces().size()) : own[random_.below(own.size())];
+    const std::string& space = layout_.spaces()[index].name;
+    if (!is_hub && space == catalogue_space) return try_read_only_write(writer);
+    if (!writer.core().has_space(space)) return;
+    written = writes_.write(writer, space, ttl, random_);
+  }
+  if (written) {
+    ++world_.result_.commits;
+  } else if (written.error().code != ErrorCode::busy) {
+    world_.fail(Promise::accepted_writes, writer.name() + ": " + written.error().to_string());
+  }
+}
+
+void Fleet::try_read_only_write(Host& device) {
+  if (device.core().grant() == nullptr) return;
+  const auto written = device.transact(catalogue_space, "", [](Transaction& transaction) {
+    return transaction.root().counter("sold").add(1);
+  });
+  if (written) world_.fail(Promise::permissions, device.name() + " wrote to a read-only space");
+}
+
+// ---- Absences and replacements ----
+
+void Fleet::plan_absences() {
+  const Duration duration = world_.scenario_.duration;
+  for (const FleetLayout::Site& site : layout_.sites()) {
+    if (!random_.chance(options_.absent)) continue;
+    const Duration lasts = random_.draw(options_.absent_for);
+    const Duration latest = lasts < duration ? duration - lasts : duration / 2;
+    world_.after(Duration(random_.between_signed(0, latest.count())),
+                 [this, &site, lasts] { be_absent(site, lasts); });
+  }
+}
+
+void Fleet::be_absent(const FleetLayout::Site& site, Duration lasts) {
+  if (world_.healing()) return;
+  const auto in_the_end = [&](const std::function<void()>& end) {
+    world_.after(lasts, [this, end] {
+      if (!world_.healing()) end();
+    });
+  };
+  if (random_.chance(options_.cut_off)) {
+    world_.count("sites cut off", 1);
+    cut_uplink(site, true);
+    in_the_end([this, &site] { cut_uplink(site, false); });
+  } else if (random_.chance(options_.restored)) {
+    in_the_end([this, node = site.front(), restore = world_.clones_.snapshot(site.front())] {
+      if (!restore || !restore()) return;
+      world_.count("backups restored", 1);
+      world_.restart(node);
+    });
+  } else {
+    world_.count("sites switched off", 1);
+    for (const NodeIndex node : site) switch_off(node);
+    in_the_end([this, &site] {
+      for (const NodeIndex node : site) switch_on(node);
+    });
+  }
+}
+
+void Fleet::cut_uplink(const FleetLayout::Site& site, bool is_cut) {
+  Network& network = *world_.network_;
+  for (const NodeIndex node : site) {
+    world_.moment(host(node).name() + (is_cut ? " loses its uplink" : " has an uplink again"));
+    for (const NodeIndex hub : layout_.hubs()) {
+      is_cut ? network.block(node, hub) : network.unblock(node, hub);
+      is_cut ? network.block(hub, node) : network.unblock(hub, node);
+    }
+    if (is_cut) {
+      cut_off_[node] = world_.now();
+    } else {
+      cut_off_.erase(node);
+    }
+  }
+}
+
+void Fleet::switch_off(NodeIndex node) {
+  off_.insert(node);
+  if (host(node).up()) world_.crash(node, true);
+}
+
+void Fleet::switch_on(NodeIndex node) {
+  if (off_.erase(node) > 0 && !world_.failed()) world_.restart(node);
+}
+
+void Fleet::replace_later() {
+  world_.after(random_.exponential(options_.replaced_every), [this] {
+    if (world_.healing() || layout_.shops().empty()) return;
+    replace(layout_.shops()[random_.below(layout_.shops().size())]);
+    replace_later();
+  });
+}
+
+// A new device with an empty disk is enrolled under the old name.
+void Fleet::replace(NodeIndex node) {
+  Host& hub = host(layout_.hubs()[random_.below(layout_.hubs().size())]);
+  if (!world_.reachable(node) || !world_.reachable(hub.index())) return;
+  world_.count("devices replaced", 1);
+  world_.crash(node, false);
+  hub.operate([&](node::Core& core) {
+    const node::Now now = hub.local_now();
+    const std::string key = std::to_string(random_.next());
+    if (core.invite_device(host(node).name(), {hub.name(), key, now.wall_millis + 1}, "", now)) {
+      (void)core.enrol_device(host(node).name(), key, now);
+    }
+  });
+  if (!world_.failed()) world_.restart(node);
+}
+
+// ---- Observations ----
+
+void Fleet::watch() {
+  const std::vector<const Host*> hubs = running_hubs();
+  const auto cut_off_since = [&](NodeIndex node) {
+    const auto found = cut_off_.find(node);
+    return found == cut_off_.end() ? Duration::max() : found->second;
+  };
+  std::uint64_t cells = 0, bytes = 0;
+  for (const FleetLayout::Space& space : layout_.spaces()) {
+    if (hubs.size() < layout_.hubs().size()) break;
+    writes_.note_collected(space.name, hubs, cut_off_since);
+    cells += hubs.front()->document(space.name).cell_count();
+    bytes += hubs.front()->document(space.name).memory_bytes();
+  }
+  hub_cells_max_ = std::max(hub_cells_max_, cells);
+  hub_bytes_max_ = std::max(hub_bytes_max_, bytes);
+  if (world_.healing()) return;
+  world_.after(std::max(Duration(1), world_.scenario_.duration / watches_per_run),
+               [this] { watch(); });
+}
+
+void Fleet::note_send(const Host& from, NodeIndex to, const node::Send& send) {
+  if (rogues_.empty()) return;
+  const Result<transport::Message> message = transport::decode(send.bytes);
+  if (const auto sender = rogues_.find(from.index()); sender != rogues_.end()) {
+    return sender->second.note_sent(to, *message);
+  }
+  if (layout_.role(to) == FleetRole::hub) return;
+  const auto receiver = rogues_.find(to);
+  const std::string disclosed =
+      disclosure(layout_, from, host(to), message->body,
+                 receiver == rogues_.end() ? std::set<std::string>() : receiver->second.guesses());
+  if (disclosed.empty()) return;
+  world_.fail(Promise::permissions, from.name() + " sent " + send.to + ' ' + disclosed +
+                                        ", in a message of kind " + send.kind);
+}
+
+void Fleet::note_history(const Host& host, const node::HistoryMessage& message) {
+  const node::Permissions& permissions = layout_.permissions(world_.node_index(message.peer));
+  const auto* given = std::get_if<transport::History>(&message.body);
+  const auto* wanted = std::get_if<transport::WantHistory>(&message.body);
+  if (given ? permissions.may_write(given->space) : permissions.may_read(wanted->space)) return;
+  world_.fail(Promise::permissions,
+              host.name() + " lets " + message.peer + " use a history beyond its permissions");
+}
+
+bool Fleet::note(Host& host, const node::Notice& notice) {
+  if (fleet_role(notice.peer) == FleetRole::rogue || rogues_.contains(host.index()) ||
+      (!notice.space.empty() && !layout_.is_trusted(notice.space))) {
+    return false;
+  }
+  if (notice.kind == node::Notice::Kind::changed && !node::is_system_space(notice.space)) {
+    world_.checks_.certify(host, notice.space);
+  }
+  return true;
+}
+
+}  // namespace rejoin::simulation

@@ -1,0 +1,85 @@
+// The workload of a scenario with a [fleet]: devices that write, go absent, are replaced and
+// misbehave, and what must hold when the faults have ended.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "fleet/layout.h"
+#include "fleet/rogue.h"
+#include "fleet/shop_writes.h"
+#include "rejoin/simulation/workload.h"
+#include "world/host.h"
+
+namespace rejoin::simulation {
+
+class World;
+
+class Fleet final : public Workload {
+ public:
+  Fleet(World& world, const Scenario& scenario, const Random& random);
+
+  const FleetLayout& layout() const { return layout_; }
+  // The nodes that replicate the member list; empty: all.
+  std::set<NodeIndex> members() const;
+  bool is_switched_off(NodeIndex node) const { return off_.contains(node); }
+  // The directions in which a device adds to the idle traffic, apart from that to its hub.
+  std::size_t further_links(NodeIndex node) const;
+
+  // ---- Workload. The spaces differ from node to node, so the fleet opens and checks them. ----
+  std::vector<Space> spaces() const override { return {}; }
+  void start(Cluster& cluster) override;
+  void restarted(NodeIndex node) override;
+  void disk_lost(NodeIndex node) override;
+  void finished() override;
+
+  // ---- What the world observes ----
+  void note_crash(const Host& host) { writes_.note_crash(host); }
+  void note_send(const Host& from, NodeIndex to, const node::Send& send);
+  void note_history(const Host& host, const node::HistoryMessage& message);
+  // Returns false if a rogue explains the notice, so that it is no failure.
+  bool note(Host& host, const node::Notice& notice);
+
+  // Switches off the devices that are still absent.
+  void heal();
+  // Describes why the fleet is not at rest yet; empty when it is. It must first come to rest while
+  // the absent devices stay off and the rogues go on, and then again with all honest devices.
+  std::string settle();
+
+ private:
+  Host& host(NodeIndex node) const;
+  std::vector<const Host*> running_hubs() const;
+  std::vector<Host*> keepers_of(const FleetLayout::Space& space) const;
+
+  void write_later(NodeIndex node, Duration mean);
+  void write(NodeIndex node);
+  void try_read_only_write(Host& device);
+  void plan_absences();
+  void be_absent(const FleetLayout::Site& site, Duration lasts);
+  void cut_uplink(const FleetLayout::Site& site, bool is_cut);
+  void switch_off(NodeIndex node);
+  void switch_on(NodeIndex node);
+  void replace_later();
+  void replace(NodeIndex node);
+  void watch();
+
+  std::string unsettled() const;
+  std::string unsettled(const FleetLayout::Space& space) const;
+  std::string wrong_status(const Host& hub) const;
+
+  World& world_;
+  const FleetOptions& options_;
+  const FleetLayout layout_;
+  Random random_;
+  ShopWrites writes_;
+  std::map<NodeIndex, Rogue> rogues_;
+  std::set<NodeIndex> off_;
+  std::map<NodeIndex, Duration> cut_off_;  // since when
+  bool have_all_returned_ = false;
+  std::uint64_t hub_cells_max_ = 0;
+  std::uint64_t hub_bytes_max_ = 0;
+};
+
+}  // namespace rejoin::simulation

@@ -1,0 +1,16 @@
+// The [fleet] table of a scenario.
+#pragma once
+
+#include <string>
+
+#include "rejoin/simulation/scenario.h"
+#include "scenario/toml_reader.h"
+
+namespace rejoin::simulation {
+
+// Also names the nodes, unless the file lists them.
+void read_fleet(TomlTable& top, Scenario& scenario, TomlProblems& problems);
+// Empty if the scenario's fleet is valid.
+std::string why_no_fleet(const Scenario& scenario);
+
+}  // namespace rejoin::simulation

@@ -1,0 +1,223 @@
+// A replica that returns after the others have garbage-collected without it.
+#include "rejoin/crdt/rebase.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <random>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "rejoin/crdt/expiry.h"
+#include "rejoin/crdt/held_writes.h"
+#include "rejoin/crdt/transaction.h"
+
+namespace rejoin::rebase_test {
+
+using std::chrono::seconds;
+
+void write(Document& document, const std::function<Status(Transaction&)>& change) {
+  Transaction transaction = document.begin({});
+  const Status done = change(transaction);
+  ASSERT_TRUE(done.ok()) << done.error().to_string();
+  transaction.commit();
+}
+
+struct Fleet {
+  Fleet() { pass_time(seconds(0)); }
+
+  void pass_time(seconds span) {
+    now += span;
+    set_time(hub, now);
+    set_time(device, now);
+  }
+  void share() { ASSERT_TRUE(device.join(hub).ok()); }
+  void collect_at_hub() {
+    for (int round = 0; round < 2; ++round) {
+      write(hub, [](Transaction& t) { return Status(collect_expired(t, {"hub", {}})); });
+    }
+    hub.prune(hub.clock());
+    hub.forget_elements(hub.clock());
+  }
+  // Returns the number of held writes.
+  std::size_t come_back() {
+    const Delta upstream = hub.whole();
+    Rebase rebase(device, upstream);
+    write(device, [&](Transaction& t) { return rebase.withdraw(t); });
+    EXPECT_TRUE(rebase.join().ok());
+    Result<std::size_t> held = std::size_t{0};
+    write(device, [&](Transaction& t) { return Status(held = rebase.restore(t, "device")); });
+    EXPECT_TRUE(hub.join(device.delta_since(hub.clock())).ok());
+    EXPECT_EQ(hub.clock(), device.clock());
+    EXPECT_EQ(hub.hash(), device.hash());
+    EXPECT_TRUE(hub.check_invariants().ok());
+    EXPECT_TRUE(device.check_invariants().ok());
+    return held ? *held : 0;
+  }
+
+  WallTime now{seconds(1'000)};
+  Document hub{ReplicaId::from_words(1, 1)};
+  Document device{ReplicaId::from_words(2, 2)};
+};
+
+const Path session = Path().map("sessions").map("s1");
+
+void let_a_renewed_session_expire(Fleet& f) {
+  write(f.hub, [](Transaction& t) {
+    (void)t.root().at(session).reg("card").set(Value("secret"));
+    return expire_after(t, session, seconds(10));
+  });
+  f.share();
+  write(f.device, [](Transaction& t) {
+    (void)t.root().at(session).reg("note").set(Value("offline"));
+    return expire_after(t, session, seconds(1'000));
+  });
+  f.pass_time(seconds(100));
+}
+
+TEST(Rebase, text_keeps_its_place_beside_forgotten_characters) {
+  Fleet f;
+  write(f.hub, [](Transaction& t) { return t.root().text("t").insert(0, "one two three"); });
+  f.share();
+  write(f.device, [](Transaction& t) { return t.root().text("t").insert(6, "+"); });
+  write(f.hub, [](Transaction& t) { return t.root().text("t").remove(4, 4); });
+  f.collect_at_hub();
+  EXPECT_EQ(f.come_back(), 0U);
+  EXPECT_EQ(f.hub.root().text("t").to_string(), "one +three");
+}
+
+TEST(Rebase, marks_follow_text_that_is_inserted_again) {
+  Fleet f;
+  write(f.hub, [](Transaction& t) { return t.root().text("t").insert(0, "ab"); });
+  f.share();
+  write(f.device, [](Transaction& t) {
+    (void)t.root().text("t").insert(1, "bold");
+    return t.root().text("t").mark(1, 5, "b", Value(true), Grow::nowhere);
+  });
+  const std::vector<TextSpan> spans = f.device.root().text("t").spans();
+  write(f.hub, [](Transaction& t) { return t.root().reg("other").set(Value(true)); });
+  f.come_back();
+  EXPECT_EQ(f.hub.root().text("t").spans(), spans);
+}
+
+TEST(Rebase, a_renewal_is_merged_while_its_entry_exists) {
+  Fleet f;
+  let_a_renewed_session_expire(f);
+  write(f.hub, [](Transaction& t) { return t.root().reg("other").set(Value(true)); });
+  EXPECT_EQ(f.come_back(), 0U);
+  EXPECT_EQ(f.hub.root().at(session).children().size(), 2U);
+}
+
+TEST(Rebase, a_write_to_a_collected_entry_is_held_and_can_be_reapplied) {
+  Fleet f;
+  let_a_renewed_session_expire(f);
+  f.collect_at_hub();
+  EXPECT_EQ(f.come_back(), 1U);
+  EXPECT_FALSE(f.hub.exists(session));
+
+  const std::vector<HeldWrite> held = held_writes(f.hub);
+  ASSERT_EQ(held.size(), 1U);
+  EXPECT_EQ(held[0].path, session);
+  EXPECT_EQ(held[0].reason, HeldWrite::Reason::entry_expired);
+  EXPECT_EQ(held[0].node, "device");
+  EXPECT_EQ(held[0].json, R"({"note":"offline"})");
+
+  write(f.hub, [&](Transaction& t) { return reapply_held_write(t, held[0].id); });
+  EXPECT_EQ(f.hub.root().at(session).children(), (std::vector<Child>{{"note", Type::reg}}));
+  EXPECT_TRUE(held_writes(f.hub).empty());
+  Transaction again = f.hub.begin({});
+  EXPECT_EQ(reapply_held_write(again, held[0].id).error().code, ErrorCode::not_found);
+}
+
+TEST(Rebase, a_held_write_can_be_discarded_or_erased) {
+  for (const bool erases : {false, true}) {
+    Fleet f;
+    let_a_renewed_session_expire(f);
+    f.collect_at_hub();
+    f.come_back();
+    const std::string id = held_writes(f.hub).at(0).id;
+    write(f.hub, [&](Transaction& t) {
+      return erases ? erase_from_held_writes(t, Path().map("sessions")) : discard_held_write(t, id);
+    });
+    EXPECT_TRUE(held_writes(f.hub).empty());
+    EXPECT_EQ(f.hub.canonical_state().find("offline"), std::string::npos);
+  }
+}
+
+TEST(Rebase, a_forgotten_reset_of_a_counter_stays_in_effect) {
+  Fleet f;
+  write(f.device, [](Transaction& t) { return t.root().counter("c").add(100); });
+  ASSERT_TRUE(f.hub.join(f.device).ok());
+  write(f.device, [](Transaction& t) { return t.root().counter("c").add(1); });
+  write(f.hub, [](Transaction& t) { return t.root().counter("c").reset(); });
+  f.collect_at_hub();
+  EXPECT_EQ(f.come_back(), 1U);
+  EXPECT_EQ(f.hub.root().counter("c").value(), 0);
+  EXPECT_EQ(held_writes(f.hub).at(0).reason, HeldWrite::Reason::counter_reset);
+}
+
+TEST(Rebase, a_write_inside_a_removed_element_is_held) {
+  Fleet f;
+  write(f.hub, [](Transaction& t) { return t.root().list("l").insert_map(0)->reg("a").set(1); });
+  f.share();
+  write(f.device, [](Transaction& t) { return t.root().list("l").map(0)->reg("b").set("kept"); });
+  write(f.hub, [](Transaction& t) { return t.root().list("l").remove(0); });
+  f.collect_at_hub();
+  EXPECT_EQ(f.come_back(), 1U);
+  EXPECT_EQ(f.hub.root().list("l").size(), 0U);
+  const HeldWrite held = held_writes(f.hub).at(0);
+  EXPECT_EQ(held.reason, HeldWrite::Reason::element_removed);
+  EXPECT_NE(held.json.find("kept"), std::string::npos);
+  Transaction transaction = f.hub.begin({});
+  EXPECT_EQ(reapply_held_write(transaction, held.id).error().code, ErrorCode::invalid_argument);
+}
+
+// Edits a list at random, and records which numbers must be in it in the end.
+struct ListEdits {
+  void edit(Document& document, int times) {
+    for (int i = 0; i < times; ++i) {
+      write(document, [&](Transaction& t) { return edit(t.root().list("l")); });
+    }
+  }
+  Status edit(ListRef list) {
+    const std::size_t size = list.size();
+    const std::size_t action = size == 0 ? 0 : random() % 4;
+    if (action < 2) {
+      expected.insert(++numbers);
+      return list.insert(random() % (size + 1), Value(numbers));
+    }
+    const std::size_t index = random() % size;
+    if (action == 2) return list.move(index, random() % size);
+    expected.erase(list.at(index)->as_integer());
+    return list.remove(index);
+  }
+
+  std::mt19937_64 random;
+  std::int64_t numbers = 0;
+  std::multiset<std::int64_t> expected = {};
+};
+
+TEST(Rebase, a_list_has_every_insertion_once_and_no_removed_element) {
+  for (std::uint64_t seed = 1; seed <= 500 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    Fleet f;
+    ListEdits edits{std::mt19937_64(seed)};
+    edits.edit(f.hub, 10);
+    f.share();
+    for (int absence = 0; absence < 3; ++absence) {
+      edits.edit(f.device, 8);
+      edits.edit(f.hub, 8);
+      f.collect_at_hub();
+      EXPECT_EQ(f.come_back(), 0U);
+      std::multiset<std::int64_t> shown;
+      for (const Value& value : f.hub.root().list("l").values()) shown.insert(value.as_integer());
+      EXPECT_EQ(shown, edits.expected);
+      EXPECT_EQ(f.hub.root().list("l").values(), f.device.root().list("l").values());
+    }
+  }
+}
+
+}  // namespace rejoin::rebase_test
