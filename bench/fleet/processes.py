@@ -138,8 +138,7 @@ class Fleet(contextlib.ExitStack):
         with ThreadPoolExecutor(ENROLMENTS_AT_ONCE) as pool:
             added = [Node(self.program, config, self) for config in pool.map(enrol, names)]
         self.devices += added
-        for device in added:
-            wait_until(lambda device=device: "catalogue" in device.spaces(), device.name)
+        wait_until(lambda: all("catalogue" in one.spaces() for one in added), "the catalogue")
         self.wait_until_synced()
         return added
 
