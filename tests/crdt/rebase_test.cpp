@@ -49,7 +49,8 @@ struct Fleet {
     write(device, [&](Transaction& t) { return rebase.withdraw(t); });
     EXPECT_TRUE(rebase.join().ok());
     Result<std::size_t> held = std::size_t{0};
-    write(device, [&](Transaction& t) { return Status(held = rebase.restore(t, "device")); });
+    write(device,
+          [&](Transaction& t) { return Status(held = rebase.restore(t, "device", seconds(1))); });
     EXPECT_TRUE(hub.join(device.delta_since(hub.clock())).ok());
     EXPECT_EQ(hub.clock(), device.clock());
     EXPECT_EQ(hub.hash(), device.hash());
@@ -157,6 +158,38 @@ TEST(Rebase, a_forgotten_reset_of_a_counter_stays_in_effect) {
   EXPECT_EQ(f.come_back(), 1U);
   EXPECT_EQ(f.hub.root().counter("c").value(), 0);
   EXPECT_EQ(held_writes(f.hub).at(0).reason, HeldWrite::Reason::counter_reset);
+}
+
+TEST(Rebase, a_winning_removal_also_wins_where_it_was_forgotten) {
+  Fleet f;
+  const auto tags = [](Transaction& t) { return t.root().set("tags", Type::remove_wins_set); };
+  write(f.hub, [&](Transaction& t) { return tags(t).add(Value(1)); });
+  f.share();
+  write(f.device, [&](Transaction& t) { return tags(t).add(Value(1)); });
+  write(f.hub, [&](Transaction& t) { return tags(t).remove(Value(1)); });
+  Document other(ReplicaId::from_words(3, 3));
+  ASSERT_TRUE(other.join(f.hub).ok());
+  other.prune(other.clock());
+  f.come_back();
+  ASSERT_TRUE(other.join(f.hub.delta_since(other.clock())).ok());
+  EXPECT_EQ(other.hash(), f.hub.hash());
+  EXPECT_EQ(other.root().set("tags", Type::remove_wins_set).size(), 0U);
+}
+
+TEST(Rebase, a_removal_reaches_what_a_sibling_has_inserted_again) {
+  Fleet f;
+  write(f.hub, [](Transaction& t) { return t.root().text("t").insert(0, "ad"); });
+  f.share();
+  write(f.device, [](Transaction& t) { return t.root().text("t").insert(1, "bXc"); });
+  Document sibling(ReplicaId::from_words(3, 3));
+  ASSERT_TRUE(sibling.join(f.device).ok());
+  write(sibling, [](Transaction& t) { return t.root().text("t").remove(2, 1); });
+  f.come_back();
+  EXPECT_EQ(f.hub.root().text("t").to_string(), "abXcd");
+  f.device = std::move(sibling);
+  f.come_back();
+  EXPECT_EQ(f.hub.root().text("t").to_string(), "abcd");
+  EXPECT_TRUE(held_writes(f.hub).empty());
 }
 
 TEST(Rebase, a_write_inside_a_removed_element_is_held) {

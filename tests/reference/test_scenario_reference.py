@@ -31,6 +31,7 @@ SCENARIO_TABLES = {
     "`[[join]]`": ['[[join]]\nnode = "a"\nat = "1s"'],
     "`[[leave]]`": ['[[leave]]\nnode = "a"\nat = "1s"'],
     "`[turnover]`": ["[turnover]"],
+    "`[fleet]`": ["[fleet]"],
     "`[core]`": ["[core]"],
     "`[provider.NAME]`": ["[provider.lte]"],
     "`[[group]]`": ['[[group]]\nname = "shop"'],

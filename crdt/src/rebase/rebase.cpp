@@ -13,6 +13,7 @@
 #include "expiry/copy.h"
 #include "expiry/timetable.h"
 #include "rebase/holding.h"
+#include "rebase/reinsertions.h"
 #include "rebase/withdrawn_elements.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/reserved.h"
@@ -40,10 +41,27 @@ class Rebase::Impl : StoreWorker {
         upstream_(upstream),
         known_(upstream.clock),
         scratch_(document.self()) {
-    known_.join(
-        upstream.retired.empty()
-            ? writers_.retired_there(upstream.clock, upstream.retired_hash).value_or(Clock())
-            : upstream.retired);
+    const std::optional<Clock> retired =
+        upstream.retired.empty() ? writers_.retired_there(upstream.clock, upstream.retired_hash)
+                                 : upstream.retired;
+    if (retired) known_.join(*retired);
+    is_possible_ = retired && writers_.includes(upstream.base);
+  }
+
+  bool is_possible() const { return is_possible_; }
+
+  bool has_insertions() {
+    const std::vector<Sequence> known = writers_.dense(known_);
+    bool has = false;
+    for (const NodeIndex cell : DeltaWriter(store_).touched_since(known)) {
+      if (!has_element_within(tree_.node(cell), known)) continue;
+      with_existing_sequence(tree_.node(cell), [&](const auto& sequence) {
+        sequence.for_each_piece([&](const auto& piece) {
+          has = has || piece.id.sequence + piece.count - 1 > known[piece.id.replica];
+        });
+      });
+    }
+    return has;
   }
 
   Status withdraw() {
@@ -54,9 +72,13 @@ class Rebase::Impl : StoreWorker {
     for (const NodeIndex cell : DeltaWriter(store_).touched_since(known)) {
       unsent.emplace(tree_.path_of(cell), cell);
     }
+    const Reinsertions reinserted(store_);
     for (const auto& [path, cell] : unsent) {
+      note_removals(path, cell, known, reinserted);
       note_expiring_entries(path, cell);
       note_writes_in_elements(path, cell);
+      const Node& node = tree_.node(cell);
+      if (node.type == Type::element && tree_.removal_wins(node)) set_elements_.push_back(path);
     }
     std::erase_if(expiring_, [&](const Path& entry) { return !has_known_part(entry); });
 
@@ -76,15 +98,22 @@ class Rebase::Impl : StoreWorker {
     return joined;
   }
 
-  Result<std::size_t> restore(const std::string& node) {
+  Result<std::size_t> restore(const std::string& node, std::chrono::milliseconds shared_for) {
     const Expiries::Suspension as_held(store_.expiries);
     node_ = node;
     held_ = 0;
     unplaced_.clear();
     for (const WithdrawnElements& elements : sequences_) {
-      if (Status done = elements.restore(store_, scratch()); !done) return done.error();
+      if (Status done = elements.restore(store_, scratch(), shared_for.count() > 0); !done)
+        return done.error();
     }
     if (!has_joined_) return held_;
+    if (Status done = remove_reinserted(); !done) return done.error();
+    if (shared_for.count() > 0) {
+      if (Status done = Reinsertions::forget_older_than(store_, shared_for); !done)
+        return done.error();
+    }
+    if (Status done = repeat_winning_removals(); !done) return done.error();
     std::ranges::sort(stale_parts_, {}, [](const DeltaJoiner::StalePart& part) {
       return std::tie(part.counter, part.replica);
     });
@@ -178,6 +207,53 @@ class Rebase::Impl : StoreWorker {
     return Timetable(store_).forget(entry, false);
   }
 
+  // ---- Elements that were removed here, and that another replica has inserted again ----
+
+  void note_removals(const Path& path, NodeIndex cell, const std::vector<Sequence>& known,
+                     const Reinsertions& reinserted) {
+    with_existing_sequence(tree_.node(cell), [&](const auto& sequence) {
+      sequence.removals().for_each_since(known, [&](ReplicaIndex, const SequenceRemoval& removal) {
+        Dot element = writers_.to_dot({removal.first().replica, removal.first().sequence});
+        for (std::uint64_t i = 0; i < removal.count; ++i, ++element.sequence) {
+          // Otherwise a rebase has removed it.
+          if (!reinserted.includes(element)) removed_[path].push_back(element);
+        }
+      });
+    });
+  }
+
+  Status remove_reinserted() {
+    const Reinsertions reinserted(store_);
+    for (const auto& [path, elements] : removed_) {
+      for (const Dot& element : elements) {
+        for (const Dot& copy : reinserted.copies_of(element)) {
+          const NodeIndex sequence = tree_.find(path);
+          if (sequence == no_node) continue;
+          if (Status done = remove_element(store_, sequence, copy); !done) return done;
+        }
+      }
+    }
+    return {};
+  }
+
+  // ---- Remove-wins sets ----
+
+  // Another replica may already have forgotten the removal that beats an unsent addition.
+  Status repeat_winning_removals() {
+    for (const Path& path : set_elements_) {
+      const NodeIndex cell = tree_.find(path);
+      if (cell == no_node) continue;
+      const Entries& entries = std::get<Entries>(tree_.node(cell).cell);
+      const auto is_removal = [](const Entry& entry) { return !entry.value.as_bool(); };
+      if (std::ranges::none_of(entries, is_removal) || std::ranges::all_of(entries, is_removal)) {
+        continue;
+      }
+      if (Status fits = store_.writes.check_writable(cell); !fits) return fits;
+      store_.writes.put(cell, Value(false));
+    }
+    return {};
+  }
+
   // ---- Counters ----
 
   Status hold_counter_part(const DeltaJoiner::StalePart& part) {
@@ -261,8 +337,11 @@ class Rebase::Impl : StoreWorker {
   std::vector<WithdrawnElements> sequences_;
   std::set<Path> expiring_;  // entries that have both unsent writes and known parts
   std::vector<Origin> in_elements_;
+  std::map<Path, std::vector<Dot>> removed_;  // by sequence
+  std::vector<Path> set_elements_;            // of remove-wins sets
   std::vector<DeltaJoiner::StalePart> stale_parts_;
   std::map<Path, nlohmann::json> unplaced_;  // by enclosing entry: the values written at each path
+  bool is_possible_ = false;
   bool has_joined_ = false;
   std::string node_;
   std::size_t held_ = 0;
@@ -275,12 +354,17 @@ Rebase::Rebase(Document& document, const Delta& upstream)
 
 Rebase::~Rebase() = default;
 
+bool Rebase::is_possible() const { return impl_->is_possible(); }
+
+bool Rebase::has_insertions() const { return impl_->has_insertions(); }
+
 Status Rebase::withdraw(Transaction& /*transaction*/) { return impl_->withdraw(); }
 
 Result<Applied> Rebase::join() { return impl_->join(); }
 
-Result<std::size_t> Rebase::restore(Transaction& /*transaction*/, const std::string& node) {
-  return impl_->restore(node);
+Result<std::size_t> Rebase::restore(Transaction& /*transaction*/, const std::string& node,
+                                    std::chrono::milliseconds shared_for) {
+  return impl_->restore(node, shared_for);
 }
 
 }  // namespace rejoin

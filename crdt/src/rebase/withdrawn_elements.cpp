@@ -7,6 +7,7 @@
 #include "cells/element_key.h"
 #include "cells/mark_codec.h"
 #include "expiry/copy.h"
+#include "rebase/reinsertions.h"
 
 namespace rejoin {
 namespace {
@@ -34,6 +35,14 @@ std::optional<ElementPlace> place_of_element(Store& store, NodeIndex sequence, c
 }
 
 }  // namespace
+
+Status remove_element(Store& store, NodeIndex sequence, const Dot& element) {
+  const std::optional<ElementPlace> place = place_of_element(store, sequence, element);
+  if (!place || !place->live) return {};
+  if (Status fits = store.writes.check_writable(sequence); !fits) return fits;
+  store.writes.sequence_remove(sequence, place->live_before, 1);
+  return {};
+}
 
 template <class Elements>
 void WithdrawnElements::read(const Store& store, const Elements& elements,
@@ -92,7 +101,7 @@ Status WithdrawnElements::withdraw(Store& store, NodeIndex sequence,
   return {};
 }
 
-Status WithdrawnElements::restore(Store& store, Store& scratch) const {
+Status WithdrawnElements::restore(Store& store, Store& scratch, bool records) const {
   const NodeIndex sequence = store.tree.find_or_create(path_);
   if (store.cells.is_below_orphan(sequence)) return {};
   std::map<Dot, std::pair<const Run*, Dot>> renamed;
@@ -117,6 +126,11 @@ Status WithdrawnElements::restore(Store& store, Store& scratch) const {
       if (to != place->live_before) store.writes.list_move(sequence, place->live_before, to);
       at = to + 1;
     }
+  }
+  for (const auto& [first, copy] : renamed) {
+    if (!records) break;
+    const Status recorded = Reinsertions::record(store, {first, copy.first->count}, copy.second);
+    if (!recorded) return recorded;
   }
   return path_.type() == Type::text ? move_marks(store, sequence, renamed) : Status();
 }

@@ -8,6 +8,9 @@
 
 namespace rejoin {
 
+// Removes an element, if the sequence shows it.
+Status remove_element(Store& store, NodeIndex sequence, const Dot& element);
+
 class WithdrawnElements {
  public:
   // Removes the insertions that `known` does not include, in the open transactions of both stores.
@@ -16,7 +19,8 @@ class WithdrawnElements {
                   Store& scratch);
   // Inserts them again, each after the nearest known element that preceded it. A log gets them at
   // its end. Does nothing if the sequence was inside an element that is gone.
-  Status restore(Store& store, Store& scratch) const;
+  // With `records`, it leaves their new ids for other replicas (reinsertions.h).
+  Status restore(Store& store, Store& scratch, bool records) const;
 
  private:
   // Consecutive live elements.

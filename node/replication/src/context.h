@@ -64,6 +64,7 @@ class Devices;
 class Exchange;
 class Expiry;
 class Holdings;
+class HubProgress;
 class Identities;
 class IdleLinks;
 class Inbox;

@@ -20,6 +20,7 @@
 #include "changes.h"
 #include "fleet/absences.h"
 #include "fleet/devices.h"
+#include "fleet/hub_progress.h"
 #include "fleet/local_state.h"
 #include "fleet/rebases.h"
 #include "fleet/registry.h"
@@ -152,9 +153,10 @@ struct Core::Impl {
   Registry registry{context, {commits, devices, identities, membership, neighbours, peers, spaces}};
   Absences absences{context, {commits, membership, peers, spaces}};
   Uplink uplink{context, {exchange, local, membership, neighbours, peers}};
+  HubProgress hub_progress{context, {holdings, membership, neighbours, peers, reports}};
   Rebases rebases{context,
-                  {collection, commits, comparisons, local, log, peers, reports, transfers,
-                   visibility, window}};
+                  {collection, commits, comparisons, hub_progress, local, log, peers, reports,
+                   transfers, visibility, window}};
   // Last, so that the others still find a space's devices when they hear that it is closed.
   Devices devices{context,
                   {exchange, holdings, identities, idle, log, peers, registry, spaces, visibility}};

@@ -5,6 +5,7 @@
 // steps that must become durable together. Most writes need no change and keep their dots.
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <string>
 
@@ -22,6 +23,12 @@ class Rebase {
   Rebase(const Rebase&) = delete;
   Rebase& operator=(const Rebase&) = delete;
 
+  // False if the delta does not tell which writes the upstream replica has. No step may follow.
+  bool is_possible() const;
+  // Whether withdraw() would find elements. Replicas that have them, and that do not rebase too,
+  // can diverge afterwards.
+  bool has_insertions() const;
+
   // 1. Removes the unsent elements of the lists, logs and texts that the upstream replica knows.
   Status withdraw(Transaction& transaction);
   // 2. Like Document::join(), but these sequences also adopt the upstream order and tombstones.
@@ -29,7 +36,10 @@ class Rebase {
   // 3. Inserts the elements again, and holds the writes whose target is gone (held_writes.h).
   // Returns how many were held. It must follow a committed withdraw() even if join() failed, and
   // may be repeated after its transaction was aborted.
-  Result<std::size_t> restore(Transaction& transaction, const std::string& node);
+  // If other replicas may have the same unsent elements, `shared_for` says for how long their
+  // rebases can still find the new ones, in order to remove them.
+  Result<std::size_t> restore(Transaction& transaction, const std::string& node,
+                              std::chrono::milliseconds shared_for = {});
 
  private:
   class Impl;

@@ -116,7 +116,9 @@ void Reports::on_report(const Peer& peer, const transport::ClockReport& message)
   }
   Holding& holding = uses_.holdings.at(space, peer);
   holding.set_writes_as(message.writer);
-  std::optional<Retirement::Told> told = uses_.retirement.understand(space, message, !only_reads);
+  // A stale leaf sends nothing before it has rebased.
+  const bool may_send = !only_reads && (is_rebasing_leaf() || message.currency.synced_at == 0);
+  std::optional<Retirement::Told> told = uses_.retirement.understand(space, message, may_send);
   const bool is_comparable = told && !told->lacks_retired;
   uses_.rebases.note_report(space, peer, message.currency,
                             is_comparable ? &told->applied : nullptr);

@@ -20,6 +20,7 @@ class Rebases : Part {
     Collection& collection;
     Commits& commits;
     Comparisons& comparisons;
+    HubProgress& hubs;
     LocalState& local;
     Log& log;
     Peers& peers;
@@ -54,6 +55,7 @@ class Rebases : Part {
   }
   // Whether this replica is to be rebased on the peer's now.
   bool is_wanted(const SpaceReplica& space, const Peer& peer) const;
+  bool awaits_hubs(const SpaceReplica& space, const Peer& peer) const;
   transport::Currency currency_for(const SpaceReplica& space, const Peer& peer);
 
   // ---- Rebasing ----
@@ -74,6 +76,8 @@ class Rebases : Part {
   struct Space {
     std::optional<Millis> synced_at;  // unset until it is read
     Millis stored = 0;
+    // It has met a hub at that time, but has yet to get the hub's state. Stored as the sign.
+    bool is_provisional = false;
   };
   struct PeerState {
     Micros patience = never;
@@ -82,15 +86,27 @@ class Rebases : Part {
   };
   struct Link {
     std::optional<Millis> synced_at;  // of a sibling
+    bool is_stale = false;            // of a leaf, as it reported
+    // Of a hub, while this replica is behind: HubProgress::complete_until(), and when that was
+    // first reported.
+    std::optional<Millis> complete_until;
+    Millis behind_since = 0;
+    bool awaits_hubs = false;         // it has insertions that another hub may know
     std::optional<Millis> asked_at;   // for the state that is under way
     // This replica when it had everything that the peer had at that time.
     std::optional<std::pair<Millis, Clock>> mark;
   };
 
+  void note_leaf_report(SpaceReplica& space, const Peer& peer, const transport::Currency& theirs);
+  void note_completeness(SpaceReplica& space, const Peer& hub, Millis until);
+  bool is_complete(const SpaceReplica& space, const Peer& peer) const;
+  std::vector<std::string> siblings_in(const SpaceReplica& space) const;
+  bool is_own_turn(const SpaceReplica& space, Millis hub_time, Millis behind_since) const;
+  void tell_siblings(SpaceReplica& space);
   Order compare(const SpaceReplica& space, const Peer& peer) const;
   Millis synced_at(const SpaceReplica& space) const;
   std::optional<Millis> synced_at(const SpaceReplica& space, const Peer& peer) const;
-  void advance(SpaceReplica& space, const Peer& peer, Millis time);
+  void advance(SpaceReplica& space, const Peer& peer, Millis time, bool is_provisional = false);
 
   mutable PerSpace<Space> spaces_{context_};
   PerPeer<PeerState> peers_;

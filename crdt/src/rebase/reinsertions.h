@@ -1,0 +1,41 @@
+// The new ids of the elements that rebases have inserted again (docs/internals/formats.md, "Held
+// writes"). A replica that removed such an element under its old id removes the new one, too.
+#pragma once
+
+#include <chrono>
+#include <vector>
+
+#include "store/store.h"
+
+namespace rejoin {
+
+// Consecutive elements of one replica.
+struct DotRange {
+  Dot first;
+  std::uint64_t count = 0;
+};
+
+class Reinsertions {
+ public:
+  explicit Reinsertions(Store& store);  // reads them
+
+  bool includes(const Dot& old_id) const;
+  // The ids that the element was given, by one rebase or by several in a row.
+  std::vector<Dot> copies_of(const Dot& old_id) const;
+
+  // These write in the open transaction.
+  static Status record(Store& store, const DotRange& old_ids, const Dot& first_new_id);
+  static Status forget_older_than(Store& store, std::chrono::milliseconds age);
+
+ private:
+  struct Record {
+    DotRange old_ids;
+    Dot first_new_id;
+  };
+  std::vector<Dot> direct_copies_of(const Dot& old_id) const;
+
+  std::vector<Record> records_;  // by their first old id
+  std::uint64_t longest_ = 0;
+};
+
+}  // namespace rejoin
