@@ -6,6 +6,7 @@
 
 #include "catch_up/exchange.h"
 #include "fleet/rebases.h"
+#include "garbage/retirement.h"
 #include "membership/interest.h"
 #include "peers/holdings.h"
 #include "peers/peers.h"

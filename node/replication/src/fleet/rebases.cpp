@@ -12,9 +12,6 @@
 #include "garbage/retirement.h"
 #include "peers/peers.h"
 #include "peers/visibility.h"
-#include "rejoin/crdt/rebase.h"
-#include "space/commits.h"
-#include "space/log.h"
 #include "space/sync_window.h"
 #include "transfers/transfers.h"
 
@@ -22,22 +19,7 @@ namespace rejoin::node {
 namespace {
 
 constexpr char synced_map[] = "synced";
-constexpr char rebase_author[] = "rejoin.rebase";
 constexpr std::uint64_t wall_millis_max = std::uint64_t{1} << 48;
-
-// Parts of the patience.
-constexpr int stale_after_parts = 2;
-constexpr int store_every_parts = 16;
-
-// Siblings that rebased the same writes at the same time would each insert their elements again.
-// So they take turns of this many exchange intervals.
-constexpr int rebase_turn_intervals = 10;
-constexpr int turns_for_connected_sibling = 6;  // after which it is taken to have no uplink
-// For so long, the removals of an absent sibling still reach the elements that were inserted again.
-constexpr int shared_for_patiences = 100;
-constexpr int restore_attempts = 3;
-
-std::int64_t whole_millis(Micros time) { return time / std::chrono::milliseconds(1); }
 
 std::int64_t bounded_millis(std::uint64_t millis) {
   return static_cast<std::int64_t>(std::min(millis, wall_millis_max));
@@ -115,19 +97,6 @@ void Rebases::note_leaf_report(SpaceReplica& space, const Peer& peer,
   if (theirs.synced_at != 0) uses_.hubs.refresh(space);
 }
 
-void Rebases::note_completeness(SpaceReplica& space, const Peer& hub, Millis until) {
-  Link& link = links_.at(space, hub);
-  if (compare(space, hub) != Order::behind) {
-    link.complete_until.reset();
-    link.awaits_hubs = false;
-  } else if (until != 0) {
-    const bool was_wanted = is_wanted(space, hub);
-    if (!std::exchange(link.complete_until, until)) link.behind_since = *synced_at(space, hub);
-    tell_siblings(space);  // their answers show whose turn it is
-    if (!was_wanted && is_wanted(space, hub)) uses_.reports.send(space, hub, true);
-  }
-}
-
 void Rebases::note_agreement(SpaceReplica& space, const Peer& peer) {
   if (is_system_space(space.name)) return;
   if (!is_rebasing_leaf()) return uses_.hubs.note_caught_up(space, peer);
@@ -197,66 +166,6 @@ Rebases::Order Rebases::compare(const SpaceReplica& space, const Peer& peer) con
   return peer.is_device && here > *there ? Order::ahead : Order::behind;
 }
 
-bool Rebases::is_wanted(const SpaceReplica& space, const Peer& peer) const {
-  if (!is_rebasing_leaf() || compare(space, peer) != Order::behind) return false;
-  if (peer.is_device) return true;
-  const Link* link = links_.find(space, peer);
-  if (link == nullptr || !link->complete_until || awaits_hubs(space, peer)) return false;
-  return is_own_turn(space, *synced_at(space, peer), link->behind_since);
-}
-
-bool Rebases::is_own_turn(const SpaceReplica& space, Millis hub_time, Millis behind_since) const {
-  const std::vector<std::string> siblings = siblings_in(space);
-  if (siblings.empty() || spaces_[space].is_provisional) return true;
-  std::int64_t turns = 1 + (std::ranges::lower_bound(siblings, options().name) - siblings.begin());
-  const Millis stale_before = hub_time - context_.grant->patience.count() / stale_after_parts;
-  for (const Peer* sibling : space.devices) {
-    if (!sibling->alive) continue;
-    // One that is current passes this replica's writes on, or lets it rebase.
-    if (synced_at(space, *sibling) > stale_before) return false;
-    if (sibling->name < options().name) turns += turns_for_connected_sibling;
-  }
-  return hub_time - behind_since >=
-         whole_millis(turns * rebase_turn_intervals * options().exchange_interval);
-}
-
-void Rebases::tell_siblings(SpaceReplica& space) {
-  for (const Peer* sibling : space.devices) {
-    if (sibling->alive) uses_.reports.send(space, *sibling, true);
-  }
-}
-
-// In the order of their names, whether or not they are connected.
-std::vector<std::string> Rebases::siblings_in(const SpaceReplica& space) const {
-  std::vector<std::string> names;
-  if (!is_device()) return names;
-  for (const auto& [name, sibling] : context_.grant->siblings) {
-    const auto covers_it = [&](const std::string& pattern) { return matches(pattern, space.name); };
-    if (std::ranges::any_of(sibling.write, covers_it)) names.push_back(name);
-  }
-  return names;
-}
-
-// Whether the peer has all that this replica ever exchanged with any hub.
-bool Rebases::is_complete(const SpaceReplica& space, const Peer& peer) const {
-  if (peer.is_device) return true;
-  const Link& link = *links_.find(space, peer);
-  const Millis patience = whole_millis(patience_with(peer));
-  const Millis stopped_at =
-      synced_at(space) + patience / stale_after_parts + patience / store_every_parts;
-  if (siblings_in(space).empty()) {
-    return link.complete_until >= std::min(link.behind_since, stopped_at);
-  }
-  // A sibling may have passed the insertions on to any hub, until just now.
-  const Millis turn = whole_millis(rebase_turn_intervals * options().exchange_interval);
-  return link.complete_until >= *synced_at(space, peer) - turn / 2;
-}
-
-bool Rebases::awaits_hubs(const SpaceReplica& space, const Peer& peer) const {
-  const Link* link = links_.find(space, peer);
-  return link != nullptr && link->awaits_hubs && !is_complete(space, peer);
-}
-
 transport::Currency Rebases::currency_for(const SpaceReplica& space, const Peer& peer) {
   transport::Currency currency;
   if (peer.is_device) currency.stable = uses_.collection.stable(space);
@@ -277,61 +186,6 @@ transport::Currency Rebases::currency_for(const SpaceReplica& space, const Peer&
     asked_at = currency.needs_rebase ? synced_at(space, peer) : std::nullopt;
   }
   return currency;
-}
-
-// ---- Rebasing ----
-
-void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstream,
-                     const std::function<void(const Join&)>& merge) {
-  const Clock unsent = space.document.clock().beyond(upstream.clock);
-  Rebase steps(space.document, upstream);
-  if (!steps.is_possible()) return uses_.reports.ask_again(space, peer);
-  if (!is_complete(space, peer) && steps.has_insertions()) {
-    links_.at(space, peer).awaits_hubs = true;
-    return;
-  }
-  const auto commit = [&](const char* note, const std::function<Status(Transaction&)>& write) {
-    const Status done = uses_.commits.commit(space, rebase_author, note, write);
-    if (!done) context_.load_failed(space.name, done.error(), peer.name);
-    return done.ok();
-  };
-  if (!commit("withdraws offline insertions", [&](Transaction& t) { return steps.withdraw(t); })) {
-    return;
-  }
-  bool has_joined = false;
-  const Status merged = catch_load_error([&] {
-    merge([&] {
-      Result<Applied> joined = steps.join();
-      has_joined = joined && *joined == Applied::applied;
-      return joined;
-    });
-  });
-  if (!merged) context_.load_failed(space.name, merged.error(), peer.name);
-
-  Result<std::size_t> held = std::size_t{0};
-  const std::chrono::milliseconds shared_for =
-      siblings_in(space).empty() ? std::chrono::milliseconds(0)
-                                 : shared_for_patiences * context_.grant->patience;
-  const auto restore = [&](Transaction& t) {
-    return Status(held = steps.restore(t, options().name, shared_for));
-  };
-  for (int i = 0; i < restore_attempts && !commit("restores offline writes", restore); ++i) {
-  }
-  // Peers must get the result as cells, and a restart must not replay the delta as a plain join.
-  for (const auto& [writer, last] : unsent) space.recent.forget(writer);
-  space.recent.forget(space.document.self());
-  if (space.durable) uses_.log.checkpoint(space);
-  if (held) counters().writes_held += *held;
-  if (has_joined) note_rebased(space, peer);
-}
-
-void Rebases::note_rebased(SpaceReplica& space, const Peer& peer) {
-  ++counters().rebases;
-  links_.at(space, peer).complete_until.reset();
-  const std::optional<Millis> asked_at = std::exchange(links_.at(space, peer).asked_at, {});
-  advance(space, peer, asked_at.value_or(synced_at(space, peer).value_or(0)));
-  uses_.reports.ask_again(space, peer);
-  tell_siblings(space);
 }
 
 }  // namespace rejoin::node

@@ -71,6 +71,11 @@ class Rebases : Part {
   const Uses uses_;
 
   using Millis = std::int64_t;  // by a hub's wall clock; 0: never
+  // Parts of the patience.
+  static constexpr int stale_after_parts = 2;
+  static constexpr int store_every_parts = 16;
+  static Millis whole_millis(Micros time) { return time / std::chrono::milliseconds(1); }
+
   enum class Order { level, behind, ahead, unknown };
 
   struct Space {
