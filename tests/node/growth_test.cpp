@@ -375,6 +375,33 @@ const Command commands[] = {
        return json{{"member", "b"}};
      },
      true},
+    {"merge_cluster",
+     [](const FullNode&) {
+       return json{{"peer", "b"}};
+     },
+     true},
+    {"devices"},
+    {"invite_device",
+     [](const FullNode&) {
+       return json{{"name", "b"}};
+     },
+     true},
+    {"revoke_device",
+     [](const FullNode&) {
+       return json{{"name", "b"}};
+     },
+     true},
+    {"held"},
+    {"reapply_held",
+     [](const FullNode&) {
+       return json{{"space", "s"}, {"write", "absent"}};
+     },
+     true},
+    {"discard_held",
+     [](const FullNode&) {
+       return json{{"space", "s"}, {"write", "absent"}};
+     },
+     true},
     {"open", of_space},
     {"close_space",
      [](const FullNode&) {

@@ -171,7 +171,9 @@ Status WithdrawnElements::move_marks(Store& store, NodeIndex text,
   });
   for (const NodeIndex mark : marks) {
     const Value old_key = store.tree.node(mark).key;
-    MarkKey key = *decode_mark_key(old_key.as_bytes());
+    const std::optional<MarkKey> decoded = decode_mark_key(old_key.as_bytes());
+    if (!decoded) continue;
+    MarkKey key = *decoded;
     const bool begin_moved = rename(key.begin.element);
     if (!rename(key.end.element) && !begin_moved) continue;
     const Value content =
