@@ -13,8 +13,14 @@ const std::vector<DeviceRule> rules{
     {"till-{site}-*", {"catalogue"}, {"{name}", "shop-{site}", "board"}},
     {"*", {"*"}, {"own-{name}"}}};
 
+Permissions granted_to(const char* name) {
+  const std::optional<Permissions> permissions = permissions_of(rules, name);
+  EXPECT_TRUE(permissions.has_value()) << name;
+  return permissions.value_or(Permissions());
+}
+
 TEST(DeviceRules, the_first_matching_rule_applies_with_the_name_and_site_filled_in) {
-  const Permissions till = permissions_of(rules, "till-7-a").value();
+  const Permissions till = granted_to("till-7-a");
   EXPECT_EQ(till.site, "7");
   EXPECT_EQ(till.write, (std::vector<std::string>{"till-7-a", "shop-7", "board"}));
   EXPECT_TRUE(till.may_read("catalogue"));
@@ -27,16 +33,16 @@ TEST(DeviceRules, the_first_matching_rule_applies_with_the_name_and_site_filled_
 }
 
 TEST(DeviceRules, no_pattern_includes_a_system_space) {
-  const Permissions any = permissions_of(rules, "kiosk").value();
+  const Permissions any = granted_to("kiosk");
   EXPECT_TRUE(any.may_read("anything"));
   EXPECT_FALSE(any.may_read("rejoin.members"));
   EXPECT_FALSE(any.may_read("rejoin.devices"));
 }
 
 TEST(DeviceRules, a_name_is_never_read_as_a_pattern_or_a_placeholder) {
-  EXPECT_FALSE(permissions_of(rules, "till-*-a").value().may_write("shop-7"));
-  EXPECT_FALSE(permissions_of(rules, "*").value().may_write("own-kiosk"));
-  EXPECT_EQ(permissions_of(rules, "till-7-{site}").value().write.front(), "till-7-{site}");
+  EXPECT_FALSE(granted_to("till-*-a").may_write("shop-7"));
+  EXPECT_FALSE(granted_to("*").may_write("own-kiosk"));
+  EXPECT_EQ(granted_to("till-7-{site}").write.front(), "till-7-{site}");
 }
 
 TEST(DeviceRules, an_invalid_rule_names_its_key) {
@@ -54,7 +60,7 @@ TEST(DeviceRules, an_invalid_rule_names_its_key) {
   EXPECT_EQ(key_of({"a*", {}, {}, 0}), "space_bytes_max");
 }
 
-const Grant grant{permissions_of(rules, "till-7-a").value(),
+const Grant grant{granted_to("till-7-a"),
                   std::chrono::hours(24),
                   {{"till-7-b", {"tcp://10.0.0.2:7400", {"shop-7"}}}}};
 

@@ -50,9 +50,7 @@ TEST(Fleet, an_impossible_one_is_refused) {
 
 TEST(Fleet, a_run_fails_if_the_hubs_keep_waiting_for_absent_devices) {
   Scenario scenario = find_scenario("absent_devices").value();
-  scenario.fleet->absent = percent(100);
-  scenario.fleet->absent_for = Range<Duration>::of(hours(1));
-  scenario.fleet->restored = Share{0};
+  scenario.fleet = {.absent = percent(100), .absent_for = Range<Duration>::of(hours(1))};
   scenario.core["member_away_after"] = Range<std::uint64_t>::of(Duration(hours(1)).count());
   EXPECT_EQ(run(scenario, {.seed = 1}).promise, Promise::rest);
 }

@@ -108,6 +108,10 @@ class Part : Listener {
     return context_.limit(peer, what, interval);
   }
   bool is_device() const { return context_.grant.has_value(); }
+  const Grant& own_grant() const {  // of a device
+    REJOIN_ASSERT(context_.grant.has_value());
+    return *context_.grant;
+  }
   bool is_rebasing_leaf() const {
     return options().takes_rebases && options().overlay && options().overlay->leaf;
   }

@@ -14,7 +14,7 @@ constexpr int catalogue_entries = 8;
 }  // namespace
 
 Fleet::Fleet(World& world, const Scenario& scenario, const Random& random)
-    : world_(world), options_(*scenario.fleet), layout_(scenario), random_(random) {}
+    : world_(world), layout_(scenario), random_(random) {}
 
 std::set<NodeIndex> Fleet::members() const {
   if (!options_.rules) return {};

@@ -70,8 +70,8 @@ class Fleet final : public Workload {
   std::string wrong_status(const Host& hub) const;
 
   World& world_;
-  const FleetOptions& options_;
   const FleetLayout layout_;
+  const FleetOptions& options_ = layout_.options();
   Random random_;
   ShopWrites writes_;
   std::map<NodeIndex, Rogue> rogues_;

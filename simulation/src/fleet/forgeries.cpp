@@ -105,12 +105,13 @@ class Forger {
       return transport::Rumours{{{member, random_.between(0, 1u << 30), transport::Life::dead}}};
     }
     constexpr std::uint64_t day_millis = 86'400'000;
+    const std::uint64_t store = target_.core().badge().value_or(node::Badge()).store;
     const node::Grant everything{{.write = {"*"}, .space_bytes_max = 1}};
-    const transport::Introduction self{.store = random_.coin() ? target_.core().badge()->store : 1,
+    const transport::Introduction self{.store = random_.coin() ? store : 1,
                                        .cluster = 1,
                                        .settled = random_.coin(),
                                        .owns_ids = true,
-                                       .copied = target_.core().badge()->store,
+                                       .copied = store,
                                        .clock = target_.local_now().wall_millis + day_millis,
                                        .terms = {true, 1, everything.encoded(), "sim://forged"}};
     return transport::Hello{1, 0, self, true, true, true};

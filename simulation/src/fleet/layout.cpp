@@ -25,21 +25,23 @@ FleetLayout::FleetLayout(const Scenario& scenario) : scenario_(scenario) {
   std::vector<NodeIndex> devices;
   std::map<std::string, std::size_t> site_numbers;
   for (NodeIndex index = 0; index < scenario.nodes.size(); ++index) {
-    Node& node = nodes_.emplace_back(Node{*fleet_role(scenario.nodes[index])});
+    Node& node =
+        nodes_.emplace_back(Node{fleet_role(scenario.nodes[index]).value_or(FleetRole::hub)});
     if (node.role == FleetRole::hub) {
       hubs_.push_back(index);
       continue;
     }
     (node.role == FleetRole::shop ? shops_ : rogues_).push_back(index);
     devices.push_back(index);
-    node.permissions = *node::permissions_of(rules_, scenario.nodes[index]);
+    node.permissions =
+        node::permissions_of(rules_, scenario.nodes[index]).value_or(node::Permissions());
     node.site = site_numbers.try_emplace(node.permissions.site, sites_.size()).first->second;
     if (node.site == sites_.size()) sites_.emplace_back();
     sites_[node.site].push_back(index);
   }
 
   add_space(catalogue_space, devices, true);
-  if (scenario.fleet->shared_writes) add_space(board_space, shops_, true);
+  if (options_.shared_writes) add_space(board_space, shops_, true);
   for (const NodeIndex device : devices) add_space(scenario.nodes[device], {device}, false);
   for (const Site& site : sites_) {
     if (site.size() > 1) add_space("site-" + permissions(site.front()).site, site, false);
@@ -52,7 +54,7 @@ void FleetLayout::make_rules() {
              {catalogue_space},
              {"{name}", "site-{site}", "notes-{name}-*"},
              rogue_space_bytes_max}};
-  if (scenario_.fleet->shared_writes) rules_.front().write.emplace_back(board_space);
+  if (options_.shared_writes) rules_.front().write.emplace_back(board_space);
 }
 
 void FleetLayout::add_space(std::string name, std::vector<NodeIndex> devices, bool is_common) {
@@ -74,7 +76,7 @@ node::NodeOptions FleetLayout::config_of(NodeIndex node) const {
     if (hub != node) config.peers[scenario_.nodes[hub]] = "";
   }
   node::OverlayConfig& overlay = config.overlay.emplace();
-  const bool has_rules = scenario_.fleet->rules;
+  const bool has_rules = options_.rules;
   if (role(node) == FleetRole::hub) {
     if (has_rules) {
       config.devices = rules_;

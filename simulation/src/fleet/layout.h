@@ -29,6 +29,7 @@ class FleetLayout {
   };
   using Site = std::vector<NodeIndex>;
 
+  const FleetOptions& options() const { return options_; }
   FleetRole role(NodeIndex node) const { return nodes_[node].role; }
   const std::vector<NodeIndex>& hubs() const { return hubs_; }
   const std::vector<NodeIndex>& shops() const { return shops_; }
@@ -54,6 +55,7 @@ class FleetLayout {
   void add_space(std::string name, std::vector<NodeIndex> devices, bool is_common);
 
   const Scenario& scenario_;
+  const FleetOptions options_ = scenario_.fleet.value_or(FleetOptions());
   std::vector<node::DeviceRule> rules_;
   std::vector<Node> nodes_;
   std::vector<NodeIndex> hubs_, shops_, rogues_;

@@ -121,7 +121,7 @@ std::map<std::string, std::string> Rogue::protected_state(const Host& target) co
   for (const node::MemberStatus& member : core.members()) {
     members += member.name + ' ' + member.endpoint + ' ' + transport::life_name(member.life) + ' ';
   }
-  const node::Badge& badge = *core.badge();
+  const node::Badge badge = core.badge().value_or(node::Badge());
   parts["the badge"] = std::to_string(badge.store) + ' ' + std::to_string(badge.cluster) +
                        (badge.settled ? " settled" : "");
   parts["the grant"] = core.grant() == nullptr ? "" : core.grant()->encoded();

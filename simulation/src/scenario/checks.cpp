@@ -166,7 +166,7 @@ Status Scenario::validate() const {
   if (const std::string why = turnover ? why_no_turnover(*this, *turnover) : ""; !why.empty()) {
     return wrong("turnover: " + why);
   }
-  if (const std::string why = fleet ? why_no_fleet(*this) : ""; !why.empty()) {
+  if (const std::string why = why_no_fleet(*this); !why.empty()) {
     return wrong("fleet: " + why);
   }
   if (leaf_nodes > 0 &&

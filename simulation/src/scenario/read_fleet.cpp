@@ -59,6 +59,7 @@ void read_fleet(TomlTable& top, Scenario& scenario, TomlProblems& problems) {
 }
 
 std::string why_no_fleet(const Scenario& scenario) {
+  if (!scenario.fleet) return {};
   const FleetOptions& fleet = *scenario.fleet;
   std::size_t hubs = 0;
   for (const std::string& name : scenario.nodes) {

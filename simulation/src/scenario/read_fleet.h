@@ -10,7 +10,7 @@ namespace rejoin::simulation {
 
 // Also names the nodes, unless the file lists them.
 void read_fleet(TomlTable& top, Scenario& scenario, TomlProblems& problems);
-// Empty if the scenario's fleet is valid.
+// Empty unless the scenario has an invalid fleet.
 std::string why_no_fleet(const Scenario& scenario);
 
 }  // namespace rejoin::simulation

@@ -21,7 +21,7 @@ constexpr char absent_map[] = "absent";
 void Absences::review() {
   Membership& membership = uses_.membership;
   if (!options().takes_rebases || is_device()) return;
-  if (options().overlay->leaf) {
+  if (is_rebasing_leaf()) {
     forget(options().name, options().name);
     return;
   }

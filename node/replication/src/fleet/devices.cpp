@@ -51,7 +51,7 @@ bool Devices::may_read(const Peer& peer, std::string_view space) const {
 
 bool Devices::may_write(const Peer& peer, std::string_view space) const {
   if (!is_device()) return peers_[peer].permissions.may_write(space);
-  const Grant& grant = *context_.grant;
+  const Grant& grant = own_grant();
   const auto sibling = grant.siblings.find(peer.name);
   return sibling != grant.siblings.end() && grant.permissions.may_write(space) &&
          std::ranges::any_of(sibling->second.write,
@@ -65,13 +65,13 @@ bool Devices::may_create(const Peer& peer, std::string_view space) const {
 }
 
 std::uint64_t Devices::space_bytes_max(const Peer& peer) const {
-  return (is_device() ? context_.grant->permissions : peers_[peer].permissions).space_bytes_max;
+  return (is_device() ? own_grant().permissions : peers_[peer].permissions).space_bytes_max;
 }
 
 bool Devices::accepts(const Peer& peer, std::uint64_t process, const transport::Hello& hello) {
   const char* refusal = nullptr;
   if (is_device()) {
-    return context_.grant->siblings.contains(peer.name);  // a hub may have yet to name it
+    return own_grant().siblings.contains(peer.name);  // a hub may have yet to name it
   }
   if (uses_.registry.is_revoked(peer.name)) {
     refusal = "' was revoked; enrol it again";
@@ -158,7 +158,7 @@ void Devices::deny(const Peer& peer, const std::string& what) {
 void Devices::attach(const Peer& peer) {
   detach(peer);
   peers_[peer].is_attached = true;
-  const Permissions& own = is_device() ? context_.grant->permissions : peers_[peer].permissions;
+  const Permissions& own = is_device() ? own_grant().permissions : peers_[peer].permissions;
   // The spaces are sorted by name, so a pattern's fixed start narrows them down.
   const auto& open = uses_.spaces.by_name();
   for (const auto* patterns : {&own.write, &own.read}) {

@@ -126,6 +126,7 @@ std::optional<Permissions> permissions_of(std::span<const DeviceRule> rules,
 std::vector<std::string> writable_patterns(const DeviceRule& rule) {
   const std::string any_name = fill_placeholders(rule.names, "", "*");
   std::vector<std::string> patterns;
+  patterns.reserve(rule.write.size());
   for (const std::string& pattern : rule.write) {
     patterns.push_back(fill_placeholders(pattern, any_name, "*"));
   }

@@ -36,7 +36,7 @@ void Rebases::note_introduction(const Peer& peer, const transport::Introduction&
     if (options().takes_rebases && theirs.terms.rebases)
       state.patience = options().member_away_after;
   } else if (peer.is_device) {
-    state.patience = context_.grant->patience;
+    state.patience = own_grant().patience;
   } else if (theirs.terms.patience_millis > 0) {
     state.patience = std::chrono::milliseconds(bounded_millis(theirs.terms.patience_millis));
     state.clock_base = bounded_millis(theirs.clock) - whole_millis(now());
@@ -80,7 +80,9 @@ void Rebases::note_report(SpaceReplica& space, const Peer& peer, const transport
 
   const auto confirm_mark = [&] {
     if (!link.mark || !applied->includes(Retirement::listed(space, link.mark->second))) return;
-    advance(space, peer, std::exchange(link.mark, std::nullopt)->first);
+    const Millis marked_at = link.mark->first;
+    link.mark.reset();
+    advance(space, peer, marked_at);
   };
   confirm_mark();
   if (!space.document.includes(*applied)) return;
@@ -149,7 +151,7 @@ Rebases::Millis Rebases::synced_at(const SpaceReplica& space) const {
 std::optional<Rebases::Millis> Rebases::synced_at(const SpaceReplica& space,
                                                   const Peer& peer) const {
   if (patience_with(peer) == never) return std::nullopt;
-  if (!peer.is_device) return peers_[peer].clock_base + whole_millis(now());
+  if (!peer.is_device) return time_at(peer);
   const Link* link = links_.find(space, peer);
   return link ? link->synced_at : std::nullopt;
 }

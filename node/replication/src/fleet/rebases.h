@@ -96,8 +96,8 @@ class Rebases : Part {
     // first reported.
     std::optional<Millis> complete_until;
     Millis behind_since = 0;
-    bool awaits_hubs = false;         // it has insertions that another hub may know
-    std::optional<Millis> asked_at;   // for the state that is under way
+    bool awaits_hubs = false;        // it has insertions that another hub may know
+    std::optional<Millis> asked_at;  // for the state that is under way
     // This replica when it had everything that the peer had at that time.
     std::optional<std::pair<Millis, Clock>> mark;
   };
@@ -108,6 +108,7 @@ class Rebases : Part {
   std::vector<std::string> siblings_in(const SpaceReplica& space) const;
   bool is_own_turn(const SpaceReplica& space, Millis hub_time, Millis behind_since) const;
   void tell_siblings(SpaceReplica& space);
+  Millis time_at(const Peer& hub) const { return peers_[hub].clock_base + whole_millis(now()); }
   Order compare(const SpaceReplica& space, const Peer& peer) const;
   Millis synced_at(const SpaceReplica& space) const;
   std::optional<Millis> synced_at(const SpaceReplica& space, const Peer& peer) const;

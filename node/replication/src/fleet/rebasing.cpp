@@ -31,7 +31,7 @@ void Rebases::note_completeness(SpaceReplica& space, const Peer& hub, Millis unt
     link.awaits_hubs = false;
   } else if (until != 0) {
     const bool was_wanted = is_wanted(space, hub);
-    if (!std::exchange(link.complete_until, until)) link.behind_since = *synced_at(space, hub);
+    if (!std::exchange(link.complete_until, until)) link.behind_since = time_at(hub);
     tell_siblings(space);  // their answers show whose turn it is
     if (!was_wanted && is_wanted(space, hub)) uses_.reports.send(space, hub, true);
   }
@@ -42,14 +42,14 @@ bool Rebases::is_wanted(const SpaceReplica& space, const Peer& peer) const {
   if (peer.is_device) return true;
   const Link* link = links_.find(space, peer);
   if (link == nullptr || !link->complete_until || awaits_hubs(space, peer)) return false;
-  return is_own_turn(space, *synced_at(space, peer), link->behind_since);
+  return is_own_turn(space, time_at(peer), link->behind_since);
 }
 
 bool Rebases::is_own_turn(const SpaceReplica& space, Millis hub_time, Millis behind_since) const {
   const std::vector<std::string> siblings = siblings_in(space);
   if (siblings.empty() || spaces_[space].is_provisional) return true;
   std::int64_t turns = 1 + (std::ranges::lower_bound(siblings, options().name) - siblings.begin());
-  const Millis stale_before = hub_time - context_.grant->patience.count() / stale_after_parts;
+  const Millis stale_before = hub_time - own_grant().patience.count() / stale_after_parts;
   for (const Peer* sibling : space.devices) {
     if (!sibling->alive) continue;
     // One that is current passes this replica's writes on, or lets it rebase.
@@ -70,7 +70,7 @@ void Rebases::tell_siblings(SpaceReplica& space) {
 std::vector<std::string> Rebases::siblings_in(const SpaceReplica& space) const {
   std::vector<std::string> names;
   if (!is_device()) return names;
-  for (const auto& [name, sibling] : context_.grant->siblings) {
+  for (const auto& [name, sibling] : own_grant().siblings) {
     const auto covers_it = [&](const std::string& pattern) { return matches(pattern, space.name); };
     if (std::ranges::any_of(sibling.write, covers_it)) names.push_back(name);
   }
@@ -89,7 +89,7 @@ bool Rebases::is_complete(const SpaceReplica& space, const Peer& peer) const {
   }
   // A sibling may have passed the insertions on to any hub, until just now.
   const Millis turn = whole_millis(rebase_turn_intervals * options().exchange_interval);
-  return link.complete_until >= *synced_at(space, peer) - turn / 2;
+  return link.complete_until >= time_at(peer) - turn / 2;
 }
 
 bool Rebases::awaits_hubs(const SpaceReplica& space, const Peer& peer) const {
@@ -127,9 +127,9 @@ void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstrea
   if (!merged) context_.load_failed(space.name, merged.error(), peer.name);
 
   Result<std::size_t> held = std::size_t{0};
-  const std::chrono::milliseconds shared_for =
-      siblings_in(space).empty() ? std::chrono::milliseconds(0)
-                                 : shared_for_patiences * context_.grant->patience;
+  const std::chrono::milliseconds shared_for = siblings_in(space).empty()
+                                                   ? std::chrono::milliseconds(0)
+                                                   : shared_for_patiences * own_grant().patience;
   const auto restore = [&](Transaction& t) {
     return Status(held = steps.restore(t, options().name, shared_for));
   };

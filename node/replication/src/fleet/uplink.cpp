@@ -45,21 +45,22 @@ void Uplink::note_grant(const Peer& hub, const std::string& encoded) {
 }
 
 void Uplink::take_grant(std::optional<Grant> grant) {
-  const std::optional<Grant> former = std::exchange(context_.grant, std::move(grant));
+  const bool was_device = is_device();
+  const Grant former = std::exchange(context_.grant, std::move(grant)).value_or(Grant());
   ++context_.keys_version;
   const bool has_same_spaces =
-      former && is_device() && former->permissions == context_.grant->permissions;
+      was_device && is_device() && former.permissions == own_grant().permissions;
   for (const Peer& peer : uses_.peers.devices()) {
     const auto terms_in = [&](const Grant& one) {
       const auto sibling = one.siblings.find(peer.name);
       return sibling == one.siblings.end() ? std::nullopt : std::optional(sibling->second);
     };
-    if (has_same_spaces && terms_in(*former) == terms_in(*context_.grant)) continue;
+    if (has_same_spaces && terms_in(former) == terms_in(own_grant())) continue;
     if (!uses_.peers.is_dormant(peer)) uses_.neighbours.part(peer, true);
   }
   // A sibling that was known before the grant is a device from now on.
   for (const Peer& peer : uses_.peers.all()) {
-    if (!is_device() || peer.is_twin || !context_.grant->siblings.contains(peer.name)) continue;
+    if (!is_device() || peer.is_twin || !own_grant().siblings.contains(peer.name)) continue;
     uses_.neighbours.part(peer, false);
     uses_.peers.release_name(peer);
   }
@@ -137,7 +138,7 @@ void Uplink::keep_only(const Peer& hub) {
 }
 
 void Uplink::tend_siblings() {
-  const auto& siblings = context_.grant->siblings;
+  const auto& siblings = own_grant().siblings;
   std::erase_if(sibling_turns_, [&](const auto& turn) { return !siblings.contains(turn.first); });
   for (const auto& [name, sibling] : siblings) {
     const Peer* peer = uses_.peers.find(name);

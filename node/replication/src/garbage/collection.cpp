@@ -112,7 +112,7 @@ void Collection::ask_hub(SpaceReplica& space) {
     }
   }
   if (state.ask_at <= now() || state.ask_at == never) {
-    state.ask_at = now() + std::max<Micros>(context_.grant->patience / questions_per_patience,
+    state.ask_at = now() + std::max<Micros>(own_grant().patience / questions_per_patience,
                                             options().exchange_interval);
   }
   state.ripe_at = state.ask_at;

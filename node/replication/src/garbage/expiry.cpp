@@ -122,8 +122,7 @@ void Expiry::collect(SpaceReplica& space, State& state) {
   state.collect_from = now() + (committed && outcome.has_more ? pause_between_batches : pause);
 
   // A fleet has thousands of spaces that may wait for days.
-  const Micros patience =
-      is_device() ? context_.grant->patience : uses_.membership.device_patience();
+  const Micros patience = is_device() ? own_grant().patience : uses_.membership.device_patience();
   if (committed && !committed->event) {
     state.rest_until = now() + std::min<Micros>(patience / looks_per_patience, expiry_sleep_max);
   }
@@ -132,10 +131,10 @@ void Expiry::collect(SpaceReplica& space, State& state) {
 ExpiryMembers Expiry::members_of(const SpaceReplica& space) const {
   const Membership& membership = uses_.membership;
   ExpiryMembers members{options().name, {}};
-  const bool is_shared = is_device() && context_.grant->permissions.may_read(space.name);
+  const bool is_shared = is_device() && own_grant().permissions.may_read(space.name);
   if (is_device()) {  // it leaves the removal to the hubs
     members.are_complete = !is_shared;
-    members.votes = !is_shared || context_.grant->permissions.votes_in(space.name);
+    members.votes = !is_shared || own_grant().permissions.votes_in(space.name);
     return members;
   }
   members.dependents = uses_.registry.writers_of(space.name);

@@ -114,7 +114,7 @@ const Peer* Peers::find_or_add(const std::string& name, std::uint64_t process) {
   }
   if (known) return known;
   if (uses_.devices.is_device_name(name)) {
-    const bool is_expected = !is_device() || context_.grant->siblings.contains(name);
+    const bool is_expected = !is_device() || own_grant().siblings.contains(name);
     return is_expected ? &add_device(name) : nullptr;
   }
   std::size_t strangers = 0;

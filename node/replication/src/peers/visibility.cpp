@@ -15,15 +15,14 @@ bool Visibility::is_counted(const SpaceReplica& space) const {
 
 bool Visibility::may_hear(const Peer& peer, const SpaceReplica& space) const {
   if (peer.is_device) return uses_.devices.may_read(peer, space.name);
-  if (is_device()) return context_.grant->permissions.may_read(space.name);
+  if (is_device()) return own_grant().permissions.may_read(space.name);
   if (space.name == local_space) return false;
   return uses_.membership.is_member(peer) || space.name == members_space;
 }
 
 bool Visibility::may_offer(const Peer& peer, std::string_view name) const {
   if (peer.is_device) return uses_.devices.may_create(peer, name);
-  return is_device() ? context_.grant->permissions.may_read(name)
-                     : uses_.membership.is_member(peer);
+  return is_device() ? own_grant().permissions.may_read(name) : uses_.membership.is_member(peer);
 }
 
 bool Visibility::may_send_writes(const Peer& peer, const SpaceReplica& space, bool is_whole) const {

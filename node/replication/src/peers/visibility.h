@@ -29,8 +29,8 @@ class Visibility : Part {
   // Whether writes may be sent to the peer; with `is_whole`, as a state on which it can rebase.
   bool may_send_writes(const Peer& peer, const SpaceReplica& space, bool is_whole = false) const;
   bool is_read_only(const SpaceReplica& space) const {
-    return is_device() && context_.grant->permissions.may_read(space.name) &&
-           !context_.grant->permissions.may_write(space.name);
+    return is_device() && own_grant().permissions.may_read(space.name) &&
+           !own_grant().permissions.may_write(space.name);
   }
 
  private:

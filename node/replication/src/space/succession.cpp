@@ -134,8 +134,7 @@ Micros Succession::all_confirm_at(const SpaceReplica& space,
   if (!options().confirm_replica_ids) return Micros{0};
   // A device reaches one hub at a time.
   if (is_device()) {
-    return confirmed_by.empty() && context_.grant->permissions.may_read(space.name) ? never
-                                                                                    : Micros{0};
+    return confirmed_by.empty() && own_grant().permissions.may_read(space.name) ? never : Micros{0};
   }
   if (membership.has_overlay() && options().members.empty()) return never;  // not read yet
   Micros latest{0};
