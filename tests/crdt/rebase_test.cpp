@@ -104,6 +104,19 @@ TEST(Rebase, marks_follow_text_that_is_inserted_again) {
   EXPECT_EQ(f.hub.root().text("t").spans(), spans);
 }
 
+TEST(Rebase, is_not_needed_while_expiry_waits_for_the_device) {
+  Fleet f;
+  let_a_renewed_session_expire(f);
+  const ExpiryMembers members{"hub", {}, {}, true, {"device"}, seconds(500)};
+  const auto is_collected = [&] {
+    write(f.hub, [&](Transaction& t) { return Status(collect_expired(t, members)); });
+    return !has_due_expiries(f.hub);
+  };
+  EXPECT_FALSE(is_collected());
+  f.pass_time(seconds(500));
+  EXPECT_TRUE(is_collected());
+}
+
 TEST(Rebase, a_renewal_is_merged_while_its_entry_exists) {
   Fleet f;
   let_a_renewed_session_expire(f);

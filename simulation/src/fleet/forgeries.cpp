@@ -35,7 +35,7 @@ class Forger {
     Transaction transaction = copy_.begin({});
     if (random_.coin()) (void)transaction.root().clear();
     (void)transaction.root().reg("forged").set(Value("forged"));
-    const transport::Events events{space_, {transaction.commit()}};
+    transport::Events events{space_, {transaction.commit()}};
     switch (random_.below(5)) {
       case 0:
         return as_transfer(space_, copy_, random_);
@@ -73,6 +73,7 @@ class Forger {
     Clock clock = real_.clock();
     StateHash state = real_.hash();
     StateHash retired = real_.retired_hash();
+    const ReplicaId writer = random_.below(5) == 0 ? real_.self() : ReplicaId();
     const std::uint64_t kind = random_.below(5);
     if (kind <= 1 && !real_.self().is_nil()) {  // writes that the target never made
       clock.set(real_.self(), real_.seen(real_.self()) + 1);
@@ -95,7 +96,7 @@ class Forger {
                                   .durable = clock,
                                   .state = state,
                                   .retired = retired,
-                                  .writer = real_.self()};
+                                  .writer = writer};
   }
 
   transport::Body membership() {

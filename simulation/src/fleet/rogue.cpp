@@ -55,14 +55,13 @@ void Rogue::attack(Host& target) {
   guesses_.insert(space);
 
   transport::Body body = forge(target, space, envelopes_.at(target.index()), random_);
-  const std::string kind = transport::kind_name(body);
+  const std::string forgery = host(node_).name() + " sent " + target.name() + " a forged " +
+                              transport::kind_name(body) + " for " + space;
   const std::map<std::string, std::string> before = protected_state(target);
   deliver(target, std::move(body));
   for (const auto& [part, state] : protected_state(target)) {
     if (const auto was = before.find(part); was != before.end() && was->second == state) continue;
-    return world_.fail(Promise::permissions, host(node_).name() + " changed " + part + " at " +
-                                                 target.name() + " with a forged " + kind +
-                                                 " for " + space);
+    return world_.fail(Promise::permissions, (forgery + ", and changed ").append(part));
   }
 }
 

@@ -17,7 +17,7 @@ constexpr std::chrono::hours renewed_for{24 * 365 * 10};
 Path session_path(const std::string& label) { return Path().map("sessions").map(label); }
 
 Status open_session(Transaction& transaction, const std::string& label, Duration ttl) {
-  const Status written = transaction.root().at(session_path(label)).reg(label).set(Value(true));
+  Status written = transaction.root().at(session_path(label)).reg(label).set(Value(true));
   if (!written) return written;
   return expire_after(transaction, session_path(label),
                       std::chrono::ceil<std::chrono::milliseconds>(ttl));
@@ -92,7 +92,7 @@ Status ShopWrites::write_session(Transaction& transaction, Write& write, Duratio
   }
   write.session = open[random.below(open.size())].name;
   const Path path = session_path(write.session);
-  const Status written = transaction.root().at(path).reg(write.label).set(Value(true));
+  Status written = transaction.root().at(path).reg(write.label).set(Value(true));
   if (!written || random.below(3) == 0) return written;
   write.kind = Kind::renewal;
   return expire_after(transaction, path, renewed_for);

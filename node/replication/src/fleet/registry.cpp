@@ -101,11 +101,10 @@ Status Registry::enrol(const std::string& name, const std::string& key) {
   read_records();
   const auto refused = [&](const char* why) { return make_error(ErrorCode::expired, why, name); };
   const auto found = records_.find(name);
-  if (found == records_.end() || !found->second.invitation ||
-      found->second.invitation->hub != options().name) {
+  DeviceRecord::Invitation invitation;
+  if (found != records_.end()) invitation = found->second.invitation.value_or(invitation);
+  if (invitation.hub != options().name)
     return refused("the token was withdrawn; ask for a new one");
-  }
-  DeviceRecord::Invitation invitation = *found->second.invitation;
   if (invitation.used_by == key) return {};
   if (!invitation.used_by.empty()) return refused("the token was already used; ask for a new one");
   if (invitation.expires_at_millis <= context_.now.wall_millis) {
@@ -275,6 +274,7 @@ std::vector<DeviceStatus> Registry::status(Now at) const {
     if (!by_name.contains(name)) by_name.emplace(name, status_of(name, record, at));
   }
   std::vector<DeviceStatus> all;
+  all.reserve(by_name.size());
   for (auto& [name, status] : by_name) all.push_back(std::move(status));
   return all;
 }
