@@ -55,6 +55,19 @@ TEST(Fleet, a_run_fails_if_the_hubs_keep_waiting_for_absent_devices) {
   EXPECT_EQ(run(scenario, {.seed = 1}).promise, Promise::rest);
 }
 
+// In these runs, a new device adds an element whose removal only some replicas have collected.
+TEST(Fleet, a_device_without_a_first_sync_cannot_diverge_in_a_remove_wins_set) {
+  const Scenario scenario = find_scenario("absent_devices").value();
+  for (const std::uint64_t seed : {491877048U, 491878894U, 491885317U, 491886061U}) {
+    EXPECT_EQ(run(scenario, {.seed = seed}).failure, "") << seed;
+  }
+}
+
+// In this run, a summary waits for the hub's disk when the device is revoked.
+TEST(Fleet, a_revoked_device_gets_no_queued_message) {
+  EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 491879369}).failure, "");
+}
+
 TEST(Fleet, an_idle_device_sends_no_more_in_a_larger_fleet) {
   // One hub, and the difference of two durations, leave only the devices' idle traffic.
   const auto bytes_per_device_and_day = [](int devices) {

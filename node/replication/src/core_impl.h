@@ -138,7 +138,7 @@ struct Core::Impl {
   Visibility visibility{context, {devices, holdings, membership, rebases, spaces}};
   Commits commits{context,
                   {broadcast, changes, clocks, collection, copies, expiry, log, own_ids, peers,
-                   retirement, scheduler, sender, visibility}};
+                   rebases, retirement, scheduler, sender, visibility}};
   Inbox inbox{
       context,
       {broadcast, census, comparisons, copies, devices, exchange, identities, idle, loads,
@@ -150,7 +150,8 @@ struct Core::Impl {
   PeerClocks peer_clocks{context, {broadcast, collection, holdings, transfers}};
 
   LocalState local{context, {commits, spaces}};
-  Registry registry{context, {commits, devices, identities, membership, neighbours, peers, spaces}};
+  Registry registry{context,
+                    {commits, devices, identities, membership, neighbours, peers, sender, spaces}};
   Absences absences{context, {commits, membership, peers, spaces}};
   Uplink uplink{context, {exchange, local, membership, neighbours, peers}};
   HubProgress hub_progress{context, {holdings, membership, neighbours, peers, reports}};

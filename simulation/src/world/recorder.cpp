@@ -147,8 +147,9 @@ struct Words {
                : "received " + std::to_string(ack.received) + " bytes of a fragmented message";
   }
   std::string operator()(const transport::Copy& m) const {
-    constexpr const char* verbs[] = {"offers a copy of ", "requests a page of ",
-                                     "refuses a copy of "};
+    constexpr const char* verbs[] = {"offers a copy of ",        "requests a page of ",
+                                     "refuses a copy of ",       "asks for a check of ",
+                                     "confirms that it stores ", "reports the deletion of "};
     return verbs[static_cast<std::size_t>(m.kind)] + m.space;
   }
   std::string operator()(const transport::WantParts& want) const {

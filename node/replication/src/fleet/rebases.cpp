@@ -12,6 +12,7 @@
 #include "garbage/retirement.h"
 #include "peers/peers.h"
 #include "peers/visibility.h"
+#include "rejoin/crdt/history.h"
 #include "space/sync_window.h"
 #include "transfers/transfers.h"
 
@@ -23,6 +24,12 @@ constexpr std::uint64_t wall_millis_max = std::uint64_t{1} << 48;
 
 std::int64_t bounded_millis(std::uint64_t millis) {
   return static_cast<std::int64_t>(std::min(millis, wall_millis_max));
+}
+
+bool writes_remove_wins_set(const Event& event) {
+  return std::ranges::any_of(paths_of(event), [](const Path& path) {
+    return std::ranges::count(path.steps(), Type::remove_wins_set, &Step::type) > 0;
+  });
 }
 
 }  // namespace
@@ -74,8 +81,10 @@ void Rebases::note_report(SpaceReplica& space, const Peer& peer, const transport
   const std::optional<Millis> time = synced_at(space, peer);
   if (!time) return;
   // A replica that has shared nothing yet is as current as the first one that it meets.
-  if (synced_at(space) == 0 || space.document.clock().empty())
+  if (synced_at(space) == 0 || space.document.clock().empty()) {
     advance(space, peer, *time, !peer.is_device);
+    spaces_[space].awaits_state = peer.is_device;
+  }
   if (applied == nullptr || compare(space, peer) != Order::level) return link.mark.reset();
 
   const auto confirm_mark = [&] {
@@ -86,6 +95,7 @@ void Rebases::note_report(SpaceReplica& space, const Peer& peer, const transport
   };
   confirm_mark();
   if (!space.document.includes(*applied)) return;
+  spaces_[space].awaits_state = false;
   if (is_device()) uses_.collection.note_stable(space, theirs.stable);
   if (!peer.is_device && spaces_[space].is_provisional) advance(space, peer, synced_at(space));
   if (!link.mark) link.mark.emplace(*time, space.document.clock());
@@ -103,6 +113,7 @@ void Rebases::note_agreement(SpaceReplica& space, const Peer& peer) {
   if (is_system_space(space.name)) return;
   if (!is_rebasing_leaf()) return uses_.hubs.note_caught_up(space, peer);
   if (const std::optional<Millis> time = synced_at(space, peer)) advance(space, peer, *time);
+  spaces_[space].awaits_state = false;
   // Equal replicas are equally current, whatever the sibling last reported.
   if (peer.is_device && !spaces_[space].is_provisional) {
     links_.at(space, peer).synced_at = synced_at(space);
@@ -119,6 +130,19 @@ void Rebases::note_equal_summary(const Peer& peer) {
   }
 }
 
+// A replica that has never had the others' state can lack a removal of any age, which only some of
+// them have collected. Its additions to remove-wins sets must therefore go through a rebase.
+void Rebases::note_commit(SpaceReplica& space, const Event& event) {
+  if (!is_rebasing_leaf() || is_system_space(space.name)) return;
+  const Millis time = synced_at(space);
+  Space& state = spaces_[space];
+  const bool has_had_state = time != 0 && !state.is_provisional && !state.awaits_state;
+  if (has_had_state || time == long_ago || !writes_remove_wins_set(event)) return;
+  state.synced_at = long_ago;
+  store(space);
+  tell_siblings(space);
+}
+
 // A hub's clock may have been corrected, so its time replaces a later one.
 void Rebases::advance(SpaceReplica& space, const Peer& peer, Millis time, bool is_provisional) {
   const Millis before = synced_at(space);
@@ -127,10 +151,14 @@ void Rebases::advance(SpaceReplica& space, const Peer& peer, Millis time, bool i
   Space& state = spaces_[space];
   state.synced_at = time;
   const bool is_confirmed = std::exchange(state.is_provisional, is_provisional) && !is_provisional;
-  const Millis signed_time = is_provisional ? -time : time;
-  if (std::abs(signed_time - state.stored) < step) return;
-  if (uses_.local.set(synced_map, space.name, Value(signed_time))) state.stored = signed_time;
+  if (state.stored != 0 && std::abs((is_provisional ? -time : time) - state.stored) < step) return;
+  store(space);
   if (is_confirmed) tell_siblings(space);
+}
+
+void Rebases::store(const SpaceReplica& space) {
+  const Millis time = spaces_[space].is_provisional ? -synced_at(space) : synced_at(space);
+  if (uses_.local.set(synced_map, space.name, Value(time))) spaces_[space].stored = time;
 }
 
 // ---- Questions ----
@@ -162,6 +190,7 @@ Rebases::Order Rebases::compare(const SpaceReplica& space, const Peer& peer) con
   if (!there) return Order::unknown;
   const Millis here = synced_at(space);
   if (peer.is_device && spaces_[space].is_provisional) return Order::unknown;
+  if (here == long_ago && *there == 0) return Order::unknown;  // until the sibling is stale too
   const bool is_close =
       std::abs(*there - here) < whole_millis(patience_with(peer)) / stale_after_parts;
   if (is_close || here == 0 || *there == 0) return Order::level;

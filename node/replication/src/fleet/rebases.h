@@ -41,6 +41,8 @@ class Rebases : Part {
                    const Clock* applied);
   void note_agreement(SpaceReplica& space, const Peer& peer);
   void note_equal_summary(const Peer& peer);
+  // Call it before the event is logged.
+  void note_commit(SpaceReplica& space, const Event& event);
 
   // ---- Questions ----
 
@@ -70,7 +72,8 @@ class Rebases : Part {
  private:
   const Uses uses_;
 
-  using Millis = std::int64_t;  // by a hub's wall clock; 0: never
+  using Millis = std::int64_t;           // by a hub's wall clock; 0: never
+  static constexpr Millis long_ago = 1;  // stale, although it may have sent writes until now
   // Parts of the patience.
   static constexpr int stale_after_parts = 2;
   static constexpr int store_every_parts = 16;
@@ -83,6 +86,7 @@ class Rebases : Part {
     Millis stored = 0;
     // It has met a hub at that time, but has yet to get the hub's state. Stored as the sign.
     bool is_provisional = false;
+    bool awaits_state = false;  // of the sibling whose time it has adopted
   };
   struct PeerState {
     Micros patience = never;
@@ -113,6 +117,7 @@ class Rebases : Part {
   Millis synced_at(const SpaceReplica& space) const;
   std::optional<Millis> synced_at(const SpaceReplica& space, const Peer& peer) const;
   void advance(SpaceReplica& space, const Peer& peer, Millis time, bool is_provisional = false);
+  void store(const SpaceReplica& space);
 
   mutable PerSpace<Space> spaces_{context_};
   PerPeer<PeerState> peers_;

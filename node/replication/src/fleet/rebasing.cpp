@@ -83,7 +83,9 @@ bool Rebases::is_complete(const SpaceReplica& space, const Peer& peer) const {
   const Link& link = *links_.find(space, peer);
   const Millis patience = whole_millis(patience_with(peer));
   const Millis stopped_at =
-      synced_at(space) + patience / stale_after_parts + patience / store_every_parts;
+      synced_at(space) == long_ago
+          ? link.behind_since
+          : synced_at(space) + patience / stale_after_parts + patience / store_every_parts;
   if (siblings_in(space).empty()) {
     return link.complete_until >= std::min(link.behind_since, stopped_at);
   }

@@ -10,6 +10,7 @@
 #include "peers/identities.h"
 #include "peers/peers.h"
 #include "rejoin/crdt/codec.h"
+#include "sending/sender.h"
 #include "space/commits.h"
 #include "space/spaces.h"
 
@@ -222,6 +223,7 @@ void Registry::index_records() {
     if (site.size() < site_devices_max) site[name] = {record.contact, permissions->write};
   }
 
+  uses_.sender.discard([&](const std::string& name) { return is_revoked(name); });
   for (const Peer& peer : uses_.peers.devices()) {
     if (peer.incarnation != 0 && is_revoked(peer.name)) uses_.neighbours.part(peer, true);
   }

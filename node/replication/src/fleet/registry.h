@@ -21,6 +21,7 @@ class Registry : Part {
     Membership& membership;
     Neighbours& neighbours;
     Peers& peers;
+    Sender& sender;
     Spaces& spaces;
   };
   Registry(Context& context, const Uses& uses)

@@ -25,4 +25,14 @@ void Outbox::release(Position durable) {
 
 std::vector<Outgoing> Outbox::take() { return std::exchange(ready_, {}); }
 
+void Outbox::discard(const std::function<bool(const std::string& receiver)>& is_excluded) {
+  std::erase_if(ready_, [&](const Outgoing& message) { return is_excluded(message.send.to); });
+  std::erase_if(gated_, [&](const auto& entry) {
+    const Send& send = entry.second.send;
+    if (!is_excluded(send.to)) return false;
+    gated_bytes_ -= send.bytes.size();
+    return true;
+  });
+}
+
 }  // namespace rejoin::node

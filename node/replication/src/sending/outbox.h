@@ -1,6 +1,7 @@
 // Messages that wait for the disk, at the gate. (New events wait before: SpaceReplica::keep_back.)
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -29,6 +30,7 @@ class Outbox {
   // Everything up to `durable` has become durable.
   void release(Position durable);
   std::vector<Outgoing> take();
+  void discard(const std::function<bool(const std::string& receiver)>& is_excluded);
   std::size_t gated_bytes() const { return gated_bytes_; }
 
  private:

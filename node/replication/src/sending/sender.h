@@ -56,6 +56,10 @@ class Sender : Part {
   }
   void let_flow(const Peer& peer);
   void cut(const Peer& peer) { peers_[peer].out.cut(); }
+  // Drops the messages that have not passed the gate yet.
+  void discard(const std::function<bool(const std::string& receiver)>& is_excluded) {
+    outbox_.discard(is_excluded);
+  }
   void tick(const Peer& peer);
   Micros deadline(const Peer& peer) const { return peers_[peer].out.deadline(); }
 

@@ -4,6 +4,7 @@
 
 #include "broadcast/broadcast.h"
 #include "changes.h"
+#include "fleet/rebases.h"
 #include "garbage/collection.h"
 #include "garbage/expiry.h"
 #include "garbage/retirement.h"
@@ -76,6 +77,7 @@ Result<Committed> Commits::commit(SpaceReplica& space, const std::string& author
   }
   if (event) {
     if (uses_.visibility.is_counted(space)) ++counters().events_committed;
+    uses_.rebases.note_commit(space, *event);
     uses_.retirement.named_again(space, left_out);
     if (space.durable) {
       uses_.log.add_own(space, event);
@@ -97,6 +99,7 @@ Result<Committed> Commits::take_up(SpaceReplica& space, const EventPtr& event) {
   if (!applied.ok()) return applied.error();
   if (*applied != Applied::applied) return Committed{nullptr, space.document.clock()};
   ++counters().events_committed;
+  uses_.rebases.note_commit(space, *event);
   uses_.retirement.named_again(space, left_out);
   if (space.durable) uses_.log.add(space, RecordKind::event, event->encoded());
   uses_.broadcast.push_soon(space, {event});

@@ -20,6 +20,7 @@ class Commits : Part {
     Log& log;
     OwnIds& own_ids;
     Peers& peers;
+    Rebases& rebases;
     Retirement& retirement;
     Scheduler& scheduler;
     Sender& sender;
