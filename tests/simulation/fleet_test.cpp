@@ -63,9 +63,39 @@ TEST(Fleet, a_device_without_a_first_sync_cannot_diverge_in_a_remove_wins_set) {
   }
 }
 
+// In these runs, a restored backup removes an element that the device had since inserted again.
+TEST(Fleet, a_restored_backup_can_remove_an_element_that_was_rebased) {
+  const Scenario scenario = find_scenario("absent_devices").value();
+  for (const std::uint64_t seed : {174145991U, 174150972U}) {
+    EXPECT_EQ(run(scenario, {.seed = seed}).failure, "") << seed;
+  }
+}
+
 // In this run, a summary waits for the hub's disk when the device is revoked.
 TEST(Fleet, a_revoked_device_gets_no_queued_message) {
   EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 491879369}).failure, "");
+}
+
+TEST(Fleet, hubs_keep_removals_for_a_device_that_is_not_stale_yet) {
+  const Result<Scenario> scenario = Scenario::from_toml(R"(
+    duration = "20s"
+    converge_within = "180s"
+    [fleet]
+    hubs = 2
+    sites = 3
+    shared_writes = true
+    write_every = "100ms"
+    absent = 1.0
+    absent_for = ["6s", "8s"]
+    cut_off = 1.0
+    [core]
+    member_away_after = "20s"
+    forget_after = "100ms"
+  )");
+  ASSERT_TRUE(scenario.ok()) << scenario.error().to_string();
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+    EXPECT_EQ(run(*scenario, {.seed = seed}).failure, "") << seed;
+  }
 }
 
 TEST(Fleet, an_idle_device_sends_no_more_in_a_larger_fleet) {

@@ -16,7 +16,8 @@ constexpr char rebase_author[] = "rejoin.rebase";
 // So they take turns of this many exchange intervals.
 constexpr int rebase_turn_intervals = 10;
 constexpr int turns_for_connected_sibling = 6;  // after which it is taken to have no uplink
-// For so long, the removals of an absent sibling still reach the elements that were inserted again.
+// For so long, the removals of an absent sibling or of a restored backup still reach the elements
+// that were inserted again.
 constexpr int shared_for_patiences = 100;
 constexpr int restore_attempts = 3;
 
@@ -129,9 +130,8 @@ void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstrea
   if (!merged) context_.load_failed(space.name, merged.error(), peer.name);
 
   Result<std::size_t> held = std::size_t{0};
-  const std::chrono::milliseconds shared_for = siblings_in(space).empty()
-                                                   ? std::chrono::milliseconds(0)
-                                                   : shared_for_patiences * own_grant().patience;
+  const std::chrono::milliseconds shared_for(shared_for_patiences *
+                                             whole_millis(patience_with(peer)));
   const auto restore = [&](Transaction& t) {
     return Status(held = steps.restore(t, options().name, shared_for));
   };
