@@ -96,6 +96,7 @@ Response run_request(ClientSession& session, json& request) {
     if (running.open_space && session.after && !session.after->clock().empty()) {
       const WaitCondition applied{.clock = session.after->clock()};
       const Status outcome = co_await session.wait(running.space(), applied, running.deadline);
+      if (!outcome && outcome.error().code == ErrorCode::timeout) response["behind"] = true;
       require(outcome);
     }
     if (running.open_space && running.space().has_evicted()) {

@@ -108,4 +108,7 @@ def test_a_watch_resumes_through_nginx_at_any_number_of_writers(node, proxy):
 
 def test_pages_of_other_origins_can_read_both_headers(client):
     reply = client.request("GET", "/v1/token?space=s", Origin=client.url)
-    assert reply.headers["Access-Control-Expose-Headers"] == f"{AFTER}, {DROPPED}"
+    assert (
+        reply.headers["Access-Control-Expose-Headers"]
+        == f"{AFTER}, {DROPPED}, Rejoin-Node, Retry-After"
+    )

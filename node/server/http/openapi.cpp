@@ -22,16 +22,20 @@ constexpr std::string_view openapi_frame = R"({
   "parameters": {
     "after": {"name": "Rejoin-After", "in": "header", "schema": {"type": "string"},
       "description": "The Rejoin-After header of the previous response. The node first waits until it has applied those writes."},
+    "node": {"name": "Rejoin-Node", "in": "header", "schema": {"type": "string"},
+      "description": "The Rejoin-Node header of an earlier response. Any other process refuses the request with 421."},
     "last": {"name": "Last-Event-ID", "in": "header", "schema": {"type": "string"},
       "description": "The id of the last event received; the stream resumes there."}},
   "headers": {
     "after": {"schema": {"type": "string"},
       "description": "Causal tokens to send with the next request. At most 3072 bytes."},
+    "node": {"schema": {"type": "string"}, "description": "Identifies the node's process."},
     "dropped": {"schema": {"type": "string"},
       "description": "The spaces that Rejoin-After does not fully cover because of its size limit, or *."}},
   "responses": {"error": {"description": "The request was rejected or failed.", "content": {"application/json": {
     "schema": {"type": "object", "required": ["ok", "error"], "properties": {
       "ok": {"type": "boolean"},
+      "behind": {"type": "boolean", "description": "The node has not caught up with Rejoin-After, so the request did not run."},
       "error": {"type": "object", "required": ["code", "message", "where"], "properties": {
         "code": {"type": "string"}, "message": {"type": "string"}, "where": {"type": "string"}}}}}}}}}}})";
 
@@ -56,6 +60,7 @@ json described_answer(const Command& command) {
   json answer{{"description", "Success."}};
   answer["headers"][AfterHeader::name] = component("headers/after");
   answer["headers"][AfterHeader::dropped_name] = component("headers/dropped");
+  answer["headers"]["Rejoin-Node"] = component("headers/node");
   if (name == "watch" || name == "feed")
     answer["content"][EventStream::type]["schema"]["type"] = "string";
   if (name == "watch") return answer;
@@ -71,6 +76,7 @@ json described(const Command& command) {
   const auto permission = static_cast<std::size_t>(permission_for(command.needs));
   json one{{"summary", command.does}, {"tags", json::array({permission_names[permission]})}};
   one["parameters"].push_back(component("parameters/after"));
+  one["parameters"].push_back(component("parameters/node"));
   one["responses"]["default"] = component("responses/error");
   one["responses"]["200"] = described_answer(command);
   if (one["responses"]["200"]["content"].contains(EventStream::type)) {

@@ -4,6 +4,7 @@
 
 #include "platform/spare_memory.h"
 #include "rejoin/crdt/json.h"
+#include "rejoin/node/access_token.h"
 #include "rejoin/node/plain_text.h"
 #include "server/http/after_header.h"
 #include "server/http/console_files.h"
@@ -23,6 +24,7 @@ constexpr std::string_view bearer_challenge = R"(Bearer realm="rejoin")";
 // Sent by the console. No preflight response allows this header, so a browser sends it only within
 // one origin, even if a proxy has rewritten Host.
 constexpr std::string_view same_origin_header = "Rejoin-Same-Origin";
+constexpr std::string_view node_header = "Rejoin-Node";
 constexpr std::size_t login_bytes_max = 1024;
 constexpr std::size_t huge_body_bytes = 1U << 20;
 
@@ -47,7 +49,7 @@ void answer_preflight(HttpExchange& exchange) {
   exchange.add_header("Allow", "GET, HEAD, POST, OPTIONS");
   exchange.add_header("Access-Control-Allow-Methods", "GET, POST");
   exchange.add_header("Access-Control-Allow-Headers",
-                      "Authorization, Content-Type, Last-Event-ID, Rejoin-After");
+                      "Authorization, Content-Type, Last-Event-ID, Rejoin-After, Rejoin-Node");
   exchange.add_header("Access-Control-Max-Age", "600");
   exchange.answer(200, "text/plain", "");
 }
@@ -106,8 +108,9 @@ bool check_site(Server& server, HttpExchange& exchange) {
                      "the origin \"" + origin + "\" is not allowed; add it to origins in [http]");
   }
   exchange.add_header("Access-Control-Allow-Origin", origin);
-  exchange.add_header("Access-Control-Expose-Headers",
-                      std::string(AfterHeader::name) + ", " + AfterHeader::dropped_name);
+  exchange.add_header("Access-Control-Expose-Headers", std::string(AfterHeader::name) + ", " +
+                                                           AfterHeader::dropped_name +
+                                                           ", Rejoin-Node, Retry-After");
   return true;
 }
 
@@ -128,6 +131,25 @@ bool let_in(HttpExchange& exchange, ClientSession& session) {
   }
   session.caller = *std::move(caller);
   return true;
+}
+
+// Identifies the process and not its store, because a disk can be replaced or rolled back between
+// two starts, and a write that is resent after that would not be recognised.
+std::string process_id(Server& server) {
+  constexpr std::size_t digits = 24;
+  static const std::string secret = require(make_access_token());
+  const std::string hash = hash_of_access_token(secret + server.options().name);
+  return hash.substr(hash.size() - digits);
+}
+
+// Lets a client resend a write to the process that may have run it (docs/reference/failover.md).
+bool check_addressee(Server& server, HttpExchange& exchange) {
+  const std::string own = process_id(server);
+  exchange.add_header(node_header, own);
+  const std::string wanted = exchange.header(node_header);
+  if (wanted.empty() || wanted == own) return true;
+  exchange.refuse(421, "misdirected", "Rejoin-Node names another process; the request did not run");
+  return false;
 }
 
 Task<> send_response(HttpExchange& exchange, ClientSession& session, json response) {
@@ -210,7 +232,7 @@ Task<json> read_request(HttpExchange& exchange, ClientSession& session, const Co
 
 Task<> answer_command(HttpExchange& exchange, ClientSession& session, const Command& command) {
   json request = co_await read_request(exchange, session, command);
-  if (request.is_null()) co_return {};
+  if (request.is_null() || !check_addressee(session.server, exchange)) co_return {};
   AfterHeader after = require(AfterHeader::parse(exchange.header(AfterHeader::name)));
   const json& space = member_of(request, "space");
   session.after = after.of(space.is_string() ? space.get<std::string>() : "");
