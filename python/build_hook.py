@@ -1,4 +1,7 @@
-"""Puts the node's program into the wheel: REJOIN_WHEEL_PROGRAM, or the release build's."""
+"""Puts the node's program into the wheel: REJOIN_WHEEL_PROGRAM, or the release build's.
+
+With REJOIN_CLIENT_ONLY=1, and on every system but Linux, the wheel is pure Python instead.
+"""
 
 import os
 import subprocess
@@ -9,14 +12,23 @@ from pathlib import Path
 from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
+from hatchling.metadata.plugin.interface import MetadataHookInterface
+
+CLIENT_ONLY = sys.platform != "linux" or os.environ.get("REJOIN_CLIENT_ONLY", "") not in ("", "0")
+
+
+class AddCommand(MetadataHookInterface):
+    def update(self, metadata: dict[str, Any]) -> None:
+        # Without a program, the command would hide a `rejoin` that is installed elsewhere.
+        metadata["scripts"] = {} if CLIENT_ONLY else {"rejoin": "rejoin._link.program:main"}
 
 
 class AddProgram(BuildHookInterface):
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
-        if sys.platform != "linux":
-            sys.exit("rejoin: the node runs on Linux only")
-        program = os.environ.get("REJOIN_WHEEL_PROGRAM") or self._build()
         self._scratch = tempfile.TemporaryDirectory()
+        if CLIENT_ONLY:
+            return
+        program = os.environ.get("REJOIN_WHEEL_PROGRAM") or self._build()
         if version == "editable":
             link = Path(self.root, "python/rejoin/bin/rejoin")
             link.parent.mkdir(exist_ok=True)
@@ -38,6 +50,7 @@ class AddProgram(BuildHookInterface):
         if subprocess.run([f"{self.root}/scripts/build", "rejoin_cli"]).returncode:
             sys.exit(
                 "rejoin: the node's program could not be built (the reason is above). A wheel "
-                "from packaging/wheel needs neither a compiler nor packages."
+                "from packaging/wheel needs neither a compiler nor packages. To install only the "
+                "client, set REJOIN_CLIENT_ONLY=1."
             )
         return f"{self.root}/build/release/bin/rejoin"

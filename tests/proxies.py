@@ -40,14 +40,15 @@ def running(command: list[str], config_file: Path, config: str) -> Iterator[int]
                 process.kill()
 
 
-def nginx(folder: Path, locations: str) -> AbstractContextManager[int]:
+def nginx(folder: Path, locations: str, upstreams: str = "") -> AbstractContextManager[int]:
     kinds = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
     temporary = "".join(f"{kind}_temp_path {folder}/{kind};" for kind in kinds)
     return running(
         [installed("nginx"), "-e", f"{folder}/nginx.log", "-c"],
         folder / "nginx.conf",
         f"daemon off; master_process off; pid {folder}/nginx.pid; events {{}}\n"
-        f"http {{ access_log off; {temporary}\nserver {{ listen ADDRESS;\n{locations}\n}} }}\n",
+        f"http {{ access_log off; {temporary}\n{upstreams}\n"
+        f"server {{ listen ADDRESS;\n{locations}\n}} }}\n",
     )
 
 

@@ -5,20 +5,28 @@ from __future__ import annotations
 import asyncio
 import functools
 import os
+import sys
 from collections.abc import Coroutine, Mapping
 from datetime import timedelta
 from math import ceil
 from pathlib import Path
-from typing import Any, overload
+from typing import TYPE_CHECKING, Any, overload
 
 from rejoin._data.commit import Receipt, Safety, wait_field
 from rejoin._link import config
+from rejoin._link.address import Where, is_url, transport_to
 from rejoin._link.modes import Async, Handle, M, Sync, T, calls
-from rejoin._link.pool import HANDOVER_SECONDS, Pool
-from rejoin._link.process import Process
+from rejoin._link.pool import Pool
+from rejoin._link.program import no_program
+from rejoin._link.transport import HANDOVER_SECONDS, Transport
 from rejoin._link.wire import Json, Steps, given, milliseconds
 from rejoin._space import Space
 from rejoin.errors import Busy, ConnectionLost, InvalidArgument, Unsupported
+
+if TYPE_CHECKING:
+    from ssl import SSLContext
+
+    from rejoin._link.process import Process
 
 
 class Node(Handle[M]):
@@ -39,7 +47,7 @@ class Node(Handle[M]):
 
     @property
     def name(self) -> str:
-        """The node's name in the cluster."""
+        """The node's name in the cluster. Over HTTP, that of the first node that responded."""
         return self._mode.pool.name
 
     @property
@@ -115,10 +123,17 @@ class Node(Handle[M]):
 
     @calls
     def repeat(self, error: ConnectionLost) -> Steps[Receipt[M]]:
-        """Complete the write that raised `error`, exactly once. Call this within an hour."""
+        """Complete the write that raised `error`, exactly once. Call this within an hour.
+
+        Over HTTP, this raises `OutcomeUnknown` again if no node can vouch for the result.
+        """
         if "once" not in error.request:
             raise InvalidArgument(f"only a write can be repeated; the error was: {error.message}")
         return Receipt(self._mode, error.request["space"], (yield error.request))
+
+    def reset_tokens(self, space: str | None = None) -> None:
+        """Over HTTP, stop waiting for what this client wrote or read in a space, or in all."""
+        self._mode.pool.reset_tokens(space)
 
     @overload
     def run(self: Node[Sync], steps: Steps[T]) -> T: ...
@@ -155,7 +170,7 @@ class Node(Handle[M]):
         await self.aio.close()
 
     def __repr__(self) -> str:
-        return f"<Node {self.name!r} at {self._mode.pool.socket}>"
+        return f"<Node {self.name!r} at {self._mode.pool.address}>"
 
 
 AsyncNode = Node[Async]
@@ -180,6 +195,12 @@ def open(
     """
     if not os.fspath(directory):
         raise InvalidArgument('the directory name is empty; pass one such as "state/"')
+    if is_url(directory):
+        raise InvalidArgument("rejoin.open takes a directory; for a URL, call rejoin.connect")
+    if sys.platform != "linux":
+        raise no_program()
+    from rejoin._link.process import Process  # it needs fcntl
+
     named = {"name": name, "listen": listen, "peers": peers, "disposable": disposable}
     wanted = config.checked(named | settings)
     process = Process(Path(directory).expanduser().resolve(), wanted)
@@ -199,20 +220,31 @@ def open(
     return node
 
 
-def connect(where: str | os.PathLike[str]) -> Node[Sync]:
-    """Connect to a running node by its directory or admin socket. Never starts or stops it."""
-    path = Path(where).expanduser().absolute()
-    return _greet(Pool(str(path / "admin.sock" if os.path.isdir(path) else path)))
+def connect(
+    where: Where | None = None,
+    *,
+    token: str | None = None,
+    tls: SSLContext | None = None,
+    retry_for: float = 10,
+) -> Node[Sync]:
+    """Connect to running nodes by their URLs, or to one by its directory or admin socket.
+
+    URLs are a list or a comma-separated string, and the client fails over between them
+    (docs/reference/failover.md). `where` defaults to `REJOIN_URL`. The keywords apply only to URLs:
+    `token` defaults to `REJOIN_TOKEN`, `tls` replaces the system's trust settings, and a call stops
+    retrying `retry_for` seconds after its first failure.
+    """
+    return _greet(transport_to(where, token, tls, retry_for))
 
 
-def _greet(pool: Pool) -> Node[Sync]:
+def _greet(pool: Transport) -> Node[Sync]:
     try:
         pool.name = pool.call({"command": "hello"})["name"]
     except InvalidArgument:
         raise Unsupported(
             "the node is older than this package; restart it with the program that came with "
             "the package, which reads the same directory",
-            pool.socket,
+            pool.address,
         ) from None
     return Node(Sync(pool))
 

@@ -63,6 +63,24 @@ class Timeout(Error, TimeoutError):
     code = "timeout"
 
 
+class CausalTimeout(Timeout):
+    """No reachable node has everything that this client wrote or read. The call did not run."""
+
+    code = "causal_timeout"
+
+
+class Unauthorized(Error, PermissionError):
+    """The access token is unknown or has expired."""
+
+    code = "unauthorized"
+
+
+class Forbidden(Error, PermissionError):
+    """The access token's rule does not allow the call."""
+
+    code = "forbidden"
+
+
 class Busy(Error):
     """A resource is in use: the directory, a port or all connections."""
 
@@ -88,7 +106,7 @@ class Unsupported(Error):
 
 
 class Unavailable(Error, ConnectionError):
-    """No node could be started or reached. Nothing was sent."""
+    """No node could be started or reached. Nothing was written."""
 
     code = "unavailable"
 
@@ -98,6 +116,12 @@ class ConnectionLost(Error, ConnectionError):
 
     code = "connection_lost"
     request: dict[str, Any]
+
+
+class OutcomeUnknown(ConnectionLost):
+    """Over HTTP, a write may or may not have run, and no reachable node can tell."""
+
+    code = "outcome_unknown"
 
 
 _BY_CODE = {kind.code: kind for kind in Error.__subclasses__()} | {

@@ -1,5 +1,9 @@
-"""Nodes for tests. Their program is REJOIN_PROGRAM, or that of the release build."""
+"""Nodes for tests. Their program is REJOIN_PROGRAM, or that of the release build.
 
+A test that uses these nodes runs over the admin socket, and again over HTTP.
+"""
+
+import hashlib
 import itertools
 import os
 import subprocess
@@ -9,6 +13,7 @@ import time
 from collections.abc import Callable, Iterator
 from importlib.metadata import version
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
@@ -19,12 +24,72 @@ BUILD = Path(__file__).parents[2] / "build"
 os.environ.setdefault("REJOIN_PROGRAM", str(BUILD / "release/bin/rejoin"))
 os.environ["OPENAI_AGENTS_DISABLE_TRACING"] = "1"
 
+TOKEN = "a-token-for-tests"
+
+open_locally = rejoin.open
 _numbers = itertools.count()
 
 
+def pytest_collection_modifyitems(config, items):
+    def is_left_out(item):
+        if not hasattr(item, "callspec") or item.callspec.params.get("transport") != "http":
+            return False
+        is_slow = item.get_closest_marker("slow_over_http") and "REJOIN_ALL_HTTP" not in os.environ
+        return is_slow or item.get_closest_marker("socket_only")
+
+    config.hook.pytest_deselected(items=[item for item in items if is_left_out(item)])
+    items[:] = [item for item in items if not is_left_out(item)]
+
+
+def open_over_http(directory, **settings):
+    """Like `rejoin.open`, but the node is used through its HTTP server."""
+    digest = hashlib.sha256(TOKEN.encode()).hexdigest()
+    rule = {"name": "ann", "token_hash": f"sha256:{digest}", "may": "operate", "spaces": ["*"]}
+    local = open_locally(directory, http={"listen": "127.0.0.1:0"}, access=[rule], **settings)
+    remote = rejoin.connect(local.status()["http"], token=TOKEN)
+    disconnect = remote._mode.pool.close
+
+    def close(timeout):
+        disconnect(timeout)
+        local.close()
+
+    remote._mode.pool.close = close
+    return remote
+
+
+@pytest.fixture(scope="session", params=["socket", "http"])
+def transport(request):
+    return request.param
+
+
 @pytest.fixture(scope="session")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[rejoin.Node]:
-    with rejoin.open(tmp_path_factory.mktemp("node")) as opened:
+def open_node(transport):
+    return open_over_http if transport == "http" else open_locally
+
+
+@pytest.fixture(scope="session")
+def open_regions(open_node):
+    def start(folder):
+        with mock.patch.object(rejoin, "open", open_node):
+            return Regions(folder)
+
+    return start
+
+
+@pytest.fixture(scope="session")
+def environment_for(transport):
+    """The variables with which `rejoin.connect()` reaches a node from another process."""
+
+    def variables(node):
+        where = node.status()["http" if transport == "http" else "directory"]
+        return {"REJOIN_URL": where, "REJOIN_TOKEN": TOKEN}
+
+    return variables
+
+
+@pytest.fixture(scope="session")
+def node(tmp_path_factory: pytest.TempPathFactory, open_node) -> Iterator[rejoin.Node]:
+    with open_node(tmp_path_factory.mktemp("node")) as opened:
         yield opened
 
 
@@ -34,8 +99,8 @@ def space(node: rejoin.Node) -> rejoin.Space:
 
 
 @pytest.fixture
-def regions(tmp_path: Path) -> Iterator[Regions]:
-    with Regions(tmp_path) as both:
+def regions(tmp_path: Path, open_regions) -> Iterator[Regions]:
+    with open_regions(tmp_path) as both:
         yield both
 
 

@@ -12,12 +12,10 @@ from typing import Any
 
 from rejoin._data.paths import names_of
 from rejoin._data.values import unpack
-from rejoin._link.connection import Connection
 from rejoin._link.modes import Async, Handle, M, Sync
-from rejoin._link.wire import Json, answer_of, line_of, milliseconds
-from rejoin.errors import Busy, Closed, ConnectionLost, InvalidArgument, Timeout
-
-_BEGIN_SECONDS_MAX = 60
+from rejoin._link.transport import Stream
+from rejoin._link.wire import Json, answer_of, milliseconds
+from rejoin.errors import Busy, Closed, ConnectionLost, Error, InvalidArgument, Timeout
 
 
 @dataclass(frozen=True)
@@ -45,7 +43,7 @@ class Watch(Handle[M]):
         self._mode = mode
         self._request = request
         self._timeout = timeout
-        self._connection: Connection | None = None
+        self._connection: Stream | None = None
         self._closed = False
         self._reader = threading.Lock()
         self._pid = os.getpid()
@@ -94,14 +92,12 @@ class Watch(Handle[M]):
 
     def _begin(self) -> None:
         pool = self._mode.pool
-        pool.call({"command": "token", "space": self._request["space"]})  # opens it after a restart
-        connection = pool.connect()
         try:
-            connection.send(line_of(self._request), _BEGIN_SECONDS_MAX)
-            line = connection.receive(_BEGIN_SECONDS_MAX)
+            connection = pool.watch(self._request)
+        except Error:
+            raise
         except OSError as error:
             raise self._lost() from error
-        answer_of(line)
         self._connection = pool.streams[id(connection)] = connection
 
     async def _abegin(self) -> None:
@@ -112,13 +108,16 @@ class Watch(Handle[M]):
         return self._closed or self._mode.pool.closed
 
     @contextmanager
-    def _reading(self) -> Iterator[Connection | None]:
+    def _reading(self) -> Iterator[Stream | None]:
         if self._pid != os.getpid():
             raise Closed("this watch belongs to the parent process; start a new one after a fork")
         if not self._reader.acquire(blocking=False):
             raise Busy("another thread or task is reading this watch; give each its own")
         try:
             yield None if self._is_over() else self._connection
+        except Error:
+            if not self._is_over():
+                raise
         except TimeoutError:
             raise Timeout(f"nothing changed for {self._timeout} s", self._request["path"]) from None
         except OSError as error:

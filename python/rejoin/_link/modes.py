@@ -20,7 +20,7 @@ from typing import (
     overload,
 )
 
-from rejoin._link.pool import Pool
+from rejoin._link.transport import Transport
 from rejoin._link.wire import Json, Steps
 from rejoin.errors import Closed, WrongType
 
@@ -30,14 +30,14 @@ T_co = TypeVar("T_co", covariant=True)
 
 
 class Mode:
-    pool: Pool
+    pool: Transport
     run: Callable[[Steps[Any]], Any]
 
 
 class Sync(Mode):
     """The mode in which calls block until they finish."""
 
-    def __init__(self, pool: Pool) -> None:
+    def __init__(self, pool: Transport) -> None:
         self.pool = pool
         self.run = pool.run
 
@@ -45,7 +45,7 @@ class Sync(Mode):
 class Async(Mode):
     """The mode in which calls are awaited."""
 
-    def __init__(self, pool: Pool) -> None:
+    def __init__(self, pool: Transport) -> None:
         self.pool = pool
         self.run = pool.arun
 
@@ -53,7 +53,7 @@ class Async(Mode):
 class Batch(Mode):
     """The mode in which writes are collected for a transaction."""
 
-    def __init__(self, pool: Pool) -> None:
+    def __init__(self, pool: Transport) -> None:
         self.pool = pool
         self.run = self._refuse
         self.is_open = False

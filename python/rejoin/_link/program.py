@@ -18,9 +18,16 @@ def find_program() -> str:
         return os.path.abspath(found)
     if named:
         raise Unavailable("REJOIN_PROGRAM is not an executable; correct or unset it", named)
-    raise Unavailable(
+    raise no_program()
+
+
+def no_program() -> Unavailable:
+    remote = 'use a node that runs elsewhere with rejoin.connect("https://...", token=...)'
+    if sys.platform != "linux":
+        return Unavailable(f"a node runs only on Linux; start one in a container, or {remote}")
+    return Unavailable(
         "the program `rejoin` is neither in this package nor on PATH; install the wheel that "
-        "packaging/wheel builds, or set REJOIN_PROGRAM to the program's path"
+        f"packaging/wheel builds, set REJOIN_PROGRAM to the program's path, or {remote}"
     )
 
 

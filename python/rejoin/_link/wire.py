@@ -7,7 +7,7 @@ from collections.abc import Generator
 from typing import Any, TypeVar
 
 from rejoin._data.values import pack
-from rejoin.errors import InvalidArgument, LimitExceeded, error_of
+from rejoin.errors import Error, InvalidArgument, LimitExceeded, error_of
 
 T = TypeVar("T")
 
@@ -44,11 +44,16 @@ def line_of(request: Json) -> bytes:
 def answer_of(line: bytes) -> Json:
     """Raises the error that the line tells."""
     answer: Json = _decode(line.decode())[0]
-    if told := answer.get("error"):
-        error = error_of(told["code"], told["message"], told["where"])
-        error.answer = answer
-        raise error
+    if "error" in answer:
+        raise error_in(answer)
     return answer
+
+
+def error_in(answer: Json) -> Error:
+    told = answer["error"]
+    error = error_of(told["code"], told["message"], told["where"])
+    error.answer = answer
+    return error
 
 
 def milliseconds(seconds: float | None) -> int | None:

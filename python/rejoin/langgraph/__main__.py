@@ -18,6 +18,7 @@ from langgraph.checkpoint.serde.encrypted import EncryptedSerializer
 from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
 
 import rejoin
+from rejoin._link.address import is_url
 from rejoin.langgraph import RejoinSaver, copy_threads
 
 _THREADS = "SELECT DISTINCT thread_id FROM checkpoints"
@@ -70,7 +71,10 @@ def main(arguments: list[str] | None = None) -> None:
         epilog="If LANGGRAPH_AES_KEY is set, threads are decrypted and encrypted with that key.",
     )
     parser.add_argument("source", help="a SQLite file, or postgresql://...")
-    parser.add_argument("directory", help="the node's directory; the node is started if necessary")
+    parser.add_argument(
+        "directory",
+        help="the node's directory, where it is started if necessary, or its URL",
+    )
     parser.add_argument("--space", default="threads", help="the target space (default: threads)")
     parser.add_argument(
         "--thread", action="append", help="copy only this thread; can be given several times"
@@ -83,7 +87,8 @@ def main(arguments: list[str] | None = None) -> None:
             if unknown := set(given.thread or ()) - set(threads):
                 sys.exit(f"the source has no thread {min(unknown)!r}")
             threads = given.thread or threads
-            with rejoin.open(given.directory) as node:
+            reach = rejoin.connect if is_url(given.directory) else rejoin.open
+            with reach(given.directory) as node:
                 target = RejoinSaver(node.space(given.space), serde=serde)
                 copied = copy_threads(source, target, threads)
     except rejoin.Error as error:

@@ -46,6 +46,8 @@ class Requests:
             request.pop("wait", None)
         try:
             yield request
+        except rejoin.OutcomeUnknown:  # on a second node, it would be a concurrent write
+            raise
         except rejoin.ConnectionLost:  # the next request starts a node that has died
             yield request
 
@@ -68,6 +70,11 @@ class Requests:
             try:
                 yield {**wait, "token": here["token"], "wait": {"peer": name}}
                 now = yield from self._status()
+                if now["node"] != here["node"]:
+                    raise rejoin.Unavailable(
+                        "nothing was pruned, because the requests reached different nodes; "
+                        "connect to one node's own URL instead of a load balancer"
+                    )
                 there = next(peer["applied"] for peer in now["peers"] if peer["name"] == name)
                 for replica, sequence in there.items():
                     if sequence > now["clock"].get(replica, 0):
@@ -78,8 +85,9 @@ class Requests:
         return []
 
     def _status(self) -> Steps[Json]:
-        spaces: list[Json] = (yield {"command": "status"})["spaces"]
-        return next(space for space in spaces if space["name"] == self.space)
+        status = yield {"command": "status"}
+        space: Json = next(space for space in status["spaces"] if space["name"] == self.space)
+        return {**space, "node": status["name"]}
 
 
 def small_batches(parts: Iterable[T]) -> Iterator[list[T]]:

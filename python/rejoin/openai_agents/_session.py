@@ -68,7 +68,7 @@ class RejoinSession(SessionABC):
         self._space = checked_space(space)
         self._ttl = checked_ttl(ttl)
         self._items = self._space["openai"].list(session_id)
-        self._key = self._space._mode.pool.socket, self._space.name, session_id
+        self._key = self._space._mode.pool.address, self._space.name, session_id
         self._being_compacted: tuple[set[str], bool] | None = None
 
     async def get_items(self, limit: int | None = None) -> list[TResponseInputItem]:

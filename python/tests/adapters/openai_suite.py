@@ -1,7 +1,6 @@
 """A pytest plugin that aims the OpenAI Agents SDK's tests of `SQLiteSession` at ours."""
 
 import inspect
-import os
 import re
 import uuid
 from typing import Any
@@ -12,7 +11,7 @@ import pytest
 import rejoin
 from rejoin.openai_agents import RejoinSession
 
-NODE = rejoin.connect(os.environ["NODE"])
+NODE = rejoin.connect()
 ABOUT_SQLITE = re.compile(r"sqlite3|[sS]ession\w*\._|_closed_rejects_")
 
 

@@ -19,7 +19,8 @@ def adapters(node, ttl):
 
 
 @pytest.mark.parametrize("ttl", [None, 3600])
-async def test_reads_and_removals_are_not_refused(tmp_path, ttl):
+@pytest.mark.slow_over_http
+async def test_reads_and_removals_are_not_refused(tmp_path, ttl, open_node):
     with rejoin.open(tmp_path) as node:
         store, long, last, other = adapters(node, ttl)
         await long.add_items(ITEMS)
@@ -31,7 +32,7 @@ async def test_reads_and_removals_are_not_refused(tmp_path, ttl):
         for ops in ballast():
             node.run(node.space("ballast").apply(ops))
 
-    with rejoin.open(tmp_path, memory_max="48MB") as node:
+    with open_node(tmp_path, memory_max="48MB") as node:
         store, long, last, other = adapters(node, ttl)
         with pytest.raises(rejoin.LimitExceeded):
             await long.replace_items([{"content": "summary"}])

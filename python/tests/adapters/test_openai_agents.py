@@ -74,12 +74,14 @@ async def test_a_session_expires(space: rejoin.Space, until: Callable) -> None:
     assert await RejoinSession("brief", space).pop_item() is None
 
 
-def test_the_sdks_own_session_tests_pass(sdist: Callable[[str], Path], node: rejoin.Node) -> None:
+def test_the_sdks_own_session_tests_pass(
+    sdist: Callable[[str], Path], node: rejoin.Node, environment_for
+) -> None:
     files = ["tests/memory/test_session.py", "tests/memory/test_session_limit.py"]
     ran = subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "--noconftest", "-p", "openai_suite", *files],
         cwd=sdist("openai-agents"),
-        env=os.environ | {"PYTHONPATH": str(Path(__file__).parent), "NODE": str(node.directory)},
+        env=os.environ | {"PYTHONPATH": str(Path(__file__).parent)} | environment_for(node),
         capture_output=True,
         text=True,
     )

@@ -12,7 +12,6 @@ from agents.memory import OpenAIResponsesCompactionSession
 from agents.testing import ScriptedModel, assistant_message
 
 from rejoin.openai_agents import RejoinSession
-from rejoin.testing import Regions
 
 
 def user(text):
@@ -72,8 +71,8 @@ async def rewrite(session, items):
 
 
 @pytest.fixture(scope="module")
-def regions(tmp_path_factory):
-    with Regions(tmp_path_factory.mktemp("regions")) as both:
+def regions(tmp_path_factory, open_regions):
+    with open_regions(tmp_path_factory.mktemp("regions")) as both:
         yield both
 
 
@@ -241,6 +240,7 @@ async def test_an_output_goes_with_a_call_that_another_region_removed(regions, s
 
 
 @pytest.mark.parametrize("seed", range(4))
+@pytest.mark.slow_over_http
 async def test_random_partitions_keep_each_message_once(regions, split, seed):
     draw = random.Random(seed)
     sessions = await split()

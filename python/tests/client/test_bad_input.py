@@ -67,12 +67,15 @@ def test_a_wrong_call_says_why(space: Space, statement: str, said: str) -> None:
     assert space.value() == {}
 
 
-async def test_a_request_that_the_node_refuses_while_it_is_sent_names_the_limit(tmp_path):
-    with rejoin.open(tmp_path, memory_max="256MB") as node:
+async def test_a_request_that_the_node_refuses_while_it_is_sent_names_the_limit(
+    tmp_path, open_node, transport
+):
+    cause = "the limit is" if transport == "http" else "memory_max"
+    with open_node(tmp_path, memory_max="256MB") as node:
         space = node.space("s")
         for _ in range(3):
-            with pytest.raises(rejoin.LimitExceeded, match="memory_max"):
+            with pytest.raises(rejoin.LimitExceeded, match=cause):
                 space["x"] = "x" * 8_000_000
-            with pytest.raises(rejoin.LimitExceeded, match="memory_max"):
+            with pytest.raises(rejoin.LimitExceeded, match=cause):
                 await space.aio["x"].put("x" * 8_000_000)
             space["x"] = 1

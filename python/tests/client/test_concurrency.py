@@ -30,14 +30,14 @@ def test_threads_and_their_loops_share_a_space(space: Space) -> None:
 
 
 @pytest.mark.filterwarnings("ignore:.*fork.*:DeprecationWarning")
-def test_forked_processes_share_a_space_but_no_watch(tmp_path: Path) -> None:
+def test_forked_processes_share_a_space_but_no_watch(tmp_path: Path, open_node) -> None:
     def child(name: str) -> None:
         count(space, name)
         with changes, pytest.raises(rejoin.Closed, match="fork"):
             next(changes)
         node.close()
 
-    with rejoin.open(tmp_path) as node:
+    with open_node(tmp_path) as node:
         space = node.space("s")
         space["used"] = True
         changes = space.watch("done", timeout=60)
@@ -100,8 +100,10 @@ def test_a_watch_tells_changes_until_another_thread_closes_it(space: Space) -> N
         assert all(change.removed for change in rest.result())
 
 
-async def test_an_async_watch_survives_cancelling_and_ends_with_its_node(tmp_path: Path) -> None:
-    node = await rejoin.aio.open(tmp_path)
+async def test_an_async_watch_survives_cancelling_and_ends_with_its_node(
+    tmp_path: Path, open_node, transport
+) -> None:
+    node = open_node(tmp_path).aio if transport == "http" else await rejoin.aio.open(tmp_path)
     space = await node.space("s")
     async with space.watch() as changes:
         with pytest.raises(asyncio.TimeoutError):

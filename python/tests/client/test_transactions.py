@@ -82,17 +82,18 @@ def test_defaults_of_two_regions_count_once(regions: Regions) -> None:
 
 
 @pytest.mark.parametrize("history", [True, timedelta(days=30)])
-def test_history_tells_and_undoes(node: rejoin.Node, history: bool | timedelta) -> None:
+def test_history_tells_and_undoes(node: rejoin.Node, history: bool | timedelta, transport) -> None:
+    bob = "ann" if transport == "http" else "bob"  # an access token has one author
     space = node.space(f"history {history}", history=history, author="ann")
     node.space(space.name)  # leaves the history on
     plan = space["plan"]
     first = plan.put("walk")
-    with space.transaction(author="bob", note="far") as t:
+    with space.transaction(author=bob, note="far") as t:
         t["plan"] = "fly"
         t["seat"] = None
     events = space.history()
     assert [(e.author, e.note, len(e.writes)) for e in events] == [
-        ("bob", "far", 2),
+        (bob, "far", 2),
         ("ann", "", 1),
     ]
     (reason,) = plan.why()
@@ -104,10 +105,10 @@ def test_history_tells_and_undoes(node: rejoin.Node, history: bool | timedelta) 
         rejoin.Difference("/plan", "walk", "fly"),
         rejoin.Difference("/seat", MISSING, None),
     ]
-    assert space.feed(space.feed(limit=1)[0]["cursor"])[0]["author"] == "bob"
-    assert space.undo("bob").target == t.receipt.event
+    assert space.feed(space.feed(limit=1)[0]["cursor"])[0]["author"] == bob
+    assert space.undo(bob).target == t.receipt.event
     assert space.value() == {"plan": "walk"}
-    space.redo("bob")
+    space.redo(bob)
     assert space.revert(plan.put("swim")).kept == []
     assert plan.value() == "fly"
     plan.erase()

@@ -55,6 +55,7 @@ async def test_every_reducer_gets_both_branches(
 
 
 @pytest.mark.parametrize("seed", range(3))
+@pytest.mark.slow_over_http
 def test_any_order_of_cuts_and_merges_keeps_each_turn_once(
     regions: Regions, a: Any, b: Any, seed: int
 ) -> None:

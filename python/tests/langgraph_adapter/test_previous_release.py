@@ -39,6 +39,7 @@ def reply(state):
     return {"messages": [("ai", interrupt("?") if state["messages"][-1].content == "?" else "ok")]}
 
 
+@pytest.mark.socket_only
 def test_both_adapters_continue_one_thread(regions, tmp_path):
     archive = subprocess.run(
         ["git", "archive", "761828f", "python/rejoin"], cwd=ROOT, capture_output=True

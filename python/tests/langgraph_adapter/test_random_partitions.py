@@ -16,6 +16,7 @@ PLANS = ["", "look", "pay", "pay", "pay pay look", "look then pay", "pay then pa
 
 
 @pytest.mark.parametrize("seed", range(int(os.environ.get("REJOIN_SEEDS", "8"))))
+@pytest.mark.slow_over_http
 def test_the_conversation_stays_valid_and_repeats_are_reported(regions, agents, seed):
     chance = random.Random(seed)
     resume_once, is_automatic = seed % 4 == 0, seed % 2 == 0

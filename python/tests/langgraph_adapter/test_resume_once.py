@@ -113,6 +113,7 @@ def test_concurrent_merges_do_not_multiply_the_right(regions, agents):
     assert (b.merge().repeated, b.state.next, len(a.runs + b.runs)) == ([], (), 1)
 
 
+@pytest.mark.socket_only  # HTTP does not restart a node
 def test_a_holder_that_restarts_in_a_partition_waits_for_the_cluster(regions, agents):
     _, b = guard(*agents(), timeout=IMPATIENT)
     b.say("1 pay")

@@ -78,7 +78,8 @@ def test_a_wrong_ttl_is_refused(space, ttl):
         RejoinSaver(space, ttl=ttl)
 
 
-def test_a_full_node_reads_and_cleans_up(tmp_path, chat_on):
+@pytest.mark.slow_over_http
+def test_a_full_node_reads_and_cleans_up(tmp_path, chat_on, open_node):
     names, user = ("pruned" * 150, "undone", "deleted"), ("user" * 100,)  # for large requests
     with rejoin.open(tmp_path) as node:
         space = node.space("threads", wait="applied")
@@ -93,7 +94,7 @@ def test_a_full_node_reads_and_cleans_up(tmp_path, chat_on):
         for ops in ballast():
             node.run(node.space("ballast").apply(ops))
 
-    with rejoin.open(tmp_path, memory_max="48MB") as node:
+    with open_node(tmp_path, memory_max="48MB") as node:
         space = node.space("threads")
         saver, store = RejoinSaver(space, ttl=3600), RejoinStore(space, ttl={"default_ttl": 60})
         pruned, undone = (chat_on(saver, name) for name in names[:2])

@@ -26,7 +26,7 @@ _LEFT_OUT = {
 }
 _FIXTURES = {"sync_checkpointer", "async_checkpointer", "sync_store", "async_store"}
 
-_node = rejoin.connect(os.environ["REJOIN_SUITE_NODE"])
+_node = rejoin.connect()
 _spaces = (_node.space(f"suite-{number}") for number in itertools.count())
 
 

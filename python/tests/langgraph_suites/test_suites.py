@@ -45,8 +45,15 @@ async def test_the_saver_conforms_in_all_eight_capabilities(space: rejoin.Space)
     ],
     ids=["pregel", "time_travel", "delta_channels", "store"],
 )
+@pytest.mark.slow_over_http
 def test_langgraphs_own_tests_pass(
-    package: str, files: str, passes: int, tmp_path: Path, sdist: Callable[[str], Path]
+    package: str,
+    files: str,
+    passes: int,
+    tmp_path: Path,
+    sdist: Callable[[str], Path],
+    open_node,
+    environment_for,
 ) -> None:
     tests = shutil.copytree(sdist(package) / "tests", tmp_path / "tests")
     with (tests / "conftest.py").open("a") as conftest:
@@ -72,9 +79,9 @@ def test_langgraphs_own_tests_pass(
         "NO_DOCKER": "true",
         "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
         "PYTHONPATH": os.pathsep.join([str(HERE), str(Path(rejoin.__file__).parents[1])]),
-        "REJOIN_SUITE_NODE": str(tmp_path / "node"),
     }
-    with rejoin.open(tmp_path / "node") as node:
+    with open_node(tmp_path / "node") as node:
+        environment |= environment_for(node)
         ran = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True)
         written = sum(bool(space["clock"]) for space in node.status()["spaces"])
     print(ran.stdout, ran.stderr)

@@ -1,8 +1,10 @@
 """Each Python block of the pages is a program. A `text` block right behind it is its output."""
 
+import os
 import re
 import subprocess
 import sys
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -19,8 +21,12 @@ assert PROGRAMS
 
 
 @pytest.mark.parametrize(("program", "output"), PROGRAMS)
-def test_a_program_prints_what_its_page_says(tmp_path: Path, program: str, output: str) -> None:
+def test_a_program_prints_what_its_page_says(
+    tmp_path: Path, program: str, output: str, remote_node
+) -> None:
     (tmp_path / "main.py").write_text(program)
-    ran = subprocess.run([sys.executable, "main.py"], cwd=tmp_path, capture_output=True, text=True)
+    with remote_node(tmp_path / "node") if "connect()" in program else nullcontext({}) as variables:
+        options = {"cwd": tmp_path, "env": os.environ | variables, "text": True}
+        ran = subprocess.run([sys.executable, "main.py"], capture_output=True, **options)
     assert ran.returncode == 0, ran.stderr
     assert ran.stdout == output

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).parents[3]
+PINS = ROOT / "python/requirements.txt"
 ON_EVERY_LINUX = {"c", "m", "dl", "rt", "pthread", "resolv", "gcc_s", "stdc++", "z"}
 
 
@@ -21,7 +22,7 @@ def test_the_wheel_runs_the_first_program_with_its_own_libraries(tmp_path: Path)
     wheel, venv = made.splitlines()[-1], tmp_path / "venv"
     python = venv / "bin/python"
     run(sys.executable, "-m", "venv", "--without-pip", venv)
-    run(sys.executable, "-m", "pip", "--python", python, "install", "--no-index", wheel)
+    run(sys.executable, "-m", "pip", "--python", python, "install", "--constraint", PINS, wheel)
 
     page = (ROOT / "docs/how-to/python.md").read_text()
     program, output = re.search(r"```python\n(.*?)```\n```text\n(.*?)```", page, re.DOTALL).groups()
@@ -36,3 +37,33 @@ def test_the_wheel_runs_the_first_program_with_its_own_libraries(tmp_path: Path)
 
     without = subprocess.run([python, "-c", "import rejoin.openai_agents"], capture_output=True)
     assert b"pip install -U openai-agents" in without.stderr
+
+
+# Removes what Windows lacks, before the package is imported.
+NOT_LINUX = """
+import asyncio, os, select, socket, subprocess, sys
+sys.platform = "win32"
+sys.modules["fcntl"] = None
+del os.fork, os.register_at_fork, os.O_PATH, select.poll, socket.AF_UNIX, socket.MSG_NOSIGNAL
+"""
+
+
+def test_the_pure_wheel_runs_the_first_remote_program(tmp_path: Path, remote_node) -> None:
+    venv = tmp_path / "venv"
+    python, pip = venv / "bin/python", [sys.executable, "-m", "pip"]
+    build = [*pip, "wheel", "--no-deps", "--no-build-isolation", "--wheel-dir", tmp_path, ROOT]
+    run(*build, env=os.environ | {"REJOIN_CLIENT_ONLY": "1", "PATH": ""})  # no compiler
+    (wheel,) = tmp_path.glob("rejoin-*-py3-none-any.whl")
+    run(sys.executable, "-m", "venv", "--without-pip", venv)
+    run(*pip, "--python", python, "install", "--constraint", PINS, wheel)
+    assert not list(venv.glob("**/bin/rejoin"))
+
+    page = (ROOT / "docs/how-to/python-remote.md").read_text()
+    program, output = re.search(r"```python\n(.*?)```\n```text\n(.*?)```", page, re.DOTALL).groups()
+    for number, prelude in enumerate(["", NOT_LINUX]):
+        with remote_node(tmp_path / str(number)) as variables:
+            bare = {"cwd": tmp_path, "env": {"PATH": "", **variables}}
+            assert run(python, "-c", prelude + program, **bare) == output
+        opening = [python, "-c", prelude + "import rejoin; rejoin.open('state')"]
+        refusal = subprocess.run(opening, capture_output=True, text=True, **bare).stderr
+        assert "rejoin.errors.Unavailable" in refusal and 'rejoin.connect("https://' in refusal

@@ -207,7 +207,10 @@ def _sweep(reader: Reader, threads: Sequence[str]) -> Steps[None]:
     for thread in threads:
         if names := _unused(reader, (yield from reader.whole(thread))):
             unused[thread] = names
-    if not unused or (yield from reader.requests.catch_up(_PEER_TIMEOUT_MS)):
+    try:
+        if not unused or (yield from reader.requests.catch_up(_PEER_TIMEOUT_MS)):
+            return
+    except (rejoin.Forbidden, rejoin.Unavailable):  # over HTTP, the peers' state may be unknown
         return
     for thread, names in unused.items():
         whole, paths = (yield from reader.whole(thread)), Paths(thread)

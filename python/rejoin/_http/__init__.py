@@ -1,0 +1,1 @@
+"""The HTTP transport and its failover rules (docs/reference/failover.md)."""

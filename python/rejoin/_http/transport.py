@@ -1,0 +1,154 @@
+"""The nodes behind a list of URLs, with the behaviour of one admin socket."""
+
+from __future__ import annotations
+
+import ssl
+import time
+from collections.abc import Sequence
+from copy import copy
+
+from rejoin._http.call import Call
+from rejoin._http.connection import CONNECT_SECONDS
+from rejoin._http.endpoint import Endpoint
+from rejoin._http.stream import EventStream
+from rejoin._http.tokens import Tokens
+from rejoin._http.waits import Waits, arun, run
+from rejoin._link.transport import Stream, Transport
+from rejoin._link.wire import Json, Steps, line_of
+from rejoin.errors import (
+    Error,
+    Forbidden,
+    InvalidArgument,
+    NotFound,
+    OutcomeUnknown,
+    Timeout,
+    Unavailable,
+)
+
+_SLICE_MS = 50_000  # a node waits at most 60 s over HTTP, and so does nginx
+_DAY_MS = 86_400_000
+_RECENT_FAILURE_SECONDS = 10.0
+
+
+class HttpTransport(Transport):
+    def __init__(
+        self, urls: Sequence[str], token: str, tls: ssl.SSLContext | None, retry_for: float
+    ) -> None:
+        self.endpoints = [Endpoint(url, token, tls) for url in urls]
+        self.current = self.endpoints[0]
+        self.retry_for = retry_for
+        self._tokens: dict[str, Tokens] = {}
+        super().__init__(",".join(urls))
+
+    def call(self, request: Json) -> Json:
+        return run(self._call(request))
+
+    async def acall(self, request: Json) -> Json:
+        async with self._turn(request):
+            return await arun(self._call(request))
+
+    def watch(self, request: Json) -> Stream:
+        self.check_open()
+        return EventStream(self, request)
+
+    def once(self, request: Json) -> Steps[Json]:
+        return (yield request)  # `_call` numbers every write
+
+    def reset_tokens(self, space: str | None) -> None:
+        if space is None:
+            self._tokens.clear()
+        else:
+            self._tokens.pop(space, None)
+
+    def tokens_of(self, space: str) -> Tokens:
+        return self._tokens.get(space) or self._tokens.setdefault(space, Tokens())
+
+    def in_turn(self) -> list[Endpoint]:
+        first = self.endpoints.index(self.current)
+        return self.endpoints[first:] + self.endpoints[:first]
+
+    def move_past(self, failed: Endpoint) -> None:
+        """Spare other calls the same failure."""
+        if self.current is failed:
+            self.current = self.endpoints[(self.endpoints.index(failed) + 1) % len(self.endpoints)]
+
+    def _forget_connections(self) -> None:
+        for endpoint in self.endpoints:
+            endpoint.idle = []
+        super()._forget_connections()
+
+    def _call(self, request: Json) -> Waits[Json]:
+        command = request["command"]
+        if not isinstance(command, str) or command == "watch":
+            raise InvalidArgument(f"cannot call {command!r}; for changes, use space.watch()")
+        if command == "open":
+            return (yield from self._open(request))
+        if command != "apply" or "once" in request or request.get("defaults") is True:
+            return (yield from self._wait_in_slices(request))
+        once = self._next_once()
+        try:
+            answer = yield from self._wait_in_slices({**request, "once": once})
+        except Error as error:
+            if not isinstance(error, OutcomeUnknown):
+                self._writers.append(once)
+            raise
+        self._writers.append(once)
+        return answer
+
+    def _open(self, request: Json) -> Waits[Json]:
+        """A space is replicated among the nodes that open it, so this asks every URL."""
+        try:
+            answer = yield from self._send(request)
+        except Forbidden as refusal:
+            try:  # a token that may not open a space can still use one that is open
+                yield from self._send({"command": "token", "space": request.get("space")})
+            except NotFound:
+                refusal.message += "; or add the space to the node's config"
+                raise refusal from None
+            return {"ok": True}
+        for other in self.in_turn()[1:]:
+            now = time.monotonic()
+            if now >= max(other.not_before, other.failed_at + _RECENT_FAILURE_SECONDS):
+                yield from other.attempt("open", line_of(request), (), CONNECT_SECONDS)
+        return answer
+
+    def _wait_in_slices(self, request: Json) -> Waits[Json]:
+        timeout = request.get("timeout_ms")
+        if type(timeout) is not int or not _SLICE_MS < timeout <= _DAY_MS:
+            return (yield from self._send(request))
+        deadline = time.monotonic() + timeout / 1000
+        committed: Json = {}
+        request = copy(request)
+        while True:
+            began = time.monotonic()
+            left = max(0, round((deadline - began) * 1000))
+            request["timeout_ms"] = min(left, _SLICE_MS)
+            try:
+                answer = yield from self._send(request)
+            except (Timeout, Unavailable) as error:
+                has_waited = (time.monotonic() - began) * 1000 > _SLICE_MS / 2
+                is_over = left <= _SLICE_MS or not has_waited or error.code != "timeout"
+                if is_over and committed:
+                    late = Timeout(error.message, error.where)
+                    late.answer = error.answer | committed
+                    raise late from error
+                if is_over:
+                    raise
+                if "token" in error.answer:  # only the write's durability is outstanding
+                    committed = {k: v for k, v in error.answer.items() if k not in ("ok", "error")}
+                    fields = {"space": request["space"], "wait": request["wait"]}
+                    request = {"command": "wait_receipt", "token": committed["token"], **fields}
+                continue
+            if request["command"] != "feed" or answer["steps"] or left <= _SLICE_MS:
+                return answer | committed
+            request["cursor"] = answer["cursor"]
+
+    def _send(self, request: Json) -> Waits[Json]:
+        try:
+            return (yield from Call(self, request).run()).answer
+        except NotFound as error:
+            if error.message.startswith("no such command"):  # as on the admin socket
+                raise InvalidArgument(
+                    f'unknown command "{request["command"]}"; `commands` lists them'
+                ) from None
+            raise

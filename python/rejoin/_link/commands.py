@@ -1,0 +1,41 @@
+"""The commands that may be sent again, to any node, after an attempt that got no response.
+
+A command that is not listed still works, but is never repeated over HTTP.
+"""
+
+READS = frozenset(
+    {
+        "at",
+        "best_node",
+        "branches",
+        "children",
+        "commands",
+        "devices",
+        "diff",
+        "erasures",
+        "export",
+        "feed",
+        "health",
+        "held",
+        "hello",
+        "history",
+        "members",
+        "metrics",
+        "preview_revert",
+        "read",
+        "search",
+        "sessions",
+        "spaces",
+        "status",
+        "token",
+        "traffic",
+        "wait_receipt",
+        "wait_token",
+        "watch",
+        "whoami",
+        "why",
+        "writers",
+    }
+)
+
+IDEMPOTENT = frozenset({"close_space", "open"})
