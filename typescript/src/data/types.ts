@@ -1,0 +1,276 @@
+// The data types. docs/concepts/data-types.md describes how each merges concurrent writes.
+import { invalid } from "../errors.js";
+import type { Scalar, Value } from "../json.js";
+import type { Schemas } from "../protocol.js";
+import { escape } from "./paths.js";
+import { type Operation, Ref, type Target } from "./ref.js";
+
+export type Integer = number | bigint;
+
+/** A value that can be replaced as a whole. Only the difference is written, so concurrent edits survive. */
+export class ValueRef<W, V = Value | undefined> extends Ref<W, V> {
+  put(value: Exclude<V, undefined>): W {
+    if (value === undefined) throw invalid("cannot store undefined; use null or delete()", this.path);
+    return this.target.write({ op: "put", path: this.path, value: value as Value });
+  }
+}
+
+export class MapRef<W> extends ValueRef<W, Record<string, Value>> {
+  override value(): Promise<Record<string, Value>> {
+    return this.view({}, {});
+  }
+
+  /** The names of the children, sorted. */
+  names(filter: { prefix?: string; after?: string; from?: number; to?: number } = {}): Promise<string[]> {
+    return this.view({ as: "names", ...filter }, []);
+  }
+
+  /** A child of any type. `put` creates a map, a list or a register. */
+  get(name: string): ValueRef<W> {
+    return new ValueRef(this.target, this.#child(name ? "" : "register:", name));
+  }
+
+  map(name: string): MapRef<W> {
+    return new MapRef(this.target, this.#child("map:", name));
+  }
+
+  /** `wins` selects which of several concurrent values is read. */
+  register(name: string, wins?: "latest" | "max" | "min"): Register<W, Scalar | undefined>;
+  register(name: string, wins: "all"): Register<W, Scalar[] | undefined>;
+  register(name: string, wins = "latest"): Register<W, unknown> {
+    const types = { latest: "register:", max: "max_register:", min: "min_register:", all: "multi_register:" };
+    return new Register(this.target, this.#child(typeFor(wins, types), name));
+  }
+
+  counter(name: string): Counter<W> {
+    return new Counter(this.target, this.#child("counter:", name));
+  }
+
+  boundedCounter(name: string): BoundedCounter<W> {
+    return new BoundedCounter(this.target, this.#child("bounded_counter:", name));
+  }
+
+  flag(name: string, wins: "on" | "off" = "on"): Flag<W> {
+    return new Flag(this.target, this.#child(typeFor(wins, { on: "enable_flag:", off: "disable_flag:" }), name));
+  }
+
+  set(name: string, wins: "add" | "remove" = "add"): SetRef<W> {
+    return new SetRef(this.target, this.#child(typeFor(wins, { add: "set:", remove: "remove_wins_set:" }), name));
+  }
+
+  list(name: string): List<W> {
+    return new List(this.target, this.#child("list:", name));
+  }
+
+  log(name: string): Log<W> {
+    return new Log(this.target, this.#child("log:", name));
+  }
+
+  text(name: string): Text<W> {
+    return new Text(this.target, this.#child("text:", name));
+  }
+
+  tree(name: string): Tree<W> {
+    return new Tree(this.target, this.#child("tree:", name));
+  }
+
+  #child(type: string, name: string): string {
+    return `${this.path === "/" ? "" : this.path}/${type}${escape(name)}`;
+  }
+}
+
+function typeFor(wins: string, types: Record<string, string>): string {
+  if (Object.hasOwn(types, wins)) return types[wins]!;
+  throw invalid(`expected one of ${Object.keys(types).join(", ")}`, "wins");
+}
+
+export class Register<W, V> extends Ref<W, V> {
+  put(value: Scalar): W {
+    return this.target.write({ op: "set", path: this.path, value });
+  }
+}
+
+export class Counter<W> extends ValueRef<W, Integer> {
+  override value(): Promise<Integer> {
+    return this.view({}, 0);
+  }
+
+  add(amount: Integer = 1): W {
+    return this.target.write({ op: "add", path: this.path, amount });
+  }
+}
+
+/** The amount above the bound is divided among replicas as escrow rights. */
+export interface Rights {
+  bound: Integer;
+  here: Integer;
+  holders: Record<string, Integer>;
+}
+
+export class BoundedCounter<W> extends Ref<W, Integer> {
+  override value(): Promise<Integer> {
+    return this.view({}, 0);
+  }
+
+  create(bound: Integer): W {
+    return this.target.write({ op: "bound", path: this.path, value: bound });
+  }
+
+  add(amount: Integer): W {
+    return this.target.write({ op: "add", path: this.path, amount });
+  }
+
+  /** Fails with the code `out_of_range` if the node has too few rights. */
+  take(amount: Integer): W {
+    if (amount < 0) throw invalid("the amount must not be negative", this.path);
+    return this.add(amount && -amount);
+  }
+
+  /** Gives rights to the replica ID `to`. */
+  transfer(amount: Integer, to: string): W {
+    return this.target.write({ op: "transfer", path: this.path, amount, to });
+  }
+
+  ask(amount: Integer): W {
+    return this.target.write({ op: "ask", path: this.path, amount });
+  }
+
+  rights(): Promise<Rights> {
+    return this.view<Rights>({ as: "rights" }, { bound: 0, here: 0, holders: {} });
+  }
+}
+
+export class Flag<W> extends Ref<W, boolean> {
+  override value(): Promise<boolean> {
+    return this.view({}, false);
+  }
+
+  put(on: boolean): W {
+    return this.target.write({ op: "flag", path: this.path, on });
+  }
+}
+
+export class Collection<W, E> extends Ref<W, E[]> {
+  override value(): Promise<E[]> {
+    return this.view({}, []);
+  }
+
+  size(): Promise<number> {
+    return this.view({ as: "size" }, 0);
+  }
+}
+
+export class SetRef<W> extends Collection<W, Scalar> {
+  add(value: Scalar): W {
+    return this.target.write({ op: "include", path: this.path, value });
+  }
+
+  remove(value: Scalar): W {
+    return this.target.write({ op: "exclude", path: this.path, value });
+  }
+}
+
+export class Log<W, E extends Value = Scalar> extends Collection<W, E> {
+  push(...values: E[]): W {
+    return this.target.write({ op: "push", path: this.path, values });
+  }
+
+  /** Negative indexes count from the end. */
+  slice(from: number, to?: number): Promise<E[]> {
+    return this.view({ from, to }, []);
+  }
+}
+
+/** Negative indexes count from the end. */
+export class List<W> extends Log<W, Value> {
+  put(value: Value[]): W {
+    return this.target.write({ op: "put", path: this.path, value });
+  }
+
+  insert(index: number, ...values: Value[]): W {
+    return this.target.write({ op: "insert", path: this.path, index, values, from_end: true });
+  }
+
+  move(from: number, to: number): W {
+    return this.target.write({ op: "move", path: this.path, from, to, from_end: true });
+  }
+
+  remove(index: number, count = 1): W {
+    return this.target.write({ op: "erase", path: this.path, index, count, from_end: true });
+  }
+
+  /** The receipt's `results` contain the element. Two nodes may pop the same one. */
+  pop(index = -1): W {
+    return this.target.write({ op: "pop", path: this.path, index });
+  }
+
+  /** For writing inside an element that is a map. */
+  element(index: number): MapRef<W> {
+    return inside(this.target, (ops) => ({ op: "within", path: this.path, index, ops, from_end: true }));
+  }
+}
+
+export interface Span {
+  begin: number;
+  end: number;
+  marks: Record<string, Scalar>;
+}
+
+/** Indexes count code points, as in `[...text].length`, not the UTF-16 units of `text.length`. */
+export class Text<W> extends ValueRef<W, string> {
+  override value(): Promise<string> {
+    return this.view({}, "");
+  }
+
+  append(text: string): W {
+    return this.target.write({ op: "splice", path: this.path, text });
+  }
+
+  splice(index: number, count: number, text = ""): W {
+    return this.target.write({ op: "splice", path: this.path, index, count, text });
+  }
+
+  /** Formats a range. A `value` of null removes the mark. */
+  mark(begin: number, end: number, name: string, value: Scalar, grow?: Schemas["mark_operation"]["grow"]): W {
+    return this.target.write({ op: "mark", path: this.path, begin, end, name, value, grow });
+  }
+
+  spans(): Promise<Span[]> {
+    return this.view({ as: "spans" }, []);
+  }
+}
+
+/** `parent` is empty for a top-level node. */
+export interface TreeNode {
+  name: string;
+  parent: string;
+  properties: Record<string, Value>;
+}
+
+export class Tree<W> extends Collection<W, TreeNode> {
+  override async value(): Promise<TreeNode[]> {
+    const { $tree: nodes } = await this.view<{ $tree: { name: string }[] }>({}, { $tree: [] });
+    return nodes.map((node) => ({ parent: "", properties: {}, ...node }));
+  }
+
+  add(name: string, parent?: string, index?: number): W {
+    return this.target.write({ op: "create_node", path: this.path, name, parent, index });
+  }
+
+  move(name: string, parent?: string, index?: number): W {
+    return this.target.write({ op: "move_node", path: this.path, name, parent, index });
+  }
+
+  remove(name: string): W {
+    return this.target.write({ op: "remove_node", path: this.path, name });
+  }
+
+  /** For writing the properties of a node. */
+  node(name: string): MapRef<W> {
+    return inside(this.target, (ops) => ({ op: "within_node", path: this.path, name, ops }));
+  }
+}
+
+function inside<W>(target: Target<W>, wrap: (ops: Operation[]) => Operation): MapRef<W> {
+  return new MapRef({ write: (operation) => target.write(wrap([operation])) }, "/");
+}

@@ -1,0 +1,203 @@
+// Runs commands on whichever node is reachable, by the rules of docs/reference/failover.md.
+import { CausalTimeout, Forbidden, OutcomeUnknown, type RejoinError, Unauthorized, Unavailable } from "../errors.js";
+import { parse, randomId, stringify } from "../json.js";
+import { readCommands, type Requests } from "../protocol.js";
+import type { Endpoint, Failure, Success } from "./endpoint.js";
+import { attempts } from "./retry.js";
+import { type Sent, Tokens } from "./tokens.js";
+
+export interface CallOptions {
+  /** Ends the call with the signal's reason. An aborted write may still be committed. */
+  signal?: AbortSignal;
+  /** Overrides the client's retry period. */
+  retryForMs?: number;
+  /** Declares that running the command twice is harmless, so that it is resent to any node. */
+  idempotent?: boolean;
+}
+
+export interface Call extends CallOptions {
+  command: string;
+  fields: Record<string, unknown>;
+  /** Makes the response a stream of server-sent events. */
+  streamHeaders?: Record<string, string>;
+  /** Set once the write has possibly run, with the process to which that attempt was pinned. */
+  doubt?: { node: string | undefined };
+  /** Sent instead of the space's tokens. */
+  sent?: Sent;
+}
+
+export interface Settings {
+  token: string;
+  retryForMs: number;
+  timeoutMs: number | undefined;
+}
+
+const idempotentCommands: readonly string[] = [...readCommands, "open", "close_space", "connect", "link"];
+const defaultTimeoutMs = 10_000;
+const graceMs = 5000;
+const greetingMs = 3000;
+const uploadBytesPerMs = 100; // fetch does not report the progress of an upload
+
+export class Transport {
+  /** The `open` requests that have succeeded, for nodes that do not have the space open yet. */
+  readonly #opened = new Map<unknown, string>();
+  readonly tokens: Map<string, Tokens> = new Map();
+  readonly #endpoints: Endpoint[];
+  readonly #settings: Settings;
+  /** Each `once` ID has at most one write in flight. */
+  readonly #idleIds: { client: string; number: number }[] = [];
+  #current: Endpoint;
+
+  constructor(endpoints: Endpoint[], settings: Settings) {
+    this.#endpoints = endpoints;
+    this.#current = endpoints[0]!;
+    this.#settings = settings;
+  }
+
+  async send(call: Call): Promise<Success> {
+    const { command, fields } = call;
+    if (command !== "apply" || call.idempotent || fields.defaults || fields.once) return this.#run(call);
+    const once = this.#idleIds.pop() ?? { client: randomId(), number: 0 };
+    const write: Call = { ...call, fields: { ...fields, once: { ...once } } };
+    try {
+      return await this.#run(write);
+    } finally {
+      if (!write.doubt && !call.signal?.aborted) this.#idleIds.push({ ...once, number: once.number + 1 });
+    }
+  }
+
+  /** A space is replicated among the nodes that open it. A node that fails now gets it when the client moves there. */
+  async open(fields: Requests["open"]): Promise<void> {
+    await this.#run({ command: "open", fields });
+    const body = stringify(fields);
+    this.#opened.set(fields.space, body);
+    const others = this.#endpoints.filter((each) => each !== this.#current && each.notBefore <= performance.now());
+    await Promise.all(others.map((endpoint) => this.#openAt(endpoint, body)));
+  }
+
+  async #run(call: Call): Promise<Success> {
+    const { command, signal } = call;
+    // In a feed, `timeout_ms` is the wait for the next event.
+    const timeoutMs = "space" in call.fields && command !== "feed" ? this.#settings.timeoutMs : undefined;
+    const fields: Call["fields"] = { ...call.fields, timeout_ms: call.fields.timeout_ms ?? timeoutMs };
+    const body = stringify(fields);
+    const isIdempotent = !fields.once && (call.idempotent || fields.defaults || idempotentCommands.includes(command));
+    const tokens = this.#tokensOf(fields.space);
+    const retryForMs = call.retryForMs ?? this.#settings.retryForMs;
+    const sent = call.sent ?? (await this.#tokensToSend(tokens, call));
+    let failure: RejoinError | undefined;
+    let mayHaveWritten = false;
+    for await (const endpoint of attempts(this.#endpoints, this.#current, retryForMs, signal)) {
+      // If this fails, the write has certainly not run, which its own failure may not reveal.
+      const greeting = isIdempotent || endpoint.isResponding ? undefined : await this.#greet(endpoint, signal);
+      const { doubt } = call;
+      const isInquiry = doubt !== undefined && !(doubt.node && doubt.node === endpoint.node);
+      const pin = fields.once && !isInquiry ? (doubt?.node ?? endpoint.stableNode) : undefined;
+      const result =
+        greeting ?? (await this.#attempt(endpoint, call, fields, isInquiry ? inquiry(fields) : body, sent, pin));
+      const opening = result.error && isMissingSpace(result.error) && this.#opened.get(fields.space);
+      if (result.ran === "yes" && !opening && (!doubt || settlesDoubt(result, isInquiry))) {
+        this.#current = endpoint;
+        if (tokens && result.after) advance(tokens, sent, call, result, result.after);
+        if (result.error) throw result.error;
+        return result;
+      }
+      if (result.ran === "possibly" && !greeting) {
+        mayHaveWritten ||= !readCommands.includes(command);
+        if (!isIdempotent) call.doubt ??= { node: pin };
+      }
+      // The response of a node says more about the failure than a broken connection does.
+      if (result.error && (!failure || failure instanceof Unavailable || !(result.error instanceof Unavailable))) {
+        failure = result.error;
+      }
+      if (call.doubt && !fields.once) break;
+      if (opening) await this.#openAt(endpoint, opening, signal);
+    }
+    if (failure instanceof CausalTimeout) tokens?.fallBack(sent);
+    throw call.doubt || mayHaveWritten ? outcomeUnknown(call, body, failure) : (failure ?? this.#allDeferred());
+  }
+
+  #attempt(
+    endpoint: Endpoint,
+    { command, signal, streamHeaders }: Call,
+    fields: Call["fields"],
+    body: string,
+    sent: Sent,
+    pin: string | undefined,
+  ): Promise<Success | Failure> {
+    const headers = { ...this.#headers(), ...streamHeaders };
+    if (sent.current.length) headers["Rejoin-After"] = sent.current.join();
+    if (pin) headers["Rejoin-Node"] = pin;
+    const silenceMs = Number(fields.timeout_ms ?? defaultTimeoutMs) + graceMs + body.length / uploadBytesPerMs;
+    return endpoint.attempt({ command, body, headers, silenceMs, signal, isStream: !!streamHeaders });
+  }
+
+  #headers(): Record<string, string> {
+    return { Authorization: `Bearer ${this.#settings.token}`, "Content-Type": "application/json" };
+  }
+
+  async #greet(endpoint: Endpoint, signal: AbortSignal | undefined): Promise<Failure | undefined> {
+    const headers = this.#headers();
+    const result = await endpoint.attempt({ command: "hello", body: "{}", headers, silenceMs: greetingMs, signal });
+    return result.error ? result : undefined;
+  }
+
+  #openAt(endpoint: Endpoint, body: string, signal?: AbortSignal): Promise<unknown> {
+    return endpoint.attempt({ command: "open", body, headers: this.#headers(), silenceMs: greetingMs, signal });
+  }
+
+  #tokensOf(space: unknown): Tokens | undefined {
+    if (typeof space !== "string") return undefined;
+    if (!this.tokens.has(space)) this.tokens.set(space, new Tokens());
+    return this.tokens.get(space);
+  }
+
+  /** Has a node merge the tokens if they do not fit into a header. */
+  async #tokensToSend(tokens: Tokens | undefined, { command, fields, retryForMs }: Call): Promise<Sent> {
+    if (!tokens || command === "open") return { current: [], kept: [] };
+    for (;;) {
+      const [sent, fits] = tokens.take();
+      if (fits) return sent;
+      await (tokens.merging ??= this.#run({ command: "token", fields: { space: fields.space }, sent, retryForMs })
+        .then((merged) => merged.after ?? tokens.advance(sent, merged.fields.token as string))
+        .finally(() => (tokens.merging = undefined)));
+    }
+  }
+
+  #allDeferred(): RejoinError {
+    const urls = this.#endpoints.map((endpoint) => endpoint.url).join();
+    return new Unavailable("unavailable", "Retry-After extends beyond the retry period", urls);
+  }
+}
+
+/** A request that returns the result of the write if the node has it, and writes nothing. */
+function inquiry({ space, once, wait, timeout_ms }: Call["fields"]): string {
+  return stringify({ space, ops: [], once, wait, timeout_ms });
+}
+
+function isMissingSpace(error: RejoinError): boolean {
+  return error.code === "not_found" && /^no space .* is open/s.test(error.message);
+}
+
+function settlesDoubt(result: Success | Failure, isInquiry: boolean): boolean {
+  if (isInquiry) return (result.error ? result.error.response : result.fields).repeated === true;
+  return !result.error || ("error" in result.error.response && !!result.after && !isDenial(result.error));
+}
+
+function isDenial(error: RejoinError): boolean {
+  return error instanceof Unauthorized || error instanceof Forbidden || error.code === "expired";
+}
+
+function advance(tokens: Tokens, sent: Sent, call: Call, result: Success | Failure, after: string): void {
+  tokens.advance(sent, after);
+  if (result.error || call.command !== "apply" || !call.fields.wait || !result.fields.dot) return;
+  tokens.keep(sent, result.fields.repeated ? (result.fields.token as string) : after);
+}
+
+function outcomeUnknown({ command, fields, doubt }: Call, body: string, cause: RejoinError | undefined): RejoinError {
+  const advice = fields.once ? "client.repeat(error) asks again" : "read the state before you repeat it";
+  const message = `the outcome of ${command} is unknown: it may have run on a node that did not respond; ${advice}`;
+  const error = new OutcomeUnknown("outcome_unknown", message, "", { cause });
+  if (fields.once) error.write = { fields: parse(body) as Requests["apply"], node: doubt?.node };
+  return error;
+}

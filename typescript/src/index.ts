@@ -1,0 +1,22 @@
+export { Client, type ClientOptions, connect, type OpenSettings } from "./client.js";
+export { escape, namesOf, path } from "./data/paths.js";
+export type { Receipt, Wait } from "./data/receipt.js";
+export type { Change, Condition, FeedStep, Operation, Query, Ref, Version, WatchOptions } from "./data/ref.js";
+export type * from "./data/types.js";
+export {
+  CausalTimeout,
+  Conflict,
+  ConnectionLost,
+  Forbidden,
+  NotFound,
+  OutcomeUnknown,
+  RejoinError,
+  Timeout,
+  Unauthorized,
+  Unavailable,
+} from "./errors.js";
+export type { StreamOptions, Subscription } from "./http/subscription.js";
+export type { CallOptions } from "./http/transport.js";
+export type { Scalar, Value } from "./json.js";
+export type { Requests, Responses, Schemas } from "./protocol.js";
+export type { Space, SpaceOptions, Transaction, WriteOptions } from "./space.js";

@@ -1,0 +1,7 @@
+export { autoMerge } from "./auto-merge.js";
+export { merge } from "./merge/merger.js";
+export type { Merged, Repeated, Unjoined } from "./merge/report.js";
+export { ResumeRefused } from "./resume.js";
+export type { AutoMergeOptions } from "./run.js";
+export { RejoinSaver, type SaverOptions } from "./saver.js";
+export { RejoinStore, type StoreOptions } from "./store/store.js";

@@ -1,0 +1,192 @@
+import type { RunnableConfig } from "@langchain/core/runnables";
+import {
+  BaseCheckpointSaver,
+  type ChannelVersions,
+  type Checkpoint,
+  type CheckpointListOptions,
+  type CheckpointMetadata,
+  type CheckpointTuple,
+  type PendingWrite,
+  type SerializerProtocol,
+} from "@langchain/langgraph-checkpoint";
+import { checkedMs, invalid, NotFound } from "../errors.js";
+import { randomId } from "../json.js";
+import { checkedSpace, remove } from "../operations.js";
+import type { Space } from "../space.js";
+import { Cache } from "./threads/cache.js";
+import { Commits } from "./threads/commits.js";
+import { repairedEnds } from "./threads/ends.js";
+import {
+  configOf,
+  configurableOf,
+  keyOf,
+  mergeTask,
+  partsOf,
+  Paths,
+  placeOf,
+  rootCheckpoint,
+} from "./threads/layout.js";
+import { listCheckpoints, threadIds } from "./threads/listing.js";
+import { prune } from "./threads/pruning.js";
+import { type DeltaHistories, type Found, Reader } from "./threads/reader.js";
+import { rightCreation } from "./threads/rights.js";
+import { Codec } from "./threads/values.js";
+import { Writer } from "./threads/writer.js";
+
+export interface SaverOptions {
+  serde?: SerializerProtocol;
+  /** A thread expires this long after its last write. */
+  ttlMs?: number;
+}
+
+/** `autoMerge` adds this to the `configurable` of a run, under the key `runKey`. */
+export class RunState {
+  /** The root checkpoint that the run follows, whatever is replicated later. Empty if the thread had none. */
+  pinned: string | undefined;
+  /** The pinned checkpoint, until LangGraph has asked for it. */
+  found: Found | undefined;
+
+  constructor(
+    readonly thread: string,
+    readonly createsRights: boolean,
+  ) {}
+}
+
+export const runKey = "__rejoin_run";
+const replayKey = "__pregel_replay_state"; // in the config of a subgraph whose parent has travelled in time
+
+/**
+ * Stores LangGraph threads in a space. A write is as durable as the space's `wait` specifies. Concurrent runs of one
+ * thread leave it with several `ends`, which `merge` joins.
+ */
+export class RejoinSaver extends BaseCheckpointSaver {
+  /** For the merge. It is not part of the public interface. */
+  readonly writer: Writer;
+  readonly #reader: Reader;
+  // Time travel leaves a branch on purpose; a run that another has overtaken does not. `put` gets the same arguments
+  // in both cases, but only the traveller has asked for an old checkpoint by its ID. A run is identified by its signal.
+  readonly #travels = new WeakMap<object, { thread: string; key: string; leaves: string[] }>();
+
+  constructor(space: Space, { serde, ttlMs }: SaverOptions = {}) {
+    super(serde);
+    this.#reader = new Reader(checkedSpace(space), new Codec(this.serde, !serde), new Cache());
+    const commits = new Commits(ttlMs === undefined ? undefined : checkedMs(ttlMs, "ttlMs", 1));
+    this.writer = new Writer(this.#reader, commits, randomId().slice(0, 8));
+  }
+
+  /** Returns the checkpoint that the config names, or else the newest end of its thread. */
+  async getTuple(config: RunnableConfig): Promise<CheckpointTuple | undefined> {
+    if (configurableOf(config).thread_id === undefined) return undefined;
+    const [thread, namespace, id] = placeOf(config);
+    const run = id || namespace ? undefined : runOf(config, thread);
+    if (run?.pinned === "") return undefined;
+    const found = run?.found ?? (await this.#reader.find(thread, namespace, id ?? run?.pinned));
+    if (run) run.found = undefined;
+    if (!found) return undefined;
+    const { entries, ends, known } = found;
+    if (id) {
+      const key = keyOf(namespace, id);
+      const isLeft = ends.length === 1 && ends[0] !== key && !entries.some((entry) => entry.task === mergeTask);
+      if (isLeft) this.#travels.set(config.signal ?? known, { thread, key, leaves: ends });
+    } else if (!namespace) {
+      if (ends.length < 2) known.wasWarnedAbout = false;
+      else if (!known.wasWarnedAbout) known.wasWarnedAbout = await this.#warnOfBranches(thread);
+    }
+    return this.#reader.tupleOf(configurableOf(config).thread_id, found, known);
+  }
+
+  /** Lists the newest first, and each checkpoint before its parent whatever the clocks were. */
+  list(config: RunnableConfig, options: CheckpointListOptions = {}): AsyncGenerator<CheckpointTuple> {
+    return listCheckpoints(this.#reader, config, options);
+  }
+
+  async put(
+    config: RunnableConfig,
+    checkpoint: Checkpoint,
+    metadata: CheckpointMetadata,
+    newVersions: ChannelVersions,
+  ): Promise<RunnableConfig> {
+    const [thread, namespace, parent] = placeOf(config);
+    const travel = this.#travels.get(config.signal ?? this.#reader.cache.get(thread) ?? this);
+    let abandoned = travel?.thread === thread && travel.key === keyOf(namespace, parent) ? travel.leaves : [];
+    if (namespace && configurableOf(config)[replayKey]) {
+      abandoned = (await this.#reader.endKeys(thread, keyOf(namespace))).slice(0, 1);
+    }
+    await this.writer.put(thread, {
+      namespace,
+      parents: parent && parent !== checkpoint.id ? [parent] : [],
+      checkpoint,
+      metadata,
+      changed: Object.keys(newVersions),
+      abandoned,
+      createsRight: runOf(config, thread)?.createsRights ?? false,
+    });
+    return configOf(configurableOf(config).thread_id, namespace, checkpoint.id);
+  }
+
+  async putWrites(config: RunnableConfig, writes: PendingWrite[], taskId: string, taskPath = ""): Promise<void> {
+    const [thread, namespace, id] = placeOf(config);
+    if (!id) throw invalid("putWrites requires a config with a checkpoint_id");
+    await this.writer.putWrites(thread, keyOf(namespace, id), [...writes], taskId, taskPath);
+  }
+
+  /** Concurrent checkpoints that need a deleted value are hidden, until the next call removes them. */
+  async deleteThread(threadId: string): Promise<void> {
+    const thread = String(threadId);
+    await this.#reader.space.apply([remove(new Paths(thread).thread)], { idempotent: true });
+    this.#reader.cache.under(thread, undefined);
+  }
+
+  override async getDeltaChannelHistory(options: {
+    config: RunnableConfig;
+    channels: string[];
+  }): Promise<DeltaHistories> {
+    return this.#reader.deltaHistory(...placeOf(options.config), options.channels);
+  }
+
+  /** The last checkpoint of each branch of the thread, newest first. */
+  async ends(config: RunnableConfig): Promise<RunnableConfig[]> {
+    const [thread, namespace] = placeOf(config);
+    return (await repairedEnds(this.#reader, thread, namespace)).map((key) => configOf(thread, ...partsOf(key)));
+  }
+
+  /** The IDs of all threads, sorted. */
+  threads(): Promise<string[]> {
+    return threadIds(this.#reader);
+  }
+
+  /**
+   * Keeps only the latest checkpoint, paused subgraph calls and unmerged branches. Requires `may = "operate"`, and
+   * throws `Timeout` while a peer is unreachable.
+   */
+  async prune(threadIds: string[]): Promise<void> {
+    if (!Array.isArray(threadIds)) throw invalid("expected an array of thread IDs");
+    await prune(this.#reader, threadIds.map(String));
+  }
+
+  /**
+   * Gives the client's node a new right to resume the thread, overriding `resumeOnce`. If another node has resumed
+   * the thread, or does so before it receives this write, the interrupt is resumed twice.
+   */
+  async takeOver(config: RunnableConfig): Promise<void> {
+    const [thread] = placeOf(config);
+    const found = await this.#reader.find(thread, "", rootCheckpoint(config));
+    if (!found) throw new NotFound("not_found", "cannot take over: no such thread or checkpoint", thread);
+    const { known, record } = found;
+    const renewal = [remove(known.paths.resume(record.id)), rightCreation(known.paths, record.id)];
+    await this.#reader.space.apply([...renewal, ...this.writer.commits.expiry(known)], { wait: "durable" });
+  }
+
+  async #warnOfBranches(thread: string): Promise<boolean> {
+    const { length } = await repairedEnds(this.#reader, thread, "");
+    if (length < 2) return false;
+    const problem = `has ${length} branches, and only the newest is visible`;
+    console.warn(`rejoin: thread ${JSON.stringify(thread)} ${problem}; join them with autoMerge or merge`);
+    return true;
+  }
+}
+
+function runOf(config: RunnableConfig, thread: string): RunState | undefined {
+  const run = configurableOf(config)[runKey];
+  return run instanceof RunState && run.thread === thread ? run : undefined;
+}

@@ -1,0 +1,122 @@
+// Writes checkpoints and the output of tasks.
+import { type Checkpoint, type PendingWrite, RESUME, WRITES_IDX_MAP } from "@langchain/langgraph-checkpoint";
+import type { Operation } from "../../data/ref.js";
+import { assign, remove, unlessExists } from "../../operations.js";
+import type { Parent } from "./cache.js";
+import type { Build, Commits } from "./commits.js";
+import { commandTask, type Entry, keyOf, mergeTask, partsOf, type Paths, rankAfter, type Stored } from "./layout.js";
+import type { Reader } from "./reader.js";
+import { rightCreation } from "./rights.js";
+import { named, type Ref } from "./values.js";
+
+const noParent: Parent = { rank: "", versions: {}, values: {}, entries: [] };
+
+export interface NewCheckpoint {
+  namespace: string;
+  /** The newest comes first. */
+  parents: string[];
+  checkpoint: Checkpoint;
+  metadata: object;
+  /** The channels that have a new version. */
+  changed: string[];
+  /** The keys of ends that the checkpoint replaces in addition to its parents. */
+  abandoned?: string[];
+  createsRight: boolean;
+}
+
+export class Writer {
+  constructor(
+    readonly reader: Reader,
+    readonly commits: Commits,
+    private readonly name: string,
+  ) {}
+
+  /** The checkpoint becomes an end in place of its parents. */
+  put(thread: string, checkpoint: NewCheckpoint): Promise<void> {
+    return this.commits.add(this.reader, thread, this.#preparePut(checkpoint));
+  }
+
+  putWrites(thread: string, key: string, writes: PendingWrite[], task: string, taskPath: string): Promise<void> {
+    const prepared = Promise.all(writes.map(([, value]) => this.reader.codec.split(value))).then(
+      (parts): Build =>
+        (known, nameOf) => {
+          const entry: Entry = { writer: this.name, task, taskPath, writes: [] };
+          writes.forEach(([channel], index) => {
+            const position = Object.hasOwn(WRITES_IDX_MAP, channel) ? WRITES_IDX_MAP[channel]! : index;
+            entry.writes.push([position, channel, named(parts[index]!, nameOf)]);
+          });
+          const operations = [push(known.paths, key, JSON.stringify(entry))];
+          if (isRerun(entry, known.parents.get(key) ?? noParent)) operations.push(assign(known.paths.rerun(key), true));
+          return { operations };
+        },
+    );
+    return this.commits.add(this.reader, thread, prepared);
+  }
+
+  async #preparePut(given: NewCheckpoint): Promise<Build> {
+    const { namespace, parents, changed } = given;
+    const { id, channel_values: values, ...checkpoint } = given.checkpoint;
+    const { codec } = this.reader;
+    const split = async (name: string) => [name, await codec.split(values[name])] as const;
+    const [metadata, newParts] = await Promise.all([
+      codec.encode(given.metadata),
+      Promise.all(changed.filter((name) => Object.hasOwn(values, name)).map(split)),
+    ]);
+    return async (known, nameOf) => {
+      const parentKey = parents.length ? keyOf(namespace, parents[0]) : "";
+      if (parentKey && !known.parents.has(parentKey)) await this.reader.load(known, parentKey);
+      const parent = known.parents.get(parentKey) ?? noParent;
+      const refs = new Map<string, Ref>();
+      // Branches give different values the same version, so a version identifies a value only along one branch.
+      for (const [name, ref] of parents.length === 1 ? Object.entries(parent.values) : []) {
+        const version = checkpoint.channel_versions[name];
+        if (version !== undefined && version === parent.versions[name] && !changed.includes(name)) refs.set(name, ref);
+      }
+      // A parent that was deleted meanwhile lacks the unchanged values.
+      const lacking = parentKey ? Object.keys(values).filter((name) => !refs.has(name) && !changed.includes(name)) : [];
+      for (const [name, parts] of [...newParts, ...(await Promise.all(lacking.map(split)))]) {
+        refs.set(name, named(parts, nameOf));
+      }
+      const record: Stored = {
+        namespace,
+        id,
+        rank: rankAfter(parent.rank, id),
+        parents,
+        writer: this.name,
+        saw: parent.entries.filter(([writer]) => writer !== this.name),
+        checkpoint,
+        metadata,
+        values: Object.fromEntries(refs),
+      };
+      return {
+        operations: this.#operations(known.paths, record, given),
+        isOnce: given.createsRight,
+        committed: () => known.note({ record, entries: [] }),
+      };
+    };
+  }
+
+  #operations(paths: Paths, record: Stored, { abandoned = [], createsRight }: NewCheckpoint): Operation[] {
+    const key = keyOf(record.namespace, record.id);
+    const parents = record.parents.map((parent) => keyOf(record.namespace, parent));
+    const former = [...parents, ...abandoned];
+    const first = [...former.map((end) => remove(paths.end(end))), assign(paths.end(key), record.rank)];
+    if (parents.length > 1) {
+      const mark: Entry = { writer: this.name, task: mergeTask, taskPath: "", writes: [] };
+      first.push(...parents.map((parent) => push(paths, parent, JSON.stringify(mark))));
+    } else if (createsRight && !record.namespace) {
+      first.push(...former.map((end) => remove(paths.resume(partsOf(end)[1]))), rightCreation(paths, record.id));
+    }
+    return [unlessExists(paths.checkpoint(key), ...first), assign(paths.checkpoint(key), JSON.stringify(record))];
+  }
+}
+
+export function push(paths: Paths, key: string, value: string): Operation {
+  return { op: "push", path: paths.entries(key), value };
+}
+
+/** Whether a task finishes after an interrupt or error, so that another node may also have finished it. */
+function isRerun({ task, writes }: Entry, checkpoint: Parent): boolean {
+  if (task === commandTask || writes.every(([index]) => index < 0)) return false;
+  return writes.some(([, channel]) => channel === RESUME) || checkpoint.entries.some((entry) => entry[1] === task);
+}

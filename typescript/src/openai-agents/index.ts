@@ -1,0 +1,1 @@
+export { RejoinSession, type SessionOptions } from "./session.js";
