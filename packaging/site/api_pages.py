@@ -23,7 +23,7 @@ Applications include `<rejoin/rejoin.h>`. This page lists the public headers and
 declare. Each link opens the [Doxygen reference](cpp/index.html), which has its own search for
 functions and members.
 """
-PYTHON_MODULES = ["aio", "testing", "langgraph", "openai_agents", "claude_agent"]
+PYTHON_MODULES = ["aio", "testing", "langgraph", "openai_agents", "claude_agent", "google_adk"]
 PYTHON_INTRODUCTION = """# Python API
 
 This reference is generated from the `rejoin` package. For an introduction, see the

@@ -17,6 +17,7 @@ PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 EXAMPLES = {
     "langgraph": ("langgraph.md", "rejoin.langgraph"),
     "openai-agents": ("python.md", "rejoin.openai_agents"),
+    "google-adk": ("python.md", "rejoin.google_adk"),
     "claude-agent": ("python.md", "rejoin.claude_agent"),
 }
 BLOCK = re.compile(r"^```python\n(.*?)^```\n(?:\s*```text\n(.*?)^```)?", re.MULTILINE | re.DOTALL)

@@ -1,0 +1,242 @@
+"""The ADK's interface for sessions, and their stored layout.
+
+```
+/adk/<app>/state/<key>                         register   JSON text; the `app:` keys
+          /users/<user>/state/<key>            register   JSON text; the `user:` keys
+                       /sessions/<id>          a session
+<session>/state/<key>                          register   JSON text
+         /events/<event id>                    register   JSON text: `parents` and `event`
+         /updated                              register   seconds since the Unix epoch
+```
+"""
+
+from __future__ import annotations
+
+import json
+from datetime import timedelta
+from typing import Any
+
+from google.adk.errors.already_exists_error import AlreadyExistsError
+from google.adk.errors.session_not_found_error import SessionNotFoundError
+from google.adk.events import Event, EventActions
+from google.adk.platform.time import get_time
+from google.adk.platform.uuid import new_uuid
+from google.adk.sessions import BaseSessionService, Session, State
+from google.adk.sessions.base_session_service import GetSessionConfig, ListSessionsResponse
+
+import rejoin
+from rejoin._adapters import checked_space, checked_ttl
+from rejoin._data.ref import duration_ms
+from rejoin._link.wire import Json
+from rejoin.google_adk._history import Entry, conversation, heads
+
+
+class _Paths:
+    def __init__(self, app: str, user: str = "", session: str = "") -> None:
+        self.users = rejoin.path("adk", app, "users")
+        self.sessions = self.users + rejoin.path(user, "sessions")
+        self.session = self.sessions + rejoin.path(session)
+        self.events = self.session + "/events"
+        self.updated = self.session + "/register:updated"
+        self.states = {  # by the prefix of their keys
+            State.APP_PREFIX: rejoin.path("adk", app, "state"),
+            State.USER_PREFIX: self.users + rejoin.path(user, "state"),
+            "": self.session + "/state",
+        }
+
+
+class RejoinSessionService(BaseSessionService):
+    """A session service that is replicated between regions.
+
+    Concurrent runs of one session are all kept, so it never raises `StaleSessionError`. With `ttl`,
+    a session expires that many seconds after its last event; app and user state stay.
+    """
+
+    def __init__(self, space: rejoin.AnySpace, *, ttl: float | timedelta | None = None) -> None:
+        self._space = checked_space(space)
+        self._ttl_ms = duration_ms(checked_ttl(ttl))
+
+    async def create_session(
+        self,
+        *,
+        app_name: str,
+        user_id: str,
+        state: dict[str, Any] | None = None,
+        session_id: str | None = None,
+    ) -> Session:
+        session_id = (session_id or "").strip() or new_uuid()
+        paths, now = _Paths(app_name, user_id, session_id), get_time()
+        stored = await self._read(*paths.states.values())
+        state = _as_json(_lasting(state or {}))
+        try:
+            await self._write(paths, [*_assignments(paths, state), _set(paths.updated, now)], False)
+        except rejoin.Conflict:
+            raise AlreadyExistsError(f"Session with id {session_id} already exists.") from None
+        session = Session(id=session_id, app_name=app_name, user_id=user_id, last_update_time=now)
+        session.state = _state(*stored) | state
+        _remember_heads(session, [])
+        return session
+
+    async def get_session(
+        self,
+        *,
+        app_name: str,
+        user_id: str,
+        session_id: str,
+        config: GetSessionConfig | None = None,
+    ) -> Session | None:
+        session_id = session_id.strip()
+        paths = _Paths(app_name, user_id, session_id)
+        updated, texts, *stored = await self._read(
+            paths.updated, paths.events, *paths.states.values()
+        )
+        if updated is None:
+            return None
+        entries = _entries(texts)
+        events = conversation(entries)
+        if config and config.after_timestamp is not None:
+            events = [event for event in events if event.timestamp >= config.after_timestamp]
+        if config and config.num_recent_events is not None:
+            events = events[max(0, len(events) - config.num_recent_events) :]
+        session = Session(
+            id=session_id,
+            app_name=app_name,
+            user_id=user_id,
+            state=_state(*stored),
+            events=events,
+            last_update_time=updated,
+        )
+        _remember_heads(session, heads(entries))
+        return session
+
+    async def list_sessions(
+        self, *, app_name: str, user_id: str | None = None
+    ) -> ListSessionsResponse:
+        paths = _Paths(app_name)
+        if user_id is None:
+            (users,) = await self._read({"path": paths.users, "as": "names"})
+        else:
+            users = [user_id]
+        sessions = []
+        for user in users or ():
+            paths = _Paths(app_name, user)
+            times, states, of_app, of_user = await self._read(
+                {"path": paths.sessions, "each": {"path": "/register:updated"}},
+                {"path": paths.sessions, "each": {"path": "/state"}},
+                paths.states[State.APP_PREFIX],
+                paths.states[State.USER_PREFIX],
+            )
+            sessions += [
+                Session(
+                    id=name,
+                    app_name=app_name,
+                    user_id=user,
+                    state=_state(of_app, of_user, states.get(name)),
+                    last_update_time=updated,
+                )
+                for name, updated in (times or {}).items()
+                if updated is not None
+            ]
+        sessions.sort(key=lambda session: (session.last_update_time, session.user_id, session.id))
+        return ListSessionsResponse(sessions=sessions)
+
+    async def delete_session(self, *, app_name: str, user_id: str, session_id: str) -> None:
+        """Delete the session. Events that another region appends concurrently are kept."""
+        session = _Paths(app_name, user_id, session_id.strip()).session
+        await self._space.node.run(self._space.apply([{"op": "remove", "path": session}]))
+
+    async def get_user_state(self, *, app_name: str, user_id: str) -> dict[str, Any]:
+        (stored,) = await self._read(_Paths(app_name, user_id).states[State.USER_PREFIX])
+        return _state(None, None, stored)
+
+    async def append_event(self, session: Session, event: Event) -> Event:
+        await self._store(session, [event])
+        return await super().append_event(session, event)
+
+    async def append_events(self, session: Session, events: list[Event]) -> list[Event]:
+        """Store all of the events or none. An event whose ID is already stored is skipped."""
+        await self._store(session, events)
+        return [await BaseSessionService.append_event(self, session, event) for event in events]
+
+    async def _store(self, session: Session, events: list[Event]) -> None:
+        if not (events := [event for event in events if not event.partial]):
+            return
+        paths = _Paths(session.app_name, session.user_id, session.id)
+        if marker := getattr(session, "_storage_update_marker", None):
+            parents = json.loads(marker)
+        else:  # the object comes from a listing, or from JSON
+            parents = heads(_entries(*await self._read(paths.events)))
+        operations = []
+        for event in events:
+            delta = _lasting(event.actions.state_delta)
+            actions = event.actions.model_copy(update={"state_delta": delta})
+            entry = Entry(parents=parents, event=event.model_copy(update={"actions": actions}))
+            place = _register(paths.events, event.id)
+            writes = [_set(place, entry.model_dump_json(exclude_none=True))]
+            writes += [*_assignments(paths, _as_json(delta)), _set(paths.updated, event.timestamp)]
+            operations.append({"op": "when", "if": [_exists(place, False)], "ops": writes})
+            parents = [event.id]
+        try:
+            await self._write(paths, operations, True)
+        except rejoin.Conflict:
+            raise SessionNotFoundError(f"Session {session.id} not found.") from None
+        session.last_update_time = events[-1].timestamp
+        _remember_heads(session, parents)
+
+    async def _write(self, paths: _Paths, operations: list[Json], must_exist: bool) -> None:
+        if self._ttl_ms:
+            operations.append({"op": "expire", "path": paths.session, "in_ms": self._ttl_ms})
+        conditions = {"if": [_exists(paths.updated, must_exist)]}
+        await self._space.node.run(self._space.apply(operations, **conditions))
+
+    async def _read(self, *queries: str | Json) -> list[Any]:
+        answer = await self._space.call("read", paths=queries)
+        return [result and result["value"] for result in answer["results"]]
+
+
+def _remember_heads(session: Session, event_ids: list[str]) -> None:
+    # The ADK reserves this attribute for session services, and copies it with the session.
+    session._storage_update_marker = json.dumps(event_ids)
+
+
+def _entries(texts: dict[str, str] | None) -> list[Entry]:
+    return [Entry.model_validate_json(text) for text in (texts or {}).values()]
+
+
+def _lasting(state: dict[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in state.items() if not key.startswith(State.TEMP_PREFIX)}
+
+
+def _as_json(state: dict[str, Any]) -> dict[str, Any]:
+    """Convert values as the ADK does: one that JSON cannot represent becomes a string."""
+    return dict(EventActions(state_delta=state).model_dump(mode="json")["state_delta"])
+
+
+def _state(*scopes: dict[str, str] | None) -> dict[str, Any]:
+    """Combine the stored state of an app, a user and a session."""
+    return {
+        prefix + key: json.loads(text)
+        for prefix, scope in zip((State.APP_PREFIX, State.USER_PREFIX, ""), scopes, strict=True)
+        for key, text in (scope or {}).items()
+    }
+
+
+def _assignments(paths: _Paths, state: dict[str, Any]) -> list[Json]:
+    operations = []
+    for key, value in state.items():
+        prefix = next(prefix for prefix in paths.states if key.startswith(prefix))
+        place = _register(paths.states[prefix], key.removeprefix(prefix))
+        operations.append(_set(place, json.dumps(value, ensure_ascii=False)))
+    return operations
+
+
+def _register(parent: str, name: str) -> str:
+    return f"{parent}/register:{rejoin.escape(name)}"
+
+
+def _set(path: str, value: object) -> Json:
+    return {"op": "set", "path": path, "value": value}
+
+
+def _exists(path: str, exists: bool) -> Json:
+    return {"path": path, "as": "type", "exists": exists}
