@@ -1,7 +1,8 @@
-"""A Postgres server with its default settings, in a temporary folder and on a socket in it."""
+"""A Postgres server with its default settings, in a temporary folder on a socket or on loopback."""
 
 import os
 import shutil
+import socket
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -12,8 +13,11 @@ PROGRAMS = max((p.parent for p in Path("/usr/lib/postgresql").glob("*/bin/initdb
 
 
 @contextmanager
-def server() -> Iterator[str]:
+def server(*, over_tcp: bool = False) -> Iterator[str]:
     """Gives its URL."""
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    listen = f"127.0.0.1 -p {port}" if over_tcp else ""
     user = "postgres" if os.geteuid() == 0 else None  # it does not run as root
     with tempfile.TemporaryDirectory() as folder:
 
@@ -24,8 +28,9 @@ def server() -> Iterator[str]:
         if user:
             shutil.chown(folder, user)
         run("initdb", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--no-sync")
-        run("pg_ctl", "start", "-l", "log", "-o", f"-k {folder} -c listen_addresses=")
+        run("pg_ctl", "start", "-l", "log", "-o", f"-k {folder} -c listen_addresses={listen}")
         try:
-            yield f"postgresql://postgres@/postgres?host={folder}"
+            where = f"127.0.0.1&port={port}" if over_tcp else folder
+            yield f"postgresql://postgres@/postgres?host={where}"
         finally:
             run("pg_ctl", "stop", "-m", "immediate")

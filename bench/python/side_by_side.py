@@ -5,6 +5,7 @@ The contenders take turns, so that the machine's load meets all alike. Times are
 
 import argparse
 import asyncio
+import hashlib
 import json
 import operator
 import random
@@ -144,6 +145,50 @@ def turns() -> None:
         show("that thread on disk", "MB", [size / 1e6 for size in sizes])
 
 
+def http() -> None:
+    """Rejoin over loopback HTTP and Postgres over loopback TCP."""
+
+    def step(graph: Any, number: int, durability: str) -> None:
+        state = graph.invoke({"count": 0}, thread(durability), durability=durability)
+        assert state["count"] == NODES * (number + 1)
+
+    def awaited_step(graph: Any, number: int) -> None:
+        state = loop.run(graph.ainvoke({"count": 0}, thread("awaited"), durability="sync"))
+        assert state["count"] == NODES * (number + 1)
+
+    def turn(graph: Any, number: int) -> None:
+        state = graph.invoke({"messages": [HumanMessage(text(1000))]}, thread(1), durability="sync")
+        assert len(state["messages"]) == 2 * (number + 1)
+
+    def compare(what: str, times: list[float], steps: int = 1) -> None:
+        ours, server = (each / steps for each in times)
+        print(f"{what:42} Rejoin {ours:7.2f} ms   Postgres {server:7.2f} ({ours / server:.2f})")
+
+    token = text(40)
+    digest = hashlib.sha256(token.encode()).hexdigest()
+    rule = {"name": "bench", "token_hash": f"sha256:{digest}", "spaces": ["*"], "may": "operate"}
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        rejoin.open(folder, http={"listen": "127.0.0.1:0"}, access=[rule]) as local,
+        rejoin.connect(local.status()["http"], token=token) as node,
+        postgres.server(over_tcp=True) as url,
+        PostgresSaver.from_conn_string(url) as server,
+        asyncio.Runner() as loop,
+    ):
+        server.setup()
+        both: list[Any] = [RejoinSaver(node.space("threads")), server]
+        for durability in "sync", "async":
+            times = race(partial(step, durability=durability), list(map(counting, both)), 60)
+            compare(f"HTTP step, durability={durability}", times, NODES)
+        compare("HTTP turn of 2 kB", race(turn, [chatting(saver, 1000) for saver in both], TURNS))
+        opened = AsyncPostgresSaver.from_conn_string(url)
+        both[1] = loop.run(opened.__aenter__())
+        compare(
+            "HTTP step, ainvoke, sync", race(awaited_step, list(map(counting, both)), 60), NODES
+        )
+        loop.run(opened.__aexit__(None, None, None))
+
+
 def listing() -> None:
     def ids(saver: Any, _: int) -> None:
         if isinstance(saver, RejoinSaver):
@@ -222,7 +267,7 @@ def client() -> None:
 
 if __name__ == "__main__":
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the servers are stopped
-    parts = {part.__name__: part for part in (steps, awaited_steps, turns, listing, client)}
+    parts = {part.__name__: part for part in (steps, awaited_steps, turns, http, listing, client)}
     parser = argparse.ArgumentParser(prog="scripts/bench python", description=__doc__)
     parser.add_argument("--only", action="append", choices=parts)
     for name in parser.parse_args().only or parts:

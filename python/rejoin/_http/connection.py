@@ -1,4 +1,4 @@
-"""One HTTP/1.1 connection. h11 implements the protocol."""
+"""One HTTP/1.1 connection. h11 parses the responses and tracks its state."""
 
 from __future__ import annotations
 
@@ -14,6 +14,12 @@ from rejoin._http.waits import Ready, Waits
 CONNECT_SECONDS = 3.0
 _CHUNK_BYTES = 1 << 16
 _IDLE_SECONDS_MAX = 30.0  # proxies and NAT gateways drop idle connections, some without notice
+
+# h11 is slow at validating a request, so it only sees this stand-in. The real headers are validated
+# once, by `rejoin.connect`, or are copied from a node's response.
+_POST = h11.Request(method="POST", target="/", headers=[("Host", "node")])
+_END = h11.EndOfMessage()
+_REQUEST = b"POST %s HTTP/1.1\r\n%sContent-Length: %d\r\n\r\n%s"
 
 Headers = list[tuple[bytes, bytes]]
 
@@ -32,10 +38,10 @@ class Connection:
 
     def send(self, target: bytes, headers: Headers, body: bytes, patience: float) -> Waits[None]:
         """If this fails, the server has not received the whole request."""
-        headers = [*headers, (b"Content-Length", b"%d" % len(body))]
-        head = self._http.send(h11.Request(method=b"POST", target=target, headers=headers))
-        rest = memoryview(head + self._http.send(h11.Data(data=body)))
-        self._http.send(h11.EndOfMessage())
+        lines = b"".join([b"%s: %s\r\n" % header for header in headers])
+        rest = memoryview(_REQUEST % (target, lines, len(body), body))
+        self._http.send(_POST)
+        self._http.send(_END)
         while rest:
             try:
                 rest = rest[self._socket.send(rest) :]
@@ -43,6 +49,7 @@ class Connection:
                 yield from self._wait(patience, not isinstance(blocked, ssl.SSLWantReadError))
 
     def receive_head(self, patience: float) -> Waits[h11.Response]:
+        yield from self._wait(patience, to_write=False)  # saves a read that would find nothing
         while not isinstance(event := (yield from self._next_event(patience)), h11.Response):
             pass  # 1xx
         return event
