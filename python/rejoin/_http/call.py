@@ -73,6 +73,8 @@ class Call:
         deadline, pause = None, _PAUSE_SECONDS_MIN
         while True:
             for endpoint in self._transport.in_turn():
+                if self._doubt is not None and self._transport.closed:
+                    raise self._give_up()
                 self._check_open()
                 if endpoint.not_before > time.monotonic():
                     continue

@@ -115,6 +115,14 @@ def test_a_write_that_reached_no_node_is_unavailable(cluster, connect):
         space["x"] = 1
 
 
+def test_closing_the_client_leaves_the_outcome_unknown(cluster, relay, connect):
+    proxy = relay(*cluster("a"))
+    space = connect(proxy).space("s")
+    proxy.faults.append(space.node.close)
+    with pytest.raises(rejoin.OutcomeUnknown):
+        space["x"] = 1
+
+
 def test_a_silent_node_is_left(cluster, connect, monkeypatch):
     a, b = cluster("ab")
     space = connect(a, b, retry_for=0).space("s", timeout=1)
