@@ -71,6 +71,7 @@ nav:
       - how-to/langgraph.md
       - how-to/testing-agents.md
       - how-to/http.md
+      - how-to/attachments.md
       - how-to/deploying.md
       - how-to/operating.md
       - how-to/fleets.md
@@ -95,6 +96,7 @@ nav:
       - internals/protocol.md
       - internals/replication.md
       - internals/fleets.md
+      - internals/attachments.md
       - internals/formats.md
       - internals/larger-than-memory.md
       - internals/simulator.md

@@ -140,6 +140,7 @@ interface Answers {
     }[];
     traffic: { bytes_sent: number; bytes_received: number };
   };
+  download: { data: string; size: number };
   whoami: { name: string; may: string; spaces: string[]; paths: string[] };
   why: { reasons: Reason[] };
   writers: { nodes: Record<string, string> };

@@ -11,8 +11,9 @@ rejoin_layer(base USES platform LIBRARIES ZLIB::ZLIB PkgConfig::zstd)
 rejoin_layer(config USES platform text base LIBRARIES tomlplusplus::tomlplusplus)
 rejoin_layer(storage USES platform base LIBRARIES SQLite::SQLite3 PkgConfig::xxhash)
 rejoin_layer(history USES base storage LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
-rejoin_layer(backup USES platform base storage history LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
-rejoin_layer(engine USES platform base config storage history LIBRARIES SQLite::SQLite3 spdlog::spdlog PkgConfig::prometheus)
+rejoin_layer(attachments USES platform base LIBRARIES OpenSSL::Crypto)
+rejoin_layer(backup USES platform base storage history attachments LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
+rejoin_layer(engine USES platform base config storage history attachments LIBRARIES SQLite::SQLite3 spdlog::spdlog PkgConfig::prometheus)
 rejoin_layer(server USES platform base config LIBRARIES OpenSSL::SSL PkgConfig::prometheus
              SOURCES ${CMAKE_CURRENT_BINARY_DIR}/console_page.cpp)
 
@@ -21,7 +22,7 @@ target_compile_options(rejoin_server_layer PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno
 
 # One library contains them all, and the protocol.
 rejoin_library(node)
-foreach(layer base config storage history backup engine server)
+foreach(layer base config storage history attachments backup engine server)
   target_link_libraries(rejoin_${layer}_layer PRIVATE rejoin::replication)
   target_compile_definitions(rejoin_${layer}_layer PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
   target_sources(rejoin_node PRIVATE $<TARGET_OBJECTS:rejoin_${layer}_layer>)

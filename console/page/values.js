@@ -1,4 +1,5 @@
 // Showing values, writes and differences.
+import { attachmentView, isReference } from "./attachments.js";
 import { h } from "./dom.js";
 import { counted } from "./format.js";
 import { kindOf, same, tryParse } from "./json.js";
@@ -42,7 +43,7 @@ export const turnText = (turn) => turn.content || turn.calls.map((call) => `${ca
 export function valueView(value, depth = 0) {
   const kind = kindOf(value);
   if (kind === "undefined") return h("i", "hint", "nothing");
-  if (kind === "string") return prose(value, "string", 400);
+  if (kind === "string") return isReference(value) ? attachmentView(value) : prose(value, "string", 400);
   if (kind === "bytes") return h("span", "", badge("bytes"), " ", prose(value.$bytes, "literal", 80));
   return kind === "array" || kind === "object" ? nested(value, depth) : h("span", "literal", JSON.stringify(value));
 }

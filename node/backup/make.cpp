@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "attachments/disk_files.h"
 #include "backup/blocks.h"
 #include "base/packing.h"
 #include "history/archive/archive.h"
@@ -151,11 +152,16 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
                            Backup about, const std::function<Status(std::string_view)>& out,
                            const BackupProgress& progress) {
   std::vector<CopiedFile> copied;
+  std::vector<StoreFile> attached;  // too many to have them all open
   about.bytes = 0;
   for (const StoreFile& file : files) {
+    about.bytes += file.bytes;
+    if (attachments::is_complete_file(file.name)) {
+      attached.push_back(file);
+      continue;
+    }
     auto opened = CopiedFile::open(directory, file);
     if (!opened) return std::move(opened).error();
-    about.bytes += file.bytes;
     copied.push_back(*std::move(opened));
   }
   about.spaces.clear();
@@ -183,10 +189,16 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
   if (done) done = blocks.write(BlockKind::head, head.dump());
   std::uint64_t sum = 0;
   const auto count = [&](std::uint64_t bytes) { return progress(sum += bytes, about.bytes); };
-  for (CopiedFile& one : copied) {
+  const auto add = [&](CopiedFile& one) {
     const nlohmann::json which{{"name", one.file().name}, {"bytes", one.file().bytes}};
     if (done) done = blocks.write(BlockKind::file, which.dump());
     if (done) done = one.copy(blocks, count);
+  };
+  std::ranges::for_each(copied, add);
+  for (const StoreFile& file : attached) {
+    auto opened = CopiedFile::open(directory, file);
+    if (!opened) return std::move(opened).error();
+    add(*opened);
   }
   if (done) done = progress(about.bytes, about.bytes);
   if (done) done = blocks.write(BlockKind::end, "");

@@ -11,6 +11,7 @@
 #include <random>
 #include <utility>
 
+#include "attachments/disk_files.h"
 #include "backup/blocks.h"
 #include "base/may_exist.h"
 #include "base/packing.h"
@@ -85,7 +86,8 @@ Status read_file(BlockReader& blocks, const Block& head, const Receiver& receive
   } catch (const json::exception&) {
     return blocks.damaged("a file header is invalid");
   }
-  if (std::ranges::find(file_names, name) == std::end(file_names)) {
+  if (std::ranges::find(file_names, name) == std::end(file_names) &&
+      !attachments::is_complete_file(name)) {
     return blocks.damaged("it contains an unexpected file: " + name);
   }
   if (auto begun = receiver.begin_file(name); !begun) return begun;
@@ -129,6 +131,18 @@ Error not_written(const std::string& path, int reason) {
                     std::string("cannot be written: ") + std::strerror(reason), path);
 }
 
+Status make_parents(fs::path folder, const fs::path& relative_name) {
+  for (const fs::path& part : relative_name.parent_path()) {
+    folder /= part;
+    if (::mkdir(folder.c_str(), S_IRWXU) != 0) {
+      if (errno == EEXIST) continue;
+      return not_written(folder, errno);
+    }
+    if (auto synced = sync_directory(folder.parent_path()); !synced) return synced;
+  }
+  return {};
+}
+
 // A folder in the node's directory in which its store comes to be. Goes with its owner.
 class Workshop {
  public:
@@ -156,6 +170,7 @@ class Workshop {
     return {std::move(accept),
             [this](std::string_view name) -> Status {
               path_ = folder_ / name;
+              if (auto made = make_parents(folder_, name); !made) return made;
               file_ = Descriptor(::open(path_.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
                                         S_IRUSR | S_IWUSR));
               return file_.get() >= 0 ? Status() : Status(not_written(path_, errno));
@@ -251,11 +266,15 @@ Status verify_histories(const std::string& folder) {
 // The database last: as long as it is missing, there is no store.
 Status move_in(const std::string& folder, const std::string& directory) {
   std::vector<fs::path> files;
-  for (const auto& entry : fs::directory_iterator(folder)) files.push_back(entry.path());
+  for (const auto& entry : fs::recursive_directory_iterator(folder)) {
+    if (!entry.is_directory()) files.push_back(entry.path());
+  }
   const fs::path database = sqlite::database_path(folder);
   std::ranges::partition(files, [&](const fs::path& file) { return file != database; });
   for (const fs::path& file : files) {
-    const fs::path target = fs::path(directory) / file.filename();
+    const fs::path name = file.lexically_relative(folder);
+    if (auto made = make_parents(directory, name); !made) return made;
+    const fs::path target = directory / name;
     if (auto moved = move_into_place(file, target); !moved) return moved;
   }
   return {};

@@ -258,6 +258,19 @@ void read_device_rule(ConfigTable& reader, DeviceRule& rule) {
   reader.bytes("space_bytes_max", rule.space_bytes_max);
 }
 
+void read_attachment_rule(ConfigTable& reader, AttachmentRule& rule) {
+  std::string fetch = "all";
+  reader.read("spaces", rule.spaces);
+  reader.read("fetch", fetch);
+  reader.bytes("cache_bytes", rule.cache_bytes);
+  fetch = lower_case(fetch);
+  rule.on_demand = fetch == "on_demand";
+  if (!rule.on_demand && fetch != "all") reader.fail("fetch", R"(must be "all" or "on_demand")");
+  if (!rule.on_demand && reader.has("cache_bytes")) {
+    reader.fail("cache_bytes", R"(applies only with fetch = "on_demand")");
+  }
+}
+
 void read_device_bounds(ConfigTable& top, NodeOptions& options) {
   top.bytes("memory_max", options.memory_max);
   top.milliseconds("sync_every_ms", options.sync_every, sync_every_max.count());
@@ -340,6 +353,9 @@ Result<NodeOptions> NodeOptions::from_toml(std::string_view text, const std::str
                   [&](auto& inner) { read_carried(inner, options.carried.emplace_back()); });
   top.with_tables("devices", "devices", "rule",
                   [&](auto& inner) { read_device_rule(inner, options.devices.emplace_back()); });
+  top.with_tables("attachments", "attachments", "rule", [&](auto& inner) {
+    read_attachment_rule(inner, options.attachments.emplace_back());
+  });
   top.finish();
   if (problems.first) return *problems.first;
 

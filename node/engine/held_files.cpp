@@ -1,5 +1,7 @@
 // Holding the files of a running node, so that another process can copy them.
+#include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <thread>
 
 #include "engine/runtime.h"
@@ -33,10 +35,14 @@ Result<std::unique_ptr<HeldFiles>> NodeHandle::hold_files() const {
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
   }
   if (!held) return std::move(held).error();
+  auto attachments = runtime.attachments().hold_files();
+  if (!attachments) return std::move(attachments).error();
+  std::ranges::move(*attachments, std::back_inserter(files->files_));
   return files;
 }
 
 HeldFiles::~HeldFiles() {
+  runtime_->attachments().release_files();
   (void)runtime_->disk().between_batches(
       [&](SqliteStorage& storage, history::Archive* archive) -> Status {
         storage.release_files();
@@ -46,13 +52,13 @@ HeldFiles::~HeldFiles() {
 }
 
 Status HeldFiles::check() {
-  return runtime_->disk().between_batches([&](SqliteStorage& storage,
-                                              history::Archive* archive) -> Status {
-    if (storage.are_files_held() && (!with_history_ || archive->is_file_held())) return {};
-    return make_error(ErrorCode::expired,
-                      "the backup's snapshot expired because the node wrote too much or erased "
-                      "content in the meantime; retry, writing the backup to a faster disk");
-  });
+  return runtime_->disk().between_batches(
+      [&](SqliteStorage& storage, history::Archive* archive) -> Status {
+        if (storage.are_files_held() && (!with_history_ || archive->is_file_held())) return {};
+        return make_error(ErrorCode::expired,
+                          "the backup's snapshot expired because the node wrote too much or erased "
+                          "content in the meantime; retry, writing the backup to a faster disk");
+      });
 }
 
 }  // namespace rejoin::node

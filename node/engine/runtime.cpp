@@ -85,6 +85,12 @@ Result<Committed> Runtime::transact(const std::string& space, const std::string&
   return committed;
 }
 
+Status Runtime::follow_attachments(const std::string& space) {
+  if (Status usable = attachments_.check_space(space); !usable) return usable;
+  attachments_.follow(*core_.move(), space);
+  return {};
+}
+
 void Runtime::flush() {
   if (const auto core = core_.move(); !core.is_closing()) core.publish(false);
 }
@@ -257,7 +263,8 @@ void Runtime::unwatch(std::uint64_t id) {
   const std::string space = watches_.remove(id);
   if (space.empty()) return;
   const auto core = core_.move();
-  if (!watches_.is_watched(space)) core->track_changes(space, false);
+  if (!watches_.is_watched(space) && !attachments_.follows(space))
+    core->track_changes(space, false);
 }
 
 // ---- After every move of the core ----
@@ -294,6 +301,7 @@ void Runtime::take_notices(const SharedCore::Mover& core) {
     switch (notice.kind) {
       case Notice::Kind::changed:
         watches_.changed(notice.space, notice.paths);
+        if (has_started_) attachments_.changed(*core, notice.space, notice.paths);
         look_for_erasures(core, notice.space);
         [[fallthrough]];
       case Notice::Kind::progress:

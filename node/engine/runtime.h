@@ -9,6 +9,7 @@
 //   network_thread.h    owns the transport: receives, ticks the core, sends what it gives out
 //   disk_thread.h       writes one batch after the other, with no lock held
 //   load_thread.h       reads the cells that peers' events need, with no lock held
+//   attachments/        the attachment protocol on this node
 //   device/             little memory, a clock that is not set, a sync window
 //   fleet/              enrolment, and the keys of devices
 //   peers/              whom the node ought to hear, and changing that
@@ -28,6 +29,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/attachments/node_attachments.h"
 #include "engine/device/memory_bound.h"
 #include "engine/disk_thread.h"
 #include "engine/histories.h"
@@ -100,7 +102,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
     Committed committed;
     std::string id;
   };
-  Result<EraseCommit> erase(const std::string& space, const Path& path, const std::string& author,
+  Result<EraseCommit> erase(const Space& space, const Path& path, const std::string& author,
                             const std::string& note);
   std::vector<Erasure> erasures(const std::string& space);
 
@@ -130,6 +132,9 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // Has what `sync_every` keeps back written, and waits for that.
   void end_sync_window(std::chrono::milliseconds patience);
   Histories& histories() { return histories_; }
+  NodeAttachments& attachments() { return attachments_; }
+  Status follow_attachments(const std::string& space);
+  void sync_now();  // ends the sync window without waiting
   PeerChanges& peers() { return peer_changes_; }
   const std::string& set_aside_store() const { return set_aside_store_; }
 
@@ -185,6 +190,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   SharedCore core_;
   Contacts contacts_;
   Histories histories_;
+  NodeAttachments attachments_{options_, core_, histories_, watches_};
   DiskThread disk_;
   LoadThread loads_{core_};
   NetworkThread network_;
@@ -197,7 +203,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   bool has_started_ = false;
   std::set<std::string> still_stored_;  // removed spaces, until a batch has deleted them
   std::vector<std::string> deleting_;   // by the batch in flight
-  std::unique_ptr<Erasing> erasing_;                            // once a space asks for it
+  std::unique_ptr<Erasing> erasing_;    // once a space asks for it
   std::map<std::string, std::set<std::string>> erased_before_;  // Erasing::Node::done_before
 
   std::chrono::steady_clock::time_point started_at_;

@@ -3,15 +3,20 @@
 
 namespace rejoin::node {
 
-Result<Runtime::EraseCommit> Runtime::erase(const std::string& space, const Path& path,
+Result<Runtime::EraseCommit> Runtime::erase(const Space& handle, const Path& path,
                                             const std::string& author, const std::string& note) {
+  const std::string& space = handle.name();
+  auto former = attachments_.former_references(handle, path);
+  if (!former) return former.error();
   EraseCommit outcome;
   auto committed = transact(space, author, note, [&](Transaction& transaction) -> Status {
-    auto id = ask_to_erase(transaction, space, core_.locked().document(space).clock(), path,
+    const Document& document = core_.locked().document(space);
+    if (attachments_.follows(space)) attachments::collect_references(document, path, *former);
+    auto id = ask_to_erase(transaction, space, document.clock(), path,
                            {{}, time_now().wall_millis, author, note, {}, {}});
     if (!id) return id.error();
     outcome.id = *std::move(id);
-    return {};
+    return attachments::mark_erased(transaction, *former);
   });
   if (!committed) return committed.error();
   outcome.committed = *std::move(committed);
@@ -56,7 +61,8 @@ void Runtime::begin_erasing() {
     return requests;
   };
   node.scrub_storage = [this](const std::set<std::string>& spaces) {
-    return scrub_storage(spaces);
+    const Status scrubbed = scrub_storage(spaces);
+    return scrubbed ? attachments_.finish_erasures(spaces) : scrubbed;
   };
   node.archive = [this] { return histories_.archive(); };
   node.say_erased = [this](const std::string& space, const std::string& id) -> Status {

@@ -6,6 +6,7 @@ namespace rejoin::node {
 
 Status Runtime::drop_space(const std::string& name, const std::string& peer,
                            std::chrono::milliseconds timeout) {
+  if (Status is_safe = attachments_.check_drop(name, peer); !is_safe) return is_safe;
   {
     const auto core = core_.move();
     if (core.is_closing()) return node_stopped();
@@ -52,6 +53,7 @@ void Runtime::take_removed(const SharedCore::Mover& core) {
                     space.name});
     }
     memory_.note_removal(space.name);
+    attachments_.removed(space.name);
     watches_.changed(space.name, {Path()});
     waits_.check(*core, space.name);
     waits_.check(*core, members_space);

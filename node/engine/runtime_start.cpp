@@ -119,10 +119,12 @@ Status Runtime::start() {
     member_changes_.begin(*core);
     has_started_ = true;
     histories_.look_again();
+    attachments_.start(*core);
     for (const std::string& name : core->spaces()) look_for_erasures(core, name);
   }
   network_.start([this](Core& core, std::vector<HistoryMessage> messages) {
     histories_.receive(core, std::move(messages));
+    attachments_.take_messages(core);
   });
   started_at_ = std::chrono::steady_clock::now();
   just_started_ = true;
@@ -218,6 +220,7 @@ void Runtime::stop(const std::function<void()>& stop_clients) {
     core.close();
     if (has_started_) core.publish(true);
   }
+  attachments_.service().stop();
   disk_.end_scrubbing();
   erasing_.reset();  // before the threads that it waits for
   loads_.end();

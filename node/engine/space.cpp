@@ -167,7 +167,7 @@ Result<Subscription> Space::watch_text(std::string_view text,
 }
 
 Result<Space::Erase> Space::erase(const Path& path, CommitOptions options) {
-  auto erased = runtime_->erase(name_, path, options.author, options.note);
+  auto erased = runtime_->erase(*this, path, options.author, options.note);
   if (!erased) return erased.error();
   return Erase{receipt_of(std::move(erased->committed)), std::move(erased->id)};
 }

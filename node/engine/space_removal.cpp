@@ -117,7 +117,7 @@ Result<Receipt> Space::remove_in_steps(const Path& path, const CommitOptions& op
     return make_error(ErrorCode::invalid_argument,
                       "the path must name an entry whose ancestors are all maps", path.to_string());
   }
-  if (is_hidden(path.steps()) || path.steps().front().key.contents() == erasures_map) {
+  if (is_hidden(path.steps()) || is_node_map(path.steps().front().key.contents())) {
     return make_error(ErrorCode::invalid_argument, "this path is reserved for internal use",
                       path.to_string());
   }

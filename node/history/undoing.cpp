@@ -18,10 +18,10 @@ Path common_place(const Path& a, const Path& b) {
   return Path(std::vector<Step>(a.steps().begin(), end));
 }
 
-// What nodes keep for themselves: requests to destroy content.
+// What nodes keep for themselves: requests to destroy content, and the list of attachments.
 bool is_of_nodes(const Event& event) {
   return std::ranges::any_of(paths_of(event), [](const Path& path) {
-    return !path.is_root() && path.steps().front().key == Value(erasures_map);
+    return !path.is_root() && is_node_map(path.steps().front().key.contents());
   });
 }
 

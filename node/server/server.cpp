@@ -103,6 +103,7 @@ void Server::close() {
   loop.reset();
   if (std::exchange(has_admin_socket_, false)) ::unlink(options_.admin_socket.c_str());
   slow_jobs_.end();
+  uploads_.abandon_idle({});
 }
 
 Status Server::reload(const NodeOptions& options) {

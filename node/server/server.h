@@ -9,6 +9,7 @@
 #include "rejoin/node/node_handle.h"
 #include "rejoin/node/options.h"
 #include "server/access/tokens.h"
+#include "server/attachments/uploads.h"
 #include "server/io/event_loop.h"
 #include "server/slow_jobs.h"
 
@@ -30,6 +31,7 @@ class Server {
   const NodeOptions& options() const { return options_; }  // as they were at the start
   AccessTokens& tokens() { return tokens_; }
   SlowJobs& slow_jobs() { return slow_jobs_; }
+  Uploads& uploads() { return uploads_; }
   // These are empty without that server.
   const std::string& http_url() const { return http_url_; }
   const std::string& metrics_address() const { return metrics_address_; }
@@ -51,6 +53,7 @@ class Server {
   const std::function<void(LogEntry)> log_;
   AccessTokens tokens_;
   SlowJobs slow_jobs_;
+  Uploads uploads_;
   std::string http_url_;
   std::string metrics_address_;
   bool has_admin_socket_ = false;

@@ -2,6 +2,7 @@
 
 from rejoin import aio
 from rejoin._data.agents import Budget, Claim, Session
+from rejoin._data.attachments import Attachments, AttachmentStatus
 from rejoin._data.cells import BoundedCounter, Counter, Flag, Register, Rights, Set
 from rejoin._data.commit import Kept, Receipt, Reverted, Safety
 from rejoin._data.containers import Place
@@ -15,6 +16,7 @@ from rejoin._data.watch import Change, Watch
 from rejoin._link.modes import Async, Batch, Sync
 from rejoin._link.wire import Steps
 from rejoin._node import AsyncNode, Node, connect, open
+from rejoin._offload import offload_large_values
 from rejoin._space import AnySpace, AsyncSpace, Space, Transaction
 from rejoin.errors import (
     Busy,
@@ -43,6 +45,8 @@ __all__ = [
     "Async",
     "AsyncNode",
     "AsyncSpace",
+    "AttachmentStatus",
+    "Attachments",
     "Batch",
     "BoundedCounter",
     "Budget",
@@ -97,6 +101,7 @@ __all__ = [
     "aio",
     "connect",
     "escape",
+    "offload_large_values",
     "open",
     "path",
 ]

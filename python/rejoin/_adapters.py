@@ -5,6 +5,7 @@ from contextlib import contextmanager
 from datetime import timedelta
 
 from rejoin._data.ref import duration_ms
+from rejoin._offload import offload_large_values
 from rejoin._space import AsyncSpace, Space
 from rejoin.errors import InvalidArgument, WrongType
 
@@ -22,7 +23,7 @@ def checked_space(space: object) -> AsyncSpace:
         raise WrongType(
             f'expected a space, such as node.space("name"), got a {type(space).__name__}'
         )
-    return space.aio
+    return offload_large_values(space.aio)
 
 
 def checked_ttl(ttl: float | timedelta | None) -> float | timedelta | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Generic
 
 from rejoin._data.agents import Budget, Session
+from rejoin._data.attachments import Attachments
 from rejoin._data.commit import Receipt, Reverted, Safety, commit, wait_field
 from rejoin._data.containers import Place
 from rejoin._data.guards import commit_guarded
@@ -99,6 +100,11 @@ class Space(Root[M]):
     def aio(self) -> Space[Async]:
         """The same space, with calls that are awaited."""
         return Space(self.node.aio, self._fields)
+
+    @property
+    def attachments(self) -> Attachments[M]:
+        """Large content that values refer to."""
+        return Attachments(self._mode, self.name)
 
     def transaction(
         self,

@@ -402,6 +402,21 @@ const Command commands[] = {
        return json{{"space", "s"}, {"write", "absent"}};
      },
      true},
+    {"upload",
+     [](const FullNode&) {
+       return json{{"space", "s"}, {"data", "no base64"}};
+     },
+     true},
+    {"download",
+     [](const FullNode&) {
+       return json{{"space", "s"}, {"reference", "none"}};
+     },
+     true},
+    {"attachment",
+     [](const FullNode&) {
+       return json{{"space", "s"}, {"reference", "none"}};
+     },
+     true},
     {"open", of_space},
     {"close_space",
      [](const FullNode&) {

@@ -22,6 +22,7 @@ TABLES = {
     "spaces": '[[spaces]]\nname = "s"\n',
     "spaces.answers": '[[spaces]]\nname = "s"\n[[spaces.answers]]\ncounter = "/c"\n',
     "carry": '[[carry]]\nspaces = "t*"\n',
+    "attachments": "[[attachments]]\n",
     "devices": 'key_file = "KEY_FILE"\n[overlay]\n[[devices]]\nnames = "d*"\n',
 }
 # A reload does not report changes to these, so it cannot confirm their defaults.

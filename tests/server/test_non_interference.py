@@ -141,6 +141,8 @@ class World:
             yield command, space | {"never": "runs"}
         for command in ["drop_space", "delete_space", "repair_space"]:
             yield command, space | {"never": "runs"}
+        for command in ["upload", "download", "attachment"]:
+            yield command, space | {"never": "runs"}
         yield "best_node", {"session": "mine"}
         for command in ["token", "erasures", "open", "close_space", "watch"]:
             yield command, space

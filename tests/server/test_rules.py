@@ -88,6 +88,9 @@ def rows(events: dict[str, str], token: str) -> Iterator[Row]:
     yield "apply", space | {"ops": [put("/shared", 1)], "defaults": True}, {"root", "keeper"}
     yield "apply", space | {"ops": [], "author": "writer"}, {"writer"}
     yield "token", space, READ_S1
+    yield "upload", space | {"data": "eA=="}, WRITE_S1
+    for command in ["download", "attachment"]:
+        yield command, space | {"reference": "none"}, READ_S1
     yield "wait_token", {"token": token}, READ_S1
     yield "wait_receipt", space | {"token": token, "wait": {"durable": True}}, READ_S1
     for command in ["export", "children", "watch", "history", "why", "feed", "erasures"]:

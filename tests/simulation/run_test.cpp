@@ -103,6 +103,8 @@ TEST(Run, an_id_is_retired_although_the_last_round_found_it_in_use) {
   options.seed = 673540034;
   EXPECT_EQ(run(shipped("star"), options).failure, "");
 }
+TEST(Run, seeds_of_attachments_pass) { expect_seeds_pass("attachments", 10); }
+TEST(Run, seeds_of_attachments_relayed_pass) { expect_seeds_pass("attachments_relayed", 10); }
 TEST(Run, seeds_of_disk_faults_pass) { expect_seeds_pass("disk_faults", 12); }
 TEST(Run, seeds_of_edge_link_pass) { expect_seeds_pass("edge_link", 10); }
 TEST(Run, seeds_of_mixed_versions_pass) { expect_seeds_pass("mixed_versions", 10); }

@@ -17,7 +17,7 @@ LEVELS = [
     ["transport", "crdt/agent"],
     ["node/replication", "node/base"],
     ["node/config", "node/storage"],
-    ["node/history"],
+    ["node/history", "node/attachments"],
     ["node/backup", "node/engine", "node/server"],
     ["node/src"],
 ]
@@ -29,7 +29,9 @@ PUBLIC = {
     "rejoin/rejoin.h": set(),
 }
 # The server is a client of the public API.
-FORBIDDEN = {"node/server": {"node/replication", "node/storage", "node/history"}}
+FORBIDDEN = {
+    "node/server": {"node/replication", "node/storage", "node/history", "node/attachments"}
+}
 LINUX_ONLY = r'\b(eventfd|accept4|prctl|epoll_\w+|signalfd|statx|mallinfo2?)\(|"/proc/'
 
 

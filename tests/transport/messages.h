@@ -124,6 +124,11 @@ inline std::string to_text(const Message& message) {
     std::string operator()(const Copy& b) {
       return b.space + ": " + std::to_string(static_cast<int>(b.kind)) + " at " + b.position;
     }
+    std::string operator()(const Attachment& b) {
+      return b.space + ' ' + b.reference + ": " + std::to_string(static_cast<int>(b.kind)) + ' ' +
+             std::to_string(b.index) + ' ' + std::to_string(b.wanted) + ' ' +
+             std::to_string(b.hops) + ' ' + b.bytes;
+    }
     std::string operator()(const Reject& b) {
       return std::string(to_string(b.code)) + ": " + b.reason;
     }
@@ -278,6 +283,12 @@ inline rc::Gen<transport::Body> body() {
           rc::gen::element(Copy::Kind::offer, Copy::Kind::request, Copy::Kind::refusal,
                            Copy::Kind::check, Copy::Kind::confirmation),
           rc::gen::arbitrary<std::string>())),
+      as_body(rc::gen::construct<Attachment>(
+          name(), name(),
+          rc::gen::element(Attachment::Kind::request, Attachment::Kind::chunk,
+                           Attachment::Kind::kept),
+          rc::gen::arbitrary<std::uint32_t>(), rc::gen::arbitrary<std::uint32_t>(),
+          rc::gen::arbitrary<std::uint8_t>(), rc::gen::arbitrary<std::string>())),
       as_body(rc::gen::construct<WantParts>(
           name(), rc::gen::just(Partition{Partition::count_max, 3}),
           rc::gen::nonEmpty(

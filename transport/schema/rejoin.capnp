@@ -38,6 +38,7 @@ struct Envelope {
     pieceAck @23 :PieceAck;
     census @24 :Census;
     copy @25 :Copy;
+    attachment @26 :Attachment;
   }
 
   receiver @15 :UInt64;       # incarnation that it is meant for; 0 in a hello and a reject
@@ -53,6 +54,7 @@ struct Hello {
   takesPieces @2 :Bool;       # the sender knows Piece and PieceAck
   takesCensus @3 :Bool;       # and Census
   takesCopies @4 :Bool;       # and Copy
+  takesAttachments @5 :Bool;  # and Attachment
 }
 
 struct Introduction {
@@ -70,6 +72,7 @@ struct Introduction {
   nameInUse @10 :Bool;        # the sender knows another running process with the receiver's name
   takesCopies @11 :Bool;      # as in Hello
   terms @12 :Terms;           # only on a link of a leaf
+  takesAttachments @13 :Bool; # as in Hello
 }
 
 struct Terms {
@@ -236,6 +239,17 @@ struct Copy {
   kind @1 :UInt8;             # 0: offer, 1: request, 2: refusal, 3: check, 4: confirmation,
                               # 5: deletion
   position @2 :Data;          # of the requested page, as the previous page gave it; empty: the first
+}
+
+struct Attachment {
+  space @0 :Text;
+  reference @1 :Data;
+  kind @2 :UInt8;             # 0: request, 1: retry, 2: chunk, 3: missing, 4: busy, 5: check,
+                              # 6: pinned, 7: kept
+  index @3 :UInt32;           # of a chunk
+  wanted @4 :UInt32;          # bit i requests the chunk index + i
+  hops @5 :UInt8;             # how often a request may be relayed
+  bytes @6 :Data;             # of the chunk, followed by the hash of the rest
 }
 
 struct History {

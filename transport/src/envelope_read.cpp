@@ -30,7 +30,8 @@ Result<Body> read(wire::Hello::Reader in) {
                     .answer = in.getAnswer(),
                     .takes_pieces = in.getTakesPieces(),
                     .takes_census = in.getTakesCensus(),
-                    .takes_copies = in.getTakesCopies()});
+                    .takes_copies = in.getTakesCopies(),
+                    .takes_attachments = in.getTakesAttachments()});
 }
 
 Result<Body> read(wire::Introduction::Reader in) {
@@ -49,7 +50,8 @@ Result<Body> read(wire::Introduction::Reader in) {
                                      string_of(terms.getGrant()), string_of(terms.getContact())}},
       .takes_pieces = in.getTakesPieces(),
       .takes_census = in.getTakesCensus(),
-      .takes_copies = in.getTakesCopies()});
+      .takes_copies = in.getTakesCopies(),
+      .takes_attachments = in.getTakesAttachments()});
 }
 
 Result<Body> read(wire::Summary::Reader in) {
@@ -271,6 +273,16 @@ Result<Body> read(wire::Rumours::Reader in) {
   return Body(std::move(rumours));
 }
 
+Result<Body> read(wire::Attachment::Reader in) {
+  return Body(Attachment{.space = string_of(in.getSpace()),
+                         .reference = string_of(in.getReference()),
+                         .kind = static_cast<Attachment::Kind>(in.getKind()),
+                         .index = in.getIndex(),
+                         .wanted = in.getWanted(),
+                         .hops = in.getHops(),
+                         .bytes = string_of(in.getBytes())});
+}
+
 Result<Body> read(wire::Copy::Reader in) {
   return Body(Copy{.space = string_of(in.getSpace()),
                    .kind = static_cast<Copy::Kind>(in.getKind()),
@@ -351,6 +363,8 @@ Result<Body> read(wire::Envelope::Body::Reader in) {
       return read(in.getCensus());
     case wire::Envelope::Body::COPY:
       return read(in.getCopy());
+    case wire::Envelope::Body::ATTACHMENT:
+      return read(in.getAttachment());
   }
   return malformed("contains a body of unknown kind " +
                    std::to_string(static_cast<unsigned>(in.which())));

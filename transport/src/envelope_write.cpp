@@ -29,6 +29,7 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
     introduction.setTakesPieces(body.takes_pieces);
     introduction.setTakesCensus(body.takes_census);
     introduction.setTakesCopies(body.takes_copies);
+    introduction.setTakesAttachments(body.takes_attachments);
     introduction.setClock(body.self->clock);
     introduction.setNameInUse(body.self->name_in_use);
     if (const Terms& from = body.self->terms; from != Terms()) {
@@ -46,6 +47,7 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
   hello.setTakesPieces(body.takes_pieces);
   hello.setTakesCensus(body.takes_census);
   hello.setTakesCopies(body.takes_copies);
+  hello.setTakesAttachments(body.takes_attachments);
 }
 
 void write(const Summary& body, wire::Envelope::Body::Builder out) {
@@ -240,6 +242,17 @@ void write(const Rumours& body, wire::Envelope::Body::Builder out) {
   }
 }
 
+void write(const Attachment& body, wire::Envelope::Body::Builder out) {
+  auto attachment = out.initAttachment();
+  attachment.setSpace(text_of(body.space));
+  attachment.setReference(data_of(body.reference));
+  attachment.setKind(static_cast<std::uint8_t>(body.kind));
+  attachment.setIndex(body.index);
+  attachment.setWanted(body.wanted);
+  attachment.setHops(body.hops);
+  attachment.setBytes(data_of(body.bytes));
+}
+
 void write(const Copy& body, wire::Envelope::Body::Builder out) {
   auto copy = out.initCopy();
   copy.setSpace(text_of(body.space));
@@ -309,9 +322,10 @@ std::size_t words_max(const Message& message) {
         }
         if constexpr (requires { body.parts; }) words += text(body.parts.size() * (8 + 10));
         if constexpr (requires { body.entries; }) words += text(body.entries.size() * (1 + 8 + 4));
-        if constexpr (requires { body.wanted; }) words += text(body.wanted.size() * 8);
+        if constexpr (requires { body.wanted.size(); }) words += text(body.wanted.size() * 8);
         if constexpr (requires { body.bytes; }) words += text(body.bytes.size());
         if constexpr (requires { body.position; }) words += text(body.position.size());
+        if constexpr (requires { body.reference; }) words += text(body.reference.size());
         if constexpr (requires { body.reason; }) words += text(reject_reason_bytes_max);
         if constexpr (requires { body.digests; }) {
           for (const SpaceDigest& d : body.digests) words += 5 + text(d.space.size());

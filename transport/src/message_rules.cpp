@@ -13,7 +13,7 @@ namespace {
 constexpr const char* kind_names[] = {
     "hello",     "summary",    "digests", "clock_report",  "events",    "ack",     "chunk",
     "chunk_ack", "reject",     "sketch",  "sketch_answer", "neighbour", "rumours", "want_history",
-    "history",   "want_parts", "piece",   "piece_ack",     "census",    "copy"};
+    "history",   "want_parts", "piece",   "piece_ack",     "census",    "copy",    "attachment"};
 static_assert(std::size(kind_names) == std::variant_size_v<Body>);
 
 bool has_control_characters(std::string_view text) {
@@ -145,6 +145,16 @@ const char* broken(const PieceAck& body) {
 
 const char* broken(const Copy& body) {
   return body.kind <= Copy::Kind::deletion ? nullptr : "controls a copy in an unknown way";
+}
+
+const char* broken(const Attachment& body) {
+  if (body.kind > Attachment::Kind::kept) return "is an attachment message of an unknown kind";
+  if (body.reference.size() > attachment_reference_bytes_max) {
+    return "contains an attachment reference that is too long";
+  }
+  return body.bytes.size() > attachment_chunk_bytes_max
+             ? "contains an attachment chunk that is too long"
+             : nullptr;
 }
 
 const char* broken(const Census& body) {

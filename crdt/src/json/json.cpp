@@ -405,7 +405,8 @@ Status write_map(MapRef map, const json& wanted, Manner manner) {
   }
   // What the system keeps in a space stays, whether the JSON has it, as an export does, or not.
   const auto is_reserved = [&](const std::string& name) {
-    return at == NodeTree::root && (name == "rejoin.erasures" || is_hidden_name(name));
+    return at == NodeTree::root && (name == "rejoin.erasures" || name == "rejoin.attachments" ||
+                                    name == "rejoin.indexes" || is_hidden_name(name));
   };
   const std::uint32_t live = store.tree.node(at).live;
   const bool is_empty = live == (store.tree.is_live(store.tree.node(at)) ? 1u : 0u);

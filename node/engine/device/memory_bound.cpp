@@ -48,7 +48,7 @@ bool is_removal(const Written& write) {
 // What a removal brings with it, and expiries, which are removals to come.
 bool is_bookkeeping(const Written& write) {
   const auto& steps = write.path.steps();
-  return is_hidden(steps) || (!steps.empty() && steps.front().key.contents() == erasures_map);
+  return is_hidden(steps) || (!steps.empty() && is_node_map(steps.front().key.contents()));
 }
 
 }  // namespace

@@ -10,14 +10,28 @@ Result<Committed> Runtime::commit_for_caller(const SharedCore::Mover& core,
                                              const std::function<Status(Transaction&)>& write) {
   const Now now = time_now();
   Status room = memory_.check_room(*core);
-  if (room && !is_clock_unset(now)) return core->transact(space, author, note, write, now);
+  const auto commit = [&](const std::function<Status(Transaction&)>& change) {
+    Result<Committed> committed = core->transact(space, author, note, change, now);
+    if (committed && committed->event)
+      attachments::renew_references(*core, space, *committed->event, now);
+    return committed;
+  };
+  if (room && !is_clock_unset(now)) return commit(write);
   const auto checked = [&](Transaction& transaction) -> Status {
     if (auto written = write(transaction); !written) return written;
     if (!room && !only_removes(transaction)) return room;
     if (!room && transaction.size() > 0) memory_.note_removal(space);
     return is_clock_unset(now) ? check_expiries(transaction, now) : Status();
   };
-  return core->transact(space, author, note, checked, now);
+  return commit(checked);
+}
+
+void Runtime::sync_now() {
+  if (options_.sync_every.count() == 0) return;
+  const auto core = core_.move();
+  if (core.is_closing()) return;
+  core->sync_now();
+  core.publish(false);
 }
 
 void Runtime::end_sync_window_for(const std::string& space, const WaitCondition& goal) {

@@ -25,6 +25,7 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"spaces", now.spaces == wanted.spaces},
       {"carry", now.carried == wanted.carried},
       {"devices", now.devices == wanted.devices},
+      {"attachments", now.attachments == wanted.attachments},
       {"exchange_interval_ms", now.exchange_interval == wanted.exchange_interval},
       {"peer_timeout_ms", now.peer_timeout == wanted.peer_timeout},
       {"idle_interval_ms", now.idle_interval == wanted.idle_interval},

@@ -11,4 +11,5 @@
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/transaction.h"
 #include "rejoin/node/affinity.h"
+#include "rejoin/node/attachments.h"
 #include "rejoin/node/node.h"

@@ -260,6 +260,7 @@ Outputs Core::take() {
   outputs.deadline = next_deadline();
   outputs.loads = take_loads();
   outputs.removed = take_removed();
+  outputs.attachments = take_attachments();
   return outputs;
 }
 

@@ -36,6 +36,7 @@ Overloaded(F...) -> Overloaded<F...>;
 
 bool knows(const CoreOptions& options, const transport::Body& body) {
   if (std::holds_alternative<transport::Census>(body)) return options.takes_census;
+  if (std::holds_alternative<transport::Attachment>(body)) return options.takes_attachments;
   return options.takes_pieces || !std::holds_alternative<transport::Piece>(body);
 }
 
@@ -138,6 +139,7 @@ void Inbox::dispatch(const Peer& peer, transport::Message& message) {
           [&](transport::History& m) { on_history(peer, m); },
           [&](transport::Census& m) { uses_.census.on_census(peer, m); },
           [&](const transport::Copy& m) { on_copy(peer, m); },
+          [&](transport::Attachment& m) { on_attachment(peer, m); },
           [&](transport::Piece& m) { uses_.sender.on_piece(peer, m); },
           [&](const transport::PieceAck& m) { uses_.sender.on_piece_ack(peer, m); },
           [](const transport::Neighbour&) {},
@@ -153,6 +155,11 @@ void Inbox::on_copy(const Peer& peer, const transport::Copy& message) {
   if (message.kind == Kind::confirmation) return uses_.removals.on_confirmation(peer, message);
   if (message.kind == Kind::deletion) return uses_.removals.on_deletion(message.space);
   uses_.copies.on_copy(peer, message);
+}
+
+void Inbox::on_attachment(const Peer& peer, transport::Attachment& message) {
+  if (peer.is_twin || uses_.visibility.find_for(peer, message.space) == nullptr) return;
+  attachments_.push_back({peer.name, std::move(message)});
 }
 
 template <class Body>

@@ -39,16 +39,19 @@ class Inbox : Part {
   void take(const std::string& from, transport::Message& message);
   // The protocol does not interpret history messages; its host does.
   std::vector<HistoryMessage> take_history() { return std::exchange(history_, {}); }
+  std::vector<AttachmentMessage> take_attachments() { return std::exchange(attachments_, {}); }
 
  private:
   const Uses uses_;
 
   void dispatch(const Peer& peer, transport::Message& message);
   void on_copy(const Peer& peer, const transport::Copy& message);
+  void on_attachment(const Peer& peer, transport::Attachment& message);
   template <class Body>
   void on_history(const Peer& peer, Body& body);
 
   std::vector<HistoryMessage> history_;
+  std::vector<AttachmentMessage> attachments_;
 };
 
 }  // namespace rejoin::node

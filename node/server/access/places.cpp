@@ -61,6 +61,8 @@ void visit_request(const Command& command, const json& request, const PlaceVisit
       visit_queries(said, visit);
     } else if (kind == "operations") {
       visit_operations(said, visit);
+    } else if (kind == "attachment" || kind == "upload_id") {
+      // Content has no path: its reference grants access within the space.
     } else if (kind != "event") {  // judged when it is found: Caller::objection_to
       continue;
     }

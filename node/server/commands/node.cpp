@@ -98,7 +98,7 @@ json report_status(Request& request) {
 }
 
 Response say_hello(Request& request) {
-  constexpr int protocol = 5;  // grows when commands, request fields or operations are added
+  constexpr int protocol = 6;  // grows when commands, request fields or operations are added
   return json{{"protocol", protocol},
               {"version", REJOIN_VERSION},
               {"name", request.node().name()},

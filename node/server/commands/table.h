@@ -55,6 +55,7 @@ std::vector<Command> node_commands();
 std::vector<Command> access_commands();
 std::vector<Command> space_commands();
 std::vector<Command> device_commands();
+std::vector<Command> attachment_commands();
 std::vector<Command> read_commands();
 std::vector<Command> write_commands();
 std::vector<Command> history_commands();

@@ -20,9 +20,9 @@ std::string source_of(const std::string& element) {
 }  // namespace
 
 void send_console_page(HttpExchange& exchange) {
-  static const std::string policy =
-      source_of("script") + source_of("style") +
-      "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+  static const std::string policy = source_of("script") + source_of("style") +
+                                    "default-src 'self'; img-src 'self' blob:; base-uri 'none'; "
+                                    "form-action 'none'; frame-ancestors 'none'";
   static const std::string etag = '"' + sha256(console_page).to_string() + '"';
   exchange.add_header("Content-Security-Policy", policy);
   exchange.add_header("Cache-Control", "no-cache");

@@ -4,6 +4,7 @@
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
 #include <limits>
+#include <utility>
 
 #include "server/dispatch.h"
 
@@ -17,9 +18,19 @@ constexpr int idle_patiences = 12;  // longer than common clients and proxies ke
 
 std::string_view view_of(beast::string_view text) { return {text.data(), text.size()}; }
 
+// Unlike string_body, it does not reserve the announced length: a body may be read in parts.
+struct GrowingBody : beast::http::string_body {
+  struct reader : beast::http::string_body::reader {
+    using beast::http::string_body::reader::reader;
+    static void init(const boost::optional<std::uint64_t>& /*length*/, beast::error_code& failed) {
+      failed = {};
+    }
+  };
+};
+
 }  // namespace
 
-struct HttpExchange::Parser : beast::http::request_parser<beast::http::string_body> {
+struct HttpExchange::Parser : beast::http::request_parser<GrowingBody> {
   Parser() {
     header_limit(head_bytes_max);
     body_limit(std::numeric_limits<std::uint64_t>::max());  // read_body() knows it
@@ -30,6 +41,7 @@ struct HttpExchange::Parser : beast::http::request_parser<beast::http::string_bo
   // Beast adds the trailer fields of a chunked body to the header fields, so these are copied
   // first.
   std::optional<beast::http::fields> before_trailers;
+  bool was_continued = false;
   const beast::http::fields& headers() const {
     if (before_trailers) return *before_trailers;
     return get();
@@ -163,12 +175,9 @@ Task<std::optional<std::string>> HttpExchange::read_body(std::size_t bytes_max) 
   const auto is_too_long = [&] {
     return parser_->content_length().value_or(body.size()) > bytes_max;
   };
-  const std::string expectations = header("Expect");
-  const bool expects_continue = std::ranges::any_of(list_members(expectations), [](auto one) {
-    return beast::iequals({one.data(), one.size()}, "100-continue");
-  });
-  if (expects_continue && !parser_->is_http_1_0() && !is_too_long() && !parser_->is_done()) {
-    connection_.output() += "HTTP/1.1 100 Continue\r\n\r\n";
+  if (!is_too_long()) {
+    body.reserve(content_length().value_or(0));
+    send_continue();
   }
   const bool is_read = co_await parse_until([&] { return parser_->is_done() || is_too_long(); });
   if (!is_read) co_return std::nullopt;
@@ -176,6 +185,31 @@ Task<std::optional<std::string>> HttpExchange::read_body(std::size_t bytes_max) 
   give_up(413, "limit_exceeded",
           "the request body is too large; the limit is " + std::to_string(bytes_max) + " bytes");
   co_return std::nullopt;
+}
+
+Task<std::optional<std::string>> HttpExchange::read_body_part(std::size_t bytes) {
+  std::string& body = parser_->get().body();
+  send_continue();
+  const bool is_read =
+      co_await parse_until([&] { return parser_->is_done() || body.size() >= bytes; });
+  if (!is_read) co_return std::nullopt;
+  co_return std::exchange(body, {});
+}
+
+std::optional<std::uint64_t> HttpExchange::content_length() const {
+  const auto length = parser_->content_length();
+  return length ? std::optional(*length) : std::nullopt;
+}
+
+void HttpExchange::send_continue() {
+  const std::string expectations = header("Expect");
+  const bool expects_continue = std::ranges::any_of(list_members(expectations), [](auto one) {
+    return beast::iequals({one.data(), one.size()}, "100-continue");
+  });
+  if (expects_continue && !parser_->is_http_1_0() && !parser_->is_done() &&
+      !std::exchange(parser_->was_continued, true)) {
+    connection_.output() += "HTTP/1.1 100 Continue\r\n\r\n";
+  }
 }
 
 // ---- The answer ----
@@ -194,11 +228,15 @@ void HttpExchange::send_head(unsigned status, std::string_view type) {
   text.append(goes_on_ ? "keep-alive\r\n" : "close\r\n").append(headers_).append("\r\n");
 }
 
-void HttpExchange::answer(unsigned status, std::string_view type, std::string_view body) {
+bool HttpExchange::begin_answer(unsigned status, std::string_view type, std::uint64_t bytes) {
   goes_on_ = goes_on_ && parser_->is_done() && parser_->keep_alive();
-  add_header("Content-Length", std::to_string(body.size()));
+  add_header("Content-Length", std::to_string(bytes));
   send_head(status, type);
-  if (!parser_->wants_no_body() && status != 304) connection_.output() += body;
+  return !parser_->wants_no_body() && status != 304;
+}
+
+void HttpExchange::answer(unsigned status, std::string_view type, std::string_view body) {
+  if (begin_answer(status, type, body.size())) connection_.output() += body;
 }
 
 void HttpExchange::refuse(unsigned status, std::string_view code, std::string_view message) {

@@ -35,11 +35,16 @@ class HttpExchange {
   std::string header(std::string_view name) const;  // several of one name with commas between
   // Nothing where it is too long, late or cut off: that is answered then.
   Task<std::optional<std::string>> read_body(std::size_t bytes_max);
+  // The next part of a body of any size, which is empty at its end. Nothing as above.
+  Task<std::optional<std::string>> read_body_part(std::size_t bytes);
+  std::optional<std::uint64_t> content_length() const;
 
   void add_header(std::string_view name, std::string_view value);
   void close_afterwards() { goes_on_ = false; }
   void answer(unsigned status, std::string_view type, std::string_view body);
   void refuse(unsigned status, std::string_view code, std::string_view message);  // in JSON
+  // The caller appends the body to the connection's output. Returns false if it is to have none.
+  bool begin_answer(unsigned status, std::string_view type, std::uint64_t bytes);
   // An answer that lasts as long as the connection. Returns false if it is to have no body.
   bool begin_stream(std::string_view type);
   Task<bool> flush() { return connection_.flush(patience_); }
@@ -50,6 +55,7 @@ class HttpExchange {
   ~HttpExchange();
   Task<bool> read_head(std::chrono::milliseconds idle_max);
   bool check_framing();
+  void send_continue();
   Task<bool> parse_until(std::function<bool()> is_enough);
   bool give_up(unsigned status, std::string_view code, std::string_view message);  // false
   void send_head(unsigned status, std::string_view type);

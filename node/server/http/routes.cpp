@@ -7,6 +7,7 @@
 #include "rejoin/node/access_token.h"
 #include "rejoin/node/plain_text.h"
 #include "server/http/after_header.h"
+#include "server/http/attachment_route.h"
 #include "server/http/console_files.h"
 #include "server/http/events.h"
 #include "server/http/openapi.h"
@@ -258,6 +259,12 @@ Task<> answer_command(HttpExchange& exchange, ClientSession& session, const Comm
   co_return {};
 }
 
+Task<> answer_attachment(HttpExchange& exchange, ClientSession& session) {
+  json response = co_await serve_attachment(exchange, session, bearer_token(exchange));
+  if (!response.is_null()) co_await send_response(exchange, session, std::move(response));
+  co_return {};
+}
+
 // The URLs that need a token.
 Task<> answer_api(Server& server, HttpExchange& exchange) try {
   const std::string_view url = exchange.path();
@@ -274,6 +281,8 @@ Task<> answer_api(Server& server, HttpExchange& exchange) try {
       exchange.answer(200, "application/json", openapi_text());
   } else if (url == "/metrics") {
     if (check_method(exchange, true, false)) co_await send_metrics(exchange, session);
+  } else if (url == "/v1/attachments") {
+    if (check_method(exchange, true, true)) co_await answer_attachment(exchange, session);
   } else if (const Command* command = find_command(url.substr(commands_at.size()))) {
     if (check_method(exchange, command->only_reads(), true))
       co_await answer_command(exchange, session, *command);

@@ -36,7 +36,7 @@ Status apply_operation(Scope& scope, const nlohmann::json& object, std::size_t n
 
 void Operand::check_not_reserved(const Path& path) const {
   if (!scope.is_root || path.is_root()) return;
-  if (path.steps().front().key.contents() != erasures_map && !is_hidden(path.steps())) return;
+  if (!is_node_map(path.steps().front().key.contents()) && !is_hidden(path.steps())) return;
   refuse(ErrorCode::invalid_argument, "this path is reserved for internal use", path.to_string());
 }
 

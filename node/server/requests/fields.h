@@ -79,7 +79,7 @@ class Fields {
 
   const Shape& shape_;
   Name name_;
-  std::array<const nlohmann::json*, 12> given_{};  // in the order of the shape
+  std::array<const nlohmann::json*, 20> given_{};  // in the order of the shape
 };
 
 }  // namespace rejoin::node

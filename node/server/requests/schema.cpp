@@ -21,6 +21,8 @@ const json& scalar_schemas() {
     "json": {"description": "Any JSON value."},
     "path": {"type": "string", "examples": ["/sessions/s1/user", "/counter:calls"]},
     "token": {"type": "string", "description": "A causal token."},
+    "attachment": {"type": "string", "description": "An attachment's reference, as returned by upload."},
+    "upload_id": {"type": "string", "description": "A random name that the client gives an upload."},
     "event": {"type": "string", "description": "An event id, as returned by history."},
     "version": {"type": "string", "description":
       "One of: now, a UTC timestamp, an event id, before: followed by an event id, or a causal token."}

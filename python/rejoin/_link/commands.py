@@ -6,12 +6,14 @@ A command that is not listed still works, but is never repeated over HTTP.
 READS = frozenset(
     {
         "at",
+        "attachment",
         "best_node",
         "branches",
         "children",
         "commands",
         "devices",
         "diff",
+        "download",
         "erasures",
         "export",
         "feed",
@@ -38,4 +40,4 @@ READS = frozenset(
     }
 )
 
-IDEMPOTENT = frozenset({"close_space", "open"})
+IDEMPOTENT = frozenset({"close_space", "open", "upload"})

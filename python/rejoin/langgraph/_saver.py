@@ -25,7 +25,7 @@ from langgraph.checkpoint.serde.base import SerializerProtocol
 
 import rejoin
 from rejoin import Steps
-from rejoin._adapters import checked_ttl
+from rejoin._adapters import checked_space, checked_ttl
 from rejoin._data.ref import duration_ms
 from rejoin.langgraph._requests import Requests, remove
 from rejoin.langgraph._threads import rights, upkeep
@@ -74,8 +74,9 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         self._ttl_ms = duration_ms(checked_ttl(ttl))
         self._creates_rights = False
         self._requests = Requests(space)
-        self._run = space.node.sync.run
-        self._arun = space.node.aio.run
+        node = checked_space(space).node
+        self._run = node.sync.run
+        self._arun = node.aio.run
         self._node_name = space.node.name
         self._name = token_hex(4)
         self._cache = Cache()

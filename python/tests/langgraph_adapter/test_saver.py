@@ -84,8 +84,14 @@ def test_a_list_may_be_larger_than_a_request(space: rejoin.Space, chat: Any, cha
 def test_a_value_that_cannot_be_kept_is_named(chat: Any) -> None:
     with pytest.raises(rejoin.WrongType, match=r"plan\['steps'\]\[1\]: .*function"):
         chat.say("one", plan={"steps": [1, lambda: 2]}, durability="exit")
-    with pytest.raises(rejoin.LimitExceeded, match=r"plan: .*11 MiB"):
-        chat.say("one", plan=bytes(12 << 20), durability="exit")
+
+
+def test_a_value_beyond_the_size_limit_is_kept(
+    chat: Any, chat_on: Any, space: rejoin.Space
+) -> None:
+    plan = bytes(range(256)) * (52 << 10)
+    chat.say("one", plan=plan, durability="exit")
+    assert chat_on(RejoinSaver(space)).state.values["plan"] == plan
 
 
 def test_any_text_names_a_thread(chat: Any, chat_on: Any) -> None:

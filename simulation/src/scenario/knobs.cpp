@@ -262,6 +262,7 @@ void leave_out_capabilities(CoreOptions& options) {
   options.cache = {};
   options.takes_pieces = options.takes_census = options.metered = false;
   options.takes_rebases = !options.devices.empty();
+  options.takes_attachments = false;
   options.idle_interval = options.sync_every = Duration(0);
 }
 

@@ -239,6 +239,7 @@ void read_workload(TomlTable table, WorkloadOptions& workload) {
   table.read("token_wait", workload.token_wait);
   table.read("expiry", workload.expiry);
   table.read("removable_spaces", workload.removable_spaces);
+  table.read("attachments", workload.attachments);
   std::vector<std::string> names;
   table.read("types", names);
   for (const auto& name : names) {

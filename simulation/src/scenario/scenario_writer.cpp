@@ -201,6 +201,7 @@ void write_workload(Table table, const WorkloadOptions& workload, const Workload
   table.differing("token_wait", workload.token_wait, standard.token_wait);
   table.differing("expiry", workload.expiry, standard.expiry);
   table.differing("removable_spaces", workload.removable_spaces, standard.removable_spaces);
+  table.differing("attachments", workload.attachments, standard.attachments);
   if (!workload.types.empty()) {
     std::vector<std::string_view> names;
     for (const Type type : workload.types) names.push_back(to_string(type));

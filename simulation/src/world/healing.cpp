@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "attachments/attachment_clients.h"
 #include "fleet/fleet.h"
 #include "world/growth.h"
 #include "world/world.h"
@@ -236,6 +237,9 @@ std::string Healing::unsettled() const {
   if (auto wrong = all_are_there ? outgrown_clock() : ""; !wrong.empty()) return wrong;
   if (auto wrong = rights_out_of_reach(); !wrong.empty()) return wrong;
   if (auto wrong = world_.removable_.unsettled(); !wrong.empty()) return wrong;
+  if (auto wrong = world_.attachments_ ? world_.attachments_->unsettled() : ""; !wrong.empty()) {
+    return wrong;
+  }
   for (const Host* host : world_.all_hosts()) {
     if (auto wrong = misbelief(*host); !wrong.empty()) return wrong;
     for (const auto& space : world_.services_->spaces) {

@@ -336,6 +336,7 @@ Duration Host::pump_once() {
   node::Outputs outputs = core_->take();
   for (auto& send : outputs.sends) services_.observer.send(*this, std::move(send));
   for (const auto& message : outputs.history) services_.observer.history(*this, message);
+  for (const auto& message : outputs.attachments) services_.observer.attachment(*this, message);
   for (node::Load& load : outputs.loads) begin_load(std::move(load));
   if (options_.core.badge != core_->badge()) options_.core.badge = core_->badge();
   if (outputs.batch) {

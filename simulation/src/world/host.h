@@ -44,6 +44,7 @@ class HostObserver {
   virtual void notice(Host& host, const node::Notice& notice) = 0;
   // The core passes on a peer's message to the host's histories, which are not simulated.
   virtual void history(Host& host, const node::HistoryMessage& message) = 0;
+  virtual void attachment(Host& host, const node::AttachmentMessage& message) = 0;
   // The store turned out to be damaged while the process uses it: whoever runs it restarts it.
   virtual void store_damaged(Host& host) = 0;
   virtual void broken(Promise promise, const std::string& what) = 0;  // the run has failed
@@ -73,7 +74,7 @@ struct HostOptions {
   // Looks at a space when the core says that it changed, as a real node does, not after each input.
   bool trusts_notices = false;
   bool has_load_faults = true;  // loads of evicted cells stall and fail
-  Duration upgraded_after{0};  // a process that starts earlier is of the first release
+  Duration upgraded_after{0};   // a process that starts earlier is of the first release
 };
 
 // Drives a Core as the runtime does: each input is followed by sending what it wants to send,

@@ -152,6 +152,11 @@ struct Words {
                                      "confirms that it stores ", "reports the deletion of "};
     return verbs[static_cast<std::size_t>(m.kind)] + m.space;
   }
+  std::string operator()(const transport::Attachment& m) const {
+    constexpr const char* kinds[] = {"request", "retry", "chunk",  "missing",
+                                     "busy",    "check", "pinned", "kept"};
+    return m.space + ": " + kinds[static_cast<std::size_t>(m.kind)] + ' ' + std::to_string(m.index);
+  }
   std::string operator()(const transport::WantParts& want) const {
     return want.space + ": requests " + std::to_string(want.parts.size()) + " of " +
            std::to_string(want.partition.count) + " parts of the state";

@@ -23,6 +23,7 @@ enum Stream : std::uint64_t {
   for_radios,
   for_removals,
   for_fleet,
+  for_attachments,
 };
 
 // Of a node's own generators: by its name, so that a cluster that lacks another draws the same.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "attachments/attachment_clients.h"
 #include "fleet/fleet.h"
 #include "measure/goals.h"
 #include "rejoin/transport/message.h"
@@ -51,6 +52,7 @@ RunResult World::run() {
   members_.schedule();
   workload_->start(*this);
   removable_.start();
+  if (attachments_) attachments_->start();
   faults_->start();
   queue_.at(scenario_.duration, [this] { healing_.begin(); });
   const auto broken_off = [&] { return result_.steps >= steps_end_; };
@@ -193,6 +195,7 @@ void World::crash(NodeIndex node, bool keep_disk) {
   }
   const std::uint64_t betrayals = host.disk_betrayals();
   if (fleet_ != nullptr) fleet_->note_crash(host);
+  if (attachments_) attachments_->crashed(node, keep_disk);
   host.crash(keep_disk);
   note_losses(host);
   network_->crash(node);
@@ -233,6 +236,7 @@ void World::restart(NodeIndex node) {
   }
   for (const auto& space : services_->spaces) checks_.certify(host, space.name);
   if (!failed()) workload_->restarted(node);
+  if (!failed() && attachments_) attachments_->node(node).start();
 }
 
 void World::check_disk(Host& host, std::uint64_t betrayals_before) {
@@ -284,7 +288,14 @@ void World::history(Host& host, const node::HistoryMessage& message) {
   if (fleet_ != nullptr) fleet_->note_history(host, message);
 }
 
+void World::attachment(Host& host, const node::AttachmentMessage& message) {
+  if (attachments_) attachments_->node(host.index()).receive(message);
+}
+
 void World::notice(Host& host, const node::Notice& notice) {
+  if (attachments_ && notice.space == attachment_space) {
+    for (const Path& path : notice.paths) attachments_->node(host.index()).changed(path);
+  }
   if (fleet_ != nullptr && !fleet_->note(host, notice)) return;
   using Kind = node::Notice::Kind;
   const auto describe = [&](const char* what) {

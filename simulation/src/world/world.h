@@ -26,6 +26,7 @@
 
 namespace rejoin::simulation {
 
+class AttachmentClients;
 class Fleet;
 
 class World final : public Cluster, public HostObserver, public FaultTargets {
@@ -114,6 +115,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   void writes_as(Host& host, const std::string& space, const ReplicaId& replica) override;
   void notice(Host& host, const node::Notice& notice) override;
   void history(Host& host, const node::HistoryMessage& message) override;
+  void attachment(Host& host, const node::AttachmentMessage& message) override;
   void store_damaged(Host& host) override;
   void broken(Promise promise, const std::string& what) override { fail(promise, what); }
   // ---- FaultTargets ----
@@ -164,6 +166,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   std::unique_ptr<HostServices> services_;
   std::vector<std::unique_ptr<Host>> hosts_;
   std::unique_ptr<Faults> faults_;
+  std::unique_ptr<AttachmentClients> attachments_;  // null without them
   std::map<ReplicaId, Writer> writers_;
   std::vector<std::pair<const char*, std::uint64_t>> sent_kinds_;  // few, and found by address
   std::optional<StepLimit> step_limit_;

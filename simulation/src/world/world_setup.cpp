@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "attachments/attachment_clients.h"
 #include "fleet/fleet.h"
 #include "network/topology.h"
 #include "rejoin/node/node.h"
@@ -58,6 +59,10 @@ World::World(const Scenario& scenario, const RunOptions& options)
   make_hosts();
   faults_ = std::make_unique<Faults>(scenario, random_.fork(for_faults), queue_, *network_,
                                      schedule_, trace_, hosts_, *this);
+  if (scenario.workload.attachments) {
+    attachments_ =
+        std::make_unique<AttachmentClients>(*this, hosts_, random_.fork(for_attachments));
+  }
   if (scenario.deployment) deploy();
   free_idle_memory();
   for (const auto& space : services_->spaces) {

@@ -91,8 +91,8 @@ struct OverlayOptions {
 };
 
 // What a node shows beside its name: it tells its disk, and those with whom it belongs, from others
-// that are called alike (docs/internals/protocol.md, "Identity"). Whoever hosts the core keeps it beside
-// the store.
+// that are called alike (docs/internals/protocol.md, "Identity"). Whoever hosts the core keeps it
+// beside the store.
 struct Badge {
   std::uint64_t store = 0;    // drawn when the store is made; a copy of it has the same. 0: none
   std::uint64_t cluster = 0;  // drawn by one of the nodes that belong together
@@ -211,6 +211,8 @@ struct CoreOptions {
   // a leaf after `member_away_after`.
   bool takes_rebases = false;
   std::vector<DeviceRule> devices = {};
+
+  bool takes_attachments = false;  // the host handles take_attachments()
 };
 
 struct SpaceOptions {
@@ -338,6 +340,25 @@ struct HistoryMessage {
   std::variant<transport::WantHistory, transport::History> body;
 };
 
+// The core only routes these and checks the peer's permissions (docs/internals/attachments.md).
+struct AttachmentMessage {
+  std::string peer;  // the sender or the receiver
+  transport::Attachment body;
+};
+
+// A connected peer that may read a space and supports attachments.
+struct AttachmentPeer {
+  std::string name;
+  bool is_device = false;
+  bool may_write = true;                 // otherwise its claims to hold content count for nothing
+  std::uint64_t bytes_max = UINT64_MAX;  // of the content that it may make this node store
+
+  friend bool operator==(const AttachmentPeer&, const AttachmentPeer&) = default;
+};
+
+// The state of a link's queue of attachment chunks.
+enum class AttachmentQueue : std::uint8_t { closed, empty, has_room, full };
+
 // A wall clock that is further from the others than CoreOptions::clock_ahead_max.
 struct ClockFlaw {
   std::string node;
@@ -389,6 +410,7 @@ struct Outputs {
   std::chrono::microseconds deadline;  // when tick() wants to be called next; max() when never
   std::vector<Load> loads = {};
   std::vector<RemovedSpace> removed = {};
+  std::vector<AttachmentMessage> attachments = {};
 };
 
 class Core {
@@ -494,6 +516,17 @@ class Core {
   // Nothing when the peer is not heard, or may not hear of that space.
   void send_history(HistoryMessage message);
 
+  // ---- Attachments ----
+
+  std::vector<AttachmentPeer> attachment_peers(const std::string& space) const;
+  // Does nothing unless the receiver is one of these peers.
+  void send_attachment(AttachmentMessage message, Now now);
+  AttachmentQueue attachment_queue(const std::string& peer, Now now);
+  // Marks the present state of a space. The mark is stable when every member has had that state for
+  // `forget_after`, and no write that is concurrent with it can still arrive.
+  void set_stability_mark(const std::string& space, Now now);
+  bool is_mark_stable(const std::string& space) const;
+
   // ---- Devices ----
 
   // Each returns `invalid_argument` unless a rule matches the name. An invitation replaces the
@@ -522,6 +555,7 @@ class Core {
   std::vector<Notice> take_notices();
   std::vector<Dial> take_dials();
   std::vector<HistoryMessage> take_history();
+  std::vector<AttachmentMessage> take_attachments();
   std::vector<Load> take_loads();
   std::vector<RemovedSpace> take_removed();
   // As it is to be kept now; nothing where CoreOptions had none.

@@ -1,5 +1,6 @@
 // Looking back at a space that keeps its history (SpaceConfig::history): who wrote what, when and
-// why, what stood there before, and how all of it stood at any time. docs/concepts/history.md explains it.
+// why, what stood there before, and how all of it stood at any time. docs/concepts/history.md
+// explains it.
 #pragma once
 
 #include <chrono>
@@ -84,6 +85,14 @@ struct Feed {
 
 // The map in which each space keeps its erasure requests.
 inline constexpr std::string_view erasures_map = "rejoin.erasures";
+// The map that lists a space's attachments and their holders.
+inline constexpr std::string_view attachments_map = "rejoin.attachments";
+// The map that declares its search indexes.
+inline constexpr std::string_view indexes_map = "rejoin.indexes";
+// Whether nodes maintain the map with this name at the root of a space.
+inline bool is_node_map(std::string_view name) {
+  return name == erasures_map || name == attachments_map || name == indexes_map;
+}
 
 // A request to destroy what stood at a place (Space::erase), and who has done it.
 struct Erasure {

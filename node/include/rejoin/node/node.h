@@ -11,6 +11,7 @@
 
 namespace rejoin::node {
 
+class Search;
 class Server;
 
 // A node: its threads, sockets and store. Thread-safe. Stops when destroyed; what was committed but
@@ -37,6 +38,9 @@ class Node : public NodeHandle {
   std::string metrics() const;
   // Where they are served over HTTP, with the port that was picked; empty: nowhere.
   std::string metrics_address() const;
+  // The indexes of this node's spaces (rejoin/node/search.h). Null in a build without
+  // REJOIN_SEARCH.
+  std::shared_ptr<Search> search() const;
   // Called, on a thread of the node, when the admin command `stop` asks the process to end. It must
   // not call stop() itself, only tell another thread to. Without a handler the request is refused.
   void on_stop_request(std::function<void()> handler);

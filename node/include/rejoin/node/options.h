@@ -64,6 +64,15 @@ struct AccessRule {
   friend bool operator==(const AccessRule&, const AccessRule&) = default;
 };
 
+// Which attachments a node stores (docs/how-to/attachments.md).
+struct AttachmentRule {
+  std::string spaces = "*";                            // a pattern of their names
+  bool on_demand = false;                              // otherwise it fetches all content
+  std::uint64_t cache_bytes = std::uint64_t{1} << 30;  // of each space, if `on_demand`
+
+  friend bool operator==(const AttachmentRule&, const AttachmentRule&) = default;
+};
+
 // As in the TOML file that `rejoin node --config` reads (docs/reference/configuration.md): same
 // names (times with the suffix _ms), same defaults.
 struct NodeOptions {
@@ -123,6 +132,8 @@ struct NodeOptions {
   std::vector<std::string> warnings = {};
   // Peers whose names match one of these are devices, and get only the spaces that it lists.
   std::vector<DeviceRule> devices = {};
+  // The first that matches a space applies. Without one, only a `metered` node fetches on demand.
+  std::vector<AttachmentRule> attachments = {};
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;

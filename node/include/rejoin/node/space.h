@@ -303,6 +303,7 @@ class Space {
   SpaceStatus status() const;
 
  private:
+  friend class Attachments;
   friend class NodeHandle;
   Receipt receipt_of(Committed committed) const;
   Result<Subscription> watch_text(std::string_view path,

@@ -89,7 +89,7 @@ bool Devices::admits(const Peer& peer, const transport::Body& body) {
   return std::visit(
       [&]<class Body>(const Body& message) {
         if constexpr (is_one_of<Body, Summary, Digests, ClockReport, Ack, ChunkAck, SketchAnswer,
-                                WantHistory, WantParts, PieceAck>) {
+                                WantHistory, WantParts, PieceAck, Attachment>) {
           return true;
         } else if constexpr (is_one_of<Body, Events, History>) {
           return admits_write(peer, message.space, bytes_of(message.events));

@@ -87,11 +87,17 @@ void Collection::look_soon(SpaceReplica& space) {
   uses_.timers.hurry(space, state.look_at);
 }
 
+void Collection::set_mark(SpaceReplica& space) {
+  spaces_[space].mark = space.document.clock();
+  look_soon(space);
+}
+
 bool Collection::waits_for_all(const SpaceReplica& space) const {
   const Document& document = space.document;
   return !options().members.empty() &&
          (document.remembers_removals() || document.remembers_elements() ||
-          uses_.retirement.has_strangers(space) || is_awaited_by_devices(space));
+          uses_.retirement.has_strangers(space) || is_awaited_by_devices(space) ||
+          !is_mark_stable(space));
 }
 
 // They may have garbage that this node has already collected, or never had.
@@ -298,6 +304,7 @@ void Collection::leave_out(SpaceReplica& space, const std::function<void(Clock&)
   State& state = spaces_[space];
   drop(state.seen_by_all);
   drop(state.seen_by_present);
+  drop(state.mark);
   state.stable.for_each_clock(drop);
   uses_.census.leave_out(space, drop);
 }

@@ -46,6 +46,11 @@ class Collection : Part {
 
   // Up to where every member has kept it for long.
   const Clock& stable(const SpaceReplica& space) const { return spaces_[space].stable.clock(); }
+  // Core::set_stability_mark()
+  void set_mark(SpaceReplica& space);
+  bool is_mark_stable(const SpaceReplica& space) const {
+    return stable(space).includes(spaces_[space].mark);
+  }
   // The members that have held up garbage collection or expiry for `member_away_after`.
   std::vector<std::string> blockers() const;
   // Ids were left out of the document's clock: out of all others, too.
@@ -72,6 +77,7 @@ class Collection : Part {
     Clock seen_by_present;  // but for members that are away
     StateHash retired;      // what these leave out
     StableClock stable;
+    Clock mark;
     bool is_told_more = false;  // note_stable()
     Micros ask_at = never;      // ask_hub()
   };

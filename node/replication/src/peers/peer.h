@@ -60,7 +60,8 @@ struct Peer {
   Micros challenged_at{-1};          // when it was sent by itself, or drawn; negative: never
   bool is_of_first_release = false;  // by its last hello
 
-  bool takes_copies = false;  // likewise
+  bool takes_copies = false;       // likewise
+  bool takes_attachments = false;  // likewise
   RoundTrip round_trip;
 
   // ---- Of a device ----

@@ -164,6 +164,7 @@ void Peers::send_hello(const Peer& peer, std::uint64_t process, transport::Hello
   hello.takes_pieces = options().takes_pieces;
   hello.takes_census = options().takes_census;
   hello.takes_copies = context_.paged.store != nullptr;
+  hello.takes_attachments = options().takes_attachments;
   uses_.sender.send_to_stranger(peer.name, process, hello);
 }
 
@@ -241,6 +242,7 @@ void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::He
   uses_.census.set_takes_part(peer, hello.takes_census && options().takes_census);
   peer.is_of_first_release = !hello.takes_census && !peer.is_device;
   peer.takes_copies = hello.takes_copies;
+  peer.takes_attachments = hello.takes_attachments;
   has_met_earlier_ |= peer.is_of_first_release;
   if (uses_.neighbours.standing(peer) == Standing::candidate) uses_.neighbours.ask(peer);
   if (uses_.neighbours.standing(peer) == Standing::neighbour) heard(peer);

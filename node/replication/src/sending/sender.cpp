@@ -23,6 +23,7 @@ namespace {
 constexpr std::uint64_t exchange_bytes = 600;
 constexpr std::uint64_t exchange_share = 8;
 constexpr std::uint64_t chunk_bytes_on_thin_links = 2048;
+constexpr std::size_t unqueued_chunks_max = 8;
 
 }  // namespace
 
@@ -38,6 +39,8 @@ Outflow::Stream Sender::stream_of(const transport::Body& body) const {
           const SpaceReplica* space = uses_.spaces.find(content.space);
           REJOIN_ASSERT(space);
           return is_bulk ? bulk_stream(*space) : events_stream(*space);
+        } else if constexpr (std::is_same_v<T, transport::Attachment>) {
+          return content.kind == T::Kind::chunk ? attachments_stream : Outflow::control;
         } else {
           return Outflow::control;
         }
@@ -57,7 +60,8 @@ void Sender::send(const Peer& peer, transport::Body body, Position gate) {
   uses_.window.end_for(gate);
   const Outflow::Stream stream = stream_of(body);
   const auto* events = std::get_if<transport::Events>(&body);
-  const bool goes_on = events && events->events.size() == 1;
+  const bool goes_on = (events && events->events.size() == 1) || stream == attachments_stream;
+  if (stream == attachments_stream) ++peers_[peer].unqueued_chunks;
   std::string bytes = encode(peer.incarnation, std::move(body));
   if (!outbox_.add({Send{peer.name, std::move(bytes), kind, peer.incarnation}, stream, goes_on},
                    gate, uses_.log.durable())) {
@@ -94,6 +98,7 @@ void Sender::take(std::vector<Send>& leaving) {
       continue;
     }
     State& state = peers_[*peer];
+    if (message.stream == attachments_stream) state.unqueued_chunks = 0;
     const bool shares = message.stream && state.takes_pieces && peer->alive;
     if (shares) let_flow(*peer);
     if (!shares || state.out.passes(send.bytes.size(), now())) {
@@ -158,6 +163,7 @@ void Sender::begin_anew(const Peer& peer) {
   state.takes_pieces = false;  // until it says so
   state.out = Outflow();
   state.in = Inflow();
+  state.unqueued_chunks = 0;
 }
 
 void Sender::let_flow(const Peer& peer) {
@@ -227,6 +233,21 @@ std::uint64_t Sender::chunk_bytes_max(const Peer& peer, std::uint64_t envelope) 
   if (!state.takes_pieces) return most;
   return std::min(
       most, std::max(without_envelope(state.out.whole_bytes_max()), chunk_bytes_on_thin_links));
+}
+
+// The outbox takes a few chunks at a time, because only then can the link's queue be judged.
+AttachmentQueue Sender::attachment_queue(const Peer& peer) {
+  State& state = peers_[peer];
+  const bool is_waiting = state.out.is_waiting(attachments_stream);
+  const std::size_t unqueued_max = is_waiting || state.pace.is_bounded() ? 1 : unqueued_chunks_max;
+  if (state.unqueued_chunks >= unqueued_max || state.out.is_full(attachments_stream) ||
+      (is_waiting && state.pace.is_bounded()) ||
+      state.pace.wait(transport::attachment_chunk_bytes_max, now()) > Micros{0}) {
+    return AttachmentQueue::full;
+  }
+  return state.unqueued_chunks > 0 || state.out.is_busy(attachments_stream)
+             ? AttachmentQueue::has_room
+             : AttachmentQueue::empty;
 }
 
 std::size_t Sender::buffered_bytes() const {

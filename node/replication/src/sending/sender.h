@@ -84,6 +84,8 @@ class Sender : Part {
   }
   void spend(const Peer& peer, std::uint64_t bytes) { peers_[peer].pace.spend(bytes, now()); }
 
+  AttachmentQueue attachment_queue(const Peer& peer);
+
   std::size_t gated_bytes() const { return outbox_.gated_bytes(); }
   std::size_t buffered_bytes() const;
 
@@ -101,7 +103,9 @@ class Sender : Part {
     bool flows = false;    // it is among `flowing_`
     bool skipped = false;  // events were left out, as too many waited: an exchange brings them
     Pace pace;
+    std::size_t unqueued_chunks = 0;  // of attachments, in the outbox
   };
+  static constexpr Outflow::Stream attachments_stream = UINT32_MAX;
   static Outflow::Stream events_stream(const SpaceReplica& space) { return 2 * space.index + 1; }
   static Outflow::Stream bulk_stream(const SpaceReplica& space) { return 2 * space.index + 2; }
   Outflow::Stream stream_of(const transport::Body& body) const;

@@ -27,6 +27,7 @@ from langgraph.store.base import (
 
 import rejoin
 from rejoin import Steps
+from rejoin._adapters import checked_space
 from rejoin.langgraph._requests import Json, Requests, small_batches
 from rejoin.langgraph._store import items, matching, vectors
 
@@ -51,7 +52,7 @@ class RejoinStore(BaseStore):
         self.ttl_config = ttl
         self.embeddings = ensure_embeddings(index.get("embed")) if index else None
         self._requests = Requests(space)
-        self._node = space.node
+        self._node = checked_space(space).node
 
     def batch(self, ops: Iterable[Op]) -> list[Result]:
         batch = _Batch(ops, self.index_config)

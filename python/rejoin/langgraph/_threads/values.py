@@ -35,7 +35,6 @@ _PAGE_REFS = 16
 _INLINE_CHARACTERS_MAX = 32
 _SPLIT_KEYS_MAX = 16
 _SPLIT_DEPTH_MAX = 3
-_VALUE_BYTES_MAX = 11 << 20  # in base64 it must fit into one request
 
 
 class Codec:
@@ -136,10 +135,9 @@ class Splitter:
                 return self._whole(value)
             refs.extend(map(self._whole, value))
             return ["l", *self._paged(refs)]
-        except (TypeError, rejoin.LimitExceeded) as error:
-            refusal = rejoin.WrongType if isinstance(error, TypeError) else rejoin.LimitExceeded
+        except TypeError as error:
             where += f"[{len(refs)}]" if kind is list else ""
-            raise refusal(f"cannot store the value: {error}", where) from error
+            raise rejoin.WrongType(f"cannot store the value: {error}", where) from error
 
     def _whole(self, value: Any) -> Ref:
         kind = type(value)
@@ -165,8 +163,6 @@ class Splitter:
         plain = kind, bytes(data)
         if name := self._stored.get(plain) or self.names.get(plain):
             return name
-        if len(data) > _VALUE_BYTES_MAX:
-            raise rejoin.LimitExceeded(f"its size is {len(data)} bytes, and the limit is 11 MiB")
         cell = self._under_way.get(plain) or self._codec.seal(plain)
         cell = self._under_way.setdefault(plain, cell)
         if name := self._stored.get(plain):  # meanwhile

@@ -135,6 +135,8 @@ struct WorkloadOptions {
   bool expiry = true;
   // Further spaces, which operators close, drop, repair and delete at random.
   std::uint64_t removable_spaces = 0;
+  // Whether clients also upload attachments, move and remove their references, and read them.
+  bool attachments = false;
 
   bool writes_type(Type type) const { return types.empty() || types.contains(type); }
   // Step 0, a client's arrival, happens for those that take any.

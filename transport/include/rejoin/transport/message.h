@@ -37,6 +37,8 @@ inline constexpr std::size_t census_members_max = 1u << 16;
 inline constexpr std::uint64_t census_number_max = std::uint64_t{1} << 62;
 inline constexpr std::uint8_t census_rounds = 3;
 inline constexpr std::size_t grant_bytes_max = 1u << 20;
+inline constexpr std::size_t attachment_reference_bytes_max = 255;
+inline constexpr std::size_t attachment_chunk_bytes_max = 128u << 10;
 inline constexpr std::size_t reject_reason_bytes_max = 1024;
 
 // What may name a node, a cluster or a space: 1 to name_bytes_max bytes of UTF-8 without control
@@ -76,6 +78,7 @@ struct Hello {
   bool takes_pieces = false;              // the sender knows Piece and PieceAck
   bool takes_census = false;              // and Census
   bool takes_copies = false;              // and Copy
+  bool takes_attachments = false;         // and Attachment
 };
 
 // What one end of a link on which nothing happens says of being silent.
@@ -300,6 +303,27 @@ struct Copy {
   std::string position = {};  // CopyPage::position of the previous page; empty: the first page
 };
 
+// One step in the transfer of an attachment's content (docs/internals/attachments.md).
+struct Attachment {
+  enum class Kind : std::uint8_t {
+    request,  // for the `wanted` chunks
+    retry,    // the same, unless chunks are still on their way
+    chunk,
+    missing,  // the sender does not have the content
+    busy,     // it will send the chunks
+    check,    // the sender wants to evict its copy
+    pinned,   // the sender keeps the content until a peer has answered `kept`
+    kept,     // the sender never evicts it
+  };
+  std::string space;
+  std::string reference;
+  Kind kind = Kind::request;
+  std::uint32_t index = 0;
+  std::uint32_t wanted = 0;  // bit i stands for the chunk `index` + i
+  std::uint8_t hops = 0;     // how often a request may be relayed
+  std::string bytes = {};    // of a chunk
+};
+
 // Why the sender will not talk: another protocol version or another cluster.
 struct Reject {
   ErrorCode code = ErrorCode::invalid_argument;
@@ -308,7 +332,7 @@ struct Reject {
 
 using Body = std::variant<Hello, Summary, Digests, ClockReport, Events, Ack, Chunk, ChunkAck,
                           Reject, Sketch, SketchAnswer, Neighbour, Rumours, WantHistory, History,
-                          WantParts, Piece, PieceAck, Census, Copy>;
+                          WantParts, Piece, PieceAck, Census, Copy, Attachment>;
 
 struct Message {
   std::string cluster;            // nodes of different clusters do not mix

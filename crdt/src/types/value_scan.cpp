@@ -1,0 +1,117 @@
+#include "rejoin/crdt/value_scan.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "store/store.h"
+#include "types/view_access.h"
+
+namespace rejoin {
+
+class ValueScan::Page {
+ public:
+  Page(const Store& store, const Visitor& visit, std::string_view skipped)
+      : store_(store), visit_(visit), skipped_(skipped) {}
+
+  // Returns the positions that are left at and below `at`.
+  std::vector<Position> scan(const Position& at) && {
+    const NodeIndex map = store_.tree.find(at.map);
+    if (map == no_node) return {};
+    if (at.map.is_root() || is_large(map)) {
+      scan_children(map, at);
+    } else {
+      scan_subtree(map);
+    }
+    return std::move(left_);
+  }
+
+ private:
+  static constexpr std::size_t children_max = 512;
+  static constexpr std::uint32_t small_cells_max = 4096;
+
+  std::string_view name_of(NodeIndex child) const { return store_.tree.node(child).key.contents(); }
+
+  bool is_large(NodeIndex index) const {
+    const Node& node = store_.tree.node(index);
+    return node.type == Type::map && (node.partial || node.live > small_cells_max);
+  }
+
+  void scan_children(NodeIndex map, const Position& at) {
+    std::vector<NodeIndex> resident;
+    store_.tree.for_each_resident_child(map, [&](NodeIndex child) {
+      if (name_of(child) >= at.from) resident.push_back(child);
+    });
+    std::optional<std::string> until;
+    if (resident.size() > children_max) {
+      const auto end = resident.begin() + children_max;
+      std::ranges::nth_element(resident, end, {}, [&](NodeIndex child) { return name_of(child); });
+      until = name_of(*end);
+    }
+    std::size_t evicted = 0;
+    const auto scan_evicted = [&](NodeIndex child) {
+      if (until && name_of(child) >= *until) return false;
+      if (++evicted > children_max) {
+        until = name_of(child);
+        return false;
+      }
+      scan_child(at.map, child);
+      return true;
+    };
+    if (store_.pager) store_.pager->visit_evicted(map, at.from, scan_evicted);
+    for (const NodeIndex child : resident) {
+      if (!until || name_of(child) < *until) scan_child(at.map, child);
+    }
+    if (until) left_.insert(left_.begin(), {at.map, *std::move(until)});
+  }
+
+  void scan_child(const Path& parent, NodeIndex child) {
+    if (parent.is_root() && !skipped_.empty() && name_of(child) == skipped_) return;
+    if (!is_large(child)) return scan_subtree(child);
+    visit_(name_of(child));
+    left_.push_back({parent.map(name_of(child))});
+  }
+
+  void scan_subtree(NodeIndex index) {
+    if (store_.tree.node(index).live == 0) return;
+    scan_cell(store_.tree.node(index));
+    store_.tree.for_each_child(index, [&](NodeIndex child) { scan_subtree(child); });
+  }
+
+  void scan_cell(const Node& node) {
+    visit_(node.key.contents());
+    if (const auto* entries = std::get_if<Entries>(&node.cell)) {
+      for (const Entry& entry : *entries) visit_(entry.value.contents());
+    }
+    std::string text;
+    with_existing_sequence(node, [&](const auto& sequence) {
+      sequence.for_each_live(0, sequence.live_count(), [&](const auto& piece) {
+        if constexpr (requires { piece.content[0].is_null(); }) {
+          for (std::uint64_t i = 0; i < piece.count; ++i) visit_(piece.content[i].contents());
+        } else {
+          text += std::string_view(piece.content);
+        }
+      });
+    });
+    if (!text.empty()) visit_(text);
+  }
+
+  const Store& store_;
+  const Visitor& visit_;
+  std::string_view skipped_;
+  std::vector<Position> left_;
+};
+
+ValueScan::ValueScan(Path top, std::string skipped)
+    : pending_{{std::move(top)}}, skipped_(std::move(skipped)) {}
+
+void ValueScan::step(const Document& document, const Visitor& visit) {
+  if (pending_.empty()) return;
+  Store& store = *ViewAccess::store(document.root());
+  store.writes.settle();
+  std::vector<Position> left = Page(store, visit, skipped_).scan(pending_.back());
+  pending_.pop_back();
+  std::ranges::move(left, std::back_inserter(pending_));
+}
+
+}  // namespace rejoin

@@ -1,0 +1,48 @@
+// The replicated list of a space's attachments (docs/internals/formats.md, "Attachments").
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "attachments/reference.h"
+#include "rejoin/node/core.h"
+
+namespace rejoin::node::attachments {
+
+inline constexpr std::size_t holders_max = 16;
+
+struct CatalogEntry {
+  bool exists = false;
+  bool is_erased = false;
+  std::vector<std::string> holders = {};  // sorted
+
+  bool lists(const std::string& node) const;
+  bool lists_other_than(const std::string& node) const {
+    return holders.size() > (lists(node) ? 1U : 0U);
+  }
+};
+
+bool has_catalog(const Document& document);
+// Whether a change at the path can affect the catalog.
+bool affects_catalog(const Path& path);
+CatalogEntry read_entry(const Document& document, const Reference& reference);
+// Whether the clock includes every write that the entry shows.
+bool is_entry_within(const Document& document, const Reference& reference, const Clock& clock);
+
+// Writes the entry again, so that no concurrent garbage collection removes it.
+Status renew_entry(Transaction& transaction, const Reference& reference);
+Status add_holder(Transaction& transaction, const Reference& reference, const std::string& node);
+Status remove_holder(Transaction& transaction, const Reference& reference, const std::string& node);
+Status remove_entry(Transaction& transaction, const Reference& reference);
+
+// Renews the entries of all references in a local commit. Garbage collection is safe only if this
+// follows each commit at once, before the core's outputs are taken.
+void renew_references(Core& core, const std::string& space, const Event& event, Now now);
+
+// Adds the references that the document holds at and below the path.
+void collect_references(const Document& document, const Path& path, std::set<Reference>& into);
+// Makes the holders delete the content at once, unless another value refers to it.
+Status mark_erased(Transaction& transaction, const std::set<Reference>& references);
+
+}  // namespace rejoin::node::attachments

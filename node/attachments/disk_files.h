@@ -1,0 +1,42 @@
+// Attachments in a node's directory: attachments/SPACE_HASH/FILE.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "attachments/files.h"
+#include "rejoin/node/sqlite_storage.h"
+
+namespace rejoin::node::attachments {
+
+// Thread-safe. It leaves some of the disk free, so that the store can still be written.
+class DiskFiles final : public Files {
+ public:
+  DiskFiles(const std::string& directory, std::string_view space);
+
+  bool exist() const;
+  Status remove_all() const;
+
+  Result<std::vector<std::string>> list() override;
+  Result<std::string> read(const std::string& name, std::uint64_t offset,
+                           std::size_t bytes) override;
+  Status write(const std::string& name, std::uint64_t offset, std::string_view bytes) override;
+  Status sync(const std::string& name) override;
+  Status rename(const std::string& from, const std::string& to) override;
+  Status remove(const std::string& name) override;
+
+ private:
+  std::string path_of(const std::string& name) const { return folder_ + '/' + name; }
+  Status make_folder() const;
+
+  std::string directory_;
+  std::string folder_;
+};
+
+bool has_any_files(const std::string& directory);
+// The complete attachments of all spaces, with names that are relative to the directory.
+Result<std::vector<StoreFile>> complete_files(const std::string& directory);
+bool is_complete_file(std::string_view relative_name);
+
+}  // namespace rejoin::node::attachments

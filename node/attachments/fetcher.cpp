@@ -1,0 +1,236 @@
+#include "attachments/fetcher.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace rejoin::node::attachments {
+namespace {
+
+constexpr std::size_t background_fetches_max = 4;
+constexpr std::size_t active_fetches_max = 64;
+constexpr int silences_max = 3;
+
+}  // namespace
+
+// ---- What to fetch ----
+
+void Fetcher::want(const Reference& reference) {
+  wanted_.insert(reference);
+  if (!is_active(reference)) queued_.insert(reference);
+  retry_.reset(holdings_.now());
+}
+
+void Fetcher::unwant(const Reference& reference) {
+  wanted_.erase(reference);
+  queued_.erase(reference);
+}
+
+Fetcher::Fetch& Fetcher::activate(const Reference& reference, std::uint8_t hops) {
+  Fetch& fetch =
+      fetches_.try_emplace(reference, Fetch{{holdings_.files(), reference}}).first->second;
+  queued_.erase(reference);
+  if (active_.insert(reference).second) {
+    fetch.hops = 0;
+    fetch.has_failed = false;
+    fetch.due = holdings_.now();
+  }
+  fetch.hops = std::max(fetch.hops, hops);
+  return fetch;
+}
+
+Fetcher::Fetch* Fetcher::demand(const Reference& reference, std::uint8_t hops) {
+  if (active_.size() >= active_fetches_max && !is_active(reference)) return nullptr;
+  Fetch& fetch = activate(reference, hops);
+  fetch.demanded_until = holdings_.now() + holdings_.options().peer_timeout;
+  return &fetch;
+}
+
+// A peer waits only for a fetch with fewer hops, or one that is receiving. So no cycle of nodes
+// waits for each other.
+bool Fetcher::relay(const Reference& reference, std::uint8_t hops) {
+  if (hops == 0 || hops > hops_max) return false;
+  const Result<CatalogEntry> entry = holdings_.entry(reference);
+  if (!entry || entry->is_erased || !entry->lists_other_than(holdings_.options().name))
+    return false;
+  const Fetch* fetch = demand(reference, static_cast<std::uint8_t>(hops - 1));
+  return fetch != nullptr && !fetch->has_failed && (fetch->hops < hops || fetch->reaches_holder);
+}
+
+void Fetcher::cancel(const Reference& reference) {
+  unwant(reference);
+  active_.erase(reference);
+  fetches_.erase(reference);
+}
+
+void Fetcher::report(const Reference& reference, AttachmentStatus& status) const {
+  const auto fetch = fetches_.find(reference);
+  if (fetch == fetches_.end()) return;
+  status.received = fetch->second.download.received();
+  status.problem = fetch->second.problem;
+}
+
+// ---- Time ----
+
+void Fetcher::tick() {
+  retry_stalled();
+  while (!queued_.empty() && active_.size() < background_fetches_max) {
+    const Reference reference = *queued_.begin();
+    activate(reference, hops_max);
+  }
+  for (const Reference& reference : std::vector(active_.begin(), active_.end())) {
+    Fetch& fetch = fetches_.at(reference);
+    if (fetch.due <= holdings_.now()) run(reference, fetch);
+  }
+}
+
+Micros Fetcher::deadline() const {
+  if (!queued_.empty() && active_.size() < background_fetches_max) return Micros{0};
+  Micros next = std::min(retry_.due(), look_at_);
+  for (const Reference& reference : active_) next = std::min(next, fetches_.at(reference).due);
+  return next;
+}
+
+void Fetcher::retry_stalled() {
+  const Micros now = holdings_.now();
+  if (look_at_ <= now) {
+    std::vector<AttachmentPeer> peers;
+    (void)holdings_.host().with_core(
+        [&](Core& core, Now /*now*/) { peers = core.attachment_peers(holdings_.space()); });
+    const bool has_new_member = std::ranges::any_of(peers, [&](const AttachmentPeer& peer) {
+      return peer.may_write && std::ranges::find(peers_, peer) == peers_.end();
+    });
+    if (has_new_member) retry_.reset(now);
+    peers_ = std::move(peers);
+    look_at_ = now + holdings_.options().exchange_interval;
+  }
+  if (retry_.due() > now) return;
+  retry_.stop();
+  look_at_ = never;
+  std::ranges::set_difference(wanted_, active_, std::inserter(queued_, queued_.end()));
+}
+
+// ---- One attempt ----
+
+void Fetcher::run(const Reference& reference, Fetch& fetch) {
+  if (fetch.is_resuming) fetch.is_resuming = fetch.download.resume();
+  if (fetch.is_resuming) return;
+  if (fetch.download.is_complete()) return finish(reference, fetch);
+  if (fetch.source.empty() || ++fetch.silences > silences_max) {
+    return try_next_source(reference, fetch);
+  }
+  fetch.patience = std::min<Micros>(2 * fetch.patience, holdings_.options().peer_timeout);
+  request(reference, fetch, Message::Kind::retry, fetch.download.request_all());
+}
+
+void Fetcher::try_next_source(const Reference& reference, Fetch& fetch) {
+  const Result<CatalogEntry> entry = holdings_.entry(reference);
+  if (!entry || entry->is_erased) return end_attempt(reference, fetch);
+  const bool is_counted = holdings_.copy_of(reference) != Holdings::Copy::none;
+  const std::uint64_t bytes = holdings_.bytes() + (is_counted ? 0 : reference.size);
+  for (const AttachmentPeer& peer : holdings_.sources(reference, *entry)) {
+    if (!fetch.tried.insert(peer.name).second) continue;
+    if (bytes > peer.bytes_max) {
+      note_problem(reference, fetch,
+                   make_error(ErrorCode::limit_exceeded,
+                              "the space's attachments would exceed the space_bytes_max of the "
+                              "device " +
+                                  peer.name));
+      continue;
+    }
+    fetch.source = peer.name;
+    fetch.reaches_holder = entry->lists(peer.name);
+    fetch.heard_at = holdings_.now();
+    fetch.patience = holdings_.options().resend_after;
+    fetch.silences = 0;
+    // It reserves the room, so that concurrent fetches from a device cannot exceed its limit.
+    if (peer.is_device) holdings_.note_partial(reference);
+    return request(reference, fetch, Message::Kind::retry, fetch.download.request_all());
+  }
+  end_attempt(reference, fetch);
+}
+
+void Fetcher::request(const Reference& reference, Fetch& fetch, Message::Kind kind,
+                      std::uint32_t wanted) {
+  fetch.due = holdings_.now() + fetch.patience;
+  if (wanted == 0) return;
+  holdings_.send(fetch.source, reference,
+                 {.space = {},
+                  .reference = {},
+                  .kind = kind,
+                  .index = fetch.download.next(),
+                  .wanted = wanted,
+                  .hops = fetch.reaches_holder ? std::uint8_t{0} : fetch.hops});
+}
+
+void Fetcher::receive(const std::string& peer, const Reference& reference, const Message& message) {
+  if (!is_active(reference)) return;
+  Fetch& fetch = fetches_.at(reference);
+  if (peer != fetch.source) return;
+  if (message.kind == Message::Kind::missing) return try_next_source(reference, fetch);
+  fetch.silences = 0;
+  if (message.kind == Message::Kind::chunk && fetch.download.expects(message.index)) {
+    take_chunk(reference, fetch, message);
+  }
+}
+
+void Fetcher::take_chunk(const Reference& reference, Fetch& fetch, const Message& message) {
+  holdings_.note_partial(reference);
+  if (Status taken = fetch.download.take(message.index, message.bytes); !taken) {
+    Error& problem = taken.error();
+    const bool is_of_source = problem.code == ErrorCode::corrupt;
+    if (is_of_source) problem.message = fetch.source + " sent damaged content: " + problem.message;
+    note_problem(reference, fetch, problem);
+    return is_of_source ? try_next_source(reference, fetch) : end_attempt(reference, fetch);
+  }
+  if (fetch.download.is_complete()) return finish(reference, fetch);
+  const Micros now = holdings_.now();
+  const CoreOptions& options = holdings_.options();
+  fetch.patience = std::max<Micros>(
+      options.resend_after,
+      std::min<Micros>(2 * (now - std::exchange(fetch.heard_at, now)), options.peer_timeout));
+  fetch.has_failed = false;
+  retry_.reset(now);
+  request(reference, fetch, Message::Kind::request, fetch.download.request_more());
+}
+
+void Fetcher::finish(const Reference& reference, Fetch& fetch) {
+  const std::string name = partial_name(reference);
+  Status stored = holdings_.files().sync(name);
+  if (stored) stored = holdings_.adopt(reference, name);
+  if (holdings_.has(reference)) return cancel(reference);
+  note_problem(reference, fetch, stored.error());
+  // After a failed sync the file may hold anything.
+  const std::optional<Error> problem = fetch.problem;
+  const Micros demanded_until = fetch.demanded_until;
+  (void)holdings_.files().remove(name);
+  fetches_.erase(reference);
+  Fetch& again = activate(reference, hops_max);
+  again.problem = problem;
+  again.demanded_until = demanded_until;
+  end_attempt(reference, again);
+}
+
+void Fetcher::note_problem(const Reference& reference, Fetch& fetch, Error problem) {
+  if (!fetch.problem || fetch.problem->code != problem.code) {
+    holdings_.host().log({log_warn, "attachment_waits",
+                          "cannot fetch " + describe(reference) + ": " + problem.to_string(),
+                          holdings_.space()});
+  }
+  fetch.problem = std::move(problem);
+}
+
+void Fetcher::end_attempt(const Reference& reference, Fetch& fetch) {
+  const Micros now = holdings_.now();
+  fetch.source.clear();
+  fetch.tried.clear();
+  fetch.has_failed = true;
+  fetch.due = now + holdings_.options().resend_after;
+  if (fetch.due < fetch.demanded_until) return;
+  active_.erase(reference);
+  if (fetch.download.next() == 0 && !fetch.problem) fetches_.erase(reference);
+  if (!wanted_.contains(reference)) return;
+  retry_.start(now);
+  look_at_ = std::min(look_at_, now);
+}
+
+}  // namespace rejoin::node::attachments

@@ -1,0 +1,79 @@
+// Fetches the missing attachments of one space, each from one peer at a time.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "attachments/backoff.h"
+#include "attachments/download.h"
+#include "attachments/holdings.h"
+
+namespace rejoin::node::attachments {
+
+class Fetcher {
+ public:
+  explicit Fetcher(Holdings& holdings)
+      : holdings_(holdings), retry_(holdings.options().exchange_interval) {}
+
+  // In the background, a few at a time, until it succeeds or is cancelled.
+  void want(const Reference& reference);
+  void unwant(const Reference& reference);
+  // At once. Failed attempts are repeated for `peer_timeout`.
+  void demand(const Reference& reference) { (void)demand(reference, hops_max); }
+  // For a peer that cannot reach a holder. Returns whether the peer should wait for the result.
+  bool relay(const Reference& reference, std::uint8_t hops);
+  void cancel(const Reference& reference);
+
+  bool is_active(const Reference& reference) const { return active_.contains(reference); }
+  void report(const Reference& reference, AttachmentStatus& status) const;
+
+  void receive(const std::string& peer, const Reference& reference, const Message& message);
+  void tick();
+  Micros deadline() const;
+
+ private:
+  static constexpr std::uint8_t hops_max = 3;
+
+  struct Fetch {
+    Download download;
+    bool is_resuming = true;
+    std::uint8_t hops = 0;  // how often others may relay its requests
+    Micros demanded_until{0};
+    Micros due{0};
+
+    std::string source = {};           // empty between two attempts
+    bool reaches_holder = false;       // then no relay is needed
+    std::set<std::string> tried = {};  // in this attempt
+    Micros heard_at{0};
+    Micros patience{0};
+    int silences = 0;
+    bool has_failed = false;  // since the last chunk
+    std::optional<Error> problem = {};
+  };
+
+  Fetch& activate(const Reference& reference, std::uint8_t hops);
+  Fetch* demand(const Reference& reference, std::uint8_t hops);
+  void run(const Reference& reference, Fetch& fetch);
+  void try_next_source(const Reference& reference, Fetch& fetch);
+  void request(const Reference& reference, Fetch& fetch, Message::Kind kind, std::uint32_t wanted);
+  void take_chunk(const Reference& reference, Fetch& fetch, const Message& message);
+  void finish(const Reference& reference, Fetch& fetch);
+  void note_problem(const Reference& reference, Fetch& fetch, Error problem);
+  void end_attempt(const Reference& reference, Fetch& fetch);
+  void retry_stalled();
+
+  Holdings& holdings_;
+  std::map<Reference, Fetch> fetches_;  // the active ones, and those with progress or a problem
+  std::set<Reference> active_;
+  std::set<Reference> wanted_;
+  std::set<Reference> queued_;  // wanted, and waiting for their turn
+  Backoff retry_;               // of the other wanted ones
+  Micros look_at_ = never;      // for a change of peers, which ends the backoff
+  std::vector<AttachmentPeer> peers_;
+};
+
+}  // namespace rejoin::node::attachments

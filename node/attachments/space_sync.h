@@ -1,0 +1,54 @@
+// The attachments of one space: it follows the catalog, and assembles the parts that act on it.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "attachments/cache.h"
+#include "attachments/collector.h"
+#include "attachments/fetcher.h"
+#include "attachments/holdings.h"
+#include "attachments/responder.h"
+
+namespace rejoin::node::attachments {
+
+class SpaceSync {
+ public:
+  SpaceSync(Host& host, const CoreOptions& options, const std::string& space, AttachmentRule rule);
+  SpaceSync(const SpaceSync&) = delete;
+  SpaceSync& operator=(const SpaceSync&) = delete;
+
+  Holdings& holdings() { return holdings_; }
+
+  void changed(const Path& path);  // at, below or above the catalog
+  void receive(const std::string& peer, const Message& message, Responder& responder);
+
+  // Takes over the file of a finished upload.
+  Status add(const Reference& reference, const std::string& file);
+  Result<AttachmentStatus> status(const Reference& reference, bool fetches);
+  // Whether content may remain that the known erasures cover.
+  bool is_erasing() const { return list_from_ || !outdated_.empty() || collector_.is_erasing(); }
+
+  // While a backup is copying the files, only an erasure deletes any.
+  void set_frozen(bool is_frozen) { is_frozen_ = is_frozen; }
+  void tick();
+  Micros deadline() const;
+
+ private:
+  bool may_collect() const { return !is_frozen_ || collector_.is_erasing(); }
+  Status follow_catalog();
+  Status follow_entry(const Reference& reference);
+
+  Holdings holdings_;
+  Fetcher fetcher_{holdings_};
+  Cache cache_{holdings_, fetcher_};
+  Collector collector_{holdings_, fetcher_};
+
+  std::optional<std::string> list_from_ = "";  // while the whole catalog is being read
+  std::set<Reference> outdated_;               // their entries or copies have changed
+  Micros follow_at_{0};
+  bool is_frozen_ = false;
+};
+
+}  // namespace rejoin::node::attachments

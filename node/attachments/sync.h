@@ -1,0 +1,47 @@
+// The attachment protocol of one node (docs/internals/attachments.md). One thread at a time may use
+// it, without holding the core's lock.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "attachments/space_sync.h"
+
+namespace rejoin::node::attachments {
+
+class Sync {
+ public:
+  Sync(Host& host, CoreOptions options, std::vector<AttachmentRule> rules)
+      : host_(host), options_(std::move(options)), rules_(std::move(rules)), responder_(host) {}
+
+  // Runs `work` on a space, which is opened if necessary. From then on the host must pass every
+  // change of its catalog to SpaceSync::changed().
+  Status with_space(const std::string& name, const std::function<void(SpaceSync&)>& work);
+  void close(const std::string& name);
+  void receive(const AttachmentMessage& message);
+  void set_frozen(bool is_frozen);
+
+  void tick();
+  Micros deadline() const;
+
+ private:
+  struct Open {
+    std::unique_ptr<SpaceSync> space;
+    Micros due = never;
+  };
+  void reschedule(const std::string& name, Open& open);
+
+  Host& host_;
+  const CoreOptions options_;
+  const std::vector<AttachmentRule> rules_;
+  std::map<std::string, Open> spaces_;
+  std::set<std::pair<Micros, std::string>> schedule_;
+  Responder responder_;
+  bool is_frozen_ = false;
+};
+
+}  // namespace rejoin::node::attachments

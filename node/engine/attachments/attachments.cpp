@@ -1,0 +1,175 @@
+// The public handles (rejoin/node/attachments.h).
+#include "rejoin/node/attachments.h"
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+#include "attachments/content.h"
+#include "engine/runtime.h"
+
+namespace rejoin::node {
+namespace {
+
+using Deadline = std::chrono::steady_clock::time_point;
+
+Deadline deadline_after(std::chrono::milliseconds timeout) {
+  return std::chrono::steady_clock::now() + std::min(timeout, longest_wait);
+}
+
+// Runs `work` on the attachment protocol's state of the space.
+Status with_attachments(Runtime& runtime, const std::string& space,
+                        const std::function<Status(attachments::SpaceSync&)>& work) {
+  if (Status usable = runtime.follow_attachments(space); !usable) return usable;
+  return runtime.attachments().service().call([&](attachments::Sync& sync) {
+    Status done;
+    const Status opened = sync.with_space(space, [&](auto& open) { done = work(open); });
+    return opened ? done : opened;
+  });
+}
+
+// Returns the last status, whether or not it is enough.
+Result<AttachmentStatus> await_status(
+    Runtime& runtime, const std::string& space, const AttachmentReference& reference, bool fetches,
+    Deadline deadline, const std::function<bool(const AttachmentStatus&)>& is_enough) {
+  if (Status usable = runtime.follow_attachments(space); !usable) return usable.error();
+  Result<AttachmentStatus> status = AttachmentStatus();
+  const Status waited = runtime.attachments().service().wait(space, deadline, [&](auto& sync) {
+    status = sync.status(reference, fetches);
+    return !status || is_enough(*status);
+  });
+  return waited ? status : waited.error();
+}
+
+std::string holders_text(const std::vector<std::string>& names) {
+  std::string text;
+  for (const std::string& name : names) text.append(text.empty() ? "" : ", ").append(name);
+  return text;
+}
+
+Error absence_of(const AttachmentReference& reference, const AttachmentStatus& status) {
+  const std::string where = attachments::describe(reference);
+  if (status.is_erased) return make_error(ErrorCode::expired, "the content was erased", where);
+  const std::string holders = status.holders.empty()
+                                  ? "no other node is known to have it"
+                                  : "it is stored on " + holders_text(status.holders);
+  if (status.problem) {
+    return make_error(status.problem->code, status.problem->message + "; " + holders, where);
+  }
+  return make_error(ErrorCode::timeout,
+                    "the content has not arrived (" + std::to_string(status.received) + " of " +
+                        std::to_string(reference.size) + " bytes); " + holders,
+                    where);
+}
+
+}  // namespace
+
+// ---- AttachmentWriter ----
+
+struct AttachmentWriter::Impl {
+  Impl(std::shared_ptr<Runtime> node, const std::string& name, std::uint64_t number)
+      : runtime(std::move(node)), space(name), upload(runtime->attachments().files(name), number) {}
+
+  std::shared_ptr<Runtime> runtime;
+  std::string space;
+  attachments::Upload upload;
+};
+
+AttachmentWriter::AttachmentWriter(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+AttachmentWriter::AttachmentWriter(AttachmentWriter&&) noexcept = default;
+AttachmentWriter& AttachmentWriter::operator=(AttachmentWriter&&) noexcept = default;
+AttachmentWriter::~AttachmentWriter() = default;
+
+Status AttachmentWriter::write(std::string_view bytes) { return impl_->upload.write(bytes); }
+std::uint64_t AttachmentWriter::size() const { return impl_->upload.size(); }
+
+Result<AttachmentReference> AttachmentWriter::finish() {
+  Result<AttachmentReference> reference = impl_->upload.finish();
+  if (!reference) return reference;
+  const Status added = with_attachments(*impl_->runtime, impl_->space, [&](auto& sync) {
+    return sync.add(*reference, impl_->upload.name());
+  });
+  return added ? reference : added.error();
+}
+
+// ---- Attachments ----
+
+Attachments::Attachments(const Space& space) : runtime_(space.runtime_), space_(space.name()) {}
+
+Result<AttachmentWriter> Attachments::create() const {
+  static std::atomic<std::uint64_t> uploads{0};
+  if (runtime_->core().ask(&Core::is_read_only, space_)) {
+    return make_error(ErrorCode::invalid_argument, "the space is read-only on this device", space_);
+  }
+  // Opening the space removes the files of interrupted uploads, so it must come first.
+  const Status opened =
+      with_attachments(*runtime_, space_, [](auto& /*sync*/) { return Status(); });
+  if (!opened) return opened.error();
+  return AttachmentWriter(std::make_unique<AttachmentWriter::Impl>(runtime_, space_, ++uploads));
+}
+
+Result<AttachmentReference> Attachments::add(std::string_view content) const {
+  Result<AttachmentWriter> writer = create();
+  if (!writer) return writer.error();
+  const Status written = writer->write(content);
+  return written ? writer->finish() : written.error();
+}
+
+Result<AttachmentStatus> Attachments::status(const AttachmentReference& reference) const {
+  return await_status(*runtime_, space_, reference, false, {}, [](const auto&) { return true; });
+}
+
+Result<AttachmentStatus> Attachments::fetch(const AttachmentReference& reference) const {
+  return await_status(*runtime_, space_, reference, true, {}, [](const auto&) { return true; });
+}
+
+Result<std::string> Attachments::read(const AttachmentReference& reference, std::uint64_t offset,
+                                      std::size_t bytes, std::chrono::milliseconds timeout) const {
+  if (offset > reference.size) {
+    return make_error(
+        ErrorCode::out_of_range,
+        "the offset is beyond the size of " + std::to_string(reference.size) + " bytes",
+        attachments::describe(reference));
+  }
+  const Deadline deadline = deadline_after(timeout);
+  const std::shared_ptr<attachments::Files> files = runtime_->attachments().files(space_);
+  while (true) {
+    const Result<AttachmentStatus> status =
+        await_status(*runtime_, space_, reference, true, deadline, &AttachmentStatus::is_complete);
+    if (!status) return status.error();
+    if (!status->is_complete) return absence_of(reference, *status);
+    Result<std::string> content = attachments::read_range(*files, reference, offset, bytes);
+    if (content || !attachments::is_damage(content.error())) return content;
+    const Status noted = with_attachments(*runtime_, space_, [&](auto& sync) {
+      sync.holdings().note_damage(reference, content.error());
+      return Status();
+    });
+    if (!noted) return noted.error();
+    if (std::chrono::steady_clock::now() >= deadline) {
+      return make_error(ErrorCode::corrupt, content.error().message,
+                        attachments::describe(reference));
+    }
+  }
+}
+
+Status Attachments::wait_on_peers(const AttachmentReference& reference, std::size_t count,
+                                  std::chrono::milliseconds timeout) const {
+  if (count >= attachments::holders_max) {
+    return make_error(ErrorCode::invalid_argument, "at most 15 peers can be waited for");
+  }
+  // It counts copies, so that every node gives the same answer.
+  const auto is_enough = [&](const AttachmentStatus& status) {
+    return status.holders.size() > count;
+  };
+  runtime_->sync_now();
+  const Result<AttachmentStatus> status =
+      await_status(*runtime_, space_, reference, false, deadline_after(timeout), is_enough);
+  if (!status || is_enough(*status)) return status;
+  return make_error(ErrorCode::timeout,
+                    "the content is on " + std::to_string(status->holders.size()) + " of " +
+                        std::to_string(count + 1) + " nodes (" + holders_text(status->holders) +
+                        "); only peers that fetch all attachments count",
+                    attachments::describe(reference));
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,200 @@
+#include "engine/attachments/node_attachments.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "attachments/disk_files.h"
+#include "engine/node_stopped.h"
+#include "engine/runtime.h"
+#include "rejoin/node/space_history.h"
+
+namespace rejoin::node {
+namespace {
+
+using attachments::SpaceSync;
+using attachments::Sync;
+
+std::vector<AttachmentRule> attachment_rules(const NodeOptions& options) {
+  std::vector<AttachmentRule> rules = options.attachments;
+  rules.push_back({.on_demand = options.metered});
+  return rules;
+}
+
+bool can_have_attachments(const Core& core, const std::string& space) {
+  const std::optional<SpaceOptions> options = core.space_options(space);
+  return options && options->durable && !is_system_space(space);
+}
+
+}  // namespace
+
+NodeAttachments::NodeAttachments(const NodeOptions& options, SharedCore& core, Histories& histories,
+                                 Watches& watches)
+    : directory_(options.directory),
+      core_(core),
+      histories_(histories),
+      watches_(watches),
+      service_(*this, core.locked().options(), attachment_rules(options)) {}
+
+// ---- The host ----
+
+std::shared_ptr<attachments::Files> NodeAttachments::files(const std::string& space) {
+  return std::make_shared<attachments::DiskFiles>(directory_, space);
+}
+
+Status NodeAttachments::with_core(const std::function<void(Core&, Now)>& work) {
+  const auto core = core_.move();
+  if (core.is_closing()) return node_stopped();
+  Status done = catch_load_error([&] { work(*core, time_now()); });
+  core.publish(true);
+  return done;
+}
+
+bool NodeAttachments::has_history_before(const std::string& space, const Clock& clock) {
+  const std::optional<SpaceOptions> options = core_.ask(&Core::space_options, space);
+  const auto archive = histories_.archive();
+  if (!archive || !options || !options->history || !options->history->is_kept()) return false;
+  const std::optional<HistoryStart> start = archive->start(space);
+  return !start || !start->clock.includes(clock);
+}
+
+Status NodeAttachments::check_space(const std::string& space) const {
+  const auto core = core_.read();
+  if (core.is_closing()) return node_stopped();
+  if (!core->has_space(space)) return space_not_open(*core, space);
+  if (can_have_attachments(*core, space)) return {};
+  return make_error(
+      ErrorCode::invalid_argument,
+      "only a durable space can have attachments; give the node a directory, and open "
+      "the space with durable = true",
+      space);
+}
+
+// ---- With the core's lock held ----
+
+void NodeAttachments::start(Core& core) {
+  const bool has_files = attachments::has_any_files(directory_);
+  for (const std::string& space : core.spaces()) {
+    if (has_files && attachments::DiskFiles(directory_, space).exist()) follow(core, space);
+    changed(core, space, {});
+  }
+}
+
+void NodeAttachments::follow(Core& core, const std::string& space) {
+  if (!can_have_attachments(core, space) || !followed_.insert(space).second) return;
+  core.track_changes(space, true);
+  service_.changed(space, Path());
+}
+
+void NodeAttachments::changed(Core& core, const std::string& space,
+                              const std::vector<Path>& paths) {
+  if (follows(space)) {
+    for (const Path& path : paths) {
+      if (attachments::affects_catalog(path)) service_.changed(space, path);
+    }
+  } else if (core.has_space(space)) {
+    // Runtime logs a failure to load the root, and the next change tries again.
+    (void)catch_load_error([&] {
+      if (attachments::has_catalog(core.document(space))) follow(core, space);
+    });
+  }
+}
+
+void NodeAttachments::take_messages(Core& core) {
+  using Kind = transport::Attachment::Kind;
+  for (AttachmentMessage& message : core.take_attachments()) {
+    transport::Attachment& body = message.body;
+    if (follows(body.space)) {
+      service_.receive(std::move(message));
+    } else if (body.kind == Kind::request || body.kind == Kind::retry) {
+      core.send_attachment({message.peer, {body.space, body.reference, Kind::missing}}, time_now());
+    }
+  }
+}
+
+void NodeAttachments::removed(const std::string& space) {
+  if (followed_.erase(space) == 0) return;
+  service_.post([this, space](Sync& sync) {
+    sync.close(space);
+    if (const Status gone = attachments::DiskFiles(directory_, space).remove_all(); !gone) {
+      log({log_warn, "attachment_waits", gone.error().to_string(), space});
+    }
+  });
+}
+
+// ---- Without it ----
+
+bool NodeAttachments::is_followed(const std::string& space) const {
+  const auto core = core_.read();
+  return follows(space);
+}
+
+Result<std::set<attachments::Reference>> NodeAttachments::former_references(
+    const Space& space, const Path& path) const {
+  std::set<attachments::Reference> references;
+  if (!is_followed(space.name())) return references;
+  const Result<SpaceHistory> history = space.open_history();
+  if (!history) return references;
+  const auto note = [&](std::string_view bytes) {
+    attachments::find_references(bytes, [&](const auto& found) { references.insert(found); });
+  };
+  const Status read = history->for_each_event({&path, 1}, [&](const EventPtr& event) {
+    for (const Written& write : writes_near(*event, path)) {
+      if (!write.path.starts_with(path)) continue;
+      note(write.text);
+      for (const Value& value : write.values) note(value.contents());
+      for (const Step& step : write.path.steps()) note(step.key.contents());
+    }
+    return true;
+  });
+  if (!read) return read.error();
+  return references;
+}
+
+Status NodeAttachments::finish_erasures(const std::set<std::string>& spaces) {
+  for (const std::string& space : spaces) {
+    if (!is_followed(space)) continue;
+    Status done = service_.wait(space, std::chrono::steady_clock::time_point::max(),
+                                [](SpaceSync& sync) { return !sync.is_erasing(); });
+    if (!done) return done;
+  }
+  return {};
+}
+
+Status NodeAttachments::check_drop(const std::string& space, const std::string& peer) {
+  if (!is_followed(space)) return {};
+  std::size_t at_risk = 0;
+  const auto count = [&](SpaceSync& sync) {
+    attachments::Holdings& holdings = sync.holdings();
+    for (const auto& [reference, item] : holdings.items()) {
+      if (!holdings.has(reference)) continue;
+      const Result<attachments::CatalogEntry> entry = holdings.entry(reference);
+      if (!entry || (entry->exists && !entry->lists_other_than(holdings.options().name))) ++at_risk;
+    }
+  };
+  Status counted = service_.call([&](Sync& sync) { return sync.with_space(space, count); });
+  if (!counted || at_risk == 0) return counted;
+  return make_error(ErrorCode::busy,
+                    "only this node holds " + std::to_string(at_risk) +
+                        " of the space's attachments; let '" + peer +
+                        "' fetch all attachments first; nothing was dropped",
+                    space);
+}
+
+Result<std::vector<StoreFile>> NodeAttachments::hold_files() {
+  if (!attachments::has_any_files(directory_)) return std::vector<StoreFile>();
+  const Status frozen = service_.call([](Sync& sync) {
+    sync.set_frozen(true);
+    return Status();
+  });
+  return frozen ? attachments::complete_files(directory_) : frozen.error();
+}
+
+void NodeAttachments::release_files() {
+  if (!attachments::has_any_files(directory_)) return;
+  (void)service_.call([](Sync& sync) {
+    sync.set_frozen(false);
+    return Status();
+  });
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,65 @@
+// Connects the attachment protocol to a running node.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "attachments/service.h"
+#include "engine/histories.h"
+#include "engine/shared_core.h"
+#include "engine/watches.h"
+#include "rejoin/node/options.h"
+
+namespace rejoin::node {
+
+class NodeAttachments final : attachments::Host {
+ public:
+  NodeAttachments(const NodeOptions& options, SharedCore& core, Histories& histories,
+                  Watches& watches);
+
+  attachments::Service& service() { return service_; }
+  std::shared_ptr<attachments::Files> files(const std::string& space) override;
+  // Fails unless the space is open and durable.
+  Status check_space(const std::string& space) const;
+
+  // ---- With the core's lock held ----
+
+  void start(Core& core);
+  // From now on the changes of the space are tracked and passed to the protocol.
+  void follow(Core& core, const std::string& space);
+  bool follows(const std::string& space) const { return followed_.contains(space); }
+  void changed(Core& core, const std::string& space, const std::vector<Path>& paths);
+  void take_messages(Core& core);
+  void removed(const std::string& space);
+
+  // ---- Without it ----
+
+  // The references that the history shows at a path that is about to be erased.
+  Result<std::set<attachments::Reference>> former_references(const Space& space,
+                                                             const Path& path) const;
+  Status finish_erasures(const std::set<std::string>& spaces);
+  // Fails if dropping the space would lose content that `peer` does not hold.
+  Status check_drop(const std::string& space, const std::string& peer);
+  // Returns the files for a backup. None is deleted until release_files().
+  Result<std::vector<StoreFile>> hold_files();
+  void release_files();
+
+ private:
+  attachments::Micros now() override { return time_now().monotonic; }
+  Status with_core(const std::function<void(Core&, Now)>& work) override;
+  bool has_history_before(const std::string& space, const Clock& clock) override;
+  void log(LogEntry entry) override { watches_.log(std::move(entry)); }
+  bool is_followed(const std::string& space) const;
+
+  const std::string directory_;
+  SharedCore& core_;
+  Histories& histories_;
+  Watches& watches_;
+  std::set<std::string> followed_;  // under the core's lock
+  attachments::Service service_;
+};
+
+}  // namespace rejoin::node
