@@ -1,4 +1,5 @@
 export { Client, type ClientOptions, connect, type OpenSettings } from "./client.js";
+export type { Attachments, Content, ReadOptions, TransferOptions } from "./data/attachments.js";
 export { escape, namesOf, path } from "./data/paths.js";
 export type { Receipt, Wait } from "./data/receipt.js";
 export type { Change, Condition, FeedStep, Operation, Query, Ref, Version, WatchOptions } from "./data/ref.js";

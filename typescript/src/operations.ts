@@ -1,6 +1,5 @@
 // Short forms of the operations that the adapters use.
 import type { Condition, Operation } from "./data/ref.js";
-import { invalid } from "./errors.js";
 import type { Scalar } from "./json.js";
 import type { Space } from "./space.js";
 
@@ -47,9 +46,4 @@ export async function readMany(space: Space, paths: string[]): Promise<unknown[]
   const found: unknown[][] = [];
   for (const batch of batches(paths)) found.push(await space.read(...batch));
   return found.flat();
-}
-
-export function checkedSpace(space: Space): Space {
-  if (typeof space?.apply === "function" && typeof space.read === "function") return space;
-  throw invalid('expected a space, such as client.space("name") or await client.open("name")');
 }

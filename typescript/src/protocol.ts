@@ -12,12 +12,14 @@ export type Schemas = components["schemas"];
 /** The commands that change nothing. */
 export const readCommands: readonly string[] = [
   "at",
+  "attachment",
   "best_node",
   "branches",
   "children",
   "commands",
   "devices",
   "diff",
+  "download",
   "erasures",
   "export",
   "feed",
@@ -54,6 +56,8 @@ export interface components {
       op: "ask";
       path: string;
     };
+    /** An attachment's reference, as returned by upload. */
+    attachment: string;
     bound_operation: {
       op: "bound";
       path: string;
@@ -497,6 +501,8 @@ export interface components {
         [key: string]: components["schemas"]["json"];
       };
     };
+    /** A random name that the client gives an upload. */
+    upload_id: string;
     usage_operation: {
       /** Default: 0 */
       calls?: number;
@@ -563,6 +569,17 @@ export interface components {
         /** Default: 10000 */
         timeout_ms?: number;
         version: string;
+      };
+      /** Show where an attachment is, or wait until peers hold it */
+      attachment: {
+        /** Default: false */
+        fetch?: boolean;
+        /** Default: 0 */
+        peers?: number;
+        reference: components["schemas"]["attachment"];
+        space: string;
+        /** Default: 10000 */
+        timeout_ms?: number;
       };
       /** Rank the nodes by their affinity for a session */
       best_node: {
@@ -635,6 +652,17 @@ export interface components {
         timeout_ms?: number;
         wait?: components["schemas"]["safety"];
         write: string;
+      };
+      /** Read a part of an attachment, after fetching it if necessary */
+      download: {
+        /** Default: 1048576 */
+        length?: number;
+        /** Default: 0 */
+        offset?: number;
+        reference: components["schemas"]["attachment"];
+        space: string;
+        /** Default: 10000 */
+        timeout_ms?: number;
       };
       /** Remove this node's copy of a space that a peer stores */
       drop_space: {
@@ -837,6 +865,17 @@ export interface components {
         timeout_ms?: number;
         wait?: components["schemas"]["safety"];
       };
+      /** Store the content of an attachment, whole or in parts */
+      upload: {
+        data: string;
+        /** Default: false */
+        more?: boolean;
+        /** Default: 0 */
+        offset?: number;
+        space: string;
+        /** Default: "" */
+        upload?: components["schemas"]["upload_id"];
+      };
       /** Wait until a write reaches the requested durability */
       wait_receipt: {
         dot?: components["schemas"]["dot"];
@@ -897,6 +936,18 @@ export interface components {
         json: components["schemas"]["json"];
         ok: boolean;
         token: string;
+      };
+      attachment: {
+        complete: boolean;
+        erased: boolean;
+        holders: string[];
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        ok: boolean;
+        problem: string | null;
+        received: number;
+        sha256: string;
+        size: number;
       };
       best_node: {
         /** The id of the request, if it had one. */
@@ -1000,6 +1051,13 @@ export interface components {
         id?: unknown;
         ok: boolean;
         token: string;
+      };
+      download: {
+        data: string;
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        ok: boolean;
+        size: number;
       };
       drop_space: {
         /** The id of the request, if it had one. */
@@ -1333,6 +1391,12 @@ export interface components {
         ok: boolean;
         redone: boolean;
         token: string;
+      };
+      upload: {
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        ok: boolean;
+        reference: components["schemas"]["attachment"] | null;
       };
       wait_receipt: {
         /** The id of the request, if it had one. */

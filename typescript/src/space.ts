@@ -1,4 +1,5 @@
 import type { Client } from "./client.js";
+import { Attachments } from "./data/attachments.js";
 import { Receipt, safetyOf, type Wait } from "./data/receipt.js";
 import { type Condition, type Operation, type Query, Ref } from "./data/ref.js";
 import { MapRef } from "./data/types.js";
@@ -36,17 +37,16 @@ export class Transaction extends MapRef<void> {
 
 /** A tree of values that is replicated as a unit. It is its own root map, in which each write is a commit. */
 export class Space extends MapRef<Promise<Receipt>> {
-  readonly #options: SpaceOptions;
+  readonly attachments: Attachments = new Attachments(this);
 
   constructor(
     readonly client: Client,
     readonly name: string,
-    options: SpaceOptions,
+    readonly options: SpaceOptions,
   ) {
     super({ write: (operation) => this.apply([operation]), space: () => this }, "/");
     if (typeof name !== "string" || !name) throw invalid("expected the name of a space");
     safetyOf(options.wait ?? "durable");
-    this.#options = options;
   }
 
   /** Commits the writes of `build` atomically. If `build` throws, nothing is written. */
@@ -110,7 +110,7 @@ export class Space extends MapRef<Promise<Receipt>> {
 
   /** The `wait` and `note` fields of a command that writes. */
   commitFields(options: SpaceOptions = {}): { wait?: Schemas["safety"]; note?: string } {
-    const wait = safetyOf(options.wait ?? this.#options.wait ?? "durable");
-    return { wait, note: options.note ?? this.#options.note };
+    const wait = safetyOf(options.wait ?? this.options.wait ?? "durable");
+    return { wait, note: options.note ?? this.options.note };
   }
 }

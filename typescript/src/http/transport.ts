@@ -1,5 +1,5 @@
 // Runs commands on whichever node is reachable, by the rules of docs/reference/failover.md.
-import { CausalTimeout, Forbidden, OutcomeUnknown, type RejoinError, Unauthorized, Unavailable } from "../errors.js";
+import { CausalTimeout, Forbidden, OutcomeUnknown, RejoinError, Unauthorized, Unavailable } from "../errors.js";
 import { parse, randomId, stringify } from "../json.js";
 import { readCommands, type Requests } from "../protocol.js";
 import type { Endpoint, Failure, Success } from "./endpoint.js";
@@ -34,6 +34,7 @@ export interface Settings {
 
 const idempotentCommands: readonly string[] = [...readCommands, "open", "close_space", "connect", "link"];
 const defaultTimeoutMs = 10_000;
+const requestBytesMax = 16 << 20;
 const graceMs = 5000;
 const greetingMs = 3000;
 const uploadBytesPerMs = 100; // fetch does not report the progress of an upload
@@ -81,6 +82,10 @@ export class Transport {
     const timeoutMs = "space" in call.fields && command !== "feed" ? this.#settings.timeoutMs : undefined;
     const fields: Call["fields"] = { ...call.fields, timeout_ms: call.fields.timeout_ms ?? timeoutMs };
     const body = stringify(fields);
+    if (body.length > requestBytesMax) {
+      throw new RejoinError("limit_exceeded", "a request is limited to 16 MiB; split it, or use an attachment");
+    }
+    const isRead = readCommands.includes(command);
     const isIdempotent = !fields.once && (call.idempotent || fields.defaults || idempotentCommands.includes(command));
     const tokens = this.#tokensOf(fields.space);
     const retryForMs = call.retryForMs ?? this.#settings.retryForMs;
@@ -89,7 +94,7 @@ export class Transport {
     let mayHaveWritten = false;
     for await (const endpoint of attempts(this.#endpoints, this.#current, retryForMs, signal)) {
       // If this fails, the write has certainly not run, which its own failure may not reveal.
-      const greeting = isIdempotent || endpoint.isResponding ? undefined : await this.#greet(endpoint, signal);
+      const greeting = isRead || endpoint.isResponding ? undefined : await this.#greet(endpoint, signal);
       const { doubt } = call;
       const isInquiry = doubt !== undefined && !(doubt.node && doubt.node === endpoint.node);
       const pin = fields.once && !isInquiry ? (doubt?.node ?? endpoint.stableNode) : undefined;
@@ -103,7 +108,7 @@ export class Transport {
         return result;
       }
       if (result.ran === "possibly" && !greeting) {
-        mayHaveWritten ||= !readCommands.includes(command);
+        mayHaveWritten ||= !isRead;
         if (!isIdempotent) call.doubt ??= { node: pin };
       }
       // The response of a node says more about the failure than a broken connection does.

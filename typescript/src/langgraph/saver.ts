@@ -11,7 +11,8 @@ import {
 } from "@langchain/langgraph-checkpoint";
 import { checkedMs, invalid, NotFound } from "../errors.js";
 import { randomId } from "../json.js";
-import { checkedSpace, remove } from "../operations.js";
+import { OffloadingSpace, type OffloadOptions } from "../offloading.js";
+import { remove } from "../operations.js";
 import type { Space } from "../space.js";
 import { Cache } from "./threads/cache.js";
 import { Commits } from "./threads/commits.js";
@@ -33,7 +34,7 @@ import { rightCreation } from "./threads/rights.js";
 import { Codec } from "./threads/values.js";
 import { Writer } from "./threads/writer.js";
 
-export interface SaverOptions {
+export interface SaverOptions extends OffloadOptions {
   serde?: SerializerProtocol;
   /** A thread expires this long after its last write. */
   ttlMs?: number;
@@ -67,9 +68,9 @@ export class RejoinSaver extends BaseCheckpointSaver {
   // in both cases, but only the traveller has asked for an old checkpoint by its ID. A run is identified by its signal.
   readonly #travels = new WeakMap<object, { thread: string; key: string; leaves: string[] }>();
 
-  constructor(space: Space, { serde, ttlMs }: SaverOptions = {}) {
+  constructor(space: Space, { serde, ttlMs, ...options }: SaverOptions = {}) {
     super(serde);
-    this.#reader = new Reader(checkedSpace(space), new Codec(this.serde, !serde), new Cache());
+    this.#reader = new Reader(new OffloadingSpace(space, options), new Codec(this.serde, !serde), new Cache());
     const commits = new Commits(ttlMs === undefined ? undefined : checkedMs(ttlMs, "ttlMs", 1));
     this.writer = new Writer(this.#reader, commits, randomId().slice(0, 8));
   }

@@ -2,11 +2,10 @@
 import { escape } from "../data/paths.js";
 import type { Condition, Operation } from "../data/ref.js";
 import { Conflict } from "../errors.js";
+import { inlineLengthMax } from "../offloading.js";
 import type { Space } from "../space.js";
 import { conversation } from "./conversation.js";
 import { type Entry, entryText, isPlain, parseEntries, type Tag } from "./entries.js";
-
-const comparedCharactersMax = 16_384; // a node with `memory_max` accepts only small requests
 
 /** The entries as they are stored, and the conversation that they represent. */
 export interface Snapshot {
@@ -72,7 +71,7 @@ export class ItemList {
     const path = this.#items;
     const last = stored.at(-1);
     const unchanged: Condition[] = [{ path, as: "size", equals: last ? last.index + 1 : 0 }];
-    if (last && last.text.length <= comparedCharactersMax) unchanged.push({ path, from: -1, equals: [last.text] });
+    if (last && last.text.length <= inlineLengthMax) unchanged.push({ path, from: -1, equals: [last.text] });
     try {
       await this.space.apply(operations, { if: [...unchanged, ...conditions] });
       return true;

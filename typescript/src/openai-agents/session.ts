@@ -11,13 +11,14 @@ import type { Operation } from "../data/ref.js";
 import { same } from "../equality.js";
 import { checkedMs } from "../errors.js";
 import { parse, stringify } from "../json.js";
-import { assign, checkedSpace, remove } from "../operations.js";
+import { OffloadingSpace, type OffloadOptions } from "../offloading.js";
+import { assign, remove } from "../operations.js";
 import type { Space } from "../space.js";
 import { digest, type Entry, field, type Tag } from "./entries.js";
 import { ItemList, type Snapshot } from "./item-list.js";
 import { answersEarlierCall, type Removal, removalOf, tagsForAppend, tagsForRewrite } from "./tagging.js";
 
-export interface SessionOptions {
+export interface SessionOptions extends OffloadOptions {
   /** The session expires this long after items were last added. */
   ttlMs?: number;
 }
@@ -36,10 +37,10 @@ export class RejoinSession implements Session {
   /** For each run, the IDs of the items that its model has seen, and so the most that it can have summarized. */
   readonly #seen = new WeakMap<object, Set<string>>();
 
-  constructor(sessionId: string, space: Space, { ttlMs }: SessionOptions = {}) {
+  constructor(sessionId: string, space: Space, { ttlMs, ...options }: SessionOptions = {}) {
     this.#id = sessionId;
     this.#list = new ItemList(
-      checkedSpace(space),
+      new OffloadingSpace(space, options),
       sessionId,
       ttlMs === undefined ? ttlMs : checkedMs(ttlMs, "ttlMs", 1),
     );

@@ -53,6 +53,7 @@ test.each([
   [{ $bytes: "AA==" }, /reserved/],
   [cyclic, /contains itself/],
   ["\ud800", /surrogate/],
+  [["x".repeat(17 << 20)], /16 MiB/],
 ])("a value that would not be read back is refused: %#", async (value, message) => {
   const space = await shared.open();
   await expect(space.get("x").put(value)).rejects.toThrow(message);

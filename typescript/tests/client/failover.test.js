@@ -121,6 +121,7 @@ test("without a reachable node, a write fails as unavailable, also where fetch g
   const opaque = (url, init) => fetch(url, init).catch(() => Promise.reject(new TypeError("Failed to fetch")));
   for (const each of [fetch, opaque]) {
     await expect(spaceAt([a, b], { fetch: each, retryForMs: 200 }).counter("n").add()).rejects.toThrow(Unavailable);
+    await expect(connect(a.url, { token, fetch: each, retryForMs: 0 }).open("s")).rejects.toThrow(Unavailable);
   }
 });
 

@@ -16,6 +16,7 @@ export const program = process.env.REJOIN_PROGRAM ?? join(root, "build/release/b
 export const token = "operator-token";
 /** May read and write. */
 export const writerToken = "writer-token";
+export const readerToken = "reader-token";
 
 const patienceMs = 120_000;
 
@@ -51,7 +52,8 @@ export class Node {
         `exchange_interval_ms = 50\nidle_interval_ms = 1\n${this.config}\n` +
         `[http]\nlisten = "${this.url.replace("http://", "")}"\n${this.http}\n` +
         rule("operator", "operate", token) +
-        rule("writer", "write", writerToken),
+        rule("writer", "write", writerToken) +
+        rule("reader", "read", readerToken),
     );
     const logFile = join(this.folder, "node.log");
     const log = openSync(logFile, "a");

@@ -11,14 +11,15 @@ import {
 } from "@langchain/langgraph-checkpoint";
 import type { Operation, Query } from "../../data/ref.js";
 import { checkedMs, invalid } from "../../errors.js";
-import { batches, checkedSpace } from "../../operations.js";
+import { OffloadingSpace, type OffloadOptions } from "../../offloading.js";
+import { batches } from "../../operations.js";
 import type { Space } from "../../space.js";
 import { compareText } from "../threads/layout.js";
 import { itemOf, nameOf, namespaceOf, pathOf, renewing, root, type StoredItem, writing } from "./items.js";
 import { fits, predicate, textsAt } from "./matching.js";
 import { bestCosine, packed, unit } from "./vectors.js";
 
-export interface StoreOptions {
+export interface StoreOptions extends OffloadOptions {
   /** Enables `search` with a `query`, by cosine similarity. */
   index?: IndexConfig;
   /** An item expires this long after it was last written or read. */
@@ -39,9 +40,9 @@ export class RejoinStore extends BaseStore {
   readonly #ttlMs: number;
   readonly #renewsOnRead: boolean;
 
-  constructor(space: Space, { index, ttlMs, renewOnRead = true }: StoreOptions = {}) {
+  constructor(space: Space, { index, ttlMs, renewOnRead = true, ...options }: StoreOptions = {}) {
     super();
-    this.#space = checkedSpace(space);
+    this.#space = new OffloadingSpace(space, options);
     this.#index = index;
     this.#ttlMs = ttlMs === undefined ? 0 : checkedMs(ttlMs, "ttlMs", 1);
     this.#renewsOnRead = renewOnRead;

@@ -7,7 +7,7 @@ import type { Known } from "./cache.js";
 import type { Reader } from "./reader.js";
 import type { Cell } from "./values.js";
 
-const batchBytes = 1 << 20; // other clients wait while the node works on a request
+const batchBytes = 1 << 19; // other clients wait while the node works on a request, and nginx accepts 1 MiB
 
 /** Applying the operations twice must be harmless, unless `isOnce` is set. */
 export interface Change {
