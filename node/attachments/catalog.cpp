@@ -67,7 +67,7 @@ Status remove_entry(Transaction& transaction, const Reference& reference) {
 void renew_references(Core& core, const std::string& space, const Event& event, Now now) {
   std::set<Reference> references;
   find_references(event.encoded(), [&](const Reference& found) { references.insert(found); });
-  if (references.empty()) return;
+  if (references.empty() || !core.space_options(space).value_or(SpaceOptions()).durable) return;
   const auto renew = [&](Transaction& transaction) -> Status {
     for (const Reference& reference : references) {
       if (Status renewed = renew_entry(transaction, reference); !renewed) return renewed;

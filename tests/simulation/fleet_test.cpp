@@ -71,6 +71,11 @@ TEST(Fleet, a_restored_backup_can_remove_an_element_that_was_rebased) {
   }
 }
 
+// In this run, the revocation falls into the handshake of the revoked device's sibling.
+TEST(Fleet, a_sibling_that_is_just_connecting_learns_of_a_revocation) {
+  EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 710348032}).failure, "");
+}
+
 // In this run, a summary waits for the hub's disk when the device is revoked.
 TEST(Fleet, a_revoked_device_gets_no_queued_message) {
   EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 491879369}).failure, "");

@@ -27,7 +27,7 @@ def test_a_reference_in_any_value_keeps_the_content(fleet):
         lambda text: put("/sessions/s3000/file", text),
         lambda text: put("/json", f'{{"image": "{text}"}}'),
         lambda text: put("/list", [1, {"nested": text}]),
-        lambda text: put(f"/names/{text}", 1),
+        lambda text: put("/names", {text: 1}),
     ]
     references = []
     for n, place in enumerate(places):

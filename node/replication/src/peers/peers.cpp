@@ -203,8 +203,9 @@ void Peers::challenge_in_time(const Peer& peer, std::uint64_t process) {
   }
 }
 
+// A device must get its current grant, even if its handshake has to be repeated for that.
 void Peers::void_challenge(const Peer& peer) {
-  if (peer.incarnation != 0) own(peer).challenge = 0;
+  if (peer.incarnation != 0 || peer.is_device) own(peer).challenge = 0;
 }
 
 void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello) {
