@@ -68,8 +68,10 @@ nav:
   - How-to guides:
       - how-to/installing.md
       - how-to/python.md
+      - how-to/python-remote.md
       - how-to/langgraph.md
       - how-to/testing-agents.md
+      - how-to/typescript.md
       - how-to/http.md
       - how-to/attachments.md
       - how-to/deploying.md
@@ -84,6 +86,7 @@ nav:
       - reference/cli.md
       - reference/configuration.md
       - reference/commands.md
+      - reference/failover.md
       - reference/metrics.md
       - reference/log-events.md
       - reference/scenario-keys.md
