@@ -68,7 +68,12 @@ interface SessionLine {
   title: string;
   turns: number;
   time_ms: number;
-  match: { turn?: number; text: string } | null;
+  match: { turn?: number; text: string; snippet?: SearchHit["snippet"] } | null;
+}
+interface SearchHit {
+  path: string;
+  position?: number;
+  snippet?: { text: string; match: boolean }[];
 }
 interface Turn {
   role: string;
@@ -102,6 +107,7 @@ interface Answers {
   at: { json: unknown };
   branches: { forks: Fork[]; looked_at: number; more: boolean; missing: boolean };
   children: { children: { name: string; type: string }[]; more: boolean };
+  create_index: object;
   devices: { summary: Record<string, number>; matching: number; devices: Device[] };
   diff: { differences: Change[] };
   health: { healthy: boolean; reasons: string[]; remarks: string[] };
@@ -117,6 +123,7 @@ interface Answers {
   read: { results: ({ type: string; value: any } | null)[] };
   remove_member: object;
   revert: object;
+  search: { hits: SearchHit[] };
   sessions: { sessions: SessionLine[]; looked_at: number; next: string | null };
   spaces: { spaces: { name: string }[] };
   status: {

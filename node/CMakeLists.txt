@@ -39,3 +39,13 @@ target_link_libraries(rejoin_node PUBLIC rejoin::crdt rejoin::transport
                       PRIVATE SQLite::SQLite3 spdlog::spdlog tomlplusplus::tomlplusplus
                               PkgConfig::xxhash PkgConfig::zstd ZLIB::ZLIB PkgConfig::prometheus
                               Threads::Threads OpenSSL::SSL)
+
+if(REJOIN_SEARCH)
+  find_path(REJOIN_HNSWLIB hnswlib/hnswlib.h DOC "The folder that contains hnswlib's headers" REQUIRED)
+  rejoin_layer(search USES platform base storage LIBRARIES rejoin::replication SQLite::SQLite3 PkgConfig::utf8proc)
+  target_include_directories(rejoin_search_layer SYSTEM PRIVATE ${REJOIN_HNSWLIB})
+  target_sources(rejoin_node PRIVATE $<TARGET_OBJECTS:rejoin_search_layer>)
+  rejoin_use_layers(rejoin_node search)
+  target_compile_definitions(rejoin_node PRIVATE REJOIN_SEARCH)
+  target_link_libraries(rejoin_node PRIVATE PkgConfig::utf8proc)
+endif()

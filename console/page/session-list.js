@@ -1,11 +1,12 @@
 // Searching and listing sessions. The node searches a part at a time, and finds appear as they come.
-import { mayRead, me } from "./access.js";
+import { mayRead, mayWrite, me } from "./access.js";
 import { ask, ifKnown, Refusal } from "./api.js";
 import { fill, h } from "./dom.js";
 import { count, counted, moment } from "./format.js";
 import { explain, redraw } from "./panel.js";
 import { SESSIONS, sessionOf } from "./paths.js";
 import { adjust, linkHere, route } from "./route.js";
+import { findIndexed, indexSessions } from "./session-index.js";
 import { button, empty, link, select } from "./widgets.js";
 
 const PAGE = 30;
@@ -20,6 +21,7 @@ class Search {
   lookedAt = 0;
   running = false;
   hasHistory = true;
+  lacksIndex = false;
 
   /** @param {string} space @param {Params} params */
   constructor(space, { q, tool, step, hours }) {
@@ -27,6 +29,15 @@ class Search {
     this.narrows = Boolean(q || tool || step || hours);
     const since_ms = Number(hours) ? Math.round(Date.now() - Number(hours) * 3600e3) : 0;
     this.fields = { space, path: SESSIONS, text: q?.trim(), tool, step, since_ms, limit: PAGE };
+  }
+
+  /** The index has only the words of turns. The scan that follows adds ids and parts of words. */
+  async addIndexed() {
+    const { space, text, tool, step, since_ms } = this.fields;
+    if (!text || tool || step) return;
+    const lines = await findIndexed(space, text);
+    this.lacksIndex = lines === null;
+    for (const line of lines ?? []) if (line.time_ms >= since_ms) this.found.set(line.id, line);
   }
 
   /** Puts those in front that were written last; without a history, that were made last. */
@@ -42,7 +53,7 @@ class Search {
   async addNext() {
     try {
       const part = await ask("sessions", { ...this.fields, cursor: this.cursor });
-      for (const line of part.sessions) this.found.set(line.id, line);
+      for (const line of part.sessions) if (!this.found.get(line.id)?.match?.snippet) this.found.set(line.id, line);
       this.cursor = part.next;
       this.lookedAt += part.looked_at;
     } catch (error) {
@@ -74,6 +85,7 @@ const linkToFind = ({ id, match }) =>
 /** @param {SessionLine} line @param {Params} params */
 function lineView(line, params) {
   const { id, title, turns, time_ms, match } = line;
+  const snippet = match?.snippet?.map((part) => (part.match ? h("mark", "", part.text) : part.text));
   return h(
     "a",
     {
@@ -88,7 +100,7 @@ function lineView(line, params) {
       h("bdi", "name", id),
       h("span", "when", counted(turns, "turn"), moment(time_ms) && ` · ${moment(time_ms)}`),
     ),
-    h("bdi", "gist", marked(match?.text ?? title, params.q?.trim() ?? "")),
+    h("bdi", "gist", snippet ?? marked(match?.text ?? title, params.q?.trim() ?? "")),
   );
 }
 
@@ -168,10 +180,24 @@ export function sessionList(space, signal) {
     return empty("No sessions yet", "Sessions appear here when an agent writes under /sessions.");
   }
 
+  async function createIndex() {
+    await indexSessions(space);
+    search = new Search(space, route().params);
+    await run(PAGE);
+  }
+
+  function indexOffer() {
+    const refused = (/** @type {unknown} */ error) => {
+      search.error = error;
+      draw();
+    };
+    return search.lacksIndex && mayWrite("/") && button("Index sessions", () => createIndex().catch(refused), "more");
+  }
+
   function draw() {
     const { params } = route();
     fill(progress, search.progress());
-    redraw(lines, [[...search.found.values()].map((line) => lineView(line, params)), ending()]);
+    redraw(lines, [[...search.found.values()].map((line) => lineView(line, params)), ending(), indexOffer()]);
     if (opensFirst) openFirstFind();
   }
 
@@ -182,6 +208,7 @@ export function sessionList(space, signal) {
     wanted = least;
     own.running = true;
     try {
+      if (own.found.size === 0) await own.addIndexed();
       if (own.found.size === 0) await own.addRecent();
       while (isCurrent() && own.cursor !== null && own.found.size < least) {
         if (!quietly) draw();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/may_exist.h"
+#include "base/search_files.h"
 #include "history/keep.h"
 #include "rejoin/crdt/codec.h"
 #include "storage/disk_store.h"
@@ -122,8 +123,10 @@ Status downgrade_store_to(const std::string& directory, int format) {
   if (directory.empty() || sqlite::size_of(sqlite::database_path(directory)) == 0) {
     return make_error(ErrorCode::not_found, "no store found that this user can read", directory);
   }
-  return format == sqlite::last_version_with_log ? downgrade_to_format_2(directory)
-                                                 : downgrade_to_format_3(directory);
+  Status downgraded = format == sqlite::last_version_with_log ? downgrade_to_format_2(directory)
+                                                              : downgrade_to_format_3(directory);
+  if (downgraded) remove_search_files(directory);
+  return downgraded;
 }
 
 }  // namespace rejoin::node

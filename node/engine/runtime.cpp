@@ -263,6 +263,7 @@ void Runtime::unwatch(std::uint64_t id) {
   const std::string space = watches_.remove(id);
   if (space.empty()) return;
   const auto core = core_.move();
+  if (observed_.contains(space)) return;
   if (!watches_.is_watched(space) && !attachments_.follows(space))
     core->track_changes(space, false);
 }
@@ -303,6 +304,7 @@ void Runtime::take_notices(const SharedCore::Mover& core) {
         watches_.changed(notice.space, notice.paths);
         if (has_started_) attachments_.changed(*core, notice.space, notice.paths);
         look_for_erasures(core, notice.space);
+        tell_observer(core, notice.space, notice.paths);
         [[fallthrough]];
       case Notice::Kind::progress:
         answers_.changed(notice.space);
@@ -338,6 +340,19 @@ void Runtime::take_notices(const SharedCore::Mover& core) {
     }
     watches_.log(log_entry(notice));
   }
+}
+
+// Tracking stays on when the observer no longer needs it, until the next watch of the space ends.
+void Runtime::tell_observer(const SharedCore::Mover& core, const std::string& space,
+                            const std::vector<Path>& paths) {
+  if (!observer_ || !has_started_ || !core->has_space(space)) return;
+  log_load_failure(space, catch_load_error([&] {
+                     if (!observer_->changed(space, core->document(space), paths)) {
+                       observed_.erase(space);
+                     } else if (observed_.insert(space).second) {
+                       core->track_changes(space, true);
+                     }
+                   }));
 }
 
 void Runtime::log_load_failure(const std::string& space, const Status& loaded) {

@@ -29,6 +29,7 @@
 #include <string>
 #include <vector>
 
+#include "base/space_observer.h"
 #include "engine/attachments/node_attachments.h"
 #include "engine/device/memory_bound.h"
 #include "engine/disk_thread.h"
@@ -60,7 +61,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
  public:
   // Is asked before decrement_or_ask() takes from a counter.
   using DecrementCheck = Status (*)(const MapView& root, const Path& counter);
-  static Result<std::shared_ptr<Runtime>> open(NodeOptions options, DecrementCheck check_decrement);
+  static Result<std::shared_ptr<Runtime>> open(NodeOptions options, DecrementCheck check_decrement,
+                                               std::shared_ptr<SpaceObserver> observer);
   ~Runtime();
   Runtime(const Runtime&) = delete;
   Runtime& operator=(const Runtime&) = delete;
@@ -173,6 +175,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   void note_written(const SharedCore::Mover& core);
   bool answer_requests(const SharedCore::Mover& core);
   void log_load_failure(const std::string& space, const Status& loaded);
+  void tell_observer(const SharedCore::Mover& core, const std::string& space,
+                     const std::vector<Path>& paths);
   void note_opened(const std::string& space);
   void look_for_erasures(const SharedCore::Mover& core, const std::string& space);
 
@@ -196,10 +200,12 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   NetworkThread network_;
   PeerChanges peer_changes_;
   const DecrementCheck check_decrement_;
+  std::shared_ptr<SpaceObserver> observer_;  // may be null
 
   // Under the core's lock.
   RightsAnswers answers_;
-  RightsAnswers handovers_;  // rules that last until the next answer_requests()
+  RightsAnswers handovers_;         // rules that last until the next answer_requests()
+  std::set<std::string> observed_;  // spaces whose changed paths the observer needs
   bool has_started_ = false;
   std::set<std::string> still_stored_;  // removed spaces, until a batch has deleted them
   std::vector<std::string> deleting_;   // by the batch in flight

@@ -61,6 +61,9 @@ void Runtime::begin_erasing() {
     return requests;
   };
   node.scrub_storage = [this](const std::set<std::string>& spaces) {
+    if (Status waited = observer_ ? observer_->wait_for_erasures(spaces) : Status(); !waited) {
+      return waited;
+    }
     const Status scrubbed = scrub_storage(spaces);
     return scrubbed ? attachments_.finish_erasures(spaces) : scrubbed;
   };

@@ -55,6 +55,8 @@ void Runtime::take_removed(const SharedCore::Mover& core) {
     memory_.note_removal(space.name);
     attachments_.removed(space.name);
     watches_.changed(space.name, {Path()});
+    observed_.erase(space.name);
+    if (observer_) observer_->removed(space.name);
     waits_.check(*core, space.name);
     waits_.check(*core, members_space);
   }

@@ -45,12 +45,13 @@ Error damaged_store(const Error& damage) {
 
 }  // namespace
 
-Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options,
-                                               DecrementCheck check_decrement) {
+Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options, DecrementCheck check_decrement,
+                                               std::shared_ptr<SpaceObserver> observer) {
   canonicalize(options);
   if (auto valid = validate(options); !valid) return valid.error();
   options.admin_socket = options.admin_socket_path();
   std::shared_ptr<Runtime> runtime(new Runtime(std::move(options), check_decrement));
+  runtime->observer_ = std::move(observer);
   if (auto started = runtime->start(); !started) return started.error();
   return runtime;
 }
@@ -118,6 +119,7 @@ Status Runtime::start() {
     join_cluster(*core, advertised.empty() ? network_.listen_endpoint() : advertised, time_now());
     member_changes_.begin(*core);
     has_started_ = true;
+    for (const std::string& name : core->spaces()) tell_observer(core, name, {});
     histories_.look_again();
     attachments_.start(*core);
     for (const std::string& name : core->spaces()) look_for_erasures(core, name);
@@ -222,6 +224,7 @@ void Runtime::stop(const std::function<void()>& stop_clients) {
   }
   attachments_.service().stop();
   disk_.end_scrubbing();
+  if (observer_) observer_->stop();
   erasing_.reset();  // before the threads that it waits for
   loads_.end();
   disk_.end();

@@ -15,6 +15,8 @@
 
 namespace rejoin::node {
 
+class Search;
+
 // Thread-safe, except for open() and close().
 class Server {
  public:
@@ -25,10 +27,12 @@ class Server {
   void close();
   // Takes over these access rules and the present content of the certificate's files; or neither.
   Status reload(const NodeOptions& options);
+  void set_search(std::shared_ptr<Search> search) { search_ = std::move(search); }  // before open()
   void set_access(const std::vector<AccessRule>& rules);
 
   NodeHandle& node() { return node_; }
-  const NodeOptions& options() const { return options_; }  // as they were at the start
+  const NodeOptions& options() const { return options_; }            // as they were at the start
+  const std::shared_ptr<Search>& search() const { return search_; }  // may be null
   AccessTokens& tokens() { return tokens_; }
   SlowJobs& slow_jobs() { return slow_jobs_; }
   Uploads& uploads() { return uploads_; }
@@ -51,6 +55,7 @@ class Server {
   NodeHandle node_;
   const NodeOptions options_;
   const std::function<void(LogEntry)> log_;
+  std::shared_ptr<Search> search_;
   AccessTokens tokens_;
   SlowJobs slow_jobs_;
   Uploads uploads_;

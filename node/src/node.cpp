@@ -1,16 +1,32 @@
 // Assembles a node from the engine and the server.
 #include "rejoin/node/node.h"
 
+#include "base/search_files.h"
 #include "engine/runtime.h"
 #include "rejoin/crdt/agent/budget.h"
 #include "server/server.h"
+#ifdef REJOIN_SEARCH
+#include "search/service.h"
+#endif
 
 namespace rejoin::node {
 
 Result<Node> Node::open(NodeOptions options) {
-  auto runtime = Runtime::open(std::move(options), agent::check_not_budget_pool);
+  std::shared_ptr<SpaceObserver> observer;
+#ifdef REJOIN_SEARCH
+  const auto service =
+      std::make_shared<rejoin::node::search::Service>(options.directory, options.memory_max);
+  observer = {service, &service->indexer()};
+#endif
+  auto runtime = Runtime::open(std::move(options), agent::check_not_budget_pool, observer);
   if (!runtime) return runtime.error();
   Node node(*std::move(runtime));
+#ifdef REJOIN_SEARCH
+  service->indexer().start(node, std::bind_front(&Runtime::log, node.runtime_));
+  node.server_->set_search(service);
+#else
+  remove_search_files(node.directory());
+#endif
   if (auto opened = node.server_->open(); !opened) return opened.error();
   return node;
 }
@@ -42,6 +58,7 @@ Status Node::reload(const Result<NodeOptions>& options) {
 
 std::string Node::metrics() const { return server_->metrics(); }
 std::string Node::metrics_address() const { return server_->metrics_address(); }
+std::shared_ptr<Search> Node::search() const { return server_->search(); }
 std::string Node::http_url() const { return server_->http_url(); }
 
 void Node::on_stop_request(std::function<void()> handler) {

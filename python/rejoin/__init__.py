@@ -9,6 +9,7 @@ from rejoin._data.containers import Place
 from rejoin._data.history import MISSING, Difference, Event, Reason, Version
 from rejoin._data.paths import escape, path
 from rejoin._data.ref import Ref
+from rejoin._data.search import Hit, Hits, Index, embedding
 from rejoin._data.sequences import List, Log
 from rejoin._data.text import Span, Text
 from rejoin._data.tree import Tree, TreeNode
@@ -64,6 +65,9 @@ __all__ = [
     "Expired",
     "Flag",
     "Forbidden",
+    "Hit",
+    "Hits",
+    "Index",
     "InvalidArgument",
     "Kept",
     "LimitExceeded",
@@ -100,6 +104,7 @@ __all__ = [
     "WrongType",
     "aio",
     "connect",
+    "embedding",
     "escape",
     "offload_large_values",
     "open",

@@ -12,6 +12,7 @@ from rejoin._data.guards import commit_guarded
 from rejoin._data.history import MISSING, Event
 from rejoin._data.paths import split_type
 from rejoin._data.ref import Ref
+from rejoin._data.search import Index
 from rejoin._data.values import unpack
 from rejoin._link.modes import Async, Batch, M, Mode, Sync, calls
 from rejoin._link.wire import Json, Steps, given, milliseconds
@@ -131,6 +132,15 @@ class Space(Root[M]):
         if wait is not None:
             fields = given(**fields | {"wait": wait_field(wait)})
         return Transaction(self, fields)
+
+    def index(self, name: str) -> Index[M]:
+        """Return the search index with this name, whether or not it has been created."""
+        return Index(self._mode, self._fields, name)
+
+    @calls
+    def indexes(self) -> Steps[list[Json]]:
+        """Return the definition and state of each search index."""
+        return list((yield {"command": "indexes", "space": self.name})["indexes"])
 
     @calls
     def read(self, *places: Ref[Any, Mode] | str, default: Any = None) -> Steps[list[Any]]:

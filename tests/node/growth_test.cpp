@@ -495,6 +495,21 @@ const Command commands[] = {
      },
      true},
     {"watch", [](const FullNode&) { return at("/m/k3"); }},
+    {"create_index",
+     [](const FullNode&) {
+       return json::parse(R"({"space": "s", "index": "i",
+                              "definition": {"path": "/m/*", "fields": {"n": "/"}}})");
+     }},
+    {"search",
+     [](const FullNode&) {
+       return json::parse(R"({"space": "s", "index": "i", "filter": {"n": {"$gt": 100}},
+                              "order": "-n", "timeout_ms": 60000})");
+     }},
+    {"drop_index",
+     [](const FullNode&) {
+       return json{{"space", "s"}, {"index", "i"}};
+     }},
+    {"indexes", of_space},
     {"erasures", of_space},
     {"hold_files"},
     // Its work is done by another thread, at its leisure.

@@ -50,7 +50,7 @@ def outside(draw):
     secret = f"secret {draw.random()}"
     return draw.choice(
         [
-            [put("/t/b/x", secret)],
+            [put("/t/b/x", secret + " word")],
             [put("/t/ab", secret)],
             [op("create", "/t"), put("/t/b/y", secret)],
             [op("create", "/sessions"), turn("theirs", secret)],
@@ -95,6 +95,8 @@ class World:
     def play(self, seed, has_more_outside):
         """`seed` decides everything inside the rule."""
         shared = random.Random(seed)
+        index = {"path": "/t/*/*", "text": ["/"]}
+        self.a.ask("create_index", space="s", index="all", definition=index)
         for number in range(18):
             is_partitioned = number // 3 % 2 == 1
             if number % 3 == 0:
@@ -149,6 +151,11 @@ class World:
         yield "export", {"space": "other"}
         yield "wait_token", {"token": token}
         yield "wait_receipt", space | {"token": token, "wait": {"durable": True}}
+        for command in ["create_index", "drop_index", "indexes"]:
+            yield command, space
+        for path in ["/t/a", "/t/threads", "/t/b", "/t"]:
+            for text in ["", "word 1"]:
+                yield "search", space | {"index": "all", "path": path, "text": text, "limit": 2}
         for recent in [False, True]:
             yield "sessions", space | {"path": "/t/threads", "recent": recent}
         for path in PATHS + FORBIDDEN_PATHS:
@@ -212,6 +219,7 @@ def test_no_answer_depends_on_data_outside_the_rule(tmp_path_factory, seed):
                 succeeded.add(command)
         assert asked == {one["command"] for one in worlds[0].a.ask("commands")["commands"]}
         assert {"branches", "feed", "writers", "revert", "undo", "redo", "erase"} <= succeeded
+        assert "search" in succeeded
 
 
 @pytest.mark.parametrize("command", ["watch", "feed"])

@@ -33,6 +33,7 @@ OUTSIDE = [
     "/rejoin.held",
 ]
 SECRET = "only-for-s2"
+INDEX = {"path": "/sessions/*", "text": ["/"]}
 
 Fields = dict[str, Any]
 Row = tuple[str, Fields, set[str]]
@@ -44,6 +45,7 @@ def rows_of_path(path: str, readers: set[str], writers: set[str]) -> Iterator[Ro
         yield command, at, readers
     for command in ["sessions", "branches", "writers"]:
         yield command, at, readers
+    yield "search", at | {"index": "all"}, readers
     yield "at", at | {"version": "now"}, readers
     yield "diff", at | {"from": "1970-01-01T00:00:01Z"}, readers
     for one in [path, {"path": path, "as": "names"}, {"path": path, "each": "/note"}]:
@@ -97,6 +99,10 @@ def rows(events: dict[str, str], token: str) -> Iterator[Row]:
         yield command, space, READ_ALL
     for command in ["sessions", "branches", "writers"]:
         yield command, space, READ_ALL
+    yield "indexes", space, READ_ALL
+    yield "search", space | {"index": "all"}, READ_ALL
+    yield "create_index", space | {"index": "new", "definition": INDEX}, WRITE_ALL
+    yield "drop_index", space | {"index": "new"}, WRITE_ALL
     yield "export", {"space": "s-1"}, {"root", "writer", "tenant"}
     yield "export", {"space": "ss"}, {"root", "writer"}
     for system in ["rejoin.members", "rejoin.devices", "rejoin.local"]:
@@ -130,6 +136,7 @@ def fill(node: Node) -> dict[str, str]:
     def expire(session: str) -> Fields:
         return {"op": "expire", "path": f"/sessions/{session}", "in_ms": 10**9}
 
+    node.ask("create_index", space="s", index="all", definition=INDEX)
     return {
         "own": write(node, put("/sessions/s1/user", "u")),
         "both": write(node, put("/sessions/s1/note", "n"), put("/sessions/s2/note", SECRET)),

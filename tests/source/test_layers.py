@@ -18,7 +18,7 @@ LEVELS = [
     ["node/replication", "node/base"],
     ["node/config", "node/storage"],
     ["node/history", "node/attachments"],
-    ["node/backup", "node/engine", "node/server"],
+    ["node/backup", "node/engine", "node/search", "node/server"],
     ["node/src"],
 ]
 LEVEL = {layer: level for level, layers in enumerate(LEVELS) for layer in layers}

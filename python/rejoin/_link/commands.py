@@ -21,6 +21,7 @@ READS = frozenset(
         "held",
         "hello",
         "history",
+        "indexes",
         "members",
         "metrics",
         "preview_revert",
@@ -40,4 +41,4 @@ READS = frozenset(
     }
 )
 
-IDEMPOTENT = frozenset({"close_space", "open", "upload"})
+IDEMPOTENT = frozenset({"close_space", "create_index", "drop_index", "open", "upload"})

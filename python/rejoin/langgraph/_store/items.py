@@ -38,11 +38,15 @@ def path_of(namespace: tuple[str, ...], key: str) -> str:
     return ROOT + rejoin.path(name_of(namespace), str(key))
 
 
+def value_of(item: Json) -> Any:
+    return orjson.loads(item["json"])
+
+
 def fields_of(item: Json) -> Json:
     """For the constructor of `Item`. A put that outlives a delete has lost `created`."""
     created = item.get("created") or item["updated"]
     return {
-        "value": orjson.loads(item["json"]),
+        "value": value_of(item),
         "created_at": datetime.fromtimestamp(created / 1e6, timezone.utc),
         "updated_at": datetime.fromtimestamp(item["updated"] / 1e6, timezone.utc),
     }

@@ -52,6 +52,27 @@ def _field(key: str, test: Callable[[Any], bool]) -> Callable[[Any], bool]:
     return test_field
 
 
+def index_filter(field: str, wanted: Any) -> dict[str, dict[str, Any]]:
+    """The comparisons that an index can do. They accept at least what `predicate` accepts."""
+    conditions: dict[str, dict[str, Any]] = {}
+    for key, each in (wanted if isinstance(wanted, Mapping) else {"$eq": wanted}).items():
+        if "$" not in key and _is_short(below := f"{field}.{key}"):
+            conditions = index_filter(below, each) | conditions
+        elif key in _OPERATORS and key != "$ne" and _is_indexed(each):
+            conditions.setdefault(field, {})[key] = each
+    return conditions
+
+
+def _is_short(text: str) -> bool:
+    return text.isprintable() and len(text.encode()) < 255
+
+
+def _is_indexed(operand: Any) -> bool:
+    if type(operand) is str:
+        return _is_short(operand)
+    return type(operand) in (bool, int, float) and abs(operand) < 2**62
+
+
 def fits(namespace: tuple[str, ...], condition: MatchCondition) -> bool:
     spare = len(namespace) - len(condition.path)
     labels = namespace[spare:] if condition.match_type == "suffix" else namespace

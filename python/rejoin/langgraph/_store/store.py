@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import math
-from binascii import a2b_base64
 from collections.abc import Iterable, Sequence
 
 import orjson
@@ -30,13 +28,15 @@ from rejoin import Steps
 from rejoin._adapters import checked_space
 from rejoin.langgraph._requests import Json, Requests, small_batches
 from rejoin.langgraph._store import items, matching, vectors
+from rejoin.langgraph._store.searching import StoreSearch
 
 
 class RejoinStore(BaseStore):
     """Keeps items in a space. One store serves all threads and event loops.
 
-    A batch reads at one moment and then writes in one commit. Of concurrent puts the later is read,
-    and a put outlives a concurrent delete. The nodes let items expire: there is no sweeper.
+    A batch first reads and then writes in one commit. Of concurrent puts the later is read, and a
+    put outlives a concurrent delete. The nodes let items expire: there is no sweeper. The first
+    search defines an index in the space.
     """
 
     supports_ttl = True
@@ -107,14 +107,14 @@ class _Batch:
         writes: list[Json] = []
         for put, texts in self._puts:
             writes += items.writing(put, vectors.packed([self._of_text[text] for text in texts]))
-        queries = [self._query(op) for op in self._ops if not isinstance(op, PutOp)]
+        queries = [self._query(op) for op in self._ops if isinstance(op, GetOp | ListNamespacesOp)]
         found = iter((yield from requests.read(*queries)) if queries else ())
         results: list[Result] = []
         for op in self._ops:
             if isinstance(op, GetOp):
                 results.append(self._get(op, next(found)))
             elif isinstance(op, SearchOp):
-                results.append(self._search(op, next(found) or {}))
+                results.append((yield from self._search(requests, op)))
             elif isinstance(op, ListNamespacesOp):
                 results.append(_namespaces(op, next(found) or []))
             else:
@@ -125,15 +125,10 @@ class _Batch:
             yield from requests.apply(writes)
         return results
 
-    def _query(self, op: GetOp | SearchOp | ListNamespacesOp) -> Json:
+    def _query(self, op: GetOp | ListNamespacesOp) -> Json:
         if isinstance(op, GetOp):
             return {"path": items.path_of(op.namespace, op.key) + "/item"}
-        if isinstance(op, ListNamespacesOp):
-            return {"path": items.ROOT, "as": "names"}
-        below = {"path": items.ROOT, "prefix": items.name_of(op.namespace_prefix)}
-        if op.query in self._of_query:
-            return below
-        return {**below, "each": {"path": "/", "each": "/item"}}
+        return {"path": items.ROOT, "as": "names"}
 
     def _get(self, op: GetOp, item: Json | None) -> Item | None:
         if not item:
@@ -142,23 +137,10 @@ class _Batch:
             self._refreshes += items.refreshing(op.namespace, op.key, item)
         return Item(namespace=op.namespace, key=op.key, **items.fields_of(item))
 
-    def _search(self, op: SearchOp, namespaces: Json) -> list[SearchItem]:
-        """The best first, then the newest."""
-        matches = matching.predicate(op.filter) if op.filter else None
-        query = self._of_query.get(op.query)
-        rows = []
-        for name, by_key in namespaces.items():
-            for key, stored in by_key.items():
-                item = stored["item"] if query else stored
-                if matches and not matches(orjson.loads(item["json"])):
-                    continue
-                score = None
-                if query:
-                    score = vectors.best_cosine(query, a2b_base64(stored["vectors"]["$bytes"]))
-                order = math.inf if score is None else -score, -item["updated"]
-                rows.append((order, name, key, item, score))
+    def _search(self, requests: Requests, op: SearchOp) -> Steps[list[SearchItem]]:
+        search = StoreSearch(requests, op, self._of_query.get(op.query), self._index.get("dims", 0))
         found = []
-        for _, name, key, item, score in sorted(rows)[op.offset : op.offset + op.limit]:
+        for name, key, item, score in (yield from search.steps()):
             namespace = items.namespace_of(name)
             found.append(SearchItem(namespace, key, score=score, **items.fields_of(item)))
             if op.refresh_ttl:

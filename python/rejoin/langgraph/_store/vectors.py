@@ -16,6 +16,8 @@ def unit(vector: Sequence[float], dims: int | None) -> list[float]:
     if dims is not None and len(vector) != dims:
         raise rejoin.InvalidArgument(f"an embedding has {len(vector)} numbers, and dims is {dims}")
     length = math.hypot(*vector) or 1.0
+    if not math.isfinite(length):
+        raise rejoin.InvalidArgument("an embedding contains NaN or infinity")
     return [float(number) / length for number in vector]
 
 

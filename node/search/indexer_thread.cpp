@@ -1,0 +1,138 @@
+// The indexer's thread. It takes turns among the indexes that have work, a few milliseconds each.
+#include <algorithm>
+
+#include "search/failure.h"
+#include "search/indexer.h"
+
+namespace rejoin::node::search {
+namespace {
+
+constexpr std::chrono::milliseconds retry_pause_min{250};
+constexpr std::chrono::milliseconds retry_pause_max{8000};
+constexpr std::chrono::milliseconds pause_between_rounds{200};
+
+using Moment = Indexer::TimePoint;
+
+Moment round_due(const Indexer::Entry& entry) {
+  if (entry.running_since) return entry.last_turn;
+  if (!entry.next_since) return Moment::max();
+  return entry.waiters > 0 && !entry.error ? entry.last_turn : std::max(entry.due, entry.last_turn);
+}
+
+Moment turn_due(const Indexer::EntryPtr& entry) {
+  return entry->index->needs_graph() ? entry->last_turn : round_due(*entry);
+}
+
+}  // namespace
+
+void Indexer::run() {
+  std::unique_lock lock(mutex_);
+  while (!is_stopped_) {
+    // A new index may have the same file as one that is retired.
+    if (!retired_.empty()) {
+      delete_retired(lock);
+      continue;
+    }
+    std::erase_if(active_, [](const EntryPtr& entry) { return turn_due(entry) == Moment::max(); });
+    if (active_.empty()) {
+      has_work_.wait(lock);
+      continue;
+    }
+    const EntryPtr entry = std::ranges::min(active_, {}, turn_due);
+    if (const Moment due = turn_due(entry); due > std::chrono::steady_clock::now()) {
+      has_work_.wait_until(lock, due);
+      continue;
+    }
+    lock.unlock();
+    work_on(entry);
+    lock.lock();
+    entry->last_turn = std::chrono::steady_clock::now();
+    has_progressed_.notify_all();
+  }
+}
+
+void Indexer::delete_retired(std::unique_lock<std::mutex>& lock) {
+  const EntryPtr entry = retired_.front();
+  lock.unlock();
+  entry->index->close_for_good("");
+  const Status deleted = attempt([&] { entry->index->discard(); });
+  if (!deleted) log_({log_error, "index_failed", deleted.error().to_string(), entry->space});
+  lock.lock();
+  if (!deleted) deletion_error_ = deleted.error();  // the next start tries again
+  retired_.pop_front();
+  has_progressed_.notify_all();
+}
+
+void Indexer::work_on(const EntryPtr& entry) {
+  note_open(entry);
+  bool is_damage = false;
+  const Status outcome = attempt([&] {
+    try {
+      run_round(*entry);
+      if (entry->index->needs_graph()) entry->index->extend_graph();
+    } catch (const Damage&) {
+      is_damage = true;
+      throw;
+    }
+  });
+  if (!outcome) recover(entry, outcome.error(), is_damage);
+}
+
+void Indexer::run_round(Entry& entry) {
+  const Space open_space = space(entry.space);
+  std::unique_lock lock(mutex_);
+  if (round_due(entry) > std::chrono::steady_clock::now()) return;
+  if (!entry.running_since) {
+    entry.running = std::exchange(entry.next, {.erasures = entry.next.erasures});
+    entry.running_since = std::exchange(entry.next_since, std::nullopt);
+    const bool is_damaged = std::exchange(entry.is_damaged, false);
+    lock.unlock();
+    if (is_damaged) throw Damage(make_error(ErrorCode::corrupt, "a search found the file damaged"));
+    const bool is_clean = entry.index->begin_round(open_space, entry.running);
+    lock.lock();
+    if (is_clean) entry.scrubbed = entry.running.erasures;
+  }
+  lock.unlock();
+  if (!entry.index->continue_round(open_space)) return;
+  lock.lock();
+  entry.scrubbed = std::exchange(entry.running, {}).erasures;
+  entry.running_since.reset();
+  entry.due = std::chrono::steady_clock::now() + pause_between_rounds;
+  entry.retry_pause = {};
+  entry.is_built = true;
+  if (!std::exchange(entry.error, std::nullopt)) return;
+  lock.unlock();
+  log_({log_info, "index_recovered", "the index " + entry.name + " is up to date again",
+        entry.space});
+}
+
+// Repeats the round later. A file that is damaged, or that an erasure waits for, is deleted first.
+void Indexer::recover(const EntryPtr& entry, const Error& error, bool is_damage) {
+  std::unique_lock lock(mutex_);
+  if (is_stopped_ || entry->is_retired) return;
+  const std::string erasures = entry->next.erasures;
+  const bool must_discard = is_damage || entry->scrubbed != erasures;
+  const bool is_news = !entry->error;
+  // The first damage is repaired at once, and queries wait for that.
+  if (!is_damage || entry->retry_pause.count() > 0) entry->error = error;
+  entry->retry_pause = std::clamp(2 * entry->retry_pause, retry_pause_min, retry_pause_max);
+  entry->due = std::chrono::steady_clock::now() + entry->retry_pause;
+  entry->next.subtrees.merge(entry->running.subtrees);
+  if (must_discard || !entry->is_built) entry->next.subtrees = {""};
+  if (entry->running_since) entry->next_since = entry->running_since;
+  if (!entry->next_since) entry->next_since = std::chrono::steady_clock::now();
+  entry->running_since.reset();
+  entry->running = {};
+  entry->is_built = entry->is_built && !must_discard;
+  lock.unlock();
+  if (is_news) {
+    log_({is_damage ? log_warn : log_error, "index_failed",
+          "cannot update the index " + entry->name + ": " + error.to_string(), entry->space});
+  }
+  if (!must_discard) return;
+  const Status discarded = attempt([&] { entry->index->discard(); });
+  lock.lock();
+  if (discarded) entry->scrubbed = erasures;
+}
+
+}  // namespace rejoin::node::search
