@@ -74,6 +74,7 @@ nav:
       - how-to/typescript.md
       - how-to/http.md
       - how-to/attachments.md
+      - how-to/search.md
       - how-to/deploying.md
       - how-to/operating.md
       - how-to/fleets.md
@@ -100,6 +101,7 @@ nav:
       - internals/replication.md
       - internals/fleets.md
       - internals/attachments.md
+      - internals/search.md
       - internals/formats.md
       - internals/larger-than-memory.md
       - internals/simulator.md

@@ -107,7 +107,7 @@ Status Collector::sweep(Pass& pass, const Reference& reference, Holdings::Item& 
 Status Collector::keep(const Pass& pass, const Reference& reference) {
   if (!holdings_.has(reference)) return {};
   bool needs_renewal = false;
-  const Status read = holdings_.read([&](const Document& document) {
+  Status read = holdings_.read([&](const Document& document) {
     const CatalogEntry entry = read_entry(document, reference);
     needs_renewal =
         !entry.exists || (entry.is_erased && is_entry_within(document, reference, pass.began));
