@@ -3,6 +3,7 @@ export type { Attachments, Content, ReadOptions, TransferOptions } from "./data/
 export { escape, namesOf, path } from "./data/paths.js";
 export type { Receipt, Wait } from "./data/receipt.js";
 export type { Change, Condition, FeedStep, Operation, Query, Ref, Version, WatchOptions } from "./data/ref.js";
+export { embedding, type Index, type IndexDefinition, type SearchPage, type SearchQuery } from "./data/search.js";
 export type * from "./data/types.js";
 export {
   CausalTimeout,

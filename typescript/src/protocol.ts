@@ -27,9 +27,11 @@ export const readCommands: readonly string[] = [
   "held",
   "hello",
   "history",
+  "indexes",
   "members",
   "metrics",
   "read",
+  "search",
   "sessions",
   "spaces",
   "status",
@@ -614,6 +616,28 @@ export interface components {
         endpoint: string;
         peer: string;
       };
+      /** Define an index on all members */
+      create_index: {
+        definition: {
+          fields?: {
+            [key: string]: string;
+          };
+          path: string;
+          stemming?: "english" | "none";
+          text?: string[];
+          vector?: {
+            dimensions: number;
+            path: string;
+          };
+        };
+        index: string;
+        /** Default: "" */
+        note?: string;
+        space: string;
+        /** Default: 10000 */
+        timeout_ms?: number;
+        wait?: components["schemas"]["safety"];
+      };
       /** Delete a space and its history on all members */
       delete_space: {
         space: string;
@@ -663,6 +687,16 @@ export interface components {
         space: string;
         /** Default: 10000 */
         timeout_ms?: number;
+      };
+      /** Remove an index on all members */
+      drop_index: {
+        index: string;
+        /** Default: "" */
+        note?: string;
+        space: string;
+        /** Default: 10000 */
+        timeout_ms?: number;
+        wait?: components["schemas"]["safety"];
       };
       /** Remove this node's copy of a space that a peer stores */
       drop_space: {
@@ -725,6 +759,10 @@ export interface components {
         timeout_ms?: number;
         /** Default: "" */
         until?: string;
+      };
+      /** List the indexes of a space and their state on this node */
+      indexes: {
+        space: string;
       };
       /** Create a single-use token with which a device enrols */
       invite_device: {
@@ -822,6 +860,47 @@ export interface components {
       /** Make all hubs refuse a device */
       revoke_device: {
         name: string;
+      };
+      /** Find items by fields, text and vector similarity */
+      search: {
+        after?: string;
+        /** Default: false */
+        allow_stale?: boolean;
+        /** Default: 100 */
+        candidates?: number;
+        cursor?: string;
+        filter?: {
+          [key: string]: components["schemas"]["json"];
+        };
+        index: string;
+        /** Default: 10 */
+        limit?: number;
+        /**
+         * Default: "any"
+         */
+        match?: "any" | "all" | "phrase" | "fts5";
+        /** Default: 0 */
+        offset?: number;
+        /** Default: "" */
+        order?: string;
+        /** Default: "/" */
+        path?: string;
+        /** Default: "" */
+        prefix?: string;
+        /** Default: "/" */
+        select?: string;
+        space: string;
+        /** Default: "" */
+        text?: string;
+        /** Default: 10000 */
+        timeout_ms?: number;
+        /** Default: true */
+        values?: boolean;
+        vector?:
+          | {
+              [key: string]: string;
+            }
+          | number[];
       };
       /** List or search sessions, one page at a time */
       sessions: {
@@ -1013,6 +1092,13 @@ export interface components {
         id?: unknown;
         ok: boolean;
       };
+      create_index: {
+        dot: components["schemas"]["dot"] | null;
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        ok: boolean;
+        token: string;
+      };
       delete_space: {
         /** The id of the request, if it had one. */
         id?: unknown;
@@ -1058,6 +1144,13 @@ export interface components {
         id?: unknown;
         ok: boolean;
         size: number;
+      };
+      drop_index: {
+        dot: components["schemas"]["dot"] | null;
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        ok: boolean;
+        token: string;
       };
       drop_space: {
         /** The id of the request, if it had one. */
@@ -1138,6 +1231,42 @@ export interface components {
         events: components["schemas"]["past_event"][];
         /** The id of the request, if it had one. */
         id?: unknown;
+        ok: boolean;
+      };
+      indexes: {
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        indexes: {
+          bytes: number;
+          definition: {
+            fields?: {
+              [key: string]: string;
+            };
+            path: string;
+            stemming?: "english" | "none";
+            text?: string[];
+            vector?: {
+              dimensions: number;
+              path: string;
+            };
+          } | null;
+          error: {
+            code: string;
+            message: string;
+            where: string;
+          } | null;
+          graph_vectors: number;
+          items: number;
+          name: string;
+          rejected: number;
+          rejection: {
+            code: string;
+            message: string;
+            where: string;
+          } | null;
+          state: "building" | "ready" | "failed";
+          vectors: number;
+        }[];
         ok: boolean;
       };
       invite_device: {
@@ -1265,6 +1394,24 @@ export interface components {
         /** The id of the request, if it had one. */
         id?: unknown;
         ok: boolean;
+      };
+      search: {
+        hits: {
+          path: string;
+          position?: number;
+          score?: number;
+          snippet?: {
+            match: boolean;
+            text: string;
+          }[];
+          value?: components["schemas"]["json"];
+        }[];
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        next: string | null;
+        ok: boolean;
+        stale: boolean;
+        token: string;
       };
       sessions: {
         /** The id of the request, if it had one. */

@@ -2,6 +2,7 @@ import type { Client } from "./client.js";
 import { Attachments } from "./data/attachments.js";
 import { Receipt, safetyOf, type Wait } from "./data/receipt.js";
 import { type Condition, type Operation, type Query, Ref } from "./data/ref.js";
+import { Index } from "./data/search.js";
 import { MapRef } from "./data/types.js";
 import { invalid } from "./errors.js";
 import type { CallOptions } from "./http/transport.js";
@@ -47,6 +48,10 @@ export class Space extends MapRef<Promise<Receipt>> {
     super({ write: (operation) => this.apply([operation]), space: () => this }, "/");
     if (typeof name !== "string" || !name) throw invalid("expected the name of a space");
     safetyOf(options.wait ?? "durable");
+  }
+
+  index(name: string): Index {
+    return new Index(this, name);
   }
 
   /** Commits the writes of `build` atomically. If `build` throws, nothing is written. */

@@ -1,8 +1,9 @@
 import { InMemoryStore, START, StateGraph } from "@langchain/langgraph";
+import { connect } from "rejoin";
 import { RejoinStore } from "rejoin/langgraph";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { State } from "../support/graphs.js";
-import { waitUntil } from "../support/node.js";
+import { readerToken, waitUntil } from "../support/node.js";
 import { generator, seeds } from "../support/random.js";
 import { useRegions } from "../support/regions.js";
 
@@ -111,6 +112,37 @@ test("a read renews the TTL", async () => {
   expect((await ref.expiry()) - Date.now()).toBeGreaterThan(60_000);
   await ref.expire(1);
   await waitUntil(async () => !(await store.search(["n"])).length);
+});
+
+test("a search through the index agrees with the scan that a read-only token gets", async () => {
+  const [space] = await regions.spaces();
+  const indexed = new RejoinStore(space, { index });
+  const scanning = new RejoinStore(connect(regions.a.url, { token: readerToken }).space(space.name), { index });
+  const values = [0, 1, 2.5, true, null, "a", "b", "😀", "\uffff", [1], { b: 1 }, {}, "x".repeat(300)];
+  const puts = Array.from({ length: 120 }, (_, at) => ({
+    namespace: [at % 3 ? "n" : "other"],
+    key: `${at}`,
+    value: { a: values[at % values.length], text: "x".repeat(at + 1) + "y".repeat(60) },
+    index: at % 7 ? ["text"] : false,
+  }));
+  await indexed.batch(puts);
+  const filters = values.flatMap((a) => [
+    { a },
+    { "a.b": a },
+    { a: { $gt: a } },
+    { a: { $lte: a } },
+    { a: { $ne: a } },
+  ]);
+  const searches = [undefined, ...filters].flatMap((filter) =>
+    [undefined, "x"].map((query) => ({ namespacePrefix: ["n"], filter, query, offset: 1, limit: filter ? 4 : 100 })),
+  );
+  const scanned = (await scanning.batch(searches)).map(keysOf);
+  expect(await space.index("langgraph_store_3").status()).toBeUndefined();
+  const calls = vi.spyOn(space.client, "call");
+  expect((await indexed.batch(searches)).map(keysOf)).toEqual(scanned);
+  expect(new Set(calls.mock.calls.map(([command]) => command))).toEqual(new Set(["search", "create_index"]));
+  expect(await space.index("langgraph_store_3").status()).toMatchObject({ items: 120 });
+  expect(scanned[1]).toHaveLength(79);
 });
 
 test("a graph uses it", async () => {

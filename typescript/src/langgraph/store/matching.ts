@@ -2,7 +2,7 @@
 import type { MatchCondition } from "@langchain/langgraph-checkpoint";
 import { same } from "../../equality.js";
 import { invalid } from "../../errors.js";
-import { isPlainObject } from "../../json.js";
+import { isPlainObject, type Scalar } from "../../json.js";
 
 type Test = (value: unknown) => boolean;
 
@@ -43,6 +43,29 @@ function comparison(name: string, operand: unknown): Test {
 
 function child(value: unknown, name: string): unknown {
   return isPlainObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
+}
+
+/** Returns the comparisons that an index can make. They accept at least what `predicate` accepts. */
+export function indexFilter(field: string, wanted: unknown): Record<string, Record<string, Scalar>> {
+  const conditions: Record<string, Record<string, Scalar>> = {};
+  for (const [key, each] of Object.entries(isPlainObject(wanted) ? wanted : { $eq: wanted })) {
+    if (!key.includes("$") && isShort(`${field}.${key}`)) {
+      Object.assign(conditions, indexFilter(`${field}.${key}`, each));
+    } else if (/^\$(eq|[gl]te?)$/.test(key) && isIndexed(each)) {
+      (conditions[field] ??= {})[key] = each;
+    }
+  }
+  return conditions;
+}
+
+/** Short enough for an index, and without the characters that JavaScript and the node sort differently. */
+function isShort(text: string): boolean {
+  return /^[ -~\u00a0-\ud7ff]*$/.test(text) && new TextEncoder().encode(text).length < 255;
+}
+
+function isIndexed(operand: unknown): operand is Scalar {
+  if (typeof operand === "string") return isShort(operand);
+  return typeof operand === "boolean" || (typeof operand === "number" && Math.abs(operand) < 2 ** 53);
 }
 
 export function fits(namespace: string[], { matchType, path }: MatchCondition): boolean {

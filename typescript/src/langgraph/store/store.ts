@@ -15,9 +15,10 @@ import { OffloadingSpace, type OffloadOptions } from "../../offloading.js";
 import { batches } from "../../operations.js";
 import type { Space } from "../../space.js";
 import { compareText } from "../threads/layout.js";
-import { itemOf, nameOf, namespaceOf, pathOf, renewing, root, type StoredItem, writing } from "./items.js";
-import { fits, predicate, textsAt } from "./matching.js";
-import { bestCosine, packed, unit } from "./vectors.js";
+import { itemOf, namespaceOf, pathOf, renewing, root, type StoredItem, writing } from "./items.js";
+import { fits, textsAt } from "./matching.js";
+import { type Found, StoreSearch } from "./searching.js";
+import { packed, unit } from "./vectors.js";
 
 export interface StoreOptions extends OffloadOptions {
   /** Enables `search` with a `query`, by cosine similarity. */
@@ -28,14 +29,12 @@ export interface StoreOptions extends OffloadOptions {
   renewOnRead?: boolean;
 }
 
-type Namespaces<T> = Record<string, Record<string, T>>;
-
 /**
- * Long-term memory in a space. A batch reads one snapshot and then writes in one commit. Concurrent puts are
+ * Long-term memory in a space. A batch first reads, and then writes in one commit. Concurrent puts are
  * last-writer-wins, and a put survives a concurrent delete.
  */
 export class RejoinStore extends BaseStore {
-  readonly #space: Space;
+  readonly #space: OffloadingSpace;
   readonly #index: IndexConfig | undefined;
   readonly #ttlMs: number;
   readonly #renewsOnRead: boolean;
@@ -55,12 +54,12 @@ export class RejoinStore extends BaseStore {
       validateNamespace(namespace ?? namespacePrefix ?? [], { allowEmpty: !isPut(operation), allowReservedRoot: true });
       if (isPut(operation)) puts.set(pathOf(operation.namespace, operation.key), operation);
     }
-    const [writes, vectors] = await Promise.all([
+    const queries = operations.flatMap(queriesOf);
+    const [writes, found, searches] = await Promise.all([
       this.#writes([...puts.values()]),
-      Promise.all(operations.map((operation) => this.#queryVector(operation))),
+      queries.length ? this.#space.read(...queries) : [],
+      Promise.all(operations.map(async (each) => ("namespacePrefix" in each ? this.#search(each) : []))),
     ]);
-    const queries = operations.flatMap((each, at) => (isPut(each) ? [] : [queryOf(each, !!vectors[at])]));
-    const found = queries.length ? await this.#space.read(...queries) : [];
     const renewals: Operation[] = [];
     const read = (namespace: string[], key: string, stored: StoredItem): SearchItem => {
       if (this.#renewsOnRead) renewals.push(...renewing(namespace, key, stored));
@@ -68,11 +67,12 @@ export class RejoinStore extends BaseStore {
     };
     const results = operations.map((operation, at) => {
       if (isPut(operation)) return undefined;
+      if ("namespacePrefix" in operation) {
+        return searches[at]!.map(({ name, key, item, score }) => ({ ...read(namespaceOf(name), key, item), score }));
+      }
       const value: unknown = found.shift();
       if ("key" in operation) return value ? read(operation.namespace, operation.key, value as StoredItem) : null;
-      if (!("namespacePrefix" in operation)) return namespacesIn((value ?? []) as string[], operation);
-      const rows = ranked((value ?? {}) as Namespaces<never>, operation, vectors[at]);
-      return rows.map(({ name, key, item, score }) => ({ ...read(namespaceOf(name), key, item), score }));
+      return namespacesIn((value ?? []) as string[], operation);
     });
     // A node at its memory limit accepts expiries on their own.
     for (const batch of batches(renewals)) await this.#space.apply(batch, { wait: "applied", idempotent: true });
@@ -94,9 +94,11 @@ export class RejoinStore extends BaseStore {
     return puts.flatMap((put, at) => writing(put, packed(texts[at]!.map((text) => vectors.get(text)!)), this.#ttlMs));
   }
 
-  async #queryVector(operation: StoreOperation): Promise<number[] | undefined> {
-    if (!this.#index || !("query" in operation) || !operation.query) return undefined;
-    return unit(await this.#index.embeddings.embedQuery(operation.query), this.#index.dims);
+  async #search(operation: SearchOperation): Promise<Found[]> {
+    const index = this.#index;
+    const vector =
+      index && operation.query ? unit(await index.embeddings.embedQuery(operation.query), index.dims) : undefined;
+    return new StoreSearch(this.#space, operation, vector, index?.dims ?? 0).run();
   }
 }
 
@@ -104,30 +106,11 @@ function isPut(operation: StoreOperation): operation is PutOperation {
   return "value" in operation;
 }
 
-function queryOf(operation: StoreOperation, needsVectors: boolean): Query {
-  if ("key" in operation) return { path: `${pathOf(operation.namespace, operation.key)}/item` };
-  if (!("namespacePrefix" in operation)) return { path: root, as: "names" };
-  const each = needsVectors ? undefined : { path: "/", each: "/item" };
-  return { path: root, prefix: nameOf(operation.namespacePrefix), each };
-}
-
-/** The best first, then the newest. */
-function ranked(
-  namespaces: Namespaces<StoredItem & { item: StoredItem; vectors: Uint8Array }>,
-  { filter, limit = 10, offset = 0 }: SearchOperation,
-  query: number[] | undefined,
-): { name: string; key: string; item: StoredItem; score: number | undefined }[] {
-  const matches = filter && predicate(filter);
-  return Object.entries(namespaces)
-    .flatMap(([name, items]) =>
-      Object.entries(items).flatMap(([key, stored]) => {
-        const item = query ? stored.item : stored;
-        if (matches && !matches(JSON.parse(item.json))) return [];
-        return [{ name, key, item, score: query && bestCosine(query, stored.vectors) }];
-      }),
-    )
-    .sort((a, b) => (b.score ?? -2) - (a.score ?? -2) || b.item.updated - a.item.updated)
-    .slice(offset, offset + limit);
+function queriesOf(operation: StoreOperation): Query[] {
+  if (isPut(operation) || "namespacePrefix" in operation) return [];
+  return [
+    "key" in operation ? { path: `${pathOf(operation.namespace, operation.key)}/item` } : { path: root, as: "names" },
+  ];
 }
 
 function namespacesIn(names: string[], operation: ListNamespacesOperation): string[][] {

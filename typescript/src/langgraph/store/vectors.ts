@@ -1,4 +1,5 @@
 // The stored form of embeddings: the number of dimensions, then each unit vector in 32-bit floats, all little-endian.
+import { embedding } from "../../data/search.js";
 import { invalid } from "../../errors.js";
 
 export function unit(vector: number[] | undefined, dims: number): number[] {
@@ -9,11 +10,9 @@ export function unit(vector: number[] | undefined, dims: number): number[] {
 
 export function packed(vectors: number[][]): Uint8Array {
   if (!vectors.length) return new Uint8Array();
-  const numbers = vectors.flat();
-  const view = new DataView(new ArrayBuffer(4 + 4 * numbers.length));
-  view.setUint32(0, vectors[0]!.length, true);
-  numbers.forEach((each, index) => view.setFloat32(4 + 4 * index, each, true));
-  return new Uint8Array(view.buffer);
+  const bytes = embedding([0, ...vectors.flat()]);
+  new DataView(bytes.buffer).setUint32(0, vectors[0]!.length, true);
+  return bytes;
 }
 
 /** Returns `undefined` for an item without vectors, or with those of another model. */
