@@ -1,8 +1,7 @@
 #include "server/http/attachment_route.h"
 
-#include <strings.h>
-
 #include <algorithm>
+#include <boost/algorithm/string/predicate.hpp>
 #include <charconv>
 #include <optional>
 #include <utility>
@@ -35,7 +34,7 @@ std::optional<ByteRange> requested_range(std::string_view header, std::uint64_t 
   constexpr std::string_view unit = "bytes=";
   const std::size_t dash = header.find('-');
   if (dash == std::string_view::npos || dash < unit.size() ||
-      ::strncasecmp(header.data(), unit.data(), unit.size()) != 0) {
+      !boost::algorithm::istarts_with(header, unit)) {
     return std::nullopt;
   }
   const std::string_view first_text = header.substr(unit.size(), dash - unit.size());

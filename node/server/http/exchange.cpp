@@ -20,6 +20,7 @@ std::string_view view_of(beast::string_view text) { return {text.data(), text.si
 
 // Unlike string_body, it does not reserve the announced length: a body may be read in parts.
 struct GrowingBody : beast::http::string_body {
+  // NOLINTNEXTLINE(readability-identifier-naming): Beast requires this name
   struct reader : beast::http::string_body::reader {
     using beast::http::string_body::reader::reader;
     static void init(const boost::optional<std::uint64_t>& /*length*/, beast::error_code& failed) {
