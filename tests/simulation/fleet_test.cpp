@@ -76,6 +76,16 @@ TEST(Fleet, a_sibling_that_is_just_connecting_learns_of_a_revocation) {
   EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 710348032}).failure, "");
 }
 
+// In this run, a device's write still waits for the disk when the device rebases it.
+TEST(Fleet, a_rebased_write_is_not_pushed_as_an_event) {
+  EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 257126357}).failure, "");
+}
+
+// In this run, reads fail during two rebases in a row, while the hub pauses between transfers.
+TEST(Fleet, a_failed_read_does_not_cost_a_rebase_another_transfer) {
+  EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 257127275}).failure, "");
+}
+
 // In this run, a summary waits for the hub's disk when the device is revoked.
 TEST(Fleet, a_revoked_device_gets_no_queued_message) {
   EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 491879369}).failure, "");

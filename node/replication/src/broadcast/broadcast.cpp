@@ -276,6 +276,10 @@ void Broadcast::push_soon(SpaceReplica& space, std::vector<EventPtr> events) {
   want_flush(space);
 }
 
+void Broadcast::withhold_events(const SpaceReplica& space) {
+  spaces_[space].withheld = space.document.clock();
+}
+
 void Broadcast::became_durable(SpaceReplica& space, bool others) {
   for (const Peer& peer : uses_.peers.of(space)) {
     if (Link* link = links_.find(space, peer)) link->ack_now |= link->ack_wanted;
@@ -304,6 +308,8 @@ void Broadcast::flush() {
 
 void Broadcast::push(SpaceReplica& space) {
   std::vector<EventPtr> pushed = std::exchange(spaces_[space].own, {});
+  std::erase_if(
+      pushed, [&](const EventPtr& event) { return spaces_[space].withheld.includes(event->id()); });
   std::vector<EventPtr> group;
   std::size_t bytes = 0;
   const auto send_group = [&] {

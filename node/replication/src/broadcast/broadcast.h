@@ -49,6 +49,8 @@ class Broadcast : Part {
   // ---- Out ----
   // Events of this node's, which may leave.
   void push_soon(SpaceReplica& space, std::vector<EventPtr> events);
+  // The writes so far are never pushed as events, not even those that still wait for the disk.
+  void withhold_events(const SpaceReplica& space);
   // More is durable here; `others`: also of what others wrote.
   void became_durable(SpaceReplica& space, bool others);
   void flush();
@@ -107,6 +109,7 @@ class Broadcast : Part {
   struct Outgoing {
     std::vector<EventPtr> own;                              // durable, to be pushed
     std::map<std::uint32_t, std::vector<EventPtr>> relays;  // by slot
+    Clock withheld;
     bool to_flush = false;
   };
   // One own write under way, to measure how long it takes until it is acknowledged.

@@ -17,6 +17,7 @@ namespace rejoin::node {
 class Rebases : Part {
  public:
   struct Uses {
+    Broadcast& broadcast;
     Collection& collection;
     Commits& commits;
     Comparisons& comparisons;

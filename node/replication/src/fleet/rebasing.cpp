@@ -1,7 +1,9 @@
 // When a stale replica rebases, and on which peer (fleet/rebases.h).
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "broadcast/broadcast.h"
 #include "catch_up/reports.h"
 #include "fleet/rebases.h"
 #include "rejoin/crdt/rebase.h"
@@ -19,7 +21,7 @@ constexpr int turns_for_connected_sibling = 6;  // after which it is taken to ha
 // For so long, the removals of an absent sibling or of a restored backup still reach the elements
 // that were inserted again.
 constexpr int shared_for_patiences = 100;
-constexpr int restore_attempts = 3;
+constexpr int commit_attempts = 3;  // if reading from the disk fails
 
 }  // namespace
 
@@ -105,24 +107,32 @@ bool Rebases::awaits_hubs(const SpaceReplica& space, const Peer& peer) const {
 void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstream,
                      const std::function<void(const Join&)>& merge) {
   const Clock unsent = space.document.clock().beyond(upstream.clock);
-  Rebase steps(space.document, upstream);
-  if (!steps.is_possible()) return uses_.reports.ask_again(space, peer);
-  if (!is_complete(space, peer) && steps.has_insertions()) {
+  std::optional<Rebase> steps(std::in_place, space.document, upstream);
+  fprintf(stderr, "DBG %f %s %s possible=%d complete=%d until=%ld time=%ld iv=%ld\n",
+          now().count() / 1e6, options().name.c_str(), space.name.c_str(), steps->is_possible(),
+          is_complete(space, peer), (long)links_.at(space, peer).complete_until.value_or(-1),
+          (long)time_at(peer), (long)whole_millis(options().exchange_interval));
+  if (!steps->is_possible()) return uses_.reports.ask_again(space, peer);
+  if (!is_complete(space, peer) && steps->has_insertions()) {
     links_.at(space, peer).awaits_hubs = true;
     return;
   }
   const auto commit = [&](const char* note, const std::function<Status(Transaction&)>& write) {
-    const Status done = uses_.commits.commit(space, rebase_author, note, write);
-    if (!done) context_.load_failed(space.name, done.error(), peer.name);
-    return done.ok();
+    for (int attempt = 0; attempt < commit_attempts; ++attempt) {
+      const Status done = uses_.commits.commit(space, rebase_author, note, write);
+      if (done) return true;
+      context_.load_failed(space.name, done.error(), peer.name);
+    }
+    return false;
   };
-  if (!commit("withdraws offline insertions", [&](Transaction& t) { return steps.withdraw(t); })) {
-    return;
-  }
+  const auto withdraw = [&](Transaction& t) {
+    return steps.emplace(space.document, upstream).withdraw(t);
+  };
+  if (!commit("withdraws offline insertions", withdraw)) return;
   bool has_joined = false;
   const Status merged = catch_load_error([&] {
     merge([&] {
-      Result<Applied> joined = steps.join();
+      Result<Applied> joined = steps->join();
       has_joined = joined && *joined == Applied::applied;
       return joined;
     });
@@ -133,13 +143,13 @@ void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstrea
   const std::chrono::milliseconds shared_for(shared_for_patiences *
                                              whole_millis(patience_with(peer)));
   const auto restore = [&](Transaction& t) {
-    return Status(held = steps.restore(t, options().name, shared_for));
+    return Status(held = steps->restore(t, options().name, shared_for));
   };
-  for (int i = 0; i < restore_attempts && !commit("restores offline writes", restore); ++i) {
-  }
+  commit("restores offline writes", restore);
   // Peers must get the result as cells, and a restart must not replay the delta as a plain join.
   for (const auto& [writer, last] : unsent) space.recent.forget(writer);
   space.recent.forget(space.document.self());
+  uses_.broadcast.withhold_events(space);
   if (space.durable) uses_.log.checkpoint(space);
   if (held) counters().writes_held += *held;
   if (has_joined) note_rebased(space, peer);
