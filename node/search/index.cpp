@@ -136,7 +136,8 @@ class Index::Verifier {
     if (!item) return;
     seen.item = item->copy(place.key(), layout_);
     if (select_) seen.value = item->part(*select_);
-    if ((bytes_ += seen.value.bytes()) > page_bytes_max) {
+    bytes_ += seen.value.bytes();
+    if (bytes_ > page_bytes_max) {
       fail(ErrorCode::limit_exceeded, "a search can return at most 512 MiB; lower \"limit\"");
     }
   }

@@ -39,6 +39,10 @@ bool may_change_definitions(const Path& path) {
   return first == indexes_map || first == erasures_map;
 }
 
+void throw_if_set(const std::optional<Error>& error) {
+  if (error) throw Failure(*error);
+}
+
 // Replaces the deepest keys by their parents.
 void coarsen(std::set<std::string>& keys) {
   std::ptrdiff_t depth = 0;
@@ -276,7 +280,7 @@ std::vector<Indexer::EntryPtr> Indexer::entries(const std::string& space) {
 Indexer::EntryPtr Indexer::entry(const std::string& space, const std::string& name) {
   for (EntryPtr& entry : entries(space)) {
     if (entry->name != name) continue;
-    if (!entry->index && entry->error) throw Failure(*entry->error);
+    if (!entry->index) throw_if_set(entry->error);
     return std::move(entry);
   }
   fail(ErrorCode::not_found, "the space \"" + space + "\" has no index \"" + name + '"', name);
@@ -297,7 +301,7 @@ bool Indexer::wait(const EntryPtr& entry, TimePoint until, TimePoint deadline) {
   });
   --entry->waiters;
   if (!entry->is_behind(until)) return true;
-  if (entry->error) throw Failure(*entry->error);
+  throw_if_set(entry->error);
   if (is_stopped_) fail(ErrorCode::closed, "the node has stopped");
   return false;
 }
