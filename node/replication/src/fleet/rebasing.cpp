@@ -108,10 +108,6 @@ void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstrea
                      const std::function<void(const Join&)>& merge) {
   const Clock unsent = space.document.clock().beyond(upstream.clock);
   std::optional<Rebase> steps(std::in_place, space.document, upstream);
-  fprintf(stderr, "DBG %f %s %s possible=%d complete=%d until=%ld time=%ld iv=%ld\n",
-          now().count() / 1e6, options().name.c_str(), space.name.c_str(), steps->is_possible(),
-          is_complete(space, peer), (long)links_.at(space, peer).complete_until.value_or(-1),
-          (long)time_at(peer), (long)whole_millis(options().exchange_interval));
   if (!steps->is_possible()) return uses_.reports.ask_again(space, peer);
   if (!is_complete(space, peer) && steps->has_insertions()) {
     links_.at(space, peer).awaits_hubs = true;
