@@ -86,6 +86,11 @@ TEST(Fleet, a_failed_read_does_not_cost_a_rebase_another_transfer) {
   EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 257127275}).failure, "");
 }
 
+// In this run, the device takes a new id as it rebases, and the hub has retired an earlier one.
+TEST(Fleet, a_rebase_does_not_insert_the_elements_of_a_retired_id_again) {
+  EXPECT_EQ(run(find_scenario("absent_devices").value(), {.seed = 387237232}).failure, "");
+}
+
 // In this run, a summary waits for the hub's disk when the device is revoked.
 TEST(Fleet, a_revoked_device_gets_no_queued_message) {
   EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 491879369}).failure, "");

@@ -1,6 +1,6 @@
 // When a stale replica rebases, and on which peer (fleet/rebases.h).
 #include <algorithm>
-#include <optional>
+#include <memory>
 #include <utility>
 
 #include "broadcast/broadcast.h"
@@ -107,24 +107,24 @@ bool Rebases::awaits_hubs(const SpaceReplica& space, const Peer& peer) const {
 void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstream,
                      const std::function<void(const Join&)>& merge) {
   const Clock unsent = space.document.clock().beyond(upstream.clock);
-  std::optional<Rebase> steps(std::in_place, space.document, upstream);
-  if (!steps->is_possible()) return uses_.reports.ask_again(space, peer);
-  if (!is_complete(space, peer) && steps->has_insertions()) {
-    links_.at(space, peer).awaits_hubs = true;
-    return;
-  }
   const auto commit = [&](const char* note, const std::function<Status(Transaction&)>& write) {
-    for (int attempt = 0; attempt < commit_attempts; ++attempt) {
-      const Status done = uses_.commits.commit(space, rebase_author, note, write);
-      if (done) return true;
-      context_.load_failed(space.name, done.error(), peer.name);
+    const Status done = uses_.commits.commit(space, rebase_author, note, write);
+    if (!done) context_.load_failed(space.name, done.error(), peer.name);
+    return done.ok();
+  };
+  std::unique_ptr<Rebase> steps;
+  const auto withdraw = [&](Transaction& t) { return steps->withdraw(t); };
+  for (int attempt = 1;; ++attempt) {
+    // Even a failed commit can change the replica id, which decides whether a rebase is possible.
+    steps = std::make_unique<Rebase>(space.document, upstream);
+    if (!steps->is_possible()) return uses_.reports.ask_again(space, peer);
+    if (!is_complete(space, peer) && steps->has_insertions()) {
+      links_.at(space, peer).awaits_hubs = true;
+      return;
     }
-    return false;
-  };
-  const auto withdraw = [&](Transaction& t) {
-    return steps.emplace(space.document, upstream).withdraw(t);
-  };
-  if (!commit("withdraws offline insertions", withdraw)) return;
+    if (commit("withdraws offline insertions", withdraw)) break;
+    if (attempt == commit_attempts) return;
+  }
   bool has_joined = false;
   const Status merged = catch_load_error([&] {
     merge([&] {
@@ -141,7 +141,8 @@ void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstrea
   const auto restore = [&](Transaction& t) {
     return Status(held = steps->restore(t, options().name, shared_for));
   };
-  commit("restores offline writes", restore);
+  for (int i = 0; i < commit_attempts && !commit("restores offline writes", restore); ++i) {
+  }
   // Peers must get the result as cells, and a restart must not replay the delta as a plain join.
   for (const auto& [writer, last] : unsent) space.recent.forget(writer);
   space.recent.forget(space.document.self());
