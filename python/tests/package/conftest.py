@@ -16,7 +16,7 @@ def remote_node():
     @contextmanager
     def start(folder):
         page = PAGE.read_text()
-        tables = re.search(r"```toml\n(.*?)```", page, re.DOTALL)[1].replace(":7080", ":0")
+        tables = re.search(r"(\[\[spaces]].*?)```", page, re.DOTALL)[1].replace(":7080", ":0")
         arguments = re.search(r"^rejoin (access new .*)", page, re.MULTILINE)[1].split()
         folder.mkdir()
         with Node(folder, "node", tables) as node:
