@@ -91,6 +91,11 @@ TEST(Fleet, a_rebase_does_not_insert_the_elements_of_a_retired_id_again) {
   EXPECT_EQ(run(find_scenario("absent_devices").value(), {.seed = 387237232}).failure, "");
 }
 
+// In this run, the hub gets to a device's events after it has sent the state to rebase on.
+TEST(Fleet, a_hub_ignores_late_events_of_a_stale_device) {
+  EXPECT_EQ(run(find_scenario("absent_devices").value(), {.seed = 387237086}).failure, "");
+}
+
 // In this run, a summary waits for the hub's disk when the device is revoked.
 TEST(Fleet, a_revoked_device_gets_no_queued_message) {
   EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 491879369}).failure, "");

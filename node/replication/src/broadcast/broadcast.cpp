@@ -57,7 +57,7 @@ void Broadcast::on_events(const Peer& peer, transport::Events& message) {
   SpaceReplica& space = *found;
   Link& link = links_.at(space, peer);
   uses_.exchange.set_lacks(space, peer, false);
-  if (!uses_.rebases.is_level(space, peer)) return;
+  if (!uses_.rebases.is_level(space, peer) || uses_.rebases.is_stale_leaf(space, peer)) return;
   bool stream_broken = false;
   for (const EventPtr& event : message.events) {
     switch (apply(space, event, peer)) {

@@ -106,7 +106,9 @@ void Rebases::note_leaf_report(SpaceReplica& space, const Peer& peer,
                                const transport::Currency& theirs) {
   if (patience_with(peer) == never) return;
   links_.at(space, peer).is_stale = theirs.synced_at != 0;
-  if (theirs.synced_at != 0) uses_.hubs.refresh(space);
+  if (theirs.synced_at == 0) return;
+  space.waiting.drop_from(peer.slot);
+  uses_.hubs.refresh(space);
 }
 
 void Rebases::note_agreement(SpaceReplica& space, const Peer& peer) {

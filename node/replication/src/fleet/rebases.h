@@ -53,6 +53,11 @@ class Rebases : Part {
   bool is_level(const SpaceReplica& space, const Peer& peer) const {
     return !is_rebasing_leaf() || compare(space, peer) == Order::level;
   }
+  // Events of such a leaf are late, and its rebase may already have withdrawn what they insert.
+  bool is_stale_leaf(const SpaceReplica& space, const Peer& peer) const {
+    const Link* link = links_.find(space, peer);
+    return link != nullptr && link->is_stale;
+  }
   bool is_ahead_of(const SpaceReplica& space, const Peer& peer) const {
     return is_rebasing_leaf() && compare(space, peer) == Order::ahead;
   }
