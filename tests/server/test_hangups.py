@@ -38,6 +38,12 @@ def waiting(folder, node):
     written = node.ask("apply", space="s", ops=[put("/a", 0)], wait={"durable": True})
     future = f"{written['dot']['replica']}:1000000"
     replicated = {"wait": {"peers": 1}}
+    index = {"index": "i", "definition": {"path": "/notes/*", "text": ["/text"]}}
+    node.ask("create_index", space="s", **index)
+    lost = node.ask("upload", space="s", data="AAAA")["reference"]
+    for file in node.directory.glob("attachments/*/*"):  # a download then waits for a good copy
+        file.write_bytes(b"\xff" * file.stat().st_size)
+    unshared = node.ask("upload", space="s", data="BBBB")["reference"]
     requests = [
         ("feed", {"path": "/never", "cursor": written["token"]}),
         ("read", {"paths": [], "after": unseen}),
@@ -52,6 +58,11 @@ def waiting(folder, node):
         ("redo", replicated),
         ("erase", {"path": "/register:a", **replicated}),
         ("remove_in_steps", {"path": "/register:a", **replicated}),
+        ("search", {"index": "i", "after": unseen}),
+        ("drop_index", {"index": "i", **replicated}),
+        ("create_index", {**index, **replicated}),
+        ("attachment", {"reference": unshared, "peers": 1}),
+        ("download", {"reference": lost}),
         ("drop_space", {"space": "t", "peer": "c"}),
         ("repair_space", {"space": "t", "peer": "c"}),  # behind the drop
     ]

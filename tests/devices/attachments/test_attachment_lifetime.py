@@ -90,5 +90,7 @@ def test_removing_a_space_removes_its_files_but_dropping_never_the_only_copy(fle
     assert "only this node holds 1" in refused["error"]["message"]
     upload(b, content(1))
     fleet.agree()
-    a.ask(command, space="s", **({"peer": "b"} if command == "drop_space" else {}))
+    fields = {"peer": "b"} if command == "drop_space" else {}
+    # A deletion is refused until the membership entry of b has arrived.
+    wait_until(lambda: a.answer(command, space="s", **fields)["ok"], command)
     wait_until(lambda: files(a) == [], "the removal of the files")
