@@ -74,7 +74,7 @@ void MemoryBound::measure(const Core& core) {
   }
   for (const auto& [space, last] : rewritten_) {
     if (core.document(space).cell_count() < last.cells) continue;
-    latent_ += rewritten_copies * excess(last.bytes, max_ / 16);
+    latent_ += rewritten_copies * excess(last.bytes, max_ / 32);
   }
   used_ = platform::resident_memory().all + latent_;
   if (is_full()) {
