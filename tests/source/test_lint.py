@@ -1,5 +1,6 @@
 """scripts/lint picks the new files, and fails on a finding."""
 
+import re
 import runpy
 import subprocess
 
@@ -40,3 +41,24 @@ def test_a_finding_fails_every_run(tmp_path, text, finding):
     for _ in ("first", "cached"):
         ended = subprocess.run([LINT, tmp_path / "new.cpp"], capture_output=True, text=True)
         assert ended.returncode == bool(finding) and finding in ended.stdout, ended
+
+
+def test_checking_files_together_loses_no_finding(tmp_path):
+    dereference = "int NAME() {\n  int* pointer = nullptr;\n  return *pointer;\n}\n"
+    texts = {
+        "clean.cpp": "int clean() { return 1; }\n",
+        "program.cpp": "int main() {}\n",
+        "second_program.cpp": "int main() { return 0; }\n",
+        "named.h": "#pragma once\nint Named();\n",
+        "analyzed.cpp": dereference.replace("NAME", "in_source"),
+        "analyzed.h": "#pragma once\ninline " + dereference.replace("NAME", "in_header"),
+        "lacks_include.cpp": "int caller() { return clean(); }\n",
+        "unused.cpp": "namespace a {\nint unused();\n}\nusing a::unused;\n",
+    }
+    for name, text in texts.items():
+        (tmp_path / name).write_text(text)
+    for _ in ("first", "cached"):
+        ended = subprocess.run([LINT, *texts], cwd=tmp_path, capture_output=True, text=True)
+        failed = set(re.findall(r"([\w.]+):\d+:\d+: error", ended.stdout))
+        assert failed == set(list(texts)[3:]), ended
+        assert ended.stdout.endswith("3 passed, 5 failed\n")
