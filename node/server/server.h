@@ -28,6 +28,7 @@ class Server {
   // Takes over these access rules and the present content of the certificate's files; or neither.
   Status reload(const NodeOptions& options);
   void set_search(std::shared_ptr<Search> search) { search_ = std::move(search); }  // before open()
+  void set_redis_address(std::string address) { redis_address_ = std::move(address); }  // likewise
   void set_access(const std::vector<AccessRule>& rules);
 
   NodeHandle& node() { return node_; }
@@ -39,6 +40,7 @@ class Server {
   // These are empty without that server.
   const std::string& http_url() const { return http_url_; }
   const std::string& metrics_address() const { return metrics_address_; }
+  const std::string& redis_address() const { return redis_address_; }
   std::string metrics() const;
   // The limit on a request, which is lower on a node with little memory.
   std::size_t request_bytes_max() const;
@@ -61,6 +63,7 @@ class Server {
   Uploads uploads_;
   std::string http_url_;
   std::string metrics_address_;
+  std::string redis_address_;
   bool has_admin_socket_ = false;
   bool is_flush_due_ = false;
 

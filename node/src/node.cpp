@@ -60,6 +60,7 @@ std::string Node::metrics() const { return server_->metrics(); }
 std::string Node::metrics_address() const { return server_->metrics_address(); }
 std::shared_ptr<Search> Node::search() const { return server_->search(); }
 std::string Node::http_url() const { return server_->http_url(); }
+std::string Node::redis_address() const { return server_->redis_address(); }
 
 void Node::on_stop_request(std::function<void()> handler) {
   server_->on_stop_request(std::move(handler));

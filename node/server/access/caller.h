@@ -22,6 +22,7 @@ class Caller {
   const AccessRule& rule() const { return rule_; }
 
   bool reaches_space(std::string_view space) const;
+  bool reaches(const Path& path) const;
   bool reaches_all_paths() const { return reaches(Path()); }
   // By what the table says of the command and of its fields. What cannot be understood of a request
   // counts as being about the whole space.
@@ -35,7 +36,6 @@ class Caller {
 
  private:
   bool runs_the_node() const;
-  bool reaches(const Path& path) const;
   bool reaches_erased(const Written& write) const;
   Objection objection_to_places(const Command& command, const nlohmann::json& request) const;
 

@@ -37,6 +37,7 @@ void AccessTokens::set_rules(const std::vector<AccessRule>& rules) {
   tell(configured_, callers, " was removed");
   tell(callers, configured_, " was added");
   configured_.swap(callers);
+  ++version_;
 }
 
 Result<std::shared_ptr<const Caller>> AccessTokens::caller_of(std::string_view token,

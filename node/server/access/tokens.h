@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <map>
@@ -28,6 +29,8 @@ class AccessTokens {
   explicit AccessTokens(std::function<void(LogEntry)> log) : log_(std::move(log)) {}
 
   void set_rules(const std::vector<AccessRule>& rules);  // valid ones
+  // Changes with the rules, so that a connection knows when to check its token again.
+  std::uint64_t version() const { return version_; }
   // `not_found`, or `expired`.
   Result<std::shared_ptr<const Caller>> caller_of(std::string_view token, Time at = now()) const;
 
@@ -48,6 +51,7 @@ class AccessTokens {
   const std::function<void(LogEntry)> log_;
   mutable std::mutex mutex_;
   Callers configured_, tickets_, logged_in_;
+  std::atomic<std::uint64_t> version_ = 0;
   Counts refusals_{};
   Counts in_this_minute_{};
   std::chrono::steady_clock::time_point minute_ends_;

@@ -109,6 +109,8 @@ EventLoop::~EventLoop() {
   for (std::thread& thread : pool_threads_) thread.join();
 }
 
+void EventLoop::post(std::function<void()> work) { asio::post(io_->loop, std::move(work)); }
+
 void EventLoop::listen(Descriptor socket, Service service) {
   listeners_.push_back(std::make_unique<Listener>(*io_, std::move(socket), std::move(service)));
 }

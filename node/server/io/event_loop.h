@@ -21,6 +21,8 @@ class EventLoop {
   // Closes all connections, and waits for the work that they have given to the pool.
   ~EventLoop();
 
+  void post(std::function<void()> work);  // from any thread; it runs on the loop
+
   void listen(Descriptor socket, Service service);  // before start()
   void start();
   void wake_all();  // from any thread

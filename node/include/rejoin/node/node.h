@@ -13,6 +13,9 @@ namespace rejoin::node {
 
 class Search;
 class Server;
+namespace redis {
+class Listener;
+}
 
 // A node: its threads, sockets and store. Thread-safe. Stops when destroyed; what was committed but
 // not yet durable is written first.
@@ -28,6 +31,8 @@ class Node : public NodeHandle {
   ~Node();
 
   std::string http_url() const;  // such as "http://127.0.0.1:7080"; empty without [http]
+  // Such as "127.0.0.1:6379"; empty without [redis].
+  std::string redis_address() const;
   // Takes up `peers`, `keys`, `further_keys`, what `key_file` has now, `access`, the certificate of
   // `http` and `log_level`, while it runs: connections are made and ended as it takes, and the
   // others go on. The log names what else is different; that takes a node anew. Given an error (of
@@ -52,6 +57,7 @@ class Node : public NodeHandle {
   explicit Node(std::shared_ptr<Runtime> runtime);
 
   std::unique_ptr<Server> server_;
+  std::shared_ptr<redis::Listener> redis_;  // null without [redis]
 };
 
 }  // namespace rejoin::node

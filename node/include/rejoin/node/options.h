@@ -49,6 +49,19 @@ struct HttpConfig {
   friend bool operator==(const HttpConfig&, const HttpConfig&) = default;
 };
 
+// The listener for Redis clients (docs/how-to/redis.md).
+struct RedisConfig {
+  std::string listen = {};  // address and port; port 0 picks a free one. Empty: no listener
+  std::vector<std::string> databases = {"redis"};  // the space of each database number
+  bool require_token = true;                       // false: any client may read and write
+  std::string certificate_file = {};  // PEM. With it and `key_file`, clients must use TLS
+  std::string key_file = {};
+  std::int64_t connections_max = 10000;
+  std::chrono::milliseconds client_timeout{10000};  // for each 16 KiB of a request or reply
+
+  friend bool operator==(const RedisConfig&, const RedisConfig&) = default;
+};
+
 // Each includes those before it.
 enum class Permission : std::uint8_t { read, write, operate };
 
@@ -157,6 +170,7 @@ struct NodeOptions {
   // The first that matches a space applies. Without one, only a `metered` node fetches on demand.
   std::vector<AttachmentRule> attachments = {};
   BackupConfig backup = {};
+  RedisConfig redis = {};
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;
