@@ -96,6 +96,11 @@ TEST(Fleet, a_hub_ignores_late_events_of_a_stale_device) {
   EXPECT_EQ(run(find_scenario("absent_devices").value(), {.seed = 387237086}).failure, "");
 }
 
+// In this run, a device rebases on one hub, is restored from a snapshot, and meets the other hub.
+TEST(Fleet, a_restored_device_does_not_repeat_a_rebase_that_another_hub_has) {
+  EXPECT_EQ(run(find_scenario("absent_devices").value(), {.seed = 195725799}).failure, "");
+}
+
 // In this run, a summary waits for the hub's disk when the device is revoked.
 TEST(Fleet, a_revoked_device_gets_no_queued_message) {
   EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 491879369}).failure, "");

@@ -78,7 +78,7 @@ struct Core::Impl {
   SyncWindow window{context, {exchange, peers, reports}};
   Room room{context};
   Cache cache{context, {log, spaces}};
-  Loads loads{context, {broadcast, cache, peers, spaces, visibility}};
+  Loads loads{context, {broadcast, cache, peers, rebases, spaces, visibility}};
   Removals removals{context, {commits, log, membership, peers, sender, spaces, visibility}};
   IdleMemory idle_memory{context, {holdings, membership, peers, spaces, visibility}};
   OwnIds own_ids{context, {changes, log, retirement, spaces, succession, visibility}};

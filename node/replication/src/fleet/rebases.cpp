@@ -105,8 +105,10 @@ void Rebases::note_report(SpaceReplica& space, const Peer& peer, const transport
 void Rebases::note_leaf_report(SpaceReplica& space, const Peer& peer,
                                const transport::Currency& theirs) {
   if (patience_with(peer) == never) return;
-  links_.at(space, peer).is_stale = theirs.synced_at != 0;
-  if (theirs.synced_at == 0) return;
+  Link& link = links_.at(space, peer);
+  const bool is_stale = theirs.synced_at != 0;
+  if (std::exchange(link.is_stale, is_stale) != is_stale) ++link.staleness_version;
+  if (!is_stale) return;
   space.waiting.drop_from(peer.slot);
   uses_.hubs.refresh(space);
 }

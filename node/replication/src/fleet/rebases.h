@@ -58,6 +58,11 @@ class Rebases : Part {
     const Link* link = links_.find(space, peer);
     return link != nullptr && link->is_stale;
   }
+  // Changes whenever is_stale_leaf() does.
+  std::uint32_t staleness_version(const SpaceReplica& space, const Peer& peer) const {
+    const Link* link = links_.find(space, peer);
+    return link == nullptr ? 0 : link->staleness_version;
+  }
   bool is_ahead_of(const SpaceReplica& space, const Peer& peer) const {
     return is_rebasing_leaf() && compare(space, peer) == Order::ahead;
   }
@@ -102,6 +107,7 @@ class Rebases : Part {
   struct Link {
     std::optional<Millis> synced_at;  // of a sibling
     bool is_stale = false;            // of a leaf, as it reported
+    std::uint32_t staleness_version = 0;
     // Of a hub, while this replica is behind: HubProgress::complete_until(), and when that was
     // first reported.
     std::optional<Millis> complete_until;

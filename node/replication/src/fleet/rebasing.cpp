@@ -85,10 +85,12 @@ bool Rebases::is_complete(const SpaceReplica& space, const Peer& peer) const {
   if (peer.is_device) return true;
   const Link& link = *links_.find(space, peer);
   const Millis patience = whole_millis(patience_with(peer));
-  const Millis stopped_at =
-      synced_at(space) == long_ago
-          ? link.behind_since
-          : synced_at(space) + patience / stale_after_parts + patience / store_every_parts;
+  // The disk may have been restored, so any contact before this start may be unrecorded.
+  const Millis started_at = peers_[peer].clock_base + whole_millis(context_.started_at);
+  const Millis stopped_at = synced_at(space) == long_ago
+                                ? link.behind_since
+                                : std::max(synced_at(space), started_at) +
+                                      patience / stale_after_parts + patience / store_every_parts;
   if (siblings_in(space).empty()) {
     return link.complete_until >= std::min(link.behind_since, stopped_at);
   }

@@ -1,6 +1,7 @@
 #include "space/loads.h"
 
 #include "broadcast/broadcast.h"
+#include "fleet/rebases.h"
 #include "peers/peers.h"
 #include "peers/visibility.h"
 #include "space/cache.h"
@@ -29,7 +30,8 @@ void Loads::on_events(const Peer& peer, transport::Events& message) {
     return;
   }
   held_bytes_ += event_bytes(message);
-  spaces_[*space].later.push_back({peer.slot, peer.epoch, std::move(message)});
+  spaces_[*space].later.push_back(
+      {peer.slot, peer.epoch, uses_.rebases.staleness_version(*space, peer), std::move(message)});
   if (!is_loading) advance(*space, false);
 }
 
@@ -59,6 +61,8 @@ void Loads::advance(SpaceReplica& space, bool needs_more) {
       for (Held& held : release(state.loading)) {
         const Peer& peer = uses_.peers.at(held.slot);
         if (peer.epoch != held.epoch) continue;
+        // A leaf that has rebased in the meantime has withdrawn what these events insert.
+        if (uses_.rebases.staleness_version(space, peer) != held.staleness_version) continue;
         if (!std::exchange(is_first, false)) uses_.cache.trim();
         const Status applied =
             catch_load_error([&] { uses_.broadcast.on_events(peer, held.message); });

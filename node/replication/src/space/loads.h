@@ -16,6 +16,7 @@ class Loads : Part {
     Broadcast& broadcast;
     Cache& cache;
     Peers& peers;
+    Rebases& rebases;
     Spaces& spaces;
     Visibility& visibility;
   };
@@ -33,6 +34,7 @@ class Loads : Part {
   struct Held {
     std::uint32_t slot = 0;
     std::uint32_t epoch = 0;
+    std::uint32_t staleness_version = 0;
     transport::Events message;
   };
   struct State {
