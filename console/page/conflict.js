@@ -58,6 +58,7 @@ function choiceOf(place, rival, now) {
   const type = stepsOf(path).at(-1)?.type ?? "";
   const { value } = rival;
   const puts = rival.write === "put";
+  if (type === "sorted_set" && path !== place) return null;
   if (type.endsWith("set") && path === parentOf(place)) {
     const element = elementOf(place);
     if (element === undefined) return null;

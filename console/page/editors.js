@@ -2,7 +2,7 @@
 import { mayWrite } from "./access.js";
 import { dialog, write } from "./dialog.js";
 import { fill, h } from "./dom.js";
-import { integerInput, nameInput, parentInput, textInput, valueInput } from "./inputs.js";
+import { integerInput, nameInput, parentInput, scoreInput, textInput, valueInput } from "./inputs.js";
 import { kindOf, same } from "./json.js";
 import { childOf, pathText } from "./paths.js";
 import { elementView, placeOf, prose, valueView } from "./values.js";
@@ -133,6 +133,47 @@ const set = (cell) => [
   ),
 ];
 
+/** @param {Cell} cell */
+function sortedSet(cell) {
+  /** @type {{member: unknown, score: unknown}[]} */
+  const members = cell.value.$sorted_set;
+  return [
+    members.map(({ member, score }, i) =>
+      entry(
+        [
+          h("span", "key", cell.from + i),
+          " ",
+          valueView(member),
+          " ",
+          h("span", "key", "score"),
+          " ",
+          valueView(score),
+        ],
+        action(
+          cell,
+          "Increment",
+          () => [shown(valueView(member)), scoreInput("Amount (negative to subtract)", 1)],
+          (_, amount) => [{ op: "add_score", member, amount }],
+        ),
+        action(
+          cell,
+          "Remove",
+          () => [shown(valueView(member))],
+          () => [{ op: "remove_member", member }],
+        ),
+      ),
+    ),
+    row(
+      action(
+        cell,
+        "Set a score",
+        () => [valueInput(), scoreInput("Score", 0)],
+        (member, score) => [{ op: "set_score", member, score }],
+      ),
+    ),
+  ];
+}
+
 /** @param {Cell} cell @param {unknown} value @param {number} index */
 function elementActions(cell, value, index) {
   const isStillThere = { from: index, to: index + 1, equals: [value] };
@@ -255,6 +296,7 @@ const TYPES = {
   log: { view: sequence, make: create },
   set: SET,
   remove_wins_set: SET,
+  sorted_set: { view: sortedSet, make: create },
   enable_flag: FLAG,
   disable_flag: FLAG,
   multi_register: REGISTER,

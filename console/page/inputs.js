@@ -65,6 +65,12 @@ export function integerInput(label, value) {
   return { element: field(label, input), read: () => fromText("number", input.value) };
 }
 
+/** @param {string} label @param {number} value @returns {Input} */
+export function scoreInput(label, value) {
+  const input = h("input", { value: String(value), required: true, inputmode: "decimal" });
+  return { element: field(label, input), read: () => fromText("number", input.value) };
+}
+
 /** @param {string} label @returns {Input} */
 export function nameInput(label) {
   const input = h("input", { required: true, autocapitalize: "off" });

@@ -39,7 +39,7 @@ async function loadMap(space, path) {
 /** @param {Scope} scope @param {string} type @param {number} from */
 async function loadValue(scope, type, from) {
   const { space, path } = scope;
-  const isPaged = type === "list" || type === "log";
+  const isPaged = type === "list" || type === "log" || type === "sorted_set";
   /** @type {Fields[]} */
   const paths = isPaged
     ? [

@@ -100,6 +100,7 @@ export function writeView(write) {
     case "insert":
       return write.values ? some(write.values, (one) => h("div", "", elementView(one)), 5) : valueView(write.text);
     case "add":
+      if (above === "sorted_set") return ["incremented; this writer's running score is ", valueView(write.value)];
       return ["incremented; this writer's total is ", valueView(write.total)];
     case "erase":
       return `removed ${counted(write.count ?? 0, type === "text" ? "character" : "element")}`;

@@ -1,5 +1,6 @@
 #include "rejoin/node/downgrade.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <utility>
 
@@ -7,10 +8,18 @@
 #include "base/search_files.h"
 #include "history/keep.h"
 #include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/hosting.h"
 #include "storage/disk_store.h"
 
 namespace rejoin::node {
 namespace {
+
+Status check_no_sorted_set(const Path& path, const std::string& holder, const char* remedy) {
+  if (std::ranges::count(path.steps(), Type::sorted_set, &Step::type) == 0) return {};
+  return make_error(ErrorCode::unsupported_version,
+                    "cannot downgrade: " + holder + " contains a sorted set, " + path.to_string() +
+                        ", which earlier releases cannot read; " + remedy);
+}
 
 // The first release takes a cell below a counter for damage.
 Status check_known_to_first_release(const Path& path, const std::string& holder,
@@ -43,13 +52,13 @@ Status check_cells_for_downgrade(StoredSpace& space) {
   return status;
 }
 
-Status check_history_for_downgrade(const history::Archive& archive, const std::string& space) {
+Status check_history_for_downgrade(const history::Archive& archive, const std::string& space,
+                                   decltype(check_no_sorted_set) check_known) {
   const auto check = [&](const std::vector<EventPtr>& events) -> Status {
     for (const EventPtr& event : events) {
       for (const Path& path : paths_of(*event)) {
-        auto known = check_known_to_first_release(
-            path, "the history of " + space,
-            "move history.db elsewhere to downgrade without the history");
+        auto known = check_known(path, "the history of " + space,
+                                 "move history.db elsewhere to downgrade without the history");
         if (!known) return known;
       }
     }
@@ -74,6 +83,33 @@ CheckpointRecord checkpoint_of(StoredSpace& space, bool is_archived) {
   return record;
 }
 
+Result<std::unique_ptr<history::Archive>> open_archive_if_any(const std::string& directory,
+                                                              const SqliteStorage& storage) {
+  if (!may_exist(history::archive_path(directory))) return std::unique_ptr<history::Archive>();
+  return history::Archive::open({.directory = directory, .in_doubt = !storage.doubt().empty()});
+}
+
+// Loads the whole store into memory, as an earlier release would.
+Status check_store_has_no_sorted_set(const std::string& directory) {
+  auto storage = SqliteStorage::open({.directory = directory});
+  if (!storage) return storage.error();
+  const auto spaces = (*storage)->load();
+  if (!spaces) return spaces.error();
+  const auto archive = open_archive_if_any(directory, **storage);
+  if (!archive) return archive.error();
+  for (const StoredSpace& space : *spaces) {
+    Status known = check_no_sorted_set(
+        find_sorted_set(space.document).value_or(Path()), "space " + space.name,
+        "remove it while all members are running and wait for garbage collection, or restore a "
+        "backup from before the upgrade");
+    if (known && *archive && (*archive)->has_space(space.name)) {
+      known = check_history_for_downgrade(**archive, space.name, check_no_sorted_set);
+    }
+    if (!known) return known;
+  }
+  return {};
+}
+
 Status downgrade_to_format_3(const std::string& directory) {
   auto store = sqlite::DiskStore::open({.directory = directory});
   if (!store) return store.error();
@@ -85,13 +121,9 @@ Status downgrade_to_format_2(const std::string& directory) {
   if (!storage) return storage.error();
   auto spaces = (*storage)->load();
   if (!spaces) return spaces.error();
-  std::unique_ptr<history::Archive> archive;
-  if (may_exist(history::archive_path(directory))) {
-    auto opened =
-        history::Archive::open({.directory = directory, .in_doubt = !(*storage)->doubt().empty()});
-    if (!opened) return opened.error();
-    archive = *std::move(opened);
-  }
+  auto opened = open_archive_if_any(directory, **storage);
+  if (!opened) return opened.error();
+  const std::unique_ptr<history::Archive> archive = *std::move(opened);
   // Checkpoints take the place of the logs, so that cells are all there is to be read.
   PersistBatch batch;
   for (StoredSpace& space : *spaces) {
@@ -100,7 +132,8 @@ Status downgrade_to_format_2(const std::string& directory) {
     if (auto known = check_cells_for_downgrade(space); !known) return known;
     if (!is_archived) continue;
     if (auto begun = history::begin(*archive, space); !begun) return begun;
-    if (auto known = check_history_for_downgrade(*archive, space.name); !known) return known;
+    auto known = check_history_for_downgrade(*archive, space.name, check_known_to_first_release);
+    if (!known) return known;
   }
   if (archive) {
     if (auto kept = history::keep(*archive, batch); !kept) return kept.error();
@@ -123,6 +156,7 @@ Status downgrade_store_to(const std::string& directory, int format) {
   if (directory.empty() || sqlite::size_of(sqlite::database_path(directory)) == 0) {
     return make_error(ErrorCode::not_found, "no store found that this user can read", directory);
   }
+  if (Status known = check_store_has_no_sorted_set(directory); !known) return known;
   Status downgraded = format == sqlite::last_version_with_log ? downgrade_to_format_2(directory)
                                                               : downgrade_to_format_3(directory);
   if (downgraded) remove_search_files(directory);

@@ -65,7 +65,7 @@ class WritesByDot {
 std::optional<Value> value_of(WritesByDot& writes, const EventPtr& event, const Dot& dot) {
   for (const Written& write : writes.of(event, dot.sequence, dot.sequence)) {
     if (write.kind == Written::Kind::put) return write.values.front();
-    if (write.kind == Written::Kind::add) return Value(write.total);
+    if (write.kind == Written::Kind::add) return write.total_value();
   }
   return std::nullopt;
 }

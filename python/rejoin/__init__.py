@@ -11,6 +11,7 @@ from rejoin._data.paths import escape, path
 from rejoin._data.ref import Ref
 from rejoin._data.search import Hit, Hits, Index, embedding
 from rejoin._data.sequences import List, Log
+from rejoin._data.sorted_set import SortedSet
 from rejoin._data.text import Span, Text
 from rejoin._data.tree import Tree, TreeNode
 from rejoin._data.watch import Change, Watch
@@ -87,6 +88,7 @@ __all__ = [
     "Safety",
     "Session",
     "Set",
+    "SortedSet",
     "Space",
     "Span",
     "Steps",

@@ -239,12 +239,14 @@ def test_editing_keeps_every_digit_and_byte(node: Node, page: Page, visit: Visit
 
 def test_each_type_is_edited_by_its_own_operations(node: Node, page: Page, visit: Visit) -> None:
     tree = {"$tree": [{"name": "a", "properties": {"x": 1}}]}
+    scores = {"$sorted_set": [{"member": "a", "score": 2.5}]}
     for made, label, typed, wanted in [
         (op("add", "/counter:count", amount=2), "Add", str(2**53 + 1), 2**53 + 3),
         (op("add", "/bounded_counter:stock", amount=5), "Add", "-2", 3),
         (op("flag", "/disable_flag:open", on=True), "Turn off", None, False),
         (op("put", "/text:notes", value="a c"), "Edit", "a b\nc", "a b\nc"),
         (op("include", "/set:tags", value="a"), "Add", "b", ["a", "b"]),
+        (op("set_score", "/sorted_set:board", member="a", score=2), "Increment", "0.5", scores),
         (op("push", "/list:order", values=[1, 2]), "Move", "1", [2, 1]),
         (op("push", "/list:rows", value={"a": 1}), "Edit", '{"b": 2}', [{"b": 2}]),
         (op("push", "/log:audit", value="a"), "Append", "b", ["a", "b"]),

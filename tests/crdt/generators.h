@@ -110,6 +110,9 @@ inline rc::Gen<Path> path() {
                                        24, rc::gen::arbitrary<char>())));
       return path.map(*utf8());
     }
+    if (last == Type::sorted_set && *rc::gen::arbitrary<bool>()) {
+      return path.child(Type::counter, *value());
+    }
     const bool is_set = last == Type::set || last == Type::remove_wins_set;
     if (is_set && *rc::gen::arbitrary<bool>()) path = path.child(Type::element, *value());
     return path;

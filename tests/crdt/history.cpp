@@ -324,6 +324,9 @@ void see(const MapView& map, const Path& path, std::map<std::string, std::string
         for (const auto& [name, parent] : parents) line += name + "<" + parent + " ";
         break;
       }
+      case Type::sorted_set:
+        require(false, "these histories write no sorted sets; see sorted_set_property_test.cpp");
+        break;
       case Type::element:
         require(false, "a map has an element for a child");
     }

@@ -102,6 +102,11 @@ struct Reading {
         }
         return joined(parts);
       }
+      case Type::sorted_set:
+        for (const auto& [member, score] : map.sorted_set(child.name).range(0, SIZE_MAX)) {
+          parts.push_back(member.to_string() + "=" + Value(score).to_string());
+        }
+        return joined(parts);
       case Type::element:
         break;
     }

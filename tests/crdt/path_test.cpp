@@ -129,9 +129,9 @@ TEST(path, every_type_has_a_name) {
     const auto type = static_cast<Type>(number);
     EXPECT_EQ(*parse_type(to_string(type)), type);
   }
-  EXPECT_TRUE(is_known_type(16));
+  EXPECT_TRUE(is_known_type(17));
   EXPECT_FALSE(is_known_type(0));
-  EXPECT_FALSE(is_known_type(17));
+  EXPECT_FALSE(is_known_type(18));
   EXPECT_EQ(to_string(Type::reg), "register");
   EXPECT_FALSE(parse_type("").ok());
 }

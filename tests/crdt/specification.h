@@ -1027,6 +1027,7 @@ class Replica {
       case Type::remove_wins_set:
         return text;  // its elements follow
       case Type::tree:
+      case Type::sorted_set:  // specified in sorted_set_property_test.cpp
         break;
     }
     return std::nullopt;

@@ -84,6 +84,7 @@ const std::string a_worker = R"("session": "s", "step": "s#", "worker": "w")";
 const auto expire = op("expire", R"("path": "/m/k#", "at_ms": 1#)");
 const auto splice = op("splice", R"("path": "/t", "text": "ab")");
 const auto create_node = op("create_node", a_node);
+const auto set_score = op("set_score", R"("path": "/z", "member": "m#", "score": #)");
 const auto plan = op("plan", R"("session": "s", "step": "s#")");
 const auto claim = op("claim", a_worker + R"(, "for_ms": 9000000)");
 const auto fund = op("fund", R"("path": "/b", "amount": 1)");
@@ -105,6 +106,12 @@ const Operation operations[] = {
     {"remove_node", op("remove_node", a_node), create_node},
     {"within_node", op("within_node", a_node + R"(, "ops": [{"op": "add", "path": "/n"}])"),
      create_node},
+    {"set_score", set_score},
+    {"add_score", op("add_score", R"("path": "/z", "member": "m#")"), set_score},
+    {"remove_member", op("remove_member", R"("path": "/z", "member": "m#")"), set_score},
+    {"rank_after_each_write",
+     both(set_score, op("when", R"("if": [{"path": "/z", "as": "rank", "member": "m#", )"
+                                R"("equals": #}], "ops": [])"))},
     {"bound", op("bound", R"("path": "/b#", "value": 1)")},
     {"transfer", transfer, fund},
     {"ask", op("ask", R"("path": "/b/pool", "amount": 1#)"), both(fund, transfer)},

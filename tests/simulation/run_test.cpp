@@ -108,6 +108,7 @@ TEST(Run, seeds_of_attachments_relayed_pass) { expect_seeds_pass("attachments_re
 TEST(Run, seeds_of_disk_faults_pass) { expect_seeds_pass("disk_faults", 12); }
 TEST(Run, seeds_of_edge_link_pass) { expect_seeds_pass("edge_link", 10); }
 TEST(Run, seeds_of_mixed_versions_pass) { expect_seeds_pass("mixed_versions", 10); }
+TEST(Run, seeds_of_sorted_sets_pass) { expect_seeds_pass("sorted_sets", 10); }
 TEST(Run, seeds_of_half_upgraded_pass) { expect_seeds_pass("half_upgraded", 10); }
 TEST(Run, seeds_of_removed_spaces_pass) { expect_seeds_pass("removed_spaces", 30); }
 TEST(Run, seeds_of_rolling_upgrade_pass) { expect_seeds_pass("rolling_upgrade", 10); }

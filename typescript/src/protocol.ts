@@ -53,6 +53,13 @@ export interface components {
       op: "add";
       path: string;
     };
+    add_score_operation: {
+      /** Default: 1 */
+      amount?: components["schemas"]["score"];
+      member: components["schemas"]["value"];
+      op: "add_score";
+      path: string;
+    };
     ask_operation: {
       amount: components["schemas"]["amount"];
       op: "ask";
@@ -119,12 +126,17 @@ export interface components {
         | "context"
         | "workflow"
         | "decisions"
-        | "budget";
+        | "budget"
+        | "score"
+        | "rank";
       before?: string;
       each?: string | components["schemas"]["query"];
       equals?: components["schemas"]["json"];
       exists?: boolean;
       from?: number;
+      max?: components["schemas"]["score"];
+      member?: components["schemas"]["value"];
+      min?: components["schemas"]["score"];
       path: string;
       /** Default: "" */
       prefix?: string;
@@ -321,6 +333,9 @@ export interface components {
       | components["schemas"]["move_node_operation"]
       | components["schemas"]["remove_node_operation"]
       | components["schemas"]["within_node_operation"]
+      | components["schemas"]["set_score_operation"]
+      | components["schemas"]["add_score_operation"]
+      | components["schemas"]["remove_member_operation"]
       | components["schemas"]["bound_operation"]
       | components["schemas"]["transfer_operation"]
       | components["schemas"]["ask_operation"]
@@ -404,10 +419,15 @@ export interface components {
         | "context"
         | "workflow"
         | "decisions"
-        | "budget";
+        | "budget"
+        | "score"
+        | "rank";
       before?: string;
       each?: string | components["schemas"]["query"];
       from?: number;
+      max?: components["schemas"]["score"];
+      member?: components["schemas"]["value"];
+      min?: components["schemas"]["score"];
       path: string;
       /** Default: "" */
       prefix?: string;
@@ -415,6 +435,11 @@ export interface components {
     };
     reclaim_operation: {
       op: "reclaim";
+      path: string;
+    };
+    remove_member_operation: {
+      member: components["schemas"]["value"];
+      op: "remove_member";
       path: string;
     };
     remove_node_operation: {
@@ -452,10 +477,17 @@ export interface components {
       peer?: string;
       peers?: number;
     };
+    score: number;
     set_operation: {
       op: "set";
       path: string;
       value: components["schemas"]["value"];
+    };
+    set_score_operation: {
+      member: components["schemas"]["value"];
+      op: "set_score";
+      path: string;
+      score: components["schemas"]["score"];
     };
     spend_operation: {
       amount: components["schemas"]["amount"];

@@ -9,7 +9,7 @@ import { Node, token } from "../tests/support/node.js";
 export const protocolFile = fileURLToPath(new URL("../src/protocol.ts", import.meta.url));
 
 // The client converts these schemas to and from JSON itself.
-const clientTypes = { json: "Value", value: "Scalar", amount: "Integer" };
+const clientTypes = { json: "Value", value: "Scalar", amount: "Integer", score: "number" };
 const amountSchema = "#/components/schemas/amount";
 const scalars = ["text", "integer", "number", "boolean", "null", "path", "token", "event", "version"];
 

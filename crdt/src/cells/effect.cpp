@@ -1,6 +1,7 @@
 #include "cells/effect.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "cells/element_key.h"
 #include "cells/mark_codec.h"
@@ -15,7 +16,8 @@ bool is_register(Type type) { return type >= Type::reg && type <= Type::min_regi
 
 bool is_container(Type type) {
   return type == Type::map || is_sequence(type) || type == Type::set ||
-         type == Type::remove_wins_set || type == Type::bounded_counter || type == Type::tree;
+         type == Type::remove_wins_set || type == Type::bounded_counter || type == Type::tree ||
+         type == Type::sorted_set;
 }
 
 bool is_remove_wins(Type type, Type parent) {
@@ -23,7 +25,9 @@ bool is_remove_wins(Type type, Type parent) {
 }
 
 bool valid_entry_value(Type type, Type parent, const Value& value) {
-  if (parent == Type::counter) return value.is_integer();  // what it was set to
+  if (parent == Type::counter) {  // what it was set to; a double is a score
+    return value.is_integer() || (value.is_real() && !std::isnan(value.as_real()));
+  }
   if (is_register(type)) return true;
   if (is_remove_wins(type, parent)) return value.is_bool();
   if (type == Type::bounded_counter) return value.is_integer();  // its bound
@@ -44,6 +48,8 @@ bool may_contain(Type parent, Type child, const Value& key) {
     case Type::set:
     case Type::remove_wins_set:
       return child == Type::element;
+    case Type::sorted_set:  // a member and its score
+      return child == Type::counter;
     case Type::counter:
       return child == Type::reg && key == Value(set_to);
     case Type::bounded_counter:

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "document/looks.h"
+#include "types/sorted_set/scores.h"
 
 namespace rejoin {
 
@@ -34,7 +35,9 @@ void add_origins(const Store& store, NodeIndex index, std::vector<Step>& steps,
       const auto sum =
           static_cast<std::uint64_t>(entry.total) - static_cast<std::uint64_t>(entry.base);
       out.push_back({Path(steps), store.writers.to_dot({entry.replica, entry.sequence}), 1, 0,
-                     Value(static_cast<std::int64_t>(sum))});
+                     is_scored_member(store.tree, index)
+                         ? Value(score_difference(entry.total, entry.base))
+                         : Value(static_cast<std::int64_t>(sum))});
     }
   } else if (!merely_exists || is_merely_there(n)) {
     for (const Entry& entry : std::get<Entries>(n.cell)) {

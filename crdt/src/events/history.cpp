@@ -1,6 +1,7 @@
 #include "rejoin/crdt/history.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "cells/effect.h"
@@ -79,6 +80,11 @@ Written write_of(Effect& effect, const EventEffects& effects, const ReplicaId& w
 }
 
 }  // namespace
+
+Value Written::total_value() const {
+  return path.parent().type() == Type::sorted_set ? Value(std::bit_cast<double>(total))
+                                                  : Value(total);
+}
 
 std::string_view to_string(Written::Kind kind) {
   switch (kind) {

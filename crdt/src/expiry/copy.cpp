@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "rejoin/crdt/codec.h"
+#include "types/sorted_set/scores.h"
 #include "types/view_access.h"
 
 namespace rejoin {
@@ -17,6 +18,7 @@ class CellCopier : StoreWorker {
     store_.writes.settle();
     if (Status fits = store_.writes.check_writable(to); !fits) return fits;
     const Type type = source_.tree.node(from).type;
+    if (is_scored_member(source_.tree, from)) return copy_score(score_of(source_, from), to);
     if (type == Type::counter) return at<CounterRef>(to).add(read<CounterView>(from).value());
     if (const auto value = read<RegisterView>(from).get()) {
       if (type == Type::max_register || type == Type::min_register) {
@@ -41,6 +43,14 @@ class CellCopier : StoreWorker {
   template <class Kind>
   Kind read(NodeIndex index) const {
     return Kind(&source_, source_.tree.ref(index));
+  }
+
+  // A newer assignment wins over the copied score, and newer increments are added to it.
+  Status copy_score(double score, NodeIndex member) {
+    const NodeIndex assignment = tree_.find_or_create_child(member, Type::reg, Value(set_to));
+    if (Status fits = store_.writes.check_writable(assignment); !fits) return fits;
+    if (tree_.node(assignment).live == 0) store_.writes.put(assignment, Value(score));
+    return {};
   }
 
   static Status copy_text(const TextView& from, TextRef to) {

@@ -10,6 +10,8 @@
 #include "json/values.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/json.h"
+#include "types/sorted_set/rank_index.h"
+#include "types/sorted_set/scores.h"
 #include "types/view_access.h"
 
 namespace rejoin {
@@ -56,6 +58,12 @@ class Excerpting {
         return store_.tree.for_each_child(index, [&](NodeIndex child) {
           if (store_.tree.node(child).live > 0) values.push_back(store_.tree.node(child).key);
         });
+      case Type::sorted_set:  // members and scores alternate
+        return store_.tree.for_each_child(index, [&](NodeIndex child) {
+          if (store_.tree.node(child).live == 0) return;
+          values.push_back(store_.tree.node(child).key);
+          values.emplace_back(score_of(store_, child));
+        });
       case Type::text:
         values.emplace_back(TextView(&store_, ref).to_string());
         return;
@@ -74,7 +82,9 @@ class Excerpting {
         return;
       }
       case Type::counter:
-        values.emplace_back(CounterView(&store_, ref).value());
+        values.push_back(is_scored_member(store_.tree, index)
+                             ? Value(score_of(store_, index))
+                             : Value(CounterView(&store_, ref).value()));
         return;
       case Type::bounded_counter:
         values.emplace_back(BoundedCounterView(&store_, ref).value());
@@ -207,6 +217,12 @@ nlohmann::json Excerpt::json_of(std::size_t at) const {
       std::vector<Value> sorted(first, last);
       std::sort(sorted.begin(), sorted.end());
       return json(array(sorted.begin(), sorted.end()));
+    }
+    case Type::sorted_set: {
+      std::vector<ScoredMember> members;
+      for (auto one = first; one != last; one += 2) members.push_back({one[0], one[1].as_real()});
+      std::sort(members.begin(), members.end(), is_ranked_before);
+      return sorted_set_to_json(members);
     }
     case Type::tree: {
       // A node after the other, parents first: as deep as a tree may be, JSON need not nest.

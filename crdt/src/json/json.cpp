@@ -11,6 +11,7 @@
 #include "expiry/timetable.h"
 #include "json/compare.h"
 #include "json/excerpting.h"
+#include "json/sorted_sets.h"
 #include "json/types.h"
 #include "json/values.h"
 #include "rejoin/crdt/assert.h"
@@ -327,6 +328,11 @@ Status write_as(MapRef map, const std::string& name, Type type, const json& want
       return write_text(map.text(name), wanted.get<std::string>());
     case Type::tree:
       return write_tree(map.tree(name), wanted[tree_member], manner);
+    case Type::sorted_set: {
+      const SortedSetRef set = map.sorted_set(name);
+      if (Status status = keep(set); !status.ok()) return status;
+      return write_sorted_set(set, *scored_members_of(wanted));
+    }
     default:
       break;
   }

@@ -4,6 +4,7 @@
 #include <limits>
 #include <nlohmann/json.hpp>
 
+#include "json/sorted_sets.h"
 #include "json/values.h"
 #include "types/view_access.h"
 
@@ -26,6 +27,7 @@ bool is_tree(const json& wanted) {
 }
 
 Type type_for(const json& wanted, std::optional<Type> shown) {
+  if (scored_members_of(wanted)) return Type::sorted_set;
   const bool scalar = is_scalar(wanted);
   const Type plain = scalar              ? Type::reg
                      : wanted.is_array() ? Type::list
@@ -54,6 +56,7 @@ Type type_for(const json& wanted, std::optional<Type> shown) {
     case Type::map:
     case Type::list:
     case Type::tree:
+    case Type::sorted_set:
     case Type::element:
       break;
   }

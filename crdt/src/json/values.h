@@ -12,6 +12,7 @@ namespace rejoin {
 inline constexpr const char* bytes_member = "$bytes";
 inline constexpr const char* double_member = "$double";
 inline constexpr const char* number_member = "$number";
+inline constexpr const char* sorted_set_member = "$sorted_set";
 inline constexpr const char* tree_member = "$tree";
 
 // What becomes one value: no array, and no object but those of value_to_json().

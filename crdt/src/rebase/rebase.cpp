@@ -17,6 +17,7 @@
 #include "rebase/withdrawn_elements.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/reserved.h"
+#include "types/sorted_set/scores.h"
 #include "types/view_access.h"
 
 namespace rejoin {
@@ -264,12 +265,14 @@ class Rebase::Impl : StoreWorker {
         std::ranges::find(parts, writers_.find(part.replica), &CounterEntry::replica);
     const auto amount = static_cast<std::int64_t>(static_cast<std::uint64_t>(stale->total) -
                                                   static_cast<std::uint64_t>(stale->base));
+    const double score = score_difference(stale->total, stale->base);
     store_.writes.counter_reset(counter, stale->replica);
     if (is_hidden(part.counter.steps())) return {};
 
     const Path entry = enclosing_entry(part.counter);
     if (entry.depth() < part.counter.depth()) {
-      unplaced_[entry][part.counter.to_string()].push_back(amount);
+      unplaced_[entry][part.counter.to_string()].push_back(
+          is_scored_member(tree_, counter) ? nlohmann::json(score) : nlohmann::json(amount));
       return {};
     }
     const Result<NodeIndex> parent = begin_holding(entry, HeldWrite::Reason::counter_reset);

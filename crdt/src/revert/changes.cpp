@@ -78,7 +78,8 @@ class Finder {
     }
     if (place.type() == Type::counter) {
       const auto sums = turn(is_anew, [&](bool with) { return told_.counted(place, with); });
-      if (sums.from.sum != sums.to.sum || sums.from.is_there != sums.to.is_there) {
+      if (sums.from.sum != sums.to.sum || sums.from.score != sums.to.score ||
+          sums.from.is_there != sums.to.is_there) {
         change.counted = sums;
       } else if (told_.others_wrote(place, {Kind::reset, Kind::remove_below})) {
         change.kept.push_back("the counter has since been reset");

@@ -11,6 +11,7 @@
 #include "rejoin/crdt/types/tree.h"
 #include "revert/changes.h"
 #include "types/counter_sum.h"
+#include "types/sorted_set/scores.h"
 
 namespace rejoin {
 namespace {
@@ -257,6 +258,7 @@ class Reverting {
   Status turn_counter(const Change& change, const Turn<Counted>& sums) {
     auto index = writable(change.place);
     if (!index.ok()) return index.error();
+    if (is_scored_member(store_.tree, *index)) return turn_score(change, *index, sums);
     const auto& increments = std::get<CounterEntries>(store_.tree.node(*index).cell);
     if (!sums.to.is_there && sum_of(increments) == saturate(sums.from.sum)) {
       store_.writes.counter_reset(*index);
@@ -269,6 +271,20 @@ class Reverting {
       return {};
     }
     return CounterRef(&store_, store_.tree.ref(*index)).add(more);
+  }
+
+  Status turn_score(const Change& change, NodeIndex member, const Turn<Counted>& sums) {
+    const auto is_new = [&](const CounterEntry& part) {
+      const Dot dot = store_.writers.to_dot({part.replica, part.sequence});
+      return part.live() && !changes_->told.knows(dot);
+    };
+    const auto& parts = std::get<CounterEntries>(store_.tree.node(member).cell);
+    if (!sums.to.is_there && std::ranges::none_of(parts, is_new)) {
+      store_.writes.counter_reset(member);
+    } else if (!add_to_score(store_, member, sums.to.score - sums.from.score)) {
+      keep(change, "the score would not be finite");
+    }
+    return {};
   }
 
   Status turn_bounded(const Change& change, const Turn<std::optional<Bounded>>& values) {

@@ -5,6 +5,7 @@
 
 #include "cells/element_key.h"
 #include "document/event_applier.h"
+#include "types/sorted_set/scores.h"
 #include "types/view_access.h"
 #include "values/utf8.h"
 
@@ -232,7 +233,8 @@ std::vector<Given> Told::entries(const Path& place, bool with_it) const {
 Counted Told::counted(const Path& place, bool with_it) const {
   struct Added {
     Dot dot;
-    WideSum amount;
+    std::int64_t total;
+    std::int64_t former;
   };
   std::vector<Added> added;
   struct Last {
@@ -244,7 +246,7 @@ Counted Told::counted(const Path& place, bool with_it) const {
     for (const auto& [replica, part] : ground->second.counted) {
       last[replica] = {part.sequence, part.total};
       if (part.live()) {
-        added.push_back({{replica, part.sequence}, static_cast<WideSum>(part.total) - part.base});
+        added.push_back({{replica, part.sequence}, part.total, part.base});
       }
     }
   }
@@ -258,7 +260,7 @@ Counted Told::counted(const Path& place, bool with_it) const {
       const std::int64_t former =
           write.reset_at >= before.sequence ? write.reset_total : before.total;
       before = {write.first.sequence, write.total};
-      if (is_counted) added.push_back({write.first, static_cast<WideSum>(write.total) - former});
+      if (is_counted) added.push_back({write.first, write.total, former});
     } else if (write.kind == Written::Kind::reset && is_counted) {
       Clock taken = clock_of(write.replaced);
       if (was_reset && seen_) taken.join(seen_(*events_[line->event]));
@@ -268,7 +270,14 @@ Counted Told::counted(const Path& place, bool with_it) const {
     }
   }
   Counted counted{!added.empty(), 0};
-  for (const Added& one : added) counted.sum += one.amount;
+  const bool is_score = place.parent().type() == Type::sorted_set;
+  for (const Added& one : added) {
+    if (is_score) {
+      counted.score += score_difference(one.total, one.former);
+    } else {
+      counted.sum += static_cast<WideSum>(one.total) - one.former;
+    }
+  }
   return counted;
 }
 

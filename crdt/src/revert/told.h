@@ -31,6 +31,7 @@ struct Given {
 struct Counted {
   bool is_there = false;
   WideSum sum = 0;
+  double score = 0;  // instead of `sum`, in a sorted set
 };
 
 // A bounded counter that is there.

@@ -10,9 +10,9 @@
 
 namespace rejoin {
 
-// Belongs to one cell. Made, and brought up to date, within transactions alone, so that others may
-// read one that is up to date meanwhile. The store says what changed; a memo of a kind knows what
-// that means to it.
+// Belongs to one cell. Made, and brought up to date, within transactions or in Memos::share(), so
+// that others may read one that is up to date meanwhile. The store says what changed; a memo of a
+// kind knows what that means to it.
 class Memo {
  public:
   virtual ~Memo() = default;
@@ -38,6 +38,9 @@ class Memo {
 
  private:
   friend class Memos;
+  // Whether it is kept for as long as its cell is in memory, however many memos there are.
+  virtual bool is_costly() const { return false; }
+
   std::vector<Step> changed_;  // children at or below which something changed
   std::vector<Sequence> seen_;
   bool anew_ = true;

@@ -8,9 +8,12 @@ namespace rejoin {
 std::unique_ptr<Memo>& Memos::at(NodeIndex index) {
   // Whoever works in more places than these works things out anew now and then.
   constexpr std::size_t memos_max = 1024;
-  if (!tree_.node(index).has_memo && memos_.size() >= memos_max) {
-    for (const auto& [at, memo] : memos_) tree_.node(at).has_memo = false;
-    memos_.clear();
+  if (!tree_.node(index).has_memo && ++made_ > memos_max) {
+    made_ = 1;
+    std::erase_if(memos_, [&](const auto& kept) {
+      tree_.node(kept.first).has_memo = kept.second->is_costly();
+      return !kept.second->is_costly();
+    });
   }
   tree_.node(index).has_memo = true;
   return memos_[index];

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <mutex>
 #include <unordered_map>
 
 #include "nodes/node_tree.h"
@@ -24,9 +25,24 @@ class Memos {
   // Null where there is none, or it is not up to date.
   template <class Kind>
   const Kind* current(NodeIndex index) const {
+    const std::lock_guard lock(readers_);
     if (index == no_node || !tree_.node(index).has_memo) return nullptr;
     const auto* memo = dynamic_cast<const Kind*>(memos_.at(index).get());
     return memo != nullptr && memo->is_current() ? memo : nullptr;
+  }
+  // Calls use(memo), which may update it, outside of transactions too: readers take turns. Returns
+  // false if the cell has a memo of another kind, which another reader may be using.
+  template <class Kind, class Use>
+  bool share(NodeIndex index, Use use) {
+    const std::lock_guard lock(readers_);
+    std::unique_ptr<Memo>& kept = memos_[index];
+    if (!kept) {
+      kept = std::make_unique<Kind>();
+      tree_.node(index).has_memo = true;
+    }
+    auto* memo = dynamic_cast<Kind*>(kept.get());
+    if (memo != nullptr) use(*memo);
+    return memo != nullptr;
   }
   void drop(NodeIndex index);
 
@@ -42,6 +58,8 @@ class Memos {
 
   NodeTree& tree_;
   std::unordered_map<NodeIndex, std::unique_ptr<Memo>> memos_;  // looked up, never iterated
+  std::size_t made_ = 0;  // by at(), since it last dropped memos
+  mutable std::mutex readers_;
 };
 
 }  // namespace rejoin

@@ -13,7 +13,8 @@ std::int64_t CounterView::value() const {
   if (store_->tree.node(i).first_child == no_node) return sum;
   const NodeIndex base = store_->tree.find_child(i, Type::reg, Value(set_to));
   const auto value = RegisterView(store_, store_->tree.ref(base)).get();
-  return saturate(static_cast<WideSum>(value ? value->as_integer() : 0) + sum);
+  const std::int64_t assigned = value && value->is_integer() ? value->as_integer() : 0;
+  return saturate(static_cast<WideSum>(assigned) + sum);
 }
 
 Status CounterRef::add(std::int64_t amount) {

@@ -49,6 +49,9 @@ SetView MapView::set(std::string_view name, Type type) const {
   REJOIN_ASSERT(type == Type::set || type == Type::remove_wins_set);
   return {store_, find(type, name)};
 }
+SortedSetView MapView::sorted_set(std::string_view name) const {
+  return {store_, find(Type::sorted_set, name)};
+}
 
 namespace {
 
@@ -103,6 +106,9 @@ FlagRef MapRef::flag(std::string_view name, Type type) {
 SetRef MapRef::set(std::string_view name, Type type) {
   REJOIN_ASSERT(type == Type::set || type == Type::remove_wins_set);
   return {store_, child(type, name)};
+}
+SortedSetRef MapRef::sorted_set(std::string_view name) {
+  return {store_, child(Type::sorted_set, name)};
 }
 
 MapRef MapRef::at(const Path& path) {

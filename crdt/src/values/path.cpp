@@ -20,7 +20,7 @@ namespace rejoin {
 namespace {
 
 // By number, from 1.
-constexpr std::array<std::string_view, 17> type_names = {"",
+constexpr std::array<std::string_view, 18> type_names = {"",
                                                          "map",
                                                          "list",
                                                          "set",
@@ -36,7 +36,8 @@ constexpr std::array<std::string_view, 17> type_names = {"",
                                                          "text",
                                                          "bounded_counter",
                                                          "log",
-                                                         "tree"};
+                                                         "tree",
+                                                         "sorted_set"};
 
 constexpr std::array<std::string_view, 6> kind_names = {"null", "boolean", "integer",
                                                         "real", "string",  "bytes"};
@@ -166,6 +167,8 @@ Result<Step> parse_step(std::string_view text, Type above, Type untyped) {
   };
   Step step;
   step.type = has_elements(above) ? Type::element : above == Type::tree ? Type::map : untyped;
+  const bool below_sorted = above == Type::sorted_set;
+  if (below_sorted) step.type = Type::counter;
   if (text.empty()) {
     return wrong("a path has an empty step; write the type before an empty name, as in \"map:\"");
   }
@@ -182,6 +185,8 @@ Result<Step> parse_step(std::string_view text, Type above, Type untyped) {
     if (step.type != Type::reg || name != set_to) {
       return wrong("the only child of a counter is the value it was set to (register:set)");
     }
+  } else if (below_sorted) {
+    if (step.type != Type::counter) return wrong("the members of a sorted set are counters");
   } else if (below_list) {
     if (step.type != Type::map) return wrong("only maps can be addressed below a list");
   } else if (above == Type::tree) {
@@ -199,7 +204,7 @@ Result<Step> parse_step(std::string_view text, Type above, Type untyped) {
   }
   if (const std::size_t colon = name.find(':'); colon != std::string_view::npos) {
     std::optional<Value> key;
-    if (has_elements(above) || below_bounded || below_list) {
+    if (has_elements(above) || below_bounded || below_list || below_sorted) {
       key = parse_key(name.substr(0, colon), name.substr(colon + 1));
     }
     if (!key) return wrong("a path step has an extra ':'; write it as %3A inside a name");

@@ -35,6 +35,23 @@ void write_as_first_release(Transaction& transaction) {
   ViewAccess::store(transaction.root())->writes.as_first_release = true;
 }
 
+void guard_sorted_sets(Transaction& transaction, std::function<Status()> check) {
+  ViewAccess::store(transaction.root())->writes.check_new_sorted_set = std::move(check);
+}
+
+bool had_sorted_set(const Document& document) {
+  return ViewAccess::store(document.root())->tree.had_sorted_set();
+}
+
+std::optional<Path> find_sorted_set(const Document& document) {
+  const NodeTree& tree = ViewAccess::store(document.root())->tree;
+  std::optional<Path> found;
+  tree.for_each([&](NodeIndex index) {
+    if (!found && tree.node(index).type == Type::sorted_set) found = tree.path_of(index);
+  });
+  return found;
+}
+
 bool may_hold_rights(const Document& document) {
   return ViewAccess::store(document.root())->tree.had_bounded_counter();
 }

@@ -52,6 +52,12 @@ Status LocalWrites::check_writable(NodeIndex index) const {
                         tree_.path_of(tree_.node(i).parent).to_string());
     }
     if (tree_.node(i).live > 0) break;
+    if (tree_.node(i).type == Type::sorted_set && check_new_sorted_set) {
+      if (Status supported = check_new_sorted_set(); !supported) {
+        return make_error(supported.error().code, supported.error().message,
+                          tree_.path_of(i).to_string());
+      }
+    }
     if (key.is_string() && !is_valid_utf8(key.as_string())) {
       return make_error(ErrorCode::invalid_argument, "a name is not valid UTF-8; use bytes",
                         tree_.path_of(tree_.node(i).parent).to_string());
@@ -167,6 +173,13 @@ bool LocalWrites::counter_would_overflow(NodeIndex index, std::int64_t amount) c
 }
 
 void LocalWrites::counter_add(NodeIndex index, std::int64_t amount) {
+  const CounterEntries& entries = std::get<CounterEntries>(tree_.node(index).cell);
+  const auto* own = std::ranges::find(entries, writers_.own(), &CounterEntry::replica);
+  counter_write(index, (own == entries.end() ? 0 : own->total) + amount, std::nullopt);
+}
+
+void LocalWrites::counter_write(NodeIndex index, std::int64_t total,
+                                std::optional<std::int64_t> base) {
   const Sequence sequence = begin_write(EffectKind::counter_add, index);
   cells_.save_cell(index);
   Cells::Change change(cells_, index);
@@ -184,7 +197,11 @@ void LocalWrites::counter_add(NodeIndex index, std::int64_t amount) {
     ++writers_[writers_.own()].stale;
   }
   own->sequence = sequence;
-  own->total += amount;
+  own->total = total;
+  if (base) {
+    own->base_sequence = sequence - 1;
+    own->base = *base;
+  }
   Writer out(event_->effects);
   out.zigzag(own->total);
   out.varint(own->base_sequence);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -44,7 +45,8 @@ class LocalWrites {
   std::size_t size() const;
   HybridTime time() const;  // of the open one
   std::vector<Written> so_far();
-  bool as_first_release = false;  // of the open one (hosting.h)
+  bool as_first_release = false;                 // of the open one (hosting.h)
+  std::function<Status()> check_new_sorted_set;  // likewise; may be empty
   // Of the next write; waiting edits take theirs first.
   Dot next_dot() {
     settle();
@@ -65,6 +67,8 @@ class LocalWrites {
   void put(NodeIndex index, const Value& value);
   void remove_entries(NodeIndex index, const std::optional<Dot>& only = std::nullopt);
   void counter_add(NodeIndex index, std::int64_t amount);
+  // Writes this replica's total. With a base, its part of the counter restarts from there.
+  void counter_write(NodeIndex index, std::int64_t total, std::optional<std::int64_t> base);
   bool counter_would_overflow(NodeIndex index, std::int64_t amount) const;
   void counter_reset(NodeIndex index, std::optional<ReplicaIndex> only = std::nullopt);
   void remove_subtree(NodeIndex index, bool keep_self);

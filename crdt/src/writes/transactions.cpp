@@ -14,6 +14,7 @@ void LocalWrites::begin(TransactionOptions options) {
   undo_.open();
   event_->clear();
   as_first_release = false;
+  check_new_sorted_set = nullptr;
   event_->options = std::move(options);
   event_->first = writers_[writers_.own()].clock + 1;
   (void)savepoint();

@@ -164,6 +164,12 @@ std::vector<std::string> remarks_of(Runtime& runtime) {
                   ": until it is upgraded, entries do not expire there, and setting a counter adds "
                   "the difference");
   }
+  if (const auto stalled = runtime.core().ask(&Core::members_stalled_by_sorted_sets);
+      !stalled.empty()) {
+    out.push_back("sorted sets are in use, but not supported by " +
+                  listed({stalled.begin(), stalled.end()}) +
+                  ": until it is upgraded, it receives no writes of a space that contains one");
+  }
   return out;
 }
 

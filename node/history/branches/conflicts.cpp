@@ -42,6 +42,7 @@ Rule rule_of(const Path& path) {
     case Type::multi_register:
       return Rule::all_values;
     case Type::set:
+    case Type::sorted_set:
     case Type::enable_flag:
       return Rule::add_wins;
     case Type::remove_wins_set:

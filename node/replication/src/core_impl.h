@@ -137,8 +137,8 @@ struct Core::Impl {
   Sender sender{context, {devices, exchange, idle, inbox, log, peers, spaces, window}};
   Visibility visibility{context, {devices, holdings, membership, rebases, spaces}};
   Commits commits{context,
-                  {broadcast, changes, clocks, collection, copies, expiry, log, own_ids, peers,
-                   rebases, retirement, scheduler, sender, visibility}};
+                  {broadcast, changes, clocks, collection, copies, expiry, log, membership, own_ids,
+                   peers, rebases, retirement, scheduler, sender, visibility}};
   Inbox inbox{
       context,
       {broadcast, census, comparisons, copies, devices, exchange, identities, idle, loads,

@@ -4,6 +4,7 @@
 #include "core_impl.h"
 #include "membership/member_entry.h"
 #include "rejoin/crdt/assert.h"
+#include "rejoin/crdt/hosting.h"
 
 namespace rejoin::node {
 
@@ -269,6 +270,13 @@ std::vector<std::string> Core::earlier_peers() const {
     if (impl_->peers.is_earlier(peer)) names.push_back(peer.name);
   }
   return names;
+}
+
+std::vector<std::string> Core::members_stalled_by_sorted_sets() const {
+  const auto has_one = [](const auto& space) { return had_sorted_set(space->document); };
+  if (std::ranges::none_of(impl_->spaces.all(), has_one)) return {};
+  const std::set<std::string> names = impl_->commits.members_without_sorted_sets();
+  return {names.begin(), names.end()};
 }
 
 std::map<std::string, std::size_t> Core::room_wanted() const { return impl_->room.wanted(); }

@@ -256,6 +256,8 @@ std::optional<ItemView> ItemView::child(const MapView& map, std::string_view nam
         return ItemView(Cell{map.text(name)});
       case Type::tree:
         return ItemView(Cell{map.tree(name)});
+      case Type::sorted_set:
+        return ItemView(Cell{map.sorted_set(name)});
       case Type::counter:
         return ItemView(Cell{map.counter(name)});
       case Type::bounded_counter:

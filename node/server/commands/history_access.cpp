@@ -68,7 +68,7 @@ json write_json(const Written& write) {
       out["value"] = value_to_json(write.values.front());
       break;
     case Written::Kind::add:
-      out["total"] = write.total;
+      out[write.total_value().is_real() ? "value" : "total"] = value_to_json(write.total_value());
       break;
     case Written::Kind::insert:
       if (write.values.empty()) {

@@ -104,6 +104,7 @@ Status create_container(Operand& it) {
   if (it.type == Type::list) return it.parent.list(it.name).create();
   if (it.type == Type::log) return it.parent.log(it.name).create();
   if (it.type == Type::text) return it.parent.text(it.name).create();
+  if (it.type == Type::sorted_set) return it.parent.sorted_set(it.name).create();
   return it.parent.map(it.name).create();
 }
 
@@ -200,7 +201,10 @@ std::vector<Operation> basic_operations() {
        }},
       {"within", list, in_list + "index: integer, ops: operations", apply_within_element},
       {"put", {}, "path: path, value: json", put},
-      {"create", {Type::map, Type::list, Type::log, Type::text}, "path: path", create_container},
+      {"create",
+       {Type::map, Type::list, Type::log, Type::text, Type::sorted_set},
+       "path: path",
+       create_container},
       {"pop", list, "path: path, index: integer = -1", pop_from_list},
       {"delete", child_types(), "path: path", delete_name},
       {"when", {}, "if: conditions, ops: operations, else?: operations", apply_when},

@@ -50,7 +50,7 @@ struct Operation {
 };
 
 const std::vector<Operation>& operation_table();
-std::vector<Operation> typed_operations();  // texts, trees, rights and expiry
+std::vector<Operation> typed_operations();  // texts, trees, sorted sets, rights and expiry
 std::vector<Operation> agent_operations();
 
 Status apply_all(Scope scope, const nlohmann::json& operations);

@@ -1,5 +1,6 @@
-// Operations on texts, trees, the rights of bounded counters, and expiry.
+// Operations on texts, trees, sorted sets, the rights of bounded counters, and expiry.
 #include "rejoin/crdt/expiry.h"
+#include "rejoin/crdt/json.h"
 #include "server/operations/scope.h"
 
 namespace rejoin::node {
@@ -40,6 +41,23 @@ Status apply_within_node(Operand& it) {
   return apply_all({it.scope.request, tree.properties(name), false}, it.fields.any("ops"));
 }
 
+Status set_score(Operand& it) {
+  return it.parent.sorted_set(it.name).set(it.fields.value("member"), it.fields.score("score"));
+}
+
+Status add_score(Operand& it) {
+  const double score = require(it.parent.sorted_set(it.name).increment(it.fields.value("member"),
+                                                                       it.fields.score("amount")));
+  OperationResult& result = it.scope.request.results.emplace_back();
+  result.value["score"] = value_to_json(Value(score));
+  result.source = it.parent.sorted_set(it.name).path();
+  return {};
+}
+
+Status remove_member(Operand& it) {
+  return it.parent.sorted_set(it.name).remove(it.fields.value("member"));
+}
+
 BoundedCounterRef bounded_counter_of(Operand& it) { return it.parent.bounded_counter(it.name); }
 
 Status transfer_rights(Operand& it) {
@@ -72,6 +90,7 @@ Status persist_path(Operand& it) {
 std::vector<Operation> typed_operations() {
   const std::vector<Type> text{Type::text};
   const std::vector tree{Type::tree};
+  const std::vector sorted_set{Type::sorted_set};
   const std::vector counter{Type::bounded_counter};
   const char* const placement = "path: path, name: text, parent: text = '', index?: integer";
   return {
@@ -86,6 +105,9 @@ std::vector<Operation> typed_operations() {
       {"remove_node", tree, "path: path, name: text",
        [](Operand& it) { return it.parent.tree(it.name).remove(it.fields.text("name")); }},
       {"within_node", tree, "path: path, name: text, ops: operations", apply_within_node},
+      {"set_score", sorted_set, "path: path, member: value, score: score", set_score},
+      {"add_score", sorted_set, "path: path, member: value, amount: score = 1", add_score},
+      {"remove_member", sorted_set, "path: path, member: value", remove_member},
       {"bound", counter, "path: path, value: integer",
        [](Operand& it) { return bounded_counter_of(it).create(it.fields.integer("value")); }},
       {"transfer", counter, "path: path, amount: integer, to: text", transfer_rights},

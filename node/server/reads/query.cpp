@@ -31,6 +31,12 @@ Query query_of(const Fields& fields) {
   query.prefix = fields.text("prefix");
   query.after = fields.optional<std::string>("after");
   query.before = fields.optional<std::string>("before");
+  if (fields.has("member")) query.member = fields.value("member");
+  if (fields.has("min")) query.min = fields.score("min");
+  if (fields.has("max")) query.max = fields.score("max");
+  if (query.member.has_value() != (query.as == Query::As::score || query.as == Query::As::rank)) {
+    fields.fail("member", R"(must be given exactly if "as" is "score" or "rank")");
+  }
   if (!fields.has("each")) return query;
   query.each = std::make_unique<Query>(parse_query(fields.any("each"), {"each"}));
   if (query.as == Query::As::value) return query;

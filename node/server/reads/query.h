@@ -1,4 +1,5 @@
-// A question about one path, as `read` and the conditions of `apply` ask it (docs/reference/commands.md).
+// A question about one path, as `read` and the conditions of `apply` ask it
+// (docs/reference/commands.md).
 #pragma once
 
 #include <cstdint>
@@ -35,7 +36,9 @@ struct Query {
     context,
     workflow,
     decisions,
-    budget
+    budget,
+    score,
+    rank
   };
 
   NamedPath path;  // through maps
@@ -45,7 +48,11 @@ struct Query {
   std::string prefix;
   std::optional<std::string> after, before;
   std::unique_ptr<Query> each;
+  // Of a sorted set. The bounds of the scores are inclusive, and apply before the slice.
+  std::optional<Value> member;
+  std::optional<double> min, max;
 
+  bool picks_members() const { return member || min || max; }
   bool picks_children() const { return !prefix.empty() || after || before || each; }
 };
 

@@ -21,6 +21,7 @@ constexpr std::size_t bytes_a_look = 64;  // what a name or a query counts for
 std::optional<json> empty_value(const Query& query) {
   if (!query.path.is_typed()) return std::nullopt;
   if (query.as == Query::As::size) return json(0);
+  if (query.member) return json();
   if (query.as != Query::As::value) return std::nullopt;
   switch (query.path.path().type()) {
     case Type::map:
@@ -31,6 +32,8 @@ std::optional<json> empty_value(const Query& query) {
     case Type::remove_wins_set:
     case Type::multi_register:
       return json::array();
+    case Type::sorted_set:
+      return sorted_set_to_json({});
     case Type::text:
       return json("");
     case Type::counter:
@@ -81,6 +84,8 @@ struct Reading::Cell {
         return parent.text(*name);
       case Type::tree:
         return parent.tree(*name);
+      case Type::sorted_set:
+        return parent.sorted_set(*name);
       case Type::counter:
         return parent.counter(*name);
       case Type::bounded_counter:
@@ -177,6 +182,12 @@ Status Reading::describe(const Cell& cell, const Query& query, Finding& found) {
                       "this query does not apply to a " + std::string(to_string(cell.type)),
                       cell.view().path().to_string());
   };
+  const bool asks_for_members = query.as == As::value || query.as == As::size || query.member;
+  if (cell.type == Type::sorted_set && asks_for_members && !query.picks_children()) {
+    describe_members(cell.parent.sorted_set(*cell.name), query, found);
+    return {};
+  }
+  if (query.picks_members()) return misfit();
   const bool is_part = query.slice != Slice() || query.picks_children();
   const bool asks_for_part = query.as == As::value && is_part;
   if (cell.type == Type::map && (asks_for_part || query.as == As::size || query.as == As::names)) {
@@ -261,6 +272,27 @@ void Reading::describe_elements(const Cell& cell, const Slice& slice, Finding& f
     if (cell.type == Type::log || !value.is_null()) continue;
     if (const Result<MapView> map = list.map(i)) copy(*map, part);
   }
+}
+
+void Reading::describe_members(const SortedSetView& set, const Query& query, Finding& found) {
+  if (query.member) {  // null if it is not one
+    const std::optional<double> score = set.score(*query.member);
+    if (!score) return;
+    found.plain = query.as == Query::As::score
+                      ? value_to_json(Value(*score))
+                      : json(set.lower_bound(ScoredMember{*query.member, *score}));
+    return;
+  }
+  const std::size_t first = query.min ? set.lower_bound(*query.min) : 0;
+  const std::size_t last = std::max(first, query.max ? set.upper_bound(*query.max) : set.size());
+  const auto [from, to] = query.slice.within(last - first);
+  if (query.as == Query::As::size) {
+    found.plain = to - from;
+    return;
+  }
+  const std::vector<ScoredMember> members = set.range(first + from, first + to);
+  for (const ScoredMember& one : members) bytes_ += bytes_a_look + one.member.contents().size();
+  found.plain = sorted_set_to_json(members);
 }
 
 std::optional<std::string> Reading::first_unmet(const MapView& root, const json& conditions) {

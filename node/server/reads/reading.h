@@ -37,6 +37,7 @@ class Reading {
   Status describe(const Cell& cell, const Query& query, Finding& found);
   Status describe_children(const MapView& map, const Query& query, Finding& found);
   void describe_elements(const Cell& cell, const Slice& slice, Finding& found);
+  void describe_members(const SortedSetView& set, const Query& query, Finding& found);
   void copy(const View& view, Finding& found);
 
   std::size_t bytes_ = 0;

@@ -95,6 +95,12 @@ std::size_t Fields::choice(std::string_view key) const {
   return static_cast<std::size_t>(std::find(words.begin(), words.end(), any(key)) - words.begin());
 }
 
+double Fields::score(std::string_view key) const {
+  const std::optional<double> score = score_from_json(any(key));
+  if (!score) fail(key, R"(must be a number, {"$double": "inf"} or {"$double": "-inf"})");
+  return *score;
+}
+
 Value Fields::value(std::string_view key) const {
   auto value = value_from_json(any(key));
   if (!value) fail(key, R"(must be null, a boolean, a number, a string, or {"$bytes": ...})");

@@ -66,6 +66,7 @@ class Fields {
   // The place of a word among the declared choices.
   std::size_t choice(std::string_view key) const;
   Value value(std::string_view key) const;
+  double score(std::string_view key) const;
   // `last` is the type of a last step that names none.
   Path path(Type last = Type::map) const { return require(Path::parse(text("path"), last)); }
   NamedPath named_path() const { return require(NamedPath::parse(text("path"))); }

@@ -34,14 +34,16 @@ const std::map<std::string, std::string, std::less<>>& named_types() {
   static const std::string query =
       "path: path, as: 'value' | 'type' | 'size' | 'names' | 'expiry' | 'spans' | 'rights' | "
       "'turns' "
-      "| 'context' | 'workflow' | 'decisions' | 'budget' = 'value', from?: integer, to?: integer, "
-      "prefix: text = '', after?: text, before?: text, each?: path | query";
+      "| 'context' | 'workflow' | 'decisions' | 'budget' | 'score' | 'rank' = 'value', "
+      "from?: integer, to?: integer, prefix: text = '', after?: text, before?: text, "
+      "each?: path | query, member?: value, min?: score, max?: score";
   static const std::string commit = "event: event, time_ms: integer, author: text, note: text";
   static const std::string write =
       "write: text, path: path, value?: value, values?: [value], text?: text, total?: integer, "
       "count?: integer, element?: event, replaced?: [event]";
   static const std::map<std::string, std::string, std::less<>> all = {
       {"value", "null | boolean | number | text | <text>"},
+      {"score", "number | <text>"},
       {"dot", "{replica: text, sequence: integer}"},
       {"clock", "<integer>"},
       {"call", "{client: text, number: integer}"},

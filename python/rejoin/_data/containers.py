@@ -13,6 +13,7 @@ from rejoin._data.history import MISSING
 from rejoin._data.paths import escape, split_type
 from rejoin._data.ref import Inside, Sized, Write, writes
 from rejoin._data.sequences import List, Log
+from rejoin._data.sorted_set import SortedSet
 from rejoin._data.text import Text
 from rejoin._data.tree import Tree
 from rejoin._data.values import pack, unpack
@@ -177,8 +178,8 @@ class Place(Sized[Any, M]):
             return [{"op": "when", "if": [is_list], "ops": as_list, "else": self._put({})}]
         has = {"path": self._path, "as": "type"}
         clearing = {kind: self._put(empty) for kind, empty in _EMPTY.items()}
-        log = self._typed("log")[2]
-        clearing["log"] = [{"op": "remove", "path": log}, {"op": "create", "path": log}]
+        for kind in ("log", "sorted_set"):
+            clearing[kind] = [{"op": o, "path": self._typed(kind)[2]} for o in ("remove", "create")]
         return [{"op": "when", "if": [has | {"equals": k}], "ops": o} for k, o in clearing.items()]
 
     append = cast("Write[[object]]", _on_list(vars(List)["append"]))
@@ -207,6 +208,10 @@ class Place(Sized[Any, M]):
     def set(self, name: str, *, wins: Literal["add", "remove"] = "add") -> Set[M]:
         """Return a set. `wins` decides between a concurrent addition and removal."""
         return Set(*self._child(_kind(_SETS, wins), name))
+
+    def sorted_set(self, name: str) -> SortedSet[M]:
+        """Return the sorted set of that name."""
+        return SortedSet(*self._child("sorted_set", name))
 
     def list(self, name: str) -> List[M]:
         """Return the list of that name."""

@@ -31,6 +31,7 @@ _EMPTY: dict[str, tuple[object, ...]] = {
     "remove_wins_set": ([],),
     "log": ([],),
     "tree": ([], {}),
+    "sorted_set": ([], {}),
 }
 
 

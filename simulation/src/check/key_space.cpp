@@ -30,7 +30,7 @@ std::string numbered(std::string_view prefix, std::uint64_t number, std::string_
 
 }  // namespace
 
-KeySpace::KeySpace(std::uint64_t names) {
+KeySpace::KeySpace(std::uint64_t names, bool with_sorted_sets) {
   const auto data = static_cast<int>(add_container("data", -1));
   for (const char* name : {"m0", "m1"}) {
     const auto outer = static_cast<int>(add_container(name, data));
@@ -42,6 +42,9 @@ KeySpace::KeySpace(std::uint64_t names) {
       for (std::uint64_t i = 0; i < names; ++i) {
         add_leaf(container, numbered("k", i), type);
       }
+    }
+    for (std::uint64_t i = 0; with_sorted_sets && i < names; ++i) {
+      add_leaf(container, numbered("k", i), Type::sorted_set);
     }
   }
   free_leaves_ = leaves_.size();

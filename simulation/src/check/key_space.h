@@ -32,7 +32,7 @@ struct Leaf {
 class KeySpace {
  public:
   // `names`: children of each type in each map. Names repeat over types on purpose.
-  explicit KeySpace(std::uint64_t names);
+  explicit KeySpace(std::uint64_t names, bool with_sorted_sets = false);
 
   const std::vector<Container>& containers() const { return containers_; }
   const std::vector<Leaf>& leaves() const { return leaves_; }

@@ -154,29 +154,19 @@ std::optional<Oracle::Difference> Oracle::compare(const Document& document) cons
 }
 
 std::vector<std::string> Oracle::history(LeafIndex leaf, const Clock& clock) const {
-  constexpr const char* names[] = {"write",
-                                   "clear",
-                                   "add",
-                                   "reset",
-                                   "enable",
-                                   "disable",
-                                   "set_add",
-                                   "set_remove",
-                                   "insert",
-                                   "insert_map",
-                                   "move",
-                                   "note",
-                                   "erase",
-                                   "mark",
-                                   "rights",
-                                   "ask",
-                                   "end_request",
-                                   "tree_place",
-                                   "tree_remove",
-                                   "tree_write",
-                                   "remove_leaf",
-                                   "create",
-                                   "remove_container"};
+  constexpr const char* names[] = {"write",        "clear",
+                                   "add",          "reset",
+                                   "enable",       "disable",
+                                   "set_add",      "set_remove",
+                                   "insert",       "insert_map",
+                                   "move",         "note",
+                                   "erase",        "mark",
+                                   "rights",       "ask",
+                                   "end_request",  "tree_place",
+                                   "tree_remove",  "tree_write",
+                                   "score_set",    "score_add",
+                                   "score_remove", "remove_leaf",
+                                   "create",       "remove_container"};
   const Dense view = dense(clock);
   std::vector<ReplicaId> replicas(writers_.size());
   for (const auto& [replica, index] : writers_) replicas[index] = replica;
@@ -256,6 +246,9 @@ std::optional<std::string> Oracle::compare_leaf(const Document& document, LeafIn
       break;
     case Type::tree:
       wrong = compare_tree(map.tree(place.name), ops);
+      break;
+    case Type::sorted_set:
+      wrong = compare_sorted_set(map.sorted_set(place.name), ops);
       break;
     case Type::map:
     case Type::element:

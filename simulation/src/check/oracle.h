@@ -41,10 +41,13 @@ struct Op {
     mark,    // text: `elements`, which stand between `left` and `right`, with `name`; null: unmark
     rights,  // bounded counter: the account of `replica`, by `amount`
     ask,     // `replica` asks `holder` for `amount`
-    end_request,  // that of `replica`
-    tree_place,   // puts the node `name` below `parent`
-    tree_remove,  // takes the node `name` away, with its properties
-    tree_write,   // `value` as the property of the node `name`
+    end_request,   // that of `replica`
+    tree_place,    // puts the node `name` below `parent`
+    tree_remove,   // takes the node `name` away, with its properties
+    tree_write,    // `value` as the property of the node `name`
+    score_set,     // sorted set: the member `value`, to `amount` quarters
+    score_add,     // the same, by `amount` quarters
+    score_remove,  // the member `value`
     remove_leaf,
     create,            // container: exists from now on
     remove_container,  // everything below it
@@ -65,6 +68,9 @@ struct Op {
   bool keeps_others = false;
   bool moves = false;  // tree_place: a node that was there
 };
+
+// Scores are multiples of this, so that their sums are exact in any order.
+inline constexpr double score_quarter = 0.25;
 
 // The one property that the workload writes in nodes of trees.
 inline constexpr const char* tree_property = "p";
@@ -137,6 +143,7 @@ class Oracle {
   std::string compare_counter(const CounterView& shown, const Refs& ops) const;
   std::string compare_flag(const FlagView& shown, Type type, const Refs& ops) const;
   std::string compare_set(const SetView& shown, Type type, const Refs& ops) const;
+  std::string compare_sorted_set(const SortedSetView& shown, const Refs& ops) const;
   // What a bounded counter holds.
   struct Escrow {
     std::int64_t bound = 0;

@@ -59,6 +59,8 @@ constexpr const char* run_states[] = {
     "sites cut off",
     "sites switched off",
     "slow loads",
+    "sorted set writes",
+    "sorted set writes rejected",
     "spaces deleted",
     "spaces found at peers",
     "starts of the first release",

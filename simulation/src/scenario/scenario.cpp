@@ -240,6 +240,7 @@ void read_workload(TomlTable table, WorkloadOptions& workload) {
   table.read("expiry", workload.expiry);
   table.read("removable_spaces", workload.removable_spaces);
   table.read("attachments", workload.attachments);
+  table.read("sorted_sets", workload.sorted_sets);
   std::vector<std::string> names;
   table.read("types", names);
   for (const auto& name : names) {

@@ -202,6 +202,7 @@ void write_workload(Table table, const WorkloadOptions& workload, const Workload
   table.differing("expiry", workload.expiry, standard.expiry);
   table.differing("removable_spaces", workload.removable_spaces, standard.removable_spaces);
   table.differing("attachments", workload.attachments, standard.attachments);
+  table.differing("sorted_sets", workload.sorted_sets, standard.sorted_sets);
   if (!workload.types.empty()) {
     std::vector<std::string_view> names;
     for (const Type type : workload.types) names.push_back(to_string(type));

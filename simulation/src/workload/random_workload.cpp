@@ -31,7 +31,7 @@ std::vector<Workload::Space> RandomWorkload::spaces() const {
 void RandomWorkload::start(Cluster& cluster) {
   cluster_ = &cluster;
   Random& random = cluster.random();
-  keys_ = std::make_unique<KeySpace>(random.draw(options_.keys));
+  keys_ = std::make_unique<KeySpace>(random.draw(options_.keys), options_.sorted_sets);
   for (const auto& space : spaces()) {
     spaces_[space.name].oracle = std::make_unique<Oracle>(*keys_);
     spaces_[space.name].durable = space.durable;

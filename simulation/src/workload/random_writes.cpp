@@ -177,6 +177,8 @@ Status RandomWrites::write_leaf(const Where& where, MapRef map, LeafIndex index,
       return write_bounded_counter(where, map, index, ops);
     case Type::tree:
       return write_tree(where, map, index, ops);
+    case Type::sorted_set:
+      return write_sorted_set(map, index, ops);
     case Type::map:
     case Type::element:
       break;

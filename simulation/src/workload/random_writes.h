@@ -40,6 +40,7 @@ class RandomWrites {
   Status write_bounded_counter(const Where& where, MapRef map, LeafIndex index,
                                std::vector<Op>& ops);
   Status write_tree(const Where& where, MapRef map, LeafIndex index, std::vector<Op>& ops);
+  Status write_sorted_set(MapRef map, LeafIndex index, std::vector<Op>& ops);
   Status write_pair(Transaction& transaction, std::vector<Op>& ops);
   Value some_value();
   Value some_number();

@@ -58,6 +58,10 @@ export class MapRef<W> extends ValueRef<W, Record<string, Value>> {
     return new SetRef(this.target, this.#child(typeFor(wins, { add: "set:", remove: "remove_wins_set:" }), name));
   }
 
+  sortedSet(name: string): SortedSet<W> {
+    return new SortedSet(this.target, this.#child("sorted_set:", name));
+  }
+
   list(name: string): List<W> {
     return new List(this.target, this.#child("list:", name));
   }
@@ -167,6 +171,46 @@ export class SetRef<W> extends Collection<W, Scalar> {
 
   remove(value: Scalar): W {
     return this.target.write({ op: "exclude", path: this.path, value });
+  }
+}
+
+export interface ScoredMember {
+  member: Scalar;
+  score: number;
+}
+
+/** Ordered by score, lowest first. Of concurrent assignments the last one wins, and concurrent increments sum. */
+export class SortedSet<W> extends Collection<W, ScoredMember> {
+  override value(): Promise<ScoredMember[]> {
+    return this.slice();
+  }
+
+  /** Adds a member, or assigns its score. */
+  add(member: Scalar, score: number): W {
+    return this.target.write({ op: "set_score", path: this.path, member, score });
+  }
+
+  /** A missing member starts at 0. The receipt's `results` contain the new `score`. */
+  increment(member: Scalar, amount = 1): W {
+    return this.target.write({ op: "add_score", path: this.path, member, amount });
+  }
+
+  remove(member: Scalar): W {
+    return this.target.write({ op: "remove_member", path: this.path, member });
+  }
+
+  async score(member: Scalar): Promise<number | undefined> {
+    return (await this.view<number | null>({ as: "score", member }, null)) ?? undefined;
+  }
+
+  /** The number of members before this one. */
+  async rank(member: Scalar): Promise<number | undefined> {
+    return (await this.view<number | null>({ as: "rank", member }, null)) ?? undefined;
+  }
+
+  /** Of the members whose scores are within the inclusive bounds. Negative indexes count from the end. */
+  async slice(from?: number, to?: number, scores: { min?: number; max?: number } = {}): Promise<ScoredMember[]> {
+    return (await this.view({ from, to, ...scores }, { $sorted_set: [] as ScoredMember[] })).$sorted_set;
   }
 }
 

@@ -117,6 +117,24 @@ test("each data type is written and read", async () => {
   expect([await space.get("tags").exists(), await space.get("note").exists()]).toEqual([false, false]);
 });
 
+test("a sorted set orders its members by score", async () => {
+  const board = (await shared.open()).sortedSet("board");
+  expect([await board.value(), await board.size(), await board.score("ann")]).toEqual([[], 0, undefined]);
+  await board.add("ann", 10);
+  await board.add(7, -Infinity);
+  await board.add("gone", 1);
+  await board.remove("gone");
+  expect((await board.increment("bob", 1e20)).results).toEqual([{ score: 1e20 }]);
+  expect(await board.value()).toEqual([
+    { member: 7, score: -Infinity },
+    { member: "ann", score: 10 },
+    { member: "bob", score: 1e20 },
+  ]);
+  expect([await board.rank("bob"), await board.rank("gone"), await board.score("ann")]).toEqual([2, undefined, 10]);
+  expect(await board.slice(-1, undefined, { max: 10 })).toEqual([{ member: "ann", score: 10 }]);
+  await expect(board.add("ann", NaN)).rejects.toMatchObject({ code: "invalid_argument" });
+});
+
 test("a missing value reads as the empty value of its type, and null as null", async () => {
   const space = await shared.open();
   await space.get("nothing").put(null);

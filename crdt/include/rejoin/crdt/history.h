@@ -54,6 +54,9 @@ struct Written {
   // add: what resets had taken of the total when it was written, and up to which write of its own.
   std::int64_t reset_total = 0;
   Sequence reset_at = 0;
+
+  // add: `total`, or in a sorted set the writer's running score, of which `total` holds the bits.
+  Value total_value() const;
 };
 
 std::string_view to_string(Written::Kind kind);  // "put", ..., "remove_below", ...

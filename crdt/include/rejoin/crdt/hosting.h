@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
+#include <optional>
 #include <vector>
 
 #include "rejoin/crdt/transaction.h"
@@ -15,6 +17,15 @@ std::vector<Written> writes_so_far(Transaction& transaction);
 // The first release cannot read a counter that was set. For the rest of this transaction
 // CounterRef::set() adds the difference, as that release did: concurrent ones then add up.
 void write_as_first_release(Transaction& transaction);
+
+// Earlier releases cannot read sorted sets. For the rest of this transaction, a write that would
+// create one calls `check` first, and fails with its error.
+void guard_sorted_sets(Transaction& transaction, std::function<Status()> check);
+
+// False if no sorted set has been in memory since the document was created or loaded. O(1).
+bool had_sorted_set(const Document& document);
+// A sorted set in memory, or one whose removal is still remembered. O(cells).
+std::optional<Path> find_sorted_set(const Document& document);
 
 // False if the document has had no bounded counter or budget since it was created or loaded, so
 // that Document::inherit() would change nothing. O(1).

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/transaction.h"
@@ -16,7 +18,8 @@ namespace rejoin {
 // Value order, counters numbers, flags booleans. Of several children under one name the one with
 // the smallest Type number is shown. A tree becomes {"$tree": [{"name": ..., "parent": ...,
 // "properties": {...}}, ...]}, a node after its parent, siblings in their order, without "parent"
-// at the top and without empty properties. Bytes become {"$bytes": "<base64>"}, doubles that JSON
+// at the top and without empty properties. A sorted set becomes {"$sorted_set": [{"member": ...,
+// "score": ...}, ...]}, by rank. Bytes become {"$bytes": "<base64>"}, doubles that JSON
 // cannot express {"$double": "nan" | "inf" | "-inf"}. Equal states give equal text. `not_found`
 // when nothing is at the path; the root is always there.
 //
@@ -76,5 +79,10 @@ Status parse_json_into(std::string_view text, nlohmann::json& json, std::size_t 
 // On one line, or with so many blanks for each level. What is not valid UTF-8 is replaced.
 std::string json_text(const nlohmann::json& json, int indent = -1);
 void append_json_text(std::string& text, const nlohmann::json& json);  // on one line
+
+// Members in the form that to_json() gives to a sorted set.
+nlohmann::json sorted_set_to_json(const std::vector<ScoredMember>& members);
+// A number, or {"$double": "inf" | "-inf"}. Nothing for any other JSON.
+std::optional<double> score_from_json(const nlohmann::json& json);
 
 }  // namespace rejoin

@@ -35,6 +35,7 @@ enum class Type : std::uint8_t {
   bounded_counter = 14,
   log = 15,  // a list that is only appended to
   tree = 16,
+  sorted_set = 17,
 };
 
 bool is_known_type(std::uint8_t number);
@@ -43,9 +44,9 @@ Result<Type> parse_type(std::string_view name);
 
 struct Step {
   Type type = Type::map;
-  // A string below a map or tree; any value below a set (type element); the bytes of a replica id
-  // below a bounded counter; below a list those of the dot that inserted the element; below a text
-  // (type element) bytes that say what is marked.
+  // A string below a map or tree; any value below a set (type element) or a sorted set (type
+  // counter); the bytes of a replica id below a bounded counter; below a list those of the dot that
+  // inserted the element; below a text (type element) bytes that say what is marked.
   Value key;
 
   friend bool operator==(const Step&, const Step&) = default;
@@ -74,8 +75,8 @@ class Path {
   bool starts_with(const Path& prefix) const;
 
   // "/map:sessions/map:s1/counter:tokens"; the root is "/". A step without a type is an element
-  // below a set, a map below a tree, otherwise a map where further steps follow, and `last` at the
-  // end:
+  // below a set, a counter below a sorted set, a map below a tree, otherwise a map where further
+  // steps follow, and `last` at the end:
   // "/sessions/s1/tokens" with last = counter is the same. In a name '/', ':', '%' and control
   // characters are written %2F, %3A, %25, %XX. A set's elements that are no strings carry their
   // kind: "/set:ids/element:integer:7", "null:", "boolean:true", "real:0.5" (or "real:0x" and the

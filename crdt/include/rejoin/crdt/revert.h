@@ -58,6 +58,7 @@ struct Reverted {
 //   a tree's nodes           again; not where others wrote over it, or removed the same
 //   counters                 what the event added is taken off, what its reset took away is added,
 //                            unless others have reset the counter
+//   sorted sets              the score of each member is reverted like a counter
 //   lists, texts             what it inserted goes, and what others inserted within stays; what it
 //                            removed comes back where it was, among what came meanwhile, as new
 //                            elements; what it moved goes back, unless others moved it

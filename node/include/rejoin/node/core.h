@@ -584,6 +584,8 @@ class Core {
   std::vector<std::string> peer_problems(Now now) const;
   // Peers whose last hello was that of the first release.
   std::vector<std::string> earlier_peers() const;
+  // Members that cannot replicate one of this node's spaces, because it has had a sorted set.
+  std::vector<std::string> members_stalled_by_sorted_sets() const;
   // Spaces that lack what did not fit (set_room), and about how many bytes that would take.
   std::map<std::string, std::size_t> room_wanted() const;
   const CoreCounters& counters() const;

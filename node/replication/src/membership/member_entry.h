@@ -48,7 +48,7 @@ class MemberEntry {
   }
 
   static constexpr std::string_view deleting_capability = "rejoin.delete";
-  bool deletes_spaces() const { return has_space(deleting_capability); }
+  static constexpr std::string_view sorted_set_capability = "rejoin.sorted_set";
   static constexpr std::string_view rebasing_capability = "rejoin.rebase";
   bool rebases() const { return leaf && has_space(rebasing_capability); }
   // Followed by the milliseconds for which this hub waits for its devices.

@@ -48,6 +48,19 @@ bool Membership::is_member(const std::string& name) const {
   return members_.contains(options().name) && members_.contains(name);
 }
 
+std::set<std::string> Membership::lacking(std::string_view capability) const {
+  std::set<std::string> found;
+  if (is_device()) return found;  // a cluster with devices has no earlier release
+  for (const std::string& name : names()) {
+    if (!members_.contains(name)) found.insert(name);
+  }
+  for (const auto& [name, entry] : members_) {
+    if (!MemberEntry(entry).has_space(capability)) found.insert(name);
+  }
+  found.erase(options().name);
+  return found;
+}
+
 void Membership::on_add(const Peer& peer) {
   if (has_overlay()) peers_[peer].is_member = is_member(peer.name);
 }
@@ -193,7 +206,10 @@ void Membership::enter_self() {
   // Where all talk with all, nobody need be found.
   std::vector<std::string> listed =
       has_full_mesh() ? std::vector<std::string>() : uses_.interest.rare_spaces();
-  if (options().takes_census) listed.emplace_back(MemberEntry::deleting_capability);
+  if (options().takes_census) {
+    listed.emplace_back(MemberEntry::deleting_capability);
+    listed.emplace_back(MemberEntry::sorted_set_capability);
+  }
   if (is_rebasing_leaf()) listed.emplace_back(MemberEntry::rebasing_capability);
   if (!options().devices.empty()) {
     const auto patience = std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after);

@@ -66,6 +66,8 @@ class Membership : Part {
   // By name: a MemberEntry.
   using Entries = boost::container::flat_map<std::string, std::string, std::less<>>;
   const Entries& entries() const { return members_; }
+  // The other members that have not announced a capability of MemberEntry. O(members).
+  std::set<std::string> lacking(std::string_view capability) const;
   bool is_leaving() const { return leaving_; }
   // For how long the hubs among the members wait for their devices; 0 if there is no hub.
   Micros device_patience() const { return device_patience_; }

@@ -8,6 +8,8 @@
 #include "garbage/collection.h"
 #include "garbage/expiry.h"
 #include "garbage/retirement.h"
+#include "membership/member_entry.h"
+#include "membership/membership.h"
 #include "peers/peers.h"
 #include "peers/visibility.h"
 #include "peers/wall_clocks.h"
@@ -36,6 +38,25 @@ Status Commits::check_writable(const SpaceReplica& space) const {
                     space.name);
 }
 
+std::set<std::string> Commits::members_without_sorted_sets() const {
+  std::set<std::string> names = uses_.membership.lacking(MemberEntry::sorted_set_capability);
+  // A peer's hello is more recent than its entry: it may have just joined, or been downgraded.
+  for (const Peer& peer : uses_.peers.all()) {
+    if (peer.takes_attachments) names.erase(peer.name);
+    if (uses_.peers.is_earlier(peer)) names.insert(peer.name);
+  }
+  return names;
+}
+
+Status Commits::check_sorted_set_support() const {
+  const std::set<std::string> lacking = members_without_sorted_sets();
+  if (lacking.empty()) return {};
+  return make_error(ErrorCode::unsupported_version,
+                    "cannot create a sorted set: member '" + *lacking.begin() +
+                        "' has not announced that it supports them; upgrade it and let it "
+                        "connect, or remove it from the cluster");
+}
+
 Result<Committed> Commits::transact(SpaceReplica& space, const std::string& author,
                                     const std::string& note,
                                     const std::function<Status(Transaction&)>& write) {
@@ -49,7 +70,10 @@ Result<Committed> Commits::transact(SpaceReplica& space, const std::string& auth
                       space.name);
   }
   if (Status writable = check_writable(space); !writable.ok()) return writable.error();
-  return commit(space, author, note, write);
+  return commit(space, author, note, [&](Transaction& transaction) {
+    guard_sorted_sets(transaction, [this] { return check_sorted_set_support(); });
+    return write(transaction);
+  });
 }
 
 Result<Committed> Commits::commit(SpaceReplica& space, const std::string& author,
@@ -94,6 +118,11 @@ Result<Committed> Commits::commit(SpaceReplica& space, const std::string& author
 // It may leave before it is durable: whoever writes the same again writes this event.
 Result<Committed> Commits::take_up(SpaceReplica& space, const EventPtr& event) {
   if (Status writable = check_writable(space); !writable.ok()) return writable.error();
+  for (const Path& path : paths_of(*event)) {
+    if (std::ranges::count(path.steps(), Type::sorted_set, &Step::type) == 0) continue;
+    if (Status supported = check_sorted_set_support(); !supported) return supported.error();
+    break;
+  }
   const Dot left_out{event->writer(), space.document.retired().get(event->writer())};
   const Result<Applied> applied = space.document.apply(*event);
   if (!applied.ok()) return applied.error();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 
 #include "tables.h"
@@ -18,6 +19,7 @@ class Commits : Part {
     Copies& copies;
     Expiry& expiry;
     Log& log;
+    Membership& membership;
     OwnIds& own_ids;
     Peers& peers;
     Rebases& rebases;
@@ -36,12 +38,15 @@ class Commits : Part {
                            const std::function<Status(Transaction&)>& write);
   // Commits an event that every node derives alike (Core::take_up).
   Result<Committed> take_up(SpaceReplica& space, const EventPtr& event);
+  // The members that could not read a sorted set.
+  std::set<std::string> members_without_sorted_sets() const;
   void persisted(std::uint64_t ticket, const Status& outcome);
 
  private:
   const Uses uses_;
 
   Status check_writable(const SpaceReplica& space) const;
+  Status check_sorted_set_support() const;
 };
 
 }  // namespace rejoin::node

@@ -118,22 +118,12 @@ void Removals::on_confirmation(const Peer& peer, const transport::Copy& message)
 // ---- Deleting everywhere ----
 
 Status Removals::check_support() const {
-  if (is_device()) return {};
-  const Membership::Entries& entries = uses_.membership.entries();
-  std::vector<std::string> members = uses_.membership.names();
-  for (const auto& [name, entry] : entries) members.push_back(name);
-  for (const std::string& name : members) {
-    const auto entry = entries.find(name);
-    if (name == options().name ||
-        (entry != entries.end() && MemberEntry(entry->second).deletes_spaces())) {
-      continue;
-    }
-    return make_error(ErrorCode::unsupported_version,
-                      "member '" + name +
-                          "' has not announced that it can delete spaces; upgrade it and let it "
-                          "connect, or remove it from the cluster");
-  }
-  return {};
+  const auto lacking = uses_.membership.lacking(MemberEntry::deleting_capability);
+  if (lacking.empty()) return {};
+  return make_error(ErrorCode::unsupported_version,
+                    "member '" + *lacking.begin() +
+                        "' has not announced that it can delete spaces; upgrade it and let it "
+                        "connect, or remove it from the cluster");
 }
 
 Status Removals::delete_everywhere(const std::string& space, const std::string& author) {

@@ -137,6 +137,8 @@ struct WorkloadOptions {
   std::uint64_t removable_spaces = 0;
   // Whether clients also upload attachments, move and remove their references, and read them.
   bool attachments = false;
+  // Whether clients also write sorted sets, which a node rejects until all members support them.
+  bool sorted_sets = false;
 
   bool writes_type(Type type) const { return types.empty() || types.contains(type); }
   // Step 0, a client's arrival, happens for those that take any.

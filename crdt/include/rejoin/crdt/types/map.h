@@ -20,6 +20,7 @@
 #include "rejoin/crdt/types/log.h"
 #include "rejoin/crdt/types/register.h"
 #include "rejoin/crdt/types/set.h"
+#include "rejoin/crdt/types/sorted_set.h"
 #include "rejoin/crdt/types/text.h"
 #include "rejoin/crdt/types/tree.h"
 
@@ -52,6 +53,7 @@ class MapView : public View {
   RegisterView reg(std::string_view name, Type type = Type::reg) const;
   FlagView flag(std::string_view name, Type type = Type::enable_flag) const;
   SetView set(std::string_view name, Type type = Type::set) const;
+  SortedSetView sorted_set(std::string_view name) const;
   // The map at `path` relative to this one, whose steps must all be maps, or trees and lists each
   // followed by a node's properties or an element (asserted).
   MapView at(const Path& path) const;
@@ -77,6 +79,7 @@ class MapRef : public MapView {
   RegisterRef reg(std::string_view name, Type type = Type::reg);
   FlagRef flag(std::string_view name, Type type = Type::enable_flag);
   SetRef set(std::string_view name, Type type = Type::set);
+  SortedSetRef sorted_set(std::string_view name);
   MapRef at(const Path& path);
 
   // The dot that the next write of this transaction takes: for a name that nobody else gives.

@@ -1,0 +1,117 @@
+#include "types/sorted_set/rank_index.h"
+
+#include <algorithm>
+#include <boost/multi_index/hashed_index.hpp>
+#include <boost/multi_index/identity.hpp>
+#include <boost/multi_index/member.hpp>
+#include <boost/multi_index/ranked_index.hpp>
+#include <boost/multi_index_container.hpp>
+
+#include "types/sorted_set/scores.h"
+#include "types/view_access.h"
+
+namespace rejoin {
+
+bool is_ranked_before(const ScoredMember& a, const ScoredMember& b) {
+  if (a.score != b.score) return a.score < b.score;
+  const auto has_contents = [](const Value& value) {
+    return value.is_string() || value.is_bytes();
+  };
+  if (has_contents(a.member) && has_contents(b.member)) {
+    const int order = a.member.contents().compare(b.member.contents());
+    if (order != 0) return order < 0;
+  }
+  return a.member < b.member;
+}
+
+struct RankIndex::Members {
+  struct Order {
+    bool operator()(const ScoredMember& a, const ScoredMember& b) const {
+      return is_ranked_before(a, b);
+    }
+    bool operator()(const ScoredMember& a, double score) const { return a.score < score; }
+    bool operator()(double score, const ScoredMember& b) const { return score < b.score; }
+  };
+  struct Hash {
+    std::size_t operator()(const Value& key) const { return place_hash(0, {Type::element, key}); }
+  };
+  boost::multi_index_container<
+      ScoredMember,
+      boost::multi_index::indexed_by<
+          boost::multi_index::ranked_unique<boost::multi_index::identity<ScoredMember>, Order>,
+          boost::multi_index::hashed_unique<
+              boost::multi_index::member<ScoredMember, Value, &ScoredMember::member>, Hash>>>
+      ranked;
+};
+
+RankIndex::RankIndex() : members_(std::make_unique<Members>()) {}
+RankIndex::~RankIndex() = default;
+
+void RankIndex::read(const View& view, Type child_type, FunctionRef<void(const RankIndex&)> use) {
+  constexpr std::uint32_t unindexed_cells_max = 16;
+  const NodeIndex container = ViewAccess::node(view);
+  if (container == no_node) return use(RankIndex());
+  Store& store = *ViewAccess::store(view);
+  const auto update_and_use = [&](RankIndex& index) {
+    index.update(store, container, child_type);
+    use(index);
+  };
+  if (store.tree.node(container).live > unindexed_cells_max &&
+      store.memos.share<RankIndex>(container, update_and_use)) {
+    return;
+  }
+  RankIndex temporary;
+  update_and_use(temporary);
+}
+
+void RankIndex::update(const Store& store, NodeIndex container, Type child_type) {
+  if (std::exchange(child_type_, child_type) != child_type) begin_anew();
+  std::vector<Step> changed;
+  try {
+    if (!take_changed(changed)) {
+      members_->ranked.clear();
+      store.tree.for_each_child(container, [&](NodeIndex child) { insert(store, child); });
+    }
+    for (const Step& step : changed) {
+      if (step.type != child_type) continue;
+      members_->ranked.get<1>().erase(step.key);
+      insert(store, store.tree.find_child(container, step.type, step.key));
+    }
+  } catch (...) {  // an evicted child could not be loaded
+    begin_anew();
+    throw;
+  }
+}
+
+void RankIndex::insert(const Store& store, NodeIndex child) {
+  if (child == no_node) return;
+  const Node& node = store.tree.node(child);
+  if (node.type != child_type_ || node.live == 0) return;
+  const double score = is_scored_member(store.tree, child) ? score_of(store, child) : 0;
+  members_->ranked.insert({node.key, score});
+}
+
+std::size_t RankIndex::size() const { return members_->ranked.size(); }
+
+std::size_t RankIndex::lower_bound(const ScoredMember& place) const {
+  return members_->ranked.lower_bound_rank(place);
+}
+
+std::size_t RankIndex::lower_bound(double score) const {
+  return members_->ranked.lower_bound_rank(score);
+}
+
+std::size_t RankIndex::upper_bound(double score) const {
+  return members_->ranked.upper_bound_rank(score);
+}
+
+std::vector<ScoredMember> RankIndex::range(std::size_t first, std::size_t last) const {
+  last = std::min(last, size());
+  if (first >= last) return {};
+  std::vector<ScoredMember> members;
+  members.reserve(last - first);
+  std::copy_n(members_->ranked.nth(first), last - first, std::back_inserter(members));
+  return members;
+}
+
+}  // namespace rejoin
