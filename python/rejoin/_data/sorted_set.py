@@ -75,8 +75,8 @@ class SortedSet(Sized[Scored, M]):
         max_score: float | None = None,
     ) -> Steps[Scored]:
         """Return `[start:stop]` of the pairs whose scores are within the inclusive bounds."""
-        bounds = pack(given(min=min_score, max=max_score, to=stop), self.path)
-        return self._value_of((yield from self._read("value", **bounds, **{"from": start})))
+        fields = {"from": start} | given(to=stop, min=min_score, max=max_score)
+        return self._value_of((yield from self._read("value", **pack(fields, self.path))))
 
     def _assignment(self, member: Scalar, score: float) -> list[Json]:
         member_json = pack_scalar(member, self.path)

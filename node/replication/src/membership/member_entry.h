@@ -48,7 +48,8 @@ class MemberEntry {
   }
 
   static constexpr std::string_view deleting_capability = "rejoin.delete";
-  static constexpr std::string_view sorted_set_capability = "rejoin.sorted_set";
+  // The same release introduced both, so one line announces them.
+  static constexpr std::string_view sorted_set_capability = deleting_capability;
   static constexpr std::string_view rebasing_capability = "rejoin.rebase";
   bool rebases() const { return leaf && has_space(rebasing_capability); }
   // Followed by the milliseconds for which this hub waits for its devices.

@@ -206,10 +206,7 @@ void Membership::enter_self() {
   // Where all talk with all, nobody need be found.
   std::vector<std::string> listed =
       has_full_mesh() ? std::vector<std::string>() : uses_.interest.rare_spaces();
-  if (options().takes_census) {
-    listed.emplace_back(MemberEntry::deleting_capability);
-    listed.emplace_back(MemberEntry::sorted_set_capability);
-  }
+  if (options().takes_census) listed.emplace_back(MemberEntry::deleting_capability);
   if (is_rebasing_leaf()) listed.emplace_back(MemberEntry::rebasing_capability);
   if (!options().devices.empty()) {
     const auto patience = std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after);
