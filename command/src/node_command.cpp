@@ -19,9 +19,11 @@
 #include <thread>
 
 #include "command.h"
+#include "config_flags.h"
 #include "log_files.h"
 #include "platform/system.h"
 #include "rejoin/node/certificate.h"
+#include "rejoin/node/config_sources.h"
 #include "rejoin/node/downgrade.h"
 #include "rejoin/node/key_file.h"
 #include "rejoin/node/node.h"
@@ -73,12 +75,18 @@ int next_signal(const node::Node& node, NodeSignals& signals) {
   }
 }
 
-void reload(node::Node& node, const std::string& config, const LogFiles& logs) {
+Result<node::NodeOptions> options_from(const node::ConfigSources& sources) {
+  auto config = node::load_config(sources);
+  if (!config) return config.error();
+  return std::move(config->options);
+}
+
+void reload(node::Node& node, const node::ConfigSources& config, const LogFiles& logs) {
   service_manager::say_reloading();
   if (const std::string failure = logs.reopen(); !failure.empty()) {
     std::cout << "rejoin: " << failure << std::endl;
   }
-  (void)node.reload(node::NodeOptions::from_toml_file(config));  // logs what became of it
+  (void)node.reload(options_from(config));  // logs what became of it
   service_manager::say_ready();
 }
 
@@ -108,8 +116,8 @@ void raise_open_file_limit() {
   ::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-int run_node(const std::string& config, const std::string& lock_file) {
-  auto options = node::NodeOptions::from_toml_file(config);
+int run_node(const node::ConfigSources& config, const std::string& lock_file) {
+  auto options = options_from(config);
   if (!options) return fail(options.error());
 
   if (options->memory_max > 0) make_malloc_frugal();
@@ -134,6 +142,8 @@ int run_node(const std::string& config, const std::string& lock_file) {
   service_manager::say_ready();
   while (next_signal(node, signals) == SIGHUP) reload(node, config, logs);
   service_manager::say_stopping();
+  // Supervisors may repeat SIGTERM, so only Ctrl-C hurries the node.
+  node.drain([&] { return signals.wait_for(std::chrono::milliseconds(0)) == SIGINT; });
   node.stop();
   if (!node.storage_error().empty()) {
     return fail("stopped with a storage error: " + node.storage_error());
@@ -143,9 +153,10 @@ int run_node(const std::string& config, const std::string& lock_file) {
 }
 
 // Says what the config would make, and what of it cannot be used.
-int check_config(const std::string& config) {
-  const auto options = node::NodeOptions::from_toml_file(config);
-  if (!options) return fail(options.error());
+int check_config(const node::ConfigSources& config) {
+  const auto effective = node::load_config(config);
+  if (!effective) return fail(effective.error());
+  const node::NodeOptions* options = &effective->options;
   if (!options->key_file.empty()) {
     const auto keys = node::read_key_file(options->key_file);
     if (!keys) return fail(keys.error());
@@ -160,17 +171,19 @@ int check_config(const std::string& config) {
   for (const node::SpaceConfig& space : options->spaces) {
     spaces += (spaces.empty() ? "" : ", ") + space.name;
   }
-  std::cout << config << " is valid: " << options->name << ", at "
+  std::cout << (effective->file.empty() ? "the configuration" : effective->file)
+            << " is valid: " << options->name << ", at "
             << (options->listen.empty() ? "no endpoint (outbound connections only)"
                                         : options->listen)
             << ", store " << (options->directory.empty() ? "none" : options->directory)
             << ", spaces " << (spaces.empty() ? "none" : spaces) << ", peers "
-            << options->peers.size() << std::endl;
+            << options->peers.size() << "\n\n"
+            << effective->text << std::flush;
   return exit_done;
 }
 
-int downgrade_node(const std::string& config, int format) {
-  const auto options = node::NodeOptions::from_toml_file(config);
+int downgrade_node(const node::ConfigSources& config, int format) {
+  const auto options = options_from(config);
   if (!options) return fail(options.error());
   const std::string& directory = options->directory;
   struct stat store {};
@@ -190,12 +203,10 @@ int downgrade_node(const std::string& config, int format) {
 
 void add_node_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand("node", "Run a node");
-  auto config = std::make_shared<std::string>();
-  command->add_option("--config,-c", *config, "Read the node's configuration from this TOML file")
-      ->required()
-      ->type_name("FILE");
+  auto config = std::make_shared<ConfigFlags>();
+  config->add_options(*command);
   auto check = std::make_shared<bool>(false);
-  command->add_flag("--check", *check, "Validate the config file and exit");
+  command->add_flag("--check", *check, "Validate and print the effective configuration, and exit");
   auto downgrade = std::make_shared<bool>(false);
   command
       ->add_flag("--downgrade", *downgrade,
@@ -212,8 +223,13 @@ void add_node_command(CLI::App& app, int& exit_code) {
                    "Stop when no other process holds a lock (flock) on this file")
       ->type_name("FILE");
   command->footer(
+      "Without a config file, runs a local node with its data in ~/.local/share/rejoin. Each key\n"
+      "is also a flag and a variable: http.listen is --http-listen and REJOIN_HTTP_LISTEN. Flags\n"
+      "override variables, and variables override the file.\n\n"
       "Prints one line to stdout when the node is ready, and logs to stderr. SIGINT, SIGTERM and\n"
-      "the admin command `stop` flush all commits to disk and shut the node down.\n\n"
+      "the admin command `stop` shut the node down: it finishes running requests, hands its "
+      "writes\n"
+      "to a peer and flushes them to disk. A further SIGINT skips the waiting.\n\n"
       "SIGHUP reopens the log file and reloads the config. Changes to peers, keys, access rules,\n"
       "the TLS certificate and log_level apply immediately; the log lists changes that need a\n"
       "restart. Under systemd, the node sends readiness and watchdog notifications (see\n"
@@ -227,15 +243,18 @@ void add_node_command(CLI::App& app, int& exit_code) {
       "  [[spaces]]\n"
       "  name = \"sessions\"\n\n"
       "Examples:\n"
+      "  rejoin node\n"
+      "  rejoin node --name a --overlay-discover peers.example.org:7000\n"
       "  rejoin node --config examples/node.toml\n"
       "  rejoin node --check --config examples/node.toml\n"
       "  rejoin status --config examples/node.toml\n\n"
       "Exit codes: 0 clean shutdown or valid config, 1 invalid config, failure to start or\n"
       "failure to flush the last commits, 2 usage error.");
   command->callback([config, check, downgrade, format, lock_file, &exit_code] {
-    exit_code = *check       ? check_config(*config)
-                : *downgrade ? downgrade_node(*config, *format)
-                             : run_node(*config, *lock_file);
+    const node::ConfigSources sources = config->sources();
+    exit_code = *check       ? check_config(sources)
+                : *downgrade ? downgrade_node(sources, *format)
+                             : run_node(sources, *lock_file);
   });
 }
 

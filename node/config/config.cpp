@@ -8,117 +8,22 @@
 #include <utility>
 #include <vector>
 
+#include "config/config_table.h"
 #include "config/history_bounds.h"
 #include "config/spellings.h"
 #include "rejoin/node/access_token.h"
 #include "rejoin/node/quantities.h"
 #include "rejoin/node/text_file.h"
-#include "text/toml_reader.h"
 
 namespace rejoin::node {
 namespace {
 
-constexpr std::size_t config_bytes_max = 16u << 20;
-constexpr std::int64_t interval_ms_max = 2'147'483'647;  // 24 days
+constexpr std::size_t token_characters_min = 16;
 constexpr std::int64_t absence_ms_max = std::int64_t{3650} * 24 * 3600 * 1000;
 
-// Of a string such as "1h30m", rounded up.
-std::optional<std::int64_t> millis_of(const toml::node& node) {
-  const auto time = parse_duration(node.value_or(std::string_view()));
-  if (!time) return std::nullopt;
-  return std::chrono::ceil<std::chrono::milliseconds>(*time).count();
-}
-
-// A table of a config, with the kinds of value that only configs have.
-class ConfigTable : public TomlReader {
- public:
-  using TomlReader::TomlReader;
-
-  // Calls `each` with the table under this key, if there is one, and then reports unknown keys.
-  template <class Each>
-  void with_table(const std::string& key, const Each& each) {
-    if (const toml::table* found = table(key)) read_table(*found, full(key), each);
-  }
-
-  // The same for every table of a list, [[key]], which has one table for each `item`.
-  template <class Each>
-  void with_tables(const std::string& key, const std::string& header, const std::string& item,
-                   const Each& each) {
-    std::size_t index = 0;
-    const std::string expected = "one [[" + header + "]] table for each " + item;
-    for (const toml::table* found : tables(key, expected)) {
-      read_table(*found, full(key) + '[' + std::to_string(index++) + ']', each);
-    }
-  }
-
-  // Or folder.
-  void file(const std::string& key, std::string& into) {
-    read(key, into);
-    into = with_home(into);
-  }
-
-  void milliseconds(const std::string& key, std::chrono::milliseconds& into,
-                    std::int64_t most = interval_ms_max) {
-    std::int64_t millis = 0;
-    const std::string expected = "an integer number of milliseconds, at ";
-    read(key, millis, expected + "least 1, or " + duration_hint, [](const toml::node& found) {
-      const auto count = found.is_integer() ? found.value<std::int64_t>() : millis_of(found);
-      return count >= 1 ? count : std::nullopt;
-    });
-    if (millis > most) return fail(key, "expected " + expected + "most " + std::to_string(most));
-    if (millis > 0) into = std::chrono::milliseconds(millis);
-  }
-
-  void bytes(const std::string& key, std::uint64_t& into,
-             BytesForm form = {parse_size, size_hint}) {
-    read(key, into, form.hint, form);
-  }
-
-  // A whole number that is at least `least`.
-  void integer(const std::string& key, std::int64_t least, std::int64_t& into) {
-    read(key, into, "an integer, at least " + std::to_string(least), [&](const toml::node& found) {
-      const auto number = found.value_exact<std::int64_t>();
-      return number >= least ? number : std::nullopt;
-    });
-  }
-
-  // In UTC where it names no zone; a day means its beginning.
-  void moment(const std::string& key, std::optional<std::chrono::sys_seconds>& into) {
-    using namespace std::chrono;
-    const toml::node* found = node(key);
-    if (found == nullptr) return;
-    std::optional<toml::date_time> said = found->value<toml::date_time>();
-    if (const auto date = found->value<toml::date>()) said.emplace(*date);
-    if (!said)
-      return wrong_type(key, *found, "an unquoted date and time, such as 2027-01-31T18:00:00Z");
-    into = sys_days(year(said->date.year) / said->date.month / said->date.day) +
-           hours(said->time.hour) + minutes(said->time.minute) +
-           std::chrono::seconds(said->time.second) -
-           minutes(said->offset ? said->offset->minutes : 0);
-  }
-
-  void path(const std::string& key, Type last, Path& into) {
-    const toml::node* found = node(key);
-    if (found == nullptr) return;
-    if (!found->is_string())
-      return wrong_type(key, *found, "a path, such as " + key + " = \"/a/b\"");
-    Result<Path> path = Path::parse(found->as_string()->get(), last);
-    if (!path) return fail(key, path.error().message);
-    into = *std::move(path);
-  }
-
- private:
-  template <class Each>
-  void read_table(const toml::table& found, std::string name, const Each& each) {
-    ConfigTable inner(found, std::move(name), problems());
-    each(inner);
-    inner.finish();
-  }
-};
-
 // A table of name = "endpoint".
-void read_peers(ConfigTable& top, TomlProblems& problems, NodeOptions& options) {
-  const toml::table* names = top.table("peers", "a table of name = \"endpoint\", such as [peers]");
+void read_peers(ConfigTable& top, ConfigReading& problems, NodeOptions& options) {
+  const toml::table* names = top.names("peers", "a table of name = \"endpoint\", such as [peers]");
   if (names == nullptr) return;
   ConfigTable reader(*names, "peers", problems);
   for (const auto& [key, value] : *names) {
@@ -139,8 +44,8 @@ void read_peers(ConfigTable& top, TomlProblems& problems, NodeOptions& options) 
 }
 
 // A table of name = "public key", or a list of them while one is changed.
-void read_keys(ConfigTable& top, TomlProblems& problems, NodeOptions& options) {
-  const toml::table* names = top.table("keys", "a table of name = \"public key\", such as [keys]");
+void read_keys(ConfigTable& top, ConfigReading& problems, NodeOptions& options) {
+  const toml::table* names = top.names("keys", "a table of name = \"public key\", such as [keys]");
   if (names == nullptr) return;
   ConfigTable reader(*names, "keys", problems);
   for (const auto& [key, value] : *names) {
@@ -164,6 +69,9 @@ void read_overlay(ConfigTable& reader, OverlayConfig& into) {
   reader.integer("neighbours", 1, into.neighbours);
   reader.integer("leaves_max", 0, into.leaves_max);
   reader.milliseconds("remove_dead_after_ms", into.remove_dead_after, absence_ms_max);
+  reader.read("discover", into.discover);
+  reader.milliseconds("discover_interval_ms", into.discover_interval);
+  reader.milliseconds("leave_after_ms", into.leave_after, absence_ms_max);
 }
 
 void read_http(ConfigTable& reader, HttpConfig& into) {
@@ -176,10 +84,30 @@ void read_http(ConfigTable& reader, HttpConfig& into) {
   reader.milliseconds("client_timeout_ms", into.client_timeout);
 }
 
+void read_token_file(ConfigTable& reader, AccessRule& rule) {
+  std::string file;
+  reader.file("token_file", file);
+  if (!reader.has("token_file")) return;
+  if (reader.has("token_hash")) {
+    return reader.fail("token_file", "conflicts with token_hash; set only one of them");
+  }
+  const Result<std::string> token = read_value_file(file);
+  if (!token) return reader.fail("token_file", file + ": " + token.error().message);
+  if (token->size() < token_characters_min ||
+      !std::ranges::all_of(*token, [](char c) { return c > ' ' && c <= '~'; })) {
+    return reader.fail("token_file",
+                       file + " must contain one token of at least " +
+                           std::to_string(token_characters_min) +
+                           " ASCII characters without spaces; `rejoin access new` creates one");
+  }
+  rule.token_hash = hash_of_access_token(*token);
+}
+
 void read_access(ConfigTable& reader, AccessRule& rule) {
   std::string may = "read";
   reader.read("name", rule.name);
   reader.read("token_hash", rule.token_hash);
+  read_token_file(reader, rule);
   reader.read("spaces", rule.spaces);
   reader.read("paths", rule.paths);
   reader.read("may", may);
@@ -306,17 +234,9 @@ std::string NodeOptions::admin_socket_path() const {
   return admin_socket.empty() && !directory.empty() ? directory + "/admin.sock" : admin_socket;
 }
 
-Result<NodeOptions> NodeOptions::from_toml(std::string_view text, const std::string& source) {
-  toml::table table;
-  try {
-    table = toml::parse(text, source);
-  } catch (const toml::parse_error& error) {
-    return make_error(ErrorCode::malformed, std::string(error.description()),
-                      source + ":" + std::to_string(error.source().begin.line));
-  }
-
+Result<NodeOptions> read_options(const toml::table& table, ConfigReading& problems) {
   NodeOptions options;
-  TomlProblems problems{.source = source, .code = ErrorCode::malformed};
+  const std::string& source = problems.source;
   ConfigTable top(table, "", problems);
   top.read("name", options.name);
   top.read("cluster", options.cluster);
@@ -328,6 +248,8 @@ Result<NodeOptions> NodeOptions::from_toml(std::string_view text, const std::str
   top.milliseconds("exchange_interval_ms", options.exchange_interval);
   top.milliseconds("peer_timeout_ms", options.peer_timeout);
   fit_timeout_to_exchanges(table, options);
+  top.adjusted("exchange_interval_ms", options.exchange_interval.count());
+  top.adjusted("peer_timeout_ms", options.peer_timeout.count());
   top.milliseconds("idle_interval_ms", options.idle_interval);
   top.read("metered", options.metered);
   top.milliseconds("member_away_after_ms", options.member_away_after, absence_ms_max);
@@ -337,6 +259,8 @@ Result<NodeOptions> NodeOptions::from_toml(std::string_view text, const std::str
   top.bytes("link_bytes_per_second", options.link_bytes_per_second,
             {parse_bandwidth, bandwidth_hint});
   read_device_bounds(top, options);
+  top.milliseconds_or_zero("shutdown_delay_ms", options.shutdown_delay);
+  top.milliseconds_or_zero("shutdown_timeout_ms", options.shutdown_timeout);
   top.read("log_level", options.log_level);
   top.read("log_format", options.log_format);
   top.file("key_file", options.key_file);
@@ -370,20 +294,19 @@ Result<NodeOptions> NodeOptions::from_toml(std::string_view text, const std::str
   return options;
 }
 
+Result<NodeOptions> NodeOptions::from_toml(std::string_view text, const std::string& source) {
+  const Result<toml::table> table = parse_config(text, source);
+  if (!table) return table.error();
+  ConfigReading reading(source);
+  return read_options(*table, reading);
+}
+
 Result<NodeOptions> NodeOptions::from_toml_file(const std::string& path) {
-  const auto text = read_text(path, config_bytes_max);
-  Result<NodeOptions> options = text ? from_toml(*text, path) : Result<NodeOptions>(text.error());
-  if (options) return options;
-  Error error = options.error();
-  if (error.message.find("unknown key; valid keys") != std::string::npos) {
-    error.message += "; if the file is for a newer release than " REJOIN_VERSION
-                     ", upgrade first, or remove the key";
-  }
-  constexpr std::string_view unreadable = "cannot be read";
-  if (error.message.starts_with(unreadable)) {
-    error.message.replace(0, unreadable.size(), "cannot read the config file");
-  }
-  return error;
+  const Result<toml::table> table = parse_config_file(path);
+  if (!table) return table.error();
+  ConfigReading reading(path);
+  Result<NodeOptions> options = read_options(*table, reading);
+  return options ? options : with_upgrade_hint(options.error());
 }
 
 }  // namespace rejoin::node

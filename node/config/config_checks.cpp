@@ -9,9 +9,11 @@
 #include <vector>
 
 #include "config/config.h"
+#include "config/spellings.h"
 #include "rejoin/crdt/value.h"
 #include "rejoin/node/core.h"
 #include "rejoin/node/text_file.h"
+#include "rejoin/transport/discovery.h"
 #include "rejoin/transport/message.h"
 #include "rejoin/transport/zmq_transport.h"
 
@@ -92,6 +94,31 @@ Check check_members(const NodeOptions& options) {
   return {};
 }
 
+Check check_discovery(const NodeOptions& options, const OverlayConfig& overlay) {
+  const std::string option = "overlay.discover";
+  for (const std::string& name : overlay.discover) {
+    if (transport::is_discoverable(name)) continue;
+    return Flaw{option,
+                "\"" + name +
+                    "\" is not a valid name; expected a host and port, such as "
+                    "peers.example.org:7000, or an SRV name, such as _peer._tcp.example.org"};
+  }
+  if (overlay.discover_interval.count() < 1) {
+    return Flaw{"overlay.discover_interval_ms", "must be at least 1"};
+  }
+  if (overlay.discover.empty()) return {};
+  if (!options.devices.empty() ||
+      (!options.keys.empty() && !options.keys.contains(transport::any_node))) {
+    return Flaw{option,
+                "requires one key for the whole cluster, because the names of the nodes are not "
+                "known in advance; omit [keys] and [[devices]], or list the nodes in [peers]"};
+  }
+  if (!overlay.leaf && options.listen.ends_with(":*")) {
+    return Flaw{"listen", "overlay.discover requires a fixed port, such as \"0.0.0.0:7000\""};
+  }
+  return {};
+}
+
 Check check_overlay(const NodeOptions& options) {
   if (!options.overlay) return {};
   const OverlayConfig& overlay = *options.overlay;
@@ -104,16 +131,14 @@ Check check_overlay(const NodeOptions& options) {
   } else if (!overlay.leaf && options.listen.empty()) {
     return Flaw{"listen",
                 "a node that does not listen must be a leaf; set leaf = true in [overlay]"};
-  } else if (!overlay.leaf && (options.listen.find("//*") != std::string::npos ||
-                               options.listen.find("//0.0.0.0") != std::string::npos ||
-                               options.listen.find("//[::]") != std::string::npos)) {
+  } else if (!overlay.leaf && overlay.discover.empty() && is_any_address(options.listen)) {
     return Flaw{"listen", "other nodes cannot connect to " + options.listen +
                               "; set advertise in [overlay] to an address that they can reach"};
   }
   if (!overlay.region.empty()) {
     if (auto flaw = check_name("overlay.region", overlay.region)) return flaw;
   }
-  if (overlay.leaf && options.peers.empty()) {
+  if (overlay.leaf && options.peers.empty() && overlay.discover.empty()) {
     return Flaw{"overlay.leaf",
                 "a leaf needs at least one peer to connect to; add a [peers] table"};
   }
@@ -121,7 +146,7 @@ Check check_overlay(const NodeOptions& options) {
   if (overlay.neighbours < 1 || overlay.neighbours > 64) {
     return Flaw{"overlay.neighbours", "must be between 1 and 64"};
   }
-  return {};
+  return check_discovery(options, overlay);
 }
 
 Check check_answers(const std::string& prefix, const SpaceConfig& space) {

@@ -5,15 +5,19 @@
 #include <toml++/toml.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
+#include <charconv>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <optional>
 #include <sstream>
 #include <system_error>
 
 #include "base/owner_only.h"
 #include "rejoin/node/replace_file.h"
+#include "rejoin/node/text_file.h"
 
 namespace rejoin::node {
 namespace {
@@ -21,6 +25,20 @@ namespace {
 Error failed(const std::string& what, const std::string& path) {
   const ErrorCode code = errno == ENOENT ? ErrorCode::not_found : ErrorCode::io;
   return make_error(code, what + ": " + std::strerror(errno), path);
+}
+
+// Of 64 hexadecimal digits, with white space around them.
+std::optional<std::array<std::uint8_t, 32>> secret_in(const std::string& file) {
+  std::array<std::uint8_t, 32> secret{};
+  const Result<std::string> text = to_utf8(file, "");
+  std::istringstream words(text ? *text : "");
+  std::string digits, more;
+  if (!(words >> digits) || words >> more || digits.size() != 2 * secret.size()) return {};
+  for (std::size_t i = 0; i < secret.size(); ++i) {
+    const char* pair = &digits[2 * i];
+    if (std::from_chars(pair, pair + 2, secret[i], 16).ptr != pair + 2) return {};
+  }
+  return secret;
 }
 
 }  // namespace
@@ -59,7 +77,10 @@ Result<transport::CurveKeys> make_key_file(const std::string& path) {
 Result<transport::CurveKeys> read_key_file(const std::string& path) {
   struct stat about {};
   if (::stat(path.c_str(), &about) != 0) return failed("cannot read the key file", path);
-  if ((about.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+  // Kubernetes mounts a Secret as root's, and readable by the pod's group.
+  const bool is_provided = about.st_uid == 0 && (::geteuid() != 0 || !(about.st_mode & S_IWUSR));
+  const mode_t allowed = is_provided ? S_IRGRP : 0;
+  if ((about.st_mode & (S_IRWXG | S_IRWXO) & ~allowed) != 0) {
     return make_error(ErrorCode::invalid_argument,
                       "this key file is accessible to other users; run: chmod 600 " + path, path);
   }
@@ -67,6 +88,7 @@ Result<transport::CurveKeys> read_key_file(const std::string& path) {
   if (!file) return failed("cannot read the key file", path);
   std::ostringstream text;
   text << file.rdbuf();
+  if (const auto secret = secret_in(text.str())) return transport::CurveKeys::from_secret(*secret);
   transport::CurveKeys keys;
   try {
     const toml::table table = toml::parse(text.view(), path);

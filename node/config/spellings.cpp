@@ -43,10 +43,18 @@ std::string canonical_endpoint(std::string_view endpoint) {
   return (lacks_scheme ? "tcp://" : "") + std::string(endpoint);
 }
 
+bool is_any_address(std::string_view endpoint) {
+  const auto has = [&](const char* host) { return endpoint.find(host) != std::string_view::npos; };
+  return has("//*") || has("//0.0.0.0") || has("//[::]");
+}
+
 void canonicalize(NodeOptions& options) {
   options.listen = canonical_endpoint(canonical_address(options.listen));
   for (auto& [name, endpoint] : options.peers) endpoint = canonical_endpoint(endpoint);
   if (options.overlay) options.overlay->advertise = canonical_endpoint(options.overlay->advertise);
+  if (options.overlay) {
+    for (std::string& name : options.overlay->discover) name = canonical_endpoint(name);
+  }
   options.http.listen = canonical_address(options.http.listen);
   options.metrics_listen = canonical_address(options.metrics_listen);
   options.log_format = lower_case(options.log_format);

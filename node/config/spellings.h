@@ -14,6 +14,9 @@ std::string lower_case(std::string_view text);
 // Turns "host:7000" into "tcp://host:7000". Returns any other text unchanged.
 std::string canonical_endpoint(std::string_view endpoint);
 
+// Whether an endpoint covers all interfaces.
+bool is_any_address(std::string_view endpoint);
+
 // Rewrites endpoints, listen addresses, the log level and the log format. Text that it does not
 // recognise is left for validate() to report.
 void canonicalize(NodeOptions& options);

@@ -18,6 +18,7 @@ CoreOptions core_options(const NodeOptions& options) {
     overlay.leaf = options.overlay->leaf;
     overlay.neighbours = static_cast<std::size_t>(options.overlay->neighbours);
     overlay.remove_dead_after = options.overlay->remove_dead_after;
+    overlay.leave_after = options.overlay->leave_after;
     if (options.overlay->leaves_max > 0) {
       overlay.leaves_max = static_cast<std::size_t>(options.overlay->leaves_max);
     }

@@ -187,12 +187,13 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
     if (looks_around || !inbox.empty()) memory_.look(*core);
     if (!core.is_closing()) take_in(*core, inbox);
     for (const std::string& peer : transport_->take_disconnected()) core->doubt(peer, time_now());
+    dials = discovery_.advance(*core, configured_keys_, time_now());
     take_history_(*core, core->take_history());
     // Also when nothing is due for an hour: the wall clock may have jumped.
     if (const Now now = time_now(); looks_around || core->next_deadline() <= now.monotonic)
       core->tick(now);
     outbox = take_sends(*core);
-    dials = core->take_dials();
+    std::ranges::move(core->take_dials(), std::back_inserter(dials));
     badge = core->badge();
     has_other_keys = core->keys_version() != keys_version_;
     core.publish(false);
@@ -212,7 +213,7 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
   for (const Send& send : outbox) transport_->send_to_process(send.to, send.process, send.bytes);
   keep_known_peers(known_peers);
   if (looks_around || pack_at_ <= time_now().monotonic) pack_idle_cells();
-  wake_at_ = std::min(wake_at_, pack_at_);
+  wake_at_ = std::min({wake_at_, pack_at_, discovery_.deadline()});
   return !last;
 }
 
@@ -280,8 +281,12 @@ void NetworkThread::dial(const Dial& dial) {
   if (dial.hang_up) return transport_->hang_up(dial.peer);
   const auto configured = options_.peers.find(dial.peer);
   const bool is_known = !dial.endpoint.empty() || configured != options_.peers.end();
-  if (!is_known) return;
-  std::string endpoint = dial.endpoint.empty() ? configured->second : dial.endpoint;
+  // The member list has the old address of a node that has moved, until that node is reached.
+  const auto found = discovery_.found().find(dial.peer);
+  const bool is_found = found != discovery_.found().end();
+  if (!is_known && !is_found) return;
+  std::string endpoint = is_found ? found->second : dial.endpoint;
+  if (endpoint.empty()) endpoint = configured->second;
   if (siblings_.contains(dial.peer)) endpoint = endpoint_of_contact(dial.endpoint);
   if (auto dialled = transport_->dial(dial.peer, endpoint); !dialled) {
     watches_.log({log_warn, "dial_failed",

@@ -19,6 +19,7 @@
 
 #include "engine/device/memory_bound.h"
 #include "engine/peers/contacts.h"
+#include "engine/peers/discovery.h"
 #include "engine/shared_core.h"
 #include "engine/watches.h"
 #include "platform/spare_memory.h"
@@ -72,6 +73,7 @@ class NetworkThread {
   std::string public_key() const;
   // On this thread. Who has no endpoint is a leaf, which has dialled us, or one of the peers.
   void dial(const Dial& dial);
+  const Discovery& discovery() const { return discovery_; }  // with the core's lock held
 
   // Messages are dropped, and the connection stays: what is under way is lost, as in a partition.
   void set_link(const std::string& peer, bool up);
@@ -134,6 +136,7 @@ class NetworkThread {
   std::deque<std::function<void()>> requests_;
   bool requests_closed_ = false;
 
+  Discovery discovery_{options_, watches_, [this] { wake(); }};  // ends before what wake() uses
   std::thread thread_;
 };
 

@@ -109,7 +109,8 @@ bool NodeHandle::is_ready() const {
     return false;
   }
   const auto core = runtime_->core().read();
-  return !core.is_closing() && !runtime_->memory().is_full();
+  return !core.is_closing() && !runtime_->memory().is_full() &&
+         runtime_->readiness().is_ready(*core, runtime_->network().discovery(), time_now());
 }
 
 StorageStatus NodeHandle::storage_status() const { return runtime_->disk().status(); }

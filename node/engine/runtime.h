@@ -37,6 +37,7 @@
 #include "engine/load_thread.h"
 #include "engine/monitoring/health.h"
 #include "engine/monitoring/member_changes.h"
+#include "engine/monitoring/readiness.h"
 #include "engine/network_thread.h"
 #include "engine/peers/contacts.h"
 #include "engine/peers/peer_changes.h"
@@ -70,6 +71,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // Writes what is not durable yet, ends all threads and waits. Again: nothing. `stop_clients` is
   // called when all waits have ended, while the directory is still locked.
   void stop(const std::function<void()>& stop_clients = [] {});
+  StopProgress hand_over();  // Core::hand_over
   void log(LogEntry entry) { watches_.log(std::move(entry)); }
 
   // ---- Spaces, as Space has it ----
@@ -128,6 +130,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   const NodeOptions& options() const { return options_; }
   const SharedCore& core() const { return core_; }
   NetworkThread& network() { return network_; }
+  Readiness& readiness() { return readiness_; }
   DiskThread& disk() { return disk_; }
   const MemoryBound& memory() const { return memory_; }
   const MemberChanges& member_changes() const { return member_changes_; }
@@ -189,6 +192,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Waits waits_;
   Watches watches_;
   LagAges lag_ages_;
+  Readiness readiness_{options_};
   MemberChanges member_changes_;
   MemoryBound memory_{options_.memory_max, watches_};
   SharedCore core_;

@@ -26,6 +26,9 @@ std::uint64_t random_word(std::random_device& device) {
 CoreOptions options_of_process(const NodeOptions& options) {
   CoreOptions core = core_options(options);
   core.badge = load_badge(options.directory);
+  if (options.overlay && !options.overlay->discover.empty() && !core.badge->settled) {
+    core.badge->cluster = std::min(core.badge->cluster, founding_cluster_number(options));
+  }
   if (options.overlay && options.overlay->leaf) core.overlay->site_contact = site_contact(options);
   std::random_device device;
   core.random_seed[0] = random_word(device);
@@ -99,9 +102,13 @@ Status Runtime::start() {
     }
   }
   std::vector<std::string> known;
+  std::uint64_t last_contact = 0;
   for (const auto& [name, heard_at] : contacts_.known().heard_at(time_now().wall_millis)) {
     known.push_back(name);
+    last_contact = std::max(last_contact, heard_at);
   }
+  const auto grace = static_cast<std::uint64_t>(options_.forget_after.count());
+  readiness_.begin(time_now(), last_contact > 0 && last_contact + grace < time_now().wall_millis);
   if (auto opened = open_member_list(*core_.move(), *store != nullptr, known, time_now()); !opened)
     return opened;
   if (auto opened = network_.open_transport(); !opened) return opened;
@@ -115,8 +122,7 @@ Status Runtime::start() {
   if (*store) disk_.start(*std::move(store));
   {
     const auto core = core_.move();
-    const std::string advertised = options_.overlay ? options_.overlay->advertise : "";
-    join_cluster(*core, advertised.empty() ? network_.listen_endpoint() : advertised, time_now());
+    join_cluster(*core, advertised_endpoint(options_, network_.listen_endpoint()), time_now());
     member_changes_.begin(*core);
     has_started_ = true;
     for (const std::string& name : core->spaces()) tell_observer(core, name, {});
@@ -212,6 +218,14 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
   core->trim_cache();
   give_back_spare_memory();
   return store;
+}
+
+StopProgress Runtime::hand_over() {
+  const auto core = core_.move();
+  if (core.is_closing()) return {};
+  StopProgress progress = core->hand_over(time_now());
+  core.publish(true);
+  return progress;
 }
 
 void Runtime::stop(const std::function<void()>& stop_clients) {

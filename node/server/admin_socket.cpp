@@ -112,6 +112,7 @@ class AdminConnection {
 
   // Until the client sends anything, leaves, or does not take its lines.
   Task<> stream_changes() {
+    connection_.set_streaming();
     for (bool is_sent = true; is_sent && input_.empty() && !connection_.has_input_ended();) {
       if (!session_.watch->has_changes()) {
         co_await connection_.next_event(no_deadline);

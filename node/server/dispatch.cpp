@@ -79,6 +79,12 @@ Response run_request(ClientSession& session, json& request) {
   try {
     const Command& command = command_of(request);
     check_access(session, command, request);
+    session.only_reads = command.only_reads();
+    // An HTTP request is refused before its body is read.
+    if (!session.caller && !session.only_reads && command.name != "stop" &&
+        session.server.is_draining()) {
+      refuse(ErrorCode::busy, stopping_message);
+    }
     const std::chrono::milliseconds timeout = timeout_of(session, command, request);
     if ((command.name == "watch" || timeout > default_timeout) &&
         !session.connection.may_wait_long()) {

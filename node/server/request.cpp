@@ -17,6 +17,7 @@ Task<Status> ClientSession::wait(const Space& space, const WaitCondition& condit
     connection.wake();
   });
   while (state == State::waiting && steady_now() < deadline && !is_abandoned()) {
+    if (is_cut_short()) co_return make_error(ErrorCode::closed, stopping_message, space.name());
     co_await connection.next_event(deadline);
   }
   if (state == State::holds) co_return {};

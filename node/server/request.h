@@ -23,6 +23,7 @@ struct ClientSession {
 
   // Of the last request.
   Objection objection = {};
+  bool only_reads = false;  // so a graceful stop need not let it wait
   bool is_large = false;
   bool was_huge = false;  // its memory is worth returning to the system
 
@@ -31,6 +32,7 @@ struct ClientSession {
 
   bool is_limited_to_paths() const { return caller && !caller->reaches_all_paths(); }
   bool is_abandoned() const { return connection.is_closed() || (has_ended && has_ended()); }
+  bool is_cut_short() const { return only_reads && server.is_draining(); }
   // These hold no thread, and end early if the session is abandoned.
   Task<Status> wait(const Space& space, const WaitCondition& condition, Deadline deadline) const;
   Task<> sleep_until(Deadline deadline) const;
@@ -57,6 +59,8 @@ struct Request {
 };
 
 using Response = Task<nlohmann::json>;
+
+inline constexpr const char* stopping_message = "the node is stopping; use another node";
 
 nlohmann::json error_json(const Error& error);
 nlohmann::json clock_json(const Clock& clock);

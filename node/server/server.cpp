@@ -62,12 +62,12 @@ Status Server::open() try {
     loop->listen(std::move(admin),
                  {fitted_connections(admin_connections_max, options_),
                   refusal_line("busy", "too many admin connections; close one"),
-                  [this](Connection& client) { return serve_admin(*this, client); }});
+                  [this](Connection& client) { return serve_admin(*this, client); }, true});
   }
   if (metrics.get() >= 0) {
     metrics_address_ = own_address(metrics.get());
     loop->listen(std::move(metrics),
-                 {scrapers_max, HttpExchange::busy_answer(), metrics_service(*this)});
+                 {scrapers_max, HttpExchange::busy_answer(), metrics_service(*this), true});
   }
   if (http.get() >= 0) {
     http_url_ = url_of(options_.http, own_address(http.get()));
@@ -84,7 +84,7 @@ Status Server::open() try {
     };
     const auto wanted = static_cast<std::size_t>(options_.http.connections_max);
     loop->listen(std::move(http), {fitted_connections(wanted, options_),
-                                   tls() ? "" : HttpExchange::busy_answer(), serve});
+                                   tls() ? "" : HttpExchange::busy_answer(), serve, true});
   }
   const std::lock_guard guard(mutex_);
   loop_ = std::move(loop);
@@ -104,6 +104,15 @@ void Server::close() {
   if (std::exchange(has_admin_socket_, false)) ::unlink(options_.admin_socket.c_str());
   slow_jobs_.end();
   uploads_.abandon_idle({});
+}
+
+bool Server::drain() {
+  const bool is_first = !is_draining_.exchange(true);
+  std::unique_lock guard(mutex_);
+  EventLoop* const loop = loop_.get();
+  guard.unlock();  // the loop takes it too
+  if (loop != nullptr && is_first) loop->wake_all();
+  return loop == nullptr || loop->drain();
 }
 
 Status Server::reload(const NodeOptions& options) {

@@ -1,6 +1,7 @@
 // The servers of one node: the admin socket, HTTP, and the metrics address.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -17,7 +18,7 @@ namespace rejoin::node {
 
 class Search;
 
-// Thread-safe, except for open() and close().
+// Thread-safe, except for open(), drain() and close().
 class Server {
  public:
   Server(NodeHandle node, NodeOptions options, const std::function<void(LogEntry)>& log)
@@ -48,6 +49,16 @@ class Server {
   // Group commit: all writes in one turn of the event loop share a batch. Only on the loop.
   void flush_after_turn(Connection& connection, const Space& space);
 
+  // ---- A graceful stop (Node::drain) ----
+  void begin_stop() { is_stopping_ = true; }  // HTTP connections are no longer kept alive
+  bool is_stopping() const { return is_stopping_; }
+  // Refuses new requests, and ends watches and long polls. Returns whether the running requests
+  // have finished; call it until they have.
+  bool drain();
+  bool is_draining() const { return is_draining_; }
+  void note_http_request() { last_http_request_ = steady_now(); }
+  Deadline last_http_request() const { return last_http_request_; }
+
   void on_stop_request(std::function<void()> handler);
   bool request_stop();  // false if there is no handler
 
@@ -66,6 +77,9 @@ class Server {
   std::string redis_address_;
   bool has_admin_socket_ = false;
   bool is_flush_due_ = false;
+  std::atomic<bool> is_stopping_ = false;
+  std::atomic<bool> is_draining_ = false;
+  std::atomic<Deadline> last_http_request_ = Deadline::min();
 
   mutable std::mutex mutex_;
   TlsContext tls_;

@@ -6,8 +6,6 @@
 
 namespace rejoin {
 
-namespace {
-
 std::size_t edit_distance(std::string_view a, std::string_view b) {
   std::vector<std::size_t> row(b.size() + 1);
   for (std::size_t j = 0; j <= b.size(); ++j) row[j] = j;
@@ -20,6 +18,8 @@ std::size_t edit_distance(std::string_view a, std::string_view b) {
   }
   return row.back();
 }
+
+namespace {
 
 // The known key that was probably meant, or all of them.
 std::string suggestion(std::string_view key, const std::set<std::string>& known) {

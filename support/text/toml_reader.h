@@ -15,6 +15,9 @@
 
 namespace rejoin {
 
+// The Levenshtein distance, for suggesting what was meant.
+std::size_t edit_distance(std::string_view a, std::string_view b);
+
 // Keeps the first error of a document, so that its reader need not check after every key.
 struct TomlProblems {
   std::string source;

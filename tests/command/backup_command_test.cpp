@@ -322,7 +322,7 @@ TEST_F(BackupCommand, says_what_is_wrong) {
   EXPECT_EQ(nobody.exit_code, 1);
   EXPECT_FALSE(fs::exists(file));
   a.start();
-  EXPECT_EQ(run({"backup", file}).exit_code, 2);
+  EXPECT_EQ(run({"backup", file}).exit_code, 1);  // there is no local node
   EXPECT_EQ(run({"restore", file}).exit_code, 2);
   const Finished full = run({"backup", "--config", a.config(), "/dev/full"});
   EXPECT_EQ(full.exit_code, 1);

@@ -41,9 +41,9 @@ TEST(CommandLine, helps_and_gives_its_version) {
 TEST(CommandLine, wrong_usage_gets_one_line_and_exit_code_2) {
   for (const std::vector<std::string>& arguments : {std::vector<std::string>{},
                                                     {"frobnicate"},
-                                                    {"node"},
+                                                    {"node", "--set", "name"},
                                                     {"node", "--nope"},
-                                                    {"status"},
+                                                    {"status", "--socket"},
                                                     {"status", "--socket", "a", "--config", "b"}}) {
     const Finished wrong = run(arguments);
     EXPECT_EQ(wrong.exit_code, 2);

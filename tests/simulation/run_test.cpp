@@ -117,6 +117,8 @@ TEST(Run, seeds_of_overlay_pass) { expect_seeds_pass("overlay", 6); }
 TEST(Run, seeds_of_small_overlay_pass) { expect_seeds_pass("small_overlay", 10); }
 TEST(Run, seeds_of_replacements_pass) { expect_seeds_pass("replacements", 5); }
 TEST(Run, seeds_of_evicted_pass) { expect_seeds_pass("evicted", 5); }
+TEST(Run, seeds_of_discovery_pass) { expect_seeds_pass("discovery", 3); }
+TEST(Run, seeds_of_scale_down_pass) { expect_seeds_pass("scale_down", 6); }
 TEST(Run, seeds_of_join_leave_pass) { expect_seeds_pass("join_leave", 10); }
 TEST(Run, seeds_of_thin_links_pass) { expect_seeds_pass("thin_links", 10); }
 TEST(Run, seeds_of_slow_drip_pass) { expect_seeds_pass("slow_drip", 10); }

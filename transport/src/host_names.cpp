@@ -19,6 +19,8 @@ namespace {
 
 constexpr std::string_view scheme = "tcp://";
 
+}  // namespace
+
 Result<std::vector<std::string>> look_up_in_system(const std::string& host, bool ipv6) {
   addrinfo wanted{};
   wanted.ai_family = ipv6 ? AF_UNSPEC : AF_INET;
@@ -42,8 +44,6 @@ Result<std::vector<std::string>> look_up_in_system(const std::string& host, bool
   freeaddrinfo(found);
   return addresses;
 }
-
-}  // namespace
 
 std::string named_host(const std::string& endpoint) {
   const auto colon = endpoint.rfind(':');

@@ -17,6 +17,8 @@
 
 namespace rejoin::transport {
 
+// The addresses of a host, those of IPv6 in brackets. Blocks while the name servers are asked.
+Result<std::vector<std::string>> look_up_in_system(const std::string& host, bool ipv6);
 // The host of a valid endpoint, where it is a name; empty where it is an address.
 std::string named_host(const std::string& endpoint);
 // The endpoint with this in place of its host.

@@ -22,6 +22,15 @@ CurveKeys CurveKeys::generate() {
   return CurveKeys{.public_key = public_key, .secret_key = secret_key};
 }
 
+CurveKeys CurveKeys::from_secret(const std::array<std::uint8_t, 32>& secret) {
+  char public_key[41];
+  char secret_key[41];
+  const bool is_derived = zmq_z85_encode(secret_key, secret.data(), secret.size()) != nullptr &&
+                          zmq_curve_public(public_key, secret_key) == 0;
+  REJOIN_ASSERT(is_derived);
+  return CurveKeys{.public_key = public_key, .secret_key = secret_key};
+}
+
 Authenticator::Names names_by_key(const ZmqOptions& options) {
   Authenticator::Names names;
   for (const auto& [name, first_key] : options.peer_public_keys) {

@@ -10,6 +10,7 @@
 #include <zmq.hpp>
 
 #include "rejoin/transport/blocked_signals.h"
+#include "rejoin/transport/discovery.h"
 #include "rejoin/transport/message.h"
 #include "zmq_impl.h"
 
@@ -314,6 +315,14 @@ std::optional<std::size_t> ZmqTransport::Impl::take_one(std::size_t item) {
     // The ROUTER puts the connection's routing id before the message.
     const zmq::message_t routing_id = std::move(part);
     if (zmq_msg_recv(part.handle(), socket, ZMQ_DONTWAIT) < 0) return std::nullopt;
+    if (!part.more() && part.to_string_view() == name_request) {
+      // The connection is not a route: it ends with the answer.
+      const std::string answer = std::string(name_answer_prefix) + options.name;
+      if (zmq_send(socket, routing_id.data(), routing_id.size(), ZMQ_DONTWAIT | ZMQ_SNDMORE) >= 0) {
+        zmq_send(socket, answer.data(), answer.size(), ZMQ_DONTWAIT);
+      }
+      return part.size();
+    }
     const std::optional<std::string> name = admit(routing_id, part);
     usable = name.has_value();
     incoming.from = name.value_or("");
@@ -369,6 +378,15 @@ void ZmqTransport::give_up_if_silent(const std::string& peer) {
   if (silence >= std::chrono::milliseconds(impl_->options.redial_after_ms)) {
     impl_->redial(peer, dealer, Way(dealer.way));
   }
+}
+
+bool ZmqTransport::is_connected(const std::string& peer) const {
+  const auto dialled = impl_->peers.find(peer);
+  if (dialled != impl_->peers.end() && dialled->second.connected) return true;
+  return std::ranges::any_of(impl_->dialled_in, [&](const auto& entry) {
+    const auto& [descriptor, accepted] = entry;
+    return accepted.name == peer && inode_of(static_cast<int>(descriptor)) == accepted.inode;
+  });
 }
 
 std::set<std::string> ZmqTransport::take_disconnected() {

@@ -76,7 +76,7 @@ std::string quoted(const std::string& text) {
   dup2(in, STDIN_FILENO);
   dup2(out, STDOUT_FILENO);
   dup2(out, STDERR_FILENO);
-  const char* arguments[] = {"rejoin", "node", "--config", config, nullptr};
+  const char* arguments[] = {"rejoin", "node", "--config", config, "--no-variables", nullptr};
   execv(platform::own_program, const_cast<char* const*>(arguments));
   _exit(127);
 }

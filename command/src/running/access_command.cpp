@@ -6,6 +6,7 @@
 #include "access_file.h"
 #include "command.h"
 #include "rejoin/node/access_token.h"
+#include "rejoin/node/config_sources.h"
 #include "rejoin/node/quantities.h"
 #include "text/table.h"
 
@@ -65,10 +66,10 @@ int run_access_new(const AccessOptions& options) {
 }
 
 int run_access_list(const std::string& config) {
-  const auto options = node::NodeOptions::from_toml_file(config);
-  if (!options) return fail(options.error());
+  const auto loaded = node::load_config(node::ConfigSources::of_process(config));
+  if (!loaded) return fail(loaded.error());
   Table table({"name", "may", "spaces", "paths", "expires"});
-  for (const node::AccessRule& rule : options->access) {
+  for (const node::AccessRule& rule : loaded->options.access) {
     table.add({rule.name, std::string(node::permission_names[static_cast<std::size_t>(rule.may)]),
                CLI::detail::join(rule.spaces, " "), CLI::detail::join(rule.paths, " "),
                expiry_text(rule)});
@@ -119,8 +120,8 @@ void add_access_command(CLI::App& app, int& exit_code) {
       ->capture_default_str();
   make->callback([options, &exit_code] { exit_code = run_access_new(*options); });
 
-  CLI::App* list = access->add_subcommand("list", "List the access rules in a config file");
-  add_config(list)->required();
+  CLI::App* list = access->add_subcommand("list", "List the configured access rules");
+  add_config(list);
   list->callback([options, &exit_code] { exit_code = run_access_list(options->config); });
 
   CLI::App* remove =

@@ -150,8 +150,6 @@ json ask(const Line& line, const json& request) {
     node.socket = socket->second;
   } else if (const auto config = line.values.find("config"); config != line.values.end()) {
     node.config = config->second;
-  } else {
-    return json::object();
   }
   auto client = node.connect();
   if (!client) return json::object();

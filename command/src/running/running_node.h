@@ -17,7 +17,7 @@ struct RunningNode {
   std::string socket;
   std::string config;  // where the socket is empty: the file that names it
 
-  // --socket and --config, of which one must be given. `this` must live as long as the command.
+  // --socket and --config, or neither for the local node. `this` must live as long as the command.
   void add_options(CLI::App& command);
   // Of its admin socket; an error when the config file does not say.
   Result<std::string> socket_path() const;

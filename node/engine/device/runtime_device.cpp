@@ -9,6 +9,12 @@ Result<Committed> Runtime::commit_for_caller(const SharedCore::Mover& core,
                                              const std::string& note,
                                              const std::function<Status(Transaction&)>& write) {
   const Now now = time_now();
+  if (!readiness_.accepts_writes(*core, network_.discovery(), now)) {
+    return make_error(ErrorCode::busy,
+                      "this node was away for longer than forget_after_ms, and accepts writes "
+                      "once it has caught up; retry, or use another node",
+                      space);
+  }
   Status room = memory_.check_room(*core);
   const auto commit = [&](const std::function<Status(Transaction&)>& change) {
     Result<Committed> committed = core->transact(space, author, note, change, now);

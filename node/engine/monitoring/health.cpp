@@ -138,6 +138,9 @@ std::vector<std::string> flaws_of(Runtime& runtime) {
   find_peer_flaws(runtime, out);
   std::ranges::move(runtime.core().ask(&Core::peer_problems, time_now()), std::back_inserter(out));
   find_key_flaws(runtime, out);
+  if (const auto core = runtime.core().read(); !runtime.network().discovery().problem().empty()) {
+    out.push_back("discovery finds no node: " + runtime.network().discovery().problem());
+  }
   if (std::string full = runtime.memory().flaw(*runtime.core().read()); !full.empty()) {
     out.push_back(std::move(full));
   }

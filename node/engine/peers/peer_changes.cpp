@@ -37,6 +37,8 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"clock_ahead_max_ms", now.clock_ahead_max == wanted.clock_ahead_max},
       {"link_bytes_per_second", now.link_bytes_per_second == wanted.link_bytes_per_second},
       {"acknowledge_within_ms", now.acknowledge_within == wanted.acknowledge_within},
+      {"shutdown_delay_ms", now.shutdown_delay == wanted.shutdown_delay},
+      {"shutdown_timeout_ms", now.shutdown_timeout == wanted.shutdown_timeout},
       {"http", now.http == wanted.http},
       {"metrics", now.metrics_listen == wanted.metrics_listen},
       {"log_format", now.log_format == wanted.log_format}};

@@ -194,6 +194,19 @@ void Core::remove_peer(const std::string& name) {
   impl_->peers.stop_counting(*peer);
 }
 
+void Core::discovered(const std::string& name, Now now) {
+  impl_->set_time(now);
+  REJOIN_ASSERT(impl_->membership.has_overlay());
+  if (transport::is_valid_name(name) && grant() == nullptr) impl_->neighbours.discovered(name);
+}
+
+StopProgress Core::hand_over(Now now) {
+  impl_->set_time(now);
+  StopProgress progress = impl_->departure.hand_over();
+  sync_now();
+  return progress;
+}
+
 void Core::doubt(const std::string& name, Now now) {
   impl_->set_time(now);
   if (const Peer* peer = impl_->peers.find(name)) impl_->idle.doubt(*peer);

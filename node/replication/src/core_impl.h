@@ -31,6 +31,7 @@
 #include "garbage/retirement.h"
 #include "idle/idle_links.h"
 #include "inbox.h"
+#include "membership/departure.h"
 #include "membership/interest.h"
 #include "membership/membership.h"
 #include "membership/neighbours.h"
@@ -95,6 +96,7 @@ struct Core::Impl {
                         {absences, census, collection, commits, exchange, holdings, interest,
                          neighbours, own_ids, peers, retirement, sender, spaces, succession}};
   Neighbours neighbours{context, {devices, exchange, interest, membership, peers, sender, uplink}};
+  Departure departure{context, {holdings, membership, peers, spaces, visibility}};
   Interest interest{context,
                     {devices, holdings, membership, neighbours, peers, sender, spaces, visibility}};
   Broadcast broadcast{context,

@@ -40,6 +40,11 @@ bool knows(const CoreOptions& options, const transport::Body& body) {
   return options.takes_pieces || !std::holds_alternative<transport::Piece>(body);
 }
 
+bool brings_writes(const transport::Body& body) {
+  return std::holds_alternative<transport::Events>(body) ||
+         std::holds_alternative<transport::Chunk>(body);
+}
+
 }  // namespace
 
 const char* Inbox::receive(const std::string& from, std::string_view bytes) {
@@ -114,6 +119,7 @@ void Inbox::take(const std::string& from, transport::Message& message) {
     return context_.malformed(from, "", "its message kind is not one that this node advertised");
   }
   uses_.peers.heard(*peer);
+  if (uses_.membership.is_stopping() && brings_writes(message.body)) return;  // see Departure
   if (peer->is_device && !uses_.devices.admits(*peer, message.body)) return;
   // An answer that needs unreadable cells is like a lost one: the peer asks again.
   const Status handled = catch_load_error([&] { dispatch(*peer, message); });

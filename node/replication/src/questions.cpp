@@ -145,8 +145,12 @@ std::vector<std::string> Core::durable_at(const std::string& space, const Dot& d
 
 std::vector<std::string> Core::durable_at(const std::string& space, const Clock& writes) const {
   std::vector<std::string> names;
+  const SpaceReplica* open = impl_->spaces.find(space);
   for (const Peer& peer : impl_->peers.all()) {
-    if (!peer.is_twin) names.push_back(peer.name);
+    // An empty clock is durable at the peers whose state is known at all.
+    const Holding* holding = open ? impl_->holdings.find(*open, peer) : nullptr;
+    const bool is_known = !writes.empty() || (holding && holding->is_known());
+    if (!peer.is_twin && is_known) names.push_back(peer.name);
   }
   for (const auto& [replica, sequence] : writes) {
     const std::vector<std::string> holders = durable_at(space, Dot{replica, sequence});

@@ -36,6 +36,7 @@ bool EventStream::begin() {
 // The server wakes all connections when the rules change.
 bool EventStream::has_ended() const {
   if (session_.connection.has_input_ended() || !session_.connection.input().empty()) return true;
+  if (session_.server.is_draining()) return true;
   const auto caller = session_.server.tokens().caller_of(access_token_);
   return !caller || (*caller)->rule() != session_.caller->rule();
 }

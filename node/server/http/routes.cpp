@@ -275,6 +275,11 @@ Task<> answer_api(Server& server, HttpExchange& exchange) try {
     co_return {};
   }
   if (!let_in(exchange, session)) co_return {};
+  server.note_http_request();
+  if (server.is_draining()) {
+    exchange.refuse(503, "busy", stopping_message);
+    co_return {};
+  }
   session.connection.set_working(true);
   if (url == "/v1/openapi.json") {
     if (check_method(exchange, true, false))
@@ -300,6 +305,7 @@ Task<> answer_api(Server& server, HttpExchange& exchange) try {
 }  // namespace
 
 Task<> route(Server& server, HttpExchange& exchange) {
+  if (server.is_stopping()) exchange.close_afterwards();
   if (is_probe(exchange)) return answer_probe(server, exchange);
   if (!check_site(server, exchange)) return std::monostate();
   const std::string_view url = exchange.path();

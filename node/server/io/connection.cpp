@@ -173,6 +173,7 @@ Task<bool> Connection::read(Deadline deadline) {
   const std::size_t before = input_.size();
   const NextEvent input{{}, *this, deadline, true};
   while (input_.size() == before && !has_input_ended_ && !is_closed_ && steady_now() < deadline) {
+    if (load_.is_draining && input_.empty() && !delays_stop()) break;
     co_await input;
   }
   co_return input_.size() > before;

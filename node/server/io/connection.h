@@ -23,6 +23,7 @@ struct IoContexts;
 struct ServiceLoad {
   std::size_t working = 0;
   std::size_t connections_max = 0;
+  bool is_draining = false;  // each connection ends after its present request
 };
 
 // While its coroutine waits, a connection keeps receiving into input() and sending from output().
@@ -86,6 +87,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Deadline idle_since() const { return idle_since_; }
   // A quarter of the connections is reserved for requests that end soon.
   bool may_wait_long() const { return load_.working <= load_.connections_max * 3 / 4; }
+  // A graceful stop waits for a connection that is working, unless it only streams changes.
+  void set_streaming() { is_streaming_ = true; }
+  bool delays_stop() const { return idle_since_ == no_deadline && !is_streaming_; }
   void close();  // the coroutine is resumed, and all its waits fail
 
  private:
@@ -108,6 +112,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Deadline idle_since_ = steady_now();
   bool has_input_ended_ = false;
   bool is_closed_ = false;
+  bool is_streaming_ = false;
   bool needs_to_write_ = false;  // the last operation waits for room in the socket
 };
 

@@ -1,6 +1,7 @@
 #include "server/io/event_loop.h"
 
 #include <algorithm>
+#include <future>
 #include <list>
 
 #include "platform/system.h"
@@ -30,6 +31,17 @@ class EventLoop::Listener {
 
   void wake_all() {
     for (Client& client : clients_) client.connection->wake();
+  }
+
+  bool drain() {
+    if (!service_.outlasts_drain && !std::exchange(load_.is_draining, true)) {
+      socket_.close();
+      pause_.expires_at(no_deadline);  // keeps the loop running
+      pause_.async_wait([](boost::system::error_code) {});
+      wake_all();
+    }
+    return std::ranges::none_of(clients_,
+                                [](const Client& one) { return one.connection->delays_stop(); });
   }
 
  private:
@@ -128,6 +140,18 @@ void EventLoop::start() {
     platform::name_thread("server-loop");
     io_->loop.run();
   });
+}
+
+bool EventLoop::drain() {
+  const auto is_drained = std::make_shared<std::promise<bool>>();
+  std::future<bool> answer = is_drained->get_future();
+  asio::post(io_->loop, [this, is_drained] {
+    bool all = true;
+    for (const auto& listener : listeners_) all = listener->drain() && all;
+    is_drained->set_value(all);
+  });
+  constexpr std::chrono::milliseconds patience{200};
+  return answer.wait_for(patience) == std::future_status::ready && answer.get();
 }
 
 void EventLoop::wake_all() {

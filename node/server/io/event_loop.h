@@ -15,6 +15,8 @@ class EventLoop {
     std::size_t connections_max;
     std::string when_full;  // sent to a client for which there is no room
     std::function<Task<>(Connection&)> serve;
+    // It refuses requests by itself while the node stops. Otherwise drain() closes it.
+    bool outlasts_drain = false;
   };
 
   EventLoop();
@@ -26,6 +28,9 @@ class EventLoop {
   void listen(Descriptor socket, Service service);  // before start()
   void start();
   void wake_all();  // from any thread
+  // Stops accepting, and ends each connection after its present request. Returns whether all
+  // requests have finished; call it until they have. From another thread than the loop's.
+  bool drain();
 
  private:
   class Listener;

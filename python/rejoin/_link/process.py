@@ -128,14 +128,15 @@ class Process:
         if self._log.exists() and self._log.stat().st_size > _LOG_BYTES_MAX:
             self._log.replace(f"{self._log}.1")
         file = self.directory / config.CONFIG_FILE
-        # What systemd tells the application is not meant for its node.
-        hidden = ("NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID")
+        # What systemd tells the application is not meant for its node, and neither are keys.
+        hidden = ("NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "REJOIN_")
+        environment = {k: v for k, v in os.environ.items() if not k.startswith(hidden)}
         with self._log.open("a+b") as log:
             begin = log.tell()
             child = subprocess.Popen(
                 [program, "node", "--config", file, "--while-locked", "users.lock"],
                 cwd=self.directory,
-                env={key: value for key, value in os.environ.items() if key not in hidden},
+                env=environment,
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,

@@ -50,7 +50,7 @@ class Member:
     def start(self) -> None:
         self._directory.mkdir(mode=0o700, exist_ok=True)
         config.write_config(self._directory, self.settings)
-        command = [find_program(), "node", "--config", config.CONFIG_FILE]
+        command = [find_program(), "node", "--config", config.CONFIG_FILE, "--no-variables"]
         environment = dict(os.environ)
         with self.log.open("ab") as log:
             self._child = subprocess.Popen(

@@ -46,6 +46,8 @@ constexpr const char* run_states[] = {
     "members dead",
     "members suspected",
     "messages forged",
+    "graceful stops",
+    "nodes discovered",
     "nodes joined",
     "nodes left cut",
     "nodes left down",

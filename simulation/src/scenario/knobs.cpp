@@ -156,6 +156,14 @@ const std::vector<Knob>& knobs_in_order() {
        false,
        {1 * kib, 256 * kib},
        [](CoreOptions& o, std::uint64_t v) { o.delta_bytes_max = size(v); }},
+      {"leave_after",
+       true,
+       {0, 0},
+       [](CoreOptions& o, std::uint64_t v) {
+         if (o.overlay) o.overlay->leave_after = micros(v);
+       }},
+      // Of the host: Orchestrator.
+      {"discover_interval", true, {0, 0}, [](CoreOptions&, std::uint64_t) {}},
   };
   return knobs;
 }

@@ -235,6 +235,7 @@ std::string Healing::unsettled() const {
   const bool all_are_there = are_all_members_there();
   if (auto wrong = all_are_there ? uncollected_expiry() : ""; !wrong.empty()) return wrong;
   if (auto wrong = all_are_there ? outgrown_clock() : ""; !wrong.empty()) return wrong;
+  if (auto wrong = world_.orchestrator_.unsettled(); !wrong.empty()) return wrong;
   if (auto wrong = rights_out_of_reach(); !wrong.empty()) return wrong;
   if (auto wrong = world_.removable_.unsettled(); !wrong.empty()) return wrong;
   if (auto wrong = world_.attachments_ ? world_.attachments_->unsettled() : ""; !wrong.empty()) {

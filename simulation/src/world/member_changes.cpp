@@ -27,6 +27,7 @@ bool MemberChanges::is_leaf(NodeIndex node) const {
 
 bool MemberChanges::is_dialled_at_first(NodeIndex node) const {
   const Scenario& scenario = world_.scenario_;
+  if (world_.orchestrator_.has_discovery()) return false;
   if (scenario.turnover) return node < seeds_of(scenario);
   return !joins_later(node) && !is_leaf(node);
 }
@@ -109,6 +110,10 @@ void MemberChanges::join(NodeIndex node) {
 
 void MemberChanges::leave(NodeIndex node) {
   if (world_.scenario_.topology == Topology::mesh) return gone_for_good(node);
+  const auto& overlay = world_.hosts_[node]->core_options().overlay;
+  if (overlay && overlay->leave_after > Duration(0) && !world_.scenario_.turnover) {
+    return world_.orchestrator_.stop(node, [this, node] { gone_for_good(node); });
+  }
   const std::string member = world_.hosts_[node]->member_name();
   Random random = world_.random_.fork(for_members).fork(label_of(member));
   switch (random.below(3)) {

@@ -24,6 +24,7 @@ enum Stream : std::uint64_t {
   for_removals,
   for_fleet,
   for_attachments,
+  for_discovery,
 };
 
 // Of a node's own generators: by its name, so that a cluster that lacks another draws the same.

@@ -50,6 +50,7 @@ RunResult World::run() {
     if (!members_.joins_later(host->index())) host->start();
   }
   members_.schedule();
+  orchestrator_.start();
   workload_->start(*this);
   removable_.start();
   if (attachments_) attachments_->start();

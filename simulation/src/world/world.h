@@ -19,6 +19,7 @@
 #include "world/healing.h"
 #include "world/host.h"
 #include "world/member_changes.h"
+#include "world/orchestrator.h"
 #include "world/removable_spaces.h"
 #include "world/state_checks.h"
 #include "world/step_limit.h"
@@ -95,6 +96,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   friend class Fleet;
   friend class Healing;
   friend class MemberChanges;
+  friend class Orchestrator;
   friend class RemovableSpaces;
   friend class Rogue;
   friend class StateChecks;
@@ -177,6 +179,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   Connections connections_{*this, scenario_.nodes.size()};
   Clones clones_{*this};
   MemberChanges members_{*this};
+  Orchestrator orchestrator_{*this};
   RemovableSpaces removable_{*this};
   StateChecks checks_{*this};
   Healing healing_{*this};

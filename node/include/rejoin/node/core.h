@@ -88,6 +88,8 @@ struct OverlayOptions {
   std::chrono::microseconds remove_dead_after{0};
   // Of a leaf: how the devices at its site reach it. They get it as Dial::endpoint.
   std::string site_contact = {};
+  // The others remove this node if it stays away for so long after Core::hand_over(). 0: never.
+  std::chrono::microseconds leave_after{0};
 };
 
 // What a node shows beside its name: it tells its disk, and those with whom it belongs, from others
@@ -377,6 +379,13 @@ struct MemberStatus {
   bool is_watched = true;
 };
 
+// How far a node that is stopping has handed its writes to its peers (Core::hand_over).
+struct StopProgress {
+  std::vector<std::string> spaces = {};  // those with writes that no peer is known to have
+  std::vector<std::string> peers = {};   // reachable ones that may still take or confirm writes
+  bool awaits_members = false;  // this node may leave, and a member that stays may yet connect
+};
+
 // A commit, as the caller gets it back. Empty transactions give no event.
 struct Committed {
   EventPtr event;  // null when nothing was written
@@ -496,6 +505,13 @@ class Core {
   // The other way round: talks with it only while it talks to this node. status() names it no more
   // when it is silent, until it has come back.
   void remove_peer(const std::string& peer);
+  // In an overlay: the host has just found a running node with this name, for example by DNS. It
+  // is contacted at once, unless it is a member that is believed alive. Call it repeatedly.
+  void discovered(const std::string& peer, Now now);
+  // Call it repeatedly before a graceful stop, once clients have ceased to write, until it names no
+  // peers and awaits no members. With OverlayOptions::leave_after, the first call announces the
+  // stop, and the node accepts no more writes from its peers.
+  StopProgress hand_over(Now now);
   // It matters now whether the peer is there, or a connection with it was lost. If its link is idle
   // it is asked, and is in doubt until it is heard, or counts as silent after `peer_timeout`.
   void doubt(const std::string& peer, Now now);

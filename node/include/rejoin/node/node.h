@@ -49,6 +49,11 @@ class Node : public NodeHandle {
   // Called, on a thread of the node, when the admin command `stop` asks the process to end. It must
   // not call stop() itself, only tell another thread to. Without a handler the request is refused.
   void on_stop_request(std::function<void()> handler);
+  // Prepares a graceful stop(). The node turns unready and keeps serving for `shutdown_delay`. It
+  // then refuses new requests, finishes the running ones, and waits until a peer has its writes,
+  // within `shutdown_timeout`. Returns early if `is_cancelled`, which it polls. The application
+  // should cease to write first.
+  void drain(const std::function<bool()>& is_cancelled = {});
   // Writes what is not durable yet, then ends all threads; waits fail with `closed`. Not from a
   // watch callback. Reading goes on.
   void stop();

@@ -32,6 +32,11 @@ struct OverlayConfig {
   std::int64_t neighbours = 5;
   std::chrono::milliseconds remove_dead_after{0};  // 0: members are taken out by hand only
   std::int64_t leaves_max = 0;                     // leaves that may connect; 0: no limit
+  // DNS names of other nodes: "HOST:PORT" for A and AAAA records, "_service._tcp.NAME" for SRV.
+  std::vector<std::string> discover = {};
+  std::chrono::milliseconds discover_interval{5000};
+  // The others remove this node if it stays away for so long after Node::drain(). 0: never.
+  std::chrono::milliseconds leave_after{0};
 
   friend bool operator==(const OverlayConfig&, const OverlayConfig&) = default;
 };
@@ -171,6 +176,9 @@ struct NodeOptions {
   std::vector<AttachmentRule> attachments = {};
   BackupConfig backup = {};
   RedisConfig redis = {};
+  // Node::drain() keeps serving for the delay, and then takes at most the timeout.
+  std::chrono::milliseconds shutdown_delay{0};
+  std::chrono::milliseconds shutdown_timeout{5000};
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;

@@ -54,18 +54,23 @@ class MemberEntry {
   bool rebases() const { return leaf && has_space(rebasing_capability); }
   // Followed by the milliseconds for which this hub waits for its devices.
   static constexpr std::string_view hub_capability = "rejoin.hub=";
-  std::chrono::milliseconds device_patience() const {
+  std::chrono::milliseconds device_patience() const { return time_after(hub_capability); }
+  // The member has stopped. Followed by the milliseconds after which it asks to be removed.
+  static constexpr std::string_view stop_mark = "rejoin.leave=";
+  std::chrono::milliseconds leave_after() const { return time_after(stop_mark); }
+
+ private:
+  static constexpr std::string_view leaf_line = "leaf";
+
+  std::chrono::milliseconds time_after(std::string_view prefix) const {
     std::uint64_t millis = 0;
     for_each_space([&](std::string_view one) {
-      if (one.starts_with(hub_capability)) {
-        std::from_chars(one.data() + hub_capability.size(), one.data() + one.size(), millis);
+      if (one.starts_with(prefix)) {
+        std::from_chars(one.data() + prefix.size(), one.data() + one.size(), millis);
       }
     });
     return std::chrono::milliseconds(std::min(millis, std::uint64_t{1} << 48));
   }
-
- private:
-  static constexpr std::string_view leaf_line = "leaf";
 
   static std::string_view next_line(std::string_view& text) {
     const std::string_view line = text.substr(0, text.find('\n'));

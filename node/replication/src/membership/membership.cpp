@@ -110,6 +110,7 @@ void Membership::tick() {
     spread(death, RecentEvents::from_here);
   }
   remove_the_dead();
+  remove_the_stopped();
   uses_.absences.review();
   uses_.neighbours.tend();
   const Micros suspicion = liveness_.oldest_suspicion();
@@ -212,6 +213,10 @@ void Membership::enter_self() {
     const auto patience = std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after);
     listed.push_back(std::string(MemberEntry::hub_capability) + std::to_string(patience.count()));
   }
+  if (stopping_) {
+    const auto after = std::chrono::ceil<std::chrono::milliseconds>(options().overlay->leave_after);
+    listed.push_back(std::string(MemberEntry::stop_mark) + std::to_string(after.count()));
+  }
   const std::string& name = options().name;
   const std::string entry =
       MemberEntry::encode(options().overlay.value_or(OverlayOptions()), listed);
@@ -220,6 +225,13 @@ void Membership::enter_self() {
   const bool is_there = found != members_.end() && found->second == entry;
   const MapView root = uses_.spaces.find(members_space)->document.root();
   if (!is_there || root.reg(name).siblings().size() > concurrent_entries_max) enter(name, entry);
+}
+
+bool Membership::announce_stop() {
+  if (!std::exchange(stopping_, true)) stale_ = true;
+  read_members();
+  const auto own = members_.find(options().name);
+  return leaving_ || (own != members_.end() && MemberEntry(own->second).leave_after().count() > 0);
 }
 
 // Two that overwrote each other's entry at once would never stop.
@@ -286,6 +298,26 @@ void Membership::remove_the_dead() {
     if (due > now()) {
       look_again(due - now());
     } else if (!remove(member->first, options().name).ok()) {
+      look_again(options().exchange_interval);
+    }
+  }
+}
+
+// These have asked for it, so no majority is needed. The first member that is running sees to it.
+void Membership::remove_the_stopped() {
+  const auto first = std::ranges::find_if(members_, [&](const auto& member) {
+    const MemberEntry entry(member.second);
+    return !entry.leaf && entry.leave_after().count() == 0 && life_of(member.first) != Life::dead;
+  });
+  if (first == members_.end() || first->first != options().name) return;
+  for (const std::string& name : missed()) {
+    const auto member = members_.find(name);
+    if (member == members_.end() || life_of(name) != Life::dead) continue;
+    const Micros patience = MemberEntry(member->second).leave_after();
+    if (patience == Micros{0}) continue;
+    if (const Micros due = liveness_.since(name) + patience; due > now()) {
+      look_again(due - now());
+    } else if (!remove(name, options().name).ok()) {
       look_again(options().exchange_interval);
     }
   }

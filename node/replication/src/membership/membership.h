@@ -69,6 +69,9 @@ class Membership : Part {
   // The other members that have not announced a capability of MemberEntry. O(members).
   std::set<std::string> lacking(std::string_view capability) const;
   bool is_leaving() const { return leaving_; }
+  // Marks this node's entry (MemberEntry::stop_mark). Returns whether that has been written.
+  bool announce_stop();
+  bool is_stopping() const { return stopping_; }
   // For how long the hubs among the members wait for their devices; 0 if there is no hub.
   Micros device_patience() const { return device_patience_; }
 
@@ -113,6 +116,7 @@ class Membership : Part {
   bool is_name_contested(std::string_view entry);
   void take_up(std::vector<std::string> names);
   void remove_the_dead();
+  void remove_the_stopped();
   void tell_members_apart();
   void spread(const std::optional<Rumour>& rumour, std::uint32_t from);
 
@@ -124,6 +128,7 @@ class Membership : Part {
   std::vector<std::pair<Rumour, std::uint32_t>> news_;  // not told yet, and the slot it came from
   bool stale_ = true;                                   // the space has changed since it was read
   bool leaving_ = false;
+  bool stopping_ = false;
   int overwritten_ = 0;             // how often this node's entry named another endpoint
   std::int64_t patient_until_ = 0;  // by the wall clock, as it was read last
   Micros complete_from_{0};

@@ -212,6 +212,21 @@ void Neighbours::seek_referred(std::size_t have, std::size_t wanted) {
   }
 }
 
+// It may belong to an island that this node's neighbours do not know, so it is asked urgently.
+void Neighbours::discovered(const std::string& name) {
+  const Membership& membership = uses_.membership;
+  const Peer* peer = uses_.peers.find(name);
+  const bool is_alive =
+      membership.entries().contains(name) && membership.life_of(name) == Life::alive;
+  if (name == options().name || is_alive || (peer && standing(*peer) != Standing::none) ||
+      membership.is_leaving() || membership.is_stopping() ||
+      count(false, true) - count(false, false) >= referred_at_once + membership.missed().size()) {
+    return;
+  }
+  make_candidate(name, "");
+  peers_[*uses_.peers.find(name)].urgent = true;
+}
+
 void Neighbours::make_candidate(const std::string& name, const std::string& endpoint) {
   const Peer* known = uses_.peers.find(name);
   const Peer& peer = known ? *known : uses_.peers.add(name, false);

@@ -38,6 +38,7 @@ class Neighbours : Part {
   // Parts with those who are too many or do not answer, and seeks others.
   void tend();
   void make_candidate(const std::string& name, const std::string& endpoint);
+  void discovered(const std::string& name);  // Core::discovered
   void hang_up(const std::string& name) { dials_.push_back(Dial{name, "", true}); }
   void ask(const Peer& peer);
   void on_neighbour(const Peer& peer, const transport::Neighbour& message);

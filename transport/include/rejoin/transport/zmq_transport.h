@@ -1,7 +1,9 @@
 // The ZeroMQ transport.
 #pragma once
 
+#include <array>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -21,6 +23,8 @@ struct CurveKeys {
 
   // Fresh keys from the system's randomness.
   static CurveKeys generate();
+  // The pair whose secret key is these 32 random bytes.
+  static CurveKeys from_secret(const std::array<std::uint8_t, 32>& secret);
   static bool is_key(const std::string& text);
 };
 
@@ -115,6 +119,8 @@ class ZmqTransport : public Transport {
   // The peer should have answered. Its connection is dialled afresh if nothing has come from it for
   // `redial_after_ms`: a proxy may take bytes that go nowhere.
   void give_up_if_silent(const std::string& peer);
+  // Whether a connection with the peer is open, whichever side dialled it.
+  bool is_connected(const std::string& peer) const;
   // Peers with whom a connection has ended since the last call, whoever had dialled.
   std::set<std::string> take_disconnected();
 

@@ -1,0 +1,188 @@
+"""Configuration by variables and flags, and a node without any."""
+
+import re
+import subprocess
+
+import pytest
+import tomllib
+from pods import clean_environment
+from real_nodes import PATIENCE, PROGRAM, ROOT
+
+SECRET = "do-not-print-this-value"
+# What Kubernetes defines for Services named rejoin, rejoin-http, rejoin-peers and so on.
+SERVICE_LINKS = {
+    f"{service}{suffix}": value
+    for service in ["", "HTTP_", "PEERS_", "KEYS_", "METRICS_", "OVERLAY_", "SPACES_0_"]
+    for suffix, value in {
+        "PORT": "tcp://10.0.0.1:7080",
+        "SERVICE_HOST": "10.0.0.1",
+        "SERVICE_PORT": "7080",
+        "SERVICE_PORT_HTTP": "7080",
+        "PORT_7080_TCP": "tcp://10.0.0.1:7080",
+        "PORT_7080_TCP_ADDR": "10.0.0.1",
+    }.items()
+}
+
+
+@pytest.fixture
+def run(tmp_path):
+    def run(*arguments, **variables):
+        environment = clean_environment(tmp_path)
+        environment |= {f"REJOIN_{name}": str(value) for name, value in variables.items()}
+        command = [PROGRAM, *arguments]
+        return subprocess.run(
+            command, env=environment, cwd=tmp_path, capture_output=True, text=True
+        )
+
+    return run
+
+
+@pytest.fixture
+def effective(run):
+    def effective(*arguments, **variables):
+        done = run("node", "--check", *arguments, **variables)
+        assert (done.returncode, done.stderr) == (0, "")
+        return tomllib.loads(done.stdout.split("\n", 1)[1])
+
+    return effective
+
+
+def test_a_node_needs_no_configuration_and_commands_find_it(tmp_path, run):
+    missing = run("get", "/a")
+    assert missing.returncode != 0
+    environment = clean_environment(tmp_path)
+    command = [PROGRAM, "node", "--http-listen", "127.0.0.1:0"]
+    for _ in range(2):
+        with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE) as node:
+            try:
+                assert b"local is ready" in node.stdout.readline()
+                if run("get", "/a").stdout != "7\n":
+                    assert missing is not None, "the value did not survive the restart"
+                    missing = None
+                    assert run("set", "/a", "7").returncode == 0
+                assert run("health").stdout == "healthy\n"
+                assert "http://127.0.0.1:" in run("console").stdout
+            finally:
+                node.terminate()
+            assert node.wait(PATIENCE) == 0
+    assert (tmp_path / ".local/share/rejoin/rejoin.db").exists()
+
+
+def test_flags_override_variables_which_override_the_file(tmp_path, effective):
+    file = tmp_path / "node.toml"
+    file.write_text('name = "f"\ncluster = "f"\nlog_level = "warn"\n[http]\nhosts = ["f"]\n')
+    variables = {"NAME": "v", "CLUSTER": "v", "HTTP": '{"listen": ":1"}', "CONFIG": file}
+    assert effective("--name", "first", "--set", "name=flag", **variables) == {
+        "name": "flag",
+        "cluster": "v",
+        "log_level": "warn",
+        "http": {"listen": ":1", "hosts": ["f"]},
+    }
+    assert effective("--config", file, "--no-variables", **variables)["name"] == "f"
+
+
+def test_every_documented_key_is_a_variable_and_a_flag(run):
+    page = (ROOT / "docs/reference/configuration.md").read_text().split("## Startup errors")[0]
+    keys = re.findall(r"^\| `([a-z_.]+)` \| .+? \| .+ \|$", page, re.MULTILINE)
+    assert len(keys) > 50
+    for key in keys:
+        key = re.sub(r"\b(spaces|answers|carry|access|devices|attachments)\.", r"\1.0.", key)
+        variable = key.upper().replace(".", "_")
+        invalid = "\udcff"  # not UTF-8
+        assert f"REJOIN_{variable}:" in run("node", "--check", **{variable: invalid}).stderr, key
+        flag = f"--set={key}=" if ".0." in key else f"--{re.sub('[._]', '-', key)}="
+        assert "not valid UTF-8" in run("node", "--check", flag + invalid).stderr, key
+
+
+@pytest.mark.parametrize(
+    ("variables", "key", "expected"),
+    [
+        ({"NAME": "007"}, "name", "007"),
+        ({"LISTEN": ""}, "listen", ""),
+        ({"METERED": "Yes"}, "metered", True),
+        ({"MEMORY_MAX": "256Mi"}, "memory_max", "256Mi"),
+        ({"MEMORY_MAX": "64000000"}, "memory_max", 64_000_000),
+        ({"MEMORY_MAX": ""}, "memory_max", None),
+        ({"SHUTDOWN_DELAY_MS": "0s"}, "shutdown_delay_ms", "0s"),
+        ({"PEERS": "a.b=h:1, c=h:2"}, "peers", {"a.b": "h:1", "c": "h:2"}),
+        ({"PEERS": '{"a": {"endpoint": "h:1"}}'}, "peers", {"a": {"endpoint": "h:1"}}),
+        ({"OVERLAY": "{}"}, "overlay", {}),
+        ({"OVERLAY_DISCOVER": "[::1]:1,a:2,"}, "overlay", {"discover": ["[::1]:1", "a:2"]}),
+        ({"OVERLAY_DISCOVER": '["a:1"]'}, "overlay", {"discover": ["a:1"]}),
+        ({"HTTP_ORIGINS": "[]", "HTTP_LISTEN": ""}, "http", {"listen": "", "origins": []}),
+        ({"SPACES": "a,b"}, "spaces", [{"name": "a"}, {"name": "b"}]),
+        ({"SPACES": "[{name = 'a'}]"}, "spaces", [{"name": "a"}]),
+        (
+            {"SPACES": '[{"name": "a", "history_bytes": 1e+06}]', "SPACES_0_HISTORY": "window"},
+            "spaces",
+            [{"name": "a", "history": "window", "history_bytes": 1_000_000}],
+        ),
+        (
+            {f"SPACES_{i}_NAME": f"s{i}" for i in range(12)},
+            "spaces",
+            [{"name": f"s{i}"} for i in range(12)],
+        ),
+        (
+            {"SPACES_0_NAME": "a", "SPACES_0_ANSWERS_0_COUNTER": "/c"},
+            "spaces",
+            [{"name": "a", "answers": [{"counter": "/c"}]}],
+        ),
+    ],
+)
+def test_forms_of_values(effective, variables, key, expected):
+    assert effective(**variables).get(key) == expected
+
+
+@pytest.mark.parametrize(
+    ("variables", "message"),
+    [
+        ({"METERED": "maybe"}, "REJOIN_METERED: metered: expected true or false"),
+        ({"PEER_TIMEOUT_MS": "soon"}, "REJOIN_PEER_TIMEOUT_MS:"),
+        ({"LOG_LEVEL": "loud"}, "REJOIN_LOG_LEVEL:"),
+        ({"SPACES_1_NAME": "a"}, "spaces[0] is not set"),
+        ({"SPACES": '[{"nome": "a"}]'}, "REJOIN_SPACES: spaces[0].nome: unknown key"),
+        ({"SPACES": "[" * 5000}, "neither valid JSON"),
+        ({"NAME": "a", "NAME_FILE": "f"}, "conflicts with REJOIN_NAME"),
+        ({"NAME_FILE": "absent"}, "REJOIN_NAME_FILE:"),
+        ({"OVERLAY_DISCOVER": "peers.test"}, "expected a host and port"),
+        ({"OVERLAY_DISCOVER": "a:1", "LISTEN": "127.0.0.1:*"}, "requires a fixed port"),
+    ],
+)
+def test_an_error_names_the_variable(run, variables, message):
+    done = run("node", "--check", **variables)
+    assert done.returncode == 1 and message in done.stderr
+
+
+def test_other_variables_are_ignored_and_near_misses_reported(run, effective):
+    clients = {"URL": "http://a", "TOKEN": SECRET, "PROGRAM": "x", "DATA": "x", "NODES": "3"}
+    assert effective(**SERVICE_LINKS, **clients) == effective()
+    done = run("node", "--check", PEER_TIMEOUT="1s", DIRECTROY="d")
+    assert done.returncode == 0
+    assert "mean REJOIN_PEER_TIMEOUT_MS?" in done.stderr and "REJOIN_DIRECTORY?" in done.stderr
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_secrets_come_from_files_and_are_hidden(tmp_path, run, encoding):
+    (tmp_path / "secret").write_text(SECRET + "\r\n", encoding=encoding)
+    (tmp_path / "key").write_text("5A" * 32 + "\r\n", encoding=encoding)
+    (tmp_path / "key").chmod(0o600)
+    rule = '{"name": "a", "spaces": ["*"], "expires": "2040-01-01T00:00:00Z"}'
+    variables = {
+        "CLUSTER_FILE": "secret",
+        "KEY_FILE": "key",
+        "ACCESS": f"[{rule}, {rule}]",
+        "ACCESS_0_TOKEN_FILE": "secret",
+        "ACCESS_1_TOKEN_HASH": "sha256:" + "ab" * 32,
+    }
+    done = run("node", "--check", **variables)
+    assert done.returncode == 0, done.stderr
+    assert 'cluster = "(hidden)"  # REJOIN_CLUSTER_FILE' in done.stdout
+    assert SECRET not in done.stdout and "abab" not in done.stdout
+
+
+def test_the_effective_configuration_is_a_valid_file(tmp_path, run, effective):
+    example = effective("--config", ROOT / "examples/node.toml")
+    printed = run("node", "--check", "--config", ROOT / "examples/node.toml").stdout
+    (tmp_path / "again.toml").write_text(printed.split("\n", 1)[1])
+    assert effective("--config", "again.toml") == example
+    assert "# shutdown_timeout_ms = 5000" in printed
