@@ -73,6 +73,7 @@ nav:
       - how-to/testing-agents.md
       - how-to/typescript.md
       - how-to/http.md
+      - how-to/redis.md
       - how-to/attachments.md
       - how-to/search.md
       - how-to/deploying.md
@@ -87,6 +88,7 @@ nav:
       - reference/cli.md
       - reference/configuration.md
       - reference/commands.md
+      - reference/redis-commands.md
       - reference/failover.md
       - reference/metrics.md
       - reference/log-events.md
@@ -102,6 +104,7 @@ nav:
       - internals/fleets.md
       - internals/attachments.md
       - internals/search.md
+      - internals/redis.md
       - internals/formats.md
       - internals/larger-than-memory.md
       - internals/simulator.md

@@ -25,7 +25,7 @@ rejoin_compile_options(rejoin_demo)
 # The one binary, `rejoin`: above every library, because its sub-commands reach into all of them.
 file(GLOB command_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp
      ${CMAKE_CURRENT_SOURCE_DIR}/src/running/*.cpp ${CMAKE_CURRENT_SOURCE_DIR}/src/sim/*.cpp
-     ${CMAKE_CURRENT_SOURCE_DIR}/src/top/*.cpp)
+     ${CMAKE_CURRENT_SOURCE_DIR}/src/top/*.cpp ${CMAKE_CURRENT_SOURCE_DIR}/src/redis/*.cpp)
 file(READ src/sim/story.html REJOIN_STORY_PAGE)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/sim/story.html)
 configure_file(src/sim/story_html.cpp.in ${CMAKE_CURRENT_BINARY_DIR}/story_html.cpp @ONLY)
@@ -35,7 +35,7 @@ set_target_properties(rejoin_cli PROPERTIES OUTPUT_NAME rejoin)
 target_include_directories(rejoin_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src)
 target_compile_definitions(rejoin_cli PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(rejoin_cli PRIVATE rejoin_demo rejoin_page rejoin::node rejoin::simulation CLI11::CLI11 PkgConfig::ncursesw PkgConfig::utf8proc
-                                         nlohmann_json::nlohmann_json Threads::Threads)
+                                         nlohmann_json::nlohmann_json Threads::Threads OpenSSL::SSL)
 rejoin_use_layers(rejoin_cli platform text)
 rejoin_compile_options(rejoin_cli)
 if(TARGET PkgConfig::rdkafka)

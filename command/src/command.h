@@ -51,6 +51,7 @@ void add_index_command(CLI::App& app, int& exit_code);
 void add_ls_command(CLI::App& app, int& exit_code);
 void add_set_command(CLI::App& app, int& exit_code);
 void add_import_command(CLI::App& app, int& exit_code);
+void add_import_redis_command(CLI::App& app, int& exit_code);
 void add_remove_command(CLI::App& app, int& exit_code);
 void add_expire_command(CLI::App& app, int& exit_code);
 void add_watch_command(CLI::App& app, int& exit_code);

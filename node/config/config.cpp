@@ -103,6 +103,16 @@ void read_token_file(ConfigTable& reader, AccessRule& rule) {
   rule.token_hash = hash_of_access_token(*token);
 }
 
+void read_redis(ConfigTable& reader, RedisConfig& into) {
+  reader.read("listen", into.listen);
+  reader.read("databases", into.databases);
+  reader.read("require_token", into.require_token);
+  reader.file("certificate_file", into.certificate_file);
+  reader.file("key_file", into.key_file);
+  reader.integer("connections_max", 2, into.connections_max);
+  reader.milliseconds("client_timeout_ms", into.client_timeout);
+}
+
 void read_access(ConfigTable& reader, AccessRule& rule) {
   std::string may = "read";
   reader.read("name", rule.name);
@@ -269,6 +279,7 @@ Result<NodeOptions> read_options(const toml::table& table, ConfigReading& proble
   top.with_table("overlay", [&](auto& inner) { read_overlay(inner, options.overlay.emplace()); });
   top.with_table("metrics", [&](auto& inner) { inner.read("listen", options.metrics_listen); });
   top.with_table("http", [&](auto& inner) { read_http(inner, options.http); });
+  top.with_table("redis", [&](auto& inner) { read_redis(inner, options.redis); });
   top.with_tables("access", "access", "token",
                   [&](auto& inner) { read_access(inner, options.access.emplace_back()); });
   top.with_tables("spaces", "spaces", "space",

@@ -1,4 +1,4 @@
-// What [metrics], [http] and [[access]] must be like.
+// What [metrics], [http], [redis] and [[access]] must be like.
 #include <algorithm>
 #include <set>
 
@@ -50,6 +50,30 @@ Status check_http(const HttpConfig& http) {
   }
   if (http.client_timeout.count() < 1)
     return wrong_option("http.client_timeout_ms", "must be at least 1");
+  return {};
+}
+
+Status check_redis(const RedisConfig& redis) {
+  if (auto valid = check_listen("redis.listen", redis.listen, "6379"); !valid) return valid;
+  if (redis.certificate_file.empty() != redis.key_file.empty()) {
+    return wrong_option(redis.key_file.empty() ? "redis.certificate_file" : "redis.key_file",
+                        "TLS requires both certificate_file and key_file");
+  }
+  if (redis.databases.empty())
+    return wrong_option("redis.databases", "must list at least one space");
+  std::set<std::string> names{redis.databases.front() + ".channels"};
+  for (const std::string& space : redis.databases) {
+    if (auto valid = validate_name("redis.databases", space); !valid) return valid;
+    if (!names.insert(space).second || is_system_space(space)) {
+      return wrong_option(
+          "redis.databases",
+          "\"" + space + "\" is already in use; each database requires its own space");
+    }
+  }
+  if (redis.connections_max < 2) return wrong_option("redis.connections_max", "must be at least 2");
+  if (redis.client_timeout.count() < 1) {
+    return wrong_option("redis.client_timeout_ms", "must be at least 1");
+  }
   return {};
 }
 
@@ -106,6 +130,7 @@ Status validate_servers(const NodeOptions& options) {
                           "is already used by another rule; each rule requires its own token");
     }
   }
+  if (auto valid = check_redis(options.redis); !valid) return valid;
   return check_http(options.http);
 }
 

@@ -56,6 +56,7 @@ void canonicalize(NodeOptions& options) {
     for (std::string& name : options.overlay->discover) name = canonical_endpoint(name);
   }
   options.http.listen = canonical_address(options.http.listen);
+  options.redis.listen = canonical_address(options.redis.listen);
   options.metrics_listen = canonical_address(options.metrics_listen);
   options.log_format = lower_case(options.log_format);
   options.log_level = lower_case(options.log_level);

@@ -8,6 +8,7 @@
 #include "server/admin_socket.h"
 #include "server/http/metrics_routes.h"
 #include "server/http/routes.h"
+#include "server/io/listening.h"
 #include "server/requests/request_limits.h"
 
 namespace rejoin::node {
@@ -16,18 +17,6 @@ namespace {
 
 constexpr std::size_t admin_connections_max = 16384;
 constexpr std::size_t scrapers_max = 100;
-
-// No descriptor where there is no address.
-Result<Descriptor> listen_for(const std::string& table, const std::string& address) {
-  if (address.empty()) return Descriptor();
-  auto socket = listen_tcp(address);
-  if (socket) return socket;
-  return make_error(ErrorCode::address_in_use,
-                    "cannot listen on this address for " + table + ": " + socket.error().message +
-                        "; stop the process that uses it, or choose another address in [" + table +
-                        "]",
-                    address);
-}
 
 // A certificate is for a name; and nobody can go to "any address".
 std::string url_of(const HttpConfig& config, const std::string& address) {
@@ -38,12 +27,6 @@ std::string url_of(const HttpConfig& config, const std::string& address) {
   if (host == "0.0.0.0") host = "127.0.0.1";
   if (host == "[::]") host = "[::1]";
   return (has_tls ? "https://" : "http://") + host + port;
-}
-
-// On a node with a memory limit, each connection beyond 256 needs 128 kB of it.
-std::size_t fitted_connections(std::size_t wanted, const NodeOptions& options) {
-  if (options.memory_max == 0) return wanted;
-  return std::min<std::size_t>(wanted, std::max<std::size_t>(256, options.memory_max >> 17));
 }
 
 }  // namespace
@@ -60,7 +43,7 @@ Status Server::open() try {
     Descriptor admin = require(listen_unix(options_.admin_socket));
     has_admin_socket_ = true;
     loop->listen(std::move(admin),
-                 {fitted_connections(admin_connections_max, options_),
+                 {fitted_connections(admin_connections_max, options_.memory_max),
                   refusal_line("busy", "too many admin connections; close one"),
                   [this](Connection& client) { return serve_admin(*this, client); }, true});
   }
@@ -83,7 +66,7 @@ Status Server::open() try {
                                  [this](HttpExchange& exchange) { return route(*this, exchange); });
     };
     const auto wanted = static_cast<std::size_t>(options_.http.connections_max);
-    loop->listen(std::move(http), {fitted_connections(wanted, options_),
+    loop->listen(std::move(http), {fitted_connections(wanted, options_.memory_max),
                                    tls() ? "" : HttpExchange::busy_answer(), serve, true});
   }
   const std::lock_guard guard(mutex_);

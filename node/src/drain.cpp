@@ -4,6 +4,7 @@
 
 #include "engine/peers/write_hand_over.h"
 #include "engine/runtime.h"
+#include "optional_redis.h"
 #include "rejoin/node/node.h"
 #include "server/server.h"
 
@@ -34,7 +35,10 @@ void Node::drain(const std::function<bool()>& is_cancelled) {
 
   const Deadline begun = steady_now();
   const Deadline deadline = begun + options.shutdown_timeout;
-  wait_until(begun + options.shutdown_timeout / 2, [&] { return server_->drain(); });
+  wait_until(begun + options.shutdown_timeout / 2, [&] {
+    const bool is_redis_drained = !redis_ || redis_->drain();
+    return server_->drain() && is_redis_drained;
+  });
 
   WriteHandOver hand_over(*runtime_);
   wait_until(deadline - options.shutdown_timeout / 4,

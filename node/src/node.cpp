@@ -3,6 +3,7 @@
 
 #include "base/search_files.h"
 #include "engine/runtime.h"
+#include "optional_redis.h"
 #include "rejoin/crdt/agent/budget.h"
 #include "server/server.h"
 #ifdef REJOIN_SEARCH
@@ -27,6 +28,14 @@ Result<Node> Node::open(NodeOptions options) {
 #else
   remove_search_files(node.directory());
 #endif
+  if (Server& server = *node.server_; !server.options().redis.listen.empty()) {
+    server.set_access(server.options().access);
+    node.redis_ =
+        std::make_shared<redis::Listener>(server.node(), server.options(), server.tokens());
+    auto address = node.redis_->open(std::bind_front(&Runtime::log, node.runtime_));
+    if (!address) return address.error();
+    server.set_redis_address(*std::move(address));
+  }
   if (auto opened = node.server_->open(); !opened) return opened.error();
   return node;
 }
@@ -43,6 +52,7 @@ Node& Node::operator=(Node&& other) noexcept {
   if (runtime_) stop();
   runtime_ = std::move(other.runtime_);
   server_ = std::move(other.server_);
+  redis_ = std::move(other.redis_);
   return *this;
 }
 
@@ -50,10 +60,18 @@ Node::~Node() {
   if (runtime_) stop();
 }
 
-void Node::stop() { runtime_->stop(std::bind_front(&Server::close, server_.get())); }
+void Node::stop() {
+  runtime_->stop([this] {
+    if (redis_) redis_->close();
+    server_->close();
+  });
+}
 
 Status Node::reload(const Result<NodeOptions>& options) {
-  return runtime_->peers().reload(options, std::bind_front(&Server::reload, server_.get()));
+  return runtime_->peers().reload(options, [this](const NodeOptions& wanted) {
+    const Status loaded = redis_ ? redis_->reload_certificate() : Status();
+    return loaded ? server_->reload(wanted) : loaded;
+  });
 }
 
 std::string Node::metrics() const { return server_->metrics(); }

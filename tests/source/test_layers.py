@@ -19,6 +19,7 @@ LEVELS = [
     ["node/config", "node/storage"],
     ["node/history", "node/attachments"],
     ["node/backup", "node/engine", "node/search", "node/server"],
+    ["node/redis"],
     ["node/src"],
 ]
 LEVEL = {layer: level for level, layers in enumerate(LEVELS) for layer in layers}
@@ -30,7 +31,8 @@ PUBLIC = {
 }
 # The server is a client of the public API.
 FORBIDDEN = {
-    "node/server": {"node/replication", "node/storage", "node/history", "node/attachments"}
+    "node/server": {"node/replication", "node/storage", "node/history", "node/attachments"},
+    "node/redis": {"node/replication", "node/storage", "node/history", "node/engine"},
 }
 LINUX_ONLY = r'\b(eventfd|accept4|prctl|epoll_\w+|signalfd|statx|mallinfo2?)\(|"/proc/'
 

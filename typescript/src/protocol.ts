@@ -1490,6 +1490,7 @@ export interface components {
         name: string;
         ok: boolean;
         pid: number;
+        redis: string;
         refused: string[];
         repaired_clocks: string[];
         set_aside_store: string;

@@ -51,7 +51,7 @@ json space_json(const SpaceStatus& space) {
 
 const char* const status_fields =
     "name: text, cluster: text, version: text, pid: integer, listen: text, directory: text, "
-    "metrics: text, http: text, set_aside_store: text, storage_error: text, "
+    "metrics: text, http: text, redis: text, set_aside_store: text, storage_error: text, "
     "storage: {commits: integer, bytes: integer, writing_ms: integer, unwritten_ms: integer, "
     "file_bytes: integer}, wrong_clocks: [text], repaired_clocks: [text], links_down: [text], "
     "keys_unchecked: text, refused: [text], "
@@ -77,6 +77,7 @@ json report_status(Request& request) {
           {"directory", node.directory()},
           {"metrics", server.metrics_address()},
           {"http", server.http_url()},
+          {"redis", server.redis_address()},
           {"set_aside_store", node.set_aside_store()},
           {"storage_error", storage.error},
           {"storage",

@@ -1,0 +1,89 @@
+#include "redis/channels/channels.h"
+
+#include "redis/execution/instance.h"
+#include "redis/protocol/glob.h"
+
+namespace rejoin::node::redis {
+
+Status Channels::open() {
+  const std::string name = instance_.databases.front().space.name() + ".channels";
+  Result<Space> space = instance_.node.open_space(name, {.durable = false});
+  if (!space) return space.error();
+  relay_ = std::make_unique<Relay>(*std::move(space), instance_.node.name(), instance_.mailbox,
+                                   instance_.limits.backlog_bytes_max / 4,
+                                   [this](std::string channel, std::string payload) {
+                                     deliver({std::move(channel), std::move(payload)});
+                                   });
+  return {};
+}
+
+void Channels::subscribe(Client& client, Topic topic, std::string_view name) {
+  if (topics_of(client, topic).contains(name)) return;
+  instance_.charge(client, name);
+  topics_of(client, topic).emplace(name);
+  (topic == Topic::channel ? by_channel_ : by_pattern_)[std::string(name)].insert(&client);
+}
+
+void Channels::unsubscribe(Client& client, Topic topic, const std::string& name) {
+  if (topics_of(client, topic).erase(name) == 0) return;
+  Instance::refund(client, name);
+  Subscribers& all = topic == Topic::channel ? by_channel_ : by_pattern_;
+  all[name].erase(&client);
+  if (all[name].empty()) all.erase(name);
+}
+
+void Channels::unsubscribe_all(Client& client) {
+  for (const Topic topic : {Topic::channel, Topic::pattern}) {
+    for (const std::string& name : std::set(topics_of(client, topic))) {
+      unsubscribe(client, topic, name);
+    }
+  }
+}
+
+std::size_t Channels::receivers_of(std::string_view channel) const {
+  const auto found = by_channel_.find(channel);
+  std::size_t count = found == by_channel_.end() ? 0 : found->second.size();
+  for (const auto& [pattern, clients] : by_pattern_) {
+    if (matches_glob(pattern, channel)) count += clients.size();
+  }
+  return count;
+}
+
+void Channels::publish(const Message& message) {
+  deliver(message);
+  if (message.about != nullptr) return;
+  relay_->add(message.channel, message.payload);
+  instance_.executor.schedule_turn();
+}
+
+void Channels::deliver(const Message& message) {
+  if (const auto found = by_channel_.find(message.channel); found != by_channel_.end()) {
+    for (Client* client : found->second) push(*client, message, nullptr);
+  }
+  for (const auto& [pattern, clients] : by_pattern_) {
+    if (!matches_glob(pattern, message.channel)) continue;
+    for (Client* client : clients) push(*client, message, &pattern);
+  }
+}
+
+void Channels::push(Client& client, const Message& message, const std::string* pattern) {
+  std::string& output = client.connection->output();
+  if (client.is_dropped) return;
+  if (output.size() > instance_.limits.backlog_bytes_max ||
+      !instance_.may_still(client, instance_.databases.front(), Access::read) ||
+      (client.caller && !client.caller->reaches(Path().map(keys_map)))) {
+    return client.drop();
+  }
+  if (message.about != nullptr && !instance_.may_still(client, *message.about, Access::read)) {
+    return;
+  }
+  if (output.empty()) client.wake();
+  Reply reply(output, client.is_resp3);
+  reply.push(pattern != nullptr ? 4 : 3);
+  reply.bulk(pattern != nullptr ? "pmessage" : "message");
+  if (pattern != nullptr) reply.bulk(*pattern);
+  reply.bulk(message.channel);
+  reply.bulk(message.payload);
+}
+
+}  // namespace rejoin::node::redis

@@ -1,0 +1,244 @@
+#include "redis/execution/batch.h"
+
+#include "rejoin/crdt/paging.h"
+#include "rejoin/crdt/types/subtree.h"
+
+namespace rejoin::node::redis {
+namespace {
+
+constexpr std::size_t batch_bytes_max = 1U << 20;
+constexpr std::size_t batch_writes_max = 8192;
+constexpr std::chrono::milliseconds batch_time_max{5};
+constexpr std::size_t jobs_between_clock_reads = 16;
+
+std::int64_t wall_clock_ms() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return std::chrono::floor<std::chrono::milliseconds>(now).count();
+}
+
+std::vector<std::string_view> views_of(const std::vector<std::string>& words) {
+  return {words.begin(), words.end()};
+}
+
+}  // namespace
+
+WatchedKey watched_state(const Call& call, std::string_view bytes) {
+  const Key key = call.key(bytes);
+  if (!key.exists()) return {};
+  return {hash_of_child(call.read(), key.name(), key.cell_type()), call.expiry_ms(key)};
+}
+
+std::size_t Batch::run(std::span<const ClientPtr> clients, std::size_t jobs_max) {
+  Client& first = *clients.front();
+  clients_ = clients;
+  jobs_max_ = first.job().is_alone ? 1 : jobs_max;
+  const Access access = jobs_max_ == 1 ? first.job().access : first.access;
+  Status outcome;
+  if (access == Access::write) {
+    outcome = transact(first.caller ? first.caller->rule().name : std::string());
+  } else if (access == Access::read) {
+    read();
+  } else {
+    clients_ = clients.first(1);
+    outcome = run_jobs();
+  }
+  if (outcome) {
+    conclude();
+    return 0;
+  }
+  undo();
+  if (jobs_run_ > 1) return jobs_run_;
+  fail_job(first, outcome.error().message);
+  return 0;
+}
+
+// An error's message is the reply for the last job.
+Status Batch::transact(const std::string& author) {
+  if (const std::string error = instance_.node.storage_error(); !error.empty()) {
+    write_refusal_ = "MISCONF writes are refused while the store is failing: " + error;
+    read();
+    return {};
+  }
+  Status ran;
+  const auto receipt =
+      database_.space.transact_buffered({.author = author}, [&](Transaction& transaction) {
+        transaction_ = &transaction;
+        keys_ = writable_keys_ = transaction.root().map(keys_map);
+        return ran = run_jobs();
+      });
+  transaction_ = nullptr;
+  if (receipt) committed_ = std::make_shared<const Clock>(receipt->writes());
+  if (receipt || !ran) return ran;
+  const WriteError refusal(receipt.error());
+  if (jobs_run_ > 0) return make_error(receipt.error().code, refusal.what());
+  write_refusal_ = refusal.what();
+  read();
+  return {};
+}
+
+void Batch::read() {
+  try {
+    database_.space.read([&](const Document& document) {
+      keys_ = document.root().map(keys_map);
+      (void)run_jobs();  // only a write can fail a batch
+    });
+  } catch (const LoadError& failure) {
+    if (jobs_run_ == 0) fail_job(*clients_.front(), WriteError(failure.error()).what());
+  }
+}
+
+Status Batch::run_jobs() {
+  now_ms_ = wall_clock_ms();
+  started_at_ = steady_now();
+  marks_.reserve(clients_.size());
+  for (const ClientPtr& client : clients_) {
+    if (jobs_run_ > 0 && !client->can_run()) continue;
+    marks_.push_back(
+        {client.get(), client->next_job, client->replies.size(), client->replies_to_skip});
+    do {
+      ++jobs_run_;
+      if (Status ran = run_job(*client); !ran || is_full()) return ran;
+    } while (client->can_run() && !client->job().is_alone);
+  }
+  return {};
+}
+
+bool Batch::is_full() const {
+  return jobs_run_ == jobs_max_ || blocking_ || progress_ || !database_.ready_keys.empty() ||
+         bytes_written_ > batch_bytes_max ||
+         (transaction_ != nullptr && transaction_->size() > batch_writes_max) ||
+         (jobs_run_ % jobs_between_clock_reads == 0 && steady_now() > started_at_ + batch_time_max);
+}
+
+Status Batch::run_job(Client& client) {
+  Job& job = client.job();
+  const std::size_t begin = client.replies.size();
+  const std::size_t messages_before = messages_.size();
+  Reply reply(client.replies, client.is_resp3, instance_.limits.reply_bytes_max);
+  has_written_ = is_in_multi_ = false;
+  marks_.back().has_written |= job.access == Access::write;
+  std::string error;
+  try {
+    if (job.access == Access::write && transaction_ == nullptr) fail(write_refusal_);
+    if (job.multi) {
+      run_multi(client, reply);
+    } else if (job.command != nullptr) {
+      run_command(client, reply);
+    } else {
+      client.replies += job.reply;
+    }
+  } catch (const CommandError& failure) {
+    error = failure.what();
+  } catch (const LoadError& failure) {
+    error = WriteError(failure.error()).what();
+  } catch (const std::bad_alloc&) {
+    error = "OOM the node is out of memory";
+  }
+  if (!error.empty()) {
+    if (has_written_) return make_error(ErrorCode::invalid_argument, error);
+    client.replies.resize(begin);
+    messages_.resize(messages_before);
+    fail_job(client, error);
+  } else if (!blocking_ && !progress_) {
+    if (job.is_partial) client.replies.resize(begin);
+    const bool is_pushed = job.command != nullptr && (job.command->flags & replies_by_push) != 0;
+    client.end_reply(is_pushed ? client.replies.size() : begin);
+    ++client.next_job;
+  }
+  return {};
+}
+
+void Batch::run_command(Client& client, Reply& reply) {
+  const Job& job = client.job();
+  std::span<const std::string_view> words(&client.words[job.first_word], job.word_count);
+  std::vector<std::string_view> rewritten;
+  if (client.blocked) {
+    const Key key(keys_, client.blocked->ready_key.value_or(""));
+    found_no_key_ = !key.exists();
+    if (key.type() != client.blocked->on.type) {
+      blocking_.emplace();
+      return;
+    }
+    rewritten = views_of(client.blocked->on.request);
+    if (!rewritten.empty()) words = rewritten;
+  }
+  Call call(*this, client, words, reply);
+  job.command->run(call);
+  if (!has_written_) return;
+  for (const std::string_view word : words) bytes_written_ += word.size();
+}
+
+void Batch::run_multi(Client& client, Reply& reply) {
+  const Multi& multi = *client.job().multi;
+  const Call call(*this, client, {}, reply);
+  for (const auto& [place, state] : client.watched) {
+    if (place.first != &database_ || client.is_watch_broken) continue;
+    client.is_watch_broken = watched_state(call, place.second) != state;
+  }
+  if (client.is_watch_broken) return reply.null_array();
+  is_in_multi_ = true;
+  reply.array(multi.requests.size());
+  for (const Multi::Request& request : multi.requests) run_queued(client, request, reply);
+  bytes_written_ += multi.bytes;
+}
+
+// As in Redis, the other commands take effect if one fails. A WriteError undoes all of them.
+void Batch::run_queued(Client& client, const Multi::Request& request, Reply& reply) {
+  const std::vector<std::string_view> words = views_of(request.words);
+  const bool writes = request.command->access == Access::write;
+  const std::size_t savepoint = writes ? transaction_->savepoint() : 0;
+  const std::size_t begin = client.replies.size();
+  const std::size_t messages_before = messages_.size();
+  try {
+    do {
+      client.progress = std::exchange(progress_, {});
+      Call call(*this, client, words, reply);
+      request.command->run(call);
+    } while (progress_);
+    if (std::exchange(blocking_, {})) reply.null_array();
+  } catch (const WriteError& failure) {
+    fail(std::string("EXECABORT Transaction discarded because of: ") + failure.what());
+  } catch (const CommandError& failure) {
+    if (writes) transaction_->rollback_to(savepoint);
+    client.replies.resize(begin);
+    messages_.resize(messages_before);
+    reply.error(failure.what());
+  }
+}
+
+void Batch::fail_job(Client& client, const std::string& error) {
+  blocking_.reset();
+  progress_.reset();
+  client.progress.reset();
+  const std::size_t begin = client.replies.size();
+  Reply(client.replies, client.is_resp3).error(error);
+  client.end_reply(begin);
+  client.next_job = client.job().is_partial ? client.jobs.size() : client.next_job + 1;
+}
+
+void Batch::undo() {
+  for (const Mark& mark : marks_) {
+    mark.client->next_job = mark.next_job;
+    mark.client->replies.resize(mark.reply_bytes);
+    mark.client->replies_to_skip = mark.replies_to_skip;
+  }
+}
+
+void Batch::conclude() {
+  instance_.commands_processed += jobs_run_;
+  for (const Mark& mark : marks_) {
+    Client& client = *mark.client;
+    const bool stays_blocked = client.blocked && blocking_;
+    if (!mark.has_written || !committed_ || stays_blocked) continue;
+    client.last_writes[&database_] = committed_;
+    instance_.executor.hold_until_durable(database_, client, *committed_);
+  }
+  for (const Message& message : messages_) instance_.channels.publish(message);
+  if (blocking_) instance_.executor.block(database_, *marks_.back().client, *std::move(blocking_));
+  if (progress_) {
+    marks_.back().client->progress = std::move(progress_);
+    marks_.back().client->is_paused = true;
+  }
+}
+
+}  // namespace rejoin::node::redis

@@ -1,0 +1,35 @@
+// A space as a Redis database, with the clients that wait for its keys.
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "redis/commands/key_cursors.h"
+#include "redis/execution/client.h"
+#include "rejoin/node/space.h"
+
+namespace rejoin::node::redis {
+
+struct KeyWaiters {
+  std::vector<ClientPtr> clients;           // in the order in which they blocked
+  std::map<KeyType, Subscription> watches;  // for writes of other nodes and interfaces
+};
+
+struct Database {
+  std::size_t number;
+  Space space;
+  bool is_durable;
+
+  bool has_evicted = false;  // as it was a moment ago
+  Deadline eviction_checked_at = {};
+  KeyCursors cursors = {};
+  std::map<std::string, std::set<Client*>, std::less<>> watchers = {};
+  std::map<std::string, KeyWaiters, std::less<>> waiters = {};
+  std::deque<std::string> ready_keys = {};  // that have waiters, and have changed
+
+  // The commits of this turn of the event loop, and the clients whose replies wait for them.
+  Clock unflushed = {};
+  std::vector<ClientPtr> writers = {};
+};
+
+}  // namespace rejoin::node::redis

@@ -1,0 +1,129 @@
+#include "redis/execution/instance.h"
+
+#include "rejoin/crdt/limits.h"
+
+namespace rejoin::node::redis {
+namespace {
+
+constexpr std::size_t registration_overhead_bytes = 200;
+
+std::size_t share_of(std::uint64_t memory_max, std::uint64_t divisor, std::size_t most) {
+  return memory_max == 0 ? most : std::min<std::uint64_t>(most, memory_max / divisor);
+}
+
+}  // namespace
+
+// Parsed and written, a request of small values takes some fifty times its size.
+Limits::Limits(std::uint64_t memory_max)
+    : request{.words_max = share_of(memory_max, 2048, 1U << 20),
+              .word_bytes_max = share_of(memory_max, 256, limits::value_bytes_max),
+              .bytes_max = share_of(memory_max, 128, 32U << 20)},
+      reply_bytes_max(share_of(memory_max, 16, 256U << 20)),
+      backlog_bytes_max(share_of(memory_max, 32, 64U << 20)) {}
+
+Instance::Instance(NodeHandle handle, const NodeOptions& node_options, AccessTokens& access_tokens)
+    : node(std::move(handle)),
+      options(node_options),
+      tokens(access_tokens),
+      limits(options.memory_max),
+      channels(*this),
+      executor(*this) {}
+
+Status Instance::open() {
+  for (const std::string& name : options.redis.databases) {
+    Result<Space> space = node.space(name);
+    if (!space) space = node.open_space(name, {.durable = !options.directory.empty()});
+    if (!space) return space.error();
+    databases.push_back({databases.size(), *std::move(space), node.spaces()[name].durable});
+  }
+  return channels.open();
+}
+
+void Instance::authenticate(Client& client, std::string_view token) {
+  const std::uint64_t version = tokens.version();
+  auto caller = tokens.caller_of(token);
+  if (!caller) {
+    const bool has_expired = caller.error().code == ErrorCode::expired;
+    tokens.refused(has_expired ? AccessRefusal::expired_token : AccessRefusal::unknown_token,
+                   "the Redis client " + client.address, caller.error().message);
+    fail("WRONGPASS invalid username-password pair or user is disabled: " + caller.error().message);
+  }
+  client.is_authenticated = true;
+  client.token = token;
+  client.caller = *std::move(caller);
+  client.rules_version = version;
+}
+
+bool Instance::is_still_authenticated(Client& client) const {
+  if (!client.caller) return client.is_authenticated;
+  const std::uint64_t version = tokens.version();
+  const auto& expires = client.caller->rule().expires;
+  if (version == client.rules_version && !(expires && *expires <= AccessTokens::now())) {
+    return client.is_authenticated;
+  }
+  auto caller = tokens.caller_of(client.token);
+  client.rules_version = version;
+  client.is_authenticated = caller.ok();
+  if (caller) client.caller = *std::move(caller);
+  return client.is_authenticated;
+}
+
+bool Instance::may_still(Client& client, const Database& database, Access access) const {
+  if (!is_still_authenticated(client)) return false;
+  return !client.caller ||
+         (client.caller->reaches_space(database.space.name()) &&
+          (access != Access::write || client.caller->rule().may >= Permission::write));
+}
+
+void Instance::check_access(const Client& client, const Database& database, Access access) const {
+  if (!client.caller || access == Access::none) return;
+  if (!client.caller->reaches_space(database.space.name())) {
+    deny(client, "the space \"" + database.space.name() + "\" is outside the token's rule");
+  }
+  if (access == Access::write && client.caller->rule().may < Permission::write) {
+    deny(client, "this command requires a rule with may = \"write\"");
+  }
+}
+
+void Instance::deny(const Client& client, const std::string& why) const {
+  tokens.refused(AccessRefusal::rule, client.caller->rule().name, why);
+  fail("NOPERM " + why);
+}
+
+void Instance::charge(Client& client, std::string_view name) const {
+  const std::size_t bytes = client.registered_bytes + name.size() + registration_overhead_bytes;
+  if (bytes > limits.request.bytes_max) {
+    fail("ERR this connection has too many subscriptions and watched keys");
+  }
+  client.registered_bytes = bytes;
+}
+
+void Instance::refund(Client& client, std::string_view name) {
+  client.registered_bytes -= name.size() + registration_overhead_bytes;
+}
+
+void Instance::unwatch(Client& client) {
+  for (const auto& [place, state] : std::exchange(client.watched, {})) {
+    const auto& [database, key] = place;
+    std::set<Client*>& watchers = database->watchers[key];
+    watchers.erase(&client);
+    if (watchers.empty()) database->watchers.erase(key);
+    refund(client, key);
+  }
+  client.is_watch_broken = false;
+}
+
+void Instance::reset(Client& client) {
+  unwatch(client);
+  channels.unsubscribe_all(client);
+  client.multi.reset();
+  client.labels.erase("name");
+  client.is_resp3 = client.replies_are_off = false;
+  client.replies_to_skip = 0;
+  client.database = &databases.front();
+  client.is_authenticated = !options.redis.require_token;
+  client.caller.reset();
+  client.token.clear();
+}
+
+}  // namespace rejoin::node::redis

@@ -1,0 +1,67 @@
+// What all connections of a listener share.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <random>
+
+#include "redis/channels/channels.h"
+#include "redis/execution/database.h"
+#include "redis/execution/executor.h"
+#include "redis/execution/mailbox.h"
+#include "redis/protocol/request_parser.h"
+#include "rejoin/node/node_handle.h"
+#include "rejoin/node/options.h"
+#include "server/access/tokens.h"
+
+namespace rejoin::node::redis {
+
+// Lower on a node with a memory limit.
+struct Limits {
+  explicit Limits(std::uint64_t memory_max);
+
+  RequestLimits request;          // also of all commands of a MULTI together
+  std::size_t reply_bytes_max;    // of one reply
+  std::size_t backlog_bytes_max;  // of output that a client has not read
+};
+
+// Only the event loop's thread uses it, except for `mailbox`.
+struct Instance {
+  Instance(NodeHandle handle, const NodeOptions& node_options, AccessTokens& access_tokens);
+  Status open();  // the spaces
+
+  // These fail the command.
+  void authenticate(Client& client, std::string_view token);
+  void check_access(const Client& client, const Database& database, Access access) const;
+  [[noreturn]] void deny(const Client& client, const std::string& why) const;
+  // Applies a change of the client's rule, or the expiry of its token.
+  bool is_still_authenticated(Client& client) const;
+  bool may_still(Client& client, const Database& database, Access access) const;  // likewise
+
+  // Counts memory that a client has registered, and fails the command beyond the limit.
+  void charge(Client& client, std::string_view name) const;
+  static void refund(Client& client, std::string_view name);
+  static void unwatch(Client& client);
+  void reset(Client& client);  // to the state of a new connection
+
+  NodeHandle node;
+  const NodeOptions& options;
+  AccessTokens& tokens;
+  const Limits limits;
+  Mailbox mailbox;
+  std::deque<Database> databases;
+  Channels channels;
+  Executor executor;
+
+  std::map<std::uint64_t, Client*> clients;  // by ID
+  std::string address;
+  bool is_draining = false;
+  std::string notification_flags;                  // notify-keyspace-events
+  std::map<std::string, std::string> tuning = {};  // parameters that CONFIG SET merely remembers
+  std::mt19937_64 random{std::random_device()()};
+  Deadline started_at = steady_now();
+  std::uint64_t connections_received = 0;
+  std::uint64_t commands_processed = 0;
+};
+
+}  // namespace rejoin::node::redis

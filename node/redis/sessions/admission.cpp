@@ -1,0 +1,166 @@
+#include "redis/sessions/admission.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace rejoin::node::redis {
+namespace {
+
+constexpr std::size_t queued_word_overhead_bytes = 32;
+
+Job error_reply(std::string_view error) {
+  Job job;
+  Reply(job.reply, false).error(error);
+  return job;
+}
+
+class Admission {
+ public:
+  Admission(Instance& instance, Client& client, std::size_t first_word)
+      : instance_(instance),
+        client_(client),
+        first_word_(first_word),
+        words_(std::span(client.words).subspan(first_word)),
+        command_(find_command(words_.front())) {}
+
+  bool admit() {
+    try {
+      check_request();
+      if (client_.multi && !has(controls_multi)) return enqueue();
+    } catch (const CommandError& refusal) {
+      return refuse(refusal.what());
+    }
+    if (command_->run == nullptr) return control_multi();
+    if (client_.multi && command_->name == "watch") {
+      return add(error_reply("ERR WATCH inside MULTI is not allowed"));
+    }
+    if (!spans_databases()) return add_command(*client_.database);
+    for (Database& database : instance_.databases) {
+      add_command(database);
+      client_.jobs.back().is_alone = true;
+      client_.jobs.back().is_partial = &database != &instance_.databases.back();
+    }
+    return false;
+  }
+
+ private:
+  bool has(unsigned flag) const { return (command_->flags & flag) != 0; }
+  bool spans_databases() const { return has(on_all_databases) && instance_.databases.size() > 1; }
+
+  void check_request() const {
+    if (command_ == nullptr) {
+      // A web page can make a browser send HTTP to this port, with commands in its body.
+      const Arguments arguments(words_);
+      client_.quits = arguments.is(0, "post") || arguments.is(0, "host:");
+      fail(client_.quits ? "ERR this port speaks the Redis protocol, not HTTP"
+                         : refusal_of(words_));
+    }
+    const int arity = command_->arity;
+    if (arity > 0 ? std::cmp_not_equal(words_.size(), arity)
+                  : std::cmp_less(words_.size(), -arity)) {
+      Arguments(words_).fail_arity();
+    }
+    if (!client_.is_authenticated && !has(before_auth)) {
+      instance_.tokens.refused(AccessRefusal::no_token, "the Redis client " + client_.address,
+                               "it has not sent a valid token with AUTH");
+      fail("NOAUTH Authentication required.");
+    }
+    if (client_.subscription_count() > 0 && !client_.is_resp3 && !has(while_subscribed)) {
+      fail("ERR Can't execute '" + std::string(command_->name) +
+           "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
+           "context");
+    }
+    instance_.check_access(client_, *client_.database, command_->access);
+    if (client_.multi && command_->name == "exec") {
+      instance_.check_access(client_, *client_.database, client_.multi->access);
+    }
+    if (!spans_databases()) return;
+    for (const Database& database : instance_.databases) {
+      instance_.check_access(client_, database, command_->access);
+    }
+  }
+
+  bool refuse(const std::string& error) {
+    if (client_.multi && command_ != nullptr && command_->name == "exec") {
+      return end_multi(error_reply("EXECABORT Transaction discarded because of: " + error));
+    }
+    if (client_.multi) *client_.multi = {.has_error = true};
+    add_error_reply(client_, error);
+    return !client_.quits;
+  }
+
+  bool add(Job job) {
+    if (job.database == nullptr) job.database = client_.database;
+    client_.access = std::max(client_.access, job.access);
+    client_.jobs.push_back(std::move(job));
+    return !client_.jobs.back().is_alone;
+  }
+
+  bool add_command(Database& database) {
+    return add({.database = &database,
+                .access = command_->access,
+                .command = command_,
+                .first_word = first_word_,
+                .word_count = words_.size(),
+                .is_alone = has(runs_alone)});
+  }
+
+  bool enqueue() {
+    if (has(not_in_multi) || spans_databases())
+      fail("ERR Command not allowed inside a transaction");
+    Multi& multi = *client_.multi;
+    for (const std::string_view word : words_) {
+      multi.bytes += word.size() + queued_word_overhead_bytes;
+    }
+    if (const std::size_t limit = instance_.limits.request.bytes_max; multi.bytes > limit) {
+      fail("ERR the transaction is too large; the limit is " + std::to_string(limit) + " bytes");
+    }
+    multi.access = std::max(multi.access, command_->access);
+    if (!multi.has_error) multi.requests.push_back({command_, {words_.begin(), words_.end()}});
+    return add({.reply = "+QUEUED\r\n"});
+  }
+
+  // MULTI, EXEC and DISCARD.
+  bool control_multi() {
+    if (command_->name == "multi") {
+      if (client_.multi) return add(error_reply("ERR MULTI calls can not be nested"));
+      client_.multi = std::make_unique<Multi>();
+      return add({.reply = "+OK\r\n"});
+    }
+    const bool executes = command_->name == "exec";
+    if (!client_.multi) {
+      return add(error_reply(executes ? "ERR EXEC without MULTI" : "ERR DISCARD without MULTI"));
+    }
+    if (!executes) return end_multi({.reply = "+OK\r\n"});
+    if (client_.multi->has_error) {
+      return end_multi(error_reply("EXECABORT Transaction discarded because of previous errors."));
+    }
+    return end_multi({.access = client_.multi->access, .multi = std::move(client_.multi)});
+  }
+
+  bool end_multi(Job job) {
+    client_.multi.reset();
+    client_.unwatches = !client_.watched.empty();
+    add(std::move(job));
+    return !client_.unwatches;
+  }
+
+  Instance& instance_;
+  Client& client_;
+  const std::size_t first_word_;
+  const std::span<const std::string_view> words_;
+  const Command* const command_;
+};
+
+}  // namespace
+
+bool admit(Instance& instance, Client& client, std::size_t first_word) {
+  return Admission(instance, client, first_word).admit();
+}
+
+void add_error_reply(Client& client, std::string_view error) {
+  client.jobs.push_back(error_reply(error));
+  client.jobs.back().database = client.database;
+}
+
+}  // namespace rejoin::node::redis

@@ -1,0 +1,301 @@
+"""The Redis listener of one node: access, TLS, limits, durability and large databases."""
+
+import re
+import socket
+import ssl
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from http_client import make_certificate, rule, token_of
+from real_nodes import PATIENCE, ROOT, Node, put, wait_until
+from redis_calls import call, pipeline, scan
+from redis_servers import RedisNode
+from resp import Connection
+
+
+def exchange(port, data):
+    """Everything that the node sends until it closes the connection."""
+    with socket.create_connection(("127.0.0.1", port), PATIENCE) as connection:
+        connection.sendall(data)
+        return connection.makefile("rb").read()
+
+
+def peak_memory(node):
+    status = Path(f"/proc/{node.process.pid}/status").read_text()
+    return int(re.search(r"VmHWM:\s+(\d+)", status)[1]) << 10
+
+
+@pytest.fixture
+def node(tmp_path):
+    with RedisNode(tmp_path) as started:
+        yield started
+
+
+@pytest.fixture
+def client(node):
+    with Connection(node.port) as connection:
+        yield connection
+
+
+# ---- Access ----
+
+RULES = (
+    rule("app", "write", "redis")
+    + rule("reader", "read", "redis")
+    + rule("narrow", "write", "redis", "/redis/mine")
+    + rule("tenant", "write", "second")
+)
+
+
+@pytest.fixture
+def guarded(tmp_path):
+    history = '[[spaces]]\nname = "redis"\nhistory = "full"\n'
+    with RedisNode(tmp_path, config=RULES + history, redis='databases = ["redis", "second"]') as n:
+        yield n
+
+
+def logged_in(node, name):
+    connection = Connection(node.port)
+    assert call(connection, "AUTH", token_of(name)) == "OK"
+    return connection
+
+
+def test_the_listener_is_off_by_default(tmp_path):
+    with Node(tmp_path, "a") as node:
+        assert node.ask("status")["redis"] == ""
+
+
+def test_a_token_is_required_and_its_rule_is_the_author(guarded):
+    with Connection(guarded.port) as client:
+        for request in "GET k", "PUBLISH c m", "SUBSCRIBE c", "INFO", "HELLO 3", "MULTI":
+            assert call(client, *request.split()).startswith("NOAUTH")
+        assert call(client, "AUTH", "guess").startswith("WRONGPASS")
+        assert client.call("HELLO", "3", "AUTH", "default", token_of("app")).kind == "%"
+        assert call(client, "SET", "k", "v") == "OK"
+        assert call(client, "RESET") == "RESET"
+        assert call(client, "GET", "k").startswith("NOAUTH")
+    events = guarded.ask("history", space="redis", path="/redis/register:k")["events"]
+    assert [event["author"] for event in events] == ["app"]
+    wait_until(lambda: "refused the Redis client" in guarded.log())
+
+
+@pytest.mark.parametrize(
+    ("name", "allowed", "denied"),
+    [
+        ("reader", "GET k,KEYS *,PUBSUB NUMPAT", "SET k v,DEL k,FLUSHDB,PUBLISH c m"),
+        ("narrow", "SET mine v,GET mine", "GET k,RENAME mine k,WATCH k,SCAN 0,FLUSHDB,SUBSCRIBE c"),
+        ("tenant", "SELECT 1,SET k v,FLUSHDB,SELECT 0", "GET k,SUBSCRIBE c,PUBLISH c m"),
+        ("app", "SET k v,PUBLISH c m", "FLUSHALL,CONFIG SET notify-keyspace-events KA"),
+    ],
+)
+def test_a_rule_limits_the_commands(guarded, name, allowed, denied):
+    with logged_in(guarded, name) as client:
+        for request in allowed.split(","):
+            assert client.call(*request.split()).kind != "-", request
+        for request in denied.split(","):
+            assert call(client, *request.split()).startswith("NOPERM"), request
+
+
+def test_removing_a_rule_affects_open_connections(guarded):
+    with logged_in(guarded, "reader") as reader, logged_in(guarded, "reader") as subscriber:
+        call(subscriber, "SUBSCRIBE", "news")
+        config = guarded.config_file.read_text()
+        guarded.config_file.write_text(config.replace(rule("reader", "read", "redis"), ""))
+        guarded.reload()
+        assert call(reader, "GET", "k").startswith("NOAUTH")
+        with logged_in(guarded, "app") as publisher:
+            call(publisher, "PUBLISH", "news", "secret")
+        with pytest.raises(ConnectionError):
+            subscriber.receive()
+
+
+def test_tls(tmp_path):
+    trust = make_certificate(tmp_path)
+    files = f'certificate_file = "{tmp_path}/certificate.pem"\nkey_file = "{tmp_path}/key.pem"\n'
+    with Node(tmp_path, "a", f'{RULES}[redis]\nlisten = "127.0.0.1:0"\n{files}') as node:
+        address = "127.0.0.1", int(node.ask("status")["redis"].split(":")[1])
+
+        def echo(trust):
+            with trust.wrap_socket(
+                socket.create_connection(address), server_hostname="localhost"
+            ) as s:
+                s.sendall(f"AUTH {token_of('app')}\r\nECHO {'x' * 60000}\r\nQUIT\r\n".encode())
+                return s.makefile("rb").read()
+
+        assert echo(trust) == b"+OK\r\n$60000\r\n" + b"x" * 60000 + b"\r\n+OK\r\n"
+        renewed = make_certificate(tmp_path)
+        node.reload()
+        assert echo(renewed).startswith(b"+OK")
+        with pytest.raises(ssl.SSLCertVerificationError):
+            echo(trust)
+
+
+def test_a_web_page_cannot_send_commands(node, client):
+    assert b"not HTTP" in exchange(node.port, b"POST / HTTP/1.1\r\nHost: a\r\n\r\nSET k v\r\n")
+    assert call(client, "EXISTS", "k") == 0
+
+
+# ---- Limits ----
+
+
+@pytest.mark.parametrize(
+    ("request_", "error"),
+    [
+        (b"*1\r\n$16777217\r\n", b"the limit is 16777216 bytes"),
+        (b"*1048577\r\n", b"the limit is 1048576"),
+        (b"x" * 70_000, b"too big inline request"),
+        (b"*" + b"1" * 100, b"invalid multibulk length"),
+        (
+            b"*9\r\n" + (b"$16000000\r\n" + b"x" * 16_000_000 + b"\r\n") * 2 + b"$16000000\r\n",
+            b"too big",
+        ),
+        (b"*1\r\n+PING\r\n", b"expected '$', got '+'"),
+        (b'GET "k\r\n', b"unbalanced quotes"),
+    ],
+    ids=range(7),
+)
+def test_a_bad_request_is_refused_before_its_data_arrives(node, request_, error):
+    reply = exchange(node.port, b"PING\r\n" + request_)
+    assert reply.startswith(b"+PONG\r\n-ERR Protocol error: ") and error in reply
+
+
+def test_a_request_before_auth_must_be_small(guarded):
+    assert b"the limit is 16384" in exchange(guarded.port, b"*2\r\n$4\r\nAUTH\r\n$20000\r\n")
+
+
+def test_an_unfinished_request_times_out_but_an_idle_client_does_not(tmp_path):
+    redis = "require_token = false\nclient_timeout_ms = 200"
+    with RedisNode(tmp_path, redis=redis) as node, Connection(node.port) as idle:
+        assert b"timed out" in exchange(node.port, b"*2\r\n$3\r\nGET\r\n$5\r\nab")
+        assert call(idle, "PING") == "PONG"
+
+
+def test_endless_transactions_and_replies_take_bounded_memory(tmp_path):
+    config = 'memory_max = "256MB"'
+    redis = "require_token = false\nclient_timeout_ms = 300"
+    with RedisNode(tmp_path, config=config, redis=redis) as node, Connection(node.port) as client:
+        value = "x" * 500_000
+        call(client, "SET", "k", value)
+        call(client, "HSET", "h", "f", "v")
+        assert "the reply would exceed" in call(client, "MGET", *["k"] * 10_000)
+        assert "the reply would exceed" in call(client, "HRANDFIELD", "h", "-4000000000")
+        replies = pipeline(client, ["MULTI"], *[["SET", "k", value]] * 400, ["EXEC"])
+        assert any("too large" in reply for reply in replies)
+        assert replies[-1].startswith("EXECABORT")
+
+        with Connection(node.port) as deaf, Connection(node.port) as subscriber:
+            call(subscriber, "SUBSCRIBE", "c")
+            for _ in range(2000):
+                deaf.send("GET", "k")
+            for _ in range(100):
+                call(client, "PUBLISH", "c", value)
+            wait_until(lambda: "connected_clients:1\r" in call(client, "INFO"))
+        assert peak_memory(node) < 200e6
+
+
+def test_a_client_may_send_a_long_pipeline_before_it_reads(client):
+    value = "x" * 1000
+    assert pipeline(client, *[["ECHO", value]] * 30_000) == [value] * 30_000
+
+
+def test_unsupported_commands_are_refused_with_the_reason(client):
+    for request in "EVAL 1 0", "MODULE LIST", "XGROUP HELP", "CLUSTER INFO", "FUNCTION LOAD x":
+        assert "is not supported: " in call(client, *request.split())
+    assert "configuration file" in call(client, "CONFIG", "SET", "maxmemory", "1")
+
+
+def test_the_reference_lists_exactly_the_commands(client):
+    page = (ROOT / "docs/reference/redis-commands.md").read_text()
+    rows = re.findall(r"^\| [^|]+ \| (`.+`) \|$", page.split("## Differences")[0], re.MULTILINE)
+    listed = re.findall(r"`(\w+)`", " ".join(rows))
+    assert sorted(listed) == sorted(name.upper() for name in call(client, "COMMAND", "LIST"))
+
+
+# ---- Data ----
+
+
+def test_keys_are_ordinary_state(node, client):
+    pipeline(client, ["SET", "s", "héllo"], ["INCRBY", "n", "3"], ["HSET", "h", "f", "v"])
+    call(client, "SET", b"\xff", b"\xfe")
+    state = node.ask("export", space="redis", path="/redis")["json"]
+    assert state == {"s": "héllo", "n": 3, "h": {"f": "v"}, "base64:/w==": {"$bytes": "/g=="}}
+    node.ask("apply", space="redis", ops=[put("/redis/other", 7)])
+    assert call(client, "INCR", "other") == 8
+
+
+def test_keys_that_look_escaped_stay_apart(client):
+    keys = [b"\xff", b"base64:/w==", b"base64:", b"", b"rejoin.expiry", b"a/b:c%\0", b"a\xff"]
+    for key in keys:
+        call(client, "HSET", key, key, key)
+    assert sorted(r.value for r in client.call("KEYS", "*").value) == sorted(keys)
+    assert sorted(r.value for r in client.call("KEYS", "a*").value) == [b"a/b:c%\0", b"a\xff"]
+    for key in keys:
+        assert [reply.value for reply in client.call("HGETALL", key).value] == [key, key]
+
+
+def test_a_refused_write_affects_no_other_command_of_its_batch(client):
+    long = "k" * 5000
+    replies = pipeline(
+        client,
+        *[["INCR", "n"], ["MSET", "half", "v", long, "v"], ["INCR", "n"]],
+        *[["MULTI"], ["INCR", "n"], ["SET", long, "v"], ["EXEC"]],
+        ["MGET", "n", "half"],
+    )
+    assert (replies[0], replies[2], replies[-1]) == (1, 2, ["2", None])
+    assert "at most 4096 bytes" in replies[1] and replies[-2].startswith("EXECABORT")
+
+
+def test_a_write_through_another_interface_breaks_a_watch(node, client):
+    pipeline(client, ["SET", "k", "old"], ["WATCH", "k"])
+    node.ask("apply", space="redis", ops=[put("/redis/k", "new")])
+    assert pipeline(client, ["MULTI"], ["SET", "k", "mine"], ["EXEC"])[-1] is None
+    assert call(client, "GET", "k") == "new"
+
+
+def test_databases_are_separate_spaces(tmp_path):
+    redis = 'require_token = false\ndatabases = ["x", "y"]'
+    with RedisNode(tmp_path, redis=redis) as node, Connection(node.port) as client:
+        requests = "SET k 0,SELECT 1,GET k,SET k 1,SELECT 2,SELECT 0,GET k"
+        replies = pipeline(client, *map(str.split, requests.split(",")))
+        assert replies == ["OK", "OK", None, "OK", "ERR DB index is out of range", "OK", "0"]
+        assert node.ask("export", space="y", path="/redis")["json"] == {"k": "1"}
+        replies = pipeline(client, ["FLUSHALL"], ["DBSIZE"], ["SELECT", "1"], ["DBSIZE"])
+        assert replies == ["OK", 0, "OK", 0]
+
+
+def test_acknowledged_writes_of_many_clients_survive_a_kill(node):
+    def count_up(key):
+        acknowledged = 0
+        try:
+            with Connection(node.port) as client:
+                while True:
+                    acknowledged = call(client, "INCR", key)
+        except OSError:
+            return acknowledged
+
+    keys = [f"n{i}" for i in range(20)]
+    with ThreadPoolExecutor(len(keys)) as pool, Connection(node.port) as client:
+        running = pool.map(count_up, keys)
+        wait_until(lambda: all(int(n or 0) > 50 for n in call(client, "MGET", *keys)))
+        node.kill()
+        acknowledged = list(running)
+    with Connection(node.start().port) as client:
+        stored = call(client, "MGET", *keys)
+    assert all(int(n) - least in (0, 1) for n, least in zip(stored, acknowledged, strict=True))
+
+
+def test_a_database_larger_than_memory(tmp_path):
+    count, value = 30_000, "v" * 3000
+    with RedisNode(tmp_path, config='memory_max = "80MB"') as node, Connection(node.port) as client:
+        for first in range(0, count, 100):
+            requests = [["SET", f"key:{i}", value] for i in range(first, first + 100)]
+            while set(pipeline(client, *requests)) != {"OK"}:
+                time.sleep(0.05)  # the cache is full until the next checkpoint
+        assert call(client, "DBSIZE") == count
+        assert sorted(scan(lambda: client)) == sorted(f"key:{i}" for i in range(count))
+        assert len(call(client, "KEYS", "key:123*")) == 111
+        assert call(client, "MGET", "key:0", "none", "key:77") == [value, None, value]
+        assert peak_memory(node) < count * len(value)
+        assert pipeline(client, ["FLUSHDB"], ["DBSIZE"]) == ["OK", 0]

@@ -1,0 +1,114 @@
+"""The Redis listeners of two nodes: concurrent commands, receipts, pub/sub and blocking."""
+
+import itertools
+import time
+
+import pytest
+from real_nodes import wait_until
+from redis_calls import call, pipeline, plain, scan
+from redis_servers import RedisNode
+from resp import Connection
+
+
+@pytest.fixture(scope="module")
+def nodes(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("replicas")
+    with RedisNode(folder, "a") as a, RedisNode(folder, "b") as b:
+        a.dial(b)
+        yield a, b
+
+
+@pytest.fixture
+def clients(nodes):
+    with Connection(nodes[0].port) as a, Connection(nodes[1].port) as b:
+        call(a, "FLUSHDB")
+        synchronize(a, b)
+        yield a, b
+
+
+def synchronize(*clients):
+    for client in clients:
+        assert pipeline(client, ["SET", "sync", ""], ["DEL", "sync"], ["WAIT", "1", "0"])[-1] == 1
+
+
+def run(client, requests):
+    return [call(client, *request.split()) for request in requests.split(",") if request]
+
+
+# From the table in docs/how-to/redis.md: before, on A, later on B, and a read with its reply.
+CONCURRENT = [
+    ("", "SET k a", "SET k b", "GET k", "b"),
+    ("", "SET k a NX", "SET k b NX", "GET k", "b"),
+    ("SET k x", "APPEND k a", "APPEND k b", "GET k", "xb"),
+    ("SET k 10", "INCR k,INCR k", "INCRBY k 5", "GET k", "17"),
+    ("INCRBY k 10", "SET k 100", "INCR k", "GET k", "101"),
+    ("INCRBY k 10", "SET k text", "INCR k", "GET k", "text"),
+    ("SET k 10", "SET k 100", "INCR k", "GET k", "100"),
+    ("INCRBY k 10", "INCR k", "DEL k", "GET k", "1"),
+    ("SET k x", "SET k a", "DEL k", "GET k", "a"),
+    ("HSET k n 1", "HSET k f a,HINCRBY k n 1", "HSET k f b,HINCRBY k n 1", "HVALS k", ["b", "3"]),
+    ("HSET k old x", "HSET k new a", "DEL k", "HKEYS k", ["new"]),
+    ("SET k x", "EXPIREAT k 5000000000", "EXPIREAT k 4000000000", "EXPIRETIME k", 5000000000),
+    ("SET k x EX 100", "PERSIST k", "EXPIRE k 500", "TTL k", -1),
+    ("SET k x", "EXPIREAT k 4000000000", "SET k b", "EXPIRETIME k", 4000000000),
+    ("", "SET k a", "HSET k f b", "TYPE k", "string"),
+    ("", "SET k a", "HSET k f b", "DEL k,EXISTS k", 0),
+    ("SET k x", "EXPIRE k 100", "DEL k", "HSET k f v,TTL k", -1),
+]
+
+
+def test_concurrent_commands_yield_what_the_table_specifies(nodes, clients):
+    a, b = clients
+    rows = [
+        [f"{text} ".replace(" k ", f" k{i} ").replace(" k,", f" k{i},") for text in row[:4]]
+        for i, row in enumerate(CONCURRENT)
+    ]
+    for before, *_ in rows:
+        run(a, before.strip())
+    synchronize(a, b)
+    nodes[0].ask("link", peer="b", up=False)
+    for _, on_a, on_b, _ in rows:
+        run(a, on_a)
+        time.sleep(0.002)  # so that B's clock is later
+        run(b, on_b)
+    assert call(a, "WAIT", "1", "50") == 0
+    assert call(a, "WAITAOF", "1", "1", "50") == [1, 0]
+    nodes[0].ask("link", peer="b", up=True)
+    synchronize(a, b)
+    for client in a, b:
+        assert [run(client, row[3])[-1] for row in rows] == [row[4] for row in CONCURRENT]
+
+
+def test_a_transaction_appears_whole_on_the_other_node(clients):
+    a, b = clients
+    for _ in range(200):
+        for request in ["MULTI"], ["INCR", "x"], ["INCR", "y"], ["EXEC"]:
+            a.send(*request)
+        x, y = call(b, "MGET", "x", "y")
+        assert x == y
+    wait_until(lambda: call(b, "MGET", "x", "y") == ["200", "200"])
+
+
+def test_a_write_of_the_other_node_breaks_a_watch_once_it_has_arrived(clients):
+    a, b = clients
+    call(a, "WATCH", "k")
+    assert run(b, "HSET k f v,WAIT 1 0") == [1, 1]
+    assert run(a, "MULTI,DEL k,EXEC")[-1] is None
+
+
+def test_messages_reach_the_other_node_once_and_in_order(clients):
+    a, b = clients
+    run(b, "PSUBSCRIBE news.*")
+    for i in range(1000):
+        assert call(a, "PUBLISH", "news.today", str(i)) == 0
+    pipeline(a, *[["PUBLISH", "news.today", str(i)] for i in range(1000, 20_000)])
+    for i in range(20_000):
+        assert plain(b.receive()) == ["pmessage", "news.*", "news.today", str(i)]
+    assert call(b, "PING") == ["pong", ""]
+
+
+def test_a_scan_may_move_between_nodes(clients):
+    keys = [f"key:{i}" for i in range(20_000)]
+    pipeline(clients[0], *[["SET", key, ""] for key in keys])
+    synchronize(*clients)
+    assert sorted(scan(itertools.cycle(clients).__next__)) == sorted(keys)
