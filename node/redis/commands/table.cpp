@@ -5,6 +5,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "redis/collections/commands.h"
 #include "redis/commands/call.h"
 
 namespace rejoin::node::redis {
@@ -44,6 +45,12 @@ std::span<const Command* const> all_commands() {
              string_commands(),
              bit_commands(),
              hash_commands(),
+             list_commands(),
+             set_commands(),
+             sorted_set_commands(),
+             sorted_set_range_commands(),
+             sorted_set_algebra_commands(),
+             stream_commands(),
              key_commands(),
              expiry_commands(),
              keyspace_commands(),
