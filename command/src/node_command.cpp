@@ -166,6 +166,11 @@ int check_config(const node::ConfigSources& config) {
     const Status usable = node::check_certificate(http.certificate_file, http.key_file);
     if (!usable) return fail(usable.error());
   }
+  if (const node::RedisConfig& redis = options->redis;
+      !redis.listen.empty() && !redis.key_file.empty()) {
+    const Status usable = node::check_certificate(redis.certificate_file, redis.key_file);
+    if (!usable) return fail(usable.error());
+  }
   for (const std::string& warning : options->warnings) std::cerr << "warning: " << warning << "\n";
   std::string spaces;
   for (const node::SpaceConfig& space : options->spaces) {
