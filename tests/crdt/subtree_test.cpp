@@ -39,6 +39,13 @@ TEST_F(Subtree, hash_changes_with_every_write_below_a_child_and_with_no_other) {
   EXPECT_NE(hash_of_child(keys(), "a", Type::map), first);
 }
 
+TEST_F(Subtree, memory_grows_with_the_content) {
+  push("small", "x");
+  push("large", std::string(5000, 'x'));
+  EXPECT_LT(memory_of_child(keys(), "small", Type::map), 5000U);
+  EXPECT_GT(memory_of_child(keys(), "large", Type::map), 5000U);
+}
+
 TEST_F(Subtree, copy_replaces_what_has_expired_under_the_new_name) {
   push("a", 1);
   push("b", 2);

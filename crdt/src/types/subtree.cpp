@@ -2,18 +2,26 @@
 
 #include "expiry/copy.h"
 #include "expiry/timetable.h"
+#include "paging/index_cells.h"
 #include "types/view_access.h"
+#include "values/function_ref.h"
 
 namespace rejoin {
 namespace {
 
-void add_subtree_hash(const Store& store, NodeIndex index, StateHash& sum) {
+using NodeVisitor = FunctionRef<void(const Store&, NodeIndex)>;
+
+void visit_shown(const Store& store, NodeIndex index, NodeVisitor visit) {
   if (index == no_node || !store.expiries.shows(index)) return;
-  const Node& node = store.tree.node(index);
-  sum += store.cells.cell_hash(node);
-  with_existing_sequence(
-      node, [&](const auto& sequence) { sum += sequence.hash(store.cells.context_of(index)); });
-  store.tree.for_each_child(index, [&](NodeIndex child) { add_subtree_hash(store, child, sum); });
+  visit(store, index);
+  store.tree.for_each_child(index, [&](NodeIndex child) { visit_shown(store, child, visit); });
+}
+
+void visit_shown(const MapView& map, std::string_view name, Type type, NodeVisitor visit) {
+  const NodeIndex parent = ViewAccess::node(map);
+  if (parent == no_node) return;
+  const Store& store = *ViewAccess::store(map);
+  visit_shown(store, store.tree.find_child(parent, type, Value(name)), visit);
 }
 
 }  // namespace
@@ -30,11 +38,21 @@ void for_each_child(const MapView& map, const std::function<void(std::string_vie
 
 StateHash hash_of_child(const MapView& map, std::string_view name, Type type) {
   StateHash sum;
-  const NodeIndex parent = ViewAccess::node(map);
-  if (parent == no_node) return sum;
-  const Store& store = *ViewAccess::store(map);
-  add_subtree_hash(store, store.tree.find_child(parent, type, Value(name)), sum);
+  visit_shown(map, name, type, [&](const Store& store, NodeIndex index) {
+    const Node& node = store.tree.node(index);
+    sum += store.cells.cell_hash(node);
+    with_existing_sequence(
+        node, [&](const auto& sequence) { sum += sequence.hash(store.cells.context_of(index)); });
+  });
   return sum;
+}
+
+std::size_t memory_of_child(const MapView& map, std::string_view name, Type type) {
+  std::size_t bytes = 0;
+  visit_shown(map, name, type, [&](const Store& store, NodeIndex index) {
+    bytes += node_overhead_bytes + content_size(store.tree.node(index));
+  });
+  return bytes;
 }
 
 Status copy_child(MapRef& map, std::string_view from, std::string_view to, Type type) {

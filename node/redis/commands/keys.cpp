@@ -68,12 +68,24 @@ void copy_key(Call& call) {
   call.reply().integer(copies ? 1 : 0);
 }
 
-// Values have no encodings, reference counts or access times. The encoding is the CRDT's type.
+// The encoding is the data type. A value always belongs to exactly one key.
 void object_of_key(Call& call) {
-  if (!call.is(1, "encoding") || call.size() != 3) call.fail_subcommand("ENCODING");
+  if (call.size() != 3 || !(call.is(1, "encoding") || call.is(1, "refcount"))) {
+    call.fail_subcommand("ENCODING and REFCOUNT");
+  }
   const Key key = call.key(call[2]);
   if (!key.exists()) return call.reply().null();
-  call.reply().bulk(to_string(key.cell_type()));
+  call.is(1, "encoding") ? call.reply().bulk(to_string(key.cell_type())) : call.reply().integer(1);
+}
+
+void memory_of_key(Call& call) {
+  if (!call.is(1, "usage") || call.size() < 3) call.fail_subcommand("USAGE");
+  if (call.size() > 3 && (call.size() != 5 || !call.is(3, "samples") || call.integer(4) < 0)) {
+    fail_syntax();
+  }
+  const Key key = call.key(call[2]);
+  if (!key.exists()) return call.reply().null();
+  call.reply().count(memory_of_child(call.read(), key.name(), key.cell_type()));
 }
 
 // ---- Expiry ----
@@ -153,6 +165,7 @@ std::span<const Command> key_commands() {
       Command{"renamenx", 3, Access::write, two_keys, rename_key},
       Command{"copy", -3, Access::write, two_keys, copy_key},
       Command{"object", -2, Access::read, {2, 2}, object_of_key},
+      Command{"memory", -2, Access::read, {2, 2}, memory_of_key},
   };
   return commands;
 }

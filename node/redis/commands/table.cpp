@@ -32,7 +32,7 @@ constexpr std::array unsupported_commands = {
                 "Rejoin does not use the RDB format; to copy keys, use `rejoin import-redis`"},
     Unsupported{" move swapdb ", "each database is a space, and a transaction changes only one"},
     Unsupported{" acl ", "manage tokens with `rejoin access`"},
-    Unsupported{" debug monitor slowlog latency memory shutdown ",
+    Unsupported{" debug monitor slowlog latency shutdown ",
                 "operate the node with the `rejoin` command"},
 };
 

@@ -20,6 +20,9 @@ void for_each_child(const MapView& map,
 // a value, and is zero if the child does not exist. O(subtree).
 StateHash hash_of_child(const MapView& map, std::string_view name, Type type);
 
+// An estimate of the memory that a child takes while it is in the cache. O(subtree).
+std::size_t memory_of_child(const MapView& map, std::string_view name, Type type);
+
 // Writes what the child `from` shows under the name `to`, which should not exist. Expiries are not
 // copied. After an error, a part may be written. O(subtree).
 Status copy_child(MapRef& map, std::string_view from, std::string_view to, Type type);
