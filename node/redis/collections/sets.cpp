@@ -111,8 +111,8 @@ void srandmember(Call& call) {
 }
 
 void sscan(Call& call) {
+  const ScanArguments scan = member_scan_arguments(call, KeyType::set);
   const SetView set = set_at(call, call[1]);
-  const ScanArguments scan(call, 2);
   const MemberPage page(scan, set.size());
   std::vector<std::string> items;
   for (const Value& member : KeyOrder(set).range(0, SIZE_MAX)) {

@@ -1,5 +1,7 @@
 // Commands on ranges of sorted sets: by rank, by score, or by member.
 #include <array>
+#include <cmath>
+#include <ranges>
 
 #include "redis/collections/commands.h"
 #include "redis/collections/sorted_sets.h"
@@ -10,14 +12,25 @@ namespace {
 
 enum class RangeBy : std::uint8_t { rank, score, lex };
 
+// Redis is more lenient here than with scores: it accepts leading spaces, overflow and no digits.
+double to_score_bound(std::string_view text) {
+  if (text.empty()) return 0;
+  text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
+  if (const std::optional<double> score = parse_double(text)) return *score;
+  const std::optional<long double> extreme = parse_long_double(text);
+  if (!extreme) fail("ERR min or max is not a float");
+  if (std::abs(*extreme) < 1) return 0;
+  return *extreme < 0 ? -HUGE_VAL : HUGE_VAL;
+}
+
 // One end of a range by score, such as "(1.5", or by member, such as "[a" or "+".
 class RangeBound {
  public:
   RangeBound(RangeBy by, std::string_view text) : by_(by), is_exclusive_(text.starts_with('(')) {
     if (by == RangeBy::score) {
-      score_ = to_double(text.substr(is_exclusive_ ? 1 : 0), "ERR min or max is not a float");
+      score_ = to_score_bound(text.substr(is_exclusive_ ? 1 : 0));
     } else if (is_exclusive_ || text.starts_with('[')) {
-      member_ = to_value(text.substr(1));
+      member_ = text.substr(1);
     } else if (text == "-" || text == "+") {
       is_above_all_ = text == "+";
     } else {
@@ -32,12 +45,13 @@ class RangeBound {
       return is_after_equals ? set.upper_bound(score_) : set.lower_bound(score_);
     }
     if (!member_) return is_above_all_ ? set.size() : 0;
-    // Redis defines ranges by member only for sets in which all scores are equal.
-    const std::vector<ScoredMember> first = set.range(0, 1);
-    if (first.empty()) return 0;
-    const bool is_there = set.score(*member_) == first.front().score;
-    return set.lower_bound(ScoredMember{*member_, first.front().score}) +
-           (is_after_equals && is_there ? 1 : 0);
+    // Redis defines ranges by member only for sets in which members ascend with their ranks.
+    const auto ranks = std::views::iota(std::size_t{0}, set.size());
+    const auto end = std::ranges::partition_point(ranks, [&](std::size_t rank) {
+      const int order = bytes_of(set.range(rank, rank + 1).front().member).compare(*member_);
+      return order < 0 || (order == 0 && is_after_equals);
+    });
+    return static_cast<std::size_t>(end - ranks.begin());
   }
 
  private:
@@ -45,7 +59,7 @@ class RangeBound {
   bool is_exclusive_;
   bool is_above_all_ = false;
   double score_ = 0;
-  std::optional<Value> member_;
+  std::optional<std::string_view> member_;
 };
 
 struct RangeOptions {

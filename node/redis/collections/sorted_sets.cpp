@@ -33,6 +33,11 @@ void reply_score(Call& call, std::optional<double> score) {
 
 // ---- Adding and removing ----
 
+// Redis stores -0 as 0, except in large sets.
+void assign_score(SortedSetRef set, const Value& member, double score) {
+  check(set.set(member, score == 0 ? 0 : score));
+}
+
 struct ZaddOptions {
   bool nx = false, xx = false, gt = false, lt = false, ch = false, incr = false;
   std::size_t pairs_at = 2;
@@ -99,7 +104,7 @@ void zadd(Call& call) {
   for (const auto& [member, score] : members) {
     const std::optional<double> before = set.score(member);
     if (!options.allow(before, score)) continue;
-    check(set.set(member, before == score ? *before : score));  // 0 does not replace -0
+    assign_score(set, member, score);
     if (!before) ++added;
     if (before != score) ++changed;
   }
@@ -220,8 +225,8 @@ void zrandmember(Call& call) {
 }
 
 void zscan(Call& call) {
+  const ScanArguments scan = member_scan_arguments(call, KeyType::zset);
   const SortedSetView set = sorted_set_at(call, call[1]);
-  const ScanArguments scan(call, 2);
   const MemberPage page(scan, set.size());
   std::vector<std::string> items;
   for (const auto& [member, score] : set.range(0, SIZE_MAX)) {
@@ -257,7 +262,7 @@ void store_scored(Call& call, std::span<const ScoredMember> members) {
   }
   call.clear(destination);
   SortedSetRef set = call.write().sorted_set(destination.name());
-  for (const auto& [member, score] : members) check(set.set(member, score));
+  for (const auto& [member, score] : members) assign_score(set, member, score);
   call.changed(destination, EventClass::zset, call.lower_case(0));
 }
 

@@ -11,6 +11,9 @@ constexpr std::size_t id_part_digits = 20;
 constexpr std::size_t padded_id_size = 2 * id_part_digits + 1;
 
 std::optional<std::uint64_t> parse_unsigned(std::string_view text) {
+  // Redis accepts leading spaces and a plus sign in the parts of an ID.
+  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+  if (text.starts_with('+')) text.remove_prefix(1);
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
