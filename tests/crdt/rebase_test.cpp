@@ -173,6 +173,20 @@ TEST(Rebase, a_forgotten_reset_of_a_counter_stays_in_effect) {
   EXPECT_EQ(held_writes(f.hub).at(0).reason, HeldWrite::Reason::counter_reset);
 }
 
+TEST(Rebase, a_forgotten_removal_from_a_sorted_set_stays_in_effect) {
+  Fleet f;
+  const auto board = [](Transaction& t) { return t.root().sorted_set("board"); };
+  write(f.device, [&](Transaction& t) { return Status(board(t).increment("ann", 100)); });
+  ASSERT_TRUE(f.hub.join(f.device).ok());
+  write(f.device, [&](Transaction& t) { return Status(board(t).increment("ann", 0.5)); });
+  write(f.device, [&](Transaction& t) { return Status(board(t).increment("bob", 2)); });
+  write(f.hub, [&](Transaction& t) { return board(t).remove("ann"); });
+  f.collect_at_hub();
+  EXPECT_EQ(f.come_back(), 1U);
+  const std::vector<ScoredMember> left{{"bob", 2}};
+  EXPECT_EQ(f.hub.root().sorted_set("board").range(0, 9), left);
+}
+
 TEST(Rebase, a_winning_removal_also_wins_where_it_was_forgotten) {
   Fleet f;
   const auto tags = [](Transaction& t) { return t.root().set("tags", Type::remove_wins_set); };
