@@ -77,6 +77,7 @@ nav:
       - how-to/attachments.md
       - how-to/search.md
       - how-to/deploying.md
+      - how-to/kubernetes.md
       - how-to/operating.md
       - how-to/fleets.md
       - how-to/spaces.md

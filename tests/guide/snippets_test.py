@@ -9,6 +9,7 @@ A fenced block is taken by its language:
   admin   requests on an admin socket (->), and answers that have the same fields (<-)
   cpp     compiles, as a file where it includes anything, otherwise as the body of a function
   bash, ts, nginx, haproxy   are run by tests/server/test_page.py
+  bash, yaml   in how-to/kubernetes.md are run by tests/kubernetes/test_pages.py
 The tutorials in docs/getting-started are played by test_tutorials.py instead.
 A line `<!-- not run: REASON -->` before a block leaves it out.
 """
@@ -32,7 +33,8 @@ ROOT = pathlib.Path(__file__).parents[2]
 PATIENCE = 60  # seconds
 LEFT_OUT_MAX = 8  # blocks
 SCENARIO_PAGES = {"simulation.md", "scenario-keys.md"}
-LANGUAGES = {"", "sh", "toml", "admin", "cpp", "cmake", "python", "text", "bash", "ts", "nginx", "haproxy"}
+LANGUAGES = {"", "sh", "toml", "admin", "cpp", "cmake", "python", "text", "bash", "ts", "nginx", "haproxy",
+             "yaml"}
 FENCE = re.compile(r"^(?:<!-- (not run: .+) -->\n)?```(.*)\n((?s:.*?))^```$", re.MULTILINE)
 # What another node wrote may still be on its way.
 PROGRAM = """#!/bin/bash

@@ -6,7 +6,8 @@
   text     is the whole standard output of the sh block before it
 
 The program under test stands in for the result of `scripts/build`, and this interpreter for the
-virtual environment. A block after `<!-- not run: REASON -->` is skipped.
+virtual environment. A block after `<!-- not run: REASON -->` is skipped. The part of a page after
+NEEDS_CLUSTER is played by tests/kubernetes instead.
 """
 
 import contextlib
@@ -27,6 +28,7 @@ PAGES = sorted(ROOT.glob("docs/getting-started/*.md"))
 assert PAGES
 BLOCK = re.compile(r"^(<!-- not run: .+ -->\n)?```(.*)\n((?s:.*?))^```$", re.MULTILINE)
 EXPECTATION = re.compile(r"^(.*?) +# (prints:|exits with code) (.*)$", re.MULTILINE)
+NEEDS_CLUSTER = "<!-- The rest needs a cluster"
 TIMEOUT_SECONDS = 300
 
 
@@ -90,7 +92,7 @@ def play(page, folder):
 def test_tutorial_works_as_written(page, tmp_path_factory):
     # A short directory name, because the path of a node's socket is limited to 107 bytes.
     folder = tmp_path_factory.mktemp("t")
-    code, errors = play(page.read_text(), folder)
+    code, errors = play(page.read_text().partition(NEEDS_CLUSTER)[0], folder)
     assert code == 0, errors + (folder / "output").read_text()
 
 
