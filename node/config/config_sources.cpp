@@ -198,9 +198,10 @@ void apply_defaults(const Environment& environment, MergedConfig& config) {
 
 // ---- The effective configuration ----
 
-bool is_secret(const std::string& name) {
+bool is_secret(const ConfigKey& key) {
+  const std::string& name = key.name;
   const auto is_in_name = [&](const char* word) { return name.find(word) != std::string::npos; };
-  return !name.ends_with("_file") &&
+  return key.kind == ConfigKey::Kind::text && !name.ends_with("_file") &&
          std::ranges::any_of(std::array{"secret", "password", "passphrase", "token"}, is_in_name);
 }
 
@@ -228,8 +229,8 @@ std::string effective_text(const MergedConfig& config, const ConfigReading& read
     if (!config.table().at_path(key.full())) {
       table->second += "# " + key.name + (key.value.empty() ? " is not set" : " = " + key.value);
     } else {
-      const bool is_hidden = is_secret(key.name) || (change != nullptr && change->is_from_file &&
-                                                     change->key == key.full());
+      const bool is_hidden = is_secret(key) || (change != nullptr && change->is_from_file &&
+                                                change->key == key.full());
       table->second += key.name + " = " + (is_hidden ? "\"(hidden)\"" : key.value);
       if (change != nullptr) table->second += "  # " + change->origin;
     }

@@ -173,6 +173,7 @@ class Guide:
                     self.ports[found[0]] = str(probe.getsockname()[1])
             return self.ports[found[0]]
 
+        text = text.replace("rejoin node &", "rejoin node --http-listen 127.0.0.1:0 &")
         text = re.sub(r"(?<=127\.0\.0\.1:)\d{4}\b", free_port, text)
         return re.sub(r"(?<![\w.])/(?=(etc|var|tmp)/)", f"{self.folder}/", text)
 
@@ -183,7 +184,8 @@ class Guide:
             process = subprocess.Popen(
                 ["bash", "-e", "-c", script], cwd=self.folder, stdin=subprocess.DEVNULL,
                 stdout=output, stderr=subprocess.STDOUT, start_new_session=True,
-                env={**os.environ, "PATH": path, "REJOIN": self.rejoin})
+                env={**os.environ, "PATH": path, "REJOIN": self.rejoin,
+                     "XDG_DATA_HOME": str(self.folder)})
         self.groups.append(process)
         return process.wait(PATIENCE)
 

@@ -48,18 +48,15 @@ def effective(run):
 
 
 def test_a_node_needs_no_configuration_and_commands_find_it(tmp_path, run):
-    missing = run("get", "/a")
-    assert missing.returncode != 0
     environment = clean_environment(tmp_path)
     command = [PROGRAM, "node", "--http-listen", "127.0.0.1:0"]
-    for _ in range(2):
+    for is_first in (True, False):
         with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE) as node:
             try:
                 assert b"local is ready" in node.stdout.readline()
-                if run("get", "/a").stdout != "7\n":
-                    assert missing is not None, "the value did not survive the restart"
-                    missing = None
+                if is_first:
                     assert run("set", "/a", "7").returncode == 0
+                assert run("get", "/a").stdout == "7\n"
                 assert run("health").stdout == "healthy\n"
                 assert "http://127.0.0.1:" in run("console").stdout
             finally:
@@ -178,6 +175,14 @@ def test_secrets_come_from_files_and_are_hidden(tmp_path, run, encoding):
     assert done.returncode == 0, done.stderr
     assert 'cluster = "(hidden)"  # REJOIN_CLUSTER_FILE' in done.stdout
     assert SECRET not in done.stdout and "abab" not in done.stdout
+
+
+def test_rules_from_a_variable_are_listed_and_not_edited(tmp_path, run):
+    (tmp_path / "node.toml").write_text('name = "a"\n')
+    rules = f'[{{name = "app", may = "operate", token_hash = "sha256:{"0" * 64}"}}]'
+    assert "app" in run("access", "list", ACCESS=rules).stdout
+    done = run("access", "new", "x", "--may", "operate", "--config", "node.toml", ACCESS=rules)
+    assert done.returncode == 1 and "REJOIN_ACCESS: this variable overrides" in done.stderr
 
 
 def test_the_effective_configuration_is_a_valid_file(tmp_path, run, effective):

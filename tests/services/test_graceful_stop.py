@@ -5,9 +5,11 @@ import json
 import random
 import shutil
 import signal
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from http_client import query
 from pods import TOKEN, isolated, start_cluster, wait_for_cluster
 from real_nodes import PATIENCE, put, wait_until
 
@@ -16,11 +18,14 @@ import rejoin
 LEAVING = {"OVERLAY_LEAVE_AFTER_MS": "1s", "SHUTDOWN_TIMEOUT_MS": "100s"}
 
 
-def post(pod, command, **fields):
+def request(pod, method, url, body=None):
     connection = http.client.HTTPConnection(pod.address, 7080, timeout=PATIENCE)
-    headers = {"Authorization": f"Bearer {TOKEN}"}
-    connection.request("POST", f"/v1/{command}", json.dumps(fields), headers)
-    response = connection.getresponse()
+    connection.request(method, f"/v1/{url}", body, {"Authorization": f"Bearer {TOKEN}"})
+    return connection.getresponse()
+
+
+def post(pod, command, **fields):
+    response = request(pod, "POST", command, json.dumps(fields))
     return response, json.load(response)
 
 
@@ -62,6 +67,26 @@ def test_running_requests_finish_and_new_ones_are_refused(folder, dns):
 
 
 @isolated
+def test_watches_and_long_polls_do_not_delay_a_stop(folder, dns):
+    (pod,) = start_cluster(folder, dns, 1, SHUTDOWN_TIMEOUT_MS="1h", SPACES_0_HISTORY="full")
+    stream = request(pod, "GET", "watch?space=s")
+    with socket.socket(socket.AF_UNIX) as watch, socket.socket(socket.AF_UNIX) as poll:
+        latest = pod.ask("apply", space="s", ops=[put("/a", 1)])["token"]
+        requests = [
+            {"command": "watch", "space": "s"},
+            {"command": "feed", "space": "s", "cursor": latest, "timeout_ms": 60_000},
+        ]
+        for connection, fields in zip((watch, poll), requests, strict=True):
+            connection.connect(str(pod.socket))
+            connection.sendall(json.dumps(fields).encode() + b"\n")
+        assert json.loads(watch.recv(4096))["ok"]
+        pod.process.terminate()
+        assert pod.process.wait(50) == 0
+        assert json.loads(poll.recv(4096))["steps"] == []
+    assert stream.status == 200
+
+
+@isolated
 def test_writes_that_no_peer_has_are_handed_over(folder, dns):
     a, b = start_cluster(folder, dns, 2, SHUTDOWN_TIMEOUT_MS="100s", LINK_BYTES_PER_SECOND="200kB")
     set_links(a, [b], up=False)
@@ -72,6 +97,17 @@ def test_writes_that_no_peer_has_are_handed_over(folder, dns):
     a.stop()
     assert b.value("/") == values
     assert "keep this node's data directory" not in a.log()
+
+
+@isolated
+def test_a_node_that_may_leave_hands_over_its_attachments(folder, dns):
+    a, b = start_cluster(folder, dns, 2, LINK_BYTES_PER_SECOND="300kB", **LEAVING)
+    content = random.Random(1).randbytes(600_000)
+    reference = json.loads(request(a, "POST", "attachments?space=s", content).read())["reference"]
+    a.ask("apply", space="s", ops=[put("/file", reference)])
+    a.stop()
+    url = "attachments?" + query({"space": "s", "reference": reference, "timeout_ms": 0})
+    assert request(b, "GET", url).read() == content
 
 
 @isolated

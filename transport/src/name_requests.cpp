@@ -33,7 +33,7 @@ std::optional<Result<std::string>> advance(Probe& probe) {
   if (failures.key_refused || failures.other_security ||
       (failures.closed > 0 && !dealer.way.key.empty())) {
     return make_error(ErrorCode::invalid_argument,
-                      "it rejected the handshake; check that both nodes have the same key_file");
+                      "the handshake failed; check that both nodes have the same key_file");
   }
   return make_error(ErrorCode::io, "cannot connect");
 }

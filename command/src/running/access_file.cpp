@@ -3,12 +3,14 @@
 #include <dirent.h>
 #include <sys/file.h>
 
+#include <cctype>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <sstream>
 
 #include "rejoin/node/access_token.h"
 #include "rejoin/node/admin_client.h"
+#include "rejoin/node/config_sources.h"
 #include "rejoin/node/replace_file.h"
 #include "rejoin/node/text_file.h"
 #include "rejoin/node/time_text.h"
@@ -59,6 +61,15 @@ Result<bool> tell_node_its_rules(const std::string& socket, const std::string& t
 // `change` does the same to the text and to the rules, which tells whether the text came out right.
 Result<bool> change_rules(const std::string& config,
                           const std::function<Status(std::string&, AccessRules&)>& change) {
+  for (const auto& [name, value] : node::ConfigSources::of_process().environment) {
+    constexpr std::string_view prefix = "REJOIN_ACCESS_";
+    const bool is_indexed = name.starts_with(prefix) && std::isdigit(name[prefix.size()] & 0x7F);
+    if (value.empty() || !(is_indexed || name == "REJOIN_ACCESS" || name == "REJOIN_ACCESS_FILE")) {
+      continue;
+    }
+    return make_error(ErrorCode::invalid_argument,
+                      "this variable overrides the file's access rules; change it instead", name);
+  }
   // One at a time, or a rule that was removed could come back. The file itself is replaced.
   const std::unique_ptr<DIR, int (*)(DIR*)> folder(
       ::opendir(std::filesystem::absolute(config).parent_path().c_str()), ::closedir);

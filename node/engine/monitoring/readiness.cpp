@@ -1,6 +1,7 @@
 #include "engine/monitoring/readiness.h"
 
 #include <algorithm>
+#include <set>
 
 #include "engine/peers/contacts.h"
 
@@ -14,11 +15,17 @@ constexpr std::chrono::seconds search_time_max{15};
 
 bool Readiness::has_caught_up(const Core& core, const Discovery& discovery, Now now) {
   const bool is_searching = now.monotonic - started_at_ < search_time_max;
+  // A leaf may be on a thin link, and has little that the other members lack.
+  std::set<std::string> leaves;
+  for (const MemberStatus& member : core.members()) {
+    if (member.leaf) leaves.insert(member.name);
+  }
   bool has_peer = false;
   bool is_behind = false;
   for (const std::string& space : shown_spaces(core)) {
     const std::vector<std::string> known = core.durable_at(space, Clock());
     for (const PeerStatus& peer : core.status(space, now).peers) {
+      if (leaves.contains(peer.name)) continue;
       if (!peer.alive) {
         is_behind = is_behind || (is_searching && discovery.found().contains(peer.name));
         continue;
@@ -34,7 +41,7 @@ bool Readiness::has_caught_up(const Core& core, const Discovery& discovery, Now 
     }
   }
   if (has_peer) return !is_behind;
-  return !is_searching || (discovery.has_resolved() && discovery.found().empty());
+  return !is_searching || (discovery.has_asked_all() && discovery.found().empty());
 }
 
 bool Readiness::has_joined(const Core& core, const Discovery& discovery, Now now) {

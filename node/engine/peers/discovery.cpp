@@ -19,7 +19,8 @@
 namespace rejoin::node {
 namespace {
 
-constexpr std::size_t probes_per_round_max = 32;
+// One answer is enough to join, and many nodes that start together all probe each other.
+constexpr std::size_t probes_per_round_max = 8;
 constexpr std::chrono::milliseconds probe_timeout{2000};
 // The address of a member that is alive is asked again after this time.
 constexpr std::chrono::minutes answer_lifetime{10};
@@ -127,7 +128,8 @@ std::vector<Dial> Discovery::take_up(Round round, Core& core, Now now) {
       watches_.log({log_warn, "discovery_failed", failure + "; will keep trying"});
     }
   }
-  has_resolved_ = has_resolved_ || !round.addresses.empty();
+  const auto was_asked = [](const auto& entry) { return entry.second.asked_at.count() != 0; };
+  has_asked_all_ = !round.addresses.empty() && std::ranges::all_of(round.addresses, was_asked);
   problem_ = round.addresses.empty() ? round.failures.begin()->second : "";
 
   // A node that has moved may still be listed at its old address.

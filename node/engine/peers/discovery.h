@@ -43,8 +43,8 @@ class Discovery {
 
   // Other nodes that have answered: name -> endpoint.
   const std::map<std::string, std::string>& found() const { return found_; }
-  // Whether a round has ended in which some name resolved.
-  bool has_resolved() const { return has_resolved_; }
+  // Whether the names resolve, and each of their addresses has been asked.
+  bool has_asked_all() const { return has_asked_all_; }
   const std::string& problem() const { return problem_; }  // if the last round resolved none
 
  private:
@@ -70,7 +70,7 @@ class Discovery {
   Round last_;
   std::map<std::string, std::string> found_;
   std::string problem_;
-  bool has_resolved_ = false;
+  bool has_asked_all_ = false;
   bool is_searching_ = false;
   std::size_t rounds_ = 0;
   std::chrono::microseconds due_{0};

@@ -126,11 +126,11 @@ Status PeerChanges::take_up(NodeOptions wanted, const TakeUp& servers) {
       options_.keys = wanted.keys;
       options_.further_keys = wanted.further_keys;
     }
+    watches_.set_log_level(wanted.log_level);  // first, or a new peer may be up unreported
     take_up_peers(transport, wanted);
     return {};
   });
   if (!taken) return taken;
-  watches_.set_log_level(wanted.log_level);
   for (const std::string& warning : wanted.warnings) {
     watches_.log({log_warn, "config_adjusted", warning});
   }

@@ -96,7 +96,7 @@ struct Core::Impl {
                         {absences, census, collection, commits, exchange, holdings, interest,
                          neighbours, own_ids, peers, retirement, sender, spaces, succession}};
   Neighbours neighbours{context, {devices, exchange, interest, membership, peers, sender, uplink}};
-  Departure departure{context, {holdings, membership, peers, spaces, visibility}};
+  Departure departure{context, {holdings, membership, neighbours, peers, spaces, visibility}};
   Interest interest{context,
                     {devices, holdings, membership, neighbours, peers, sender, spaces, visibility}};
   Broadcast broadcast{context,

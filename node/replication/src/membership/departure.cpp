@@ -5,6 +5,7 @@
 
 #include "membership/member_entry.h"
 #include "membership/membership.h"
+#include "membership/neighbours.h"
 #include "peers/holdings.h"
 #include "peers/peers.h"
 #include "peers/visibility.h"
@@ -35,6 +36,7 @@ StopProgress Departure::hand_over() {
   const bool leaves = may_leave();
   const bool is_announced = leaves && uses_.membership.announce_stop();
   if (!clocks_) {
+    begun_ = now();
     clocks_.emplace();
     for (const auto& space : uses_.spaces.all()) {
       clocks_->emplace(space->name, space->document.clock());
@@ -69,6 +71,12 @@ StopProgress Departure::hand_over() {
     if (leaves && (!carriers.empty() || !is_refused))
       progress.awaits_members = has_staying_member();
     awaited.merge(carriers);
+  }
+  // A neighbour that stays has stored the mark by now.
+  const auto stays = [&](const Peer& peer) { return peer.alive && has(peer, *members); };
+  if (progress.awaits_members && now() - begun_ >= options().exchange_interval &&
+      std::ranges::none_of(uses_.peers.all(), stays)) {
+    uses_.neighbours.seek_staying();
   }
   progress.peers.assign(awaited.begin(), awaited.end());
   return progress;

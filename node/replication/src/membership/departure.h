@@ -20,6 +20,7 @@ class Departure : Part {
   struct Uses {
     Holdings& holdings;
     Membership& membership;
+    Neighbours& neighbours;
     Peers& peers;
     Spaces& spaces;
     Visibility& visibility;
@@ -36,6 +37,7 @@ class Departure : Part {
   const Uses uses_;
   // At the first call. A node that returns keeps accepting writes, and need not hand those over.
   std::optional<std::map<std::string, Clock>> clocks_;
+  Micros begun_{0};
 };
 
 }  // namespace rejoin::node

@@ -227,6 +227,19 @@ void Neighbours::discovered(const std::string& name) {
   peers_[*uses_.peers.find(name)].urgent = true;
 }
 
+void Neighbours::seek_staying() {
+  if (count(false, true) - count(false, false) >= referred_at_once) return;
+  const auto& members = uses_.membership.entries();
+  std::vector<std::string> alive = list_alive();
+  std::erase_if(alive, [&](const std::string& name) {
+    return MemberEntry(members.at(name)).leave_after().count() > 0;
+  });
+  if (alive.empty()) return;
+  const std::string& drawn = alive[context_.random.below(alive.size())];
+  make_candidate(drawn, std::string(MemberEntry(members.at(drawn)).endpoint));
+  peers_[*uses_.peers.find(drawn)].urgent = true;
+}
+
 void Neighbours::make_candidate(const std::string& name, const std::string& endpoint) {
   const Peer* known = uses_.peers.find(name);
   const Peer& peer = known ? *known : uses_.peers.add(name, false);
@@ -262,7 +275,8 @@ void Neighbours::on_neighbour(const Peer& peer, const transport::Neighbour& mess
   State& state = peers_[peer];
   switch (message.step) {
     case Step::ask: {
-      bool room = !options().overlay->leaf && !uses_.membership.is_leaving();
+      bool room = !options().overlay->leaf && !uses_.membership.is_leaving() &&
+                  (!uses_.membership.is_stopping() || state.standing == Standing::neighbour);
       if (room && state.standing != Standing::neighbour) {
         room = message.leaf ? accepts_leaf(peer, message.urgent) : count(false, false) < most();
         if (!room && !message.leaf) {

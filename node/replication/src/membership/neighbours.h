@@ -39,6 +39,9 @@ class Neighbours : Part {
   void tend();
   void make_candidate(const std::string& name, const std::string& endpoint);
   void discovered(const std::string& name);  // Core::discovered
+  // For a node that is stopping. Members that are stopping too refuse, so it soon finds one that
+  // is not, although it no longer learns of their marks.
+  void seek_staying();
   void hang_up(const std::string& name) { dials_.push_back(Dial{name, "", true}); }
   void ask(const Peer& peer);
   void on_neighbour(const Peer& peer, const transport::Neighbour& message);
