@@ -1,10 +1,12 @@
 """The Redis listener of one node: access, TLS, limits, durability and large databases."""
 
 import re
+import resource
 import socket
 import ssl
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -195,6 +197,13 @@ def test_endless_transactions_and_replies_take_bounded_memory(tmp_path):
         assert peak_memory(node) < 200e6
 
 
+def test_patterns_cannot_make_matching_slow(client):
+    call(client, "SET", "a" * 4000, "v")
+    assert call(client, "KEYS", "a*" * 2000 + "b") == []
+    for request in ["KEYS"], ["PSUBSCRIBE"], ["SCAN", "0", "MATCH"]:
+        assert "at most 4096 bytes" in call(client, *request, "*[" + "a" * 1_000_000)
+
+
 def test_a_client_may_send_a_long_pipeline_before_it_reads(client):
     value = "x" * 1000
     assert pipeline(client, *[["ECHO", value]] * 30_000) == [value] * 30_000
@@ -284,6 +293,33 @@ def test_acknowledged_writes_of_many_clients_survive_a_kill(node):
     with Connection(node.start().port) as client:
         stored = call(client, "MGET", *keys)
     assert all(int(n) - least in (0, 1) for n, least in zip(stored, acknowledged, strict=True))
+
+
+def test_a_write_is_not_acknowledged_while_the_disk_fails(node, client):
+    def limit_files(size):
+        resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
+
+    limit_files(10_000)
+    client.send("SET", "first", "x" * 20_000)
+    wait_until(lambda: node.ask("status")["storage_error"])
+    with Connection(node.port) as other, ThreadPoolExecutor(1) as pool:
+        reply = pool.submit(client.receive)
+        assert call(other, "SET", "second", "v").startswith("MISCONF")
+        assert call(other, "STRLEN", "first") == 20_000
+        assert not reply.done()
+        limit_files(resource.RLIM_INFINITY)
+        assert reply.result().value == b"OK"
+
+
+def test_a_graceful_stop_does_not_wait_for_idle_or_blocked_clients(tmp_path):
+    with RedisNode(tmp_path, config='shutdown_timeout_ms = "1h"') as node, ExitStack() as stack:
+        clients = [stack.enter_context(Connection(node.port)) for _ in range(4)]
+        call(clients[0], "SUBSCRIBE", "c")
+        clients[1].send("BLPOP", "none", "0")
+        pipeline(clients[2], ["SET", "k", "v"])
+        clients[2].send("WAIT", "1", "0")
+        wait_until(lambda: "blocked_clients:1" in call(clients[3], "INFO"))
+        node.stop()
 
 
 def test_a_database_larger_than_memory(tmp_path):

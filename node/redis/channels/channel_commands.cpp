@@ -1,4 +1,5 @@
 // SUBSCRIBE, PUBLISH and their relatives.
+#include <algorithm>
 #include <array>
 
 #include "redis/execution/batch.h"
@@ -25,6 +26,7 @@ void confirm_subscription(Call& call, std::optional<std::string_view> name) {
 template <Topic Kind>
 void subscribe(Call& call) {
   Channels& channels = accessible_channels(call, Access::read);
+  std::ranges::for_each(call.from(1), check_glob_operand);
   for (const std::string_view name : call.from(1)) {
     channels.subscribe(call.client(), Kind, name);
     confirm_subscription(call, name);
@@ -45,6 +47,7 @@ void unsubscribe(Call& call) {
 
 void publish_message(Call& call) {
   const Channels& channels = accessible_channels(call, Access::write);
+  check_glob_operand(call[1]);
   if (call[1].size() + call[2].size() > Relay::message_bytes_max()) {
     fail("ERR a message may have at most " + std::to_string(Relay::message_bytes_max()) + " bytes");
   }

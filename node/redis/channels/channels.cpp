@@ -7,7 +7,8 @@ namespace rejoin::node::redis {
 
 Status Channels::open() {
   const std::string name = instance_.databases.front().space.name() + ".channels";
-  Result<Space> space = instance_.node.open_space(name, {.durable = false});
+  Result<Space> space = instance_.node.space(name);  // a [[carry]] pattern may have opened it
+  if (!space) space = instance_.node.open_space(name, {.durable = false});
   if (!space) return space.error();
   relay_ = std::make_unique<Relay>(*std::move(space), instance_.node.name(), instance_.mailbox,
                                    instance_.limits.backlog_bytes_max / 4,

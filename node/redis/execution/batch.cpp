@@ -133,6 +133,8 @@ Status Batch::run_job(Client& client) {
     error = WriteError(failure.error()).what();
   } catch (const std::bad_alloc&) {
     error = "OOM the node is out of memory";
+  } catch (const std::exception& failure) {  // it must not end the event loop
+    error = std::string("ERR unexpected error: ") + failure.what();
   }
   if (!error.empty()) {
     if (has_written_) return make_error(ErrorCode::invalid_argument, error);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "redis/protocol/command_error.h"
+
 namespace rejoin::node::redis {
 namespace {
 
@@ -35,8 +37,14 @@ bool matches_element(std::string_view pattern, std::size_t& at, char character) 
 
 }  // namespace
 
+void check_glob_operand(std::string_view text) {
+  constexpr std::size_t bytes_max = 4096;
+  if (text.size() > bytes_max) fail("ERR a pattern or channel may have at most 4096 bytes");
+}
+
 // Only the last star ever needs to take more, so there is no exponential backtracking.
 bool matches_glob(std::string_view pattern, std::string_view text) {
+  check_glob_operand(pattern);
   std::size_t at = 0;
   std::size_t behind_star = std::string_view::npos;
   std::size_t star_ends = 0;

@@ -6,15 +6,15 @@
 namespace rejoin::node::redis {
 namespace {
 
-Task<> wait_on_peers(Connection& connection, const Space& space, const WaitCondition& condition,
-                     Deadline deadline) {
+Task<> wait_on_peers(const Instance& instance, Connection& connection, const Space& space,
+                     const WaitCondition& condition, Deadline deadline) {
   std::atomic<bool> has_ended = false;
   const Subscription waiting = space.async_wait(condition, [&](bool) {
     has_ended = true;
     connection.wake();
   });
   while (!has_ended && steady_now() < deadline && !connection.has_input_ended() &&
-         !connection.is_closed()) {
+         !connection.is_closed() && !instance.is_draining) {
     co_await connection.next_event(deadline);
   }
   co_return {};
@@ -42,7 +42,7 @@ Task<> wait_for_receipts(Instance& instance, Client& client) {
   bool is_durable = true;
   for (const auto& [database, clock] : writes) {
     const WaitCondition condition{WaitCondition::Kind::on_peers, *clock, wait.peers};
-    co_await wait_on_peers(*client.connection, database->space, condition, deadline);
+    co_await wait_on_peers(instance, *client.connection, database->space, condition, deadline);
     const bool exists = instance.node.space(database->space.name()).ok();
     peers =
         std::min(peers, exists && database->is_durable ? peers_with(database->space, *clock) : 0);
