@@ -7,6 +7,13 @@ project(
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 include(RejoinBuild)
 include(RejoinInstall)
+if(REJOIN_S3)
+  find_path(REJOIN_CURL_HEADERS curl/curl.h DOC "The folder that contains libcurl's headers")
+  if(NOT REJOIN_CURL_HEADERS)
+    message(STATUS "Without libcurl (libcurl4-openssl-dev): backups to S3 are left out")
+    set(REJOIN_S3 OFF)
+  endif()
+endif()
 include(RejoinComponents)
 
 rejoin_choose_components(${REJOIN_COMPONENTS})

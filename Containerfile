@@ -1,6 +1,8 @@
-# An image with only the static binary. Build it with packaging/image, which prepares the context.
+# An image with only the static binary and CA certificates.
+# Build it with packaging/image, which prepares the context.
 FROM scratch
 COPY usr /usr
+COPY ca-certificates.crt /etc/ssl/certs/
 COPY node.toml /etc/rejoin/node.toml
 COPY --chown=65532:65532 state /var/lib/
 USER 65532:65532

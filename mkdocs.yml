@@ -79,6 +79,7 @@ nav:
       - how-to/deploying.md
       - how-to/kubernetes.md
       - how-to/operating.md
+      - how-to/backups.md
       - how-to/fleets.md
       - how-to/spaces.md
       - how-to/upgrading.md

@@ -18,6 +18,10 @@ rejoin_tests(node node_sources rejoin::node crdt_history nlohmann_json::nlohmann
 if(REJOIN_SEARCH)
   rejoin_tests(search rejoin::node nlohmann_json::nlohmann_json SQLite::SQLite3)
 endif()
+if(REJOIN_S3)
+  rejoin_tests(s3 node_sources rejoin::node SQLite::SQLite3)
+  rejoin_use_layers(s3_tests platform backup s3)
+endif()
 # The simulator's disks, and a node's store and history on them.
 add_library(simulated_disks INTERFACE)
 target_include_directories(simulated_disks INTERFACE ${rejoin_SOURCE_DIR}/simulation/src)

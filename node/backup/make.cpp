@@ -1,5 +1,7 @@
 // Making a backup from files that stay as they are. (SQLite's own backup of a running database
 // would run between the node's commits, and take store and history at two moments.)
+#include "backup/make.h"
+
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -28,17 +30,6 @@ namespace {
 using backup::BlockKind;
 using backup::BlockWriter;
 
-// Of a file that nobody changes, whatever locks and log it has: neither is looked at.
-Result<std::unique_ptr<sqlite::Connection>> open_held(const std::string& path) {
-  std::string uri = "file:";
-  for (const char c : std::filesystem::absolute(path).lexically_normal().string()) {
-    uri += c == '%' ? "%25" : c == '?' ? "%3f" : c == '#' ? "%23" : std::string(1, c);
-  }
-  const int flags =
-      SQLITE_OPEN_READONLY | SQLITE_OPEN_URI | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE;
-  return sqlite::Connection::open(uri + "?immutable=1", flags, "");
-}
-
 // Of a scan, the names of the spaces.
 struct NamesVisitor : sqlite::ScanVisitor {
   explicit NamesVisitor(std::vector<std::string>& to) : names(to) {}
@@ -51,41 +42,13 @@ struct NamesVisitor : sqlite::ScanVisitor {
   std::vector<std::string>& names;
 };
 
-// The database with the commits that are in the other files.
-Status verify_store(const std::string& directory, const std::vector<StoreFile>& files,
-                    std::vector<std::string>& spaces) {
-  const std::string path = sqlite::database_path(directory);
-  auto connection = open_held(path);
-  if (!connection) return std::move(connection).error();
-  auto commits = sqlite::read_commit_files(sqlite3_vfs_find(nullptr), directory);
-  if (!commits) return std::move(commits).error();
-  for (std::size_t i = 0; i < sqlite::commit_files; ++i) {
-    std::uint64_t held = 0;
-    for (const StoreFile& file : files) {
-      if (directory + "/" + file.name == sqlite::commits_path(directory, i)) held = file.bytes;
-    }
-    if ((*commits)[i].size() > held) (*commits)[i].resize(held);
-  }
-  auto root = sqlite::read_root(**connection);
-  if (!root) return std::move(root).error();
-  const auto found = sqlite::find_commits(*std::move(commits), {root->commits, root->link},
-                                          std::numeric_limits<std::int64_t>::max());
-  NamesVisitor visitor(spaces);
-  Status scanned = sqlite::scan_changed(**connection, found, visitor);
-  if (scanned && (found.has_others() || found.has_torn_end)) {
-    scanned = (*connection)->corrupt("commits are missing");
-  }
-  if (!scanned) scanned.error().where = path;
-  return scanned;
-}
-
 Error damaged_history(const std::string& path, const std::string& what) {
   return make_error(ErrorCode::corrupt, "the history is damaged: " + what, path);
 }
 
 // Its structure, and what its events are in. Whether chains hold is verified when it is restored.
 Status verify_history(const std::string& path) {
-  auto opened = open_held(path);
+  auto opened = backup::open_held(path);
   if (!opened) return std::move(opened).error();
   sqlite::Connection& connection = **opened;
   const auto structure = connection.query_text("PRAGMA quick_check(1)");
@@ -148,6 +111,46 @@ class CopiedFile {
 
 }  // namespace
 
+Result<std::unique_ptr<sqlite::Connection>> backup::open_held(const std::string& path) {
+  std::string uri = "file:";
+  for (const char c : std::filesystem::absolute(path).lexically_normal().string()) {
+    uri += c == '%' ? "%25" : c == '?' ? "%3f" : c == '#' ? "%23" : std::string(1, c);
+  }
+  const int flags =
+      SQLITE_OPEN_READONLY | SQLITE_OPEN_URI | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE;
+  return sqlite::Connection::open(uri + "?immutable=1", flags, "");
+}
+
+Result<sqlite::Position> backup::scan_held_store(const std::string& directory,
+                                                 const std::vector<StoreFile>& files,
+                                                 sqlite::ScanVisitor& visitor) {
+  const std::string path = sqlite::database_path(directory);
+  auto connection = open_held(path);
+  if (!connection) return std::move(connection).error();
+  sqlite::CommitFiles commits;
+  for (std::size_t i = 0; i < sqlite::commit_files; ++i) {
+    for (const StoreFile& file : files) {
+      if (directory + "/" + file.name != sqlite::commits_path(directory, i)) continue;
+      auto read = sqlite::read_commit_files(sqlite3_vfs_find(nullptr), directory, 1 - i);
+      if (!read) return std::move(read).error();
+      commits[i] = std::move((*read)[i]);
+      if (commits[i].size() > file.bytes) commits[i].resize(file.bytes);
+    }
+  }
+  auto root = sqlite::read_root(**connection);
+  if (!root) return std::move(root).error();
+  const auto found = sqlite::find_commits(std::move(commits), {root->commits, root->link},
+                                          std::numeric_limits<std::int64_t>::max());
+  Status scanned = sqlite::scan_changed(**connection, found, visitor);
+  if (scanned && (found.has_others() || found.has_torn_end)) {
+    scanned = (*connection)->corrupt("commits are missing");
+  }
+  if (scanned) return found.last;
+  std::string& where = scanned.error().where;
+  if (where.empty() || where == (*connection)->path()) where = path;
+  return std::move(scanned).error();
+}
+
 Result<Backup> make_backup(const std::string& directory, const std::vector<StoreFile>& files,
                            Backup about, const std::function<Status(std::string_view)>& out,
                            const BackupProgress& progress) {
@@ -165,7 +168,8 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
     copied.push_back(*std::move(opened));
   }
   about.spaces.clear();
-  Status sound = verify_store(directory, files, about.spaces);
+  NamesVisitor names(about.spaces);
+  Status sound = backup::scan_held_store(directory, files, names);
   about.can_rebase = std::ranges::count(about.spaces, local_space) > 0;
   std::erase_if(about.spaces, is_system_space);
   const std::string history = history::archive_path(directory);

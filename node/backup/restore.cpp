@@ -1,4 +1,6 @@
 // Reading a backup, and making a store of it.
+#include "backup/restore.h"
+
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -20,6 +22,7 @@
 #include "rejoin/node/backup.h"
 #include "rejoin/node/core.h"
 #include "rejoin/node/history.h"
+#include "rejoin/node/options.h"
 #include "rejoin/node/replace_file.h"
 #include "rejoin/node/sqlite_storage.h"
 #include "storage/badge_file.h"
@@ -33,19 +36,15 @@ namespace fs = std::filesystem;
 using backup::Block;
 using backup::BlockKind;
 using backup::BlockReader;
+using backup::not_written;
+using backup::Receiver;
 using nlohmann::json;
+
+constexpr const char* staging_folder = "rejoin.restoring";
 
 // The files that a backup may have, which a node finds in its directory.
 constexpr std::string_view file_names[] = {"rejoin.db", "rejoin.commits-0", "rejoin.commits-1",
                                            "history.db"};
-
-// Takes the files of a backup, piece by piece.
-struct Receiver {
-  std::function<Status(const Backup&)> accept;
-  std::function<Status(std::string_view name)> begin_file;
-  std::function<Status(std::string_view piece)> write;
-  std::function<Status()> end_file;
-};
 
 Result<json> fields_of(const BlockReader& blocks, const Block& block) {
   json fields = json::parse(block.contents, nullptr, false);
@@ -107,11 +106,12 @@ Status read_file(BlockReader& blocks, const Block& head, const Receiver& receive
 }
 
 Result<Backup> read_backup(int descriptor, const std::string& name, const Receiver& receiver,
+                           const std::function<Status(const Backup&)>& accept,
                            const BackupProgress& progress) {
   BlockReader blocks(descriptor, name);
   auto about = read_head(blocks);
   if (!about) return about;
-  if (auto accepted = receiver.accept(*about); !accepted) return accepted.error();
+  if (auto accepted = accept(*about); !accepted) return accepted.error();
   std::uint64_t read = 0;
   const auto count = [&](std::uint64_t bytes) { return progress(read += bytes, about->bytes); };
   while (true) {
@@ -123,12 +123,6 @@ Result<Backup> read_backup(int descriptor, const std::string& name, const Receiv
   }
   if (auto ended = blocks.expect_end(); !ended) return ended.error();
   return about;
-}
-
-Error not_written(const std::string& path, int reason) {
-  const bool full = reason == ENOSPC || reason == EDQUOT || reason == EFBIG;
-  return make_error(full ? ErrorCode::disk_full : ErrorCode::io,
-                    std::string("cannot be written: ") + std::strerror(reason), path);
 }
 
 Status make_parents(fs::path folder, const fs::path& relative_name) {
@@ -148,7 +142,7 @@ class Workshop {
  public:
   static Result<Workshop> open(const std::string& directory) {
     std::error_code failed;
-    const fs::path folder = fs::path(directory) / "rejoin.restoring";
+    const fs::path folder = fs::path(directory) / staging_folder;
     const bool is_new = !fs::exists(directory, failed);
     fs::create_directories(directory, failed);
     if (!failed && is_new) fs::permissions(directory, fs::perms::owner_all, failed);
@@ -166,9 +160,8 @@ class Workshop {
   }
   std::string folder() const { return folder_; }
 
-  Receiver receiver(std::function<Status(const Backup&)> accept) {
-    return {std::move(accept),
-            [this](std::string_view name) -> Status {
+  Receiver receiver() {
+    return {[this](std::string_view name) -> Status {
               path_ = folder_ / name;
               if (auto made = make_parents(folder_, name); !made) return made;
               file_ = Descriptor(::open(path_.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
@@ -195,13 +188,6 @@ class Workshop {
   fs::path path_;  // of the file that is being written
   Descriptor file_;
 };
-
-ReplicaId drawn_id() {
-  std::random_device device;
-  ReplicaId id;
-  for (auto& byte : id.bytes) byte = static_cast<std::uint8_t>(device());
-  return id;
-}
 
 // A checkpoint that leaves a space as it was before anybody wrote to it.
 CheckpointRecord emptied(StoredSpace& space) {
@@ -235,7 +221,7 @@ Result<std::vector<RestoredSpace>> adopt_store(const std::string& folder, bool b
   std::vector<RestoredSpace> restored;
   PersistBatch batch;
   for (StoredSpace& space : *spaces) {
-    if (by_another) batch.spaces.push_back({space.name, drawn_id(), space.last_time});
+    if (by_another) batch.spaces.push_back({space.name, backup::drawn_id(), space.last_time});
     if (space.name == members_space) {
       batch.checkpoints.push_back(emptied(space));
       continue;
@@ -280,7 +266,22 @@ Status move_in(const std::string& folder, const std::string& directory) {
   return {};
 }
 
-Status check_is_free(const std::string& directory) {
+}  // namespace
+
+Error backup::not_written(const std::string& path, int reason) {
+  const bool full = reason == ENOSPC || reason == EDQUOT || reason == EFBIG;
+  return make_error(full ? ErrorCode::disk_full : ErrorCode::io,
+                    std::string("cannot be written: ") + std::strerror(reason), path);
+}
+
+ReplicaId backup::drawn_id() {
+  std::random_device device;
+  ReplicaId id;
+  for (auto& byte : id.bytes) byte = static_cast<std::uint8_t>(device());
+  return id;
+}
+
+Status backup::check_is_free(const std::string& directory) {
   for (const auto& path : {sqlite::database_path(directory), history::archive_path(directory),
                            sqlite::acknowledged_path(directory),
                            sqlite::journal_path(sqlite::database_path(directory))}) {
@@ -293,24 +294,55 @@ Status check_is_free(const std::string& directory) {
   return {};
 }
 
-}  // namespace
+Status backup::finish_interrupted_restore(const std::string& directory) {
+  const std::string staging = fs::path(directory) / staging_folder;
+  // A restore begins in a free directory, so only its last step can have added files.
+  if (check_is_free(directory) || may_exist(sqlite::database_path(directory)) ||
+      !may_exist(sqlite::database_path(staging))) {
+    return {};
+  }
+  if (auto moved = move_in(staging, directory); !moved) return moved;
+  std::error_code ignored;
+  fs::remove_all(staging, ignored);
+  return {};
+}
 
 Result<Backup> check_backup(int descriptor, const std::string& name,
                             const BackupProgress& progress) {
-  const Receiver nobody{[](const Backup&) { return Status(); },
-                        [](std::string_view) { return Status(); },
+  const Receiver nobody{[](std::string_view) { return Status(); },
                         [](std::string_view) { return Status(); }, [] { return Status(); }};
-  return read_backup(descriptor, name, nobody, progress);
+  const auto accept = [](const Backup&) { return Status(); };
+  return read_backup(descriptor, name, nobody, accept, progress);
 }
 
 Result<Restored> restore_backup(int descriptor, const std::string& name,
                                 const std::string& directory, const std::string& node,
                                 const std::function<Status(const Backup&)>& accept,
                                 const BackupProgress& progress) {
+  const auto fill = [&](const std::string&, const Receiver& files) {
+    return read_backup(descriptor, name, files, accept, progress);
+  };
+  return backup::restore_store(name, directory, node, fill);
+}
+
+// Peers may have garbage-collected what they need to merge an older state with theirs.
+bool is_too_old_to_rejoin(const Backup& backup, const NodeOptions& options) {
+  if (backup.can_rebase && options.overlay && options.overlay->leaf) return false;
+  const bool may_be_dialled = !options.listen.empty() && !options.listen.ends_with('*');
+  const bool peers_forget = options.members.empty()
+                                ? options.overlay || !options.peers.empty() || may_be_dialled
+                                : options.members.size() > 1;
+  const auto made = std::chrono::milliseconds(backup.time_millis);
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return peers_forget && now - made >= options.forget_after;
+}
+
+Result<Restored> backup::restore_store(const std::string& name, const std::string& directory,
+                                       const std::string& node, const FillStaging& fill) {
   if (auto is_free = check_is_free(directory); !is_free) return std::move(is_free).error();
   auto workshop = Workshop::open(directory);
   if (!workshop) return std::move(workshop).error();
-  auto about = read_backup(descriptor, name, workshop->receiver(accept), progress);
+  auto about = fill(workshop->folder(), workshop->receiver());
   if (!about) return std::move(about).error();
   const std::string owner = node.empty() ? about->node : node;
   auto spaces = adopt_store(workshop->folder(), owner != about->node);

@@ -113,6 +113,25 @@ void read_redis(ConfigTable& reader, RedisConfig& into) {
   reader.milliseconds("client_timeout_ms", into.client_timeout);
 }
 
+void read_backup(ConfigTable& reader, BackupConfig& into) {
+  reader.read("url", into.url);
+  reader.read("endpoint", into.endpoint);
+  reader.read("region", into.region);
+  reader.read("virtual_hosted", into.virtual_hosted);
+  reader.file("ca_file", into.ca_file);
+  reader.read("access_key_id", into.access_key_id);
+  reader.read("secret_access_key", into.secret_access_key);
+  reader.read("session_token", into.session_token);
+  reader.read("encryption_secret", into.encryption_secret);
+  reader.read("scheduled", into.scheduled);
+  reader.milliseconds("every_ms", into.every, absence_ms_max);
+  reader.milliseconds("keep_ms", into.keep, absence_ms_max);
+  reader.integer("increments_max", 0, into.increments_max);
+  reader.milliseconds("retry_for_ms", into.retry_for);
+  reader.read("seed_url", into.seed_url);
+  reader.read("seed_any_age", into.seed_any_age);
+}
+
 void read_access(ConfigTable& reader, AccessRule& rule) {
   std::string may = "read";
   reader.read("name", rule.name);
@@ -280,6 +299,7 @@ Result<NodeOptions> read_options(const toml::table& table, ConfigReading& proble
   top.with_table("metrics", [&](auto& inner) { inner.read("listen", options.metrics_listen); });
   top.with_table("http", [&](auto& inner) { read_http(inner, options.http); });
   top.with_table("redis", [&](auto& inner) { read_redis(inner, options.redis); });
+  top.with_table("backup", [&](auto& inner) { read_backup(inner, options.backup); });
   top.with_tables("access", "access", "token",
                   [&](auto& inner) { read_access(inner, options.access.emplace_back()); });
   top.with_tables("spaces", "spaces", "space",

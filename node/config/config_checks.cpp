@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/backup_config.h"
 #include "config/config.h"
 #include "config/spellings.h"
 #include "rejoin/crdt/value.h"
@@ -302,6 +303,7 @@ Status validate(const NodeOptions& options) {
   if (auto flaw = check(options)) {
     return make_error(ErrorCode::invalid_argument, flaw->what, flaw->option);
   }
+  if (auto valid = validate_backup(options); !valid) return valid;
   return validate_servers(options);
 }
 

@@ -29,6 +29,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backup_schedule.h"
 #include "base/space_observer.h"
 #include "engine/attachments/node_attachments.h"
 #include "engine/device/memory_bound.h"
@@ -141,6 +142,9 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Status follow_attachments(const std::string& space);
   void sync_now();  // ends the sync window without waiting
   PeerChanges& peers() { return peer_changes_; }
+  // Set before any other thread can ask for it. Null in a build without REJOIN_S3.
+  void set_backups(std::unique_ptr<BackupSchedule> backups) { backups_ = std::move(backups); }
+  BackupSchedule* backups() const { return backups_.get(); }
   const std::string& set_aside_store() const { return set_aside_store_; }
 
   SpaceStatus status(const std::string& space) const;
@@ -205,6 +209,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   PeerChanges peer_changes_;
   const DecrementCheck check_decrement_;
   std::shared_ptr<SpaceObserver> observer_;  // may be null
+  std::unique_ptr<BackupSchedule> backups_;
 
   // Under the core's lock.
   RightsAnswers answers_;

@@ -231,6 +231,7 @@ StopProgress Runtime::hand_over() {
 void Runtime::stop(const std::function<void()>& stop_clients) {
   const std::lock_guard only_one(stop_mutex_);
   if (std::exchange(stopped_, true)) return;
+  if (backups_) backups_->stop();
   {
     const auto core = core_.move();
     core.close();

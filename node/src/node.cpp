@@ -1,6 +1,7 @@
 // Assembles a node from the engine and the server.
 #include "rejoin/node/node.h"
 
+#include "backups.h"
 #include "base/search_files.h"
 #include "engine/runtime.h"
 #include "optional_redis.h"
@@ -13,6 +14,7 @@
 namespace rejoin::node {
 
 Result<Node> Node::open(NodeOptions options) {
+  if (auto seeded = seed_from_backup(options); !seeded) return seeded.error();
   std::shared_ptr<SpaceObserver> observer;
 #ifdef REJOIN_SEARCH
   const auto service =
@@ -22,6 +24,7 @@ Result<Node> Node::open(NodeOptions options) {
   auto runtime = Runtime::open(std::move(options), agent::check_not_budget_pool, observer);
   if (!runtime) return runtime.error();
   Node node(*std::move(runtime));
+  schedule_backups(node, *node.runtime_);
 #ifdef REJOIN_SEARCH
   service->indexer().start(node, std::bind_front(&Runtime::log, node.runtime_));
   node.server_->set_search(service);
@@ -68,10 +71,12 @@ void Node::stop() {
 }
 
 Status Node::reload(const Result<NodeOptions>& options) {
-  return runtime_->peers().reload(options, [this](const NodeOptions& wanted) {
+  Status reloaded = runtime_->peers().reload(options, [this](const NodeOptions& wanted) {
     const Status loaded = redis_ ? redis_->reload_certificate() : Status();
     return loaded ? server_->reload(wanted) : loaded;
   });
+  if (reloaded && runtime_->backups()) runtime_->backups()->configure(options->backup);
+  return reloaded;
 }
 
 std::string Node::metrics() const { return server_->metrics(); }

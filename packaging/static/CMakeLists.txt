@@ -17,6 +17,10 @@ rejoin_compile_options(rejoin_static)
 foreach(library demo page simulation node transport crdt)
   target_link_libraries(rejoin_static PRIVATE $<TARGET_FILE:rejoin_${library}>)
 endforeach()
+# The node refers to libcurl only weakly, which would extract nothing from the archive.
+if(REJOIN_STATIC_CURL)
+  target_link_libraries(rejoin_static PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,${REJOIN_STATIC_CURL}>")
+endif()
 # libbsd, for ZeroMQ's strlcpy, comes after the C library: it has its own getentropy, among others.
 target_link_libraries(
   rejoin_static PRIVATE rejoin_unarchived -lcapnp -lkj -lzmq -lsodium -lpgm -lnorm -lprotokit -lsqlite3

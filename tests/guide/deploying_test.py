@@ -22,8 +22,8 @@ REGIONS = ("frankfurt", "virginia")
 QUICKER = "exchange_interval_ms = 50\npeer_timeout_ms = 1000\n"
 
 
-def blocks(language: str) -> list[str]:
-    found = re.findall(r"^```(\w*)\n(.*?)^```", PAGE.read_text(), re.DOTALL | re.MULTILINE)
+def blocks(language: str, page: Path = PAGE) -> list[str]:
+    found = re.findall(r"^```(\w*)\n(.*?)^```", page.read_text(), re.DOTALL | re.MULTILINE)
     return [text for kind, text in found if kind == language]
 
 
@@ -161,7 +161,8 @@ def restore_and_replace(cluster: Deployment, back_up: str, restore: str, replace
 
 
 def play(new_machine: Callable[[str], Machine]) -> None:
-    start, *rotate, upgrade, back_up, restore, add, remove, lost, rename, replace, move = blocks("")
+    start, *rotate, upgrade, add, remove, lost, rename, replace, move = blocks("")
+    *_, back_up, restore = blocks("", PAGE.with_name("backups.md"))
     cluster = Deployment(new_machine)
     try:
         set_up(cluster, start)

@@ -7,6 +7,8 @@ import re
 import subprocess
 from fnmatch import fnmatch
 
+from backed_up import BackedUp
+from fake_s3 import FakeS3
 from hubs import Chain
 from real_nodes import PROGRAM, ROOT, Node, put, wait_until
 
@@ -39,6 +41,8 @@ def test_every_metric_has_the_documented_labels(tmp_path):
         a.ask("apply", space="s", ops=[put("/k", 1)])
         wait_until(lambda: "rejoin_peer_behind_seconds" in exported_labels(a), "the lag")
         exported = exported_labels(a)
+    with FakeS3() as s3, BackedUp(tmp_path, s3.endpoint, "c") as c:
+        exported |= {name: of for name, of in exported_labels(c).items() if "_backup" in name}
     with Chain(tmp_path) as chain:
         exported["rejoin_devices"] = exported_labels(chain.hub())["rejoin_devices"]
     metrics = re.findall(r"^\| `(rejoin_\w+)` \|", PAGE, re.MULTILINE)

@@ -19,7 +19,7 @@ LEVELS = [
     ["node/config", "node/storage"],
     ["node/history", "node/attachments"],
     ["node/backup", "node/engine", "node/search", "node/server"],
-    ["node/redis"],
+    ["node/redis", "node/s3"],
     ["node/src"],
 ]
 LEVEL = {layer: level for level, layers in enumerate(LEVELS) for layer in layers}

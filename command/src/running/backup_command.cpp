@@ -21,6 +21,8 @@
 #include "rejoin/node/backup.h"
 #include "rejoin/node/replace_file.h"
 #include "running_node.h"
+#include "s3_backup_command.h"
+#include "s3_transfer.h"
 #include "text/units.h"
 
 namespace rejoin::command {
@@ -35,6 +37,9 @@ constexpr std::chrono::seconds ask_again_after{1};
 struct BackupOptions {
   RunningNode node;
   std::string file = "-";
+  bool uploads = false;
+  bool is_full = false;
+  bool lists = false;
 };
 
 // Where a backup goes: standard output, or a file that has its name once it is whole.
@@ -103,6 +108,12 @@ std::uint64_t now_millis() {
 }
 
 int run_backup(const BackupOptions& options) {
+  if (options.uploads) return upload_to_s3(options.node, options.is_full);
+  if (options.lists)
+    return list_in_s3(options.node.config, options.file == "-" ? "" : options.file);
+  if (is_s3_url(options.file)) {
+    throw CLI::ValidationError("to back up to S3, set backup.url and use --upload");
+  }
   if (options.file == "-" && ::isatty(STDOUT_FILENO) != 0) {
     throw CLI::ValidationError(
         "cannot write a binary backup to a terminal; specify a file or redirect the output");
@@ -162,14 +173,26 @@ void add_backup_command(CLI::App& app, int& exit_code) {
   command->add_option("file", options->file, "Output file, or - for standard output")
       ->type_name("FILE")
       ->capture_default_str();
+  auto* upload = command
+                     ->add_flag("--upload", options->uploads,
+                                "Upload a backup to the configured bucket (backup.url)")
+                     ->excludes("file");
+  command->add_flag("--full", options->is_full, "Upload a full backup, not an incremental one")
+      ->needs(upload);
+  command
+      ->add_flag("--list", options->lists,
+                 "List the backups at backup.url, or at an s3:// URL given as the file")
+      ->excludes(upload);
   command->footer(
       "The node keeps running. The backup contains everything that was durable when it started,\n"
       "and is verified as it is written. The output file appears only when the backup is\n"
       "complete. Run this command on the node's machine, as the node's user. To restore, use\n"
-      "`rejoin restore`. See docs/how-to/deploying.md.\n\n"
+      "`rejoin restore`. See docs/how-to/backups.md.\n\n"
       "Examples:\n"
       "  rejoin backup --config node.toml frankfurt.backup\n"
-      "  rejoin backup --config node.toml | ssh vault 'cat > frankfurt.backup'\n\n"
+      "  rejoin backup --config node.toml | ssh vault 'cat > frankfurt.backup'\n"
+      "  rejoin backup --config node.toml --upload\n"
+      "  rejoin backup --config node.toml --list\n\n"
       "Exit codes: 0 success, 1 the node is unreachable, its store is corrupt or the backup\n"
       "cannot be written, 2 usage error.");
   command->callback([options, &exit_code] { exit_code = run_backup(*options); });

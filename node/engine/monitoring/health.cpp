@@ -141,6 +141,10 @@ std::vector<std::string> flaws_of(Runtime& runtime) {
   if (const auto core = runtime.core().read(); !runtime.network().discovery().problem().empty()) {
     out.push_back("discovery finds no node: " + runtime.network().discovery().problem());
   }
+  if (const auto backups = runtime.backups() ? runtime.backups()->status() : std::nullopt;
+      backups && !backups->problem.empty()) {
+    out.push_back(backups->problem);
+  }
   if (std::string full = runtime.memory().flaw(*runtime.core().read()); !full.empty()) {
     out.push_back(std::move(full));
   }

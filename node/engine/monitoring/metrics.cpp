@@ -204,6 +204,33 @@ void add_kinds(Families& out, const MessageCounts& kinds, const char* messages_n
   }
 }
 
+void add_backups(Families& out, Runtime& runtime) {
+  const auto status = runtime.backups() ? runtime.backups()->status() : std::nullopt;
+  const BackupStatus backups = status.value_or(BackupStatus());
+  const auto add = [&](const char* name, const char* meaning, auto value) {
+    auto family = out.begin(name, meaning);
+    if (status) family.add(static_cast<double>(value));
+  };
+  add("rejoin_backup_age_seconds",
+      "Time since the last backup in S3 began, or since the node started if there is none.",
+      seconds(backups.age));
+  add("rejoin_backup_last_success_timestamp_seconds",
+      "Unix time at which the last backup in S3 began; 0 if there is none.",
+      static_cast<double>(backups.last_success_millis) / 1000);
+  add("rejoin_backup_interval_seconds", "The configured time between backups.",
+      seconds(backups.interval));
+  add("rejoin_backup_last_duration_seconds", "Duration of the last scheduled backup.",
+      seconds(backups.last_duration));
+  add("rejoin_backup_consecutive_failures",
+      "Scheduled backups that have failed since the last success.", backups.consecutive_failures);
+  add("rejoin_backup_failures_total", "Scheduled backups that failed.", backups.failures);
+  add("rejoin_backups_total", "Scheduled backups that succeeded.", backups.backups);
+  add("rejoin_backup_uploaded_bytes_total", "Bytes of the scheduled backups that succeeded.",
+      backups.uploaded_bytes);
+  add("rejoin_backup_retries_total",
+      "Requests to S3 that were repeated after throttling or a failure.", backups.retries);
+}
+
 std::vector<MetricFamily> collect(Runtime& runtime) {
   Families out;
   out.begin("rejoin_node_info", "Always 1. The labels give the node's name, cluster and version.")
@@ -231,6 +258,7 @@ std::vector<MetricFamily> collect(Runtime& runtime) {
   add_peers(out, spaces);
   add_members(out, runtime);
   add_devices(out, runtime);
+  add_backups(out, runtime);
   return out.take();
 }
 

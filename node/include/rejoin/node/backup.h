@@ -1,5 +1,6 @@
 // Backups: the store of a running node, with the history that it keeps, as one stream of bytes that
-// is checked from end to end. docs/internals/formats.md has the format, docs/how-to/operating.md how it is used.
+// is checked from end to end. docs/internals/formats.md has the format, docs/how-to/backups.md how
+// it is used.
 #pragma once
 
 #include <cstddef>
@@ -25,14 +26,20 @@ struct Backup {
   bool can_rebase = false;  // it is of a leaf, and records when that last agreed with a hub
 };
 
+struct NodeOptions;
+
+// Whether a node that is restored from this backup must not meet its former peers, because the
+// backup is older than NodeOptions::forget_after.
+bool is_too_old_to_rejoin(const Backup& backup, const NodeOptions& options);
+
 // Called again and again: how much of all bytes is done. An error ends the work, and is passed on.
 using BackupProgress = std::function<Status(std::uint64_t done, std::uint64_t total)>;
 
 // Verifies these files of a store and its history and writes them to `out`. They must stay as they
-// are for so long: a running node keeps them so for whoever asks (docs/reference/commands.md, `hold_files`).
-// `progress` is called once more before the backup is declared whole. Of `about`, spaces and bytes
-// are found out. Holds the commits since the database was written in memory. Never from the node's
-// own process, whose locks would go.
+// are for so long: a running node keeps them so for whoever asks (docs/reference/commands.md,
+// `hold_files`). `progress` is called once more before the backup is declared whole. Of `about`,
+// spaces and bytes are found out. Holds the commits since the database was written in memory. Never
+// from the node's own process, whose locks would go.
 //
 // `corrupt` names the damaged row; `io` when a file cannot be read.
 Result<Backup> make_backup(const std::string& directory, const std::vector<StoreFile>& files,

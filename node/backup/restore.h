@@ -1,0 +1,35 @@
+// The steps of a restore that do not depend on where the backup comes from.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "rejoin/node/backup.h"
+
+namespace rejoin::node::backup {
+
+// Takes the files of a backup, piece by piece.
+struct Receiver {
+  std::function<Status(std::string_view name)> begin_file;
+  std::function<Status(std::string_view piece)> write;
+  std::function<Status()> end_file;
+};
+
+// Writes a backup's files to the staging directory, directly or through `files`.
+using FillStaging =
+    std::function<Result<Backup>(const std::string& staging, const Receiver& files)>;
+
+// Calls `fill`, verifies the result, and moves it into `directory`. See restore_backup().
+Result<Restored> restore_store(const std::string& name, const std::string& directory,
+                               const std::string& node, const FillStaging& fill);
+
+// `busy` if the directory has a store, or a part of one.
+Status check_is_free(const std::string& directory);
+// Completes a restore that was killed while it moved its verified files into the directory.
+Status finish_interrupted_restore(const std::string& directory);
+
+ReplicaId drawn_id();
+Error not_written(const std::string& path, int reason);
+
+}  // namespace rejoin::node::backup

@@ -1,0 +1,198 @@
+#include "s3/download.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "backup/restore.h"
+#include "rejoin/node/s3_backup.h"
+#include "rejoin/node/time_text.h"
+#include "s3/format/loaders.h"
+#include "s3/replay.h"
+#include "s3/selection.h"
+#include "storage/disk_store.h"
+#include "storage/history_files.h"
+#include "storage/snapshot/snapshot.h"
+#include "text/units.h"
+
+namespace rejoin::node {
+namespace s3 {
+namespace {
+
+constexpr sqlite::Layout restored_layout{.log_row_bytes_max = 16U << 20, .block_bytes = 16U << 10};
+
+Status download(const Folder& folder, const Manifest& manifest, DumpVisitor& visitor,
+                const TransferHooks& hooks) {
+  Status status = read_dump(*folder.read_patches(manifest), manifest.dump, visitor, hooks);
+  if (!status && status.error().where.empty()) {
+    status.error().where = folder.url(manifest.layers.back().id);
+  }
+  return status;
+}
+
+// Writes a selected backup to a staging directory.
+class Download {
+ public:
+  Download(const Selection& selection, const std::string& staging, const backup::Receiver& files,
+           const TransferHooks& hooks)
+      : folder_(selection.folder), staging_(staging), files_(files), hooks_(hooks) {}
+
+  Status write_store(const Manifest& manifest) const {
+    auto store =
+        sqlite::SnapshotWriter::open(sqlite3_vfs_find(nullptr), sqlite::database_path(staging_),
+                                     manifest.dump.position, restored_layout);
+    if (!store) return std::move(store).error();
+    DumpLoader loader(**store, history::archive_path(staging_), staging_, files_);
+    const Status loaded = download(folder_, manifest, loader, hooks_);
+    return loaded ? (*store)->finish() : loaded;
+  }
+
+  // It also adds the attachments of the later backup, to which the events may refer.
+  Result<std::vector<std::string>> replay(const Manifest& later, std::uint64_t at_millis) const {
+    const std::string later_directory = staging_ + "/later";
+    std::error_code failed;
+    std::filesystem::create_directory(later_directory, failed);
+    if (failed) return backup::not_written(later_directory, failed.value());
+    LogCollector log;
+    DumpLoader loader(log, history::archive_path(later_directory), staging_, files_);
+    if (auto loaded = download(folder_, later, loader, hooks_); !loaded) return loaded.error();
+    auto replayed = replay_until(staging_, later_directory, log, at_millis);
+    std::filesystem::remove_all(later_directory, failed);
+    if (failed) return backup::not_written(later_directory, failed.value());
+    return replayed;
+  }
+
+ private:
+  const Folder& folder_;
+  const std::string& staging_;
+  const backup::Receiver& files_;
+  const TransferHooks& hooks_;
+};
+
+Result<RestoredFromS3> restore_selection(const Selection& selection, const RestoreRequest& request,
+                                         const TransferHooks& hooks) {
+  RestoredFromS3 result{selection.folder.describe(selection.first()).url, {}};
+  const auto fill = [&](const std::string& staging,
+                        const backup::Receiver& files) -> Result<Backup> {
+    const Download to_staging(selection, staging, files, hooks);
+    if (selection.base) {
+      if (auto written = to_staging.write_store(*selection.base); !written) return written.error();
+    }
+    if (selection.later) {
+      auto replayed = to_staging.replay(*selection.later, request.at_millis.value_or(0));
+      if (!replayed) return std::move(replayed).error();
+      result.replayed_spaces = *std::move(replayed);
+    }
+    const Backup& about = selection.first().about;
+    if (selection.base || result.replayed_spaces.size() == about.spaces.size()) return about;
+    return make_error(ErrorCode::not_found,
+                      "this time is before the oldest backup, of " + time_text(about.time_millis) +
+                          ", and not every space keeps its history",
+                      result.url);
+  };
+  auto restored = backup::restore_store(result.url, request.directory, request.node, fill);
+  if (!restored) return std::move(restored).error();
+  result.restored = *std::move(restored);
+  return result;
+}
+
+// Calls `use` with the selected backup, or `if_none` if there are no backups.
+template <class Use, class IfNone>
+auto with_selection(const BackupConfig& config, const RestoreRequest& request,
+                    const TransferHooks& hooks, const Use& use, const IfNone& if_none)
+    -> decltype(use(std::declval<Selection>())) {
+  auto repository = Repository::open(config, request.url, hooks);
+  if (!repository) return std::move(repository).error();
+  const auto selected = select_backup(*repository, request);
+  if (!selected) return selected.error();
+  if (const std::optional<Selection>& selection = *selected) return use(*selection);
+  return if_none();
+}
+
+auto no_backup_at(const std::string& url) {
+  return [&url] { return make_error(ErrorCode::not_found, "there is no backup here", url); };
+}
+
+}  // namespace
+
+Status seed_directory(const NodeOptions& options, const std::function<void(const LogEntry&)>& log) {
+  const BackupConfig& config = options.backup;
+  if (config.seed_url.empty()) return {};
+  if (auto finished = backup::finish_interrupted_restore(options.directory); !finished) {
+    return finished;
+  }
+  if (!backup::check_is_free(options.directory)) return {};
+
+  RestoreRequest request{config.seed_url, options.directory, options.name, options.cluster};
+  request.accept = [&](const Backup& backup) -> Status {
+    if (config.seed_any_age || !is_too_old_to_rejoin(backup, options)) return {};
+    return make_error(ErrorCode::expired,
+                      "this backup is older than forget_after_ms. If another cluster member is "
+                      "still running, start this node without backup.seed_url and it will sync "
+                      "from its peers. Otherwise, set backup.seed_any_age");
+  };
+  TransferHooks hooks;
+  hooks.on_retry = [&](const Error& error) {
+    log({log_warn, "seed_retry", "retrying: " + error.to_string()});
+  };
+  const auto restore = [&](const Selection& selection) -> Status {
+    const StoredBackup seed = selection.folder.describe(selection.first());
+    log({log_info, "seeding",
+         "the data directory is empty; restoring " + size_text(seed.backup.bytes) + " from " +
+             seed.url});
+    return restore_selection(selection, request, hooks);
+  };
+  return with_selection(config, request, hooks, restore, [&] {
+    log({log_info, "seed_absent", "there is no backup at " + config.seed_url + "; starting empty"});
+    return Status();
+  });
+}
+
+}  // namespace s3
+
+Result<RestoredFromS3> restore_from_s3(const BackupConfig& config, const RestoreRequest& request,
+                                       const TransferHooks& hooks) {
+  const auto restore = [&](const s3::Selection& selection) {
+    return s3::restore_selection(selection, request, hooks);
+  };
+  return s3::with_selection(config, request, hooks, restore, s3::no_backup_at(request.url));
+}
+
+Result<StoredBackup> check_in_s3(const BackupConfig& config, const RestoreRequest& request,
+                                 const TransferHooks& hooks) {
+  const auto check = [&](const s3::Selection& selection) -> Result<StoredBackup> {
+    s3::DumpVisitor discard;
+    const Status read = s3::download(selection.folder, selection.first(), discard, hooks);
+    if (!read) return read.error();
+    return selection.folder.describe(selection.first());
+  };
+  return s3::with_selection(config, request, hooks, check, s3::no_backup_at(request.url));
+}
+
+Result<std::vector<StoredBackup>> list_backups(const BackupConfig& config, const std::string& url,
+                                               const TransferHooks& hooks) {
+  auto repository = s3::Repository::open(config, url, hooks);
+  if (!repository) return std::move(repository).error();
+  const auto nodes = s3::find_backups(*repository);
+  if (!nodes) return nodes.error();
+  std::vector<StoredBackup> all;
+  for (const auto& [folder, ids] : *nodes) {
+    for (const s3::BackupId& id : ids) {
+      const auto manifest = folder.read_manifest(id);
+      if (manifest) {
+        all.push_back(folder.describe(*manifest));
+        continue;
+      }
+      if (manifest.error().code == ErrorCode::timeout) return manifest.error();
+      if (manifest.error().code == ErrorCode::not_found) continue;  // it has just expired
+      StoredBackup& listed = all.emplace_back();
+      listed.url = folder.url(id);
+      listed.backup.time_millis = id.time_millis;
+      listed.unreadable = manifest.error();
+    }
+  }
+  std::ranges::stable_sort(all, {}, [](const StoredBackup& one) { return one.backup.time_millis; });
+  return all;
+}
+
+}  // namespace rejoin::node

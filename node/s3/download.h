@@ -1,0 +1,15 @@
+// Restoring from a bucket.
+#pragma once
+
+#include <functional>
+
+#include "base/log_entry.h"
+#include "rejoin/node/options.h"
+
+namespace rejoin::node::s3 {
+
+// Restores BackupConfig::seed_url if the directory has no store. It is no error if there is no
+// backup yet. Any other failure is one, because an empty node might be mistaken for the data.
+Status seed_directory(const NodeOptions& options, const std::function<void(const LogEntry&)>& log);
+
+}  // namespace rejoin::node::s3

@@ -1,0 +1,85 @@
+#include "s3/selection.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace rejoin::node::s3 {
+namespace {
+
+Result<Selection> select_in(const NodeBackups& backups, std::optional<std::uint64_t> at_millis) {
+  Selection selection{backups.folder, {}, {}};
+  const auto later = std::ranges::find_if(
+      backups.ids, [&](const BackupId& id) { return at_millis && id.time_millis > *at_millis; });
+  if (later != backups.ids.begin()) {
+    auto manifest = backups.folder.read_manifest(*std::prev(later));
+    if (!manifest) return std::move(manifest).error();
+    selection.base = *std::move(manifest);
+  }
+  if (later != backups.ids.end()) {
+    auto manifest = backups.folder.read_manifest(*later);
+    if (!manifest) return std::move(manifest).error();
+    selection.later = *std::move(manifest);
+  }
+  return selection;
+}
+
+}  // namespace
+
+const Manifest& Selection::first() const {
+  if (base) return *base;
+  REJOIN_ASSERT(later.has_value());
+  return *later;
+}
+
+Result<std::vector<NodeBackups>> find_backups(Repository& repository) {
+  std::vector<NodeBackups> found;
+  std::string_view path = repository.prefix;
+  if (!path.empty()) path.remove_suffix(1);
+  const std::size_t name_at = path.rfind('/') + 1;
+  if (const auto id = BackupId::parse(path.substr(name_at))) {
+    found.push_back({Folder(repository, std::string(path.substr(0, name_at))), {*id}});
+    return found;
+  }
+  std::vector<std::string> prefixes{repository.prefix};
+  for (std::size_t i = 0; i < prefixes.size(); ++i) {
+    const Folder folder(repository, prefixes[i]);
+    auto listing = folder.list();
+    if (!listing) return std::move(listing).error();
+    if (!listing->complete.empty()) {
+      found.push_back({folder, std::move(listing->complete)});
+    } else if (i == 0) {
+      prefixes.insert(prefixes.end(), listing->subfolders.begin(), listing->subfolders.end());
+    }
+  }
+  return found;
+}
+
+Result<std::optional<Selection>> select_backup(Repository& repository,
+                                               const RestoreRequest& request) {
+  auto candidates = find_backups(repository);
+  if (!candidates) return std::move(candidates).error();
+  // Its own backups may have writes and spaces that no other node has.
+  const std::string own = repository.prefix_of_node(request.node);
+  std::ranges::sort(*candidates, std::greater(), [&](const NodeBackups& backups) {
+    return std::pair(backups.folder.prefix() == own, *backups.ids.rbegin());
+  });
+  std::optional<Error> refusal;
+  for (const NodeBackups& backups : *candidates) {
+    auto selection = select_in(backups, request.at_millis);
+    if (!selection) return std::move(selection).error();
+    const Manifest& manifest = selection->first();
+    Status accepted = request.accept(manifest.about);
+    if (!request.cluster.empty() && manifest.about.cluster != request.cluster) {
+      accepted = make_error(
+          ErrorCode::invalid_argument,
+          "the backup is of the cluster " + manifest.about.cluster + ", not of " + request.cluster);
+    }
+    if (accepted) return std::optional(*std::move(selection));
+    accepted.error().where = backups.folder.url(manifest.layers.back().id);
+    if (!refusal) refusal = std::move(accepted).error();
+  }
+  if (refusal) return *refusal;
+  return std::optional<Selection>();
+}
+
+}  // namespace rejoin::node::s3
