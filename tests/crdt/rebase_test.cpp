@@ -203,6 +203,25 @@ TEST(Rebase, a_winning_removal_also_wins_where_it_was_forgotten) {
   EXPECT_EQ(other.root().set("tags", Type::remove_wins_set).size(), 0U);
 }
 
+TEST(Rebase, an_addition_replaces_a_collected_removal_next_to_a_late_one) {
+  Fleet f;
+  const auto tags = [](Transaction& t) { return t.root().set("tags", Type::remove_wins_set); };
+  write(f.device, [&](Transaction& t) { return tags(t).remove(Value(1)); });
+  write(f.hub, [&](Transaction& t) { return tags(t).remove(Value(1)); });
+  Document other(ReplicaId::from_words(3, 3));
+  ASSERT_TRUE(other.join(f.hub).ok());
+  other.prune(other.clock());
+  const Delta late = f.device.whole();
+  f.come_back();
+  ASSERT_TRUE(other.join(late).ok());
+
+  Transaction adding = other.begin({});
+  ASSERT_TRUE(tags(adding).add(Value(1)).ok());
+  ASSERT_TRUE(f.hub.apply(*adding.commit()).ok());
+  EXPECT_EQ(f.hub.root().set("tags", Type::remove_wins_set).size(), 1U);
+  EXPECT_EQ(other.hash(), f.hub.hash());
+}
+
 TEST(Rebase, a_removal_reaches_what_a_sibling_has_inserted_again) {
   Fleet f;
   write(f.hub, [](Transaction& t) { return t.root().text("t").insert(0, "ad"); });

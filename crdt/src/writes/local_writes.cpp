@@ -124,18 +124,18 @@ void LocalWrites::put(NodeIndex index, const Value& value) {
   Cells::Change change(cells_, index);
   Entries& entries = std::get<Entries>(tree_.node(index).cell);
   Writer out(event_->effects);
-  if (entries.empty() && tree_.node(index).type == Type::element &&
-      tree_.removal_wins(tree_.node(index))) {
-    out.varint(writers_.floors.forgotten.size());
-    for (const auto& [id, last] : writers_.floors.forgotten)
-      encode_dot({writers_.find(id), last}, out);
+  if (tree_.node(index).type == Type::element && tree_.removal_wins(tree_.node(index))) {
+    // Other replicas may still hold entries that were collected here, even if the element has
+    // entries here too: those of an absent device arrive after the collection.
+    Clock replaced = writers_.floors.forgotten;
+    for (const Entry& e : entries) replaced.advance(writers_.to_dot(e.dot()));
+    out.varint(replaced.size());
+    for (const auto& [id, last] : replaced) encode_dot({writers_.find(id), last}, out);
   } else {
     out.varint(entries.size());
-    for (const Entry& e : entries) {
-      encode_dot(e.dot(), out);
-      ++writers_[e.replica].stale;
-    }
+    for (const Entry& e : entries) encode_dot(e.dot(), out);
   }
+  for (const Entry& e : entries) ++writers_[e.replica].stale;
   value.encode(out);
   undo_.take_entries(index, tree_.node(index));
   entries.push_back(Entry{sequence, writers_.own(), event_->options.time, value});
