@@ -106,6 +106,11 @@ TEST(Fleet, a_revoked_device_gets_no_queued_message) {
   EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 491879369}).failure, "");
 }
 
+// In this run, a device rebases on a hub that still has tombstones which the device had collected.
+TEST(Fleet, a_device_collects_the_tombstones_that_a_rebase_brings_back) {
+  EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 526742514}).failure, "");
+}
+
 TEST(Fleet, hubs_keep_removals_for_a_device_that_is_not_stale_yet) {
   const Result<Scenario> scenario = Scenario::from_toml(R"(
     duration = "20s"

@@ -6,6 +6,7 @@
 #include "broadcast/broadcast.h"
 #include "catch_up/reports.h"
 #include "fleet/rebases.h"
+#include "garbage/collection.h"
 #include "rejoin/crdt/rebase.h"
 #include "space/commits.h"
 #include "space/log.h"
@@ -156,6 +157,7 @@ void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstrea
 
 void Rebases::note_rebased(SpaceReplica& space, const Peer& peer) {
   ++counters().rebases;
+  uses_.collection.note_rebased(space);
   links_.at(space, peer).complete_until.reset();
   const std::optional<Millis> asked_at = std::exchange(links_.at(space, peer).asked_at, {});
   advance(space, peer, asked_at.value_or(synced_at(space, peer).value_or(0)));

@@ -62,7 +62,12 @@ void Collection::note_stable(SpaceReplica& space, const Clock& stable) {
   State& state = spaces_[space];
   if (state.stable.clock().includes(told)) return;
   state.stable.adopt(told);
-  state.is_told_more = true;
+  state.has_new_garbage = true;
+  look_soon(space);
+}
+
+void Collection::note_rebased(SpaceReplica& space) {
+  spaces_[space].has_new_garbage = true;
   look_soon(space);
 }
 
@@ -179,8 +184,7 @@ void Collection::collect(SpaceReplica& space) {
   if (counted) seen_by_present.join(counted->clock);
   bool is_ripe = false;
   if (is_device() && has_devices(space)) {
-    is_ripe =
-        std::exchange(state.is_told_more, false) || state.retired != space.document.retired_hash();
+    is_ripe = state.retired != space.document.retired_hash();
     if (waits) ask_hub(space);
   } else if (waits) {
     std::optional<StableClock::Kept> kept = census.take_kept(space);
@@ -199,6 +203,7 @@ void Collection::collect(SpaceReplica& space) {
   } else {
     state.stable.forget_candidates();
   }
+  is_ripe = std::exchange(state.has_new_garbage, false) || is_ripe;
   if (is_ripe && uses_.retirement.has_strangers(space)) uses_.retirement.retire(space);
   const bool are_named = uses_.membership.has_overlay() || !options().members.empty();
   if (are_named) {

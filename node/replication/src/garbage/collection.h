@@ -37,6 +37,8 @@ class Collection : Part {
                          const Clock& durable, std::uint64_t their_view);
   // On a device, which collects only within what its hub has found stable.
   void note_stable(SpaceReplica& space, const Clock& stable);
+  // A rebase adopts sequences whole, with tombstones that may have been collected here before.
+  void note_rebased(SpaceReplica& space);
   void look_soon(SpaceReplica& space);
   // What is due; gives when to look again.
   void run(SpaceReplica& space);
@@ -78,8 +80,8 @@ class Collection : Part {
     StateHash retired;      // what these leave out
     StableClock stable;
     Clock mark;
-    bool is_told_more = false;  // note_stable()
-    Micros ask_at = never;      // ask_hub()
+    bool has_new_garbage = false;  // note_stable(), note_rebased()
+    Micros ask_at = never;         // ask_hub()
   };
   struct Link {
     // The durable clock of its last complete report that we have caught up with: below it nothing
