@@ -83,7 +83,7 @@ Response run_request(ClientSession& session, json& request) {
     // An HTTP request is refused before its body is read.
     if (!session.caller && !session.only_reads && command.name != "stop" &&
         session.server.is_draining()) {
-      refuse(ErrorCode::busy, stopping_message);
+      refuse(ErrorCode::closed, stopping_message);
     }
     const std::chrono::milliseconds timeout = timeout_of(session, command, request);
     if ((command.name == "watch" || timeout > default_timeout) &&

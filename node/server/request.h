@@ -60,7 +60,8 @@ struct Request {
 
 using Response = Task<nlohmann::json>;
 
-inline constexpr const char* stopping_message = "the node is stopping; use another node";
+// Released Python clients recognize a node that goes away by `closed` and "the node stop".
+inline constexpr const char* stopping_message = "the node stopped taking requests; use another one";
 
 nlohmann::json error_json(const Error& error);
 nlohmann::json clock_json(const Clock& clock);

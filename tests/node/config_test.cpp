@@ -248,8 +248,9 @@ TEST(Config, an_overlay_is_read_and_what_cannot_work_is_refused) {
   EXPECT_EQ(refusal("name = \"a\"\n[overlay]\nneighbours = 65"),
             "node.toml:3: overlay.neighbours: must be between 1 and 64");
   EXPECT_EQ(refusal("name = \"a\"\n[overlay]\nseeds = 1"),
-            "node.toml:3: overlay.seeds: unknown key; valid keys: advertise, leaf, leaves_max, "
-            "neighbours, region, remove_dead_after_ms");
+            "node.toml:3: overlay.seeds: unknown key; valid keys: advertise, discover, "
+            "discover_interval_ms, leaf, leave_after_ms, leaves_max, neighbours, region, "
+            "remove_dead_after_ms");
   EXPECT_EQ(refusal("name = \"a\"\n[overlay]\nregion = \"a\\u0007b\""),
             "node.toml:3: overlay.region: contains control characters");
 }

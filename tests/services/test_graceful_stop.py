@@ -59,7 +59,7 @@ def test_running_requests_finish_and_new_ones_are_refused(folder, dns):
         a.process.terminate()
         wait_until(lambda: post(a, "hello")[0].status == 503)
         assert post(a, "apply", space="s", ops=[put("/b", 1)])[1]["error"]["code"] == "busy"
-        assert a.answer("apply", space="s", ops=[put("/b", 1)])["error"]["code"] == "busy"
+        assert a.answer("apply", space="s", ops=[put("/b", 1)])["error"]["code"] == "closed"
         b.process.send_signal(signal.SIGCONT)
         assert write.result()[1]["ok"]
     assert a.process.wait(PATIENCE) == 0
