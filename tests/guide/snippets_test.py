@@ -9,6 +9,7 @@ A fenced block is taken by its language:
   admin   requests on an admin socket (->), and answers that have the same fields (<-)
   cpp     compiles, as a file where it includes anything, otherwise as the body of a function
   bash, ts, nginx, haproxy   are run by tests/server/test_page.py
+  bash    in how-to/redis.md is run by tests/redis/test_redis_page.py
   bash, yaml   in how-to/kubernetes.md are run by tests/kubernetes/test_pages.py
 The tutorials in docs/getting-started are played by test_tutorials.py instead.
 A line `<!-- not run: REASON -->` before a block leaves it out.
