@@ -46,11 +46,6 @@ std::size_t limit_option(const Arguments& arguments, std::size_t index) {
   return limit == 0 ? SIZE_MAX : limit;
 }
 
-ScanArguments member_scan_arguments(const Call& call, KeyType type) {
-  ScanArguments cursor_only(Arguments(call.from(0).first(3)), 2);
-  return call.key(call[1], type).exists() ? ScanArguments(call, 2) : cursor_only;
-}
-
 MultiPop::MultiPop(const Arguments& arguments, std::size_t index, std::string_view front,
                    std::string_view back) {
   const std::size_t key_count =

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "redis/commands/call.h"
-#include "redis/commands/scan.h"
 
 namespace rejoin::node::redis {
 
@@ -34,9 +33,6 @@ bool is_first_of(const Arguments& arguments, std::size_t index, std::string_view
                  std::string_view second);
 // The `[LIMIT n]` of SINTERCARD and ZINTERCARD, from `index` on. SIZE_MAX if there is none.
 std::size_t limit_option(const Arguments& arguments, std::size_t index);
-
-// Of SSCAN and ZSCAN. Redis checks the cursor, then the key, and the options only if it exists.
-ScanArguments member_scan_arguments(const Call& call, KeyType type);
 
 // `numkeys key... <front | back> [COUNT count]`, as LMPOP and ZMPOP take it at `index`.
 struct MultiPop {

@@ -179,7 +179,7 @@ void hrandfield(Call& call) {
 }
 
 void hscan(Call& call) {
-  const ScanArguments scan(call, 2);
+  const ScanArguments scan = member_scan_arguments(call, KeyType::hash);
   const MapView hash = hash_argument(call);
   const std::vector<std::string> names = field_names(hash);
   const MemberPage page(scan, names.size());

@@ -37,6 +37,11 @@ bool ScanArguments::matches(std::string_view bytes) const {
   return !pattern || matches_glob(*pattern, bytes);
 }
 
+ScanArguments member_scan_arguments(const Call& call, KeyType type) {
+  ScanArguments cursor_only(Arguments(call.from(0).first(3)), 2);
+  return call.key(call[1], type).exists() ? ScanArguments(call, 2) : cursor_only;
+}
+
 MemberPage::MemberPage(const ScanArguments& scan, std::size_t size) : scan_(scan) {
   const std::size_t pages =
       size <= one_page_max ? 1 : std::clamp<std::size_t>(size / scan.count, 1, member_pages_max);

@@ -22,6 +22,9 @@ struct ScanArguments {
   std::optional<std::string> type;
 };
 
+// Of HSCAN, SSCAN and ZSCAN. Redis checks the cursor, then the key, and the options if it exists.
+ScanArguments member_scan_arguments(const Call& call, KeyType type);
+
 // A page of a collection: the members whose hashes lie in a range that starts at the cursor. So a
 // cursor is valid on every node, and whatever is added or removed meanwhile.
 class MemberPage {
