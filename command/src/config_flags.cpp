@@ -24,10 +24,11 @@ void ConfigFlags::add_options(CLI::App& command) {
     std::string flag = "--" + key;
     std::ranges::replace_if(
         flag, [](char c) { return c == '.' || c == '_'; }, '-');
-    const auto set_key = [this, key, flag](const std::string& value) {
-      settings_.push_back({key, value, flag});
+    const auto set_key = [this, key, flag](const CLI::results_t& values) {
+      settings_.push_back({key, values.back(), flag});
+      return true;
     };
-    command.add_option_function<std::string>(flag, set_key)->trigger_on_parse()->group("");
+    command.add_option(flag, CLI::callback_t(set_key))->trigger_on_parse()->group("");
   }
 }
 

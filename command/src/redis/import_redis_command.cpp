@@ -123,8 +123,7 @@ int import_redis(const RedisImportOptions& options) {
   } while (cursor != "0");
   progress.clear();
   std::cout << "copied " << copier.copied_keys() << " keys (" << size_text(copier.copied_bytes())
-            << ")" << (failures > 0 ? "; " + std::to_string(failures) + " failed" : "")
-            << std::endl;
+            << ")" << (failures > 0 ? "; " + std::to_string(failures) + " failed" : "") << '\n';
   return failures > 0 ? exit_failed : exit_done;
 }
 

@@ -42,6 +42,10 @@ std::string last_socket_error() {
   return errno == 0 ? "it closed the connection" : std::generic_category().message(errno);
 }
 
+std::string transfer_error(long count) {
+  return count == 0 ? "it closed the connection" : last_socket_error();
+}
+
 }  // namespace
 
 RedisUrl RedisUrl::parse(std::string_view text) {
@@ -141,7 +145,7 @@ RespReply RespClient::receive() {
     errno = 0;
     const long count = tls_ ? SSL_write(tls_.get(), rest.data(), static_cast<int>(size))
                             : ::send(socket_.get(), rest.data(), size, 0);
-    if (count <= 0) fail("cannot send: " + last_socket_error());
+    if (count <= 0) fail("cannot send: " + transfer_error(count));
     rest.remove_prefix(static_cast<std::size_t>(count));
   }
   output_.clear();
@@ -162,7 +166,7 @@ void RespClient::read_more() {
   const long count = tls_ ? SSL_read(tls_.get(), piece.data(), static_cast<int>(piece.size()))
                           : ::recv(socket_.get(), piece.data(), piece.size(), 0);
   if (count <= 0) {
-    fail("cannot read: " + last_socket_error() + (tls_ ? "" : "; if it uses TLS, use rediss://"));
+    fail("cannot read: " + transfer_error(count) + (tls_ ? "" : "; if it uses TLS, use rediss://"));
   }
   input_.append(piece.data(), static_cast<std::size_t>(count));
 }

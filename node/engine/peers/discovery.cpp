@@ -146,7 +146,8 @@ std::vector<Dial> Discovery::take_up(Round round, Core& core, Now now) {
     nodes.push_back(node);
     const auto before = found_.find(node);
     if (before != found_.end() && before->second == endpoint) continue;
-    watches_.log({log_info, "peer_discovered", "found " + node + " at " + endpoint, "", node});
+    watches_.log(
+        {log_info, "peer_discovered", ("found " + node).append(" at ").append(endpoint), "", node});
     if (before != found_.end() && std::ranges::count(neighbours, node) > 0) {
       moved.push_back({node, endpoint});
     }

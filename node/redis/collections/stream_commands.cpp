@@ -291,8 +291,8 @@ void xread(Call& call) {
     const std::size_t count = std::min(read.count, stream.size() - first);
     if (count > 0) found.emplace_back(read.keys[i], stream.entries({first, first + count}));
   }
-  if (found.empty() && !read.timeout) return call.reply().null_array();
   if (found.empty()) {
+    if (!read.timeout) return call.reply().null_array();
     return call.block({.keys = {read.keys.begin(), read.keys.end()},
                        .type = KeyType::stream,
                        .timeout = *read.timeout,

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 
+#include "redis/commands/call.h"
 #include "redis/commands/table.h"
 #include "rejoin/crdt/types/subtree.h"
 

@@ -147,7 +147,8 @@ void Executor::serve_waiters(Database& database) {
 
 // Returns false if the key does not exist, so that no further client can be served.
 bool Executor::retry(Database& database, const ClientPtr& client, const std::string& key) {
-  if (!client->blocked || client->blocked->is_interrupted || client->is_dropped ||
+  std::optional<BlockedCommand>& blocked = client->blocked;
+  if (!blocked || blocked->is_interrupted || client->is_dropped ||
       client->connection->has_input_ended()) {
     return true;
   }
@@ -155,7 +156,7 @@ bool Executor::retry(Database& database, const ClientPtr& client, const std::str
     client->drop();
     return true;
   }
-  client->blocked->ready_key = key;
+  blocked->ready_key = key;
   const std::size_t job = client->next_job;
   Batch batch(instance_, database);
   batch.run({&client, 1}, 1);

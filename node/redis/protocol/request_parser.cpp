@@ -70,7 +70,8 @@ std::string_view read_inline_word(std::span<char> line, std::size_t& at) {
     }
     *out++ = byte;
   }
-  if (at == line.size() || (++at < line.size() && !is_blank(line[at]))) {
+  ++at;  // the closing quote
+  if (at > line.size() || (at < line.size() && !is_blank(line[at]))) {
     fail_protocol("unbalanced quotes in request");
   }
   return {begin, out};

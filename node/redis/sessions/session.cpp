@@ -182,7 +182,8 @@ class Session {
       }
       durable_by = no_deadline;
       send_replies();
-      const BlockedCommand& blocked = client_.blocked.value();
+      if (!client_.blocked) break;
+      const BlockedCommand& blocked = *client_.blocked;
       if (connection_.has_input_ended() || instance_.is_draining) {
         client_.is_dropped = true;
         co_await connection_.flush(farewell_timeout);

@@ -14,7 +14,8 @@
 namespace rejoin::node {
 
 bool Departure::may_leave() const {
-  return options().overlay && options().overlay->leave_after > Micros{0} && !is_device() &&
+  const auto& overlay = options().overlay;
+  return overlay && overlay->leave_after > Micros{0} && !is_device() &&
          uses_.spaces.find(members_space) != nullptr;
 }
 
@@ -23,7 +24,7 @@ bool Departure::has(const Peer& peer, const SpaceReplica& space) const {
   const Holding* holding = uses_.holdings.find(space, peer);
   if (holding == nullptr) return false;
   if (may_leave()) return holding->durable().includes(space.document.clock());
-  return holding->has(clocks_->at(space.name));
+  return clocks_ && holding->has(clocks_->at(space.name));
 }
 
 bool Departure::has_staying_member() const {
