@@ -34,8 +34,9 @@ Status check_known_to_first_release(const Path& path, const std::string& holder,
 Path path_of_stored_cell(std::string_view key) {
   std::vector<Step> steps;
   for (Reader in(key); !in.at_end();) {
-    const auto type = static_cast<Type>(in.u8());
-    steps.push_back({type, Value::decode(in).value()});
+    const std::uint8_t type = in.u8();
+    if (!in.ok()) break;
+    steps.push_back({static_cast<Type>(type), Value::decode(in).value()});
   }
   return Path(std::move(steps));
 }

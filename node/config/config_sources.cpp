@@ -109,7 +109,7 @@ std::optional<std::string> warning_for(const std::string& name, const std::strin
     const std::string known = variable_of(key);
     const std::size_t slips_max = key.full().size() > 6 ? 2 : 1;
     if (known == name + "_MS" || edit_distance(name, known) <= slips_max) {
-      return ignored + "; did you mean " + known + "?";
+      return (ignored + "; did you mean ").append(known).append("?");
     }
     is_in_table = is_in_table || name.starts_with(known + '_');
   }

@@ -20,7 +20,7 @@ using testing::ElementsAre;
 
 constexpr double infinity = std::numeric_limits<double>::infinity();
 
-class sorted_set : public testing::Test {
+class SortedSet : public testing::Test {
  protected:
   static EventPtr assign(Site& site, const Value& member, double score) {
     return site.commit([&](MapRef root) { EXPECT_TRUE(root.sorted_set("z").set(member, score)); });
@@ -57,7 +57,7 @@ class sorted_set : public testing::Test {
   Site b{ReplicaId::from_words(2, 2), 100};
 };
 
-TEST_F(sorted_set, increments_sum_and_survive_a_concurrent_removal_or_assignment) {
+TEST_F(SortedSet, increments_sum_and_survive_a_concurrent_removal_or_assignment) {
   assign(a, "ann", 10);
   exchange(a, b);
   add(a, "ann", 1);
@@ -75,14 +75,14 @@ TEST_F(sorted_set, increments_sum_and_survive_a_concurrent_removal_or_assignment
   EXPECT_EQ(score(a, "ann"), 200.5);
 }
 
-TEST_F(sorted_set, opposite_infinities_do_not_merge_into_nan) {
+TEST_F(SortedSet, opposite_infinities_do_not_merge_into_nan) {
   add(a, "m", infinity);
   add(b, "m", -infinity);
   exchange(a, b);
   EXPECT_EQ(score(a, "m"), -infinity);
 }
 
-TEST_F(sorted_set, strings_and_bytes_are_ordered_together) {
+TEST_F(SortedSet, strings_and_bytes_are_ordered_together) {
   for (const Value& member : {Value("b"), Value::bytes("a\xFF"), Value("a"), Value(7)}) {
     assign(a, member, 1);
   }
@@ -91,7 +91,7 @@ TEST_F(sorted_set, strings_and_bytes_are_ordered_together) {
                           ScoredMember{Value::bytes("a\xFF"), 1}, ScoredMember{"b", 1}));
 }
 
-TEST_F(sorted_set, a_rejected_write_changes_nothing) {
+TEST_F(SortedSet, a_rejected_write_changes_nothing) {
   Transaction transaction = a.begin();
   SortedSetRef set = transaction.root().sorted_set("z");
   EXPECT_EQ(set.set("m", std::numeric_limits<double>::quiet_NaN()).error().code,
@@ -110,7 +110,7 @@ TEST_F(sorted_set, a_rejected_write_changes_nothing) {
   EXPECT_EQ(transaction.commit(), nullptr);
 }
 
-TEST_F(sorted_set, json_round_trips_and_only_differences_are_written) {
+TEST_F(SortedSet, json_round_trips_and_only_differences_are_written) {
   const json wanted = json::parse(R"({"z": {"$sorted_set": [
       {"member": "low", "score": {"$double": "-inf"}}, {"member": 7, "score": 1.5}]}})");
   for (const bool is_first : {true, false}) {
@@ -123,7 +123,7 @@ TEST_F(sorted_set, json_round_trips_and_only_differences_are_written) {
   EXPECT_EQ(*to_json(a.document, *Path::parse("/sorted_set:z/counter:integer:7")), 1.5);
 }
 
-TEST_F(sorted_set, json_that_only_resembles_one_stays_a_map) {
+TEST_F(SortedSet, json_that_only_resembles_one_stays_a_map) {
   for (const char* entries : {"[1]", R"([{"member": 1, "score": "high"}])",
                               R"([{"member": 1, "score": 1}, {"member": 1, "score": 2}])"}) {
     const json wanted = {{"z", {{"$sorted_set", json::parse(entries)}}}};
@@ -133,7 +133,7 @@ TEST_F(sorted_set, json_that_only_resembles_one_stays_a_map) {
   }
 }
 
-TEST_F(sorted_set, each_kind_of_write_can_be_reverted) {
+TEST_F(SortedSet, each_kind_of_write_can_be_reverted) {
   std::vector events{assign(a, "m", 10), add(a, "m", 0.5), add(a, "m", 2)};
   revert_at(events, 1);
   EXPECT_EQ(score(a, "m"), 12);
@@ -151,7 +151,7 @@ TEST_F(sorted_set, each_kind_of_write_can_be_reverted) {
   EXPECT_EQ(score(a, "new"), std::nullopt);
 }
 
-TEST_F(sorted_set, origins_and_writes_report_scores_as_doubles) {
+TEST_F(SortedSet, origins_and_writes_report_scores_as_doubles) {
   assign(a, "m", 10);
   EXPECT_EQ(writes_of(*add(a, "m", 0.5)).front().total_value(), Value(10.5));
   EXPECT_THAT(a.document.origins(*Path::parse("/sorted_set:z")),
@@ -159,7 +159,7 @@ TEST_F(sorted_set, origins_and_writes_report_scores_as_doubles) {
                           testing::Field(&Origin::value, Value(10.0))));
 }
 
-TEST_F(sorted_set, a_write_after_expiry_starts_from_empty_until_the_clock_is_corrected) {
+TEST_F(SortedSet, a_write_after_expiry_starts_from_empty_until_the_clock_is_corrected) {
   const auto at = [](int millis) { return WallTime(std::chrono::milliseconds(millis)); };
   set_time(a.document, at(1));
   for (int i = 0; i < 40; ++i) assign(a, i, 10);
@@ -180,7 +180,7 @@ TEST_F(sorted_set, a_write_after_expiry_starts_from_empty_until_the_clock_is_cor
               ElementsAre(ScoredMember{39, 10}, ScoredMember{1, 10.5}));
 }
 
-TEST_F(sorted_set, readers_may_update_the_index_concurrently) {
+TEST_F(SortedSet, readers_may_update_the_index_concurrently) {
   for (int round = 0; round < 50; ++round) {
     b.commit([&](MapRef root) {
       for (int i = 0; i < 100; ++i) EXPECT_TRUE(root.sorted_set("z").set(i, (i + round) % 100));
@@ -193,7 +193,7 @@ TEST_F(sorted_set, readers_may_update_the_index_concurrently) {
   }
 }
 
-TEST_F(sorted_set, key_order_follows_sets_and_maps) {
+TEST_F(SortedSet, key_order_follows_sets_and_maps) {
   a.commit([](MapRef root) {
     for (int i = 10; i < 50; ++i) {
       EXPECT_TRUE(root.set("s").add(std::to_string(i)));

@@ -24,7 +24,7 @@ std::optional<Result<std::string>> advance(Probe& probe) {
   }
   if (zmq::message_t answer; dealer.socket.recv(answer, zmq::recv_flags::dontwait)) {
     const std::string_view text = answer.to_string_view();
-    const std::string name(text.substr(std::min(text.size(), name_answer_prefix.size())));
+    std::string name(text.substr(std::min(text.size(), name_answer_prefix.size())));
     if (text.starts_with(name_answer_prefix) && is_valid_name(name)) return name;
     return make_error(ErrorCode::malformed, "its answer is not that of a Rejoin node");
   }
@@ -46,9 +46,9 @@ void ask_with_key(const ZmqOptions& options, const std::string& key,
   std::map<std::string, Probe> probes;
   for (const std::string& endpoint : endpoints) {
     auto dealer = dialled(context, options, "a discovered node", endpoint, {endpoint, key});
-    if (dealer) probes[endpoint].dealer = *std::move(dealer);
     names.insert_or_assign(endpoint,
                            dealer ? make_error(ErrorCode::timeout, "no response") : dealer.error());
+    if (dealer) probes[endpoint].dealer = *std::move(dealer);
   }
   const auto deadline = steady_clock::now() + timeout;
   while (!probes.empty() && steady_clock::now() < deadline) {
@@ -62,8 +62,8 @@ void ask_with_key(const ZmqOptions& options, const std::string& key,
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - steady_clock::now());
     zmq_poll(items.data(), static_cast<int>(items.size()), std::max<long>(left.count(), 0));
     for (auto probe = probes.begin(); probe != probes.end();) {
-      auto outcome = advance(probe->second);
-      if (outcome) names.insert_or_assign(probe->first, *std::move(outcome));
+      const auto outcome = advance(probe->second);
+      if (outcome) names.insert_or_assign(probe->first, *outcome);
       probe = outcome ? probes.erase(probe) : std::next(probe);
     }
   }

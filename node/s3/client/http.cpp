@@ -158,6 +158,7 @@ Result<HttpResponse> HttpClient::send(const HttpRequest& request,
   curl_->set(handle, CURLOPT_HTTPHEADER, headers);
   if (!request.body.empty()) {
     curl_->set(handle, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
+    // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the size is set above
     curl_->set(handle, CURLOPT_POSTFIELDS, request.body.data());
   }
   curl_->set(handle, CURLOPT_ERRORBUFFER, detail.data());

@@ -17,8 +17,8 @@ constexpr std::size_t trailer_bytes = tag_bytes + nonce_bytes + key_id_bytes + m
 constexpr const char* kdf_context = "rjbackup";
 
 unsigned char* as_bytes(char* text) { return reinterpret_cast<unsigned char*>(text); }
-const unsigned char* as_bytes(const char* text) {
-  return reinterpret_cast<const unsigned char*>(text);
+const unsigned char* as_bytes(std::string_view text) {
+  return reinterpret_cast<const unsigned char*>(text.data());
 }
 
 std::string object_checksum(std::string_view name, std::string_view contents) {
@@ -64,8 +64,7 @@ void Envelope::seal(std::string_view name, std::string& contents) const {
   std::string tag(tag_bytes, '\0');
   crypto_aead_xchacha20poly1305_ietf_encrypt_detached(
       as_bytes(contents.data()), as_bytes(tag.data()), nullptr, as_bytes(contents.data()),
-      contents.size(), as_bytes(name.data()), name.size(), nullptr, as_bytes(nonce.data()),
-      key_->data());
+      contents.size(), as_bytes(name), name.size(), nullptr, as_bytes(nonce), key_->data());
   contents.append(tag).append(nonce).append(key_id_).append(encrypted_magic);
 }
 
@@ -102,8 +101,8 @@ Status Envelope::decrypt(const Key& key, std::string_view name, std::string& obj
   }
   object.resize(size);
   const int failed = crypto_aead_xchacha20poly1305_ietf_decrypt_detached(
-      as_bytes(object.data()), nullptr, as_bytes(object.data()), size, as_bytes(trailer.data()),
-      as_bytes(name.data()), name.size(), as_bytes(trailer.data() + tag_bytes), key.data());
+      as_bytes(object.data()), nullptr, as_bytes(object.data()), size, as_bytes(trailer),
+      as_bytes(name), name.size(), as_bytes(trailer.substr(tag_bytes)), key.data());
   return failed == 0 ? Status() : Status(damaged_object("it fails authentication"));
 }
 

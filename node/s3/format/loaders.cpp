@@ -61,8 +61,9 @@ Status DumpLoader::store_row(RowKind kind, std::string_view fields) {
     if (!in.ok() || space < std::exchange(cell_space_, space)) return invalid_row();
     return store_.cell(space, key, in.raw(in.remaining()));
   }
-  const auto record = static_cast<RecordKind>(in.u8());
-  return in.ok() ? store_.record(space, record, in.raw(in.remaining())) : invalid_row();
+  const std::uint8_t record_kind = in.u8();
+  if (!in.ok()) return invalid_row();
+  return store_.record(space, static_cast<RecordKind>(record_kind), in.raw(in.remaining()));
 }
 
 Status DumpLoader::begin_history(std::string_view fields) {
