@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import secrets
 import ssl
 import time
 from collections.abc import Sequence
@@ -39,6 +40,7 @@ class HttpTransport(Transport):
         self.retry_for = retry_for
         self._tokens: dict[str, Tokens] = {}
         super().__init__(",".join(urls))
+        self.client_id = secrets.token_hex(4)
 
     def call(self, request: Json) -> Json:
         return run(self._call(request))
@@ -75,6 +77,7 @@ class HttpTransport(Transport):
     def _forget_connections(self) -> None:
         for endpoint in self.endpoints:
             endpoint.idle = []
+        self.client_id = secrets.token_hex(4)  # a forked process fails over on its own
         super()._forget_connections()
 
     def _call(self, request: Json) -> Waits[Json]:

@@ -39,6 +39,7 @@ class Transport(ABC):
     def __init__(self, address: str) -> None:
         self.address = address
         self.name = ""
+        self.client_id = ""  # set if its writes can reach other nodes than `name`
         self.closed = False
         self.spaces: dict[str, Json] = {}  # the request that opens each
         self.streams: weakref.WeakValueDictionary[int, Stream] = weakref.WeakValueDictionary()

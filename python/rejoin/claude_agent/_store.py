@@ -9,6 +9,9 @@
             /mtime          max_register   of the main transcript
             /summary        register       JSON text: the SDK's summary, and what it covers
 ```
+
+The batches of one `node` must never be concurrent. An HTTP client can fail over to any node, so it
+writes under its own id instead of a node's name.
 """
 
 from __future__ import annotations
@@ -91,7 +94,7 @@ class RejoinSessionStore(SessionStore):
 
     async def _append(self, key: SessionKey, entries: list[SessionStoreEntry]) -> None:
         seen, size, stored = await self._read(_head(_transcript(self._space, key).path))
-        node = self._space.node.name
+        node = self._space._mode.pool.client_id or self._space.node.name
         clock = dict(seen or {})
         # A count would start again after a deletion, and look older than concurrent batches.
         clock[node] = max(clock.get(node, 0) + 1, time.time_ns() // 1000)
