@@ -18,7 +18,7 @@ from rejoin._link.transport import Stream, Transport, arun_steps, run_steps
 from rejoin._link.wire import Json, Steps
 from rejoin._node import Node
 from rejoin._space import Space
-from rejoin.errors import InvalidArgument, LimitExceeded, Timeout
+from rejoin.errors import Error, InvalidArgument, LimitExceeded, Timeout
 
 _PREFIX = "rejoin-offloaded::"  # a multiple of three bytes, so it has one form in base64
 _PREFIXES = (_PREFIX, b2a_base64(_PREFIX.encode(), newline=False).decode())
@@ -77,7 +77,7 @@ class _Offloading(Transport):
         command = request["command"]
         answer = (yield from self._write(request)) if command == "apply" else (yield request)
         if command in _READS:
-            for holder, key in list(_offloaded(answer)):
+            for holder, key in list(_offloaded(_without_names(request, answer))):
                 stored = holder[key]
                 holder[key] = yield from _load(request["space"], stored, key == "$bytes")
                 if len(self._stored_forms) >= _STORED_FORMS_MAX:
@@ -111,9 +111,10 @@ class _Write:
             try:
                 for reference in self._references:
                     yield wait_request(space, reference, peers, self._request.get("timeout_ms"))
-            except Timeout as error:
-                error.answer = answer | error.answer  # the write is committed
-                raise
+            except Error as error:  # any other class would imply that nothing was written
+                late = Timeout(error.message, error.where)
+                late.answer = answer | error.answer
+                raise late from error
         return answer
 
     def _rewrite(self, fields: Json) -> Steps[Json]:
@@ -171,7 +172,15 @@ def _candidates(value: Any) -> Iterator[str]:
             rest += value
 
 
-def _offloaded(answer: Json) -> Iterator[tuple[Any, Any]]:
+def _without_names(request: Json, answer: Json) -> object:
+    """The part of an answer that holds values. A name is never offloaded, however it begins."""
+    if request["command"] != "read":
+        return answer
+    pairs = zip(request["paths"], answer["results"], strict=True)
+    return [found for query, found in pairs if isinstance(query, str) or query.get("as") != "names"]
+
+
+def _offloaded(answer: object) -> Iterator[tuple[Any, Any]]:
     """The containers and keys of the offloaded values."""
     rest: list[Any] = [answer]
     while rest:

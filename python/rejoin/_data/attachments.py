@@ -23,6 +23,7 @@ _SMALL_PART_BYTES = 96 << 10  # every node accepts this much
 _DOWNLOAD_BYTES = 1 << 20
 _POLL_SECONDS = 0.5
 _ATTEMPTS_MAX = 50  # to reach the upload's node again through a load balancer
+_RESTARTS_MAX = 2
 
 
 @dataclass(frozen=True)
@@ -124,6 +125,20 @@ def wait_request(space: str, reference: str, peers: int, timeout_ms: int | None)
 
 
 def upload(space: str, file: BinaryIO, size: int, progress: Progress | None = None) -> Steps[str]:
+    """Starts again if the node that has the first parts fails, unless the file cannot seek."""
+    if hasattr(file, "seekable") and file.seekable():
+        start = file.tell()
+        for _ in range(_RESTARTS_MAX):
+            try:
+                return (yield from _send_parts(space, file, size, progress))
+            except NotFound as error:
+                if not _is_lost_upload(error):
+                    raise
+            file.seek(start)
+    return (yield from _send_parts(space, file, size, progress))
+
+
+def _send_parts(space: str, file: BinaryIO, size: int, progress: Progress | None) -> Steps[str]:
     request: Json = {"command": "upload", "space": space, "upload": secrets.token_urlsafe(12)}
     part_bytes, offset, pending, is_at_end = _PART_BYTES, 0, b"", False
     while True:
@@ -153,9 +168,13 @@ def _send_part(request: Json) -> Steps[Json]:
         try:
             return (yield request)
         except NotFound as error:
-            if not error.message.startswith("no such upload"):
+            if not _is_lost_upload(error):
                 raise
     return (yield request)
+
+
+def _is_lost_upload(error: NotFound) -> bool:
+    return error.message.startswith("no such upload")
 
 
 def await_content(

@@ -75,3 +75,11 @@ def test_a_node_with_little_memory_takes_large_values(open_node, tmp_path):
         space = rejoin.offload_large_values(node.space("small"))
         space["photo"] = CONTENT
         assert space["photo"].value() == CONTENT
+
+
+def test_a_name_is_never_taken_for_an_offloaded_value(space):
+    offloading = rejoin.offload_large_values(space, above=20_000)
+    offloading["text"] = "a" * 30_000
+    names = ["rejoin-offloaded::", space["text"].value()]
+    offloading["threads"] = dict.fromkeys(names, 1)
+    assert offloading["threads"].keys() == names
