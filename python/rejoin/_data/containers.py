@@ -82,7 +82,7 @@ class Place(Sized[Any, M]):
     def __contains__(self: Place[Sync], name: object) -> bool:
         self._refuse_blocking("exists()", f"{self._path}/{escape(str(name))}")
         if not self._mode.run(self._is_map()):
-            return name in self.value()
+            return name in self._mode.run(self._members())
         return isinstance(name, str) and name != "" and self[name].exists()
 
     def __iadd__(self: Place[Sync | Batch], amount: Any) -> Any:
@@ -253,7 +253,16 @@ class Place(Sized[Any, M]):
 
     def _elements(self) -> Steps[Iterable[Any]]:
         is_map = yield from self._is_map()
-        return (yield from self._names() if is_map else super()._elements())
+        return (yield from self._names() if is_map else self._members())
+
+    def _members(self) -> Steps[Iterable[Any]]:
+        """The elements of anything but a map, as its typed reference yields them."""
+        value = yield from super()._elements()
+        if isinstance(value, dict) and "$sorted_set" in value:
+            return [entry["member"] for entry in value["$sorted_set"]]
+        if isinstance(value, dict) and "$tree" in value:
+            return [node["name"] for node in value["$tree"]]
+        return value
 
     def _typed(self, kind: str) -> tuple[M, Json, str, Inside | None]:
         if not (self._path or self._inside):

@@ -373,7 +373,7 @@ class Sized(Ref[T_co, M]):
         """Return the number of children, elements or code points, without fetching them."""
         if self._inside:
             found = yield from self._read()
-            return 0 if found is MISSING else len(found)
+            return len(cast("Any", self._value_of(found, ())))
         try:
             found = yield from self._read("size")
         except WrongType:  # a register: it may hold a string

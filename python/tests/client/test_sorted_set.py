@@ -33,6 +33,21 @@ def test_members_are_read_by_rank_and_by_score(space: Space) -> None:
     assert (board.value(), board.exists()) == ([], True)
 
 
+def test_every_reference_counts_and_lists_the_members(space: Space) -> None:
+    space["games"] = [{}]
+    inside = space["games"][0].sorted_set("board")
+    for board in space.sorted_set("board"), inside:
+        board.update({"ann": 2, "bob": 1})
+    for board in space["board"], inside:
+        assert (len(board), list(board)) == (2, ["bob", "ann"])
+    assert "ann" in space["board"]
+    for tree in space.tree("rounds"), space["games"][0].tree("rounds"):
+        tree.add("final")
+        tree.add("semi", "final")
+        assert len(tree) == 2
+    assert list(space["rounds"]) == ["final", "semi"]
+
+
 @pytest.mark.parametrize("score", [math.nan, "1", None, True, [1]])
 def test_a_score_must_be_a_number(space: Space, score: float) -> None:
     with pytest.raises(rejoin.InvalidArgument, match='"score" must be a number'):
