@@ -55,6 +55,10 @@ class Requests:
         """Waits for the local disk and for no peer, whatever the space's `wait` is."""
         yield {"command": "apply", **self._fields, "ops": operations, "wait": {"durable": True}}
 
+    def node_name(self) -> Steps[str]:
+        """The name of the node that serves the requests now. A failover changes it."""
+        return str((yield {"command": "hello"})["name"])
+
     def catch_up(self, timeout_ms: int) -> Steps[list[str]]:
         """Waits until the peers have what is here, and what they had by then is here.
 
@@ -64,6 +68,7 @@ class Requests:
         if absent := [each["name"] for each in members if each["life"] in ("dead", "suspected")]:
             return absent
         wait = {"command": "wait_receipt", "space": self.space, "timeout_ms": timeout_ms}
+        yield {"command": "token", "space": self.space}  # opens it after a restart
         here = yield from self._status()
         names = {each["name"] for each in members}  # a node that has left is still listed as a peer
         for name in (p["name"] for p in here["peers"] if p["carries"] and p["name"] in names):

@@ -42,7 +42,8 @@ class Claim:
     ) -> None:
         self._saver = saver
         self._thread = thread
-        self._right = Right(saver._requests, saver._node_name, thread, pause.id)
+        self._node = saver._run(saver._requests.node_name())
+        self._right = Right(saver._requests, self._node, thread, pause.id)
         self.pause = pause
         self.interrupts = interrupts
 
@@ -57,7 +58,7 @@ class Claim:
     def refusal(self) -> ResumeRefused:
         right = self._saver._run(self._right.find())
         holder = self._saver._run(self._right.node_of(right.holder)) if right.holder else None
-        if holder == self._saver._node_name:
+        if holder == self._node:
             message = (
                 f"this node ({holder}) holds the right to resume, but has restarted and cannot use"
                 " it until all members are reachable; retry then or, if no other node can have"

@@ -77,7 +77,6 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         node = checked_space(space).node
         self._run = node.sync.run
         self._arun = node.aio.run
-        self._node_name = space.node.name
         self._name = token_hex(4)
         self._cache = Cache()
 

@@ -2,9 +2,10 @@
 
 import pytest
 from langgraph.graph import START, MessagesState, StateGraph
+from langgraph.types import Command, interrupt
 
 import rejoin
-from rejoin.langgraph import RejoinSaver, auto_merge
+from rejoin.langgraph import RejoinSaver, ResumeRefused, auto_merge
 
 THREAD = {"configurable": {"thread_id": "t"}}
 
@@ -52,3 +53,25 @@ def test_a_load_balancer_serves_a_thread_but_does_not_prune_it(cluster, relay, c
         with pytest.raises((rejoin.Unavailable, rejoin.Timeout), match="nothing was pruned"):
             saver.prune(["t"])
     assert len(list(saver.list(THREAD))) == checkpoints
+
+
+def test_a_refusal_after_a_failover_names_the_lost_node_as_another_one(cluster, connect):
+    a, b = cluster("ab")
+    builder = StateGraph(MessagesState).add_node("ask", lambda _: interrupt("sure?"))
+    saver = RejoinSaver(connect(a, b).space("s", wait=1, timeout=50))
+    graph = builder.add_edge(START, "ask").compile(saver)
+    graph = auto_merge(graph, resume_once=True, resume_timeout=0)
+    graph.invoke({"messages": []}, THREAD)
+    a.kill()
+    with pytest.raises(ResumeRefused, match="did not hand it over") as refused:
+        graph.invoke(Command(resume="yes"), THREAD)
+    assert refused.value.holder == "a"
+
+
+def test_prune_opens_a_space_that_the_node_has_lost(cluster, connect):
+    (a,) = cluster("a")
+    saver = RejoinSaver(connect(a).space("ephemeral", durable=False))
+    a.kill()
+    a.start()
+    saver.prune(["t"])
+    assert saver.threads() == []
