@@ -73,7 +73,7 @@ export class Client {
   /** The basis of `watch` and `feed`. `request` returns the fields and the `Last-Event-ID` of a connection. */
   subscribe<T>(
     command: "watch" | "feed",
-    request: (lastId?: string) => [object, string],
+    request: (lastId?: string) => [{ space: string }, string],
     convert: (data: never) => T,
     { signal, retryForMs }: StreamOptions,
   ): Promise<Subscription<T>> {
@@ -81,8 +81,12 @@ export class Client {
       async (lastId, closed) => {
         const [fields, id] = request(lastId);
         const streamHeaders = { Accept: "text/event-stream", ...(id && { "Last-Event-ID": id }) };
+        // The node itself limits how long a resumed watch waits for its position.
+        const sent = command === "watch" && lastId !== undefined ? { current: [], kept: [] } : undefined;
         const call = { command, fields: { ...fields }, streamHeaders, signal: closed, retryForMs, idempotent: true };
-        return (await this.#transport.send(call)).stream!;
+        const body = (await this.#transport.send({ ...call, sent })).stream!;
+        // The ID of a change is a causal token, so a read that follows the change sees it on any node.
+        return { body, onId: command === "watch" ? this.#transport.tokenFollower(fields.space) : undefined };
       },
       convert,
       signal,

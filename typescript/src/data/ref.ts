@@ -77,7 +77,8 @@ export class Ref<W, V = Value | undefined> {
   /** Makes the transaction fail with `Conflict` unless the node has this value, or none for `undefined`. */
   expect(this: [W] extends [void] ? Ref<W, V> : never, value: Value | undefined): void {
     if (!this.target.expect) throw invalid("expect needs a transaction, and a path through maps", this.path);
-    this.target.expect({ path: this.path, ...(value === undefined ? { exists: false } : { equals: value }) });
+    const test = value === undefined ? { exists: false } : { equals: this.stored(value) };
+    this.target.expect({ path: this.path, ...test });
   }
 
   /** Reports the changes at or below the path, from the moment at which the promise resolves. */
@@ -85,7 +86,7 @@ export class Ref<W, V = Value | undefined> {
     const { client, name } = this.space;
     const fields = { space: name, path: this.path, values };
     // Any ID makes the node report the whole path.
-    const request = (id?: string): [object, string] => [fields, id || (initial || id === "" ? "0" : "")];
+    const request = (id?: string): [typeof fields, string] => [fields, id || (initial || id === "" ? "0" : "")];
     const convert = ({ path, value, removed = false }: Change): Change => ({
       path,
       names: namesOf(path),
@@ -98,7 +99,10 @@ export class Ref<W, V = Value | undefined> {
   /** Reports the events that wrote at the path, in causal order, from `cursor` or the start of the history. */
   async feed({ cursor, ...options }: StreamOptions & { cursor?: string } = {}): Promise<Subscription<FeedStep>> {
     const { client, name } = this.space;
-    const request = (id?: string): [object, string] => [{ space: name, path: this.path, cursor: id || cursor }, ""];
+    const request = (id?: string): [Requests["feed"], string] => [
+      { space: name, path: this.path, cursor: id || cursor },
+      "",
+    ];
     return client.subscribe("feed", request, (step: FeedStep) => step, options);
   }
 
@@ -143,6 +147,11 @@ export class Ref<W, V = Value | undefined> {
   protected async view<T>(query: Omit<Query, "path">, empty: T): Promise<T> {
     const [value] = await this.space.read({ path: this.path, ...query });
     return value === undefined ? empty : (value as T);
+  }
+
+  /** Converts the result of `value()` to the node's JSON. */
+  protected stored(value: Value): Value {
+    return value;
   }
 
   #commit(): Omit<Requests["erase"], "space"> {

@@ -174,15 +174,16 @@ export class SetRef<W> extends Collection<W, Scalar> {
   }
 }
 
-export interface ScoredMember {
-  member: Scalar;
-  score: number;
-}
+export type ScoredMember = { member: Scalar; score: number };
 
 /** Ordered by score, lowest first. Of concurrent assignments the last one wins, and concurrent increments sum. */
 export class SortedSet<W> extends Collection<W, ScoredMember> {
   override value(): Promise<ScoredMember[]> {
     return this.slice();
+  }
+
+  protected override stored(value: Value): Value {
+    return Array.isArray(value) ? { $sorted_set: value } : value;
   }
 
   /** Adds a member, or assigns its score. */

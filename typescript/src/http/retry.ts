@@ -31,7 +31,6 @@ export async function* attempts(
       if (endpoint.notBefore > performance.now()) continue;
       yield endpoint;
       deadline ??= performance.now() + retryForMs;
-      if (performance.now() >= deadline) return;
     }
     const now = performance.now();
     deadline ??= now + retryForMs;

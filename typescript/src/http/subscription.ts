@@ -7,8 +7,14 @@ import type { CallOptions } from "./transport.js";
 
 export type StreamOptions = Pick<CallOptions, "signal" | "retryForMs">;
 
+export interface Connection {
+  body: Body;
+  /** Receives the ID of each event, before the event is reported. */
+  onId?: (id: string) => void;
+}
+
 /** Connects. `id` is that of the last complete event, or empty; it is `undefined` on the first connection. */
-type Open = (id: string | undefined, signal: AbortSignal) => Promise<Body>;
+type Open = (id: string | undefined, signal: AbortSignal) => Promise<Connection>;
 
 const reconnectMs = 50;
 
@@ -53,12 +59,13 @@ export class Subscription<T> implements AsyncIterableIterator<T> {
     return this;
   }
 
-  async *#read(body: Body, open: Open, convert: (data: never) => T): AsyncGenerator<T, void> {
+  async *#read(connection: Connection, open: Open, convert: (data: never) => T): AsyncGenerator<T, void> {
     const { signal } = this.#closed;
     let lastId = "";
     try {
       for (;;) {
-        for await (const { id, data } of eventsIn(body)) {
+        for await (const { id, data } of eventsIn(connection.body)) {
+          if (id) connection.onId?.(id);
           for (const line of data) {
             if (signal.aborted) return;
             yield convert(parse(line) as never);
@@ -66,7 +73,7 @@ export class Subscription<T> implements AsyncIterableIterator<T> {
           lastId = id ?? lastId;
         }
         await sleep(reconnectMs, signal);
-        body = await open(lastId, signal);
+        connection = await open(lastId, signal);
       }
     } catch (cause) {
       if (signal.aborted) return;

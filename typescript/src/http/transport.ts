@@ -76,6 +76,15 @@ export class Transport {
     await Promise.all(others.map((endpoint) => this.#openAt(endpoint, body)));
   }
 
+  /** Returns a function that adds a token to those of the space, in place of the last one that it added. */
+  tokenFollower(space: string): (token: string) => void {
+    let current: string[] = [];
+    return (token) => {
+      this.#tokensOf(space)!.advance({ current, kept: [] }, token);
+      current = [token];
+    };
+  }
+
   async #run(call: Call): Promise<Success> {
     const { command, signal } = call;
     // In a feed, `timeout_ms` is the wait for the next event.
@@ -107,6 +116,7 @@ export class Transport {
         if (result.error) throw result.error;
         return result;
       }
+      if (result.ran !== "yes") this.#movePast(endpoint);
       if (result.ran === "possibly" && !greeting) {
         mayHaveWritten ||= !isRead;
         if (!isIdempotent) call.doubt ??= { node: pin };
@@ -120,6 +130,12 @@ export class Transport {
     }
     if (failure instanceof CausalTimeout) tokens?.fallBack(sent);
     throw call.doubt || mayHaveWritten ? outcomeUnknown(call, body, failure) : (failure ?? this.#allDeferred());
+  }
+
+  /** Spares other calls the same failure. */
+  #movePast(failed: Endpoint): void {
+    if (this.#current !== failed) return;
+    this.#current = this.#endpoints[this.#endpoints.indexOf(failed) + 1] ?? this.#endpoints[0]!;
   }
 
   #attempt(

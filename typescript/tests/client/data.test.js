@@ -135,6 +135,17 @@ test("a sorted set orders its members by score", async () => {
   await expect(board.add("ann", NaN)).rejects.toMatchObject({ code: "invalid_argument" });
 });
 
+test("a transaction can expect the value of a sorted set", async () => {
+  const space = await shared.open();
+  const increment = (members) =>
+    space.transaction((t) => {
+      t.sortedSet("board").expect(members);
+      t.sortedSet("board").increment("ann");
+    });
+  for (let round = 0; round < 2; round++) await increment(await space.sortedSet("board").value());
+  await expect(increment([{ member: "ann", score: 1 }])).rejects.toMatchObject({ code: "conflict" });
+});
+
 test("a missing value reads as the empty value of its type, and null as null", async () => {
   const space = await shared.open();
   await space.get("nothing").put(null);

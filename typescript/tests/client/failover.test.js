@@ -131,6 +131,25 @@ test("a node that hangs is left", async () => {
   expect(await space.value()).toEqual({});
 });
 
+test("every URL is tried, even if the failures use up the retry period", async () => {
+  const failing = (url, init) => (url.includes("/down") ? Promise.reject(new Error()) : fetch(url, init));
+  const nodes = [{ url: `${a.url}/down1` }, { url: `${a.url}/down2` }, b];
+  expect(await spaceAt(nodes, { fetch: failing, retryForMs: 0 }).value()).toEqual({});
+});
+
+test("a URL that has failed is left, even if the call ends without a result", async () => {
+  const controller = new AbortController();
+  let failures = 0;
+  const failing = (url, init) => {
+    if (url.startsWith(a.url)) return Promise.reject(new Error(`failure ${++failures}`));
+    controller.abort();
+    return fetch(url, init);
+  };
+  const space = spaceAt([a, b], { fetch: failing });
+  await expect(space.call("export", {}, { signal: controller.signal })).rejects.toThrow(/abort/);
+  expect([await space.value(), failures]).toEqual([{}, 1]);
+});
+
 test("Retry-After is honoured", async () => {
   const times = [];
   const limiting = (seconds) => (url, init) => {
@@ -184,6 +203,19 @@ test("a watch resumes on another node, and ends when none is left", async () => 
   expect((await watch.next()).value).toMatchObject({ names: ["doc"], value: { missed: 1 } });
   await b.kill();
   await expect(watch.next()).rejects.toThrow(ConnectionLost);
+});
+
+test("a read that follows a change sees it, and the watch still resumes on a node that lacks it", async () => {
+  await regions.partition();
+  const space = spaceAt([a, b], { timeoutMs: 100, retryForMs: 300 });
+  const watch = await space.map("doc").watch();
+  await direct[0].map("doc").get("at").put("a");
+  await watch.next();
+  await a.kill();
+  await direct[1].map("doc").get("at").put("b");
+  expect((await watch.next()).value.value).toEqual({ at: "b" });
+  await expect(space.value()).rejects.toThrow(CausalTimeout);
+  watch.close();
 });
 
 test("a feed reports each event once across a failover", async () => {
