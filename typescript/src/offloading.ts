@@ -4,7 +4,7 @@
 // value of an adapter's layout begins with that prefix.
 import type { Receipt } from "./data/receipt.js";
 import type { Operation, Query } from "./data/ref.js";
-import { hasCode, invalid, Timeout } from "./errors.js";
+import { hasCode, invalid, RejoinError, Timeout } from "./errors.js";
 import type { Value } from "./json.js";
 import { Space, type WriteOptions } from "./space.js";
 
@@ -15,7 +15,7 @@ export interface OffloadOptions {
 
 /** A value of at most this length is never offloaded. */
 export const inlineLengthMax = 16_384;
-const prefix = "rejoin-offloaded::";
+export const prefix = "rejoin-offloaded::";
 const inlineTotalMax = 8 << 20;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -93,8 +93,12 @@ export class OffloadingSpace extends Space {
     try {
       if (peers || peer) for (const each of references.values()) await this.attachments.wait(each, peers || 1);
     } catch (error) {
-      if (error instanceof Timeout) error.message += "; the write is committed, so do not repeat it";
-      throw error;
+      if (!(error instanceof RejoinError)) throw error;
+      // Any other class would imply that nothing was written.
+      const late = new Timeout("timeout", `${error.message}; the write is committed, so do not repeat it`);
+      const [replica, sequence] = receipt.event?.split(":") ?? [];
+      late.response = { dot: replica ? { replica, sequence: Number(sequence) } : null, token: receipt.token };
+      throw late;
     }
     return receipt;
   }

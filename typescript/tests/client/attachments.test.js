@@ -85,6 +85,17 @@ test("the adapters store a value that exceeds the request limit", async () => {
   await expectAdaptersStore("é".padEnd(17 << 20, "x"), ...(await regions.spaces()));
 });
 
+test("a failed wait for attachments reports the write as committed", async () => {
+  const [{ name }] = await regions.spaces();
+  const failing = (url, init) => (url.endsWith("/attachment") ? Promise.reject(new Error()) : fetch(url, init));
+  const space = connect(regions.a.url, { token, fetch: failing, retryForMs: 0 }).space(name, { wait: 1 });
+  const session = new RejoinSession("s", space, { offloadAbove: 20_000 });
+  const error = await session.addItems([{ role: "user", content: "x".repeat(50_000) }]).catch((thrown) => thrown);
+  expect(error).toBeInstanceOf(Timeout);
+  expect(error.response.dot).toBeDefined();
+  expect(await session.getItems()).toHaveLength(1);
+});
+
 test("behind nginx, the adapters store a value that exceeds its limit", async () => {
   const [{ name }, b] = await regions.spaces();
   const nginx = await startNginx([regions.a, regions.b]);

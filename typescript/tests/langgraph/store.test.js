@@ -145,6 +145,21 @@ test("a search through the index agrees with the scan that a read-only token get
   expect(scanned[1]).toHaveLength(79);
 });
 
+test("values and vectors in attachments are found", async () => {
+  const [store] = await stores({ index: { ...index, fields: ["texts[*]"] }, offloadAbove: 16_384 });
+  await store.put(["n"], "large", { n: 1, texts: Array(5000).fill("xxx") });
+  await store.put(["n"], "small", { n: 2, texts: ["xy"] });
+  expect(keysOf(await store.search(["n"], { filter: { n: 1 } }))).toEqual(["large"]);
+  expect(keysOf(await store.search(["n"], { query: "x" }))).toEqual(["large", "small"]);
+});
+
+test("its index has the fields that the Python store searches", async () => {
+  const [space] = await regions.spaces();
+  await new RejoinStore(space, { index }).search(["n"]);
+  const { definition } = await space.index("langgraph_store_3").status();
+  expect(definition.fields).toEqual({ value: "/item/json/**", updated: "/item/updated", vectors: "/vectors" });
+});
+
 test("a graph uses it", async () => {
   const [store] = await stores();
   const remember = async (_, runtime) => {

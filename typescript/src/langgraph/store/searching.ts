@@ -3,13 +3,15 @@ import type { SearchOperation } from "@langchain/langgraph-checkpoint";
 import { namesOf } from "../../data/paths.js";
 import type { IndexDefinition, SearchPage, SearchQuery } from "../../data/search.js";
 import { CausalTimeout, NotFound, RejoinError } from "../../errors.js";
-import type { OffloadingSpace } from "../../offloading.js";
+import { type OffloadingSpace, prefix } from "../../offloading.js";
 import { nameOf, root, type StoredItem } from "./items.js";
 import { indexFilter, predicate } from "./matching.js";
 import { bestCosine } from "./vectors.js";
 
 const pageMax = 1000;
 const offsetMax = 100_000;
+const prefixBytes = new TextEncoder().encode(prefix);
+const offloadedBytes = { $gte: prefixBytes, $lt: Uint8Array.of(...prefixBytes, 0xff) };
 
 export interface Found {
   /** The stored form of the namespace. */
@@ -52,11 +54,13 @@ export class StoreSearch {
   /** The node applies what it can of the filter, and all of it is checked here. */
   async #useIndex(): Promise<Found[]> {
     const { filter } = this.operation;
+    if (this.vector && (await this.#hasOffloaded({ vectors: offloadedBytes }))) return this.#scan();
+    const canFilter = filter && !(await this.#hasOffloaded({ value: { $exists: true } }));
     const query = {
       ...this.#below,
       order: "-updated",
       select: "/item",
-      filter: filter && indexFilter("value", filter),
+      filter: canFilter ? indexFilter("value", filter) : undefined,
     };
     const skipped = filter || this.vector ? 0 : Math.min(this.#offset, offsetMax);
     const wanted = this.#offset - skipped + this.#limit;
@@ -64,6 +68,11 @@ export class StoreSearch {
     if (this.vector) await this.#collect({ ...query, vector: this.vector }, wanted, found);
     await this.#collect({ ...query, offset: skipped }, wanted, found); // adds the items without a vector
     return [...found.values()].slice(this.#offset - skipped, wanted);
+  }
+
+  /** The index cannot see into attachments. For such a value it has only a reference. */
+  async #hasOffloaded(filter: SearchQuery["filter"]): Promise<boolean> {
+    return (await this.#page({ ...this.#below, filter, limit: 1, values: false })).hits.length > 0;
   }
 
   async #collect(query: SearchQuery, wanted: number, found: Map<string, Found>): Promise<void> {
@@ -84,7 +93,7 @@ export class StoreSearch {
     const index = this.space.index(this.dims ? `langgraph_store_${this.dims}` : "langgraph_store");
     const definition: IndexDefinition = {
       path: `${root}/*/*`,
-      fields: { value: "/item/json/**", updated: "/item/updated" },
+      fields: { value: "/item/json/**", updated: "/item/updated", ...(this.dims > 0 && { vectors: "/vectors" }) },
       vector: this.dims ? { path: "/vectors", dimensions: this.dims } : undefined,
     };
     try {
