@@ -177,3 +177,16 @@ test("prune refuses during a partition, and spares unmerged branches", async () 
   await a.checkpointer.prune(["ada/1"]);
   expect((await say(a, "1")).topics).toEqual(["0", "a", "b", "1"]);
 });
+
+test("prune refuses behind a load balancer", async () => {
+  const [{ name }] = await regions.spaces();
+  const nodes = [regions.a, regions.b];
+  let turn = 0;
+  const balancer = (url, init) =>
+    fetch(url.endsWith("/status") ? url.replace(regions.a.url, nodes[turn++ % 2].url) : url, init);
+  const graph = compile(connect(regions.a.url, { token, fetch: balancer }).space(name));
+  await say(graph, "0");
+  const ids = await idsOf(graph.checkpointer);
+  await expect(graph.checkpointer.prune(["ada/1"])).rejects.toThrow(/reached different nodes/);
+  expect(await idsOf(graph.checkpointer)).toEqual(ids);
+});

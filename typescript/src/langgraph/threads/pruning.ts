@@ -5,7 +5,7 @@
 // that no remaining checkpoint has.
 import type { CheckpointMetadata } from "@langchain/langgraph-checkpoint";
 import type { Condition, Query } from "../../data/ref.js";
-import { hasCode, Timeout } from "../../errors.js";
+import { hasCode, Timeout, Unavailable } from "../../errors.js";
 import { randomId, type Value } from "../../json.js";
 import { assign, batches, remove } from "../../operations.js";
 import type { Space } from "../../space.js";
@@ -42,7 +42,12 @@ export async function prune(reader: Reader, threads: string[]): Promise<void> {
     if (names.length) unused.set(thread, names);
   }
   // Values that remain in doubt stay until the next call.
-  if (!unused.size || (await catchUp(reader.space)).length) return;
+  try {
+    if (!unused.size || (await catchUp(reader.space)).length) return;
+  } catch (error) {
+    if (error instanceof Unavailable) return;
+    throw error;
+  }
   for (const [thread, before] of unused) {
     const paths = new Paths(thread);
     const [names, unchanged] = await unusedValues(reader, thread);
@@ -161,14 +166,20 @@ async function catchUp(space: Space): Promise<string[]> {
   const { all_members: members } = await space.client.call("members", {});
   const absent = members.filter(({ life }) => life === "dead" || life === "suspected");
   if (absent.length) return absent.map((member) => member.name);
-  const status = async () => (await space.client.call("status", {})).spaces.find(({ name }) => name === space.name);
-  await space.token(); // a closed space is not in the status
-  const here = (await status())!;
+  let node: string | undefined;
+  const status = async () => {
+    const { name, spaces } = await space.client.call("status", {});
+    if (name === (node ??= name)) return spaces.find((each) => each.name === space.name)!;
+    const advice = "connect to one node's own URL instead of a load balancer";
+    throw new Unavailable("unavailable", `nothing was pruned, because the requests reached different nodes; ${advice}`);
+  };
+  await space.token(); // opens it after a restart
+  const here = await status();
   // A node that has left is still listed as a peer.
   for (const { name } of here.peers.filter((peer) => peer.carries && members.some((m) => m.name === peer.name))) {
     try {
       await space.call("wait_receipt", { token: here.token, wait: { peer: name }, timeout_ms: peerTimeoutMs });
-      const now = (await status())!;
+      const now = await status();
       for (const [replica, sequence] of Object.entries(now.peers.find((peer) => peer.name === name)?.applied ?? {})) {
         if (sequence <= (now.clock[replica] ?? 0)) continue;
         const dot = { replica, sequence };
