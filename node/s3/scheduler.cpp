@@ -1,5 +1,7 @@
 #include "s3/scheduler.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -31,10 +33,22 @@ Millis since(std::uint64_t millis) {
   return Millis(now - std::min(now, millis));
 }
 
+// A time from a clock that was ahead counts as unknown, or it would hold up backups until then.
+std::uint64_t unless_future(std::uint64_t millis) {
+  return millis <= time_now().wall_millis ? millis : 0;
+}
+
 // `rejoin backup --upload` updates the index as well.
 std::uint64_t indexed_millis(const std::string& directory) {
-  const auto index = IndexReader::open(index_path(directory));
-  return index ? index->head().id.time_millis : 0;
+  const std::string path = index_path(directory);
+  const auto index = IndexReader::open(path);
+  if (!index) return 0;
+  if (const std::uint64_t millis = unless_future(index->head().id.time_millis)) return millis;
+  // Ids ascend, so once one lies in the future, all further ones do.
+  struct stat file {};
+  if (::stat(path.c_str(), &file) != 0) return 0;
+  return unless_future(
+      static_cast<std::uint64_t>(file.st_mtim.tv_sec * 1000 + file.st_mtim.tv_nsec / 1'000'000));
 }
 
 }  // namespace
@@ -91,7 +105,7 @@ std::optional<BackupStatus> Scheduler::status() const {
 }
 
 std::uint64_t Scheduler::last_success_millis() const {
-  return std::max(status_.last_success_millis, indexed_millis(options_.directory));
+  return std::max(unless_future(status_.last_success_millis), indexed_millis(options_.directory));
 }
 
 std::uint64_t Scheduler::due_millis() const {
@@ -106,12 +120,18 @@ std::uint64_t Scheduler::due_millis() const {
 
 void Scheduler::run(const NodeHandle& node) {
   std::unique_lock lock(mutex_);
+  std::uint64_t now = 0;
   while (node_) {
     if (options_.backup.url.empty() || !options_.backup.scheduled) {
       changed_.wait(lock);
       continue;
     }
-    if (const std::uint64_t due = due_millis(), now = time_now().wall_millis; now < due) {
+    if (const std::uint64_t before = std::exchange(now, time_now().wall_millis); now < before) {
+      // The clock was set back.
+      enabled_millis_ = std::min(enabled_millis_, now);
+      not_before_millis_ = 0;
+    }
+    if (const std::uint64_t due = due_millis(); now < due) {
       changed_.wait_for(lock, std::min(Millis(due - now), options_.backup.every));
       continue;
     }

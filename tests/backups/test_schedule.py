@@ -4,8 +4,10 @@ import re
 import shutil
 import threading
 import time
+from pathlib import Path
 
 import attached
+import pytest
 from backed_up import SPACE, URL, BackedUp
 from fake_s3 import SECRET_KEY, error
 from real_nodes import put, wait_until
@@ -38,6 +40,33 @@ def test_the_age_survives_a_restart_and_a_lost_disk_and_no_backup_is_made_early(
         elapsed = time.time() - made
         assert node.metric("rejoin_backup_age_seconds") >= elapsed - 0.01
     assert len(s3.keys(".manifest")) == 1
+
+
+def test_backups_continue_and_failures_show_after_a_clock_was_far_ahead(make_node, s3, tmp_path):
+    clock = tmp_path / "clock"
+    clock.write_text("+3650d\n")
+    library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
+    with pytest.MonkeyPatch.context() as environment:
+        environment.setenv("LD_PRELOAD", str(library))
+        environment.setenv("FAKETIME_TIMESTAMP_FILE", str(clock))
+        environment.setenv("FAKETIME_NO_CACHE", "1")
+        environment.setenv("FAKETIME_DONT_FAKE_MONOTONIC", "1")
+        node = make_node(scheduled=True, every_ms=100).start()
+
+    def wait_for_backups():
+        before = node.metric("rejoin_backups_total")
+        wait_until(lambda: node.metric("rejoin_backups_total") >= before + 3, "backups")
+
+    wait_for_backups()
+    clock.with_suffix(".new").write_text("+0\n")
+    clock.with_suffix(".new").replace(clock)
+    wait_for_backups()
+    node.stop()
+    node.start()
+    wait_for_backups()
+    assert abs(node.metric("rejoin_backup_last_success_timestamp_seconds") - time.time()) < 60
+    s3.fault = lambda method, _: method == "PUT" and error(403, "AccessDenied")
+    wait_until(lambda: "backups are failing" in str(node.ask("health")["reasons"]), "the problem")
 
 
 def test_a_node_keeps_writing_and_can_stop_while_the_service_hangs(make_node, s3):
