@@ -3,7 +3,6 @@
 #include <chrono>
 #include <filesystem>
 #include <iostream>
-#include <iterator>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -17,6 +16,7 @@
 #include "rejoin/node/options.h"
 #include "rejoin/node/plain_text.h"
 #include "rejoin/node/replace_file.h"
+#include "rejoin/node/text_file.h"
 
 namespace rejoin::command {
 namespace {
@@ -79,7 +79,11 @@ int run_enrol(EnrolOptions options) {
       !valid) {
     return fail(valid.error());
   }
-  if (options.token == "-") options.token.assign(std::istreambuf_iterator<char>(std::cin), {});
+  if (options.token == "-") {
+    Result<std::string> token = node::read_text("-");
+    if (!token) return fail(token.error());
+    options.token = *std::move(token);
+  }
 
   const std::string key_file = beside_config(options, ".key");
   auto keys = node::read_key_file(key_file);

@@ -93,3 +93,10 @@ def test_passwords_tokens_and_tls(tmp_path, source_port):
         assert "NOAUTH" in import_redis(*urls, *trust).stderr
         assert import_redis(*urls, *trust, "--token-file", token, "--match", "a:*").returncode == 0
         assert node.ask("export", space="redis", path="/redis")["json"] == {"a:1": "v"}
+
+
+def test_an_empty_password_file_is_named(tmp_path, source_port):
+    (tmp_path / "password").write_text("\n")
+    url = f"redis://127.0.0.1:{source_port}"
+    done = import_redis(url, url, "--password-file", tmp_path / "password")
+    assert done.returncode == 1 and "password: is empty" in done.stderr

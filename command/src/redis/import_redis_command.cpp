@@ -38,6 +38,7 @@ RedisUrl url_option(const char* name, const std::string& text, const std::string
   const auto password = node::read_text(password_file, password_file_bytes_max);
   if (!password) throw std::runtime_error(password.error().to_string());
   url.password = password->substr(0, password->find_last_not_of(" \t\r\n") + 1);
+  if (url.password.empty()) throw std::runtime_error(password_file + ": is empty");
   return url;
 }
 

@@ -50,7 +50,7 @@ def test_a_damaged_token_is_refused_and_a_wrapped_one_is_accepted(chain):
     changed = token[:60] + ("B" if token[60] == "A" else "A") + token[61:]
     for damaged in (token[:-3], token[5:], changed, token + "AAAA", "rje1_"):
         assert "not a complete enrolment token" in error_of(enrol(chain, damaged, "shop"))
-    wrapped = f"{token[:80]}\r\n{token[80:]}\n"
+    wrapped = f"\ufeff{token[:80]}\r\n{token[80:]}\n"
     output_of(rejoin("enrol", "-", "-c", chain.folder / "shop.toml", stdin=wrapped))
 
 
