@@ -36,16 +36,20 @@ Result<S3Url> S3Url::parse(std::string_view text) {
   const auto wrong = [whole = std::string(text)](const std::string& what) {
     return make_error(ErrorCode::invalid_argument, "\"" + whole + "\" " + what);
   };
+  // A secret may contain slashes, so the @ that follows it can be anywhere.
+  const auto wrong_start = [&, has_at = text.find('@') != text.npos](const std::string& what) {
+    return has_at
+               ? make_error(ErrorCode::invalid_argument,
+                            "an S3 URL must not contain credentials; expected s3://bucket/prefix")
+               : wrong(what);
+  };
   constexpr std::string_view scheme = "s3://";
-  if (text.substr(0, text.find('/', scheme.size())).find('@') != std::string_view::npos) {
-    return make_error(ErrorCode::invalid_argument, "an S3 URL must not contain credentials");
-  }
-  if (!text.starts_with(scheme)) return wrong("is not a URL like s3://bucket/prefix");
+  if (!text.starts_with(scheme)) return wrong_start("is not a URL like s3://bucket/prefix");
   text.remove_prefix(scheme.size());
   const std::size_t slash = std::min(text.find('/'), text.size());
   S3Url url{std::string(text.substr(0, slash)), std::string(text.substr(slash))};
   if (!consists_of(url.bucket, name_characters) || url.bucket.starts_with('.')) {
-    return wrong("does not begin with a bucket name; the host belongs in backup.endpoint");
+    return wrong_start("does not begin with a bucket name; the host belongs in backup.endpoint");
   }
   if (!url.prefix.ends_with('/')) url.prefix += '/';
   const auto has = [&](const char* part) { return url.prefix.find(part) != std::string::npos; };

@@ -265,17 +265,21 @@ std::vector<std::string> config_keys() {
 }
 
 Result<EffectiveConfig> load_config(const ConfigSources& sources) {
+  Environment environment = sources.environment;
+  for (auto& [name, value] : environment) {
+    if (name.starts_with(variable_prefix)) value = std::string(bare_value(value));
+  }
   const std::string file =
-      sources.file.empty() ? variable_in(sources.environment, "REJOIN_CONFIG") : sources.file;
+      sources.file.empty() ? variable_in(environment, "REJOIN_CONFIG") : sources.file;
   Result<toml::table> from_file = file.empty() ? toml::table() : parse_config_file(file);
   if (!from_file) return from_file.error();
   MergedConfig config(*std::move(from_file));
   std::vector<std::string> warnings;
-  if (Status set = apply_variables(sources.environment, config, warnings); !set) return set.error();
+  if (Status set = apply_variables(environment, config, warnings); !set) return set.error();
   for (const ConfigSources::Setting& setting : sources.settings) {
     if (Status set = apply_setting(setting, config); !set) return set.error();
   }
-  if (file.empty()) apply_defaults(sources.environment, config);
+  if (file.empty()) apply_defaults(environment, config);
 
   ConfigReading reading(file);
   Result<NodeOptions> options = read_options(config.table(), reading);

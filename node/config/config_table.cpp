@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
+#include "config/spellings.h"
 #include "rejoin/node/text_file.h"
 
 namespace rejoin::node {
@@ -165,12 +166,11 @@ Result<toml::table> parse_config_file(const std::string& path) {
 }
 
 Result<std::string> read_value_file(const std::string& path) {
-  Result<std::string> text = read_text(with_home(path), config_bytes_max);
+  Result<std::string> text = read_text(path, config_bytes_max);
   if (!text) return text;
-  constexpr const char* white_space = " \t\r\n";
-  text->erase(text->find_last_not_of(white_space) + 1);
-  text->erase(0, text->find_first_not_of(white_space));
-  return text;
+  // A secret that failed to arrive must not mean "none", which would turn encryption off.
+  if (bare_value(*text).empty()) return make_error(ErrorCode::malformed, "is empty", path);
+  return std::string(bare_value(*text));
 }
 
 Error with_upgrade_hint(Error error) {

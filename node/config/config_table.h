@@ -118,7 +118,7 @@ class ConfigTable : public TomlReader {
 
 Result<toml::table> parse_config(std::string_view text, const std::string& source);
 Result<toml::table> parse_config_file(const std::string& path);
-// The content of a file that holds one value, such as a secret, without the white space around it.
+// The bare_value() of a file that holds one value, such as a secret. An empty one is an error.
 Result<std::string> read_value_file(const std::string& path);
 // Reads and validates every key (config.cpp).
 Result<NodeOptions> read_options(const toml::table& table, ConfigReading& problems);

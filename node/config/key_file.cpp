@@ -16,6 +16,7 @@
 #include <system_error>
 
 #include "base/owner_only.h"
+#include "config/spellings.h"
 #include "rejoin/node/replace_file.h"
 #include "rejoin/node/text_file.h"
 
@@ -27,13 +28,10 @@ Error failed(const std::string& what, const std::string& path) {
   return make_error(code, what + ": " + std::strerror(errno), path);
 }
 
-// Of 64 hexadecimal digits, with white space around them.
-std::optional<std::array<std::uint8_t, 32>> secret_in(const std::string& file) {
+// Of 64 hexadecimal digits.
+std::optional<std::array<std::uint8_t, 32>> secret_in(std::string_view digits) {
   std::array<std::uint8_t, 32> secret{};
-  const Result<std::string> text = to_utf8(file, "");
-  std::istringstream words(text ? *text : "");
-  std::string digits, more;
-  if (!(words >> digits) || words >> more || digits.size() != 2 * secret.size()) return {};
+  if (digits.size() != 2 * secret.size()) return {};
   for (std::size_t i = 0; i < secret.size(); ++i) {
     const char* pair = &digits[2 * i];
     if (std::from_chars(pair, pair + 2, secret[i], 16).ptr != pair + 2) return {};
@@ -86,19 +84,23 @@ Result<transport::CurveKeys> read_key_file(const std::string& path) {
   }
   std::ifstream file(path, std::ios::binary);
   if (!file) return failed("cannot read the key file", path);
-  std::ostringstream text;
-  text << file.rdbuf();
-  if (const auto secret = secret_in(text.str())) return transport::CurveKeys::from_secret(*secret);
+  std::ostringstream bytes;
+  bytes << file.rdbuf();
+  const Result<std::string> decoded = to_utf8(bytes.str(), path);
+  const std::string text = decoded ? *decoded : "";
+  if (const auto secret = secret_in(bare_value(text)))
+    return transport::CurveKeys::from_secret(*secret);
   transport::CurveKeys keys;
   try {
-    const toml::table table = toml::parse(text.view(), path);
+    const toml::table table = toml::parse(text, path);
     keys.public_key = table["public"].value_or(std::string());
     keys.secret_key = table["secret"].value_or(std::string());
   } catch (const toml::parse_error&) {  // said below
   }
   if (!keys.public_key.empty() && !keys.secret_key.empty()) return keys;
   return make_error(ErrorCode::malformed,
-                    "this is not a key file; create one under a new name with `rejoin keys FILE`",
+                    "this is not a key file: expected TOML with `public` and `secret`, or only 64 "
+                    "hexadecimal digits; create one under a new name with `rejoin keys FILE`",
                     path);
 }
 

@@ -20,12 +20,6 @@ constexpr std::size_t nesting_max = 8;
 
 Error wrong_value(const std::string& what) { return make_error(ErrorCode::malformed, what); }
 
-std::string_view trimmed(std::string_view text) {
-  constexpr const char* white_space = " \t\r\n";
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(white_space)));
-  return text.substr(0, text.find_last_not_of(white_space) + 1);
-}
-
 template <class Number>
 std::optional<Number> number_in(std::string_view text) {
   Number number = 0;
@@ -75,7 +69,7 @@ std::vector<std::string> split_at_commas(std::string_view text) {
   std::vector<std::string> items;
   while (!text.empty()) {
     const std::size_t end = std::min(text.find_first_of(",\n"), text.size());
-    if (const auto item = trimmed(text.substr(0, end)); !item.empty()) items.emplace_back(item);
+    if (const auto item = bare_value(text.substr(0, end)); !item.empty()) items.emplace_back(item);
     text.remove_prefix(std::min(end + 1, text.size()));
   }
   return items;
@@ -153,8 +147,8 @@ Status append_short_form(const ConfigKey& key, std::string_view text, toml::arra
     } else if (key.kind == Kind::tables) {
       items.push_back(toml::table{{keys_in(key.full()).front().name, item}});
     } else if (key.kind == Kind::names && equals != std::string::npos) {
-      entries.insert_or_assign(trimmed(std::string_view(item).substr(0, equals)),
-                               std::string(trimmed(std::string_view(item).substr(equals + 1))));
+      entries.insert_or_assign(bare_value(std::string_view(item).substr(0, equals)),
+                               std::string(bare_value(std::string_view(item).substr(equals + 1))));
     } else {
       return wrong_value(key.kind == Kind::names
                              ? "expected NAME=VALUE,NAME=VALUE or a JSON object"
@@ -168,7 +162,7 @@ Status append_short_form(const ConfigKey& key, std::string_view text, toml::arra
 
 // Appends nothing for an empty value, unless the key is a text.
 Status append_value(const ConfigKey* key, const std::string& given, toml::array& out) {
-  const std::string_view text = trimmed(given);
+  const std::string_view text = bare_value(given);
   const bool is_structure =
       text.starts_with('{') ||  // but not "[::1]:7000"
       (text.starts_with('[') && text.find_first_of("\"'") != std::string_view::npos) ||

@@ -38,6 +38,17 @@ std::string lower_case(std::string_view text) {
   return lower;
 }
 
+std::string_view bare_value(std::string_view text) {
+  constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
+  constexpr const char* white_space = " \t\r\n";
+  if (text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());
+  text.remove_prefix(std::min(text.size(), text.find_first_not_of(white_space)));
+  text = text.substr(0, text.find_last_not_of(white_space) + 1);
+  const bool is_quoted = (text.starts_with('"') || text.starts_with('\'')) &&
+                         text.find(text.front(), 1) == text.size() - 1;
+  return is_quoted ? text.substr(1, text.size() - 2) : text;
+}
+
 std::string canonical_endpoint(std::string_view endpoint) {
   const bool lacks_scheme = is_host_and_port(endpoint) && !endpoint.starts_with(':');
   return (lacks_scheme ? "tcp://" : "") + std::string(endpoint);

@@ -11,6 +11,10 @@ struct NodeOptions;
 // Changes ASCII letters only.
 std::string lower_case(std::string_view text);
 
+// Removes what editors and env files leave around a value: a byte order mark, white space, and one
+// pair of quotes if the value contains no further such quote.
+std::string_view bare_value(std::string_view text);
+
 // Turns "host:7000" into "tcp://host:7000". Returns any other text unchanged.
 std::string canonical_endpoint(std::string_view endpoint);
 

@@ -108,6 +108,7 @@ def test_every_documented_key_is_a_variable_and_a_flag(run):
         ({"OVERLAY_DISCOVER": '["a:1"]'}, "overlay", {"discover": ["a:1"]}),
         ({"HTTP_ORIGINS": "[]", "HTTP_LISTEN": ""}, "http", {"listen": "", "origins": []}),
         ({"SPACES": "a,b"}, "spaces", [{"name": "a"}, {"name": "b"}]),
+        ({"SPACES": '"a", "b"'}, "spaces", [{"name": "a"}, {"name": "b"}]),
         ({"SPACES": "[{name = 'a'}]"}, "spaces", [{"name": "a"}]),
         (
             {"SPACES": '[{"name": "a", "history_bytes": 1e+06}]', "SPACES_0_HISTORY": "window"},
@@ -175,6 +176,63 @@ def test_secrets_come_from_files_and_are_hidden(tmp_path, run, encoding):
     assert done.returncode == 0, done.stderr
     assert 'cluster = "(hidden)"  # REJOIN_CLUSTER_FILE' in done.stdout
     assert SECRET not in done.stdout and "abab" not in done.stdout
+
+
+@pytest.mark.parametrize("form", ["{}\n", "{}\r", " {} ", "\ufeff{}\r\n", '"{}"', "'{}' \r\n"])
+def test_values_from_env_files_and_secrets_equal_clean_ones(tmp_path, effective, form):
+    (tmp_path / "node.toml").write_text('name = "a"\n')
+    variables = {
+        "CONFIG": "node.toml",
+        "DIRECTORY": tmp_path,
+        "CLUSTER": "it's prod" if "'" not in form else "prod",
+        "LISTEN": "",
+        "PEER_TIMEOUT_MS": "5s",
+        "SPACES": "a,b",
+        "NAME_FILE": "",
+        "BACKUP_URL": "s3://b",
+        "BACKUP_ENDPOINT": "http://127.0.0.1:1",
+        "BACKUP_ACCESS_KEY_ID": "id",
+        "BACKUP_SECRET_ACCESS_KEY": SECRET,
+        "BACKUP_ENCRYPTION_SECRET_FILE": "secret",
+    }
+    (tmp_path / "secret").write_text("5A" * 32)
+    clean = effective(**variables)
+    (tmp_path / "secret").write_text(form.format("5A" * 32))
+    assert effective(**{name: form.format(value) for name, value in variables.items()}) == clean
+
+
+def test_an_empty_secret_file_does_not_turn_encryption_off(tmp_path, run):
+    (tmp_path / "secret").write_text("\n")
+    done = run("node", "--check", BACKUP_ENCRYPTION_SECRET_FILE="secret")
+    assert done.returncode == 1 and "secret: is empty" in done.stderr
+
+
+@pytest.mark.parametrize("url", ["https://id:{}@host/b", "s3://id:{}@b", "s3://id:a/{}@b/prefix"])
+def test_credentials_in_a_backup_url_are_not_printed(run, url):
+    done = run("node", "--check", BACKUP_URL=url.format(SECRET))
+    assert "must not contain credentials" in done.stderr and SECRET not in done.stderr
+
+
+def test_a_key_file_can_be_saved_in_other_forms(tmp_path, run):
+    public_key = run("keys", "key").stdout
+    pair = (tmp_path / "key").read_text()
+    for saved in [pair.encode("utf-16"), pair.replace("\n", "\r").encode()]:
+        (tmp_path / "key").write_bytes(saved)
+        assert run("keys", "key").stdout == public_key
+    (tmp_path / "key").write_text("5A" * 32)
+    public_key = run("keys", "key").stdout
+    (tmp_path / "key").write_text(f'"{"5A" * 32}" \r\n')
+    assert run("keys", "key").stdout == public_key
+    (tmp_path / "key").write_text(SECRET)
+    refusal = run("keys", "key").stderr
+    assert "64 hexadecimal digits" in refusal and SECRET not in refusal
+
+
+def test_a_bad_redis_certificate_is_not_blamed_on_http(run):
+    done = run(
+        "node", "--check", REDIS='{"listen": ":0", "certificate_file": "c", "key_file": "k"}'
+    )
+    assert "at c: certificate_file must be" in done.stderr
 
 
 def test_rules_from_a_variable_are_listed_and_not_edited(tmp_path, run):

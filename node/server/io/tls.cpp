@@ -35,13 +35,12 @@ Result<TlsContext> load_certificate(const std::string& certificate_file,
   // OpenSSL would ask at the terminal.
   SSL_CTX_set_default_passwd_cb(tls.get(), [](char*, int, int, void*) { return -1; });
   if (SSL_CTX_use_certificate_chain_file(tls.get(), certificate_file.c_str()) != 1) {
-    return tls_error("certificate_file in [http] must be a PEM certificate", certificate_file);
+    return tls_error("certificate_file must be a PEM certificate", certificate_file);
   }
   if (SSL_CTX_use_PrivateKey_file(tls.get(), key_file.c_str(), SSL_FILETYPE_PEM) != 1 ||
       SSL_CTX_check_private_key(tls.get()) != 1) {
-    return tls_error(
-        "key_file in [http] must be the certificate's key, in PEM format and without a password",
-        key_file);
+    return tls_error("key_file must be the certificate's key, in PEM format and without a password",
+                     key_file);
   }
   return tls;
 }

@@ -1,4 +1,4 @@
-// Loads the certificate of the HTTP server.
+// Loads the certificate of the HTTP or Redis listener.
 #pragma once
 
 #include <memory>
