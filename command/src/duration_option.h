@@ -22,4 +22,19 @@ inline CLI::Validator duration_in_seconds() {
   return {convert, ""};
 }
 
+// Adds --timeout, of at most a day. `seconds` has the default, and must live as long as the
+// command.
+inline void add_timeout_option(CLI::App& command, double& seconds, const char* description) {
+  constexpr double day_seconds = 86'400;
+  command.add_option("--timeout", seconds, description)
+      ->type_name("SECONDS")
+      ->transform(duration_in_seconds())
+      ->check(CLI::Range(0.0, day_seconds).description(""))
+      ->capture_default_str();
+}
+
+inline std::chrono::milliseconds in_millis(double seconds) {
+  return std::chrono::ceil<std::chrono::milliseconds>(std::chrono::duration<double>(seconds));
+}
+
 }  // namespace rejoin::command

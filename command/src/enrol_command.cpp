@@ -89,8 +89,7 @@ int run_enrol(EnrolOptions options) {
   auto keys = node::read_key_file(key_file);
   if (!keys && keys.error().code == ErrorCode::not_found) keys = node::make_key_file(key_file);
   if (!keys) return fail(keys.error());
-  const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(
-      std::chrono::duration<double>(options.timeout_seconds));
+  const auto timeout = in_millis(options.timeout_seconds);
   const Result<node::Enrolment> enrolment = node::enrol(options.token, keys->public_key, timeout);
   if (!enrolment) return fail(enrolment.error());
   if (Status written = node::replace_file(options.config, device_config(options, *enrolment));
@@ -105,7 +104,6 @@ int run_enrol(EnrolOptions options) {
 }  // namespace
 
 void add_enrol_command(CLI::App& app, int& exit_code) {
-  constexpr double day_seconds = 86'400;
   CLI::App* command = app.add_subcommand("enrol", "Enrol this device with a token from a hub");
   const auto options = std::make_shared<EnrolOptions>();
   command
@@ -124,11 +122,7 @@ void add_enrol_command(CLI::App& app, int& exit_code) {
                    "Listen at this LAN address for the other devices at the site")
       ->type_name("HOST:PORT");
   command->add_flag("--metered", options->is_metered, "Minimize idle traffic");
-  command->add_option("--timeout", options->timeout_seconds, "Wait at most this long for the hub")
-      ->type_name("SECONDS")
-      ->transform(duration_in_seconds())
-      ->check(CLI::Range(0.0, day_seconds).description(""))
-      ->capture_default_str();
+  add_timeout_option(*command, options->timeout_seconds, "Wait at most this long for the hub");
   command->footer(
       "The device creates its own key, which never leaves it. If the command fails, it can be\n"
       "repeated with the same token. See docs/how-to/fleets.md.\n\n"

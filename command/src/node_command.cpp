@@ -4,7 +4,6 @@
 #include <pthread.h>
 #include <signal.h>
 #include <sys/file.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -108,26 +107,17 @@ void make_malloc_frugal() {
   ::mallopt(M_MMAP_THRESHOLD, 128 << 10);
 }
 
-// Each peer needs a descriptor, and the usual soft limit is 1,024.
-void raise_open_file_limit() {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  ::setrlimit(RLIMIT_NOFILE, &limit);
-}
-
 int run_node(const node::ConfigSources& config, const std::string& lock_file) {
   auto options = options_from(config);
   if (!options) return fail(options.error());
 
   if (options->memory_max > 0) make_malloc_frugal();
-  raise_open_file_limit();
   const LogFiles logs;
   NodeSignals signals;
   if (!lock_file.empty()) {
     if (auto watched = stop_when_unlocked(lock_file); !watched) return fail(watched.error());
   }
-  platform::raise_descriptor_limit();  // each client connection takes one
+  platform::raise_descriptor_limit();  // each peer and client connection takes one
   auto opened = node::Node::open(*std::move(options));
   if (!opened) return fail(opened.error());
   node::Node node = *std::move(opened);

@@ -1,12 +1,11 @@
 // `rejoin import-redis`: copies a database of a running Redis to a node's Redis listener.
-#include <unistd.h>
-
 #include <CLI/CLI.hpp>
 #include <csignal>
 #include <iostream>
 #include <sstream>
 
 #include "command.h"
+#include "progress_line.h"
 #include "redis/key_copier.h"
 #include "rejoin/node/plain_text.h"
 #include "rejoin/node/text_file.h"
@@ -76,30 +75,6 @@ void check_servers(RespClient& source, RespClient& target, const std::string& da
   }
 }
 
-// On a terminal, one line is rewritten. A log gets a line every few seconds.
-class ImportProgress {
- public:
-  explicit ImportProgress(std::int64_t total) : total_(total) {}
-
-  void show(const KeyCopier& copier) {
-    const auto now = std::chrono::steady_clock::now();
-    if (now - last_ < std::chrono::milliseconds(is_terminal_ ? 200 : 5000)) return;
-    last_ = now;
-    clear();
-    std::cerr << "copied " << copier.copied_keys() << " of " << total_ << " keys ("
-              << size_text(copier.copied_bytes()) << ')' << (is_terminal_ ? "" : "\n")
-              << std::flush;
-  }
-  void clear() const {
-    if (is_terminal_) std::fputs("\r\033[K", stderr);
-  }
-
- private:
-  const std::int64_t total_;
-  const bool is_terminal_ = ::isatty(STDERR_FILENO) != 0;
-  std::chrono::steady_clock::time_point last_;
-};
-
 int import_redis(const RedisImportOptions& options) {
   const RedisUrl source_url = url_option("SOURCE", options.source, options.password_file);
   const RedisUrl target_url = url_option("TARGET", options.target, options.token_file);
@@ -108,7 +83,8 @@ int import_redis(const RedisImportOptions& options) {
   RespClient target(target_url, options.ca_file);
   check_servers(source, target, source_url.database);
 
-  ImportProgress progress(source.call({"DBSIZE"}).integer());
+  const std::int64_t total = source.call({"DBSIZE"}).integer();
+  ProgressLine progress("copying", true);
   std::uint64_t failures = 0;
   KeyCopier copier(source, target, [&](const std::string& key, const std::string& why) {
     progress.clear();
@@ -120,7 +96,8 @@ int import_redis(const RedisImportOptions& options) {
     const RespReply page = source.call({"SCAN", cursor, "MATCH", options.match, "COUNT", "500"});
     copier.copy(page.elements.at(1).elements);
     cursor = page.elements[0].text;
-    progress.show(copier);
+    progress.show(std::to_string(copier.copied_keys()) + " of " + std::to_string(total) +
+                  " keys (" + size_text(copier.copied_bytes()) + ')');
   } while (cursor != "0");
   progress.clear();
   std::cout << "copied " << copier.copied_keys() << " keys (" << size_text(copier.copied_bytes())

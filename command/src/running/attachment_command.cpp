@@ -36,10 +36,7 @@ struct AttachmentOptions {
   double timeout_seconds = 30;
   bool as_json = false;
 
-  std::chrono::milliseconds timeout() const {
-    return std::chrono::ceil<std::chrono::milliseconds>(
-        std::chrono::duration<double>(timeout_seconds));
-  }
+  std::chrono::milliseconds timeout() const { return in_millis(timeout_seconds); }
 };
 
 // A connection whose requests are all about one space.
@@ -204,11 +201,7 @@ CLI::App& add_attachment_action(CLI::App& parent, const char* name, const char* 
   if (run != add_attachment) {
     command->add_option("REFERENCE", options->reference, "Reference of the attachment")->required();
   }
-  options->target.node.add_options(*command);
-  command
-      ->add_option("--space", options->target.space,
-                   "Use this space (optional if the node has only one)")
-      ->type_name("NAME");
+  options->target.add_space_options(*command);
   command->footer(attachment_exit_codes);
   command->callback([options, run, &exit_code] {
     options->reference = bare_reference(options->reference);
@@ -217,16 +210,6 @@ CLI::App& add_attachment_action(CLI::App& parent, const char* name, const char* 
     exit_code = done ? exit_done : fail(done.error());
   });
   return *command;
-}
-
-void add_attachment_timeout(CLI::App& command, AttachmentOptions& options,
-                            const char* description) {
-  constexpr double day_seconds = 86'400;
-  command.add_option("--timeout", options.timeout_seconds, description)
-      ->type_name("SECONDS")
-      ->transform(duration_in_seconds())
-      ->check(CLI::Range(0.0, day_seconds).description(""))
-      ->capture_default_str();
 }
 
 }  // namespace
@@ -241,12 +224,12 @@ void add_attachment_command(CLI::App& app, int& exit_code) {
   add.add_option("FILE", options->file, "File to store; - reads standard input")->required();
   add.add_option("--peers", options->peers, "Wait until this many peers hold the content")
       ->type_name("N");
-  add_attachment_timeout(add, *options, "Wait this long for the peers");
+  add_timeout_option(add, options->timeout_seconds, "Wait this long for the peers");
 
   CLI::App& get = add_attachment_action(*command, "get", "Write an attachment to a file", options,
                                         get_attachment, exit_code);
   get.add_option("FILE", options->file, "File to write (default: standard output)");
-  add_attachment_timeout(get, *options, "Fail after this long without progress");
+  add_timeout_option(get, options->timeout_seconds, "Fail after this long without progress");
 
   add_attachment_action(*command, "status", "Show which nodes hold an attachment", options,
                         show_attachment, exit_code)

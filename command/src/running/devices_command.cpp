@@ -66,8 +66,7 @@ int list_devices(const DevicesOptions& options) {
 }
 
 int invite_device(const DevicesOptions& options) {
-  const auto valid = std::chrono::ceil<std::chrono::milliseconds>(
-      std::chrono::duration<double>(options.valid_seconds));
+  const auto valid = in_millis(options.valid_seconds);
   const auto answer = options.node.call({{"command", "invite_device"},
                                          {"name", options.name},
                                          {"valid_ms", valid.count()},

@@ -105,11 +105,7 @@ void add_erase_commands(CLI::App& app, int& exit_code) {
 
   CLI::App* erasures = app.add_subcommand("erasures", "List erasure requests and their progress");
   auto asked = std::make_shared<EraseOptions>();
-  asked->place.node.add_options(*erasures);
-  erasures
-      ->add_option("--space", asked->place.space,
-                   "Use this space (optional if the node has only one)")
-      ->type_name("NAME");
+  asked->place.add_space_options(*erasures);
   erasures->add_flag("--json", asked->as_json,
                      "Print the result as JSON (docs/reference/commands.md)");
   erasures->footer("Exit codes: 0 success, 1 the node is unreachable, 2 usage error.");

@@ -119,11 +119,7 @@ void add_feed_command(CLI::App& app, int& exit_code) {
   CLI::App* command =
       app.add_subcommand("feed", "Stream a space's events as JSON Lines, or publish them to Kafka");
   auto options = std::make_shared<FeedOptions>();
-  options->place.node.add_options(*command);
-  command
-      ->add_option("--space", options->place.space,
-                   "Use this space (optional if the node has only one)")
-      ->type_name("NAME");
+  options->place.add_space_options(*command);
   auto* cursor =
       command->add_option("--from", options->cursor, "Start after the event with this cursor")
           ->type_name("CURSOR");

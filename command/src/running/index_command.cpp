@@ -93,11 +93,7 @@ int run_index_list(const IndexOptions& options) {
 CLI::App* add_index_action(CLI::App& parent, const char* name, const char* description,
                            IndexOptions& options) {
   CLI::App* command = parent.add_subcommand(name, description);
-  options.writing.place.node.add_options(*command);
-  command
-      ->add_option("--space", options.writing.place.space,
-                   "Use this space (optional if the node has only one)")
-      ->type_name("NAME");
+  options.writing.place.add_space_options(*command);
   command->footer(index_exit_codes);
   return command;
 }

@@ -52,11 +52,7 @@ int run_revert(const RevertOptions& options) {
 }
 
 void add_common_options(CLI::App& command, RevertOptions& options, const char* author) {
-  options.place.node.add_options(command);
-  command
-      .add_option("--space", options.place.space,
-                  "Use this space (optional if the node has only one)")
-      ->type_name("NAME");
+  options.place.add_space_options(command);
   command.add_option("--author", options.author, author)->type_name("NAME")->capture_default_str();
   command.add_option("--note", options.note, "Record this reason (default: \"reverts EVENT\")")
       ->type_name("TEXT");

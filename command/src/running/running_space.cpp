@@ -29,10 +29,14 @@ const char* const names_help =
     "/sessions/https://shop.example/t/9. In a new key, write '/' as %2F, and write ':' as %3A\n"
     "if the text before it is a type name.\n\n";
 
-CLI::Option* RunningSpace::add_options(CLI::App& command) {
+void RunningSpace::add_space_options(CLI::App& command) {
   node.add_options(command);
   command.add_option("--space", space, "Use this space (optional if the node has only one)")
       ->type_name("NAME");
+}
+
+CLI::Option* RunningSpace::add_options(CLI::App& command) {
+  add_space_options(command);
   return command
       .add_option("path", path,
                   "Path, such as /sessions/s1/user. The last segment may specify a type\n"

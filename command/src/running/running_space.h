@@ -20,7 +20,9 @@ struct RunningSpace {
   std::string space;  // empty: the only one
   std::string path = "/";
 
-  // PATH, --space and what RunningNode has. `this` must live as long as the command.
+  // --space and what RunningNode has. `this` must live as long as the command.
+  void add_space_options(CLI::App& command);
+  // The same, and PATH.
   CLI::Option* add_options(CLI::App& command);
   // Completes a request by the space, and by the path as exact_path() gives it where there is a
   // field "path". `invalid_argument` names the spaces when one must be chosen.

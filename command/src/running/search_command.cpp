@@ -99,12 +99,10 @@ void add_search_command(CLI::App& app, int& exit_code) {
   const auto options = std::make_shared<SearchOptions>();
   command->add_option("INDEX", options->index, "Name of the index")->required();
   command->add_option("WORDS", options->words, "Rank items by these words");
-  options->place.node.add_options(*command);
+  options->place.add_space_options(*command);
   const auto add = [&](const char* name, auto& value, const char* type, const char* help) {
     return command->add_option(name, value, help)->type_name(type);
   };
-  add("--space", options->place.space, "NAME",
-      "Use this space (optional if the node has only one)");
   add("--path", options->place.path, "PATH", "Search only at or below this path");
   add("--match", options->match, "MODE",
       "Require any word, all words, the phrase, or an FTS5 query")

@@ -57,8 +57,7 @@ int run_space_action(const SpaceAction& action, const SpaceActionOptions& option
                            "again; add --yes to confirm",
                            options.space));
   }
-  const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(
-      std::chrono::duration<double>(options.timeout_seconds));
+  const auto timeout = in_millis(options.timeout_seconds);
   nlohmann::json request{{"command", std::string(action.name) + "_space"},
                          {"space", options.space}};
   if (action.peer_help != nullptr) request["peer"] = options.peer;
@@ -72,7 +71,6 @@ int run_space_action(const SpaceAction& action, const SpaceActionOptions& option
 }
 
 void add_space_action(CLI::App& parent, const SpaceAction& action, int& exit_code) {
-  constexpr double day_seconds = 86'400;
   CLI::App* command = parent.add_subcommand(action.name, action.description);
   auto options = std::make_shared<SpaceActionOptions>();
   command->add_option("SPACE", options->space, "Name of the space")->required();
@@ -81,11 +79,7 @@ void add_space_action(CLI::App& parent, const SpaceAction& action, int& exit_cod
     command->add_option("--peer", options->peer, action.peer_help)->type_name("NAME")->required();
   }
   if (action.waits) {
-    command->add_option("--timeout", options->timeout_seconds, "Wait at most this long")
-        ->type_name("SECONDS")
-        ->transform(duration_in_seconds())
-        ->check(CLI::Range(0.0, day_seconds).description(""))
-        ->capture_default_str();
+    add_timeout_option(*command, options->timeout_seconds, "Wait at most this long");
   }
   if (action.is_final) command->add_flag("--yes", options->yes, "Confirm the deletion");
   command->footer("Exit codes: 0 success, 1 it failed or the node is unreachable, 2 usage error.");
