@@ -8,7 +8,6 @@
 #include <array>
 #include <cerrno>
 #include <charconv>
-#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <optional>
@@ -25,7 +24,7 @@ namespace {
 
 Error failed(const std::string& what, const std::string& path) {
   const ErrorCode code = errno == ENOENT ? ErrorCode::not_found : ErrorCode::io;
-  return make_error(code, what + ": " + std::strerror(errno), path);
+  return make_error(code, what + ": " + std::generic_category().message(errno), path);
 }
 
 // Of 64 hexadecimal digits.
@@ -95,7 +94,7 @@ Result<transport::CurveKeys> read_key_file(const std::string& path) {
     const toml::table table = toml::parse(text, path);
     keys.public_key = table["public"].value_or(std::string());
     keys.secret_key = table["secret"].value_or(std::string());
-  } catch (const toml::parse_error&) {  // said below
+  } catch (const toml::parse_error&) {  // NOLINT(bugprone-empty-catch): reported below
   }
   if (!keys.public_key.empty() && !keys.secret_key.empty()) return keys;
   return make_error(ErrorCode::malformed,
