@@ -167,7 +167,7 @@ def peak_bytes(node):
 @pytest.mark.parametrize(
     ("sessions", "turns", "turn_bytes", "config", "store_min"),
     [
-        (100_000, 8, 1500, SPACE, 1000 * MB),
+        (120_000, 8, 1500, SPACE, 1000 * MB),
         (100_000, 4, 200, SPACE, 0),
         (20_000, 8, 1500, WITH_HISTORY, 0),
     ],
