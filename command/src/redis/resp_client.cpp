@@ -101,6 +101,10 @@ void RespClient::connect(const RedisUrl& url) {
   std::string reason;
   for (const addrinfo* at = found; at != nullptr; at = at->ai_next) {
     socket_ = Descriptor(::socket(at->ai_family, at->ai_socktype, at->ai_protocol));
+    if (socket_.get() < 0) {
+      reason = last_socket_error();
+      continue;
+    }
     for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO}) {
       ::setsockopt(socket_.get(), SOL_SOCKET, option, &resp_timeout, sizeof resp_timeout);
     }
