@@ -52,7 +52,7 @@ void fit_to_memory(std::size_t memory_max, CoreOptions& core) {
   const auto bound = [&](std::size_t& bytes, std::size_t part) {
     bytes = std::min(bytes, memory_max / part);
   };
-  bound(core.persist_queue_bytes_max, 32);
+  bound(core.persist_queue_bytes_max, 16);
   bound(core.recent_bytes_max, 64);
   bound(core.waiting_bytes_max, 64);
   bound(core.gated_bytes_max, 64);
