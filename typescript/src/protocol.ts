@@ -1319,6 +1319,7 @@ export interface components {
           time_ms: number;
           what: string;
         }[];
+        current: boolean;
         devices: {
           [key: string]: number;
         };

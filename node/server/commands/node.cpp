@@ -146,6 +146,14 @@ json merge_cluster(Request& request) {
   return {};
 }
 
+// Whether this node has every change to the member list that a reachable peer has reported.
+bool has_current_members(Request& request) {
+  const SpaceStatus status = require(request.node().space(members_space)).status();
+  return std::ranges::all_of(status.peers, [&](const PeerStatus& peer) {
+    return !peer.alive || status.clock.includes(peer.durable);
+  });
+}
+
 json list_members_and_changes(Request& request) {
   json all = json::array();
   for (const MemberStatus& member : request.node().all_members()) {
@@ -162,6 +170,7 @@ json list_members_and_changes(Request& request) {
   }
   return {{"members", request.session.server.options().overlay ? all : json::array()},
           {"all_members", all},
+          {"current", has_current_members(request)},
           {"devices", device_summary(request.node().devices())},
           {"changes", std::move(changes)}};
 }
@@ -221,8 +230,8 @@ std::vector<Command> node_commands() {
       {"connect", Needs::everything, "Connect to a peer", "peer: text, endpoint: text", "",
        blocking<connect_peer>},
       {"members", Needs::operate, "List the cluster's members and their liveness", "",
-       "all_members: [member], members: [member], changes: [{time_ms: integer, name: text, what: "
-       "text}], devices: <integer>",
+       "all_members: [member], members: [member], current: boolean, "
+       "changes: [{time_ms: integer, name: text, what: text}], devices: <integer>",
        blocking<list_members_and_changes>},
       {"best_node", Needs::token, "Rank the nodes by their affinity for a session",
        "session: text, region?: text", "nodes: [{name: text, region: text}]", blocking<rank_nodes>},

@@ -135,20 +135,23 @@ class Handover:
         if not self._dialled and self._members() <= {name}:
             return
         reachable: set[str] = set()
+        has_removed = False
         for _ in self._attempts("no member has confirmed its departure"):
             members = self._ask("members")["all_members"]
             reachable |= {m["name"] for m in members if m["neighbour"] and m["life"] == "alive"}
-            token = self._ask("token", space=_MEMBERS_SPACE)["token"]
-            # A peer that has just met this node may still be adding it, so this is checked again.
-            if any(self._stored_by(peer, _MEMBERS_SPACE, token) for peer in reachable):
+            while self._is_member_list_stored(reachable):
+                # Peers add the nodes that they meet. A removal undoes only additions seen here.
+                if not has_removed and not self._ask("members").get("current", True):
+                    break
                 try:
                     self._ask("remove_member", member=name)
                 except (NotFound, InvalidArgument):  # it is no member, and a peer has that on disk
                     return
-                token = self._ask("token", space=_MEMBERS_SPACE)["token"]
-                is_stored = any(self._stored_by(peer, _MEMBERS_SPACE, token) for peer in reachable)
-                if is_stored and name not in self._members():
-                    return
+                has_removed = True
+
+    def _is_member_list_stored(self, peers: set[str]) -> bool:
+        token = self._ask("token", space=_MEMBERS_SPACE)["token"]
+        return any(self._stored_by(peer, _MEMBERS_SPACE, token) for peer in peers)
 
     def _members(self) -> set[str]:
         return {member["name"] for member in self._ask("members")["all_members"]}

@@ -8,6 +8,7 @@ import pytest
 from langgraph.graph import START, MessagesState, StateGraph
 
 import rejoin
+from rejoin._link.handover import Handover
 from rejoin.langgraph import RejoinSaver
 
 
@@ -141,3 +142,24 @@ async def test_a_node_with_nothing_to_hand_over_just_stops(tmp_path):
         await node.space("s")
     with pytest.raises(rejoin.Unavailable):
         rejoin.connect(tmp_path)
+
+
+def test_it_leaves_only_after_it_has_seen_the_peer_add_it():
+    """Otherwise the peer's concurrent addition wins over the removal."""
+    answers_until_current = 3
+    removals = []
+
+    def call(request):
+        nonlocal answers_until_current
+        if request["command"] == "members":
+            answers_until_current -= 1
+        if request["command"] == "remove_member":
+            removals.append(answers_until_current)
+            if len(removals) > 1:
+                raise rejoin.NotFound("no such member")
+        hub = {"name": "hub", "neighbour": True, "life": "alive"}
+        members = {"all_members": [hub], "current": answers_until_current <= 0}
+        return {"name": "worker", "spaces": [], "token": "", **members}
+
+    Handover(call, {"hub"}, timeout=60).run()
+    assert removals[0] <= 0
