@@ -57,6 +57,24 @@ TEST_F(Subtree, copy_replaces_what_has_expired_under_the_new_name) {
   EXPECT_TRUE(document_.check_invariants().ok());
 }
 
+TEST_F(Subtree, copy_leaves_out_what_has_expired_below_the_child) {
+  push("a", 1);
+  change([](Transaction& transaction, MapRef& keys) {
+    MapRef a = keys.map("a");
+    EXPECT_TRUE(a.sorted_set("ranks").set("ann", 1).ok());
+    EXPECT_TRUE(a.counter("count").add(1).ok());
+    EXPECT_TRUE(a.text("text").append("x").ok());
+    EXPECT_TRUE(a.map("inner").reg("name").set("x").ok());
+    for (const char* name : {"ranks", "count", "text", "inner"}) {
+      EXPECT_TRUE(expire_at(transaction, Path().map("keys").map("a").map(name), at(10)).ok());
+    }
+    return Status();
+  });
+  set_time(document_, at(20));
+  change([](Transaction&, MapRef& keys) { return copy_child(keys, "a", "b", Type::map); });
+  EXPECT_THAT(keys().map("b").children(), testing::ElementsAre(Child{"items", Type::list}));
+}
+
 TEST_F(Subtree, expired_child_is_not_visited_but_has_its_expiry) {
   push("a", 1);
   push("b", 2);

@@ -84,7 +84,7 @@ class CellCopier : StoreWorker {
     source_.tree.for_each_child(from, [&](NodeIndex child) {
       const Node& node = source_.tree.node(child);
       if (are_accounts && !source_.writers.owns(Reader(node.key.contents()).replica())) return;
-      if (node.live > 0) children.push_back(child);
+      if (source_.expiries.shows(child)) children.push_back(child);
     });
     for (const NodeIndex child : children) {
       const Step step{source_.tree.node(child).type, source_.tree.node(child).key};
