@@ -10,16 +10,16 @@ namespace rejoin::node {
 
 Result<std::unique_ptr<HeldFiles>> NodeHandle::hold_files() const {
   Runtime& runtime = *runtime_;
-  std::unique_ptr<HeldFiles> files;
+  // Also if its hold has expired: the store could not tell a new hold from that one.
+  if (runtime.has_held_files().exchange(true)) {
+    return make_error(ErrorCode::busy, "another backup is in progress; wait for it to finish");
+  }
+  std::unique_ptr<HeldFiles> files(new HeldFiles(runtime_));  // releases them whatever follows
   bool is_written_anew = false;  // then the store can be held in a moment
   const auto hold = [&](SqliteStorage& storage, history::Archive* archive) -> Status {
-    if (storage.are_files_held()) {
-      return make_error(ErrorCode::busy, "another backup is in progress; wait for it to finish");
-    }
     auto held = storage.hold_files();
     is_written_anew = !held && held.error().code == ErrorCode::busy;
     if (!held) return std::move(held).error();
-    files.reset(new HeldFiles(runtime_));  // releases them whatever follows
     files->files_ = *std::move(held);
     if (archive == nullptr) return {};
     auto history = archive->hold_file();
@@ -49,6 +49,7 @@ HeldFiles::~HeldFiles() {
         if (archive != nullptr) archive->release_file();
         return {};
       });  // where the node stops they are released already
+  runtime_->has_held_files() = false;
 }
 
 Status HeldFiles::check() {

@@ -3,8 +3,8 @@
 //   runtime_start.cpp   how a node starts and stops
 //   runtime.cpp         what callers ask of a space, and what follows each move of the core
 //   runtime_erasing.cpp erasure requests
-//   runtime_paging.cpp  loading ahead of reads and transactions; closing and repairing a space
-//   runtime_removal.cpp dropping and deleting a space
+//   runtime_paging.cpp  loading ahead of reads and transactions
+//   runtime_spaces.cpp  closing, repairing, dropping and deleting a space
 //   shared_core.h       the core and its lock
 //   network_thread.h    owns the transport: receives, ticks the core, sends what it gives out
 //   disk_thread.h       writes one batch after the other, with no lock held
@@ -133,6 +133,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   NetworkThread& network() { return network_; }
   Readiness& readiness() { return readiness_; }
   DiskThread& disk() { return disk_; }
+  std::atomic<bool>& has_held_files() { return has_held_files_; }  // a HeldFiles exists
   const MemoryBound& memory() const { return memory_; }
   const MemberChanges& member_changes() const { return member_changes_; }
   // Has what `sync_every` keeps back written, and waits for that.
@@ -209,6 +210,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   PeerChanges peer_changes_;
   const DecrementCheck check_decrement_;
   std::shared_ptr<SpaceObserver> observer_;  // may be null
+  std::atomic<bool> has_held_files_{false};
   std::unique_ptr<BackupSchedule> backups_;
 
   // Under the core's lock.

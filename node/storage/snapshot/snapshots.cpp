@@ -16,6 +16,8 @@ namespace {
 
 // While the files are held, commits may take so much more than the snapshot that they follow.
 constexpr std::uint64_t commits_bytes_max = 256u << 20;
+// On a node with little memory, they may take so many times the size of a full log instead.
+constexpr std::uint64_t held_logs_max = 4;
 // Larger blocks compress better, but each changed cell rewrites its whole block.
 constexpr std::size_t block_bytes_max = 16u << 10;
 constexpr std::size_t block_bytes_min = 256;
@@ -142,7 +144,10 @@ bool DiskStore::is_snapshot_overdue() const {
 
 void DiskStore::begin_snapshot(bool is_urgent) {
   if (is_held_) {
-    if (log_->bytes() <= size_of(path_) + commits_bytes_max) return;
+    // The next snapshot, or the next start, reads all of these commits into memory.
+    const bool fits_memory = options_.vacuum_bytes_max >= commits_bytes_max ||
+                             log_->bytes() <= held_logs_max * options_.vacuum_bytes_max;
+    if (fits_memory && log_->bytes() <= size_of(path_) + commits_bytes_max) return;
     release();
   }
   if (snapshot_.valid()) return;

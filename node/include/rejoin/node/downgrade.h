@@ -1,4 +1,4 @@
-// The way back to the release before this one (docs/how-to/upgrading.md).
+// The way back to an earlier release (docs/how-to/upgrading.md).
 #pragma once
 
 #include <string>
@@ -13,8 +13,8 @@ namespace rejoin::node {
 // `unsupported_version` names what that release could not read, and the store stays as it is;
 // `not_found`, `busy`, `corrupt` and `disk_full` as of any store.
 Status downgrade_store(const std::string& directory);
-// The same for the release that reads store format `format`, which is 2 or 3. Format 3 can hold
-// everything that this release stores.
+// The same for the release that reads store format `format`, which is 2 or 3. Neither can hold a
+// sorted set, and format 2 cannot hold a counter that was set.
 Status downgrade_store_to(const std::string& directory, int format);
 
 }  // namespace rejoin::node

@@ -1,8 +1,32 @@
-// Dropping the local copy of a space, and deleting a space on all members.
+// The lifecycle of a space: closing, repairing, dropping and deleting it.
 #include "engine/node_stopped.h"
 #include "engine/runtime.h"
 
 namespace rejoin::node {
+
+Status Runtime::close_space(const std::string& name) {
+  const auto core = core_.move();
+  if (core.is_closing()) return node_stopped();
+  Status closed = core->close_space(name);
+  core.publish(false);
+  return closed;
+}
+
+Status Runtime::repair_space(const std::string& name, const std::string& peer,
+                             std::chrono::milliseconds timeout) {
+  {
+    const auto core = core_.move();
+    if (core.is_closing()) return node_stopped();
+    if (Status begun = core->repair_space(name, peer, time_now()); !begun) return begun;
+    core.publish(true);
+  }
+  const auto is_repaired = [&](const Core& core) {
+    return core.has_space(name) && !core.is_repairing(name);
+  };
+  return wait_or_explain(name, is_repaired, timeout, [&] {
+    return "the copy from '" + peer + "' is not complete; it continues in the background";
+  });
+}
 
 Status Runtime::drop_space(const std::string& name, const std::string& peer,
                            std::chrono::milliseconds timeout) {
