@@ -5,6 +5,7 @@ import hmac
 import re
 import ssl
 import threading
+import time
 from base64 import b64encode
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, quote, unquote
@@ -86,6 +87,7 @@ class FakeS3:
 
     def __init__(self, certificate=None, key=None):
         self.objects = {}
+        self.written_at = {}  # in seconds since the epoch
         self.requests = []
         self.last_headers = None
         self.fault = lambda method, key: None
@@ -122,6 +124,7 @@ class FakeS3:
         if bucket != BUCKET:
             return error(404, "NoSuchBucket")
         if method == "PUT":
+            self.written_at[key] = time.time()
             self.objects[key] = body
             return 200, b"", {}
         if method == "DELETE":
@@ -139,10 +142,12 @@ class FakeS3:
                 continue
             name, slash, _ = key[len(prefix) :].partition(query["delimiter"])
             shown = escape(prefix + name + slash)
+            written = time.strftime("%FT%T.000Z", time.gmtime(self.written_at.get(key)))
+            details = f"<LastModified>{written}</LastModified><Size>{len(content)}</Size>"
             entries[prefix + name + slash] = (
                 f"<CommonPrefixes><Prefix>{shown}</Prefix></CommonPrefixes>"
                 if slash
-                else f"<Contents><Key>{shown}</Key><Size>{len(content)}</Size></Contents>"
+                else f"<Contents><Key>{shown}</Key>{details}</Contents>"
             )
         # The first page is empty, and tokens need escaping: S3 allows both.
         token = query.get("continuation-token")

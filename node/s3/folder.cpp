@@ -57,8 +57,11 @@ Result<FolderListing> Folder::list() const {
     return BackupId::parse(key.substr(0, key.size() - suffix.size()));
   };
   FolderListing found;
-  for (const auto& [key, size] : listing->objects) {
-    if (const auto id = id_in(key, manifest_suffix)) found.complete.insert(*id);
+  for (const auto& [key, object] : listing->objects) {
+    const auto id = id_in(key, manifest_suffix);
+    if (!id) continue;
+    found.complete.insert(*id);
+    found.completed_at[*id] = object.modified;
   }
   for (const std::string& folder : listing->folders) {
     if (const auto id = id_in(folder, "/")) {
@@ -125,7 +128,7 @@ Result<bool> Folder::is_present(const Layer& layer) const {
   for (std::uint64_t number = 0; number < layer.objects; ++number) {
     const auto found = listing->objects.find(prefix_ + object_name(layer.id, number));
     if (found == listing->objects.end()) return false;
-    bytes += found->second;
+    bytes += found->second.bytes;
   }
   return bytes == layer.bytes;
 }
@@ -149,7 +152,7 @@ Status Folder::remove_manifest(const BackupId& id) const {
 Status Folder::remove_data(const BackupId& id) const {
   const auto listing = repository_->bucket.list(prefix_ + id.to_string() + '/');
   if (!listing) return listing.error();
-  for (const auto& [key, size] : listing->objects) {
+  for (const auto& [key, object] : listing->objects) {
     if (auto removed = repository_->bucket.remove(key); !removed) return removed;
   }
   return {};

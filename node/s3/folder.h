@@ -6,6 +6,7 @@
 // Objects are never changed, and nodes share none, so they need no locks.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -29,9 +30,10 @@ struct Repository {
 };
 
 struct FolderListing {
-  std::set<BackupId> complete;       // with a manifest
-  std::set<BackupId> with_data;      // complete or not
-  std::set<std::string> subfolders;  // the prefixes of all others
+  std::set<BackupId> complete;                   // with a manifest
+  std::set<BackupId> with_data;                  // complete or not
+  std::set<std::string> subfolders;              // the prefixes of all others
+  std::map<BackupId, std::string> completed_at;  // ListedObject::modified of each manifest
 };
 
 // It refers to its repository, which must outlive it.

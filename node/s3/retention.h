@@ -1,15 +1,17 @@
 // Deleting expired backups.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 
 #include "s3/folder.h"
 
 namespace rejoin::node::s3 {
 
-// Keeps the newest backup that began by `horizon_millis`, all later ones, and the rest of their
+// Keeps the newest backup that is at least `keep` old, all later ones, and the rest of their
 // chains. So a backup outlives the start of its successor by the whole retention period, which
 // protects a restore that is reading it. Returns the number of complete backups that it deleted.
-Result<std::uint64_t> delete_expired(const Folder& folder, std::uint64_t horizon_millis);
+Result<std::uint64_t> delete_expired(const Folder& folder, std::uint64_t now_millis,
+                                     std::chrono::milliseconds keep);
 
 }  // namespace rejoin::node::s3

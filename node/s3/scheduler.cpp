@@ -17,6 +17,7 @@ namespace rejoin::node::s3 {
 namespace {
 
 using Millis = std::chrono::milliseconds;
+using std::chrono::steady_clock;
 
 // A new node first catches up with its peers, or the newest backup would be an empty one.
 constexpr Millis first_delay_max = std::chrono::minutes(10);
@@ -24,34 +25,13 @@ constexpr Millis retry_delay_min = std::chrono::seconds(10);
 constexpr Millis retry_delay_max = std::chrono::minutes(15);
 constexpr Millis overdue_margin = std::chrono::minutes(1);
 
-std::uint64_t plus(std::uint64_t millis, Millis time) {
-  return millis + static_cast<std::uint64_t>(time.count());
-}
-
-Millis since(std::uint64_t millis) {
-  const std::uint64_t now = time_now().wall_millis;
-  return Millis(now - std::min(now, millis));
-}
-
-// A time from a clock that was ahead counts as unknown, or it would hold up backups until then.
-std::uint64_t unless_future(std::uint64_t millis) {
-  return millis <= time_now().wall_millis ? millis : 0;
-}
-
-// `rejoin backup --upload` updates the index as well.
-std::uint64_t indexed_millis(const std::string& directory) {
-  const std::string path = index_path(directory);
-  const auto index = IndexReader::open(path);
-  if (!index) return 0;
-  if (const std::uint64_t millis = unless_future(index->head().id.time_millis)) return millis;
-  // Ids ascend, so once one lies in the future, all further ones do.
-  struct stat file {};
-  if (::stat(path.c_str(), &file) != 0) return 0;
-  return unless_future(
-      static_cast<std::uint64_t>(file.st_mtim.tv_sec * 1000 + file.st_mtim.tv_nsec / 1'000'000));
-}
-
 }  // namespace
+
+Scheduler::Success Scheduler::Success::of(std::uint64_t wall_millis) {
+  const std::uint64_t now = time_now().wall_millis;
+  if (wall_millis == 0 || wall_millis > now) return {};
+  return {wall_millis, steady_clock::now() - Millis(static_cast<std::int64_t>(now - wall_millis))};
+}
 
 Scheduler::Scheduler(NodeHandle node, NodeOptions options, std::function<void(LogEntry)> log)
     : log_(std::move(log)), node_(std::move(node)), options_(std::move(options)) {
@@ -62,13 +42,13 @@ void Scheduler::configure(const BackupConfig& config) {
   const std::lock_guard guard(mutex_);
   if (!node_ || config == options_.backup) return;
   if (config.url != options_.backup.url || config.endpoint != options_.backup.endpoint) {
-    enabled_millis_ = time_now().wall_millis;
-    status_.last_success_millis = 0;
+    enabled_at_ = steady_clock::now();
+    stored_ = {};
     is_cancelled_ = true;
   }
   options_.backup = config;
   has_listed_ = false;
-  not_before_millis_ = 0;
+  not_before_ = Time::min();
   changed_.notify_one();
   if (config.url.empty() || thread_.joinable()) return;
   thread_ = transport::background_thread([this, node = *node_] { run(node); });
@@ -88,51 +68,66 @@ std::optional<BackupStatus> Scheduler::status() const {
   const std::lock_guard guard(mutex_);
   if (options_.backup.url.empty()) return std::nullopt;
   BackupStatus status = status_;
-  const std::uint64_t last = status.last_success_millis = last_success_millis();
-  status.age = since(last > 0 ? last : enabled_millis_);
+  const Time now = steady_clock::now();
+  const Success last = last_success();
+  status.last_success_millis = last.wall_millis;
+  status.age = std::chrono::floor<Millis>(now - (last.is_known() ? last.at : enabled_at_));
   status.interval = options_.backup.every;
-  if (last > failed_millis_) status.consecutive_failures = 0;
-  const std::string newest = last > 0 ? "the last backup is " + duration_text(status.age) + " old"
-                                      : std::string("there is no backup yet");
+  if (last.at > failed_at_) status.consecutive_failures = 0;
+  const std::string newest = last.is_known()
+                                 ? "the last backup is " + duration_text(status.age) + " old"
+                                 : std::string("there is no backup yet");
   const Millis patience = 2 * status.interval + status.last_duration + overdue_margin;
   if (status.consecutive_failures > 0) {
     status.problem = "backups are failing, and " + newest + ": " + status_.problem;
   } else {
-    const bool is_overdue = since(std::max(last, enabled_millis_)) > patience;
+    const bool is_overdue = now - std::max(last.at, enabled_at_) > patience;
     status.problem = is_overdue ? "a backup is overdue: " + newest : "";
   }
   return status;
 }
 
-std::uint64_t Scheduler::last_success_millis() const {
-  return std::max(unless_future(status_.last_success_millis), indexed_millis(options_.directory));
+// `rejoin backup --upload` updates the index as well.
+Scheduler::Success Scheduler::indexed() const {
+  const std::string path = index_path(options_.directory);
+  struct stat file {};
+  if (::stat(path.c_str(), &file) != 0) return {};
+  const auto modified =
+      std::chrono::seconds(file.st_mtim.tv_sec) + std::chrono::nanoseconds(file.st_mtim.tv_nsec);
+  if (modified == index_modified_) return indexed_;
+  const auto index = IndexReader::open(path);
+  if (!index) return {};
+  index_modified_ = modified;
+  // Ids ascend, so once one lies in the future, all further ones do.
+  indexed_ = Success::of(index->head().id.time_millis);
+  if (!indexed_.is_known()) {
+    indexed_ =
+        Success::of(static_cast<std::uint64_t>(std::chrono::floor<Millis>(modified).count()));
+  }
+  return indexed_;
 }
 
-std::uint64_t Scheduler::due_millis() const {
-  if (!has_listed_) return not_before_millis_;
+Scheduler::Success Scheduler::last_success() const {
+  return std::ranges::max(stored_, indexed(), {}, &Success::at);
+}
+
+Scheduler::Time Scheduler::due() const {
+  if (!has_listed_) return not_before_;
   const Millis every = options_.backup.every;
-  const std::uint64_t indexed = indexed_millis(options_.directory);
-  const bool has_own_backup = indexed > 0 && status_.last_success_millis > 0;
-  return std::max(not_before_millis_,
-                  has_own_backup ? plus(indexed, every)
-                                 : plus(enabled_millis_, std::min(every, first_delay_max)));
+  const bool has_own_backup = stored_.is_known() && indexed().is_known();
+  return std::max(not_before_, has_own_backup ? last_success().at + every
+                                              : enabled_at_ + std::min(every, first_delay_max));
 }
 
 void Scheduler::run(const NodeHandle& node) {
   std::unique_lock lock(mutex_);
-  std::uint64_t now = 0;
   while (node_) {
     if (options_.backup.url.empty() || !options_.backup.scheduled) {
       changed_.wait(lock);
       continue;
     }
-    if (const std::uint64_t before = std::exchange(now, time_now().wall_millis); now < before) {
-      // The clock was set back.
-      enabled_millis_ = std::min(enabled_millis_, now);
-      not_before_millis_ = 0;
-    }
-    if (const std::uint64_t due = due_millis(); now < due) {
-      changed_.wait_for(lock, std::min(Millis(due - now), options_.backup.every));
+    if (const Time due_at = due(); steady_clock::now() < due_at) {
+      changed_.wait_until(lock, due_at);
       continue;
     }
     const NodeOptions options = options_;
@@ -144,19 +139,19 @@ void Scheduler::run(const NodeHandle& node) {
     if (outcome || is_cancelled_) continue;
     if (must_list) has_listed_ = false;
     note_failure(outcome.error());
-    if (options.backup != options_.backup) not_before_millis_ = 0;
+    if (options.backup != options_.backup) not_before_ = Time::min();
   }
 }
 
 void Scheduler::note_failure(const Error& error) {
-  const std::uint64_t now = time_now().wall_millis;
-  if (last_success_millis() > failed_millis_) status_.consecutive_failures = 0;
+  const Time now = steady_clock::now();
+  if (last_success().at > failed_at_) status_.consecutive_failures = 0;
   const auto doublings = std::min<std::uint64_t>(status_.consecutive_failures, 10);
   const Millis delay =
       std::min({retry_delay_min * (1 << doublings), retry_delay_max, options_.backup.every});
-  not_before_millis_ = plus(now, delay);
+  not_before_ = now + delay;
   if (error.code == ErrorCode::busy) return;  // an operator is making one
-  failed_millis_ = now;
+  failed_at_ = now;
   ++status_.failures;
   ++status_.consecutive_failures;
   status_.problem = error.to_string();
@@ -187,7 +182,7 @@ Status Scheduler::find_newest(const NodeOptions& options) {
   if (!listing) return listing.error();
   const std::lock_guard guard(mutex_);
   const std::set<BackupId>& ids = listing->complete;
-  status_.last_success_millis = ids.empty() ? 0 : ids.rbegin()->time_millis;
+  stored_ = Success::of(ids.empty() ? 0 : ids.rbegin()->time_millis);
   status_.consecutive_failures = 0;  // if uploads were failing, the next one is due now
   return {};
 }
@@ -199,9 +194,9 @@ Status Scheduler::upload(const NodeHandle& node, const NodeOptions& options) {
     const std::shared_ptr<HeldFiles> files = *std::move(held);
     return PinnedFiles{files->files(), [files] { return files->check(); }};
   };
-  const auto begun = std::chrono::steady_clock::now();
+  const auto begun = steady_clock::now();
   const auto uploaded = upload_backup(options, pin_files, false, hooks());
-  const auto took = std::chrono::ceil<Millis>(std::chrono::steady_clock::now() - begun);
+  const auto took = std::chrono::ceil<Millis>(steady_clock::now() - begun);
   give_back_spare_memory();
   if (!uploaded) return uploaded.error();
 
@@ -215,13 +210,14 @@ Status Scheduler::upload(const NodeHandle& node, const NodeOptions& options) {
           "cannot delete expired backups: " + error->to_string()});
   }
   const std::lock_guard guard(mutex_);
-  status_.last_success_millis = stored.backup.time_millis;
+  stored_ = {std::min(stored.backup.time_millis, time_now().wall_millis), begun};
+  if (!indexed().is_known()) indexed_ = stored_;  // the file system's clock may be ahead too
   status_.last_duration = took;
   status_.uploaded_bytes += stored.uploaded_bytes;
   status_.consecutive_failures = 0;
   ++status_.backups;
   // A backup suspends snapshots of the store, so the next one must not begin at once.
-  not_before_millis_ = plus(time_now().wall_millis, took);
+  not_before_ = steady_clock::now() + took;
   return {};
 }
 

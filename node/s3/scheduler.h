@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <functional>
 #include <mutex>
@@ -28,14 +29,26 @@ class Scheduler final : public BackupSchedule {
   void stop() override;
 
  private:
+  // The schedule uses the monotonic clock, so that setting the wall clock does not affect it.
+  using Time = std::chrono::steady_clock::time_point;
+  struct Success {
+    // Returns an unknown one for a time in the future, which would hold up backups until then.
+    static Success of(std::uint64_t wall_millis);
+    bool is_known() const { return wall_millis > 0; }
+
+    std::uint64_t wall_millis = 0;
+    Time at = Time::min();
+  };
+
   void run(const NodeHandle& node);
   // These two run without the lock.
   Status find_newest(const NodeOptions& options);
   Status upload(const NodeHandle& node, const NodeOptions& options);
   TransferHooks hooks();
   // These run with the lock.
-  std::uint64_t last_success_millis() const;
-  std::uint64_t due_millis() const;
+  Success indexed() const;
+  Success last_success() const;
+  Time due() const;
   void note_failure(const Error& error);
 
   std::function<void(LogEntry)> log_;
@@ -46,9 +59,13 @@ class Scheduler final : public BackupSchedule {
   std::optional<NodeHandle> node_;  // nothing after stop()
   NodeOptions options_;
   bool has_listed_ = false;  // the bucket of the present options
-  std::uint64_t enabled_millis_ = 0;
-  std::uint64_t failed_millis_ = 0;
-  std::uint64_t not_before_millis_ = 0;
+  Time enabled_at_;
+  Time failed_at_ = Time::min();
+  Time not_before_ = Time::min();
+  Success stored_;  // the newest backup that this scheduler has listed or uploaded
+  // What indexed() read last, and the modification time of the file then.
+  mutable Success indexed_;
+  mutable std::chrono::nanoseconds index_modified_{0};
   BackupStatus status_;
   std::thread thread_;
 };

@@ -37,6 +37,7 @@ class Upload {
     const Folder folder(*repository, repository->prefix_of_node(options_.name));
     const auto listing = folder.list();
     if (!listing) return listing.error();
+    if (auto checked = check_encryption(folder, *listing); !checked) return checked.error();
     if (auto chosen = choose_base(folder, *listing, full); !chosen) return chosen.error();
     remove_abandoned_upload(folder, *listing);
 
@@ -57,8 +58,7 @@ class Upload {
     if (!status) return std::move(status).error();
 
     Uploaded uploaded{folder.describe(manifest_)};
-    const auto keep = static_cast<std::uint64_t>(options_.backup.keep.count());
-    const auto deleted = delete_expired(folder, now - std::min(now, keep));
+    const auto deleted = delete_expired(folder, now, options_.backup.keep);
     if (deleted) {
       uploaded.deleted_backups = *deleted;
     } else {
@@ -74,6 +74,24 @@ class Upload {
     if (!pinned_.check || now - checked_at_ < std::chrono::seconds(1)) return {};
     checked_at_ = now;
     return pinned_.check();
+  }
+
+  // A secret that failed to arrive must not turn encryption off. The newest intact manifest
+  // decides.
+  Status check_encryption(const Folder& folder, const FolderListing& listing) const {
+    if (!options_.backup.encryption_secret.empty()) return {};
+    for (auto id = listing.complete.rbegin(); id != listing.complete.rend(); ++id) {
+      auto manifest = folder.read_manifest(*id);
+      if (manifest) break;
+      Error& error = manifest.error();
+      if (error.code == ErrorCode::unsupported_version) break;  // so it is not encrypted
+      if (error.code == ErrorCode::corrupt || error.code == ErrorCode::not_found) continue;
+      if (error.code == ErrorCode::invalid_argument) {
+        error.message.insert(0, "cannot upload without encryption: ");
+      }
+      return std::move(error);
+    }
+    return {};
   }
 
   // Only the newest backup in the folder is extended, and only if the index describes it and none

@@ -69,6 +69,7 @@ Status Server::open() try {
     loop->listen(std::move(http), {fitted_connections(wanted, options_.memory_max),
                                    tls() ? "" : HttpExchange::busy_answer(), serve, true});
   }
+  loop->repeat([this] { return uploads_.abandon_idle(); });
   const std::lock_guard guard(mutex_);
   loop_ = std::move(loop);
   loop_->start();
@@ -106,6 +107,7 @@ Status Server::reload(const NodeOptions& options) {
     tls_ = *std::move(loaded);
   }
   set_access(options.access);
+  encrypts_backups_ = !options.backup.encryption_secret.empty();
   return {};
 }
 

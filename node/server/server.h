@@ -43,6 +43,7 @@ class Server {
   const std::string& metrics_address() const { return metrics_address_; }
   const std::string& redis_address() const { return redis_address_; }
   std::string metrics() const;
+  bool encrypts_backups() const { return encrypts_backups_; }
   // The limit on a request, which is lower on a node with little memory.
   std::size_t request_bytes_max() const;
 
@@ -77,6 +78,7 @@ class Server {
   std::string redis_address_;
   bool has_admin_socket_ = false;
   bool is_flush_due_ = false;
+  std::atomic<bool> encrypts_backups_ = false;
   std::atomic<bool> is_stopping_ = false;
   std::atomic<bool> is_draining_ = false;
   std::atomic<Deadline> last_http_request_ = Deadline::min();

@@ -78,6 +78,38 @@ def test_the_bucket_sees_no_content_or_space_name_of_an_encrypted_backup(make_no
     assert b"confidential" not in b"".join(s3.objects.values())
 
 
+@pytest.mark.parametrize("source", ["variable", "reload"])
+def test_an_upload_without_the_secret_of_the_node_is_refused(make_node, s3, source):
+    node = make_node()
+    with pytest.MonkeyPatch.context() as environment:
+        if source == "variable":
+            environment.setenv("REJOIN_BACKUP_ENCRYPTION_SECRET", SECRET)
+        node.start()
+    if source == "reload":
+        node.change(encryption_secret=SECRET)
+        node.reload()
+        node.change(encryption_secret="")
+    assert "the node encrypts its backups" in node.run("backup", "--upload", exit_code=1)
+    assert s3.objects == {}
+    node.run("backup", "--upload", env=os.environ | {"REJOIN_BACKUP_ENCRYPTION_SECRET": SECRET})
+
+
+def test_no_unencrypted_backup_follows_an_encrypted_one(make_node, s3):
+    node = make_node(encryption_secret=SECRET).start()
+    node.upload()
+    node.upload()
+    node.stop()
+    keys = s3.keys()
+    node.change(encryption_secret="", scheduled=True, every_ms=50)
+    node.start()
+    wait_until(lambda: "backup is encrypted" in str(node.ask("health")["reasons"]), "the problem")
+    node.change(scheduled=False)
+    node.stop()
+    s3.objects[s3.keys(".manifest")[-1]] = b"damaged"
+    assert "backup is encrypted" in node.start().run("backup", "--upload", "--full", exit_code=1)
+    assert s3.keys() == keys
+
+
 @pytest.mark.parametrize("cause", ["flag", "limit", "no index", "bad index", "object", "secret"])
 def test_a_new_chain_begins_if_the_last_one_cannot_be_extended(node, s3, cause):
     write_sessions(node, range(50), 1, 100, seed=1)

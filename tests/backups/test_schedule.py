@@ -115,6 +115,21 @@ def test_a_chain_is_kept_until_its_successor_is_older_than_the_period(node, s3):
     assert deleted[:2] == [key for key in sorted(old, reverse=True) if key.endswith(".manifest")]
 
 
+def test_backups_from_a_clock_that_was_ahead_expire_by_the_time_of_their_upload(node, s3):
+    node.upload()
+    old = backdate(s3, s3.keys(), -3650)
+    node.upload("--full")
+    successor = set(s3.keys()) - old
+    node.upload("--full")
+    assert old | successor < set(s3.keys())
+    s3.written_at |= dict.fromkeys(old | successor, time.time() - 8 * 86400)
+    assert "expired backups deleted: 1" in node.run("backup", "--upload")
+    assert not old & set(s3.keys())
+    assert successor < set(s3.keys())
+    assert node.metric("rejoin_backup_age_seconds") < 60
+    assert abs(node.metric("rejoin_backup_last_success_timestamp_seconds") - time.time()) < 60
+
+
 def test_retention_keeps_the_base_of_increments_and_what_is_not_its_own(make_node, s3):
     node, other = make_node("a", keep_ms=1).start(), make_node("ab").start()
     other.upload()

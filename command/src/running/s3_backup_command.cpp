@@ -22,7 +22,8 @@ constexpr const char* no_backup_url =
 
 // The files stay pinned for as long as the connection is open.
 Result<node::PinnedFiles> pin_over_socket(const RunningNode& running,
-                                          const std::string& directory) {
+                                          const node::NodeOptions& options) {
+  const std::string& directory = options.directory;
   auto connected = running.connect();
   if (!connected) return std::move(connected).error();
   const auto hold = [client = std::make_shared<node::AdminClient>(*std::move(connected))] {
@@ -34,6 +35,11 @@ Result<node::PinnedFiles> pin_over_socket(const RunningNode& running,
   if (!std::filesystem::equivalent(text_of(*held, "directory"), directory, ignored)) {
     return make_error(ErrorCode::invalid_argument,
                       "the running node has another directory; pass its config file", directory);
+  }
+  if (flag_of(*held, "encrypts_backups") && options.backup.encryption_secret.empty()) {
+    return make_error(ErrorCode::invalid_argument,
+                      "the node encrypts its backups, but this command has no "
+                      "backup.encryption_secret; run it with the node's REJOIN_BACKUP_* variables");
   }
   node::PinnedFiles pinned{{}, [hold] { return Status(hold()); }};
   for (const nlohmann::json& file : objects_of(*held, "files")) {
@@ -53,7 +59,7 @@ int upload_to_s3(const RunningNode& running, bool full) {
   if (const auto client = running.connect(); !client) return fail(client.error());
   const auto uploaded = [&] {
     ProgressLine line("backing up " + options.name);
-    const auto pin_files = [&] { return pin_over_socket(running, options.directory); };
+    const auto pin_files = [&] { return pin_over_socket(running, options); };
     return node::upload_backup(options, pin_files, full, hooks_for(line));
   }();
   if (!uploaded) return fail(uploaded.error());

@@ -59,7 +59,8 @@ std::optional<ListingPage> parse_listing(const std::string& xml) {
   ListingPage page;
   for (const auto& [name, element] : *result) {
     if (name == "Contents") {
-      page.listing.objects[element.get("Key", "")] = element.get("Size", std::uint64_t{0});
+      page.listing.objects[element.get("Key", "")] = {element.get("Size", std::uint64_t{0}),
+                                                      element.get("LastModified", "")};
     } else if (name == "CommonPrefixes") {
       page.listing.folders.push_back(element.get("Prefix", ""));
     }

@@ -9,9 +9,14 @@
 
 namespace rejoin::node::s3 {
 
+struct ListedObject {
+  std::uint64_t bytes = 0;
+  std::string modified;  // by the service's clock, such as "2026-12-27T13:02:58.000Z"
+};
+
 struct Listing {
-  std::map<std::string, std::uint64_t> objects;  // sizes by key
-  std::vector<std::string> folders;              // common prefixes, with their final slash
+  std::map<std::string, ListedObject> objects;  // by key
+  std::vector<std::string> folders;             // common prefixes, with their final slash
 };
 
 struct ListingPage {

@@ -8,7 +8,6 @@ namespace rejoin::node {
 namespace {
 
 constexpr std::size_t uploads_per_caller_max = 64;
-constexpr std::chrono::minutes upload_idle_max{10};
 
 Error unknown_upload() {
   return make_error(ErrorCode::not_found,
@@ -20,7 +19,6 @@ Error unknown_upload() {
 
 Result<std::optional<AttachmentReference>> Uploads::add(const Space& space, const Part& part) {
   using Outcome = std::optional<AttachmentReference>;
-  abandon_idle(upload_idle_max);
   if (part.offset == 0 && part.is_last) {
     const Result<AttachmentReference> whole = Attachments(space).add(part.bytes);
     if (!whole) return whole.error();
@@ -89,8 +87,10 @@ void Uploads::end(const Key& key, const std::optional<AttachmentReference>& refe
   if (reference) finished_[key] = {*reference, std::chrono::steady_clock::now()};
 }
 
-void Uploads::abandon_idle(std::chrono::steady_clock::duration idle_for) {
-  const auto since = std::chrono::steady_clock::now() - idle_for;
+std::chrono::steady_clock::time_point Uploads::abandon_idle(
+    std::chrono::steady_clock::duration idle_for) {
+  auto oldest = std::chrono::steady_clock::now();
+  const auto since = oldest - idle_for;
   std::vector<std::shared_ptr<Upload>> abandoned;  // their files are removed without the lock
   const std::lock_guard guard(mutex_);
   std::erase_if(finished_, [&](const auto& entry) { return entry.second.at <= since; });
@@ -99,6 +99,8 @@ void Uploads::abandon_idle(std::chrono::steady_clock::duration idle_for) {
     abandoned.push_back(entry.second);
     return true;
   });
+  for (const auto& [key, upload] : open_) oldest = std::min(oldest, upload->used_at);
+  return oldest + idle_for;
 }
 
 }  // namespace rejoin::node

@@ -28,7 +28,9 @@ class Uploads {
 
   // Returns the reference after the last part. A failure to store the part ends the upload.
   Result<std::optional<AttachmentReference>> add(const Space& space, const Part& part);
-  void abandon_idle(std::chrono::steady_clock::duration idle_for);
+  // Ends the uploads that have been idle for so long. Returns when the next one can be.
+  std::chrono::steady_clock::time_point abandon_idle(
+      std::chrono::steady_clock::duration idle_for = std::chrono::minutes(10));
 
  private:
   struct Upload {

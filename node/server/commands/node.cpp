@@ -197,7 +197,8 @@ json hold_store_files(Request& request) {
           {"version", REJOIN_VERSION},
           {"directory", std::filesystem::absolute(request.node().directory()).string()},
           {"files", std::move(files)},
-          {"ephemeral", std::move(ephemeral)}};
+          {"ephemeral", std::move(ephemeral)},
+          {"encrypts_backups", request.session.server.encrypts_backups()}};
 }
 
 }  // namespace
@@ -233,7 +234,7 @@ std::vector<Command> node_commands() {
       {"hold_files", Needs::owner, "Keep the store's files unchanged while a backup copies them",
        "",
        "name: text, cluster: text, version: text, directory: text, files: [{name: text, bytes: "
-       "integer}], ephemeral: [text]",
+       "integer}], ephemeral: [text], encrypts_backups: boolean",
        blocking<hold_store_files>},
   };
 }

@@ -9,6 +9,18 @@
 #include "server/io/contexts.h"
 
 namespace rejoin::node {
+namespace {
+
+// The timer belongs to its handler, which the pool discards when it is destroyed.
+void repeat_at(const std::shared_ptr<LoopTimer>& timer, Deadline time,
+               std::function<Deadline()> work) {
+  timer->expires_at(time);
+  timer->async_wait([timer, work = std::move(work)](boost::system::error_code cancelled) {
+    if (!cancelled) repeat_at(timer, work(), work);
+  });
+}
+
+}  // namespace
 
 class EventLoop::Listener {
  public:
@@ -125,6 +137,10 @@ void EventLoop::post(std::function<void()> work) { asio::post(io_->loop, std::mo
 
 void EventLoop::listen(Descriptor socket, Service service) {
   listeners_.push_back(std::make_unique<Listener>(*io_, std::move(socket), std::move(service)));
+}
+
+void EventLoop::repeat(std::function<Deadline()> work) {
+  repeat_at(std::make_shared<LoopTimer>(io_->pool.get_executor()), steady_now(), std::move(work));
 }
 
 void EventLoop::start() {

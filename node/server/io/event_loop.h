@@ -26,6 +26,8 @@ class EventLoop {
   void post(std::function<void()> work);  // from any thread; it runs on the loop
 
   void listen(Descriptor socket, Service service);  // before start()
+  // Runs `work` on the pool after start(), and again at each time that it returns.
+  void repeat(std::function<Deadline()> work);
   void start();
   void wake_all();  // from any thread
   // Stops accepting, and ends each connection after its present request. Returns whether all
