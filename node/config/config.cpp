@@ -12,6 +12,7 @@
 #include "config/history_bounds.h"
 #include "config/spellings.h"
 #include "rejoin/node/access_token.h"
+#include "rejoin/node/config_sources.h"
 #include "rejoin/node/quantities.h"
 #include "rejoin/node/text_file.h"
 

@@ -153,7 +153,9 @@ Status apply_setting(const ConfigSources::Setting& setting, MergedConfig& config
   std::string key = setting.key;  // "spaces[0].name" is how messages name it
   std::ranges::replace(key, '[', '.');
   std::erase(key, ']');
-  if (const auto path = find_key(key, '.')) return config.set(*path, setting.value, setting.origin);
+  if (const auto path = find_key(key, '.')) {
+    return config.set(*path, std::string(bare_value(setting.value)), setting.origin);
+  }
   const std::vector<std::string> known = config_keys();
   const auto nearest = std::ranges::min_element(
       known, {}, [&](const std::string& one) { return edit_distance(key, one); });

@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "config/spellings.h"
+#include "rejoin/node/config_sources.h"
 #include "rejoin/node/text_file.h"
 
 namespace rejoin::node {
@@ -36,6 +37,15 @@ std::string on_one_line(const toml::node& node) {
 }
 
 std::string unless_zero(std::int64_t number) { return number == 0 ? "" : std::to_string(number); }
+
+// toml++ quotes what it cannot parse as a number or boolean, and that may be a secret.
+std::string without_value(std::string_view description) {
+  const std::string_view context = description.substr(0, description.find(':'));
+  const bool is_unquoted = context.ends_with("integer") || context.ends_with("floating-point") ||
+                           context.ends_with("boolean");
+  if (!is_unquoted || description.find('\'') == description.npos) return std::string(description);
+  return std::string(context) + ": the value is invalid; a string needs quotes";
+}
 
 }  // namespace
 
@@ -150,7 +160,7 @@ void ConfigTable::path(const std::string& key, Type last, Path& into) {
 Result<toml::table> parse_config(std::string_view text, const std::string& source) try {
   return toml::table(toml::parse(text, source));
 } catch (const toml::parse_error& error) {
-  return make_error(ErrorCode::malformed, std::string(error.description()),
+  return make_error(ErrorCode::malformed, without_value(error.description()),
                     source + ":" + std::to_string(error.source().begin.line));
 }
 
@@ -169,8 +179,9 @@ Result<std::string> read_value_file(const std::string& path) {
   Result<std::string> text = read_text(path, config_bytes_max);
   if (!text) return text;
   // A secret that failed to arrive must not mean "none", which would turn encryption off.
-  if (bare_value(*text).empty()) return make_error(ErrorCode::malformed, "is empty", path);
-  return std::string(bare_value(*text));
+  const std::string_view value = bare_value(*text);
+  if (value.empty()) return make_error(ErrorCode::malformed, "is empty", path);
+  return std::string(value);
 }
 
 Error with_upgrade_hint(Error error) {

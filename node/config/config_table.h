@@ -118,8 +118,6 @@ class ConfigTable : public TomlReader {
 
 Result<toml::table> parse_config(std::string_view text, const std::string& source);
 Result<toml::table> parse_config_file(const std::string& path);
-// The bare_value() of a file that holds one value, such as a secret. An empty one is an error.
-Result<std::string> read_value_file(const std::string& path);
 // Reads and validates every key (config.cpp).
 Result<NodeOptions> read_options(const toml::table& table, ConfigReading& problems);
 // Adds advice to the error for an unknown key in a file.

@@ -9,6 +9,7 @@
 #include "config/spellings.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/value.h"
+#include "rejoin/node/config_sources.h"
 
 namespace rejoin::node {
 namespace {
@@ -161,15 +162,14 @@ Status append_short_form(const ConfigKey& key, std::string_view text, toml::arra
 }
 
 // Appends nothing for an empty value, unless the key is a text.
-Status append_value(const ConfigKey* key, const std::string& given, toml::array& out) {
-  const std::string_view text = bare_value(given);
+Status append_value(const ConfigKey* key, std::string_view text, toml::array& out) {
   const bool is_structure =
       text.starts_with('{') ||  // but not "[::1]:7000"
       (text.starts_with('[') && text.find_first_of("\"'") != std::string_view::npos) ||
       text == "[]";
   if (key == nullptr && is_structure) return append_structure(text, out);
   if (key == nullptr || key->kind == Kind::text) {
-    out.push_back(given);
+    out.push_back(std::string(text));
   } else if (text.empty()) {
     return {};
   } else if (key->kind == Kind::boolean) {

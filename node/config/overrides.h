@@ -33,7 +33,7 @@ struct KeyPath {
 // Of "http.listen" or "spaces.0.name" with '.', and of "http_listen" or "spaces_0_name" with '_'.
 std::optional<KeyPath> find_key(std::string_view name, char separator);
 
-// The error's message starts with the key.
+// `text` is a bare_value(). The error's message starts with the key.
 Status set_key(toml::table& config, const KeyPath& path, std::string text);
 
 }  // namespace rejoin::node

@@ -82,7 +82,7 @@ def test_passwords_tokens_and_tls(tmp_path, source_port):
     config = rule("app", "write") + '[redis]\nlisten = "127.0.0.1:0"\n'
     config += f'certificate_file = "{tmp_path}/certificate.pem"\nkey_file = "{tmp_path}/key.pem"\n'
     token = tmp_path / "token"
-    token.write_bytes(b"\xef\xbb\xbf" + token_of("app").encode() + b"\r\n")
+    token.write_bytes(b'\xef\xbb\xbf "' + token_of("app").encode() + b'"\r\n')
     with Node(tmp_path, "a", config) as node, Connection(source_port) as old:
         pipeline(old, ["MSET", "a:1", "v", "b:1", "v"], ["CONFIG", "SET", "requirepass", "p@ss/1"])
         port = node.ask("status")["redis"].split(":")[1]

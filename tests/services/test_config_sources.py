@@ -213,6 +213,19 @@ def test_credentials_in_a_backup_url_are_not_printed(run, url):
     assert "must not contain credentials" in done.stderr and SECRET not in done.stderr
 
 
+@pytest.mark.parametrize("secret", ["7531" * 16, "0x" + "7531" * 8, "7531e7531", "fa7531"])
+def test_a_secret_without_quotes_is_not_printed(tmp_path, run, secret):
+    (tmp_path / "node.toml").write_text(f'name = "a"\n[backup]\nencryption_secret = {secret}\n')
+    refusal = run("node", "--check", "--config", "node.toml").stderr
+    assert "node.toml:3" in refusal and "needs quotes" in refusal and "7" not in refusal
+
+
+def test_a_value_loses_only_one_pair_of_quotes(run, effective):
+    assert effective("--set", 'peer_timeout_ms="5s"')["peer_timeout_ms"] == 5000
+    assert effective("--set", 'cluster="prod"')["cluster"] == "prod"
+    assert run("node", "--check", PEER_TIMEOUT_MS="'\"5s\"'").returncode == 1
+
+
 def test_a_key_file_can_be_saved_in_other_forms(tmp_path, run):
     public_key = run("keys", "key").stdout
     pair = (tmp_path / "key").read_text()

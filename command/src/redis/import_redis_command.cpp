@@ -7,14 +7,13 @@
 #include "command.h"
 #include "progress_line.h"
 #include "redis/key_copier.h"
+#include "rejoin/node/config_sources.h"
 #include "rejoin/node/plain_text.h"
-#include "rejoin/node/text_file.h"
 #include "text/units.h"
 
 namespace rejoin::command {
 namespace {
 
-constexpr std::size_t password_file_bytes_max = 16U << 10;
 constexpr std::size_t shown_key_bytes_max = 100;
 
 struct RedisImportOptions {
@@ -34,10 +33,9 @@ RedisUrl url_option(const char* name, const std::string& text, const std::string
     throw CLI::ValidationError(name, wrong.what());
   }
   if (password_file.empty()) return url;
-  const auto password = node::read_text(password_file, password_file_bytes_max);
+  const auto password = node::read_value_file(password_file);
   if (!password) throw std::runtime_error(password.error().to_string());
-  url.password = password->substr(0, password->find_last_not_of(" \t\r\n") + 1);
-  if (url.password.empty()) throw std::runtime_error(password_file + ": is empty");
+  url.password = *password;
   return url;
 }
 

@@ -35,6 +35,10 @@ struct EffectiveConfig {
 // `malformed` names the key, and the file and line, variable or flag that set it.
 Result<EffectiveConfig> load_config(const ConfigSources& sources);
 
+// Reads a file that holds one value, such as a secret, without a byte order mark, surrounding white
+// space and one pair of quotes. An empty value is `malformed`.
+Result<std::string> read_value_file(const std::string& path);
+
 // The keys that a Setting can name without an index, such as "name", "http.listen" and "spaces".
 std::vector<std::string> config_keys();
 
