@@ -239,7 +239,7 @@ SearchPage Index::find(const Space& space, const SearchQuery& query) {
   const Access access(*this, steady_clock::now() + timeout);
   SearchPage page;
   if (!has_begun_) {
-    page.is_stale = true;
+    page.is_incomplete = true;
     page.token = space.token();
     return page;
   }
@@ -260,8 +260,8 @@ SearchPage Index::find(const Space& space, const SearchQuery& query) {
         }
       }
     };
-    page.is_stale = repairs == repairs_max || !attempt([&] { write(repair); });
-    if (page.is_stale) break;
+    page.is_incomplete = repairs == repairs_max || !attempt([&] { write(repair); });
+    if (page.is_incomplete) break;
   }
   if (ranking.has_missed_graph()) needs_graph_ = true;
 

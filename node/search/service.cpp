@@ -106,9 +106,11 @@ Result<SearchPage> Service::find(const std::string& space, const std::string& in
     const Indexer::EntryPtr entry =
         query.allow_stale ? indexer_.entry(space, index) : current_entry(space, index, left, now);
     const bool is_behind = query.allow_stale && indexer_.is_behind(*entry, now);
+    const bool is_unbuilt = indexer_.is_behind(*entry, TimePoint::min());
     SearchPage page;
     indexer_.use(entry, [&](Index& used) { page = used.find(open_space, query); });
-    page.is_stale = page.is_stale || is_behind;
+    page.is_incomplete = page.is_incomplete || is_unbuilt;
+    page.is_stale = page.is_incomplete || is_behind;
     return page;
   });
 }

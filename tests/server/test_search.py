@@ -1,12 +1,15 @@
 """Search over HTTP and from the CLI, and after a real crash."""
 
+import itertools
 import json
 import random
 import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from http_client import SPACE
-from real_nodes import PROGRAM, Node, put
+from real_nodes import PROGRAM, Node, put, wait_until
 
 NOTES = {"path": "/n/*", "text": ["/t"], "fields": {"k": "/k"}}
 INDEX = {"space": "s", "index": "i"}
@@ -70,6 +73,31 @@ def test_the_index_matches_the_state_after_each_kill(folder, config):
             expected = {f"/n/{key}": value for key, value in state.items() if value["t"] == "x"}
             assert {hit["path"]: hit["value"] for hit in found["hits"]} == expected
             assert node.ask("indexes", space="s")["indexes"][0]["items"] == len(state)
+
+
+def test_a_search_that_waits_is_stale_only_if_it_omits_hits(node):
+    """A write that arrives after the wait can outdate more hits than a search repairs."""
+    is_done = threading.Event()
+
+    def keep_writing():
+        for text in itertools.takewhile(lambda _: not is_done.is_set(), itertools.cycle("xy")):
+            node.ask("apply", space="s", ops=[put(f"/n/{i}", {"t": text}) for i in range(100)])
+
+    def is_stale():
+        page = node.ask("search", **INDEX, text="x", order="k", limit=1, timeout_ms=60_000)
+        assert page["stale"] == (not page["hits"])
+        return page["stale"]
+
+    node.ask("create_index", **INDEX, definition=NOTES)
+    node.ask("apply", space="s", ops=[put("/n/last", {"t": "x"})])
+    with ThreadPoolExecutor() as threads:
+        writer = threads.submit(keep_writing)
+        try:
+            wait_until(is_stale, "a stale page")
+        finally:
+            is_done.set()
+        writer.result()
+    assert not is_stale()
 
 
 def test_the_cli_creates_searches_lists_and_drops(node, tmp_path):

@@ -186,7 +186,7 @@ Response search_index(Request& request) {
     }
     query.timeout = time_left();
     SearchPage page = require(search.find(space, index, query));
-    page.is_stale = page.is_stale && !waits;
+    if (waits) page.is_stale = page.is_incomplete;  // writes since the wait do not count
     session.is_large = page.value_bytes > large_json_bytes || page.hits.size() > 100;
     return search_response(std::move(page));
   };

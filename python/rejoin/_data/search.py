@@ -66,7 +66,7 @@ class Hits(list[Hit]):
         self.next: str | None = answer["next"]
         """The `cursor` of the next page, or None after the last."""
         self.stale: bool = answer["stale"]
-        """Whether recent writes may be missing, which requires `allow_stale`."""
+        """Whether hits may be missing because the index was behind."""
         self.token: str = answer["token"]
 
 

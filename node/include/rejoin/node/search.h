@@ -99,7 +99,9 @@ struct SearchHit {
 struct SearchPage {
   std::vector<SearchHit> hits = {};
   std::string next = {};  // empty after the last page
-  bool is_stale = false;  // only with `allow_stale`: the index was behind
+  bool is_stale = false;  // `is_incomplete`, or `allow_stale` was set and the index was behind
+  // Even older writes may be missed: the index is being built, or too many hits were out of date.
+  bool is_incomplete = false;
   CausalToken token = {};
   std::size_t value_bytes = 0;  // about how much memory the values take
 };
