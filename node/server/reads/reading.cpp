@@ -34,6 +34,8 @@ std::optional<json> empty_value(const Query& query) {
       return json::array();
     case Type::sorted_set:
       return sorted_set_to_json({});
+    case Type::tree:
+      return json{{"$tree", json::array()}};
     case Type::text:
       return json("");
     case Type::counter:

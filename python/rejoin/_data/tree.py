@@ -10,6 +10,7 @@ from rejoin._data.history import MISSING
 from rejoin._data.paths import escape
 from rejoin._data.ref import Inside, Sized, writes
 from rejoin._data.sequences import place_inside
+from rejoin._data.values import pack
 from rejoin._link.modes import M, Sync
 from rejoin._link.wire import Json, Steps, given
 
@@ -61,6 +62,15 @@ class Tree(Sized[list[TreeNode], M]):
 
     def _elements(self) -> Steps[Iterable[Any]]:
         return [node.name for node in self._value_of((yield from self._read()))]
+
+    def _to_json(self, value: Any) -> Any:
+        if not isinstance(value, (list, tuple)) or not all(isinstance(n, TreeNode) for n in value):
+            return super()._to_json(value)
+        nodes = [
+            given(name=node.name, parent=node.parent or None, properties=node.properties or None)
+            for node in value
+        ]
+        return {"$tree": pack(nodes, self.path)}
 
     def _convert(self, value: Any) -> list[TreeNode]:
         return [

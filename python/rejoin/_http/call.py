@@ -98,9 +98,9 @@ class Call:
         """Return the reply that ends the call, or None to retry."""
         if self._doubt is not None:
             return (yield from self._resolve(endpoint, self._doubt.pin))
-        if not endpoint.is_responding and not self._is_repeatable():
+        if endpoint.was_cancelled or not (endpoint.is_responding or self._is_repeatable()):
             # If the URL is still failing, this leaves no doubt about the outcome.
-            greeting = yield from endpoint.attempt("hello", b"", (), _SILENCE_SECONDS)
+            greeting = yield from self._greet(endpoint)
             if not greeting.answer.get("ok"):
                 return self._unless_transient(endpoint, greeting)
         pin = endpoint.pin if self._is_write else ""
@@ -119,6 +119,16 @@ class Call:
             self._doubt = InDoubt(self._request)
             self._doubt.pin = pin
         return self._unless_transient(endpoint, reply)
+
+    def _greet(self, endpoint: Endpoint) -> Waits[Reply]:
+        """A caller whose timeout is shorter than ours must not stay with a silent node."""
+        was_cancelled = endpoint.was_cancelled
+        try:
+            return (yield from endpoint.attempt("hello", b"", (), _SILENCE_SECONDS))
+        except BaseException:
+            if was_cancelled:
+                self._transport.move_past(endpoint)
+            raise
 
     def _resolve(self, endpoint: Endpoint, pin: str) -> Waits[Reply | None]:
         """Resend a write to the process that may have run it, or ask another for the result."""

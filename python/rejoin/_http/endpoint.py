@@ -59,6 +59,7 @@ class Endpoint:
         self.node: str | None = None  # the last Rejoin-Node; empty if the node is too old
         self.not_before = -math.inf
         self.is_responding = False  # whether a node responded to the last attempt
+        self.was_cancelled = False  # whether the caller gave up on the last attempt
         self.failed_at = -math.inf
         self.idle: list[Connection] = []
         self._changed_at = -math.inf
@@ -81,7 +82,12 @@ class Endpoint:
     def attempt(
         self, command: str, body: bytes, headers: Sequence[tuple[bytes, bytes]], patience: float
     ) -> Waits[Reply]:
-        reply = yield from self._exchange(command, body, headers, patience)
+        try:
+            reply = yield from self._exchange(command, body, headers, patience)
+        except BaseException:
+            self.was_cancelled = True
+            raise
+        self.was_cancelled = False
         self.is_responding = bool(reply.answer)
         if not reply.answer:
             self.failed_at = time.monotonic()

@@ -51,6 +51,18 @@ def test_what_was_read_can_be_expected_until_it_changes(space: Space) -> None:
     assert "written" not in space
 
 
+def test_the_value_of_a_tree_can_be_expected(space: Space) -> None:
+    tree = space.tree("tasks")
+    for name, parent in ("plan", ""), ("step", "plan"), ("review", "plan"):
+        seen = tree.value()
+        with space.transaction() as t:
+            t.tree("tasks").expect(seen)
+            t.tree("tasks").add(name, parent)
+        tree["plan"]["data"] = name.encode()
+        with pytest.raises(rejoin.Conflict), space.transaction() as t:
+            t.tree("tasks").expect(seen)
+
+
 def test_receipts_and_tokens_wait_for_the_other_region(regions: Regions) -> None:
     a, b = regions.spaces("s")
     regions.cut()

@@ -1,10 +1,13 @@
 """A write whose attempt fails is applied once, or the client says that it cannot know."""
 
+import asyncio
 import json
+import os
 import signal
 
 import pytest
 from langgraph.checkpoint.base import empty_checkpoint
+from real_nodes import put
 
 import rejoin
 from rejoin.langgraph import RejoinSaver
@@ -132,6 +135,22 @@ def test_a_silent_node_is_left(cluster, connect, monkeypatch):
         space["x"] = 1
     monkeypatch.undo()
     assert space.node.call("hello")["name"] == "b"
+
+
+async def test_a_silent_node_is_left_if_calls_are_cancelled_before_they_time_out(cluster, connect):
+    a, b = cluster("ab")
+    node = connect(a, b)
+    space = node.space("s").aio
+    for _ in range(2):  # a long wait on a healthy node is no reason to leave it
+        with pytest.raises(asyncio.TimeoutError):
+            await asyncio.wait_for(space.call("apply", ops=[put("/x", 1)], wait={"peers": 2}), 0.2)
+        assert node.call("hello")["name"] == "a"
+    a.process.send_signal(signal.SIGSTOP)
+    os.waitpid(a.process.pid, os.WUNTRACED)
+    for _ in range(2):
+        with pytest.raises(asyncio.TimeoutError):
+            await asyncio.wait_for(space.call("token"), 0.2)
+    assert (await asyncio.wait_for(node.aio.call("hello"), 4))["name"] == "b"
 
 
 def test_commands_that_are_not_idempotent_are_never_repeated(cluster, relay, connect):

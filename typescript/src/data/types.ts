@@ -298,6 +298,16 @@ export class Tree<W> extends Collection<W, TreeNode> {
     return nodes.map((node) => ({ parent: "", properties: {}, ...node }));
   }
 
+  protected override stored(value: Value): Value {
+    if (!Array.isArray(value)) return value;
+    const nodes = (value as unknown as TreeNode[]).map(({ name, parent, properties = {} }) => ({
+      name,
+      ...(parent ? { parent } : {}),
+      ...(Object.keys(properties).length ? { properties } : {}),
+    }));
+    return { $tree: nodes };
+  }
+
   add(name: string, parent?: string, index?: number): W {
     return this.target.write({ op: "create_node", path: this.path, name, parent, index });
   }

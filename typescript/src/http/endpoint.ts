@@ -84,6 +84,8 @@ export class Endpoint {
   node: string | undefined;
   /** Whether a node responded to the last attempt. */
   isResponding = false;
+  /** Whether the caller aborted the last attempt. */
+  wasAborted = false;
   /** The end of its `Retry-After`, in `performance.now()` time. */
   notBefore = 0;
   #changedAt = -Infinity;
@@ -112,6 +114,7 @@ export class Endpoint {
       // Without redirects and a window, fetch need not copy the request, which saves a third of its time in Node.
       const init: RequestInit = { method: "POST", body, headers, redirect: "error", window: null };
       response = await stream.open(this.#fetch, `${this.url}/v1/${command}`, init, silenceMs);
+      this.wasAborted = false;
       this.#note(response.headers);
       if (isStream && response.ok && response.headers.get("Content-Type")?.startsWith("text/event-stream")) {
         this.isResponding = true;
@@ -120,6 +123,7 @@ export class Endpoint {
       for (let part; (part = await stream.next(silenceMs)) !== undefined;) text += part;
     } catch (error) {
       stream.abort();
+      this.wasAborted = !!signal?.aborted;
       signal?.throwIfAborted();
       this.isResponding = false;
       return this.#networkFailure(error as Error);

@@ -103,7 +103,8 @@ export class Transport {
     let mayHaveWritten = false;
     for await (const endpoint of attempts(this.#endpoints, this.#current, retryForMs, signal)) {
       // If this fails, the write has certainly not run, which its own failure may not reveal.
-      const greeting = isRead || endpoint.isResponding ? undefined : await this.#greet(endpoint, signal);
+      const greets = endpoint.wasAborted || !(isRead || endpoint.isResponding);
+      const greeting = greets ? await this.#greet(endpoint, signal) : undefined;
       const { doubt } = call;
       const isInquiry = doubt !== undefined && !(doubt.node && doubt.node === endpoint.node);
       const pin = fields.once && !isInquiry ? (doubt?.node ?? endpoint.stableNode) : undefined;
@@ -158,9 +159,17 @@ export class Transport {
   }
 
   async #greet(endpoint: Endpoint, signal: AbortSignal | undefined): Promise<Failure | undefined> {
+    signal?.throwIfAborted();
     const headers = this.#headers();
-    const result = await endpoint.attempt({ command: "hello", body: "{}", headers, silenceMs: greetingMs, signal });
-    return result.error ? result : undefined;
+    const { wasAborted } = endpoint;
+    try {
+      const result = await endpoint.attempt({ command: "hello", body: "{}", headers, silenceMs: greetingMs, signal });
+      return result.error ? result : undefined;
+    } catch (reason) {
+      // A caller whose timeout is shorter than ours must not stay with a silent node.
+      if (wasAborted) this.#movePast(endpoint);
+      throw reason;
+    }
   }
 
   #openAt(endpoint: Endpoint, body: string, signal?: AbortSignal): Promise<unknown> {

@@ -117,6 +117,21 @@ test("each data type is written and read", async () => {
   expect([await space.get("tags").exists(), await space.get("note").exists()]).toEqual([false, false]);
 });
 
+test("the value of a tree can be expected", async () => {
+  const space = await shared.open();
+  const tree = space.tree("tasks");
+  for (const [name, parent] of [["plan"], ["step", "plan"], ["review", "plan"]]) {
+    const seen = await tree.value();
+    const add = (t) => {
+      t.tree("tasks").expect(seen);
+      t.tree("tasks").add(name, parent);
+    };
+    await space.transaction(add);
+    await tree.node("plan").get("last").put(name);
+    await expect(space.transaction(add)).rejects.toMatchObject({ code: "conflict" });
+  }
+});
+
 test("a sorted set orders its members by score", async () => {
   const board = (await shared.open()).sortedSet("board");
   expect([await board.value(), await board.size(), await board.score("ann")]).toEqual([[], 0, undefined]);

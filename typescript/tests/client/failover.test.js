@@ -150,6 +150,26 @@ test("a URL that has failed is left, even if the call ends without a result", as
   expect([await space.value(), failures]).toEqual([{}, 1]);
 });
 
+test("a URL is left if calls are aborted and it does not answer a greeting", async () => {
+  let controller, isSilent;
+  const aborting = (url, init) => {
+    const hangs = url.startsWith(a.url) && (isSilent || url.endsWith("/export"));
+    if (hangs) controller.abort();
+    return fetch(url, init);
+  };
+  const space = spaceAt([a, b], { fetch: aborting });
+  const abortTwice = async () => {
+    for (let round = 0; round < 2; round++) {
+      controller = new AbortController();
+      await expect(space.call("export", {}, { signal: controller.signal })).rejects.toThrow(/abort/);
+    }
+    return (await space.client.call("hello", {})).name;
+  };
+  expect(await abortTwice()).toBe("a");
+  isSilent = true;
+  expect(await abortTwice()).toBe("b");
+});
+
 test("Retry-After is honoured", async () => {
   const times = [];
   const limiting = (seconds) => (url, init) => {
