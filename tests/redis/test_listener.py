@@ -335,3 +335,22 @@ def test_a_database_larger_than_memory(tmp_path):
         assert call(client, "MGET", "key:0", "none", "key:77") == [value, None, value]
         assert peak_memory(node) < count * len(value)
         assert pipeline(client, ["FLUSHDB"], ["DBSIZE"]) == ["OK", 0]
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_the_other_databases_work_after_a_space_is_deleted(tmp_path, restarts):
+    with RedisNode(tmp_path, redis='require_token = false\ndatabases = ["gone", "kept"]') as node:
+        for space in "gone", "gone.channels":
+            node.ask("delete_space", space=space)
+        if restarts:
+            node.stop()
+            assert "the space gone was deleted; replace it in redis.databases" in node.start().log()
+        with Connection(node.port) as client, Connection(node.port) as subscriber:
+            for request in "GET k", "SET k v", "BLPOP k 0", "WATCH k", "WAIT 0 0", "FLUSHALL":
+                assert "was deleted" in call(client, *request.split())
+            assert "was deleted" in pipeline(client, ["MULTI"], ["GET", "k"], ["EXEC"])[-1]
+            assert pipeline(client, ["PING"], ["GET", "k"])[0] == "PONG"
+            assert pipeline(client, ["SELECT", "1"], ["INCR", "k"]) == ["OK", 1]
+            call(subscriber, "SUBSCRIBE", "c")
+            assert call(client, "PUBLISH", "c", "m") == 1
+            assert subscriber.receive().value[-1].value == b"m"

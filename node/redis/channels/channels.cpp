@@ -5,17 +5,12 @@
 
 namespace rejoin::node::redis {
 
-Status Channels::open() {
-  const std::string name = instance_.databases.front().space.name() + ".channels";
-  Result<Space> space = instance_.node.space(name);  // a [[carry]] pattern may have opened it
-  if (!space) space = instance_.node.open_space(name, {.durable = false});
-  if (!space) return space.error();
-  relay_ = std::make_unique<Relay>(*std::move(space), instance_.node.name(), instance_.mailbox,
+void Channels::relay_through(Space space) {
+  relay_ = std::make_unique<Relay>(std::move(space), instance_.node.name(), instance_.mailbox,
                                    instance_.limits.backlog_bytes_max / 4,
                                    [this](std::string channel, std::string payload) {
                                      deliver({std::move(channel), std::move(payload)});
                                    });
-  return {};
 }
 
 void Channels::subscribe(Client& client, Topic topic, std::string_view name) {
@@ -52,7 +47,7 @@ std::size_t Channels::receivers_of(std::string_view channel) const {
 
 void Channels::publish(const Message& message) {
   deliver(message);
-  if (message.about != nullptr) return;
+  if (message.about != nullptr || !relay_) return;
   relay_->add(message.channel, message.payload);
   instance_.executor.schedule_turn();
 }

@@ -26,7 +26,7 @@ class Channels {
   using Subscribers = std::map<std::string, std::set<Client*>, std::less<>>;
 
   explicit Channels(Instance& instance) : instance_(instance) {}
-  Status open();
+  void relay_through(Space space);  // without it, messages stay on this node
 
   static auto& topics_of(Client& client, Topic topic) {
     return topic == Topic::channel ? client.channels : client.patterns;
@@ -40,7 +40,9 @@ class Channels {
 
   std::size_t receivers_of(std::string_view channel) const;  // on this node
   void publish(const Message& message);
-  void flush() { relay_->flush(); }  // to the other nodes
+  void flush() {  // to the other nodes
+    if (relay_) relay_->flush();
+  }
 
  private:
   void deliver(const Message& message);

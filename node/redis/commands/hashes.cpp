@@ -3,6 +3,7 @@
 #include <array>
 #include <cmath>
 
+#include "redis/collections/collection.h"
 #include "redis/commands/scan.h"
 #include "redis/commands/table.h"
 #include "rejoin/crdt/types/subtree.h"
@@ -150,12 +151,7 @@ void list_hash(Call& call) {
 }
 
 void hrandfield(Call& call) {
-  const std::int64_t count = call.size() > 2 ? call.integer(2) : 1;
-  if (count == INT64_MIN) {
-    fail(
-        "ERR value is out of range, value must between -9223372036854775807 and "
-        "9223372036854775807");
-  }
+  const std::int64_t count = call.size() > 2 ? to_signed_count(call[2]) : 1;
   const bool with_values = call.is(3, "withvalues");
   if (call.size() > (with_values ? 4U : 3U)) fail_syntax();
   if (with_values && std::abs(count) > INT64_MAX / 2) fail("ERR value is out of range");
@@ -165,8 +161,7 @@ void hrandfield(Call& call) {
   if (names.empty()) return call.size() > 2 ? reply.array(0) : reply.null();
 
   const bool may_repeat = count < 0;
-  const auto picks =
-      static_cast<std::size_t>(may_repeat ? -count : std::min(count, std::ssize(names)));
+  const std::size_t picks = sample_size(names.size(), count);
   reply.expect(picks);
   if (call.size() > 2) reply.array(with_values && !reply.is_resp3() ? 2 * picks : picks);
   for (std::size_t i = 0; i < picks; ++i) {

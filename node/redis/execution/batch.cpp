@@ -31,10 +31,12 @@ WatchedKey watched_state(const Call& call, std::string_view bytes) {
 std::size_t Batch::run(std::span<const ClientPtr> clients, std::size_t jobs_max) {
   Client& first = *clients.front();
   clients_ = clients;
-  jobs_max_ = first.job().is_alone ? 1 : jobs_max;
+  jobs_max_ = first.job().is_alone || !database_.space ? 1 : jobs_max;
   const Access access = jobs_max_ == 1 ? first.job().access : first.access;
   Status outcome;
-  if (access == Access::write) {
+  if (access != Access::none && !database_.space) {
+    fail_job(first, WriteError(database_.space.error()).what());
+  } else if (access == Access::write) {
     outcome = transact(first.caller ? first.caller->rule().name : std::string());
   } else if (access == Access::read) {
     read();
@@ -61,7 +63,7 @@ Status Batch::transact(const std::string& author) {
   }
   Status ran;
   const auto receipt =
-      database_.space.transact_buffered({.author = author}, [&](Transaction& transaction) {
+      database_.space->transact_buffered({.author = author}, [&](Transaction& transaction) {
         transaction_ = &transaction;
         keys_ = writable_keys_ = transaction.root().map(keys_map);
         return ran = run_jobs();
@@ -78,12 +80,18 @@ Status Batch::transact(const std::string& author) {
 
 void Batch::read() {
   try {
-    database_.space.read([&](const Document& document) {
+    database_.space->read([&](const Document& document) {
       keys_ = document.root().map(keys_map);
       (void)run_jobs();  // only a write can fail a batch
     });
   } catch (const LoadError& failure) {
-    if (jobs_run_ == 0) fail_job(*clients_.front(), WriteError(failure.error()).what());
+    if (jobs_run_ > 0) return;
+    Client& first = *clients_.front();
+    if (first.job().access != Access::none) {
+      return fail_job(first, WriteError(failure.error()).what());
+    }
+    jobs_max_ = 1;  // this one needs no data, such as PING or MULTI
+    (void)run_jobs();
   }
 }
 

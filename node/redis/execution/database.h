@@ -17,7 +17,8 @@ struct KeyWaiters {
 
 struct Database {
   std::size_t number;
-  Space space;
+  std::string name;
+  Result<Space> space;  // an error if it was deleted before the node started
   bool is_durable;
 
   bool has_evicted = false;  // as it was a moment ago

@@ -84,7 +84,7 @@ void Executor::hold_until_durable(Database& database, Client& client, const Cloc
 
 void Executor::flush(Database& database) {
   if (database.writers.empty()) return;
-  database.space.flush();
+  database.space->flush();
   const WaitCondition durable{WaitCondition::Kind::durable, std::exchange(database.unflushed, {})};
   const auto sync = syncs_.insert(syncs_.end(), {std::exchange(database.writers, {})});
   const auto finish = [this, sync](bool holds) {
@@ -95,7 +95,7 @@ void Executor::flush(Database& database) {
     syncs_.erase(sync);
   };
   if (!database.is_durable) return finish(true);
-  sync->wait = database.space.async_wait(durable, [this, finish](bool holds) {
+  sync->wait = database.space->async_wait(durable, [this, finish](bool holds) {
     instance_.mailbox.post([finish, holds] { finish(holds); });
   });
 }
@@ -113,7 +113,7 @@ void Executor::block(Database& database, Client& client, Blocking blocking) {
       database.ready_keys.push_back(key);
       schedule_turn();
     };
-    waiters.watches[blocking.type] = database.space.watch(
+    waiters.watches[blocking.type] = database.space->watch(
         path_of_key(Name(key).name(), cell_type_of(blocking.type)),
         [this, make_ready](const ChangeNotice&) { instance_.mailbox.post(make_ready); });
     make_ready();  // another node's write may have arrived before the watch began

@@ -11,6 +11,10 @@ std::size_t share_of(std::uint64_t memory_max, std::uint64_t divisor, std::size_
   return memory_max == 0 ? most : std::min<std::uint64_t>(most, memory_max / divisor);
 }
 
+bool is_deleted(const Result<Space>& opened) {
+  return !opened && opened.error().code == ErrorCode::not_found;
+}
+
 }  // namespace
 
 // Parsed and written, a request of small values takes some fifty times its size.
@@ -29,14 +33,25 @@ Instance::Instance(NodeHandle handle, const NodeOptions& node_options, AccessTok
       channels(*this),
       executor(*this) {}
 
-Status Instance::open() {
+Status Instance::open(const std::function<void(LogEntry)>& log) {
+  const auto open_space = [&](const std::string& name, bool durable) {
+    Result<Space> space = node.space(name);  // the config or a [[carry]] pattern may have opened it
+    if (!space) space = node.open_space(name, {.durable = durable});
+    if (is_deleted(space)) {
+      log({log_warn, "space_deleted",
+           "the space " + name + " was deleted; replace it in redis.databases", name});
+    }
+    return space;
+  };
   for (const std::string& name : options.redis.databases) {
-    Result<Space> space = node.space(name);
-    if (!space) space = node.open_space(name, {.durable = !options.directory.empty()});
-    if (!space) return space.error();
-    databases.push_back({databases.size(), *std::move(space), node.spaces()[name].durable});
+    Result<Space> space = open_space(name, !options.directory.empty());
+    if (!space && !is_deleted(space)) return space.error();
+    databases.push_back({databases.size(), name, std::move(space), node.spaces()[name].durable});
   }
-  return channels.open();
+  Result<Space> messages = open_space(databases.front().name + ".channels", false);
+  if (!messages) return is_deleted(messages) ? Status() : Status(messages.error());
+  channels.relay_through(*std::move(messages));
+  return {};
 }
 
 void Instance::authenticate(Client& client, std::string_view token) {
@@ -71,14 +86,14 @@ bool Instance::is_still_authenticated(Client& client) const {
 bool Instance::may_still(Client& client, const Database& database, Access access) const {
   if (!is_still_authenticated(client)) return false;
   return !client.caller ||
-         (client.caller->reaches_space(database.space.name()) &&
+         (client.caller->reaches_space(database.name) &&
           (access != Access::write || client.caller->rule().may >= Permission::write));
 }
 
 void Instance::check_access(const Client& client, const Database& database, Access access) const {
   if (!client.caller || access == Access::none) return;
-  if (!client.caller->reaches_space(database.space.name())) {
-    deny(client, "the space \"" + database.space.name() + "\" is outside the token's rule");
+  if (!client.caller->reaches_space(database.name)) {
+    deny(client, "the space \"" + database.name + "\" is outside the token's rule");
   }
   if (access == Access::write && client.caller->rule().may < Permission::write) {
     deny(client, "this command requires a rule with may = \"write\"");

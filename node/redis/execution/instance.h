@@ -5,6 +5,7 @@
 #include <map>
 #include <random>
 
+#include "base/log_entry.h"
 #include "redis/channels/channels.h"
 #include "redis/execution/database.h"
 #include "redis/execution/executor.h"
@@ -28,7 +29,7 @@ struct Limits {
 // Only the event loop's thread uses it, except for `mailbox`.
 struct Instance {
   Instance(NodeHandle handle, const NodeOptions& node_options, AccessTokens& access_tokens);
-  Status open();  // the spaces
+  Status open(const std::function<void(LogEntry)>& log);  // the spaces
 
   // These fail the command.
   void authenticate(Client& client, std::string_view token);

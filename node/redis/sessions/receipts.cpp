@@ -42,10 +42,10 @@ Task<> wait_for_receipts(Instance& instance, Client& client) {
   bool is_durable = true;
   for (const auto& [database, clock] : writes) {
     const WaitCondition condition{WaitCondition::Kind::on_peers, *clock, wait.peers};
-    co_await wait_on_peers(instance, *client.connection, database->space, condition, deadline);
-    const bool exists = instance.node.space(database->space.name()).ok();
+    co_await wait_on_peers(instance, *client.connection, *database->space, condition, deadline);
+    const bool exists = instance.node.space(database->name).ok();
     peers =
-        std::min(peers, exists && database->is_durable ? peers_with(database->space, *clock) : 0);
+        std::min(peers, exists && database->is_durable ? peers_with(*database->space, *clock) : 0);
     is_durable = is_durable && database->is_durable;
   }
   if (client.replies_are_off) co_return {};

@@ -229,7 +229,7 @@ class Session {
         now >= database.eviction_checked_at + eviction_check_interval) {
       database.eviction_checked_at = now;
       database.has_evicted =
-          instance_.node.space(database.space.name()).ok() && database.space.has_evicted();
+          instance_.node.space(database.name).ok() && database.space->has_evicted();
     }
     return database.has_evicted;
   }
@@ -247,7 +247,7 @@ class Session {
         add_key_paths<std::string>(*command, words, paths);
       }
     }
-    const Space& space = client_.job().database->space;
+    const Space& space = *client_.job().database->space;
     if (paths.empty() || space.try_load(paths)) co_return {};
     (void)co_await connection_.on_pool([&] { return space.load(paths); });
     co_return {};
