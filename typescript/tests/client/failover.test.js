@@ -151,7 +151,8 @@ test("a URL that has failed is left, even if the call ends without a result", as
 });
 
 test("a URL is left if calls are aborted and it does not answer a greeting", async () => {
-  let controller, isSilent;
+  let controller;
+  let isSilent = false;
   const aborting = (url, init) => {
     const hangs = url.startsWith(a.url) && (isSilent || url.endsWith("/export"));
     if (hangs) controller.abort();
