@@ -20,9 +20,13 @@ rejoin_choose_components(${REJOIN_COMPONENTS})
 if(rejoin_components_error)
   message(FATAL_ERROR "REJOIN_COMPONENTS: ${rejoin_components_error}")
 endif()
-if(NOT "simulation" IN_LIST rejoin_components AND (REJOIN_BUILD_PROGRAM OR REJOIN_BUILD_TESTS))
-  message(FATAL_ERROR "The program and the tests need all components: leave REJOIN_COMPONENTS empty, "
-                      "or turn REJOIN_BUILD_PROGRAM and REJOIN_BUILD_TESTS off")
+if(REJOIN_BUILD_TESTS AND NOT "simulation" IN_LIST rejoin_components)
+  message(FATAL_ERROR "The tests need all components: leave REJOIN_COMPONENTS empty, or turn "
+                      "REJOIN_BUILD_TESTS off")
+endif()
+if(REJOIN_BUILD_PROGRAM AND NOT "node" IN_LIST rejoin_components)
+  message(FATAL_ERROR "The program needs the component node: add it to REJOIN_COMPONENTS, or turn "
+                      "REJOIN_BUILD_PROGRAM off")
 endif()
 set(rejoin_find_mode REQUIRED)
 rejoin_find_what_headers_need()

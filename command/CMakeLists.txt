@@ -17,8 +17,14 @@ rejoin_units(demo_units 100000 ${demo_sources})
 add_library(rejoin_demo STATIC ${demo_units} ${CMAKE_CURRENT_BINARY_DIR}/demo_sample.cpp
                                ${CMAKE_CURRENT_BINARY_DIR}/demo_page_html.cpp)
 target_include_directories(rejoin_demo PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/src)
-target_link_libraries(rejoin_demo PUBLIC rejoin::node rejoin::simulation nlohmann_json::nlohmann_json
+target_link_libraries(rejoin_demo PUBLIC rejoin::node nlohmann_json::nlohmann_json
                                   PRIVATE rejoin_page Threads::Threads)
+if(TARGET rejoin::simulation)
+  target_link_libraries(rejoin_demo PUBLIC rejoin::simulation)
+else()  # The demo needs only the simulator's parser of recorded sessions.
+  target_sources(rejoin_demo PRIVATE ${rejoin_SOURCE_DIR}/simulation/src/scenario/recorded_sessions.cpp)
+  target_include_directories(rejoin_demo PUBLIC ${rejoin_SOURCE_DIR}/simulation/include)
+endif()
 rejoin_use_layers(rejoin_demo platform text)
 rejoin_compile_options(rejoin_demo)
 
@@ -26,18 +32,27 @@ rejoin_compile_options(rejoin_demo)
 file(GLOB command_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp
      ${CMAKE_CURRENT_SOURCE_DIR}/src/running/*.cpp ${CMAKE_CURRENT_SOURCE_DIR}/src/sim/*.cpp
      ${CMAKE_CURRENT_SOURCE_DIR}/src/top/*.cpp ${CMAKE_CURRENT_SOURCE_DIR}/src/redis/*.cpp)
-file(READ src/sim/story.html REJOIN_STORY_PAGE)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/sim/story.html)
-configure_file(src/sim/story_html.cpp.in ${CMAKE_CURRENT_BINARY_DIR}/story_html.cpp @ONLY)
+if(TARGET rejoin::simulation)
+  list(FILTER command_sources EXCLUDE REGEX "/no_sim_command\\.cpp$")
+else()
+  list(FILTER command_sources EXCLUDE REGEX "/src/(sim/[a-z_]+|sim_command)\\.cpp$")
+endif()
 rejoin_units(command_units 100000 ${command_sources})
-add_executable(rejoin_cli ${command_units} ${CMAKE_CURRENT_BINARY_DIR}/story_html.cpp)
+add_executable(rejoin_cli ${command_units})
 set_target_properties(rejoin_cli PROPERTIES OUTPUT_NAME rejoin)
 target_include_directories(rejoin_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src)
 target_compile_definitions(rejoin_cli PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
-target_link_libraries(rejoin_cli PRIVATE rejoin_demo rejoin_page rejoin::node rejoin::simulation CLI11::CLI11 PkgConfig::ncursesw PkgConfig::utf8proc
+target_link_libraries(rejoin_cli PRIVATE rejoin_demo rejoin_page rejoin::node CLI11::CLI11 PkgConfig::ncursesw PkgConfig::utf8proc
                                          nlohmann_json::nlohmann_json Threads::Threads OpenSSL::SSL)
 rejoin_use_layers(rejoin_cli platform text)
 rejoin_compile_options(rejoin_cli)
+if(TARGET rejoin::simulation)
+  file(READ src/sim/story.html REJOIN_STORY_PAGE)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/sim/story.html)
+  configure_file(src/sim/story_html.cpp.in ${CMAKE_CURRENT_BINARY_DIR}/story_html.cpp @ONLY)
+  target_sources(rejoin_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/story_html.cpp)
+  target_link_libraries(rejoin_cli PRIVATE rejoin::simulation)
+endif()
 if(TARGET PkgConfig::rdkafka)
   target_sources(rejoin_cli PRIVATE src/kafka/publisher.cpp)
   target_link_libraries(rejoin_cli PRIVATE PkgConfig::rdkafka)
