@@ -20,10 +20,12 @@ void Connections::send(Host& from, node::Send message) {
     return world_.fail(Promise::invariants,
                        from.name() + " sends to " + message.to + ", which is not a known node");
   }
+  const bool is_rejection = std::string_view(message.kind) == "reject";
+  if (is_rejection) note_refused_leaf(from, message);
   const std::optional<NodeIndex> to = route(from, message);
   if (!to) return world_.healing_.overhear(from.index(), world_.node_index(message.to), message);
   world_.sending(from, *to, message);
-  if (std::string_view(message.kind) == "reject") check_rejection(from.index(), *to, message);
+  if (is_rejection) check_rejection(from.index(), *to);
   world_.network_->send(from.index(), *to, std::move(message.bytes), message.kind);
 }
 
@@ -52,13 +54,19 @@ std::optional<NodeIndex> Connections::route(Host& from, const node::Send& messag
   return std::nullopt;
 }
 
+bool Connections::may_reject(const Host& host, const std::string& peer) const {
+  return is_impersonating_ || may_reject_.contains(std::minmax(host.member_name(), peer));
+}
+
+void Connections::note_refused_leaf(const Host& from, const node::Send& rejection) {
+  const auto decoded = transport::decode(rejection.bytes);
+  if (std::get<transport::Reject>(decoded->body).code != ErrorCode::limit_exceeded) return;
+  may_reject_.insert(std::minmax(from.member_name(), rejection.to));
+  world_.count("leaves refused", 1);
+}
+
 // Otherwise two nodes that reject each other's rejections would never stop.
-void Connections::check_rejection(NodeIndex from, NodeIndex to, const node::Send& message) {
-  const auto decoded = transport::decode(message.bytes);
-  if (std::get<transport::Reject>(decoded->body).code == ErrorCode::limit_exceeded) {
-    has_cause_to_reject_ = true;
-    world_.count("leaves refused", 1);
-  }
+void Connections::check_rejection(NodeIndex from, NodeIndex to) {
   const auto [last, is_first] = rejected_at_.try_emplace({from, to}, world_.now());
   const Duration pause = world_.now() - std::exchange(last->second, world_.now());
   if (is_first || pause >= rejection_pause_min) return;
@@ -79,7 +87,7 @@ bool Connections::deliver(NodeIndex from, NodeIndex to, std::uint64_t connection
   if (!receiver.up()) return false;
   bool must_reject = false;
   if (sender.other_version() != receiver.other_version()) {
-    has_cause_to_reject_ = true;
+    may_reject_.insert(std::minmax(sender.member_name(), receiver.member_name()));
     // Each of the two sees a version that is not its own.
     const auto message = transport::decode(bytes);
     if (message.ok()) bytes = transport::encode(*message, transport::protocol_version + 1);
@@ -115,10 +123,12 @@ void Connections::impersonate(NodeIndex victim, Impostor kind, std::uint64_t dev
     const std::string hello =
         transport::encode({kind == Impostor::other_cluster ? cluster + "2" : cluster, name,
                            device + 1, 0, transport::Hello{.challenge = 1}});
-    world_.count("connections refused", 1);
-    if (hosts_[host->index()].routes.admit(hosts_.size() + device, name,
-                                           kind != Impostor::wrong_key, hello)) {
-      host->receive(name, hello);
+    const std::uint64_t rejected = host->core().counters().messages_rejected;
+    const bool is_admitted = hosts_[host->index()].routes.admit(hosts_.size() + device, name,
+                                                                kind != Impostor::wrong_key, hello);
+    if (is_admitted) host->receive(name, hello);
+    if (!is_admitted || host->core().counters().messages_rejected > rejected) {
+      world_.count("connections refused", 1);
     }
   }
   is_impersonating_ = false;

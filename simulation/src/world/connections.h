@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -32,8 +33,8 @@ class Connections final : public Endpoints {
   // identifies its process and its connections.
   void impersonate(NodeIndex victim, Impostor kind, std::uint64_t device);
 
-  // Whether anything has happened that justifies a `rejected` notice.
-  bool may_reject() const { return has_cause_to_reject_ || is_impersonating_; }
+  // Whether anything has happened between these two that justifies a `rejected` notice.
+  bool may_reject(const Host& host, const std::string& peer) const;
 
   bool deliver(NodeIndex from, NodeIndex to, std::uint64_t connection, std::string bytes) override;
   bool is_listening(NodeIndex node) const override;
@@ -47,11 +48,12 @@ class Connections final : public Endpoints {
     std::unordered_map<NodeIndex, std::uint64_t> numbers;  // Network::connection() of each
   };
   std::optional<NodeIndex> route(Host& from, const node::Send& message);
-  void check_rejection(NodeIndex from, NodeIndex to, const node::Send& message);
+  void note_refused_leaf(const Host& from, const node::Send& rejection);
+  void check_rejection(NodeIndex from, NodeIndex to);
 
   World& world_;
   std::vector<Table> hosts_;
-  bool has_cause_to_reject_ = false;
+  std::set<std::pair<std::string, std::string>> may_reject_;  // two names, in order
   bool is_impersonating_ = false;
   std::map<std::pair<NodeIndex, NodeIndex>, Duration> rejected_at_;
 };

@@ -312,7 +312,7 @@ void World::notice(Host& host, const node::Notice& notice) {
         fail(Promise::good_faith, describe("received a malformed message"));
       break;
     case Kind::rejected:
-      if (!network_->corrupts() && !connections_.may_reject()) {
+      if (!network_->corrupts() && !connections_.may_reject(host, notice.peer)) {
         fail(Promise::good_faith, describe("was rejected"));
       }
       break;
