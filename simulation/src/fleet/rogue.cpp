@@ -59,10 +59,11 @@ void Rogue::attack(Host& target) {
                               transport::kind_name(body) + " for " + space;
   const std::map<std::string, std::string> before = protected_state(target);
   deliver(target, std::move(body));
-  for (const auto& [part, state] : protected_state(target)) {
-    if (const auto was = before.find(part); was != before.end() && was->second == state) continue;
-    return world_.fail(Promise::permissions, (forgery + ", and changed ").append(part));
-  }
+  std::map<std::string, std::string> changed;  // including the spaces that were added or removed
+  std::ranges::set_symmetric_difference(before, protected_state(target),
+                                        std::inserter(changed, changed.end()));
+  if (changed.empty()) return;
+  world_.fail(Promise::permissions, forgery + ", and changed " + changed.begin()->first);
 }
 
 // Within its permissions, but beyond its limits.
