@@ -52,6 +52,10 @@ TEST(Run, seeds_of_absent_devices_pass) { expect_seeds_pass("absent_devices", 60
 TEST(Run, seeds_of_absent_sites_pass) { expect_seeds_pass("absent_sites", 60); }
 TEST(Run, seeds_of_absent_leaves_pass) { expect_seeds_pass("absent_leaves", 40); }
 TEST(Run, seeds_of_rogue_device_pass) { expect_seeds_pass("rogue_device", 100); }
+TEST(Run, a_fleet_with_default_options_passes) {
+  const RunResult result = run(Scenario::from_toml("duration = \"10s\"\n[fleet]").value(), {});
+  EXPECT_TRUE(result.ok) << result.failure;
+}
 TEST(Run, seeds_of_year_of_12_pass) { expect_seeds_pass("year_of_12", 10); }
 TEST(Run, seeds_of_year_of_a_star_pass) { expect_seeds_pass("year_of_a_star", 10); }
 TEST(Run, seeds_of_year_of_100_pass) { expect_seeds_pass("year_of_100", 1); }

@@ -219,6 +219,16 @@ TEST(Scenario, impossible_joins_and_leaves_are_refused) {
                {"x.toml:3", "join.when", "unknown key"});
 }
 
+TEST(Scenario, workloads_that_need_every_node_are_refused_with_departures) {
+  for (const std::string other :
+       {"[[leave]]\nnode = \"a\"\nat = \"1s\"\n", "[fleet]\n",
+        "nodes = 5\ntopology = \"overlay\"\n[turnover]\nevery = \"3s\"\n"}) {
+    expect_error(other + "[workload]\nattachments = true\n", {"workload.attachments", "combined"});
+    expect_error(other + "[workload]\nremovable_spaces = 1\n",
+                 {"workload.removable_spaces", "combined"});
+  }
+}
+
 TEST(Scenario, impossible_times_and_unknown_nodes_are_refused) {
   const std::string fault = "duration = \"10s\"\n[[fault]]\nkind = \"crash\"\n";
   expect_error(fault + "nodes = [\"a\"]\nat = \"20s\"\nlasts = \"1s\"\n", {"x.toml:5", "fault.at"});

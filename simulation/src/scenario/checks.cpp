@@ -169,6 +169,13 @@ Status Scenario::validate() const {
   if (const std::string why = why_no_fleet(*this); !why.empty()) {
     return wrong("fleet: " + why);
   }
+  // Their checks need every node to the end, and a fleet runs only its own.
+  if ((workload.attachments || workload.removable_spaces > 0) &&
+      (!leaves.empty() || turnover || fleet)) {
+    return wrong(
+        std::string(workload.attachments ? "workload.attachments" : "workload.removable_spaces") +
+        ": cannot be combined with leave, turnover or fleet");
+  }
   if (leaf_nodes > 0 &&
       (topology != Topology::overlay || leaf_nodes + seeds_of(*this) > nodes.size())) {
     return wrong("leaf_nodes: requires an overlay with at least three non-leaf nodes");

@@ -245,6 +245,8 @@ void check_exchange_interval(TomlTable& table, const CoreKnobs& core) {
 void draw_core_options(const Scenario& scenario, const Random& random, CoreOptions& options) {
   // A day is longer than most runs.
   if (!scenario.deployment) options.forget_after = std::chrono::seconds(2);
+  // Hubs keep every removal for this long, even while all devices are online.
+  if (scenario.fleet) options.member_away_after = std::chrono::seconds(10);
   for (std::size_t i = 0; i < knobs_in_order().size(); ++i) {
     const Knob& knob = knobs_in_order()[i];
     Random own = random.fork(i);
