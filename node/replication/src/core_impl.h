@@ -108,10 +108,10 @@ struct Core::Impl {
                      idle,    interest, log,        membership, neighbours, own_ids,    peers,
                      rebases, reports,  room,       sender,     spaces,     visibility, window}};
   IdleLinks idle{context, {exchange, peers, rebases, visibility}};
-  Reports reports{context,
-                  {broadcast,  catch_up, changes, collection, devices,    exchange,   holdings,
-                   identities, interest, own_ids, peers,      rebases,    retirement, room,
-                   sender,     spaces,   timers,  transfers,  visibility, window}};
+  Reports reports{
+      context,
+      {broadcast, catch_up, changes, collection, devices, exchange, holdings, identities, interest,
+       own_ids, peers, rebases, retirement, room, sender, timers, transfers, visibility, window}};
   CatchUp catch_up{
       context, {broadcast, comparisons, copies, holdings, peers, sender, transfers, visibility}};
   Comparisons comparisons{context,

@@ -172,7 +172,7 @@ void Broadcast::on_ack(const Peer& peer, const transport::Ack& message) {
   SpaceReplica* found = uses_.visibility.find_for(peer, message.space);
   if (!found) return;
   SpaceReplica& space = *found;
-  const bool only_reads = peer.is_device && !uses_.devices.may_write(peer, space.name);
+  const bool only_reads = uses_.devices.only_reads(peer, space.name);
   if (!only_reads &&
       !uses_.own_ids.allows(space, peer, message.durable.get(space.document.self()))) {
     return;

@@ -301,7 +301,7 @@ void Exchange::on_digests(const Peer& peer, const transport::Digests& message) {
     refresh(*space);
     if (digest.clock != spaces_[*space].clock) {
       // One that only reads has nothing to give, and asks by itself.
-      const bool may_give = !peer.is_device || uses_.devices.may_write(peer, space->name);
+      const bool may_give = !uses_.devices.only_reads(peer, space->name);
       if (may_give && uses_.reports.may_come_to_match(*space, peer))
         uses_.reports.ask(*space, peer);
     } else if (digest.state != space->document.hash()) {

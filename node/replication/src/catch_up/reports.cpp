@@ -19,7 +19,6 @@
 #include "sending/sender.h"
 #include "space/own_ids.h"
 #include "space/room.h"
-#include "space/spaces.h"
 #include "space/sync_window.h"
 #include "timers.h"
 #include "transfers/transfers.h"
@@ -110,7 +109,7 @@ void Reports::on_report(const Peer& peer, const transport::ClockReport& message)
     return;
   }
   // Nothing that a reader claims changes this replica.
-  const bool only_reads = peer.is_device && !uses_.devices.may_write(peer, space.name);
+  const bool only_reads = uses_.devices.only_reads(peer, space.name);
   if (!only_reads && !own_ids.allows(space, peer, message.applied.get(space.document.self()))) {
     return;
   }

@@ -24,7 +24,6 @@ class Reports : Part {
     Retirement& retirement;
     Room& room;
     Sender& sender;
-    Spaces& spaces;
     Timers& timers;
     Transfers& transfers;
     Visibility& visibility;

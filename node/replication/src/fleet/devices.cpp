@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "catch_up/exchange.h"
+#include "fleet/permissions.h"
 #include "fleet/registry.h"
 #include "idle/idle_links.h"
 #include "peers/holdings.h"
@@ -54,8 +55,7 @@ bool Devices::may_write(const Peer& peer, std::string_view space) const {
   const Grant& grant = own_grant();
   const auto sibling = grant.siblings.find(peer.name);
   return sibling != grant.siblings.end() && grant.permissions.may_write(space) &&
-         std::ranges::any_of(sibling->second.write,
-                             [&](const std::string& pattern) { return matches(pattern, space); });
+         any_pattern_matches(sibling->second.write, space);
 }
 
 bool Devices::may_create(const Peer& peer, std::string_view space) const {

@@ -32,6 +32,10 @@ class Devices : Part {
   bool is_device_name(const std::string& name) const;
   bool may_read(const Peer& peer, std::string_view space) const;
   bool may_write(const Peer& peer, std::string_view space) const;
+  // Of any peer that may see the space: whether it is a device that may not write it.
+  bool only_reads(const Peer& peer, std::string_view space) const {
+    return peer.is_device && !may_write(peer, space);
+  }
   bool may_create(const Peer& peer, std::string_view space) const;
   std::uint64_t space_bytes_max(const Peer& peer) const;
   // Returns false, and rejects the process, if it is revoked or cannot be a device.

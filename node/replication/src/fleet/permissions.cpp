@@ -1,4 +1,6 @@
 // Device rules and grants (rejoin/node/devices.h).
+#include "fleet/permissions.h"
+
 #include <algorithm>
 
 #include "rejoin/crdt/codec.h"
@@ -12,11 +14,6 @@ constexpr std::string_view name_placeholder = "{name}";
 constexpr std::string_view site_placeholder = "{site}";
 constexpr std::size_t rule_patterns_max = 16;
 constexpr std::size_t granted_pattern_bytes_max = 1024;
-
-bool any_pattern_matches(const std::vector<std::string>& patterns, std::string_view space) {
-  return !space.starts_with("rejoin.") &&
-         std::ranges::any_of(patterns, [&](const auto& one) { return matches(one, space); });
-}
 
 // In one pass, so that a placeholder inside a name stays as it is.
 std::string fill_placeholders(std::string_view pattern, std::string_view name,
@@ -91,6 +88,11 @@ std::vector<std::string> read_patterns(Reader& in) {
 }
 
 }  // namespace
+
+bool any_pattern_matches(const std::vector<std::string>& patterns, std::string_view space) {
+  return !space.starts_with("rejoin.") &&
+         std::ranges::any_of(patterns, [&](const auto& one) { return matches(one, space); });
+}
 
 bool Permissions::may_read(std::string_view space) const {
   return may_write(space) || any_pattern_matches(read, space);

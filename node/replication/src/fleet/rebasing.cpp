@@ -5,6 +5,7 @@
 
 #include "broadcast/broadcast.h"
 #include "catch_up/reports.h"
+#include "fleet/permissions.h"
 #include "fleet/rebases.h"
 #include "garbage/collection.h"
 #include "rejoin/crdt/rebase.h"
@@ -75,8 +76,7 @@ std::vector<std::string> Rebases::siblings_in(const SpaceReplica& space) const {
   std::vector<std::string> names;
   if (!is_device()) return names;
   for (const auto& [name, sibling] : own_grant().siblings) {
-    const auto covers_it = [&](const std::string& pattern) { return matches(pattern, space.name); };
-    if (std::ranges::any_of(sibling.write, covers_it)) names.push_back(name);
+    if (any_pattern_matches(sibling.write, space.name)) names.push_back(name);
   }
   return names;
 }

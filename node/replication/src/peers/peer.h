@@ -27,7 +27,7 @@ class RoundTrip {
   Micros estimate_{0};
 };
 
-// Written by Peers alone.
+// Written by Peers alone, except for the mutable fields.
 struct Peer {
   static constexpr std::uint32_t first_device_slot = 1u << 24;
 

@@ -56,7 +56,7 @@ class Sender : Part {
   }
   void let_flow(const Peer& peer);
   void cut(const Peer& peer) { peers_[peer].out.cut(); }
-  // Drops the messages that have not passed the gate yet.
+  // Drops the messages that are still in the outbox, before or behind the gate.
   void discard(const std::function<bool(const std::string& receiver)>& is_excluded) {
     outbox_.discard(is_excluded);
   }
