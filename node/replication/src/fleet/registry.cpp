@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <iterator>
 #include <utility>
 
 #include "fleet/devices.h"
@@ -10,6 +11,7 @@
 #include "peers/identities.h"
 #include "peers/peers.h"
 #include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/history.h"
 #include "sending/sender.h"
 #include "space/commits.h"
 #include "space/spaces.h"
@@ -62,12 +64,12 @@ DeviceRecord read_device_record(const MapView& stored) {
   return record;
 }
 
-bool differ_only_in_links(const DeviceRecords::value_type& a, const DeviceRecords::value_type& b) {
-  const auto rest = [](const DeviceRecords::value_type& entry) {
-    const auto& [name, record] = entry;
-    return std::tie(name, record.key, record.is_revoked, record.invitation, record.contact);
-  };
-  return rest(a) == rest(b) && a.second.links.empty() == b.second.links.empty();
+bool can_name_record(std::string_view name) {
+  return transport::is_valid_name(name) && !name.starts_with("rejoin.");
+}
+
+bool has_same_keys(const DeviceRecord& a, const DeviceRecord& b) {
+  return a.key == b.key && a.is_revoked == b.is_revoked && a.invitation == b.invitation;
 }
 
 }  // namespace
@@ -191,48 +193,89 @@ void Registry::tick() {
 
 // ---- Reading ----
 
+// The names that the events since the last reading wrote, or all if some of those are missing.
+Registry::Names Registry::names_to_read(const SpaceReplica& space) {
+  const Clock before = std::exchange(read_clock_, space.document.clock_with_retired());
+  Names names;
+  bool is_complete = space.recent.bytes_beyond(before, read_clock_).has_value();
+  if (is_complete) {
+    for (const EventPtr& event : space.recent.collect(before, read_clock_, UINT64_MAX, SIZE_MAX)) {
+      for (const Path& path : paths_of(*event)) {
+        is_complete = is_complete && path.depth() > 0;
+        if (is_complete) names.emplace(path.steps().front().key.contents());
+      }
+    }
+  }
+  if (is_complete) return names;
+  for (const auto& [name, record] : records_) names.insert(name);
+  for (const Child& child : space.document.root().children()) names.insert(child.name);
+  return names;
+}
+
 void Registry::read_records() {
   const SpaceReplica* space = uses_.spaces.find(devices_space);
   if (space == nullptr || !std::exchange(is_stale_, false)) return;
   const MapView root = space->document.root();
-  DeviceRecords records;
-  for (const Child& child : root.children()) {
-    const bool is_record = child.type == Type::map && !child.name.starts_with("rejoin.");
-    if (!is_record || !transport::is_valid_name(child.name)) continue;
-    records.emplace_hint(records.end(), child.name, read_device_record(root.map(child.name)));
+  bool has_other_keys = false;
+  std::map<std::string, Site> former_sites;
+  for (const std::string& name : names_to_read(*space)) {
+    const bool exists = can_name_record(name) && root.contains(name, Type::map);
+    const DeviceRecord record = exists ? read_device_record(root.map(name)) : DeviceRecord();
+    has_other_keys |= !has_same_keys(std::exchange(records_[name], record), record);
+    if (!exists) records_.erase(name);
+    index_record(name, record, former_sites);
   }
-  const DeviceRecords before = std::exchange(records_, std::move(records));
-  if (std::ranges::equal(before, records_, differ_only_in_links)) return;
-  ++context_.keys_version;
-  index_records();
-}
-
-void Registry::index_records() {
-  writers_by_space_.clear();
-  writers_by_pattern_.clear();
-  const std::map<std::string, Site> former_sites = std::exchange(sites_, {});
-  for (const auto& [name, record] : records_) {
-    const std::optional<Permissions> permissions = permissions_of(options().devices, name);
-    if (!permissions || record.is_revoked || record.links.empty()) continue;
-    for (const std::string& pattern : permissions->write) {
-      const bool is_exact = pattern.find('*') == std::string::npos;
-      (is_exact ? writers_by_space_ : writers_by_pattern_)[pattern].push_back(name);
-    }
-    if (permissions->site.empty() || record.contact.empty()) continue;
-    Site& site = sites_[permissions->site];
-    if (site.size() < site_devices_max) site[name] = {record.contact, permissions->write};
+  if (has_other_keys) {
+    ++context_.keys_version;
+    disconnect_revoked();
   }
-
-  uses_.sender.discard([&](const std::string& name) { return is_revoked(name); });
-  for (const Peer& peer : uses_.peers.devices()) {
-    if (peer.incarnation != 0 && is_revoked(peer.name)) uses_.neighbours.part(peer, true);
-  }
-  for (const auto& [name, site] : sites_) {
-    const auto former = former_sites.find(name);
-    if (former != former_sites.end() && former->second == site) continue;
+  for (const auto& [name, former] : former_sites) {
+    const Site site = linked_devices(name);
+    if (site == former) continue;
     for (const auto& [device, sibling] : site) {
       if (const Peer* peer = uses_.peers.find(device)) uses_.identities.introduce_anew(*peer);
     }
+  }
+}
+
+// `former_sites` keeps each site as it was before its first change.
+void Registry::index_record(const std::string& name, const DeviceRecord& record,
+                            std::map<std::string, Site>& former_sites) {
+  const std::optional<Permissions> permissions = permissions_of(options().devices, name);
+  if (!permissions) return;
+  const bool is_active = !record.is_revoked && !record.links.empty();
+  for (const std::string& pattern : permissions->write) {
+    auto& writers =
+        pattern.find('*') == std::string::npos ? writers_by_space_ : writers_by_pattern_;
+    if (is_active) {
+      writers[pattern].insert(name);
+    } else if (const auto found = writers.find(pattern); found != writers.end()) {
+      found->second.erase(name);
+    }
+  }
+  const std::string& site = permissions->site;
+  if (site.empty()) return;
+  if (!former_sites.contains(site)) former_sites.emplace(site, linked_devices(site));
+  if (is_active && !record.contact.empty()) {
+    sites_[site][name] = {record.contact, permissions->write};
+  } else {
+    sites_[site].erase(name);
+  }
+}
+
+// The devices of a site that sync with each other.
+Registry::Site Registry::linked_devices(const std::string& site) const {
+  const auto found = sites_.find(site);
+  if (found == sites_.end()) return {};
+  const Site& all = found->second;
+  const auto count = static_cast<std::ptrdiff_t>(std::min(all.size(), site_devices_max));
+  return {all.begin(), std::next(all.begin(), count)};
+}
+
+void Registry::disconnect_revoked() {
+  uses_.sender.discard([&](const std::string& name) { return is_revoked(name); });
+  for (const Peer& peer : uses_.peers.devices()) {
+    if (peer.incarnation != 0 && is_revoked(peer.name)) uses_.neighbours.part(peer, true);
   }
 }
 
@@ -244,9 +287,7 @@ bool Registry::is_revoked(const std::string& name) const {
 Grant Registry::grant_for(const std::string& name) const {
   Grant grant{permissions_of(options().devices, name).value_or(Permissions()),
               std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after)};
-  if (const auto site = sites_.find(grant.permissions.site); site != sites_.end()) {
-    grant.siblings = site->second;
-  }
+  grant.siblings = linked_devices(grant.permissions.site);
   if (grant.siblings.erase(name) == 0) grant.siblings.clear();
   // It learns no name of a space that only the sibling may write.
   for (auto& [other, sibling] : grant.siblings) {
@@ -258,8 +299,10 @@ Grant Registry::grant_for(const std::string& name) const {
 }
 
 std::vector<std::string> Registry::writers_of(const std::string& space) const {
-  const auto exact = writers_by_space_.find(space);
-  Names writers = exact == writers_by_space_.end() ? Names() : exact->second;
+  std::vector<std::string> writers;
+  if (const auto exact = writers_by_space_.find(space); exact != writers_by_space_.end()) {
+    writers.assign(exact->second.begin(), exact->second.end());
+  }
   for (const auto& [pattern, names] : writers_by_pattern_) {
     if (matches(pattern, space)) writers.insert(writers.end(), names.begin(), names.end());
   }

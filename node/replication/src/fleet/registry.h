@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -39,7 +40,7 @@ class Registry : Part {
   void note_link(const std::string& name, bool is_up);
   void note_contact(const std::string& name, const std::string& contact);
 
-  void changed();  // devices_space has
+  void changed();  // devices_space has changed
   void tick();
   Micros deadline() const { return due_; }
 
@@ -55,17 +56,22 @@ class Registry : Part {
  private:
   const Uses uses_;
 
-  using Names = std::vector<std::string>;
+  using Names = std::set<std::string>;
   using Site = std::map<std::string, Grant::Sibling>;
 
   Status write(const std::string& name, const std::string& author, const char* note,
                const std::function<Status(MapRef record)>& change);
   void write_observations(SpaceReplica& space);
+  Names names_to_read(const SpaceReplica& space);
   void read_records();
-  void index_records();
+  void index_record(const std::string& name, const DeviceRecord& record,
+                    std::map<std::string, Site>& former_sites);
+  Site linked_devices(const std::string& site) const;
+  void disconnect_revoked();
   DeviceStatus status_of(const std::string& name, const DeviceRecord& record, Now at) const;
 
   DeviceRecords records_;
+  Clock read_clock_;  // of devices_space, when they were read
   std::map<std::string, Names> writers_by_space_;
   std::map<std::string, Names> writers_by_pattern_;
   std::map<std::string, Site> sites_;
