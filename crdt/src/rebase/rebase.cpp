@@ -83,13 +83,11 @@ class Rebase::Impl : StoreWorker {
     }
     std::erase_if(expiring_, [&](const Path& entry) { return !has_known_part(entry); });
 
-    Transaction copying = scratch_.begin({});
     for (const auto& [path, cell] : unsent) {
       if (!has_element_within(tree_.node(cell), known)) continue;
-      Status done = sequences_.emplace_back().withdraw(store_, cell, known, scratch());
+      Status done = sequences_.emplace_back().withdraw(store_, cell, known, scratch_);
       if (!done) return done;
     }
-    copying.commit();
     return {};
   }
 
@@ -104,32 +102,44 @@ class Rebase::Impl : StoreWorker {
     node_ = node;
     held_ = 0;
     unplaced_.clear();
-    for (const WithdrawnElements& elements : sequences_) {
-      if (Status done = elements.restore(store_, scratch(), shared_for.count() > 0); !done)
-        return done.error();
+    is_restored_ = false;
+    SplitWrites writes(store_, committed_steps_);
+    for (WithdrawnElements& elements : sequences_) {
+      const Status done = elements.restore(store_, scratch(), shared_for.count() > 0, writes);
+      if (!done) return done.error();
     }
-    if (!has_joined_) return held_;
-    if (Status done = remove_reinserted(); !done) return done.error();
+    if (has_joined_) {
+      const Status done = writes.offer([&] { return settle_other_writes(shared_for); });
+      if (!done) return done.error();
+    }
+    is_restored_ = !writes.has_skipped();
+    if (is_restored_) return held_;
+    committed_steps_ = writes.done();
+    return std::size_t{0};
+  }
+
+  bool is_restored() const { return is_restored_; }
+
+ private:
+  Store& scratch() { return *ViewAccess::store(scratch_.root()); }
+
+  Status settle_other_writes(std::chrono::milliseconds shared_for) {
+    if (Status done = remove_reinserted(); !done) return done;
     if (shared_for.count() > 0) {
-      if (Status done = Reinsertions::forget_older_than(store_, shared_for); !done)
-        return done.error();
+      if (Status done = Reinsertions::forget_older_than(store_, shared_for); !done) return done;
     }
-    if (Status done = repeat_winning_removals(); !done) return done.error();
+    if (Status done = repeat_winning_removals(); !done) return done;
     std::ranges::sort(stale_parts_, {}, [](const DeltaJoiner::StalePart& part) {
       return std::tie(part.counter, part.replica);
     });
     for (const DeltaJoiner::StalePart& part : stale_parts_) {
-      if (Status done = hold_counter_part(part); !done) return done.error();
+      if (Status done = hold_counter_part(part); !done) return done;
     }
     for (const Path& entry : expiring_) {
-      if (Status done = hold_if_expired(entry); !done) return done.error();
+      if (Status done = hold_if_expired(entry); !done) return done;
     }
-    if (Status done = hold_writes_in_removed_elements(); !done) return done.error();
-    return held_;
+    return hold_writes_in_removed_elements();
   }
-
- private:
-  Store& scratch() { return *ViewAccess::store(scratch_.root()); }
 
   // ---- Entries that expire ----
 
@@ -346,6 +356,8 @@ class Rebase::Impl : StoreWorker {
   std::map<Path, nlohmann::json> unplaced_;  // by enclosing entry: the values written at each path
   bool is_possible_ = false;
   bool has_joined_ = false;
+  bool is_restored_ = false;
+  std::size_t committed_steps_ = 0;  // of SplitWrites
   std::string node_;
   std::size_t held_ = 0;
 };
@@ -362,6 +374,8 @@ bool Rebase::is_possible() const { return impl_->is_possible(); }
 bool Rebase::has_insertions() const { return impl_->has_insertions(); }
 
 Status Rebase::withdraw(Transaction& /*transaction*/) { return impl_->withdraw(); }
+
+bool Rebase::is_restored() const { return impl_->is_restored(); }
 
 Result<Applied> Rebase::join() { return impl_->join(); }
 

@@ -8,6 +8,7 @@
 #include "cells/mark_codec.h"
 #include "expiry/copy.h"
 #include "rebase/reinsertions.h"
+#include "types/view_access.h"
 
 namespace rejoin {
 namespace {
@@ -16,6 +17,20 @@ Path scratch_path_of(const Dot& element) { return Path().map(element.full_name()
 
 Dot later_dot(const Dot& first, std::size_t offset) {
   return {first.replica, first.sequence + offset};
+}
+
+// How many of the values one write inserts again.
+template <class Values>
+std::uint64_t values_per_write(const Values& values) {
+  constexpr std::size_t write_bytes_max = std::size_t{4} << 20;
+  std::uint64_t count = 0;
+  std::size_t bytes = 0;
+  for (const Value& value : values) {
+    bytes += value.contents().size();
+    if (count > 0 && bytes > write_bytes_max) break;
+    ++count;
+  }
+  return count;
 }
 
 struct ElementPlace {
@@ -65,6 +80,9 @@ void WithdrawnElements::read(const Store& store, const Elements& elements,
       if (is_known(piece.id)) {
         count = std::min(count, known[piece.id.replica] - piece.id.sequence + 1);
       }
+      if constexpr (!std::is_same_v<Elements, TextSequence>) {
+        if (!piece.holder) count = std::min(count, values_per_write(piece.content));
+      }
       const ElementId element = elements.element_at(piece.id);
       const Run::Kind unsent = is_known(element) ? Run::Kind::moved : Run::Kind::inserted;
       add(is_known(piece.id) ? Run::Kind::known : unsent, element,
@@ -76,7 +94,7 @@ void WithdrawnElements::read(const Store& store, const Elements& elements,
 }
 
 Status WithdrawnElements::withdraw(Store& store, NodeIndex sequence,
-                                   const std::vector<Sequence>& known, Store& scratch) {
+                                   const std::vector<Sequence>& known, Document& scratch) {
   store.writes.settle();
   path_ = store.tree.path_of(sequence);
   with_existing_sequence(store.tree.node(sequence),
@@ -91,8 +109,11 @@ Status WithdrawnElements::withdraw(Store& store, NodeIndex sequence,
       const Dot element = later_dot(run.first, i);
       const NodeIndex map = store.tree.find_child(sequence, Type::map, element_key(element));
       if (map == no_node || store.tree.node(map).live == 0) continue;
-      const NodeIndex copy = scratch.tree.find_or_create(scratch_path_of(element));
-      if (Status copied = copy_cells(store, map, scratch, copy); !copied) return copied;
+      Transaction copying = scratch.begin({});
+      Store& kept = *ViewAccess::store(scratch.root());
+      const NodeIndex copy = kept.tree.find_or_create(scratch_path_of(element));
+      if (Status copied = copy_cells(store, map, kept, copy); !copied) return copied;
+      copying.commit();
     }
     if (Status fits = store.writes.check_writable(sequence); !fits) return fits;
     store.writes.sequence_remove(sequence, at, run.count);
@@ -101,16 +122,17 @@ Status WithdrawnElements::withdraw(Store& store, NodeIndex sequence,
   return {};
 }
 
-Status WithdrawnElements::restore(Store& store, Store& scratch, bool records) const {
+Status WithdrawnElements::restore(Store& store, Store& scratch, bool records, SplitWrites& writes) {
   const NodeIndex sequence = store.tree.find_or_create(path_);
   if (store.cells.is_below_orphan(sequence)) return {};
-  std::map<Dot, std::pair<const Run*, Dot>> renamed;
+  std::map<Dot, const Run*> renamed;
   std::size_t at = 0;
-  for (const Run& run : runs_) {
+  for (Run& run : runs_) {
+    if (writes.has_skipped()) return {};
     if (run.kind == Run::Kind::inserted) {
       if (path_.type() == Type::log) at = store.writes.sequence_size(sequence);
-      renamed.emplace(run.first, std::pair(&run, store.writes.next_dot()));
-      if (Status inserted = insert(store, sequence, at, run, scratch); !inserted) return inserted;
+      renamed.emplace(run.first, &run);
+      if (Status done = insert(store, sequence, at, run, scratch, writes); !done) return done;
       at += run.count;
       continue;
     }
@@ -123,46 +145,60 @@ Status WithdrawnElements::restore(Store& store, Store& scratch, bool records) co
       at = place->live_before + (place->live ? 1 : 0);
     } else if (place->live) {
       const std::size_t to = place->live_before < at ? at - 1 : at;
-      if (to != place->live_before) store.writes.list_move(sequence, place->live_before, to);
+      const Status moved = writes.offer([&] {
+        Status fits = store.writes.check_writable(sequence);
+        if (fits && to != place->live_before)
+          store.writes.list_move(sequence, place->live_before, to);
+        return fits;
+      });
+      if (!moved) return moved;
       at = to + 1;
     }
   }
-  for (const auto& [first, copy] : renamed) {
+  for (const Run* run : std::views::values(renamed)) {
     if (!records) break;
-    const Status recorded = Reinsertions::record(store, {first, copy.first->count}, copy.second);
-    if (!recorded) return recorded;
+    const auto record = [&] {
+      return Reinsertions::record(store, {run->first, run->count}, run->copy);
+    };
+    if (Status recorded = writes.offer(record); !recorded) return recorded;
   }
-  return path_.type() == Type::text ? move_marks(store, sequence, renamed) : Status();
+  if (path_.type() != Type::text) return {};
+  return writes.offer([&] { return move_marks(store, sequence, renamed); });
 }
 
-Status WithdrawnElements::insert(Store& store, NodeIndex sequence, std::size_t at, const Run& run,
-                                 Store& scratch) const {
-  if (Status fits = store.writes.check_writable(sequence); !fits) return fits;
-  const Dot first = store.writes.next_dot();
-  if (path_.type() == Type::text) {
-    store.writes.text_insert(sequence, at, run.text, run.count);
-  } else {
-    store.writes.list_insert(sequence, at, run.values);
-  }
-  store.writes.settle();
-  for (std::size_t i = 0; i < run.values.size(); ++i) {
+Status WithdrawnElements::insert(Store& store, NodeIndex sequence, std::size_t at, Run& run,
+                                 Store& scratch, SplitWrites& writes) const {
+  Status done = writes.offer([&]() -> Status {
+    if (Status fits = store.writes.check_writable(sequence); !fits) return fits;
+    run.copy = store.writes.next_dot();
+    if (path_.type() == Type::text) {
+      store.writes.text_insert(sequence, at, run.text, run.count);
+    } else {
+      store.writes.list_insert(sequence, at, run.values);
+    }
+    store.writes.settle();
+    return {};
+  });
+  for (std::size_t i = 0; i < run.values.size() && done; ++i) {
     const NodeIndex copy = scratch.tree.find(scratch_path_of(later_dot(run.first, i)));
     if (copy == no_node) continue;
-    const NodeIndex map = store.writes.element_map(sequence, later_dot(first, i));
-    if (Status copied = copy_cells(scratch, copy, store, map); !copied) return copied;
+    done = writes.offer([&] {
+      return copy_cells(scratch, copy, store,
+                        store.writes.element_map(sequence, later_dot(run.copy, i)));
+    });
   }
-  return {};
+  return done;
 }
 
 Status WithdrawnElements::move_marks(Store& store, NodeIndex text,
-                                     const std::map<Dot, std::pair<const Run*, Dot>>& renamed) {
+                                     const std::map<Dot, const Run*>& renamed) {
   const auto rename = [&](Dot& element) {
     const auto after = renamed.upper_bound(element);
     if (after == renamed.begin()) return false;
-    const auto& [run, first] = std::prev(after)->second;
+    const Run* run = std::prev(after)->second;
     const Sequence offset = element.sequence - run->first.sequence;
     if (run->first.replica != element.replica || offset >= run->count) return false;
-    element = later_dot(first, offset);
+    element = later_dot(run->copy, offset);
     return true;
   };
   std::vector<NodeIndex> marks;

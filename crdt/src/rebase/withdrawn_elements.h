@@ -4,6 +4,8 @@
 #include <map>
 #include <vector>
 
+#include "rebase/split_writes.h"
+#include "rejoin/crdt/document.h"
 #include "store/store.h"
 
 namespace rejoin {
@@ -13,14 +15,14 @@ Status remove_element(Store& store, NodeIndex sequence, const Dot& element);
 
 class WithdrawnElements {
  public:
-  // Removes the insertions that `known` does not include, in the open transactions of both stores.
+  // Removes the insertions that `known` does not include, in the open transaction.
   // `scratch` keeps the maps that some of them are.
   Status withdraw(Store& store, NodeIndex sequence, const std::vector<Sequence>& known,
-                  Store& scratch);
+                  Document& scratch);
   // Inserts them again, each after the nearest known element that preceded it. A log gets them at
   // its end. Does nothing if the sequence was inside an element that is gone.
   // With `records`, it leaves their new ids for other replicas (reinsertions.h).
-  Status restore(Store& store, Store& scratch, bool records) const;
+  Status restore(Store& store, Store& scratch, bool records, SplitWrites& writes);
 
  private:
   // Consecutive live elements.
@@ -31,15 +33,15 @@ class WithdrawnElements {
     std::size_t count = 1;
     std::string text = {};
     std::vector<Value> values = {};
+    Dot copy = {};  // its new first dot
   };
 
   template <class Elements>
   void read(const Store& store, const Elements& elements, const std::vector<Sequence>& known);
-  Status insert(Store& store, NodeIndex sequence, std::size_t at, const Run& run,
-                Store& scratch) const;
-  // `renamed` has the new first dot of each inserted run.
-  static Status move_marks(Store& store, NodeIndex text,
-                           const std::map<Dot, std::pair<const Run*, Dot>>& renamed);
+  Status insert(Store& store, NodeIndex sequence, std::size_t at, Run& run, Store& scratch,
+                SplitWrites& writes) const;
+  // `renamed` has the inserted runs by their old first dots.
+  static Status move_marks(Store& store, NodeIndex text, const std::map<Dot, const Run*>& renamed);
 
   Path path_;
   std::vector<Run> runs_;

@@ -40,6 +40,9 @@ class Rebase {
   // rebases can still find the new ones, in order to remove them.
   Result<std::size_t> restore(Transaction& transaction, const std::string& node,
                               std::chrono::milliseconds shared_for = {});
+  // False until restore() has written everything. If it succeeds before that, its transaction is
+  // full and must be committed, and restore() continues in the next one.
+  bool is_restored() const;
 
  private:
   class Impl;

@@ -75,6 +75,8 @@ bool Devices::accepts(const Peer& peer, std::uint64_t process, const transport::
   }
   if (uses_.registry.is_revoked(peer.name)) {
     refusal = "' was revoked; enrol it again";
+  } else if (!Registry::can_record(peer.name)) {  // it could not be revoked
+    refusal = "' has a name with the reserved prefix \"rejoin.\"; rename it";
   } else if (!hello.self || !hello.self->terms.rebases) {
     refusal = "' matches a [[devices]] rule, so it must be a leaf of this release or a later one";
   }

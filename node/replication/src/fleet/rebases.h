@@ -97,7 +97,8 @@ class Rebases : Part {
     Millis stored = 0;
     // It has met a hub at that time, but has yet to get the hub's state. Stored as the sign.
     bool is_provisional = false;
-    bool awaits_state = false;  // of the sibling whose time it has adopted
+    bool awaits_state = false;       // of the sibling whose time it has adopted
+    bool has_uploaded_late = false;  // to a hub, since it became stale
   };
   struct PeerState {
     Micros patience = never;
@@ -120,6 +121,7 @@ class Rebases : Part {
 
   void note_leaf_report(SpaceReplica& space, const Peer& peer, const transport::Currency& theirs);
   void note_completeness(SpaceReplica& space, const Peer& hub, Millis until);
+  bool is_uploading(const SpaceReplica& space) const;
   bool is_complete(const SpaceReplica& space, const Peer& peer) const;
   std::vector<std::string> siblings_in(const SpaceReplica& space) const;
   bool is_own_turn(const SpaceReplica& space, Millis hub_time, Millis behind_since) const;

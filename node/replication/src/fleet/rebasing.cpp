@@ -8,9 +8,11 @@
 #include "fleet/permissions.h"
 #include "fleet/rebases.h"
 #include "garbage/collection.h"
+#include "peers/peers.h"
 #include "rejoin/crdt/rebase.h"
 #include "space/commits.h"
 #include "space/log.h"
+#include "transfers/transfers.h"
 
 namespace rejoin::node {
 namespace {
@@ -34,6 +36,9 @@ void Rebases::note_completeness(SpaceReplica& space, const Peer& hub, Millis unt
   if (compare(space, hub) != Order::behind) {
     link.complete_until.reset();
     link.awaits_hubs = false;
+  } else if (is_uploading(space)) {
+    link.complete_until.reset();
+    spaces_[space].has_uploaded_late = true;
   } else if (until != 0) {
     const bool was_wanted = is_wanted(space, hub);
     if (!std::exchange(link.complete_until, until)) link.behind_since = time_at(hub);
@@ -42,9 +47,15 @@ void Rebases::note_completeness(SpaceReplica& space, const Peer& hub, Millis unt
   }
 }
 
+// A transfer that began in time goes on. It may bring a hub the insertions that a rebase withdraws.
+bool Rebases::is_uploading(const SpaceReplica& space) const {
+  return std::ranges::any_of(
+      uses_.peers.all(), [&](const Peer& hub) { return uses_.transfers.is_sending(space, hub); });
+}
+
 bool Rebases::is_wanted(const SpaceReplica& space, const Peer& peer) const {
   if (!is_rebasing_leaf() || compare(space, peer) != Order::behind) return false;
-  if (peer.is_device) return true;
+  if (peer.is_device) return !uses_.transfers.is_sending(space, peer);
   const Link* link = links_.find(space, peer);
   if (link == nullptr || !link->complete_until || awaits_hubs(space, peer)) return false;
   return is_own_turn(space, time_at(peer), link->behind_since);
@@ -88,7 +99,7 @@ bool Rebases::is_complete(const SpaceReplica& space, const Peer& peer) const {
   const Millis patience = whole_millis(patience_with(peer));
   // The disk may have been restored, so any contact before this start may be unrecorded.
   const Millis started_at = peers_[peer].clock_base + whole_millis(context_.started_at);
-  const Millis stopped_at = synced_at(space) == long_ago
+  const Millis stopped_at = synced_at(space) == long_ago || spaces_[space].has_uploaded_late
                                 ? link.behind_since
                                 : std::max(synced_at(space), started_at) +
                                       patience / stale_after_parts + patience / store_every_parts;
@@ -144,7 +155,8 @@ void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstrea
   const auto restore = [&](Transaction& t) {
     return Status(held = steps->restore(t, options().name, shared_for));
   };
-  for (int i = 0; i < commit_attempts && !commit("restores offline writes", restore); ++i) {
+  for (int failures = 0; failures < commit_attempts && !steps->is_restored();) {
+    failures = commit("restores offline writes", restore) ? 0 : failures + 1;
   }
   // Peers must get the result as cells, and a restart must not replay the delta as a plain join.
   for (const auto& [writer, last] : unsent) space.recent.forget(writer);
@@ -157,6 +169,7 @@ void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstrea
 
 void Rebases::note_rebased(SpaceReplica& space, const Peer& peer) {
   ++counters().rebases;
+  spaces_[space].has_uploaded_late = false;
   uses_.collection.note_rebased(space);
   links_.at(space, peer).complete_until.reset();
   const std::optional<Millis> asked_at = std::exchange(links_.at(space, peer).asked_at, {});

@@ -64,15 +64,15 @@ DeviceRecord read_device_record(const MapView& stored) {
   return record;
 }
 
-bool can_name_record(std::string_view name) {
-  return transport::is_valid_name(name) && !name.starts_with("rejoin.");
-}
-
 bool has_same_keys(const DeviceRecord& a, const DeviceRecord& b) {
   return a.key == b.key && a.is_revoked == b.is_revoked && a.invitation == b.invitation;
 }
 
 }  // namespace
+
+bool Registry::can_record(std::string_view name) {
+  return transport::is_valid_name(name) && !name.starts_with("rejoin.");
+}
 
 // ---- Commands ----
 
@@ -86,6 +86,10 @@ Status Registry::write(const std::string& name, const std::string& author, const
   if (!transport::is_valid_name(name) || name.find('*') != std::string::npos ||
       !uses_.devices.is_device_name(name)) {
     return make_error(ErrorCode::invalid_argument, "no [[devices]] rule matches this name", name);
+  }
+  if (!can_record(name)) {
+    return make_error(ErrorCode::invalid_argument,
+                      "names that start with \"rejoin.\" are reserved; choose another one", name);
   }
   const Status written = uses_.commits.transact(
       *space, author, note, [&](Transaction& t) { return change(t.root().map(name)); });
@@ -132,13 +136,18 @@ Status Registry::revoke(const std::string& name, const std::string& author) {
 
 // ---- Observations ----
 
+// A device's first link is written at once, because expiry waits for it only from then on.
 void Registry::note_link(const std::string& name, bool is_up) {
+  const auto record = records_.find(name);
+  const bool was_linked = record != records_.end() && !record->second.links.empty();
+  if (!was_linked && !unwritten_links_.contains(name)) write_at_ = now();
   unwritten_links_[name] = {is_up, context_.now.wall_millis};
   due_ = std::min(due_, std::max(now(), write_at_));
 }
 
 void Registry::note_contact(const std::string& name, const std::string& contact) {
   const auto record = records_.find(name);
+  unwritten_contacts_.erase(name);
   if (contact == (record == records_.end() ? "" : record->second.contact)) return;
   unwritten_contacts_[name] = contact;
   due_ = std::min(due_, std::max(now(), write_at_));
@@ -219,7 +228,7 @@ void Registry::read_records() {
   bool has_other_keys = false;
   std::map<std::string, Site> former_sites;
   for (const std::string& name : names_to_read(*space)) {
-    const bool exists = can_name_record(name) && root.contains(name, Type::map);
+    const bool exists = can_record(name) && root.contains(name, Type::map);
     const DeviceRecord record = exists ? read_device_record(root.map(name)) : DeviceRecord();
     has_other_keys |= !has_same_keys(std::exchange(records_[name], record), record);
     if (!exists) records_.erase(name);

@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "context.h"
@@ -46,6 +47,7 @@ class Registry : Part {
 
   // ---- Questions ----
 
+  static bool can_record(std::string_view name);
   const DeviceRecords& records() const { return records_; }
   bool is_revoked(const std::string& name) const;
   Grant grant_for(const std::string& name) const;

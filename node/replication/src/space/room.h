@@ -9,7 +9,8 @@
 
 namespace rejoin::node {
 
-// What is refused is not acknowledged, so it stays at the peer. Who the members are always fits.
+// What is refused is not acknowledged, so it stays at the peer. The member list and the records of
+// devices, with their revocations, always fit.
 class Room : Part {
  public:
   explicit Room(Context& context) : Part(context) {}
@@ -32,7 +33,7 @@ class Room : Part {
 
   static constexpr std::size_t unbounded = std::numeric_limits<std::size_t>::max();
   bool is_bounded(const SpaceReplica& space) const {
-    return bytes_ != unbounded && space.name != members_space;
+    return bytes_ != unbounded && !is_system_space(space.name);
   }
   bool fits(const SpaceReplica& space, std::size_t bytes);
   bool take(const SpaceReplica& space, std::size_t bytes);

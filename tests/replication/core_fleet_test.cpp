@@ -1,0 +1,316 @@
+// Hubs and devices, in situations that seeds of the simulator seldom reach.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core_world.h"
+#include "rejoin/crdt/types/list.h"
+#include "rejoin/crdt/types/log.h"
+#include "rejoin/crdt/types/set.h"
+#include "rejoin/crdt/types/text.h"
+
+namespace rejoin::node::worlds::core_fleet_test {
+
+using std::chrono::seconds;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+constexpr seconds patience(60);
+
+class CoreFleet : public ::testing::Test {
+ protected:
+  CoreFleet() {
+    w.check_gate = false;  // it does not know about local_space
+    w.network.in_order = true;
+  }
+
+  void add(const std::string& name, const std::vector<std::string>& peers, const Adjust& adjust) {
+    const auto set_up = [&](CoreOptions& options) {
+      options.overlay.emplace();
+      options.badge = Badge{.store = w.dice.next(), .cluster = 1};
+      options.takes_rebases = true;
+      options.member_away_after = patience;
+      options.takes_pieces = false;    // so that a tap sees the kind of each message
+      options.recent_bytes_max = 256;  // and that missed writes travel in chunks
+      adjust(options);
+    };
+    w.add(name, peers, set_up, {{"s", true}, {members_space, true}});
+  }
+  void add_hub(const std::string& name, const std::vector<std::string>& peers = {}) {
+    add(name, peers, [](CoreOptions& options) {
+      options.devices = {{.names = "*shop*", .write = {"s"}}};
+      options.recent_bytes_max = CoreOptions().recent_bytes_max;
+    });
+  }
+  void add_device(const std::string& name, const std::string& contact = "") {
+    add(name, {"hub"}, [&](CoreOptions& options) {
+      options.overlay->leaf = true;
+      options.overlay->site_contact = contact;
+    });
+  }
+  void start_hub_and_shop() {
+    add_hub("hub");
+    add_device("shop", "first");
+    w.write("hub", [](Transaction& t) { return t.root().text("note").insert(0, "ac"); });
+    ASSERT_TRUE(w.converge());
+    w.run_for(seconds(5));
+  }
+  // Returns an insertion. The device is not stale yet.
+  Dot write_offline_for_a_while() {
+    w.isolate("shop");
+    const Committed inserted =
+        w.write("shop", [](Transaction& t) { return t.root().text("note").insert(1, "b"); });
+    fill(w, "shop", 200);
+    w.run_for(seconds(8));
+    return inserted.event->id();
+  }
+  Status invite(const std::string& name) {
+    const DeviceRecord::Invitation invitation{"hub", "token", w.now_of("hub").wall_millis + 1000};
+    Status invited = w.core("hub").invite_device(name, invitation, "", w.now_of("hub"));
+    w.drain("hub");
+    return invited;
+  }
+  void revoke(const std::string& name) {
+    ASSERT_TRUE(w.core("hub").revoke_device(name, "", w.now_of("hub")).ok());
+    w.drain("hub");
+  }
+  DeviceStatus::State state_of(const std::string& name, const std::string& hub = "hub") {
+    for (const DeviceStatus& device : w.core(hub).devices(w.now_of(hub))) {
+      if (device.name == name) return device.state;
+    }
+    return DeviceStatus::State::invited;
+  }
+  bool connects(const std::string& name) {
+    return w.run_until([&] { return state_of(name) == DeviceStatus::State::synced; });
+  }
+
+  World w{1};
+};
+
+// ---- Records ----
+
+TEST_F(CoreFleet, a_first_connection_is_recorded_at_once) {
+  add_hub("hub");
+  for (const char* name : {"shop-1", "shop-2"}) {
+    add_device(name);
+    ASSERT_TRUE(connects(name));
+  }
+  w.run_for(milliseconds(20));
+  w.isolate("hub");
+  w.crash("hub");
+  w.start("hub");
+  w.run_for(seconds(1));
+  EXPECT_EQ(state_of("shop-2"), DeviceStatus::State::offline);
+}
+
+TEST_F(CoreFleet, reconnections_are_recorded_together) {
+  add_hub("hub");
+  constexpr int devices = 20;
+  for (int i = 0; i < devices; ++i) add_device("shop-" + std::to_string(i));
+  w.run_for(seconds(10));
+  const std::size_t before = w.machine("hub").disk.batches().size();
+  const std::uint64_t keys_version = w.core("hub").keys_version();
+  for (int i = 0; i < devices; ++i) {
+    w.crash("shop-" + std::to_string(i));
+    w.run_for(milliseconds(20));
+  }
+  w.run_for(seconds(10));
+  for (int i = 0; i < devices; ++i) {
+    const std::string name = "shop-" + std::to_string(i);
+    w.start(name);
+    ASSERT_TRUE(connects(name));
+  }
+  w.run_for(seconds(2));
+  EXPECT_LE(w.machine("hub").disk.batches().size() - before, devices / 2U);
+  EXPECT_EQ(w.core("hub").keys_version(), keys_version);
+}
+
+TEST_F(CoreFleet, records_follow_events_and_deltas_of_another_hub) {
+  add_hub("hub");
+  add_hub("other", {"hub"});
+  w.run_for(seconds(5));
+  ASSERT_TRUE(invite("shop-1").ok());
+  ASSERT_TRUE(w.run_until([&] { return w.core("other").device_records().contains("shop-1"); }));
+
+  w.isolate("hub");
+  revoke("shop-1");
+  ASSERT_TRUE(invite("shop-2").ok());
+  w.core("hub").checkpoint(devices_space, false);
+  w.drain("hub");
+  w.run_for(seconds(1));
+  w.crash("hub");  // it no longer has the events
+  w.start("hub");
+  w.heal();
+  const std::uint64_t keys_version = w.core("other").keys_version();
+  ASSERT_TRUE(w.run_until([&] { return w.core("other").device_records().contains("shop-2"); }));
+  EXPECT_EQ(state_of("shop-1", "other"), DeviceStatus::State::revoked);
+  EXPECT_GT(w.core("other").keys_version(), keys_version);
+}
+
+TEST_F(CoreFleet, a_contact_that_changes_back_is_not_overwritten) {
+  start_hub_and_shop();
+  for (const char* contact : {"second", "third", "second"}) {
+    w.crash("shop");
+    w.machine("shop").options.overlay->site_contact = contact;
+    w.start("shop");
+    w.run_for(milliseconds(100));
+  }
+  w.run_for(seconds(3));
+  EXPECT_EQ(w.core("hub").device_records().at("shop").contact, "second");
+}
+
+// ---- Revocation ----
+
+TEST_F(CoreFleet, a_name_that_could_not_be_revoked_is_refused) {
+  add_hub("hub");
+  w.put("hub", "price", 1);
+  add_device("rejoin.shop");
+  EXPECT_FALSE(w.converge("s", seconds(10)));
+  const Status invited = invite("rejoin.shop");
+  EXPECT_THAT(invited ? "" : invited.error().message, HasSubstr("reserved"));
+}
+
+TEST_F(CoreFleet, a_hub_without_free_memory_learns_of_a_revocation) {
+  add_hub("hub");
+  add_hub("other", {"hub"});
+  w.run_for(seconds(5));
+  w.core("other").set_room(0);
+  revoke("shop");
+  w.run_for(seconds(5));
+  EXPECT_EQ(state_of("shop", "other"), DeviceStatus::State::revoked);
+}
+
+TEST_F(CoreFleet, a_revoked_device_gets_no_message_that_waited_for_the_disk) {
+  start_hub_and_shop();
+  w.machine("hub").disk_hangs = true;
+  w.put("hub", "price", 1);
+  w.run_for(seconds(2));
+  revoke("shop");
+  std::vector<std::string> kinds;
+  w.tap = [&](const std::string& from, const Send& send) {
+    const std::string_view kind = send.kind;
+    if (from == "hub" && kind != "hello" && kind != "reject") kinds.emplace_back(kind);
+    return true;
+  };
+  w.machine("hub").disk_hangs = false;
+  w.run_for(seconds(5));
+  EXPECT_THAT(kinds, IsEmpty());
+}
+
+// ---- Rebasing ----
+
+TEST_F(CoreFleet, a_first_write_to_a_remove_wins_set_goes_through_a_rebase) {
+  add_hub("hub");
+  w.put("hub", "price", 1);
+  add_device("shop");
+  w.write("shop", [](Transaction& t) {
+    return t.root().set("tags", Type::remove_wins_set).add(Value("new"));
+  });
+  ASSERT_TRUE(w.converge());
+  EXPECT_EQ(w.core("shop").counters().rebases, 1U);
+}
+
+TEST_F(CoreFleet, a_device_that_becomes_stale_during_an_upload_does_not_diverge) {
+  start_hub_and_shop();
+  const Dot insertion = write_offline_for_a_while();
+
+  std::string stalled = "shop";
+  bool has_hub_sent_state = false;
+  w.tap = [&](const std::string& from, const Send& send) {
+    if (std::string_view(send.kind) != "chunk") return true;
+    has_hub_sent_state = has_hub_sent_state || from == "hub";
+    return from == "shop" ? stalled != "shop" : stalled.empty();
+  };
+  w.heal();
+  w.run_until([&] { return has_hub_sent_state; }, patience / 2);
+
+  // The upload arrives first.
+  stalled = "hub";
+  ASSERT_TRUE(w.run_until([&] { return w.document("hub").clock().includes(insertion); }));
+  w.write("hub", [](Transaction& t) { return t.root().text("note").insert(2, "!"); });
+  stalled.clear();
+  ASSERT_TRUE(w.converge());
+  w.run_for(seconds(5));
+  w.check_everything();
+  EXPECT_EQ(w.document("hub").root().text("note").to_string(), "ab!c");
+}
+
+TEST_F(CoreFleet, a_rebase_waits_for_the_hub_that_got_a_late_upload) {
+  add_hub("other", {"hub"});
+  w.cut("shop", "other");
+  start_hub_and_shop();
+  w.core("shop").add_peer("other", w.now_of("shop"));
+  const Dot insertion = write_offline_for_a_while();
+  w.tap = [](const std::string&, const Send& send) {
+    return std::string_view(send.kind) != "chunk";
+  };
+  w.cuts.erase({"shop", "hub"});
+  w.cuts.erase({"hub", "shop"});
+  w.run_for(patience * 2 / 3);
+
+  w.cut("hub", "other");
+  w.tap = [](const std::string& from, const Send& send) {
+    return from == "shop" || std::string_view(send.kind) != "chunk";
+  };
+  ASSERT_TRUE(w.run_until([&] { return w.document("hub").clock().includes(insertion); }));
+  w.heal();
+  w.isolate("hub");
+  w.tap = {};
+  w.run_for(seconds(30));
+  EXPECT_EQ(w.core("shop").counters().rebases, 0U);
+
+  w.heal();
+  ASSERT_TRUE(w.converge());
+  w.check_everything();
+  EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");
+}
+
+// ---- Offline insertions that exceed one transaction ----
+
+class CoreFleetBacklog : public CoreFleet {
+ protected:
+  static constexpr std::size_t entries = 70;
+
+  static Value entry(std::size_t number) {
+    return std::to_string(number) + std::string(1U << 20, '.');
+  }
+  void write_offline(const std::function<Status(Transaction&, const Value&)>& append) {
+    start_hub_and_shop();
+    w.write("hub", [&](Transaction& t) { return append(t, entry(0)); });
+    ASSERT_TRUE(w.converge());
+    w.isolate("shop");
+    for (std::size_t i = 1; i < entries; ++i) {
+      w.write("shop", [&](Transaction& t) { return append(t, entry(i)); });
+      w.run_for(seconds(1));
+    }
+    w.heal();
+    ASSERT_TRUE(w.converge()) << w.describe();
+    ASSERT_EQ(w.core("shop").counters().rebases, 1U);
+    ASSERT_EQ(w.document("hub").hash(), w.document("shop").hash());
+  }
+};
+
+TEST_F(CoreFleetBacklog, a_rebase_keeps_all_entries_of_a_log) {
+  write_offline([](Transaction& t, const Value& one) { return t.root().log("log").append(one); });
+  const LogView log = w.document("hub").root().log("log");
+  ASSERT_EQ(log.size(), entries);
+  for (std::size_t i = 0; i < entries; ++i) EXPECT_TRUE(log.at(i)->value == entry(i)) << i;
+}
+
+TEST_F(CoreFleetBacklog, a_rebase_keeps_all_maps_of_a_list) {
+  write_offline([](Transaction& t, const Value& one) -> Status {
+    ListRef list = t.root().list("list");
+    Result<MapRef> map = list.insert_map(list.size());
+    return map ? map->reg("value").set(one) : Status(map.error());
+  });
+  const ListView list = w.document("hub").root().list("list");
+  ASSERT_EQ(list.size(), entries);
+  for (std::size_t i = 0; i < entries; ++i) {
+    EXPECT_TRUE(list.map(i)->reg("value").get() == entry(i)) << i;
+  }
+}
+
+}  // namespace rejoin::node::worlds::core_fleet_test
