@@ -90,6 +90,28 @@ TEST(Rebase, text_keeps_its_place_beside_forgotten_characters) {
   EXPECT_EQ(f.hub.root().text("t").to_string(), "one +three");
 }
 
+TEST(Rebase, offline_entries_of_a_log_follow_those_of_the_hub) {
+  Fleet f;
+  const auto append = [](Document& document, const char* entry) {
+    write(document, [&](Transaction& t) { return t.root().log("log").append(Value(entry)); });
+  };
+  append(f.hub, "shared");
+  f.share();
+  append(f.device, "offline 1");
+  append(f.device, "offline 2");
+  append(f.hub, "online");
+  f.collect_at_hub();
+  EXPECT_EQ(f.come_back(), 0U);
+  const std::vector<Value> expected = {"shared", "online", "offline 1", "offline 2"};
+  EXPECT_EQ(f.hub.root().log("log").values(), expected);
+
+  append(f.device, "offline 3");
+  write(f.hub, [](Transaction& t) { return t.root().remove("log", Type::log); });
+  f.collect_at_hub();
+  EXPECT_EQ(f.come_back(), 0U);
+  EXPECT_EQ(f.hub.root().log("log").values(), std::vector<Value>{"offline 3"});
+}
+
 TEST(Rebase, marks_follow_text_that_is_inserted_again) {
   Fleet f;
   write(f.hub, [](Transaction& t) { return t.root().text("t").insert(0, "ab"); });

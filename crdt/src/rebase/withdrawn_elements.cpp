@@ -99,6 +99,8 @@ Status WithdrawnElements::withdraw(Store& store, NodeIndex sequence,
   path_ = store.tree.path_of(sequence);
   with_existing_sequence(store.tree.node(sequence),
                          [&](const auto& elements) { read(store, elements, known); });
+  // No effect removes single entries of a log. They vanish when the join replaces the log.
+  if (path_.type() == Type::log) return {};
   std::size_t at = 0;
   for (const Run& run : runs_) {
     if (run.kind != Run::Kind::inserted) {
@@ -130,7 +132,10 @@ Status WithdrawnElements::restore(Store& store, Store& scratch, bool records, Sp
   for (Run& run : runs_) {
     if (writes.has_skipped()) return {};
     if (run.kind == Run::Kind::inserted) {
-      if (path_.type() == Type::log) at = store.writes.sequence_size(sequence);
+      if (path_.type() == Type::log) {
+        if (place_of_element(store, sequence, run.first)) continue;  // the join has left it
+        at = store.writes.sequence_size(sequence);
+      }
       renamed.emplace(run.first, &run);
       if (Status done = insert(store, sequence, at, run, scratch, writes); !done) return done;
       at += run.count;

@@ -15,7 +15,8 @@ Status remove_element(Store& store, NodeIndex sequence, const Dot& element);
 
 class WithdrawnElements {
  public:
-  // Removes the insertions that `known` does not include, in the open transaction.
+  // Removes the insertions that `known` does not include, in the open transaction. Those of a
+  // log are only noted.
   // `scratch` keeps the maps that some of them are.
   Status withdraw(Store& store, NodeIndex sequence, const std::vector<Sequence>& known,
                   Document& scratch);

@@ -75,6 +75,7 @@ Status ShopWrites::write_queue(MapRef root, Write& write, Random& random) {
   ListRef queue = root.list("queue");
   if (queue.size() == 0 || random.below(5) < 3) {
     write.kind = Kind::queued;
+    if (Status noted = root.log("journal").append(Value(write.label)); !noted) return noted;
     return queue.insert(random.below(queue.size() + 1), Value(write.label));
   }
   const std::size_t index = random.below(queue.size());
@@ -101,7 +102,7 @@ Status ShopWrites::write_session(Transaction& transaction, Write& write, Duratio
 // Only convergence is checked for these. They leave garbage that later writes may refer to.
 Status ShopWrites::write_unchecked(MapRef root, Random& random) {
   const Value small(static_cast<std::int64_t>(random.below(3)));
-  switch (random.below(4)) {
+  switch (random.below(5)) {
     case 0:
       return random.below(3) == 0 ? root.counter("stock").reset() : root.counter("stock").add(1);
     case 1: {
@@ -112,6 +113,10 @@ Status ShopWrites::write_unchecked(MapRef root, Random& random) {
       TextRef note = root.text("note");
       if (note.size() > 1 && random.coin()) return note.remove(random.below(note.size() - 1), 2);
       return note.insert(random.below(note.size() + 1), "abc");
+    }
+    case 3: {
+      const bool removes = root.contains("visits", Type::log) && random.below(3) == 0;
+      return removes ? root.remove("visits", Type::log) : root.log("visits").append(small);
     }
     default:
       break;
@@ -183,6 +188,7 @@ std::string ShopWrites::wrong_state(const std::string& space, const Document& do
   if (found == spaces_.end()) return {};
   const MapView root = document.root();
   const std::vector<Value> queue = root.list("queue").values();
+  const std::vector<Value> journal = root.log("journal").values();
   std::int64_t sold_min = 0, sold_max = 0;
   for (const Write& write : found->second) {
     std::string wrong;
@@ -192,6 +198,10 @@ std::string ShopWrites::wrong_state(const std::string& space, const Document& do
     } else if (write.kind == Kind::queued) {
       const auto shown = static_cast<std::size_t>(std::ranges::count(queue, Value(write.label)));
       wrong = wrong_entry(found->second, write, shown);
+      const auto noted = std::ranges::count(journal, Value(write.label));
+      if (noted > 1 || (noted == 0 && write.fate != Fate::doubtful)) {
+        wrong = "is in the journal " + std::to_string(noted) + " times";
+      }
     } else if (write.kind == Kind::sale) {
       sold_min += write.fate == Fate::doubtful ? 0 : 1;
       ++sold_max;
