@@ -112,6 +112,24 @@ TEST(Rebase, offline_entries_of_a_log_follow_those_of_the_hub) {
   EXPECT_EQ(f.hub.root().log("log").values(), std::vector<Value>{"offline 3"});
 }
 
+TEST(Rebase, a_sibling_that_has_the_offline_entries_of_a_log_keeps_them_once) {
+  Fleet f;
+  const auto append = [](Document& document, const char* entry) {
+    write(document, [&](Transaction& t) { return t.root().log("log").append(Value(entry)); });
+  };
+  append(f.hub, "shared");
+  f.share();
+  append(f.device, "offline");
+  Document sibling(ReplicaId::from_words(3, 3));
+  ASSERT_TRUE(sibling.join(f.device).ok());
+  append(f.hub, "online");
+  f.come_back();
+  ASSERT_TRUE(sibling.join(f.device.delta_since(sibling.clock())).ok());
+  EXPECT_EQ(sibling.root().log("log").values(), f.hub.root().log("log").values());
+  EXPECT_EQ(sibling.hash(), f.hub.hash());
+  EXPECT_TRUE(sibling.check_invariants().ok());
+}
+
 TEST(Rebase, marks_follow_text_that_is_inserted_again) {
   Fleet f;
   write(f.hub, [](Transaction& t) { return t.root().text("t").insert(0, "ab"); });

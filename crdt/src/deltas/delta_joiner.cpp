@@ -8,6 +8,7 @@
 #include "deltas/join_sequence.h"
 #include "document/retire.h"
 #include "document/subtree_remover.h"
+#include "rebase/reinsertions.h"
 #include "rejoin/crdt/assert.h"
 
 namespace rejoin {
@@ -76,6 +77,7 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
     floor.join(decoded.floor);
     element_floor.join(decoded.element_floor);
   }
+  remove_reinserted_entries(joining);
   if (joining.complete) {
     join_absent(delta, joining);
   }
@@ -185,6 +187,32 @@ void DeltaJoiner::join_body(DecodedBody& body, Joining& joining) {
     named.cell.for_each_dot([&](ReplicaIndex& r, Sequence) { r = local[r]; });
     join_cell(index, named.cell, joining);
     if (joining.complete) joining.told.push_back(tree_.ref(index));
+    if (tree_.node(index).type == Type::log) joining.logs.push_back(tree_.ref(index));
+    note_reinsertion(index, joining);
+  }
+}
+
+void DeltaJoiner::note_reinsertion(NodeIndex index, Joining& joining) {
+  const std::optional<DotRange> old_ids = Reinsertions::new_record_in(store_, index, joining.ours);
+  if (!old_ids) return;
+  const ElementId first = writers_.to_element(old_ids->first);
+  if (first.replica >= joining.ours.size() || first.sequence > joining.ours[first.replica]) return;
+  const Sequence seen = joining.ours[first.replica] - first.sequence + 1;
+  joining.reinserted.push_back({first, std::min(old_ids->count, seen)});
+}
+
+// No effect removes single entries of a log, so the record of a rebase does. The log is in the same
+// delta, because it has the new entries.
+void DeltaJoiner::remove_reinserted_entries(const Joining& joining) {
+  if (joining.reinserted.empty()) return;
+  for (const NodeRef& log : joining.logs) {
+    const NodeIndex index = tree_.resolve(log);
+    if (index == no_node) continue;
+    const Cells::Change change(cells_, index);
+    for (const ElementRange& range : joining.reinserted) {
+      cells_.remove_elements(index, range.id, range.count);
+    }
+    cells_.remember_for_prune(index);
   }
 }
 

@@ -41,6 +41,8 @@ class DeltaJoiner : StoreWorker {
     std::vector<NodeRef> told;  // the cells that came, where it is complete
     std::vector<NodeIndex> below_lists;
     WriteIndex::NewItems items;
+    std::vector<NodeRef> logs = {};
+    std::vector<ElementRange> reinserted = {};  // old ids of elements that were here before
   };
   // These bring all that the join changes into memory, so that it cannot fail halfway.
   Status load(FunctionRef<void()> loading);
@@ -48,6 +50,8 @@ class DeltaJoiner : StoreWorker {
   void load_judged(const Delta& delta, const SeenThere& seen_there);
   void join_body(DecodedBody& body, Joining& joining);
   void join_cell(NodeIndex index, DecodedCell& cell, Joining& joining);
+  void note_reinsertion(NodeIndex index, Joining& joining);
+  void remove_reinserted_entries(const Joining& joining);
   void join_absent(const Delta& delta, Joining& joining);
   void remove_untold(NodeIndex index, const DecodedSequence& decoded,
                      const std::vector<Sequence>& theirs);

@@ -11,7 +11,9 @@
 namespace rejoin {
 namespace {
 
-Path reinsertions_path() { return Path().map(held_map).map("reinserted"); }
+constexpr char reinsertions_map[] = "reinserted";
+
+Path reinsertions_path() { return Path().map(held_map).map(reinsertions_map); }
 
 // The registers of the records, by the name of their first old id.
 std::vector<NodeIndex> reinsertion_cells(Store& store) {
@@ -42,6 +44,25 @@ Reinsertions::Reinsertions(Store& store) {
     }
   }
   std::ranges::sort(records_, {}, [](const Record& record) { return record.old_ids.first; });
+}
+
+std::optional<DotRange> Reinsertions::new_record_in(const Store& store, NodeIndex cell,
+                                                    const std::vector<Sequence>& seen) {
+  const Node& node = store.tree.node(cell);
+  if (node.type != Type::reg || store.tree.node(node.parent).type != Type::map) return std::nullopt;
+  const Value& parent = store.tree.node(node.parent).key;
+  if (!parent.is_string() || parent.as_string() != reinsertions_map ||
+      store.tree.path_of(node.parent) != reinsertions_path()) {
+    return std::nullopt;
+  }
+  const Result<Dot> first = Dot::parse(node.key.contents());
+  std::uint64_t count = 0;
+  for (const Entry& entry : std::get<Entries>(node.cell)) {
+    if (entry.sequence <= seen[entry.replica]) continue;
+    count = std::max(count, Reader(entry.value.contents()).varint());
+  }
+  if (!first || count == 0) return std::nullopt;
+  return DotRange{*first, count};
 }
 
 std::vector<Dot> Reinsertions::direct_copies_of(const Dot& old_id) const {

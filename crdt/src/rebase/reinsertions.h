@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <optional>
 #include <vector>
 
 #include "store/store.h"
@@ -22,6 +23,10 @@ class Reinsertions {
   bool includes(const Dot& old_id) const;
   // The ids that the element was given, by one rebase or by several in a row.
   std::vector<Dot> copies_of(const Dot& old_id) const;
+
+  // The old ids of the cell's record, if it has one beyond `seen`, a clock by number.
+  static std::optional<DotRange> new_record_in(const Store& store, NodeIndex cell,
+                                               const std::vector<Sequence>& seen);
 
   // These write in the open transaction.
   static Status record(Store& store, const DotRange& old_ids, const Dot& first_new_id);
