@@ -154,7 +154,7 @@ TEST_F(CoreFleet, a_contact_that_changes_back_is_not_overwritten) {
   start_hub_and_shop();
   for (const char* contact : {"second", "third", "second"}) {
     w.crash("shop");
-    w.machine("shop").options.overlay->site_contact = contact;
+    if (auto& overlay = w.machine("shop").options.overlay) overlay->site_contact = contact;
     w.start("shop");
     w.run_for(milliseconds(100));
   }
