@@ -222,6 +222,25 @@ TEST(Authenticator, says_why_it_cannot_check_and_goes_on_when_it_can) {
   context.shutdown();
 }
 
+TEST(Authenticator, closes_the_pipe_of_an_accepted_connection_after_its_answer) {
+  const std::string zero_key(32, '\0'), zero_key_z85(40, '0');
+  zmq::context_t context;
+  Authenticator authenticator(context, {{zero_key_z85, "b"}});
+  zmq::socket_t session(context, zmq::socket_type::dealer);
+  session.connect("inproc://zeromq.zap.01");
+  for (const std::string_view frame : {"", "1.0", "1", Authenticator::domain, "::1", "", "CURVE"}) {
+    EXPECT_TRUE(session.send(zmq::buffer(frame), zmq::send_flags::sndmore));
+  }
+  EXPECT_TRUE(session.send(zmq::buffer(zero_key)));
+  std::vector<std::string> answer;
+  for (zmq::message_t frame; (answer.empty() || frame.more()) && session.recv(frame);) {
+    answer.push_back(frame.to_string());
+  }
+  EXPECT_THAT(answer, testing::ElementsAre("", "1.0", "1", "200", "OK", zero_key_z85, ""));
+  EXPECT_TRUE(eventually([&] { return (session.get(zmq::sockopt::events) & ZMQ_POLLOUT) == 0; }));
+  context.shutdown();
+}
+
 TEST(ZmqTransportWithKeys, where_nobody_checks_keys_nobody_is_let_in) {
   const Identity a_identity{"a"}, b_identity{"b"};
   zmq::context_t context;

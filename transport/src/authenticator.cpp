@@ -10,13 +10,17 @@
 namespace rejoin::transport {
 namespace {
 
-// Frames of a request: version, request id, domain, address, routing id, mechanism, credentials.
-constexpr std::size_t request_frames = 7;
-constexpr std::size_t request_id_at = 1;
-constexpr std::size_t domain_at = 2;
-constexpr std::size_t address_at = 3;
-constexpr std::size_t mechanism_at = 5;
-constexpr std::size_t credentials_at = 6;
+constexpr char zap_endpoint[] = "inproc://zeromq.zap.01";
+
+// Frames of a request: pipe id, delimiter, version, request id, domain, address, routing id,
+// mechanism, credentials.
+constexpr std::size_t request_frames = 9;
+constexpr std::size_t pipe_id_at = 0;
+constexpr std::size_t request_id_at = 3;
+constexpr std::size_t domain_at = 4;
+constexpr std::size_t address_at = 5;
+constexpr std::size_t mechanism_at = 7;
+constexpr std::size_t credentials_at = 8;
 constexpr std::size_t key_bytes = 32;
 
 constexpr std::size_t refused_keys_max = 64;
@@ -69,9 +73,10 @@ std::map<std::string, Authenticator::Refused> Authenticator::refused_keys() cons
 
 bool Authenticator::begin() {
   try {
-    requests_ = zmq::socket_t(context_, zmq::socket_type::rep);
+    requests_ = zmq::socket_t(context_, zmq::socket_type::router);
     requests_.set(zmq::sockopt::linger, 0);
-    requests_.bind("inproc://zeromq.zap.01");
+    requests_.set(zmq::sockopt::router_handover, true);
+    requests_.bind(zap_endpoint);
     fail("");
   } catch (const zmq::error_t& e) {
     requests_.close();
@@ -110,7 +115,7 @@ void Authenticator::serve() {
       frames.emplace_back();
       must_succeed([&] { return zmq_msg_recv(frames.back().handle(), requests_.handle(), 0); });
     } while (frames.back().more());
-    if (frames.size() < 2) frames.resize(2);  // cannot be answered properly: refused
+    if (frames.size() <= request_id_at) frames.resize(request_id_at + 1);  // it is refused
 
     std::string key;
     const bool asks_for_key = frames.size() == request_frames &&
@@ -120,7 +125,8 @@ void Authenticator::serve() {
     if (asks_for_key) key = z85(frames[credentials_at]);
     if (!asks_for_key || !accepts(key, frames[address_at].to_string())) key.clear();
     if (key.empty()) refused_.fetch_add(1, std::memory_order_relaxed);
-    answer(frames[request_id_at], key);
+    answer(frames[pipe_id_at], frames[request_id_at], key);
+    if (!key.empty()) close_pipe(frames[pipe_id_at]);
   }
 }
 
@@ -140,17 +146,34 @@ bool Authenticator::accepts(const std::string& key, const std::string& address) 
 }
 
 // The key becomes the "User-Id" of every message on the connection. An empty one refuses.
-void Authenticator::answer(const zmq::message_t& request_id, const std::string& key) {
+void Authenticator::answer(const zmq::message_t& pipe_id, const zmq::message_t& request_id,
+                           const std::string& key) {
   const auto frame = [&](std::string_view contents, int flags) {
     must_succeed(
         [&] { return zmq_send(requests_.handle(), contents.data(), contents.size(), flags); });
   };
+  frame(pipe_id.to_string_view(), ZMQ_SNDMORE);
+  frame("", ZMQ_SNDMORE);
   frame("1.0", ZMQ_SNDMORE);
   frame(request_id.to_string_view(), ZMQ_SNDMORE);
   frame(key.empty() ? "400" : "200", ZMQ_SNDMORE);
   frame(key.empty() ? "unknown key" : "OK", ZMQ_SNDMORE);
   frame(key, ZMQ_SNDMORE);
   frame("", 0);
+}
+
+// libzmq keeps a connection's pipe to this socket, with 33 kB of queues, for as long as the
+// connection lasts. A ROUTER closes a pipe when another peer takes over its id. The I/O thread
+// handles commands in order, so it reads the answer first.
+void Authenticator::close_pipe(const zmq::message_t& pipe_id) {
+  try {
+    zmq::socket_t successor(context_, zmq::socket_type::dealer);
+    successor.set(zmq::sockopt::linger, 0);
+    successor.set(zmq::sockopt::routing_id, pipe_id.to_string_view());
+    successor.connect(zap_endpoint);
+  } catch (const zmq::error_t& e) {
+    if (e.num() == ETERM) throw;  // any other failure only leaves the pipe open
+  }
 }
 
 }  // namespace rejoin::transport

@@ -44,7 +44,9 @@ class Authenticator {
   void run();
   void serve();
   bool accepts(const std::string& key, const std::string& address);
-  void answer(const zmq::message_t& request_id, const std::string& key);
+  void answer(const zmq::message_t& pipe_id, const zmq::message_t& request_id,
+              const std::string& key);
+  void close_pipe(const zmq::message_t& pipe_id);
 
   zmq::context_t& context_;
   zmq::socket_t requests_;
