@@ -51,13 +51,13 @@ void for_each_new_element(const Store& store, NodeIndex index, std::vector<Seque
   seen = std::move(last);
 }
 
-// As check_value, for each.
+// As check_value, for each; and that they fit into the transaction.
 inline Status check_values(const std::vector<Value>& values, const Store& store, NodeIndex at) {
   for (const Value& value : values) {
     Status valid = check_value(value, limits::value_bytes_max, store, at);
     if (!valid.ok()) return valid;
   }
-  return {};
+  return store.writes.check_room(at, values);
 }
 
 }  // namespace rejoin

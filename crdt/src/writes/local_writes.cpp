@@ -26,11 +26,34 @@ LocalWrites::LocalWrites(Store& store)
 
 LocalWrites::~LocalWrites() = default;
 
+std::size_t LocalWrites::encoded_bytes_max(std::span<const Value> values) {
+  constexpr std::size_t header_bytes_max = 11;  // the kind, and a varint
+  std::size_t bytes = 0;
+  for (const Value& value : values) bytes += header_bytes_max + value.contents().size();
+  return bytes;
+}
+
+bool LocalWrites::has_room_for(std::size_t bytes) const {
+  constexpr std::size_t reserved_bytes = std::size_t{4} << 20;  // for the header and waiting text
+  bytes += event_->effects.size() + event_->open.content.size();
+  if (!event_->values.empty()) bytes += waiting_bytes_;
+  return bytes <= limits::event_bytes_max - reserved_bytes;
+}
+
+Error LocalWrites::too_large(NodeIndex index) const {
+  return make_error(ErrorCode::limit_exceeded, "the transaction is too large; commit it in parts",
+                    tree_.path_of(index).to_string());
+}
+
+Status LocalWrites::check_room(NodeIndex index, std::span<const Value> values) const {
+  return has_room_for(encoded_bytes_max(values)) ? Status() : too_large(index);
+}
+
 Status LocalWrites::check_writable(NodeIndex index) const {
   const std::size_t bytes = event_->effects.size() + event_->open.content.size();
-  if (bytes > limits::event_bytes_max / 2 || event_->writes >= limits::event_effects_max) {
-    return make_error(ErrorCode::limit_exceeded, "the transaction is too large; commit it in parts",
-                      tree_.path_of(index).to_string());
+  if (bytes > limits::event_bytes_max / 2 || event_->writes >= limits::event_effects_max ||
+      !has_room_for(limits::value_bytes_max)) {
+    return too_large(index);
   }
   // What is there already was checked when it was written.
   if (tree_.node(index).live > 0) return {};

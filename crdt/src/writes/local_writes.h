@@ -61,6 +61,8 @@ class LocalWrites {
   }
   // Checks shared by all writes: that the path fits the limits, and what it leads through is there.
   Status check_writable(NodeIndex index) const;
+  // Whether peers and the store could still decode the event with these values in it.
+  Status check_room(NodeIndex index, std::span<const Value> values) const;
   Status check_depth(std::size_t depth, NodeIndex at) const;
 
   // ---- Each one write; arguments are checked by the callers (types/*.cpp) ----
@@ -99,6 +101,10 @@ class LocalWrites {
   bool edits_wait_at(NodeRef ref) const { return waiting_at_ == ref && ref.index != no_node; }
 
  private:
+  static std::size_t encoded_bytes_max(std::span<const Value> values);
+  bool has_room_for(std::size_t bytes) const;
+  Error too_large(NodeIndex index) const;
+
   // Opens one write of `dots` dots at a cell: its kind and path go into the event. Returns its
   // first dot's sequence.
   Sequence begin_write(EffectKind kind, NodeIndex index, Sequence dots = 1);
@@ -143,6 +149,7 @@ class LocalWrites {
   std::unique_ptr<OpenEvent> event_;  // kept between transactions for the memory that it holds
   NodeRef waiting_at_;                // the sequence of which edits wait
   std::size_t waiting_size_ = 0;      // its length with them
+  std::size_t waiting_bytes_ = 0;     // an upper bound for the encoding of a list's waiting values
 };
 
 }  // namespace rejoin

@@ -87,6 +87,7 @@ void LocalWrites::let_wait(NodeIndex index, Edit edit) {
     settle();
     waiting_at_ = tree_.ref(index);
     waiting_size_ = sequence_length(index);
+    waiting_bytes_ = 0;
     (void)edit(waiting);
   }
   // Limits are checked when the first of them comes.
@@ -97,6 +98,7 @@ void LocalWrites::list_insert(NodeIndex index, std::size_t at, std::span<const V
   let_wait<std::vector<Value>>(
       index, [&](auto& edits) { return edits.insert(at, values.size(), values); });
   waiting_size_ += values.size();
+  waiting_bytes_ += encoded_bytes_max(values);
 }
 
 bool LocalWrites::list_move(NodeIndex index, std::size_t from, std::size_t to) {
