@@ -26,6 +26,10 @@ void write(Document& document, const std::function<Status(Transaction&)>& change
   transaction.commit();
 }
 
+void append(Document& document, const char* entry) {
+  write(document, [&](Transaction& t) { return t.root().log("log").append(Value(entry)); });
+}
+
 struct Fleet {
   Fleet() { pass_time(seconds(0)); }
 
@@ -49,8 +53,10 @@ struct Fleet {
     write(device, [&](Transaction& t) { return rebase.withdraw(t); });
     EXPECT_TRUE(rebase.join().ok());
     Result<std::size_t> held = std::size_t{0};
-    write(device,
-          [&](Transaction& t) { return Status(held = rebase.restore(t, "device", seconds(1))); });
+    while (held && !rebase.is_restored()) {
+      write(device,
+            [&](Transaction& t) { return Status(held = rebase.restore(t, "device", seconds(1))); });
+    }
     EXPECT_TRUE(hub.join(device.delta_since(hub.clock())).ok());
     EXPECT_EQ(hub.clock(), device.clock());
     EXPECT_EQ(hub.hash(), device.hash());
@@ -92,9 +98,6 @@ TEST(Rebase, text_keeps_its_place_beside_forgotten_characters) {
 
 TEST(Rebase, offline_entries_of_a_log_follow_those_of_the_hub) {
   Fleet f;
-  const auto append = [](Document& document, const char* entry) {
-    write(document, [&](Transaction& t) { return t.root().log("log").append(Value(entry)); });
-  };
   append(f.hub, "shared");
   f.share();
   append(f.device, "offline 1");
@@ -114,9 +117,6 @@ TEST(Rebase, offline_entries_of_a_log_follow_those_of_the_hub) {
 
 TEST(Rebase, a_sibling_that_has_the_offline_entries_of_a_log_keeps_them_once) {
   Fleet f;
-  const auto append = [](Document& document, const char* entry) {
-    write(document, [&](Transaction& t) { return t.root().log("log").append(Value(entry)); });
-  };
   append(f.hub, "shared");
   f.share();
   append(f.device, "offline");
@@ -292,6 +292,62 @@ TEST(Rebase, a_write_inside_a_removed_element_is_held) {
   EXPECT_NE(held.json.find("kept"), std::string::npos);
   Transaction transaction = f.hub.begin({});
   EXPECT_EQ(reapply_held_write(transaction, held.id).error().code, ErrorCode::invalid_argument);
+}
+
+constexpr std::size_t mebibytes_beyond_a_transaction = 36;
+
+Value mebibyte() { return Value(std::string(std::size_t{1} << 20, 'x')); }
+
+// The device writes so many MiB to each session, and the hub collects the sessions meanwhile.
+void write_to_expiring_sessions(Fleet& f, const std::vector<std::size_t>& mebibytes) {
+  for (std::size_t i = 0; i < mebibytes.size(); ++i) {
+    const Path path = Path().map("sessions").map(std::to_string(i));
+    write(f.hub, [&](Transaction& t) {
+      (void)t.root().at(path).list("turns").insert(0, Value("secret"));
+      return expire_after(t, path, seconds(10));
+    });
+    f.share();
+    for (std::size_t turn = 0; turn < mebibytes[i]; ++turn) {
+      write(f.device,
+            [&](Transaction& t) { return t.root().at(path).list("turns").insert(0, mebibyte()); });
+    }
+  }
+  f.pass_time(seconds(100));
+  f.collect_at_hub();
+}
+
+TEST(Rebase, holds_more_entries_than_fit_into_one_transaction) {
+  Fleet f;
+  write_to_expiring_sessions(f, std::vector<std::size_t>(mebibytes_beyond_a_transaction, 1));
+  EXPECT_EQ(f.come_back(), mebibytes_beyond_a_transaction);
+  EXPECT_EQ(held_writes(f.hub).size(), mebibytes_beyond_a_transaction);
+  EXPECT_TRUE(f.hub.root().map("sessions").children().empty());
+}
+
+TEST(Rebase, offline_writes_stay_in_an_expired_entry_that_is_too_large_to_hold) {
+  Fleet f;
+  write_to_expiring_sessions(f, {1, mebibytes_beyond_a_transaction, 1});
+  EXPECT_EQ(f.come_back(), 2U);
+  const MapView sessions = f.hub.root().map("sessions");
+  EXPECT_EQ(sessions.children(), (std::vector<Child>{{"1", Type::map}}));
+  EXPECT_EQ(sessions.map("1").list("turns").size(), mebibytes_beyond_a_transaction);
+}
+
+TEST(Rebase, holds_more_writes_in_a_removed_element_than_fit_into_one_transaction) {
+  Fleet f;
+  write(f.hub, [](Transaction& t) { return t.root().list("l").insert_map(0)->reg("a").set(1); });
+  f.share();
+  for (std::size_t i = 0; i < mebibytes_beyond_a_transaction; ++i) {
+    write(f.device, [&](Transaction& t) {
+      return t.root().list("l").map(0)->reg(std::to_string(i)).set(mebibyte());
+    });
+  }
+  write(f.hub, [](Transaction& t) { return t.root().list("l").remove(0); });
+  f.collect_at_hub();
+  f.come_back();
+  std::size_t bytes = 0;
+  for (const HeldWrite& held : held_writes(f.hub)) bytes += held.json.size();
+  EXPECT_EQ(bytes >> 20, mebibytes_beyond_a_transaction);
 }
 
 // Edits a list at random, and records which numbers must be in it in the end.

@@ -1,6 +1,7 @@
 #include "rejoin/crdt/rebase.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -100,21 +101,21 @@ class Rebase::Impl : StoreWorker {
   Result<std::size_t> restore(const std::string& node, std::chrono::milliseconds shared_for) {
     const Expiries::Suspension as_held(store_.expiries);
     node_ = node;
-    held_ = 0;
-    unplaced_.clear();
+    held_ = committed_.held;
     is_restored_ = false;
-    SplitWrites writes(store_, committed_steps_);
+    SplitWrites insertions(store_, committed_.insertions);
+    SplitWrites others(store_, committed_.others);
     for (WithdrawnElements& elements : sequences_) {
-      const Status done = elements.restore(store_, scratch(), shared_for.count() > 0, writes);
+      if (committed_.others > 0) break;  // these may have removed the sequence
+      const Status done = elements.restore(store_, scratch(), shared_for.count() > 0, insertions);
       if (!done) return done.error();
     }
-    if (has_joined_) {
-      const Status done = writes.offer([&] { return settle_other_writes(shared_for); });
-      if (!done) return done.error();
+    if (has_joined_ && !insertions.has_skipped()) {
+      if (const Status done = settle_other_writes(shared_for, others); !done) return done.error();
     }
-    is_restored_ = !writes.has_skipped();
+    is_restored_ = !insertions.has_skipped() && !others.has_skipped();
     if (is_restored_) return held_;
-    committed_steps_ = writes.done();
+    committed_ = {insertions.done(), others.done(), held_};
     return std::size_t{0};
   }
 
@@ -123,22 +124,23 @@ class Rebase::Impl : StoreWorker {
  private:
   Store& scratch() { return *ViewAccess::store(scratch_.root()); }
 
-  Status settle_other_writes(std::chrono::milliseconds shared_for) {
-    if (Status done = remove_reinserted(); !done) return done;
-    if (shared_for.count() > 0) {
-      if (Status done = Reinsertions::forget_older_than(store_, shared_for); !done) return done;
+  Status settle_other_writes(std::chrono::milliseconds shared_for, SplitWrites& writes) {
+    Status done = writes.offer([&] { return remove_reinserted(); });
+    if (done && shared_for.count() > 0) {
+      done = writes.offer([&] { return Reinsertions::forget_older_than(store_, shared_for); });
     }
-    if (Status done = repeat_winning_removals(); !done) return done;
+    if (done) done = writes.offer([&] { return repeat_winning_removals(); });
     std::ranges::sort(stale_parts_, {}, [](const DeltaJoiner::StalePart& part) {
       return std::tie(part.counter, part.replica);
     });
     for (const DeltaJoiner::StalePart& part : stale_parts_) {
-      if (Status done = hold_counter_part(part); !done) return done;
+      if (done) done = writes.offer([&] { return hold_counter_part(part); });
     }
+    // The offline writes of an entry that is too large to be held stay where they are.
     for (const Path& entry : expiring_) {
-      if (Status done = hold_if_expired(entry); !done) return done;
+      if (done) done = writes.offer_unless_too_large([&] { return hold_if_expired(entry); });
     }
-    return hold_writes_in_removed_elements();
+    return done && !writes.has_skipped() ? hold_writes_in_removed_elements(writes) : done;
   }
 
   // ---- Entries that expire ----
@@ -203,15 +205,17 @@ class Rebase::Impl : StoreWorker {
     const NodeIndex record = record_of(entry);
     const bool is_renewed = record != no_node && tree_.node(record).live > 0;
     if (has_known_part(entry) || (cells.empty() && !is_renewed)) return {};
+    return hold(entry, HeldWrite::Reason::entry_expired,
+                [&](NodeIndex parent) { return move_entry(entry, cells, parent); });
+  }
 
-    const Result<NodeIndex> parent = begin_holding(entry, HeldWrite::Reason::entry_expired);
-    if (!parent) return parent.error();
+  Status move_entry(const Path& entry, const std::vector<NodeIndex>& cells, NodeIndex parent) {
     const Value& name = entry.steps().back().key;
     if (cells.empty()) {  // only the expiry was written
-      store_.writes.put(tree_.find_or_create_child(*parent, Type::map, name), Value());
+      store_.writes.put(tree_.find_or_create_child(parent, Type::map, name), Value());
     }
     for (const NodeIndex cell : cells) {
-      const NodeIndex copy = tree_.find_or_create_child(*parent, tree_.node(cell).type, name);
+      const NodeIndex copy = tree_.find_or_create_child(parent, tree_.node(cell).type, name);
       if (Status copied = copy_cells(store_, cell, copy); !copied) return copied;
       if (Status removed = remove_cells(store_, cell); !removed) return removed;
     }
@@ -276,20 +280,21 @@ class Rebase::Impl : StoreWorker {
     const auto amount = static_cast<std::int64_t>(static_cast<std::uint64_t>(stale->total) -
                                                   static_cast<std::uint64_t>(stale->base));
     const double score = score_difference(stale->total, stale->base);
+    if (Status fits = store_.writes.check_writable(counter); !fits) return fits;
     store_.writes.counter_reset(counter, stale->replica);
     if (is_hidden(part.counter.steps())) return {};
 
     const Path entry = enclosing_entry(part.counter);
     if (entry.depth() < part.counter.depth()) {
-      unplaced_[entry][part.counter.to_string()].push_back(
-          is_scored_member(tree_, counter) ? nlohmann::json(score) : nlohmann::json(amount));
+      unplaced_amounts_[{part.counter, part.replica}] =
+          is_scored_member(tree_, counter) ? nlohmann::json(score) : nlohmann::json(amount);
       return {};
     }
-    const Result<NodeIndex> parent = begin_holding(entry, HeldWrite::Reason::counter_reset);
-    if (!parent) return parent.error();
-    store_.writes.counter_add(
-        tree_.find_or_create_child(*parent, Type::counter, entry.steps().back().key), amount);
-    return {};
+    return hold(entry, HeldWrite::Reason::counter_reset, [&](NodeIndex parent) {
+      store_.writes.counter_add(
+          tree_.find_or_create_child(parent, Type::counter, entry.steps().back().key), amount);
+      return Status();
+    });
   }
 
   // ---- Writes inside list elements, which the join drops if the element was removed ----
@@ -322,27 +327,57 @@ class Rebase::Impl : StoreWorker {
     return false;
   }
 
-  Status hold_writes_in_removed_elements() {
+  Status hold_writes_in_removed_elements(SplitWrites& writes) {
+    constexpr std::size_t group_bytes_max = std::size_t{1} << 20;
+    struct Group {
+      nlohmann::json values_by_path = nlohmann::json::object();
+      std::size_t bytes = 0;
+    };
+    std::map<Path, std::vector<Group>> by_entry;
+    const auto add = [&](const Path& path, const nlohmann::json& value) {
+      const std::string name = path.to_string();
+      const std::size_t bytes = name.size() + json_text(value).size();
+      std::vector<Group>& groups = by_entry[enclosing_entry(path)];
+      if (groups.empty() || groups.back().bytes + bytes > group_bytes_max) groups.emplace_back();
+      groups.back().values_by_path[name].push_back(value);
+      groups.back().bytes += bytes;
+    };
+    for (const auto& [part, amount] : unplaced_amounts_) add(part.first, amount);
     for (const Origin& write : in_elements_) {
-      if (!is_in_removed_element(write.path)) continue;
-      unplaced_[enclosing_entry(write.path)][write.path.to_string()].push_back(
-          value_to_json(write.value));
+      if (is_in_removed_element(write.path)) add(write.path, value_to_json(write.value));
     }
-    for (const auto& [entry, values] : unplaced_) {
-      const Result<NodeIndex> parent = begin_holding(entry, HeldWrite::Reason::element_removed);
-      if (!parent) return parent.error();
-      const std::string text = json_text(values);
-      const NodeIndex copy =
-          tree_.find_or_create_child(*parent, Type::text, entry.steps().back().key);
-      if (Status done = TextRef(&store_, tree_.ref(copy)).insert(0, text); !done) return done;
+    for (const auto& entry : by_entry) {
+      for (const Group& group : entry.second) {
+        Status done = writes.offer([&] { return hold_as_text(entry.first, group.values_by_path); });
+        if (!done) return done;
+      }
     }
     return {};
   }
 
-  Result<NodeIndex> begin_holding(const Path& entry, HeldWrite::Reason reason) {
-    ++held_;
-    return begin_held_write(store_, entry, reason, node_);
+  Status hold_as_text(const Path& entry, const nlohmann::json& values) {
+    return hold(entry, HeldWrite::Reason::element_removed, [&](NodeIndex parent) {
+      const NodeIndex copy =
+          tree_.find_or_create_child(parent, Type::text, entry.steps().back().key);
+      return TextRef(&store_, tree_.ref(copy)).insert(0, json_text(values));
+    });
   }
+
+  // `fill` writes the entry's copy into the map that it gets.
+  Status hold(const Path& entry, HeldWrite::Reason reason,
+              const std::function<Status(NodeIndex)>& fill) {
+    const Result<NodeIndex> parent = begin_held_write(store_, entry, reason, node_);
+    Status done = parent ? fill(*parent) : Status(parent.error());
+    if (done) ++held_;
+    return done;
+  }
+
+  // What the full transactions of restore() have written.
+  struct Progress {
+    std::size_t insertions = 0;  // steps of SplitWrites
+    std::size_t others = 0;
+    std::size_t held = 0;
+  };
 
   const Delta& upstream_;
   Clock known_;  // to the upstream replica, with its retired ids
@@ -353,11 +388,12 @@ class Rebase::Impl : StoreWorker {
   std::map<Path, std::vector<Dot>> removed_;  // by sequence
   std::vector<Path> set_elements_;            // of remove-wins sets
   std::vector<DeltaJoiner::StalePart> stale_parts_;
-  std::map<Path, nlohmann::json> unplaced_;  // by enclosing entry: the values written at each path
+  // Of the stale parts of counters that are not below maps alone.
+  std::map<std::pair<Path, ReplicaId>, nlohmann::json> unplaced_amounts_;
   bool is_possible_ = false;
   bool has_joined_ = false;
   bool is_restored_ = false;
-  std::size_t committed_steps_ = 0;  // of SplitWrites
+  Progress committed_;
   std::string node_;
   std::size_t held_ = 0;
 };

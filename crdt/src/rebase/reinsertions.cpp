@@ -31,16 +31,22 @@ std::vector<NodeIndex> reinsertion_cells(Store& store) {
 
 }  // namespace
 
+std::optional<Reinsertions::Record> Reinsertions::decode(const Node& cell, const Entry& entry) {
+  const Result<Dot> first = Dot::parse(cell.key.contents());
+  Reader in(entry.value.contents());
+  const std::uint64_t count = in.varint();
+  const Result<Dot> first_new = Dot::parse(in.bytes(in.remaining()));
+  if (!first || !first_new || !in.ok() || count == 0) return std::nullopt;
+  return Record{{*first, count}, *first_new};
+}
+
 Reinsertions::Reinsertions(Store& store) {
   for (const NodeIndex cell : reinsertion_cells(store)) {
-    const Result<Dot> first = Dot::parse(store.tree.node(cell).key.contents());
     for (const Entry& entry : std::get<Entries>(store.tree.node(cell).cell)) {
-      Reader in(entry.value.contents());
-      const std::uint64_t count = in.varint();
-      const Result<Dot> first_new = Dot::parse(in.bytes(in.remaining()));
-      if (!first || !first_new || !in.ok()) continue;
-      records_.push_back({{*first, count}, *first_new});
-      longest_ = std::max(longest_, count);
+      const std::optional<Record> record = decode(store.tree.node(cell), entry);
+      if (!record) continue;
+      records_.push_back(*record);
+      longest_ = std::max(longest_, record->old_ids.count);
     }
   }
   std::ranges::sort(records_, {}, [](const Record& record) { return record.old_ids.first; });
@@ -55,14 +61,13 @@ std::optional<DotRange> Reinsertions::new_record_in(const Store& store, NodeInde
       store.tree.path_of(node.parent) != reinsertions_path()) {
     return std::nullopt;
   }
-  const Result<Dot> first = Dot::parse(node.key.contents());
-  std::uint64_t count = 0;
+  std::optional<DotRange> longest;
   for (const Entry& entry : std::get<Entries>(node.cell)) {
     if (entry.sequence <= seen[entry.replica]) continue;
-    count = std::max(count, Reader(entry.value.contents()).varint());
+    const std::optional<Record> record = decode(node, entry);
+    if (record && (!longest || record->old_ids.count > longest->count)) longest = record->old_ids;
   }
-  if (!first || count == 0) return std::nullopt;
-  return DotRange{*first, count};
+  return longest;
 }
 
 std::vector<Dot> Reinsertions::direct_copies_of(const Dot& old_id) const {

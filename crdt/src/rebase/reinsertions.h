@@ -37,6 +37,7 @@ class Reinsertions {
     DotRange old_ids;
     Dot first_new_id;
   };
+  static std::optional<Record> decode(const Node& cell, const Entry& entry);
   std::vector<Dot> direct_copies_of(const Dot& old_id) const;
 
   std::vector<Record> records_;  // by their first old id

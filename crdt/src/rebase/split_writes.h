@@ -21,14 +21,26 @@ class SplitWrites {
     const std::size_t savepoint = store_.writes.savepoint();
     Status written = step();
     if (written) ++done_;
-    if (written || is_first || written.error().code != ErrorCode::limit_exceeded) return written;
+    if (!exceeds_limit(written)) return written;
     store_.writes.rollback_to(savepoint);
+    return is_first ? written : Status();
+  }
+  // Leaves the step out if it does not fit into an empty transaction.
+  template <class Step>
+  Status offer_unless_too_large(const Step& step) {
+    Status written = offer(step);
+    if (!exceeds_limit(written)) return written;
+    ++done_;
     return {};
   }
   std::size_t done() const { return done_; }
   bool has_skipped() const { return offered_ > done_; }
 
  private:
+  static bool exceeds_limit(const Status& status) {
+    return !status && status.error().code == ErrorCode::limit_exceeded;
+  }
+
   Store& store_;
   std::size_t done_;
   std::size_t offered_ = 0;
