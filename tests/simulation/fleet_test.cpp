@@ -111,6 +111,11 @@ TEST(Fleet, a_device_collects_the_tombstones_that_a_rebase_brings_back) {
   EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 526742514}).failure, "");
 }
 
+// In this run, a hub restarts just as the other retires an id, and goes on naming it.
+TEST(Fleet, a_device_stops_announcing_a_retired_id_to_its_hub) {
+  EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 784201831}).failure, "");
+}
+
 TEST(Fleet, hubs_keep_removals_for_a_device_that_is_not_stale_yet) {
   const Result<Scenario> scenario = Scenario::from_toml(R"(
     duration = "20s"

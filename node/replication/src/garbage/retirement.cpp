@@ -291,7 +291,9 @@ void Retirement::note_what_is_named(const SpaceReplica& space, const Peer& peer,
   const Clock& retired = space.document.retired();
   const bool names_retired = std::ranges::any_of(
       applied, [&](const auto& entry) { return retired.get(entry.first) != 0; });
-  if (!names_retired) links_.at(space, peer).tell_due = never;
+  // A hub retires nothing on a device's word, so repeating it would never end.
+  const bool is_own_hub = is_device() && !peer.is_device;
+  if (!names_retired || is_own_hub) links_.at(space, peer).tell_due = never;
 }
 
 void Retirement::greet(const Peer& peer) {
