@@ -80,7 +80,8 @@ struct Core::Impl {
   Room room{context};
   Cache cache{context, {log, spaces}};
   Loads loads{context, {broadcast, cache, peers, rebases, spaces, visibility}};
-  Removals removals{context, {commits, log, membership, peers, sender, spaces, visibility}};
+  Removals removals{context,
+                    {commits, log, membership, peers, rebases, sender, spaces, visibility}};
   IdleMemory idle_memory{context, {holdings, membership, peers, spaces, visibility}};
   OwnIds own_ids{context, {changes, log, retirement, spaces, succession, visibility}};
   Succession succession{

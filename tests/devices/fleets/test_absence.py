@@ -105,6 +105,45 @@ def test_offline_writes_are_merged_or_held_and_nothing_deleted_returns(chain, is
     assert output_of(shop.run("held", "list")) == "no held writes\n"
 
 
+def test_offline_entries_of_a_log_follow_those_of_the_hub(chain):
+    hub = chain.hub()
+    shop = chain.device(hub, SHOP)
+    shop.write(SHOP, push("/log:readings", "shared"))
+    fill(hub, shop)
+    shop.ask("link", peer="hub", up=False)
+    offline = list(range(5000))
+    shop.write(SHOP, *(push("/log:readings", reading) for reading in offline))
+    shop.stop()
+    hub.write(SHOP, push("/log:readings", "online"))
+    remove_and_collect(hub)
+
+    shop.start()
+    hub.wait_for(SHOP, "/log:readings", ["shared", "online", *offline])
+    agree(SHOP, hub, shop)
+    assert shop.counter("rebases") > 0
+
+
+def test_a_dropped_space_starts_again_as_one_that_has_never_synced(chain):
+    chain.timers = QUICK
+    hub = chain.hub()
+    shop = chain.device(hub, SHOP)
+    fill(hub, shop)
+    # Catching up takes an anti-entropy round, which the device records.
+    hub.stop()
+    shop.write(SHOP, add("/sales", 1))
+    hub.start()
+    agree(SHOP, hub, shop)
+    output_of(shop.run("space", "drop", SHOP, "--peer", "hub"))
+    shop.stop()
+    hub.stop()
+    shop.start()
+    # Without the hub's state, this addition could meet a removal of any age.
+    shop.write(SHOP, {"op": "include", "path": "/remove_wins_set:tags", "value": "new"})
+    hub.start()
+    agree(SHOP, hub, shop)
+    assert shop.counter("rebases") == 1
+
+
 def test_a_returning_device_loses_what_was_removed_from_a_read_only_space(chain):
     hub = chain.hub()
     hub.put("catalogue", "/", {"menu": ["coffee", "soup", "tea"], "offer": "soup"})

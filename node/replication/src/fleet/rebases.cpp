@@ -147,6 +147,12 @@ void Rebases::note_commit(SpaceReplica& space, const Event& event) {
   tell_siblings(space);
 }
 
+void Rebases::note_removed(const SpaceReplica& space) {
+  if (!is_rebasing_leaf() || synced_at(space) == 0) return;
+  spaces_[space].synced_at = 0;
+  store(space);
+}
+
 // A hub's clock may have been corrected, so its time replaces a later one.
 void Rebases::advance(SpaceReplica& space, const Peer& peer, Millis time, bool is_provisional) {
   const Millis before = synced_at(space);

@@ -44,6 +44,8 @@ class Rebases : Part {
   void note_equal_summary(const Peer& peer);
   // Call it before the event is logged.
   void note_commit(SpaceReplica& space, const Event& event);
+  // A later replica of that name must not inherit the record.
+  void note_removed(const SpaceReplica& space);
 
   // ---- Questions ----
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "fleet/rebases.h"
 #include "membership/member_entry.h"
 #include "membership/membership.h"
 #include "peers/peers.h"
@@ -40,6 +41,7 @@ void Removals::remove(SpaceReplica& space, bool is_deleted) {
   ++counters().spaces_removed;
   removed_.push_back({space.name, is_deleted, space.durable});
   if (space.durable) uses_.log.drop(space);
+  uses_.rebases.note_removed(space);
   uses_.spaces.remove(space);
 }
 

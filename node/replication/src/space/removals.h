@@ -22,6 +22,7 @@ class Removals : Part {
     Log& log;
     Membership& membership;
     Peers& peers;
+    Rebases& rebases;
     Sender& sender;
     Spaces& spaces;
     Visibility& visibility;
