@@ -42,6 +42,7 @@ Status SnapshotWriter::create(std::int64_t format) {
   std::string sql =
       "PRAGMA locking_mode=EXCLUSIVE;PRAGMA journal_mode=OFF;PRAGMA synchronous=OFF;"
       "PRAGMA temp_store=MEMORY;";
+  sql += use_sequential_cache;
   if (has_blocks(format)) sql += "PRAGMA auto_vacuum=FULL;";  // an update returns freed pages
   sql += "BEGIN IMMEDIATE;PRAGMA application_id=" + std::to_string(application_id) + ";";
   sql += "PRAGMA user_version=" + std::to_string(format) + ";";

@@ -15,6 +15,9 @@
 
 namespace rejoin::node::sqlite {
 
+// For a connection that reads or writes each page once: 128 KiB instead of SQLite's 2 MB.
+inline constexpr char use_sequential_cache[] = "PRAGMA cache_size=-128;";
+
 class SnapshotWriter : public ScanVisitor {
  public:
   // `path` is the file to replace, and `position` the last commit that the new one contains.

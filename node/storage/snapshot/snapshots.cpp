@@ -27,6 +27,7 @@ Status replace_snapshot(sqlite3_vfs* vfs, const std::string& path, const FoundCo
                         const Layout& layout, const std::function<void()>& on_cell) {
   auto connection = open_without_journal(vfs, path);
   if (!connection.ok()) return std::move(connection).error();
+  if (Status set = (*connection)->execute(use_sequential_cache); !set) return set;
   auto writer = SnapshotWriter::open(vfs, path, found.last, layout);
   if (!writer.ok()) return std::move(writer).error();
   (*writer)->on_cell = on_cell;
@@ -136,10 +137,9 @@ Result<std::vector<StoreFile>> DiskStore::hold() {
 
 // The next snapshot reads all commits into memory, so writing must not get too far ahead.
 bool DiskStore::is_snapshot_overdue() const {
-  const std::size_t bytes_max =
-      std::max(options_.vacuum_bytes_min, options_.vacuum_bytes_max) * 3 / 2;
+  const std::size_t bytes_max = std::max(options_.vacuum_bytes_min, options_.vacuum_bytes_max);
   return snapshot_.valid() && log_->file_begins_at() > snapshot_commits_ &&
-         (log_->bytes() > bytes_max || (reader_ && reader_->index_bytes() > bytes_max));
+         (log_->bytes() > bytes_max * 3 / 2 || (reader_ && reader_->index_bytes() > bytes_max));
 }
 
 void DiskStore::begin_snapshot(bool is_urgent) {

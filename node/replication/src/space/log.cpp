@@ -10,6 +10,14 @@ namespace rejoin::node {
 
 namespace {
 constexpr Micros storage_pause_max = std::chrono::seconds(5);
+// However small a cell is, a checkpoint takes several hundred bytes for it. So the queue's limit
+// also bounds the number of changed cells, and a checkpoint is due at a fraction of that number.
+constexpr std::size_t queue_bytes_per_dirty_cell = 128;
+constexpr std::size_t checkpoints_per_full_queue = 4;
+
+std::size_t dirty_cell_bytes(const Document& document) {
+  return is_paged(document) ? document.dirty_count() * queue_bytes_per_dirty_cell : 0;
+}
 }  // namespace
 
 void Log::add(SpaceReplica& space, SpaceRecord record) {
@@ -23,6 +31,7 @@ void Log::add(SpaceReplica& space, RecordKind kind, std::string bytes) {
   log_bytes_ += bytes.size();
   queue_.add(LogRecord{space.name, kind, std::move(bytes), space.history.is_kept()});
   join_batch(space);
+  dirty_bytes_ = std::max(dirty_bytes_, dirty_cell_bytes(space.document));
   // After a transfer its sender waits for the word that it is kept.
   note_record(kind == RecordKind::delta || space.name == members_space ||
               space.name == devices_space);
@@ -121,18 +130,21 @@ std::shared_ptr<const PersistBatch> Log::take_batch() {
     State& state = spaces_[*space];
     Document& document = space->document;
     state.queued = false;
+    state.checkpoint_due |=
+        dirty_cell_bytes(document) > options().persist_queue_bytes_max / checkpoints_per_full_queue;
     if (state.log_bytes >= options().checkpoint_log_bytes || state.checkpoint_due) {
       checkpoints.push_back(make_checkpoint(*space));
     }
     in_flight_.push_back(Written{space, document.clock()});
   }
+  dirty_bytes_ = 0;
   if (context_.paged.cache) cached_before_flight_ = context_.paged.cache->bytes;
   return queue_.begin(std::move(checkpoints));
 }
 
 bool Log::is_full() const {
   const std::size_t queue_max = options().persist_queue_bytes_max;
-  if (queue_.bytes() > queue_max) return true;
+  if (queue_.bytes() > queue_max || (queue_.in_flight() && dirty_bytes_ > queue_max)) return true;
   // Small cells take several times the memory of their events, and stay until a checkpoint.
   const CellCache* cache = context_.paged.cache.get();
   return cache != nullptr && queue_.in_flight() && cache->bytes > cache->bytes_max &&

@@ -89,6 +89,7 @@ class Log : Part {
   Position last_gate_ = 0;
   std::size_t log_bytes_ = 0;
   std::size_t cached_before_flight_ = 0;
+  std::size_t dirty_bytes_ = 0;  // of the queued space with the most changed cells
   PerSpace<State> spaces_{context_};
   std::vector<SpaceReplica*> queued_;
   std::vector<Written> in_flight_;
