@@ -329,6 +329,53 @@ TEST_F(RevertTest, puts_text_back_where_it_was_and_keeps_what_was_typed_since) {
   EXPECT_EQ(json(), R"({"t":"-The red fox jumped!"})");
 }
 
+TEST_F(RevertTest, of_a_removal_restores_the_marks_of_concurrently_inserted_text) {
+  const std::vector<std::function<void(MapRef)>> removals = {
+      [](MapRef root) { (void)root.map("m").clear(); },
+      [](MapRef root) { (void)root.remove("m", Type::map); },
+      [](MapRef root) { (void)root.map("m").remove("t", Type::text); },
+      [](MapRef root) { (void)root.map("m").text("t").remove(0, root.map("m").text("t").size()); },
+  };
+  commit(a, [](MapRef root) {
+    (void)root.map("m").text("t").insert(0, "ab");
+    (void)root.map("m").text("t").mark(0, 2, "bold", Value(true), Grow::nowhere);
+  });
+  for (const auto& remove : removals) {
+    cut();
+    const EventPtr wrong = commit(a, remove);
+    commit(b, [](MapRef root) { (void)root.map("m").text("t").insert(1, "x"); });
+    const std::vector<TextSpan> expected = b.root().map("m").text("t").spans();
+    heal();
+    EXPECT_THAT(undo_at_a(wrong).kept, IsEmpty());
+    EXPECT_EQ(a.root().map("m").text("t").spans(), expected);
+    heal();
+  }
+}
+
+TEST_F(RevertTest, of_a_removal_applies_a_concurrent_mark_to_the_restored_text) {
+  commit(a, [](MapRef root) { (void)root.text("t").insert(0, "a"); });
+  cut();
+  const EventPtr wrong = commit(a, [](MapRef root) { (void)root.clear(); });
+  commit(b, [](MapRef root) {
+    (void)root.text("t").insert(1, "b");
+    (void)root.text("t").mark(0, 2, "bold", Value(true), Grow::nowhere);
+  });
+  const std::vector<TextSpan> expected = b.root().text("t").spans();
+  heal();
+  EXPECT_THAT(undo_at_a(wrong).kept, IsEmpty());
+  EXPECT_EQ(a.root().text("t").spans(), expected);
+}
+
+TEST_F(RevertTest, of_a_removal_does_not_extend_a_later_mark_to_the_restored_text) {
+  commit(a, [](MapRef root) { (void)root.text("t").insert(0, "ab"); });
+  const EventPtr wrong = commit(a, [](MapRef root) { (void)root.text("t").remove(1, 1); });
+  commit(b, [](MapRef root) { (void)root.text("t").insert(0, "x"); });
+  commit(b, [](MapRef root) { (void)root.text("t").mark(0, 2, "b", Value(true), Grow::at_end); });
+  EXPECT_THAT(undo_at_a(wrong).kept, IsEmpty());
+  const std::vector<TextSpan> expected = {{0, 2, {{"b", Value(true)}}}, {2, 3, {}}};
+  EXPECT_EQ(a.root().text("t").spans(), expected);
+}
+
 TEST_F(RevertTest, brings_maps_of_a_list_back_with_all_that_was_in_them) {
   commit(a, [](MapRef root) {
     ListRef steps = root.list("steps");

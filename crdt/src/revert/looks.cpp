@@ -45,7 +45,9 @@ class Marked {
       const auto begin = bound(key->begin);
       const auto end = bound(key->end);
       if (!begin || !end) continue;
-      if (told.wrote(at, {Written::Kind::put, Written::Kind::remove})) {
+      // Removing the text, or a map above it, removes a mark without a write at the mark's path.
+      const bool is_removed = told.entries(at, true).size() < told.entries(at, false).size();
+      if (is_removed || told.wrote(at, {Written::Kind::put, Written::Kind::remove})) {
         for (std::size_t i = begin->index; i < end->index; ++i) {
           concerned_.add(elements_[i].first);
         }

@@ -1,6 +1,7 @@
 #include "revert/told.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "cells/element_key.h"
@@ -35,6 +36,19 @@ Clock clock_of(const std::vector<Dot>& dots) {
   Clock clock;
   for (const Dot& dot : dots) clock.advance(dot);
   return clock;
+}
+
+// Follows the dependencies among these events only. They are in causal order.
+bool last_depends_on_first(std::span<const Event* const> events) {
+  std::map<ReplicaId, Dot> dependents;  // the earliest of each writer
+  dependents.emplace(events.front()->writer(), events.front()->id());
+  for (const Event* event : events) {
+    const bool depends = std::ranges::any_of(dependents, [&](const auto& dependent) {
+      return event->dependencies().includes(dependent.second);
+    });
+    if (depends) dependents.emplace(event->writer(), event->id());
+  }
+  return dependents.contains(events.back()->writer());
 }
 
 }  // namespace
@@ -428,7 +442,8 @@ bool Told::saw_it(const Dot& dot) const {
   if (!event || *event <= it_) return false;
   const Event& other = *events_[*event];
   if (other.writer() == events_[it_]->writer()) return true;
-  return seen_ ? seen_(other).includes(events_[it_]->id()) : true;
+  if (seen_) return seen_(other).includes(events_[it_]->id());
+  return last_depends_on_first(std::span(events_).subspan(it_, *event - it_ + 1));
 }
 
 }  // namespace rejoin::reverting
