@@ -295,6 +295,17 @@ TEST_F(RevertTest, does_not_bring_back_what_others_removed_as_well) {
   EXPECT_EQ(json(), R"({"list":[2]})");
 }
 
+TEST_F(RevertTest, does_not_restore_increments_that_a_concurrent_reset_covers) {
+  commit(a, [](MapRef root) { (void)root.counter("c").add(1); });
+  cut();
+  commit(a, [](MapRef root) { (void)root.counter("c").add(10); });
+  const EventPtr wrong = commit(a, [](MapRef root) { (void)root.clear(); });
+  commit(b, [](MapRef root) { (void)root.clear(); });
+  heal();
+  EXPECT_THAT(undo_at_a(wrong).kept, IsEmpty());
+  EXPECT_EQ(json(), R"({"c":10})");
+}
+
 TEST_F(RevertTest, brings_back_lists_in_lists_and_what_is_empty) {
   commit(a, [](MapRef root) {
     ListRef table = root.list("table");

@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "cells/effect.h"
 #include "cells/element_key.h"
 #include "document/event_applier.h"
 #include "types/sorted_set/scores.h"
@@ -36,6 +37,18 @@ Clock clock_of(const std::vector<Dot>& dots) {
   Clock clock;
   for (const Dot& dot : dots) clock.advance(dot);
   return clock;
+}
+
+// The running total at the increment `last`, if a reset in this event ends there.
+std::optional<std::int64_t> total_reset_by(const Event& event, const Dot& last) {
+  EventEffects effects(event);
+  for (Effect effect; effects.next(effect);) {
+    if (effect.kind != EffectKind::counter_reset) continue;
+    for (const Effect::Reset& reset : effect.resets) {
+      if (effects.dot(reset.dot) == last) return reset.total;
+    }
+  }
+  return std::nullopt;
 }
 
 // Follows the dependencies among these events only. They are in causal order.
@@ -249,6 +262,7 @@ Counted Told::counted(const Path& place, bool with_it) const {
     Dot dot;
     std::int64_t total;
     std::int64_t former;
+    Sequence after;  // it sums the increments after this one, up to `dot`
   };
   std::vector<Added> added;
   struct Last {
@@ -260,7 +274,7 @@ Counted Told::counted(const Path& place, bool with_it) const {
     for (const auto& [replica, part] : ground->second.counted) {
       last[replica] = {part.sequence, part.total};
       if (part.live()) {
-        added.push_back({{replica, part.sequence}, part.total, part.base});
+        added.push_back({{replica, part.sequence}, part.total, part.base, part.base_sequence});
       }
     }
   }
@@ -274,11 +288,19 @@ Counted Told::counted(const Path& place, bool with_it) const {
       const std::int64_t former =
           write.reset_at >= before.sequence ? write.reset_total : before.total;
       before = {write.first.sequence, write.total};
-      if (is_counted) added.push_back({write.first, write.total, former});
+      if (is_counted) added.push_back({write.first, write.total, former, write.first.sequence - 1});
     } else if (write.kind == Written::Kind::reset && is_counted) {
-      Clock taken = clock_of(write.replaced);
+      const Clock named = clock_of(write.replaced);
+      Clock taken = named;
       if (was_reset && seen_) taken.join(seen_(*events_[line->event]));
       std::erase_if(added, [&](const Added& one) { return taken.includes(one.dot); });
+      // The ground sums each writer's increments, and a concurrent reset may cover only some.
+      for (Added& one : added) {
+        const Dot end{one.dot.replica, named.get(one.dot.replica)};
+        if (end.sequence <= one.after) continue;
+        one.former = total_reset_by(*events_[line->event], end).value_or(one.former);
+        one.after = end.sequence;
+      }
     } else if (write.kind == Written::Kind::reset) {
       was_reset |= !write.replaced.empty();
     }
