@@ -12,7 +12,9 @@ constexpr std::int64_t expiry_ms_max = 253'402'300'799'999;  // the end of the y
 
 // Commands of one client do not break the WATCH of its own transaction.
 void break_watches(const std::set<Client*>& watchers, const Client* except) {
-  for (Client* watcher : watchers) watcher->is_watch_broken |= watcher != except;
+  for (Client* watcher : watchers) {
+    if (watcher != except) watcher->is_watch_broken = true;
+  }
 }
 
 void notify(Batch& batch, std::string_view key, char kind, std::string_view event) {
