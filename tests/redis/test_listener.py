@@ -346,7 +346,7 @@ def test_the_other_databases_work_after_a_space_is_deleted(tmp_path, restarts):
             node.stop()
             assert "the space gone was deleted; replace it in redis.databases" in node.start().log()
         with Connection(node.port) as client, Connection(node.port) as subscriber:
-            for request in "GET k", "SET k v", "BLPOP k 0", "WATCH k", "WAIT 0 0", "FLUSHALL":
+            for request in "GET k", "SET k v", "BLPOP k 0", "WATCH k", "WAIT 0 0", "FLUSHDB":
                 assert "was deleted" in call(client, *request.split())
             assert "was deleted" in pipeline(client, ["MULTI"], ["GET", "k"], ["EXEC"])[-1]
             assert pipeline(client, ["PING"], ["GET", "k"])[0] == "PONG"
@@ -354,3 +354,55 @@ def test_the_other_databases_work_after_a_space_is_deleted(tmp_path, restarts):
             call(subscriber, "SUBSCRIBE", "c")
             assert call(client, "PUBLISH", "c", "m") == 1
             assert subscriber.receive().value[-1].value == b"m"
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_flushall_skips_deleted_spaces(tmp_path, restarts):
+    redis = 'require_token = false\ndatabases = ["a", "b", "c", "d", "e"]'
+    with RedisNode(tmp_path, redis=redis) as node:
+        for space in "ace":
+            node.ask("delete_space", space=space)
+        if restarts:
+            node.stop()
+            node.start()
+        with Connection(node.port) as client:
+            for number in "13":
+                assert pipeline(client, ["SELECT", number], ["INCR", "k"]) == ["OK", 1]
+            assert pipeline(client, ["SELECT", "0"], ["FLUSHALL"]) == ["OK", "OK"]
+            for number in "13":
+                assert pipeline(client, ["SELECT", number], ["DBSIZE"]) == ["OK", 0]
+            for space in "bd":
+                node.ask("delete_space", space=space)
+            assert "was deleted" in call(client, "FLUSHALL")
+
+
+# ---- The state of a connection ----
+
+
+@pytest.mark.parametrize(
+    "request_",
+    ["WAIT 0 0", "WAIT 1 1", "WAIT 0 x", "WAITAOF 1 0 0", "FLUSHALL", "FLUSHALL x", "BLPOP k 0.01"],
+)
+def test_client_reply_suppresses_exactly_the_specified_replies(tmp_path, request_):
+    redis = 'require_token = false\ndatabases = ["a", "b"]'
+    with RedisNode(tmp_path, redis=redis) as node, Connection(node.port) as client:
+        for request in "CLIENT REPLY OFF", request_, "CLIENT REPLY ON":
+            client.send(*request.split())
+        assert client.receive().value == b"OK"
+        for request in "CLIENT REPLY SKIP", request_:
+            client.send(*request.split())
+        assert call(client, "PING") == "PONG"
+
+
+@pytest.mark.parametrize("command", ["SUBSCRIBE", "PSUBSCRIBE", "WATCH"])
+def test_a_command_that_exceeds_the_registration_limit_registers_nothing(tmp_path, command):
+    with RedisNode(tmp_path, config='memory_max = "64MB"') as node, Connection(node.port) as client:
+        assert "too many subscriptions" in call(client, command, *map(str, range(5000)))
+        assert pipeline(client, ["SET", "0", "v"], ["MULTI"], ["EXEC"]) == ["OK", "OK", []]
+        assert call(client, command, *["same"] * 5000) in ("OK", [command.lower(), "same", 1])
+
+
+def test_a_denied_watch_watches_nothing(guarded):
+    with logged_in(guarded, "narrow") as client:
+        assert call(client, "WATCH", "mine", "other").startswith("NOPERM")
+        assert pipeline(client, ["HSET", "mine", "f", "v"], ["MULTI"], ["EXEC"]) == [1, "OK", []]

@@ -27,6 +27,11 @@ template <Topic Kind>
 void subscribe(Call& call) {
   Channels& channels = accessible_channels(call, Access::read);
   std::ranges::for_each(call.from(1), check_glob_operand);
+  std::set<std::string_view> added;
+  for (const std::string_view name : call.from(1)) {
+    if (!Channels::topics_of(call.client(), Kind).contains(name)) added.insert(name);
+  }
+  call.batch().instance().check_room(call.client(), added);
   for (const std::string_view name : call.from(1)) {
     channels.subscribe(call.client(), Kind, name);
     confirm_subscription(call, name);

@@ -15,7 +15,7 @@ void Channels::relay_through(Space space) {
 
 void Channels::subscribe(Client& client, Topic topic, std::string_view name) {
   if (topics_of(client, topic).contains(name)) return;
-  instance_.charge(client, name);
+  Instance::charge(client, name);
   topics_of(client, topic).emplace(name);
   (topic == Topic::channel ? by_channel_ : by_pattern_)[std::string(name)].insert(&client);
 }

@@ -152,7 +152,8 @@ Status Batch::run_job(Client& client) {
   } else if (!blocking_ && !progress_) {
     if (job.is_partial) client.replies.resize(begin);
     const bool is_pushed = job.command != nullptr && (job.command->flags & replies_by_push) != 0;
-    client.end_reply(is_pushed ? client.replies.size() : begin);
+    const bool replies_later = job.is_partial || client.receipt_wait;
+    if (!replies_later) client.end_reply(is_pushed ? client.replies.size() : begin);
     ++client.next_job;
   }
   return {};

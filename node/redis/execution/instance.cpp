@@ -105,12 +105,16 @@ void Instance::deny(const Client& client, const std::string& why) const {
   fail("NOPERM " + why);
 }
 
-void Instance::charge(Client& client, std::string_view name) const {
-  const std::size_t bytes = client.registered_bytes + name.size() + registration_overhead_bytes;
+void Instance::check_room(const Client& client, const std::set<std::string_view>& names) const {
+  std::size_t bytes = client.registered_bytes;
+  for (const std::string_view name : names) bytes += name.size() + registration_overhead_bytes;
   if (bytes > limits.request.bytes_max) {
     fail("ERR this connection has too many subscriptions and watched keys");
   }
-  client.registered_bytes = bytes;
+}
+
+void Instance::charge(Client& client, std::string_view name) {
+  client.registered_bytes += name.size() + registration_overhead_bytes;
 }
 
 void Instance::refund(Client& client, std::string_view name) {

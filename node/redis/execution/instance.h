@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 #include <random>
+#include <set>
 
 #include "base/log_entry.h"
 #include "redis/channels/channels.h"
@@ -39,8 +40,9 @@ struct Instance {
   bool is_still_authenticated(Client& client) const;
   bool may_still(Client& client, const Database& database, Access access) const;  // likewise
 
-  // Counts memory that a client has registered, and fails the command beyond the limit.
-  void charge(Client& client, std::string_view name) const;
+  // Fails the command unless the client may register all of these channels, patterns or keys.
+  void check_room(const Client& client, const std::set<std::string_view>& names) const;
+  static void charge(Client& client, std::string_view name);
   static void refund(Client& client, std::string_view name);
   static void unwatch(Client& client);
   void reset(Client& client);  // to the state of a new connection

@@ -34,13 +34,7 @@ class Admission {
     if (client_.multi && command_->name == "watch") {
       return add(error_reply("ERR WATCH inside MULTI is not allowed"));
     }
-    if (!spans_databases()) return add_command(*client_.database);
-    for (Database& database : instance_.databases) {
-      add_command(database);
-      client_.jobs.back().is_alone = true;
-      client_.jobs.back().is_partial = &database != &instance_.databases.back();
-    }
-    return false;
+    return spans_databases() ? add_for_each_database() : add_command(*client_.database);
   }
 
  private:
@@ -103,6 +97,19 @@ class Admission {
                 .first_word = first_word_,
                 .word_count = words_.size(),
                 .is_alone = has(runs_alone)});
+  }
+
+  // Skips the databases whose spaces were removed. If none is left, the command fails.
+  bool add_for_each_database() {
+    const std::size_t jobs_before = client_.jobs.size();
+    for (Database& database : instance_.databases) {
+      if (!instance_.node.space(database.name)) continue;
+      add_command(database);
+      client_.jobs.back().is_alone = client_.jobs.back().is_partial = true;
+    }
+    if (client_.jobs.size() == jobs_before) return add_command(*client_.database);
+    client_.jobs.back().is_partial = false;
+    return false;
   }
 
   bool enqueue() {

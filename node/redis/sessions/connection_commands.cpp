@@ -190,13 +190,17 @@ void client_command(Call& call) {
 void watch_keys(Call& call) {
   Client& client = call.client();
   Database& database = call.batch().database();
+  std::set<std::string_view> added;
   for (const std::string_view key : call.from(1)) {
-    std::pair place(&database, std::string(key));
-    if (client.watched.contains(place)) continue;
-    const WatchedKey state = watched_state(call, key);
-    call.batch().instance().charge(client, key);
-    database.watchers[place.second].insert(&client);
-    client.watched.emplace(std::move(place), state);
+    if (!client.watched.contains({&database, std::string(key)})) added.insert(key);
+  }
+  call.batch().instance().check_room(client, added);
+  std::map<std::string, WatchedKey> states;  // reading can fail, so it precedes any change
+  for (const std::string_view key : added) states.emplace(key, watched_state(call, key));
+  for (const auto& [key, state] : states) {
+    Instance::charge(client, key);
+    database.watchers[key].insert(&client);
+    client.watched.emplace(std::pair(&database, key), state);
   }
   call.reply().ok();
 }

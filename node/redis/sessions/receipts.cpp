@@ -48,13 +48,14 @@ Task<> wait_for_receipts(Instance& instance, Client& client) {
         std::min(peers, exists && database->is_durable ? peers_with(*database->space, *clock) : 0);
     is_durable = is_durable && database->is_durable;
   }
-  if (client.replies_are_off) co_return {};
+  const std::size_t begin = client.replies.size();
   Reply reply(client.replies, client.is_resp3);
   if (wait.reports_local) {
     reply.array(2);
     reply.integer(is_durable ? 1 : 0);  // the replies to the writes have waited for that
   }
   reply.count(peers);
+  client.end_reply(begin);
   co_return {};
 }
 

@@ -228,8 +228,7 @@ class Session {
     if (const Deadline now = steady_now();
         now >= database.eviction_checked_at + eviction_check_interval) {
       database.eviction_checked_at = now;
-      database.has_evicted =
-          instance_.node.space(database.name).ok() && database.space->has_evicted();
+      database.has_evicted = database.space && database.space->has_evicted();
     }
     return database.has_evicted;
   }
