@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <set>
 #include <system_error>
 
 #include "attachments/reference.h"
@@ -21,12 +22,17 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::string_view top_folder = "attachments";
+constexpr std::string_view marker_suffix = ".removed";
 constexpr std::size_t space_hash_digits = 32;
 constexpr std::uint64_t reserved_bytes_max = std::uint64_t{256} << 20;
 constexpr std::uint64_t reserved_parts = 20;  // of a small disk
 
 std::string top_path(const std::string& directory) {
   return directory + '/' + std::string(top_folder);
+}
+
+std::string space_folder(const std::string& directory, std::string_view space) {
+  return top_path(directory) + '/' + sha256(space).to_string().substr(0, space_hash_digits);
 }
 
 // It names the folder only, because the name of a file grants access to the content.
@@ -48,20 +54,29 @@ bool has_room(int file, std::size_t bytes) {
   return disk.f_bavail * block >= reserved + bytes;
 }
 
+Status remove_folder(const fs::path& folder) {
+  std::error_code failed;
+  if (fs::remove_all(folder, failed) == 0) return {};
+  return failed ? file_error("remove", folder, failed.value())
+                : sync_directory(folder.parent_path());
+}
+
 }  // namespace
 
 DiskFiles::DiskFiles(const std::string& directory, std::string_view space)
-    : directory_(directory),
-      folder_(top_path(directory) + '/' + sha256(space).to_string().substr(0, space_hash_digits)) {}
+    : directory_(directory), folder_(space_folder(directory, space)) {}
 
 bool DiskFiles::exist() const { return may_exist(folder_); }
 
-Status DiskFiles::remove_all() const {
-  std::error_code failed;
-  if (fs::remove_all(folder_, failed) == 0) return {};
-  return failed ? file_error("remove", folder_, failed.value())
-                : sync_directory(top_path(directory_));
+Status DiskFiles::mark_removed() const {
+  if (!has_any_files(directory_)) return {};
+  const std::string marker = folder_ + std::string(marker_suffix);
+  const Descriptor file(::open(marker.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
+  if (file.get() < 0) return file_error("remove", folder_, errno);
+  return sync_directory(top_path(directory_));
 }
+
+Status DiskFiles::remove_all() const { return remove_folder(folder_); }
 
 Status DiskFiles::make_folder() const {
   for (const std::string& path : {top_path(directory_), folder_}) {
@@ -144,6 +159,31 @@ Status DiskFiles::rename(const std::string& from, const std::string& to) {
 Status DiskFiles::remove(const std::string& name) {
   if (::unlink(path_of(name).c_str()) == 0) return sync_directory(folder_);
   return errno == ENOENT ? Status() : file_error("remove", folder_, errno);
+}
+
+Status finish_removals(const std::string& directory, const std::vector<std::string>& open_spaces) {
+  const std::string top = top_path(directory);
+  std::set<fs::path> marked;
+  std::error_code failed;
+  for (fs::directory_iterator at(top, failed), end; at != end; at.increment(failed)) {
+    const fs::path& path = at->path();
+    if (path.extension() == marker_suffix && path.stem().native().size() == space_hash_digits) {
+      marked.insert(top / path.stem());
+    }
+  }
+  if (failed) return file_error("list", top, failed.value());
+  if (marked.empty()) return {};
+
+  std::set<fs::path> unused = marked;
+  for (const std::string& space : open_spaces) unused.erase(space_folder(directory, space));
+  for (const fs::path& folder : unused) {
+    if (Status removed = remove_folder(folder); !removed) return removed;
+  }
+  for (const fs::path& folder : marked) {
+    fs::remove(folder.native() + std::string(marker_suffix), failed);
+    if (failed) return file_error("remove", folder, failed.value());
+  }
+  return sync_directory(top);
 }
 
 bool has_any_files(const std::string& directory) {

@@ -1,5 +1,7 @@
 """When the content of attachments is kept, and when it is deleted."""
 
+import shutil
+
 import pytest
 from attached import ON_DEMAND, QUICK, arrives, content, download, files, refusal, upload
 from hubs import output_of, rejoin
@@ -94,3 +96,46 @@ def test_removing_a_space_removes_its_files_but_dropping_never_the_only_copy(fle
     # A deletion is refused until the membership entry of b has arrived.
     wait_until(lambda: a.answer(command, space="s", **fields)["ok"], command)
     wait_until(lambda: files(a) == [], "the removal of the files")
+
+
+@pytest.mark.parametrize("command", ["drop_space", "delete_space"])
+def test_a_restart_finishes_the_removal_of_the_files(fleet, command):
+    a, b = fleet.add("a"), fleet.add("b")
+    for node in a, b:
+        node.ask("open", space="gone")
+    kept = upload(a, content(1), "/file")
+    gone = upload(a, content(2), "/file", "gone")
+    arrives(b, gone, "gone")
+    folder = files(a, gone)[0].parent
+    saved = shutil.copytree(folder, fleet.folder / "saved")
+    fields = {"peer": "b"} if command == "drop_space" else {}
+    wait_until(lambda: a.answer(command, space="gone", **fields)["ok"], command)
+    b.stop()
+    a.kill()
+    shutil.copytree(saved, folder, dirs_exist_ok=True)  # as if the crash had preceded their removal
+    a.start()
+    assert list(folder.parent.iterdir()) == [files(a, kept)[0].parent]
+
+
+def test_a_removal_that_did_not_reach_the_store_keeps_the_files(fleet):
+    a = fleet.add("a")
+    reference = upload(a, content(1), "/file")
+    a.kill()
+    marker = files(a)[0].parent.with_suffix(".removed")
+    marker.touch()
+    a.start()
+    assert download(a, reference) == content(1)
+    assert not marker.exists()
+
+
+def test_the_files_of_a_space_survive_the_loss_of_the_store(fleet):
+    a = fleet.add("a")
+    a.ask("open", space="unlisted")
+    reference = upload(a, content(1), "/file", "unlisted")
+    a.stop()
+    for path in a.directory.iterdir():
+        if path.is_file():
+            path.unlink()
+    a.start()
+    assert "unlisted" not in [space["name"] for space in a.ask("status")["spaces"]]
+    assert len(files(a, reference)) == 1
