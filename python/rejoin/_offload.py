@@ -33,7 +33,8 @@ def offload_large_values(space: Space[M], *, above: int | None = None) -> Space[
     """Return the space with large strings and bytes stored as attachments.
 
     By default that happens only if a write would otherwise exceed a size limit. With `above`, it
-    happens to every value of more bytes. Read these values through such a space too.
+    happens to every value of more bytes. Read these values through such a space too. Watches, and
+    history queries other than `at`, return `rejoin-offloaded::` and a reference instead.
     """
     if above is not None and above < _ABOVE_MIN:
         raise InvalidArgument(f"must be at least {_ABOVE_MIN}", "above")
