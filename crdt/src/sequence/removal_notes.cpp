@@ -92,6 +92,7 @@ RemovalNotes::Pruned RemovalNotes::prune(const std::vector<Sequence>& stable) {
     pruned.changed |= std::erase_if(of.removals, [&](const SequenceRemoval& removal) {
                         return removal.by + (removal.count - 1) <= known;
                       }) > 0;
+    if (of.removals.empty()) of.removals.shrink_to_fit();
     pruned.pending |= !of.removals.empty();
   }
   return pruned;
