@@ -3,6 +3,8 @@
 
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/transaction.h"
+#include "store/store.h"
+#include "types/view_access.h"
 
 namespace rejoin {
 namespace prune_test {
@@ -222,6 +224,64 @@ TEST_F(Prune, elements_stay_until_all_know_of_a_removal_that_was_forgotten_early
   EXPECT_EQ(away.root().text("t").to_string(), "<nm>");
   EXPECT_EQ(forgetful.root().text("t").to_string(), "<nm>");
   EXPECT_EQ(forgetful.hash(), away.hash());
+}
+
+TEST_F(Prune, a_queue_is_collected_while_its_latest_removal_is_not_stable) {
+  Document forgetful(a);
+  Document lagging(b);
+  const auto push_and_pop = [&] {
+    return write(forgetful, [](MapRef root) {
+      ListRef queue = root.list("q");
+      ASSERT_TRUE(queue.push("item").ok());
+      ASSERT_TRUE(queue.remove(0, queue.size() - 1).ok());
+    });
+  };
+  for (int i = 0; i < 100; ++i) apply(lagging, push_and_pop());
+  const Clock stable = lagging.clock();
+  const EventPtr latest = push_and_pop();
+  forgetful.prune(stable);
+  EXPECT_EQ(forgetful.forget_elements(stable), 98u);  // of 99 with a stable removal
+
+  apply(forgetful, write(lagging, [](MapRef root) {
+          ASSERT_TRUE(root.list("q").push("last").ok());
+          ASSERT_TRUE(root.list("q").insert(0, "first").ok());
+        }));
+  apply(lagging, latest);
+  EXPECT_EQ(forgetful.root().list("q").size(), 3u);
+  EXPECT_EQ(forgetful.root().list("q").values(), lagging.root().list("q").values());
+  EXPECT_EQ(forgetful.hash(), lagging.hash());
+}
+
+TEST_F(Prune, the_element_after_an_unstable_removal_stays) {
+  Document forgetful(a);
+  Document lagging(b);
+  const auto edit = [&](Document& document, const std::function<Status(TextRef)>& change) {
+    return write(document, [&](MapRef root) { ASSERT_TRUE(change(root.text("t")).ok()); });
+  };
+  for (const char* run : {"yz", "m", "ab"}) {
+    apply(lagging, edit(forgetful, [&](TextRef t) { return t.insert(0, run); }));
+  }
+  apply(lagging, edit(forgetful, [](TextRef t) { return t.remove(3, 2); }));
+  apply(lagging, edit(forgetful, [](TextRef t) { return t.remove(0, 2); }));
+  write(forgetful, [](MapRef root) { ASSERT_TRUE(root.reg("other").set(1).ok()); });
+  edit(forgetful, [](TextRef t) { return t.remove(0, 1); });
+  forgetful.prune(lagging.clock());
+  EXPECT_EQ(forgetful.forget_elements(lagging.clock()), 2u);  // "b" and "z"
+  apply(forgetful, edit(lagging, [](TextRef t) { return t.insert(1, "n"); }));
+  EXPECT_EQ(forgetful.root().text("t").to_string(), "n");
+}
+
+TEST_F(Prune, frees_the_write_index_of_an_id_that_has_stopped_writing) {
+  Document here(a);
+  Document stopped(b);
+  const auto set_all = [](MapRef root) {
+    for (int i = 0; i < 1000; ++i) ASSERT_TRUE(root.reg(std::to_string(i)).set(i).ok());
+  };
+  apply(here, write(stopped, set_all));
+  write(here, set_all);
+  here.prune(here.clock());
+  const Writers& writers = ViewAccess::store(here.root())->writers;
+  EXPECT_EQ(writers[writers.find(b)].index.capacity(), 0u);
 }
 
 // ---- Of whom did not see what was forgotten ----

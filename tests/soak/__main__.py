@@ -44,11 +44,6 @@ def parse_arguments() -> argparse.Namespace:
     add("--minutes", type=positive, default=60, help=f"run this long (default 60); {growth}")
     add("--seed", type=int, default=default_seed(), help="repeat the faults of an earlier run")
     add("--rate", type=positive, default=25, help="attempt this many writes a second (default 25)")
-    add(
-        "--no-queue",
-        action="store_true",
-        help="trim the shared list in separate gaps, not at its head",
-    )
     return parser.parse_args()
 
 
@@ -91,7 +86,6 @@ def main() -> None:
                 arguments.rate,
                 ROUND_SECONDS,
                 with_typescript=has_node,
-                with_queue=not arguments.no_queue,
             )
             run(soak, arguments.minutes)
     except KeyboardInterrupt:

@@ -32,12 +32,10 @@ class Soak:
         round_seconds: float,
         *,
         with_typescript: bool,
-        with_queue: bool = True,
     ) -> None:
         self._cluster = Cluster(stack, folder)
         self._schedule = schedule(seed)
         self._round_seconds = round_seconds
-        self._with_queue = with_queue
         self.members = self._cluster.members
         self.faults: Counter[str] = Counter()
         self.work: Counter[str] = Counter()
@@ -82,7 +80,7 @@ class Soak:
         if number % ROUNDS_PER_BACKUP == 0:
             probes.verify_backup(self.members[number % len(NAMES)], self._writers)
             self.work["backup"] += 1
-        self._trim_list(members[0], number)
+        self._trim_list(members[0])
 
     def verify(self) -> None:
         for member in self.members:
@@ -121,11 +119,10 @@ class Soak:
             for writer, send in sends.items():
                 eventually(f"{writer.interface.name} after the fault", partial(writer.write, send))
 
-    def _trim_list(self, member: Member, number: int) -> None:
-        """Remove the older half of a queue, or else all of this round's elements but one."""
-        size = member.space.list(RECENT).size()
-        index, count = (0, size // 2) if self._with_queue else (number, size - number - 1)
-        trim = {"op": "erase", "path": f"/{RECENT}", "index": index, "count": count}
+    def _trim_list(self, member: Member) -> None:
+        """Remove the older half of the queue."""
+        count = member.space.list(RECENT).size() // 2
+        trim = {"op": "erase", "path": f"/{RECENT}", "index": 0, "count": count}
         member.ask("apply", space=SPACE, ops=[trim], wait={"durable": True})
 
     def _converge(self) -> None:

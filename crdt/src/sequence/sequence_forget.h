@@ -24,7 +24,6 @@ auto Sequenced<Buffer>::forgettable(const std::vector<Sequence>& stable, Kept ke
 
   std::vector<std::pair<ElementId, std::uint64_t>> gone;
   std::vector<std::pair<ElementId, std::uint64_t>> gap;
-  bool gap_stable = true;
   // Those of a part that nobody names.
   const auto let_go = [&](std::pair<ElementId, std::uint64_t> part) {
     auto& [id, count] = part;
@@ -42,17 +41,12 @@ auto Sequenced<Buffer>::forgettable(const std::vector<Sequence>& stable, Kept ke
     if (!gap.empty()) {
       // One element stays. Its first is what a later insertion here names as its right origin; its
       // last is what a log that ends here goes on from.
-      if (gap_stable) {
-        auto& [id, count] = kept == Kept::first ? gap.front() : gap.back();
-        if (kept == Kept::first) id = id.plus(1);
-        --count;
-        for (const auto& part : gap) let_go(part);
-      } else {
-        pending = true;
-      }
+      auto& [id, count] = kept == Kept::first ? gap.front() : gap.back();
+      if (kept == Kept::first) id = id.plus(1);
+      --count;
+      for (const auto& part : gap) let_go(part);
     }
     gap.clear();
-    gap_stable = true;
   };
   for (const Leaf* leaf = edge_leaf(false); leaf != nullptr; leaf = leaf->next) {
     for (std::size_t s = 0; s < leaf->count; ++s) {
@@ -62,8 +56,13 @@ auto Sequenced<Buffer>::forgettable(const std::vector<Sequence>& stable, Kept ke
         end_gap();
         continue;
       }
+      // Another replica may still see this run as live, so it separates gaps too.
+      if (is_unstable(run)) {
+        pending = true;
+        end_gap();
+        continue;
+      }
       gap.push_back({run.id(), run.length});
-      if (gap_stable) gap_stable = !is_unstable(run);
     }
   }
   end_gap();
