@@ -37,6 +37,7 @@ void Uplink::note_grant(const Peer& hub, const std::string& encoded) {
   if (!is_rebasing_leaf()) return;
   std::optional<Grant> grant = Grant::decode(encoded);
   if (!grant && !encoded.empty()) return context_.malformed(hub.name, "", "a grant is invalid");
+  grants_[hub.name] = encoded;
   if (grant == context_.grant) return;
   // A hub that has just been asked may lag behind the one in use.
   if (is_device() && !hub_.empty() && hub.name != hub_) return;
@@ -135,6 +136,9 @@ void Uplink::keep_only(const Peer& hub) {
   for (const std::string& other : hubs) {
     if (is_new && other != hub.name) uses_.neighbours.hang_up(other);
   }
+  // While no hub was in use, one that lags may have had the last word.
+  const std::string grant = is_new ? grants_[hub.name] : "";
+  if (!grant.empty()) note_grant(hub, grant);
 }
 
 void Uplink::tend_siblings() {

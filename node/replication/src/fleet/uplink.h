@@ -43,6 +43,7 @@ class Uplink : Part {
   std::optional<Micros> try_at_;  // unset before the first attempt
   Micros attempt_ends_at_{0};
   std::map<std::string, Micros> sibling_turns_;  // when each is next asked, or given up
+  std::map<std::string, std::string> grants_;    // the latest of each hub, encoded
 };
 
 }  // namespace rejoin::node
