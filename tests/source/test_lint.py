@@ -62,3 +62,18 @@ def test_checking_files_together_loses_no_finding(tmp_path):
         failed = set(re.findall(r"([\w.]+):\d+:\d+: error", ended.stdout))
         assert failed == set(list(texts)[3:]), ended
         assert ended.stdout.endswith("3 passed, 5 failed\n")
+
+
+def test_a_change_affects_the_files_that_include_it(tmp_path):
+    lint = runpy.run_path(str(LINT))
+    (tmp_path / "inner part.h").write_text("#pragma once\n")
+    (tmp_path / "linked").symlink_to(tmp_path)
+    (tmp_path / "outer.h").write_text('#include "linked/inner part.h"\n')
+    (tmp_path / "user.cpp").write_text('#include "outer.h"\n')
+    (tmp_path / "other.cpp").write_text("int other();\n")
+    user, other = files = [lint["File"](tmp_path / name, []) for name in ("user.cpp", "other.cpp")]
+    for file in files:
+        lint["check_format_and_set_key"](file, "")
+    expected = {"inner part.h": [user], "other.cpp": [other], "README.md": [], ".clang-tidy": files}
+    for name, affected in expected.items():
+        assert lint["affected_by"]({tmp_path / name}, files) == affected, name
