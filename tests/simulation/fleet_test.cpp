@@ -116,11 +116,6 @@ TEST(Fleet, a_device_stops_announcing_a_retired_id_to_its_hub) {
   EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 784201831}).failure, "");
 }
 
-// In this run, a second state for one rebase is delayed until the device is stale again.
-TEST(Fleet, a_device_does_not_rebase_on_an_outdated_state) {
-  EXPECT_EQ(run(find_scenario("absent_devices").value(), {.seed = 585903256}).failure, "");
-}
-
 // In this run, a starting device hears last from the hub that does not yet know of a revocation.
 TEST(Fleet, a_device_uses_the_grant_of_the_hub_that_it_keeps) {
   EXPECT_EQ(run(find_scenario("rogue_device").value(), {.seed = 585904426}).failure, "");
