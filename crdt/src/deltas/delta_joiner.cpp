@@ -103,7 +103,7 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
   }
   writers_.adopt_retired(delta.retired);
   store_.written.insert_sorted(std::move(joining.items));
-  for (ReplicaIndex r = 0; r < writers_.size(); ++r) store_.written.compact_if_stale(r);
+  store_.written.compact_all_stale();
   cells_.sweep();
   free_unused_numbers(store_);
   return Applied::applied;

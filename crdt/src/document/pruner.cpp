@@ -86,11 +86,7 @@ std::size_t Pruner::prune(const Clock& stable, const Clock& early, const Clock& 
   if (elements_changed) writers_.raise_element_floor(elements);
   cells_.sweep();
   // A write compacts only the index of its own id, and an id stops writing at each restart.
-  for (ReplicaIndex r = 0; r < writers_.size(); ++r) {
-    store_.written.compact_if_stale(r);
-    std::vector<IndexItem>& index = writers_[r].index;
-    if (index.size() < index.capacity() / 4) index.shrink_to_fit();
-  }
+  store_.written.compact_all_stale();
   return before - cells_.touch_count() - cells_.removals().size();
 }
 

@@ -24,6 +24,14 @@ class WriteIndex {
   void compact_if_stale(ReplicaIndex replica) {
     if (writers_[replica].wants_compaction()) compact(replica);
   }
+  // The same for every replica. It also frees the memory of an index that has become much smaller.
+  void compact_all_stale() {
+    for (ReplicaIndex r = 0; r < writers_.size(); ++r) {
+      compact_if_stale(r);
+      std::vector<IndexItem>& index = writers_[r].index;
+      if (index.size() < index.capacity() / 4) index.shrink_to_fit();
+    }
+  }
   void compact_all() {
     for (ReplicaIndex r = 0; r < writers_.size(); ++r) compact(r);
   }
