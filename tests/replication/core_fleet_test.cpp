@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +15,7 @@
 
 namespace rejoin::node::worlds::core_fleet_test {
 
+using std::chrono::minutes;
 using std::chrono::seconds;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
@@ -32,7 +34,7 @@ class CoreFleet : public ::testing::Test {
       options.overlay.emplace();
       options.badge = Badge{.store = w.dice.next(), .cluster = 1};
       options.takes_rebases = true;
-      options.member_away_after = patience;
+      options.member_away_after = options.forget_after = patience;
       options.takes_pieces = false;    // so that a tap sees the kind of each message
       options.recent_bytes_max = 256;  // and that missed writes travel in chunks
       adjust(options);
@@ -87,7 +89,27 @@ class CoreFleet : public ::testing::Test {
     return w.run_until([&] { return state_of(name) == DeviceStatus::State::synced; });
   }
 
+  void restart(const std::string& name) {
+    w.crash(name);
+    w.start(name);
+  }
+  // Lets `edit` change the first message of this kind that the node sends for the space.
+  template <class Body>
+  void edit_next(const std::string& sender, const std::function<void(Body&)>& edit) {
+    has_edited = false;
+    w.tap = [=, this](const std::string& from, const Send& send) {
+      transport::Message message = transport::decode(send.bytes).value();
+      Body* body = std::get_if<Body>(&message.body);
+      if (has_edited || from != sender || body == nullptr || body->space != "s") return true;
+      edit(*body);
+      has_edited = true;
+      w.deliver(from, send.to, transport::encode(message));
+      return false;
+    };
+  }
+
   World w{1};
+  bool has_edited = false;
 };
 
 // ---- Records ----
@@ -200,7 +222,44 @@ TEST_F(CoreFleet, a_revoked_device_gets_no_message_that_waited_for_the_disk) {
   EXPECT_THAT(kinds, IsEmpty());
 }
 
+// ---- Permissions ----
+
+// From a writer, this claim shows a restarted hub that its disk was rolled back.
+TEST_F(CoreFleet, a_reader_cannot_make_a_hub_replace_its_replica_id) {
+  add("hub", {},
+      [](CoreOptions& options) { options.devices = {{.names = "kiosk", .read = {"s"}}}; });
+  const Dot last = w.put("hub", "price", 1).event->id();
+  w.run_for(seconds(1));
+  restart("hub");
+  edit_next<transport::Ack>(
+      "kiosk", [&](transport::Ack& ack) { ack.durable.set(last.replica, last.sequence + 1); });
+  add_device("kiosk");
+  ASSERT_TRUE(w.run_until([&] { return has_edited; }));
+  w.run_for(seconds(1));
+  EXPECT_EQ(w.document("hub").self(), last.replica);
+}
+
 // ---- Rebasing ----
+
+TEST_F(CoreFleet, a_device_does_not_rebase_on_a_state_from_before_its_last_sync) {
+  start_hub_and_shop();
+  const std::string old_state = w.document("hub").whole().encoded();
+  w.write("shop", [](Transaction& t) { return t.root().text("note").insert(1, "b"); });
+  ASSERT_TRUE(w.converge());
+  w.isolate("shop");
+  w.write("hub", [](Transaction& t) { return t.root().text("note").remove(1, 1); });
+  w.run_for(patience * 2 / 3);
+
+  edit_next<transport::Chunk>("hub", [&](transport::Chunk& chunk) {
+    chunk.bytes = old_state;
+    chunk.total_bytes = old_state.size();
+  });
+  w.heal();
+  ASSERT_TRUE(w.converge("s", minutes(5)));
+  EXPECT_TRUE(has_edited);
+  w.check_everything();
+  EXPECT_EQ(w.document("hub").root().text("note").to_string(), "ac");
+}
 
 TEST_F(CoreFleet, a_first_write_to_a_remove_wins_set_goes_through_a_rebase) {
   add_hub("hub");
@@ -266,6 +325,48 @@ TEST_F(CoreFleet, a_rebase_waits_for_the_hub_that_got_a_late_upload) {
   ASSERT_TRUE(w.converge());
   w.check_everything();
   EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");
+}
+
+// ---- Waiting to rebase ----
+
+// The device cannot interpret the hub's clock, and cannot rebase until the other hub is back.
+class CoreFleetWaiting : public CoreFleet {
+ protected:
+  void SetUp() override {
+    add_hub("other", {"hub"});
+    start_hub_and_shop();
+    write_offline_for_a_while();
+    w.put("hub", "price", 1);
+    w.run_for(seconds(1));
+    restart("hub");
+    w.put("hub", "price", 2);
+    ASSERT_TRUE(w.run_until([&] { return !w.document("hub").retired().empty(); }, minutes(30)));
+    w.crash("other");
+    w.run_for(patience);
+    restart("shop");
+    w.network.latency_min = w.network.latency_max = milliseconds(100);
+    w.heal();
+    w.run_for(patience);
+    w.forget_traffic();
+    w.run_for(waited);
+    ASSERT_EQ(w.core("shop").counters().rebases, 0U);
+  }
+  void TearDown() override {
+    w.start("other");
+    ASSERT_TRUE(w.converge("s", seconds(30)));
+    EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");
+  }
+
+  static constexpr minutes waited{3};
+};
+
+TEST_F(CoreFleetWaiting, the_hub_sends_no_state) {
+  EXPECT_EQ(of_kind(w, "chunk") + of_kind(w, "sketch"), 0U);
+}
+
+TEST_F(CoreFleetWaiting, reports_do_not_answer_each_other_on_a_slow_link) {
+  const std::uint64_t exchanges = 2 * waited / CoreOptions().exchange_interval;  // by both ends
+  EXPECT_LE((w.messages_sent[{"shop", "clock_report"}]), exchanges + exchanges / 4);
 }
 
 // ---- Offline insertions that exceed one transaction ----

@@ -51,6 +51,7 @@ class Rebase::Impl : StoreWorker {
   }
 
   bool is_possible() const { return is_possible_; }
+  const Clock& upstream_clock() const { return known_; }
 
   bool has_insertions() {
     const std::vector<Sequence> known = writers_.dense(known_);
@@ -406,6 +407,8 @@ Rebase::Rebase(Document& document, const Delta& upstream)
 Rebase::~Rebase() = default;
 
 bool Rebase::is_possible() const { return impl_->is_possible(); }
+
+const Clock& Rebase::upstream_clock() const { return impl_->upstream_clock(); }
 
 bool Rebase::has_insertions() const { return impl_->has_insertions(); }
 

@@ -159,8 +159,8 @@ struct Core::Impl {
   Uplink uplink{context, {exchange, local, membership, neighbours, peers}};
   HubProgress hub_progress{context, {holdings, membership, neighbours, peers, reports}};
   Rebases rebases{context,
-                  {broadcast, collection, commits, comparisons, hub_progress, local, log, peers,
-                   reports, transfers, visibility, window}};
+                  {broadcast, collection, commits, comparisons, holdings, hub_progress, local, log,
+                   peers, reports, transfers, visibility, window}};
   // Last, so that the others still find a space's devices when they hear that it is closed.
   Devices devices{context,
                   {exchange, holdings, identities, idle, log, peers, registry, spaces, visibility}};

@@ -25,6 +25,8 @@ class Rebase {
 
   // False if the delta does not tell which writes the upstream replica has. No step may follow.
   bool is_possible() const;
+  // The writes that the upstream replica has, including those of retired ids.
+  const Clock& upstream_clock() const;
   // Whether withdraw() would find elements. Replicas that have them, and that do not rebase too,
   // can diverge afterwards.
   bool has_insertions() const;

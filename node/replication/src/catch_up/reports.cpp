@@ -30,6 +30,9 @@ namespace {
 constexpr int unmatched_max = 10;
 constexpr Micros unmatched_pause = std::chrono::minutes(1);
 constexpr Micros waiting_age_max = std::chrono::seconds(10);
+// The second puzzled report makes the peer send its state. The peer answers each one, so further
+// replies would never end.
+constexpr int unrequested_replies_max = 2;
 }  // namespace
 
 // ---- Asking ----
@@ -91,6 +94,12 @@ void Reports::make_up(const Peer& peer) {
 }
 
 // ---- Answering ----
+
+// A stale leaf discards all writes until it asks for a state to rebase on.
+bool Reports::takes_writes(const SpaceReplica& space, const Peer& peer,
+                           const transport::ClockReport& message) const {
+  return message.currency.needs_rebase || !uses_.rebases.is_stale_leaf(space, peer);
+}
 
 void Reports::on_report(const Peer& peer, const transport::ClockReport& message) {
   SpaceReplica* found = uses_.visibility.find_for(peer, message.space);
@@ -155,8 +164,8 @@ void Reports::on_report(const Peer& peer, const transport::ClockReport& message)
   // understand our answer.
   link.puzzled_reports = message.puzzled ? link.puzzled_reports + 1 : 0;
   if (told->lacks_retired || link.puzzled_reports > 1) {
-    uses_.catch_up.hand_over(space, peer, told->applied);
-  } else if (!message.puzzled) {
+    if (takes_writes(space, peer, message)) uses_.catch_up.hand_over(space, peer, told->applied);
+  } else if (!message.puzzled && takes_writes(space, peer, message)) {
     uses_.catch_up.give(space, peer, told->applied, message.gap);
   }
   const bool is_puzzled = message.puzzled && !uses_.transfers.is_sending(space, peer);
@@ -198,15 +207,18 @@ void Reports::note_answer(SpaceReplica& space, const Peer& peer, const Clock& ap
 // the other the whole state; which says what it leaves out.
 void Reports::on_puzzling_report(SpaceReplica& space, const Peer& peer,
                                  const transport::ClockReport& message) {
-  links_.at(space, peer).puzzling = true;
+  Link& link = links_.at(space, peer);
+  if (!std::exchange(link.puzzling, true)) link.unrequested_replies = 0;
   uses_.holdings.at(space, peer).set_may_lack_retired(true);
   uses_.exchange.doubt(space, peer);
-  if (message.puzzled || message.currency.needs_rebase) {
+  if ((message.puzzled || message.currency.needs_rebase) && takes_writes(space, peer, message)) {
     Clock known = Retirement::listed(space, message.applied);
     known.meet(space.document.clock());
     uses_.catch_up.hand_over(space, peer, known);
   }
+  if (!message.want_reply && link.unrequested_replies == unrequested_replies_max) return;
   if (limit(peer, "puzzled " + space.name, options().gap_report_interval)) {
+    if (!message.want_reply) ++link.unrequested_replies;
     send(space, peer, false);
   }
 }

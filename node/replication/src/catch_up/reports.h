@@ -72,6 +72,7 @@ class Reports : Part {
     Micros gap_reported_at{-1};
     Micros gap_due = never;
     bool puzzling = false;      // it cannot be told what its last report left out
+    std::uint8_t unrequested_replies = 0;  // since it became puzzling
     int puzzled_reports = 0;    // in a row, of its
     StateHash divergent_state;  // the last unequal hash that was reported
     // Our digest when its report said the same as ours, and how often it has said so since after a
@@ -82,6 +83,8 @@ class Reports : Part {
   };
 
   bool is_catching_up_from_other(const SpaceReplica& space, const Peer& peer) const;
+  bool takes_writes(const SpaceReplica& space, const Peer& peer,
+                    const transport::ClockReport& message) const;
   void report_gap(SpaceReplica& space, const Peer& peer);
   void on_puzzling_report(SpaceReplica& space, const Peer& peer,
                           const transport::ClockReport& message);

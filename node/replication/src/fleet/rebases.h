@@ -21,6 +21,7 @@ class Rebases : Part {
     Collection& collection;
     Commits& commits;
     Comparisons& comparisons;
+    Holdings& holdings;
     HubProgress& hubs;
     LocalState& local;
     Log& log;

@@ -8,6 +8,7 @@
 #include "fleet/permissions.h"
 #include "fleet/rebases.h"
 #include "garbage/collection.h"
+#include "peers/holdings.h"
 #include "peers/peers.h"
 #include "rejoin/crdt/rebase.h"
 #include "space/commits.h"
@@ -126,12 +127,16 @@ void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstrea
     if (!done) context_.load_failed(space.name, done.error(), peer.name);
     return done.ok();
   };
+  // A state that lacks some of these arrived late. A rebase on it would repeat their insertions.
+  Clock shared = space.document.clock();
+  shared.meet(uses_.holdings.at(space, peer).applied());
   std::unique_ptr<Rebase> steps;
   const auto withdraw = [&](Transaction& t) { return steps->withdraw(t); };
   for (int attempt = 1;; ++attempt) {
     // Even a failed commit can change the replica id, which decides whether a rebase is possible.
     steps = std::make_unique<Rebase>(space.document, upstream);
-    if (!steps->is_possible()) return uses_.reports.ask_again(space, peer);
+    const bool is_late = !steps->upstream_clock().includes(shared);
+    if (!steps->is_possible() || is_late) return uses_.reports.ask_again(space, peer);
     if (!is_complete(space, peer) && steps->has_insertions()) {
       links_.at(space, peer).awaits_hubs = true;
       return;

@@ -401,23 +401,6 @@ bool Transfers::tells_nothing(const SpaceReplica& space, const Peer& peer, const
   return true;
 }
 
-namespace {
-
-// Whether the sender has received writes of this replica since it made the state. That happens if
-// the transfer for an earlier rebase arrives late. A rebase on it would repeat their insertions.
-bool predates_shared_writes(const Delta& state, const Holding& sender, const Document& document) {
-  Clock included = state.clock;
-  included.join(state.retired);
-  if (const auto seen = document.seen_there(state.clock, state.retired_hash)) {
-    included.join(seen->clock);
-  }
-  return std::ranges::any_of(document.clock(), [&](const auto& entry) {
-    return std::min(entry.second, sender.applied().get(entry.first)) > included.get(entry.first);
-  });
-}
-
-}  // namespace
-
 void Transfers::join(SpaceReplica& space, const Peer& peer, std::string bytes) {
   if (!peer.is_device) uses_.reports.note_caught_up(space);
   const std::size_t size = bytes.size();
@@ -434,9 +417,6 @@ void Transfers::join(SpaceReplica& space, const Peer& peer, std::string bytes) {
   const bool rebases = uses_.rebases.is_wanted(space, peer) && delta->scope != Delta::Scope::since;
   if (!rebases && (!uses_.rebases.is_level(space, peer) || tells_nothing(space, peer, *delta))) {
     return;
-  }
-  if (rebases && predates_shared_writes(*delta, uses_.holdings.at(space, peer), space.document)) {
-    return uses_.reports.ask_again(space, peer);
   }
   if (!uses_.room.take(space, *delta)) {
     if (!uses_.room.is_exhausted()) uses_.copies.request(space, peer);
