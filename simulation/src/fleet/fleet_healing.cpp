@@ -24,6 +24,9 @@ std::string unfinished_work(const Host& host, const std::string& space) {
   if (document.remembers_removals() || could_forget_elements(document)) {
     return "tombstones are not garbage-collected";
   }
+  if (host.core().status(space, host.local_now()).waiting_events != 0) {
+    return "events are still waiting for dependencies";
+  }
   return {};
 }
 
