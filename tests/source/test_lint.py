@@ -2,6 +2,7 @@
 
 import re
 import runpy
+import shutil
 import subprocess
 
 import pytest
@@ -10,20 +11,25 @@ from real_nodes import ROOT
 LINT = ROOT / "scripts/lint"
 
 
-def test_files_of_the_baseline_are_exempt_even_when_moved(tmp_path):
-    def git(*words):
-        identity = ["-c", "user.name=test", "-c", "user.email=test@example.org"]
-        subprocess.run(["git", *identity, *words], cwd=tmp_path, check=True, capture_output=True)
+def git(folder, *words):
+    identity = ["-c", "user.name=test", "-c", "user.email=test@example.org"]
+    subprocess.run(["git", *identity, *words], cwd=folder, check=True, capture_output=True)
 
+
+def commit_all(folder):
+    git(folder, "init")
+    git(folder, "add", ".")
+    git(folder, "commit", "-m", "baseline")
+
+
+def test_files_of_the_baseline_are_exempt_even_when_moved(tmp_path):
     for name in ("changed.cpp", "moved.cpp"):
         (tmp_path / name).write_text(f"// {name}\n" * 20)
-    git("init")
-    git("add", ".")
-    git("commit", "-m", "baseline")
-    git("mv", "moved.cpp", "elsewhere.cpp")
+    commit_all(tmp_path)
+    git(tmp_path, "mv", "moved.cpp", "elsewhere.cpp")
     for name in ("changed.cpp", "added.h", "untracked.cpp", "other.py"):
         (tmp_path / name).write_text(f"// new {name}\n")
-    git("add", "added.h")
+    git(tmp_path, "add", "added.h")
     found = runpy.run_path(str(LINT))["new_files"](tmp_path, "HEAD")
     assert [file.name for file in found] == ["added.h", "untracked.cpp"]
 
@@ -77,3 +83,30 @@ def test_a_change_affects_the_files_that_include_it(tmp_path):
     expected = {"inner part.h": [user], "other.cpp": [other], "README.md": [], ".clang-tidy": files}
     for name, affected in expected.items():
         assert lint["affected_by"]({tmp_path / name}, files) == affected, name
+
+
+def test_a_change_to_the_build_affects_the_files_whose_flags_differ(tmp_path):
+    def build_file(version, definition):
+        (tmp_path / "CMakeLists.txt").write_text(f"""
+            cmake_minimum_required(VERSION 3.25)
+            project(sample CXX)
+            set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+            include_directories(include)
+            add_compile_definitions(REJOIN_VERSION="{version}")
+            add_library(sample same.cpp other.cpp)
+            set_property(SOURCE other.cpp PROPERTY COMPILE_DEFINITIONS {definition})
+        """)
+
+    (tmp_path / "scripts").mkdir()
+    for name in ("scripts/lint", "CMakePresets.json", ".gitignore"):
+        shutil.copy(ROOT / name, tmp_path / name)
+    for name in ("same.cpp", "other.cpp"):
+        (tmp_path / name).touch()
+    build_file("0.1.0", "OLD")
+    commit_all(tmp_path)
+    build_file("0.2.0", "NEW")
+    subprocess.run(["cmake", "--preset", "release"], cwd=tmp_path, check=True)
+    lint = runpy.run_path(str(tmp_path / "scripts/lint"))
+    known = lint["flags_by_source"]()
+    files = [lint["File"](path, lint["flags_for"](path, known)) for path in known]
+    assert [file.path.name for file in lint["affected_since"]("HEAD", files)] == ["other.cpp"]
