@@ -59,7 +59,7 @@ function(rejoin_install_package)
                                 ${rejoin_BINARY_DIR}/rejoinConfig.cmake
                                 INSTALL_DESTINATION ${rejoin_package_folder})
   write_basic_package_version_file(${rejoin_BINARY_DIR}/rejoinConfigVersion.cmake
-                                   COMPATIBILITY SameMinorVersion)
+                                   COMPATIBILITY SameMajorVersion)
   install(
     FILES ${rejoin_BINARY_DIR}/rejoinConfig.cmake ${rejoin_BINARY_DIR}/rejoinConfigVersion.cmake
           ${rejoin_SOURCE_DIR}/cmake/RejoinComponents.cmake
