@@ -96,6 +96,26 @@ TEST(CoreClones, simultaneous_clones_converge_and_report_their_name) {
   }
 }
 
+TEST(CoreClones, a_clone_learns_of_one_that_starts_just_as_another_is_found_dead) {
+  for (const auto& [stopped, running] : {std::pair("one", "two"), std::pair("two", "one")}) {
+    Fleet w(1);
+    w.start_clone("one");
+    w.start_clone("two");
+    w.run_for(seconds(10));
+    w.crash(stopped);
+    w.put("hub", "price", 1);
+    // The new process connects before the running one has answered the hub.
+    w.tap = [&](const std::string& from, const Send&) {
+      w.network.latency_min = w.network.latency_max = milliseconds(from == running ? 50 : 1);
+      return true;
+    };
+    ASSERT_TRUE(w.run_until([&] { return w.problems(running).empty(); }));
+    w.start_clone("three");
+    w.run_for(seconds(30));
+    EXPECT_THAT(w.problems(running), ElementsAre(HasSubstr("this node's name"))) << running;
+  }
+}
+
 TEST(CoreClones, only_the_first_of_successive_clones_inherits_the_rights) {
   Fleet w(1);
   w.start_clone("one");

@@ -655,5 +655,26 @@ TEST(CoreRetiring, a_late_report_is_made_up_for_by_the_next_summary) {
   w.check_everything();
 }
 
+// Two ids in d's clock are missing from a's, and d cannot tell which of them a has retired.
+TEST(CoreRetiring, a_peer_that_cannot_interpret_the_clock_is_sent_the_state) {
+  World w(17);
+  w.add("a", {"b", "c", "d"}, name_members);
+  w.add("b", {"a", "c"}, name_members);
+  w.add("c", {"a", "b"}, name_members);
+  w.add("d", {"a", "e"});
+  w.add("e", {"d"});
+  const ReplicaId gone = w.put("c", "k", Value("of c")).event->id().replica;
+  ASSERT_TRUE(w.converge());
+  w.cut("a", "d");
+  w.put("e", "of e", Value("unknown to a"));
+  replace_c_and_retire(w, gone);
+  w.run_for(seconds(30));
+  ASSERT_FALSE(w.document("d").seen_there(w.document("a").clock(), w.document("a").retired_hash()));
+
+  w.heal();
+  ASSERT_TRUE(w.converge()) << w.describe();
+  w.check_everything();
+}
+
 }  // namespace core_retiring_test
 }  // namespace rejoin::node::worlds

@@ -445,5 +445,23 @@ TEST(CoreTransferPace, every_way_gives_the_same_state) {
   EXPECT_TRUE(events.state == compared.state);
 }
 
+TEST(CoreTransferPace, an_unreachable_peer_loses_its_slot_to_another) {
+  World w(1);
+  w.add_mesh({"a", "b", "c"}, [](CoreOptions& o) {
+    o.recent_bytes_max = 1'000;
+    o.outgoing_transfers_max = 1;
+  });
+  w.run_for(seconds(2));
+  w.isolate("a");
+  fill(w, "a", 1'000);
+  w.run_for(seconds(10));
+  w.heal();
+  w.isolate("c");
+  ASSERT_TRUE(w.run_until([&] { return w.core("a").counters().deltas_sent > 0; }));
+  w.crash("b");
+  w.heal();
+  EXPECT_TRUE(w.converge("s", CoreOptions().transfer_timeout / 2));
+}
+
 }  // namespace core_transfer_test
 }  // namespace rejoin::node::worlds

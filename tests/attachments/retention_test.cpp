@@ -1,0 +1,100 @@
+// When a node must keep its copy, in races that seeds of the simulator seldom reach.
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "../replication/core_world.h"
+#include "attachments/cache.h"
+#include "attachments/collector.h"
+#include "attachments/content.h"
+#include "attachments/memory_files.h"
+
+namespace rejoin::node::attachments::retention_test {
+
+using std::chrono::seconds;
+
+// Node "a" has the content, and no room for it in its cache. No value refers to it.
+class Retention : public ::testing::Test, Host {
+ protected:
+  void SetUp() override {
+    w.add_mesh({"a", "b"}, [](CoreOptions& options) {
+      options.members = {"a", "b"};
+      options.takes_attachments = true;
+      options.forget_after = seconds(10);
+    });
+    holdings = std::make_unique<Holdings>(static_cast<Host&>(*this), w.core("a").options(), "s",
+                                          AttachmentRule{.on_demand = true, .cache_bytes = 1});
+    fetcher = std::make_unique<Fetcher>(*holdings);
+    Upload upload(files_, 1);
+    ASSERT_TRUE(upload.write("content").ok());
+    reference = upload.finish().value();
+    ASSERT_TRUE(holdings->adopt(reference, upload.name()).ok());
+    renew_at("b");
+    list_as_holder("b");
+  }
+
+  void renew_at(const std::string& node) {
+    w.write(node, [&](Transaction& t) { return renew_entry(t, reference); });
+    ASSERT_TRUE(w.converge());
+  }
+  void list_as_holder(const std::string& node) {
+    w.write(node, [&](Transaction& t) { return add_holder(t, reference, node); });
+    ASSERT_TRUE(w.converge());
+  }
+  bool is_evicted_after(Message::Kind answer) {
+    Cache cache(*holdings, *fetcher);
+    cache.changed();
+    w.run_for(2 * holdings->options().peer_timeout);
+    cache.tick();
+    cache.on_confirmation("b", reference, answer);
+    return !holdings->has(reference);
+  }
+
+  worlds::World w{1};
+  std::unique_ptr<Holdings> holdings;
+  std::unique_ptr<Fetcher> fetcher;
+  Reference reference;
+
+ private:
+  Micros now() override { return w.now; }
+  Status with_core(const std::function<void(Core&, Now)>& work) override {
+    work(w.core("a"), w.now_of("a"));
+    w.drain("a");
+    return {};
+  }
+  std::shared_ptr<Files> files(const std::string& /*space*/) override { return files_; }
+  bool has_history_before(const std::string& /*space*/, const Clock& /*clock*/) override {
+    return false;
+  }
+  void log(LogEntry entry) override { ADD_FAILURE() << entry.message; }
+
+  std::shared_ptr<Files> files_ = std::make_shared<simulation::MemoryFiles>();
+};
+
+TEST_F(Retention, a_cache_relies_on_a_holder) {
+  EXPECT_TRUE(is_evicted_after(Message::Kind::pinned));
+}
+
+TEST_F(Retention, a_holder_relies_only_on_a_node_that_keeps_everything) {
+  list_as_holder("a");
+  EXPECT_FALSE(is_evicted_after(Message::Kind::pinned));
+  EXPECT_TRUE(is_evicted_after(Message::Kind::kept));
+}
+
+// A reference that keeps moving can escape every scan, but each move renews the entry.
+TEST_F(Retention, content_is_collected_only_after_the_renewals_end) {
+  Collector collector(*holdings, *fetcher);
+  const auto is_collected = [&] {
+    collector.tick();
+    return !holdings->has(reference);
+  };
+  for (int renewal = 0; renewal < 60; ++renewal) {
+    renew_at("b");
+    ASSERT_FALSE(w.run_until(is_collected, seconds(2)));
+  }
+  EXPECT_TRUE(w.run_until(is_collected));
+}
+
+}  // namespace rejoin::node::attachments::retention_test
