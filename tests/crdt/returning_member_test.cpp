@@ -61,6 +61,21 @@ RC_GTEST_PROP(ReturningMember, gets_the_order_of_the_others, ()) {
             cluster.stayed.document.canonical_state());
 }
 
+TEST(ReturningMember, gets_the_order_of_concurrent_elements_of_which_one_is_settled) {
+  Cluster cluster;
+  Site third{ReplicaId::from_words(3, 3)};
+  third.pull(cluster.stayed);
+  cluster.insert(third, length);
+  cluster.insert(cluster.stayed, length);
+  const Clock stable = cluster.stayed.document.clock();
+  cluster.stayed.pull(third);
+  cluster.stayed.document.forget_elements(stable);
+  cluster.returning.commit([](MapRef& root) { ASSERT_TRUE(root.list("l").remove(0, 1).ok()); });
+
+  exchange(cluster.returning, cluster.stayed);
+  EXPECT_EQ(cluster.size(), length + 1);
+}
+
 TEST(ReturningMember, agrees_on_the_place_of_its_own_insertion) {
   for (std::size_t theirs = 0; theirs <= length; ++theirs) {
     for (std::size_t own = 0; own <= length; ++own) {
