@@ -212,6 +212,33 @@ RC_GTEST_PROP(Paging, a_copy_of_a_changing_replica_merges_with_the_receivers_wri
   expect_same(receiver.document, expected);
 }
 
+RC_GTEST_PROP(Paging, a_copy_has_no_cells_that_the_sender_lost_by_a_restore, ()) {
+  std::mt19937_64 random(*rc::gen::arbitrary<std::uint64_t>());
+  PagedSite sender(one);
+  PagedSite receiver(two);
+  const auto write_some = [&] {
+    for (int i = 0; i < 30; ++i) {
+      sender.commit([&](const MapRef& root) { write_randomly(root, std::mt19937_64(random())); });
+    }
+    sender.cool();
+  };
+  write_some();
+  const auto snapshot = sender.disk->cells;
+  const std::string header = sender.header;
+  const std::uint64_t changes_at = 1 + random() % 20;
+  const std::uint64_t restores_at = changes_at + 1 + random() % 5;
+  std::uint64_t pages = 0;
+  copy_into(receiver, sender, 1, [&] {
+    if (++pages == restores_at) {
+      sender.disk->cells = snapshot;
+      sender.document = Document(ReplicaId::from_words(3, 3));
+      RC_ASSERT(open_paged(sender.document, header, sender.paging()).ok());
+    }
+    if (pages == changes_at || pages == restores_at) write_some();
+  });
+  RC_ASSERT(receiver.disk->cells == sender.disk->cells);
+}
+
 TEST(Paging, memory_and_startup_do_not_grow_with_the_state) {
   PagedSite site(one);
   add_sessions(site, 2000);
@@ -328,6 +355,67 @@ TEST(Paging, evicted_tombstones_are_collected_and_leave_no_keys) {
   EXPECT_FALSE(site.document.remembers_removals());
   ASSERT_EQ(site.disk->cells.size(), 1u);
   EXPECT_TRUE(is_index_key(site.disk->cells.begin()->first));
+}
+
+// All removed elements of a text except one can be collected, unless something holds them.
+class PagedGarbage : public ::testing::Test {
+ protected:
+  static TextRef text_in(MapRef root) { return root.map("m").text("t"); }
+
+  void SetUp() override {
+    site.cache->unit_bytes_max = 1;
+    site.commit([](const MapRef& root) { ASSERT_TRUE(text_in(root).insert(0, "abcdef")); });
+  }
+  Clock remove(std::size_t index, std::size_t count) {
+    site.commit([&](const MapRef& root) { ASSERT_TRUE(text_in(root).remove(index, count)); });
+    site.document.prune(site.document.clock());
+    site.cool();
+    return site.document.clock();
+  }
+  std::uint64_t collect(const Clock& stable) {
+    std::uint64_t elements = 0;
+    for (int pass = 0; pass < 3; ++pass) {
+      EXPECT_TRUE(load_garbage(site.document, stable).ok());
+      site.document.prune(stable);
+      elements += site.document.forget_elements(stable);
+      site.cool();
+    }
+    return elements;
+  }
+
+  PagedSite site{one};
+};
+
+TEST_F(PagedGarbage, is_collected_after_the_removal_of_an_ancestor_has_become_stable) {
+  const Clock stable = remove(0, 6);
+  Site other(two);
+  other.commit([](MapRef root) { ASSERT_TRUE(root.map("m").reg("r").set(1)); });
+  other.commit([](MapRef root) { ASSERT_TRUE(root.remove("m", Type::map)); });
+  ASSERT_TRUE(site.document.join(other.document.delta_since({})));
+  EXPECT_EQ(collect(stable), 0U);
+  EXPECT_EQ(collect(site.document.clock()), 5U);
+}
+
+TEST_F(PagedGarbage, is_collected_after_an_early_collection_has_become_stable) {
+  const Clock stable = remove(1, 4);
+  site.commit([](MapRef root) { ASSERT_TRUE(root.list("l").push(1)); });
+  site.commit([](MapRef root) { ASSERT_TRUE(root.list("l").remove(0, 1)); });
+  const Clock all = site.document.clock();
+  site.document.prune(stable, all, all);
+  EXPECT_EQ(collect(stable), 0U);
+  EXPECT_EQ(collect(all), 3U);
+}
+
+TEST_F(PagedGarbage, is_collected_after_the_mark_that_ended_there) {
+  const auto mark_until = [&](std::size_t end) {
+    site.commit([&](const MapRef& root) {
+      ASSERT_TRUE(text_in(root).mark(0, end, "b", true, Grow::nowhere));
+    });
+  };
+  mark_until(3);
+  EXPECT_EQ(collect(remove(1, 4)), 2U);
+  mark_until(2);
+  EXPECT_EQ(collect(site.document.clock()), 1U);
 }
 
 TEST(Paging, an_index_is_built_for_cells_that_lack_one) {

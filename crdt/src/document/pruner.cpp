@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cells/mark_codec.h"
+#include "paging/index_cells.h"
 #include "rejoin/crdt/assert.h"
 
 namespace rejoin {
@@ -73,6 +74,8 @@ std::size_t Pruner::prune(const Clock& stable, const Clock& early, const Clock& 
       any = true;
       cells_.mark_dirty(index);
       tree_.doom(index);
+      // A removed mark releases the elements at its ends.
+      if (n.type == Type::element && tree_.parent_type(n) == Type::text) postpone(n.parent);
     }
     return pending;
   });
@@ -88,6 +91,13 @@ std::size_t Pruner::prune(const Clock& stable, const Clock& early, const Clock& 
   // A write compacts only the index of its own id, and an id stops writing at each restart.
   store_.written.compact_all_stale();
   return before - cells_.touch_count() - cells_.removals().size();
+}
+
+// The sequence may have left the garbage queue. A checkpoint queues it again before it is evicted.
+void Pruner::postpone(NodeIndex sequence) {
+  if (!store_.pager || tree_.node(sequence).dirty) return;
+  cells_.remember_for_settling(sequence);
+  if (has_garbage(tree_.node(sequence))) cells_.mark_dirty(sequence);
 }
 
 std::vector<ElementId> Pruner::named_by_marks(NodeIndex text) const {
@@ -107,6 +117,10 @@ std::uint64_t Pruner::forget_elements(const Clock& stable) {
   // Of removals that were forgotten before all had them nothing tells any more that they are not
   // stable.
   if (!stable.includes(writers_.floors.elements)) {
+    cells_.for_each_awaiting_settling([&](NodeIndex index) {
+      postpone(index);
+      return true;
+    });
     return 0;
   }
   const std::vector<Sequence> clock = writers_.dense_with_retired(stable);
@@ -130,7 +144,7 @@ std::uint64_t Pruner::forget_elements(const Clock& stable) {
     bool pending = false;
     with_existing_sequence(n, [&](auto& sequence) {
       pending = !removal_is_stable(index);
-      if (pending) return;
+      if (pending) return postpone(index);
       using Kept = typename std::remove_cvref_t<decltype(sequence)>::Kept;
       std::vector<ElementId> named =
           n.type == Type::text ? named_by_marks(index) : std::vector<ElementId>();

@@ -16,6 +16,7 @@ class Pruner : StoreWorker {
   std::uint64_t forget_elements(const Clock& stable);
 
  private:
+  void postpone(NodeIndex sequence);
   // Where the marks below a text begin and end.
   std::vector<ElementId> named_by_marks(NodeIndex text) const;
 };

@@ -66,6 +66,7 @@ class CheckpointIndex {
   std::optional<std::string> read_entry(const std::string& key) const;
   void append_journal(const std::string& header, const StoredCells& dirty_cells,
                       StoredCells& index_cells);
+  bool descends_from(std::uint64_t checkpoint, std::uint64_t link) const;
   bool copy_changes(CopyPosition& position, CopyPage& page, std::size_t& bytes_left) const;
 
   CellSource& source_;

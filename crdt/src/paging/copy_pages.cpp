@@ -15,6 +15,8 @@ namespace rejoin {
 struct CheckpointIndex::CopyPosition {
   std::uint64_t checkpoint = 0;  // the cells before the cursor are at least this recent
   std::uint64_t link = 0;
+  std::uint64_t newest = 0;  // and at most this recent
+  std::uint64_t newest_link = 0;
   std::uint64_t repeated = 0;  // keys of the next journal entry
   bool is_at_end = false;
   std::string cursor = {};
@@ -24,6 +26,8 @@ struct CheckpointIndex::CopyPosition {
     Writer out(bytes);
     out.varint(checkpoint);
     out.fixed64(link);
+    out.varint(newest);
+    out.fixed64(newest_link);
     out.varint(repeated);
     out.u8(is_at_end ? 1 : 0);
     out.raw(cursor);
@@ -32,7 +36,12 @@ struct CheckpointIndex::CopyPosition {
 
   static std::optional<CopyPosition> decode(std::string_view bytes) {
     Reader in(bytes);
-    const CopyPosition position{in.varint(), in.fixed64(), in.varint(), in.u8() != 0,
+    const CopyPosition position{in.varint(),
+                                in.fixed64(),
+                                in.varint(),
+                                in.fixed64(),
+                                in.varint(),
+                                in.u8() != 0,
                                 std::string(in.raw(in.remaining()))};
     return in.ok() ? std::optional(position) : std::nullopt;
   }
@@ -64,6 +73,14 @@ Delta difference(const Document& document, const Document& copy) {
 }
 
 }  // namespace
+
+// False for a checkpoint that was lost with the disk's last writes, or by a restore.
+bool CheckpointIndex::descends_from(std::uint64_t checkpoint, std::uint64_t link) const {
+  if (checkpoint > durable_.number) return pending_ && pending_->link == link;
+  if (checkpoint == durable_.number) return durable_.link == link;
+  const std::optional<std::string> next = read_cell(source_, JournalEntry::key(checkpoint + 1));
+  return next && JournalEntry::decode(*next).previous_link == link;
+}
 
 // Returns false if the journal does not lead from the position to the last checkpoint.
 bool CheckpointIndex::copy_changes(CopyPosition& position, CopyPage& page,
@@ -97,7 +114,8 @@ Result<CopyPage> CheckpointIndex::copy_page(const std::string& after, std::size_
   std::size_t bytes_left = std::max<std::size_t>(bytes, 1);
   const std::optional<CopyPosition> asked = CopyPosition::decode(after);
   CopyPosition position = asked.value_or(CopyPosition());
-  if (!asked || !copy_changes(position, page, bytes_left)) {
+  if (!asked || !descends_from(position.newest, position.newest_link) ||
+      !copy_changes(position, page, bytes_left)) {
     page.restarts = true;
     page.cells.clear();
     position = {durable_.number, durable_.link};
@@ -115,12 +133,14 @@ Result<CopyPage> CheckpointIndex::copy_page(const std::string& after, std::size_
   }
   // The source may have moved on to the pending checkpoint. If it has not by now, every cell that
   // was read belongs to the durable one.
-  if (position.checkpoint == durable_.number && position.is_at_end) {
-    const std::string root = read_cell(source_, summary_key({})).value_or("");
-    if (RootSummary::decode(root).link == durable_.link) {
-      page.cells.push_back({summary_key({}), root});
-      page.header = durable_.header;
-    }
+  const std::string root = read_cell(source_, summary_key({})).value_or("");
+  const RootSummary newest = RootSummary::decode(root);
+  position.newest = newest.journal.end - 1;
+  position.newest_link = newest.link;
+  if (position.checkpoint == durable_.number && position.is_at_end &&
+      newest.link == durable_.link) {
+    page.cells.push_back({summary_key({}), root});
+    page.header = durable_.header;
   }
   page.position = position.encoded();
   return page;
