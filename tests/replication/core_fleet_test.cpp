@@ -327,6 +327,63 @@ TEST_F(CoreFleet, a_rebase_waits_for_the_hub_that_got_a_late_upload) {
   EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");
 }
 
+// ---- A leaf with a link to each of two hubs ----
+
+class CoreFleetLeaf : public CoreFleet {
+ protected:
+  void start(seconds patience_of_hub) {
+    add("hub", {}, [&](CoreOptions& options) { options.member_away_after = patience_of_hub; });
+    add("other", {"hub"}, [](CoreOptions&) {});
+    add_device("shop");
+    insert("hub", 0, "ac");
+    ASSERT_TRUE(w.converge());
+    w.run_for(seconds(5));
+  }
+  void insert(const std::string& name, std::size_t at, const std::string& text) {
+    w.write(name, [&](Transaction& t) { return t.root().text("note").insert(at, text); });
+  }
+  // Writes on a slow link keep the leaf from agreeing exactly with a hub.
+  void keep_writing(seconds span) {
+    for (const microseconds end = w.now + span; w.now < end; w.run_for(milliseconds(50))) {
+      for (const char* name : {"shop", "hub", "other"}) w.put(name, "busy", w.now.count());
+    }
+  }
+};
+
+TEST_F(CoreFleetLeaf, an_old_sync_that_one_hub_confirms_late_does_not_make_it_stale) {
+  start(patience);
+  w.network.latency_min = w.network.latency_max = milliseconds(100);
+  keep_writing(seconds(10));
+  w.tap = [](const std::string& from, const Send& send) {
+    return from != "other" || send.to != "shop" || std::string_view(send.kind) != "clock_report";
+  };
+  keep_writing(patience);
+  w.tap = {};
+  keep_writing(seconds(30));
+  EXPECT_EQ(w.core("shop").counters().rebases, 0U);
+}
+
+TEST_F(CoreFleetLeaf, it_does_not_rebase_while_a_more_patient_hub_takes_its_writes) {
+  start(10 * patience);
+  w.isolate("shop");
+  w.run_for(patience * 3 / 4);
+  insert("shop", 1, "b");
+  w.heal();
+  // Its upload takes a while, and reaches only one hub.
+  w.cut("hub", "other");
+  w.tap = [](const std::string& from, const Send& send) {
+    const std::string_view kind = send.kind;
+    return from != "hub" || kind == "hello" || kind == "neighbour";
+  };
+  w.run_for(seconds(60));
+  EXPECT_EQ(w.core("shop").counters().rebases, 0U);
+
+  w.tap = {};
+  w.heal();
+  ASSERT_TRUE(w.converge());
+  EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");
+}
+
 // ---- Waiting to rebase ----
 
 // The device cannot interpret the hub's clock, and cannot rebase until the other hub is back.

@@ -46,6 +46,7 @@ void Rebases::note_introduction(const Peer& peer, const transport::Introduction&
     state.patience = own_grant().patience;
   } else if (theirs.terms.patience_millis > 0) {
     state.patience = std::chrono::milliseconds(bounded_millis(theirs.terms.patience_millis));
+    longest_patience_ = std::max(longest_patience_, state.patience);
     state.clock_base = bounded_millis(theirs.clock) - whole_millis(now());
   }
 }
@@ -91,7 +92,8 @@ void Rebases::note_report(SpaceReplica& space, const Peer& peer, const transport
     if (!link.mark || !applied->includes(Retirement::listed(space, link.mark->second))) return;
     const Millis marked_at = link.mark->first;
     link.mark.reset();
-    advance(space, peer, marked_at);
+    // The mark may be from before a sync with another hub, or a rebase.
+    advance(space, peer, std::max(marked_at, std::min(synced_at(space), *time)));
   };
   confirm_mark();
   if (!space.document.includes(*applied)) return;
@@ -160,6 +162,11 @@ void Rebases::advance(SpaceReplica& space, const Peer& peer, Millis time, bool i
   const Millis step = std::max<Millis>(1, whole_millis(patience_with(peer) / store_every_parts));
   Space& state = spaces_[space];
   state.synced_at = time;
+  // These reports do not cover the writes that this replica may send from now on.
+  for (const Peer& hub : uses_.peers.all()) {
+    Link* link = links_.find(space, hub);
+    if (link != nullptr && is_level(space, hub)) link->complete_until.reset();
+  }
   const bool is_confirmed = std::exchange(state.is_provisional, is_provisional) && !is_provisional;
   if (state.stored != 0 && std::abs((is_provisional ? -time : time) - state.stored) < step) return;
   store(space);

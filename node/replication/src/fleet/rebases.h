@@ -136,6 +136,7 @@ class Rebases : Part {
   void advance(SpaceReplica& space, const Peer& peer, Millis time, bool is_provisional = false);
   void store(const SpaceReplica& space);
 
+  Micros longest_patience_{0};  // of the hubs that this process has met
   mutable PerSpace<Space> spaces_{context_};
   PerPeer<PeerState> peers_;
   PerLink<Link> links_{context_};

@@ -10,6 +10,7 @@
 #include "garbage/collection.h"
 #include "peers/holdings.h"
 #include "peers/peers.h"
+#include "peers/visibility.h"
 #include "rejoin/crdt/rebase.h"
 #include "space/commits.h"
 #include "space/log.h"
@@ -48,10 +49,13 @@ void Rebases::note_completeness(SpaceReplica& space, const Peer& hub, Millis unt
   }
 }
 
-// A transfer that began in time goes on. It may bring a hub the insertions that a rebase withdraws.
+// Whether a hub may be getting the insertions that a rebase withdraws: a transfer that began in
+// time goes on, and a hub with more patience or a slower clock still takes writes.
 bool Rebases::is_uploading(const SpaceReplica& space) const {
-  return std::ranges::any_of(
-      uses_.peers.all(), [&](const Peer& hub) { return uses_.transfers.is_sending(space, hub); });
+  return std::ranges::any_of(uses_.peers.all(), [&](const Peer& hub) {
+    return uses_.transfers.is_sending(space, hub) ||
+           (hub.alive && uses_.visibility.hears(hub, space) && is_level(space, hub));
+  });
 }
 
 bool Rebases::is_wanted(const SpaceReplica& space, const Peer& peer) const {
@@ -59,7 +63,7 @@ bool Rebases::is_wanted(const SpaceReplica& space, const Peer& peer) const {
   if (peer.is_device) return !uses_.transfers.is_sending(space, peer);
   const Link* link = links_.find(space, peer);
   if (link == nullptr || !link->complete_until || awaits_hubs(space, peer)) return false;
-  return is_own_turn(space, time_at(peer), link->behind_since);
+  return !is_uploading(space) && is_own_turn(space, time_at(peer), link->behind_since);
 }
 
 bool Rebases::is_own_turn(const SpaceReplica& space, Millis hub_time, Millis behind_since) const {
@@ -97,7 +101,7 @@ std::vector<std::string> Rebases::siblings_in(const SpaceReplica& space) const {
 bool Rebases::is_complete(const SpaceReplica& space, const Peer& peer) const {
   if (peer.is_device) return true;
   const Link& link = *links_.find(space, peer);
-  const Millis patience = whole_millis(patience_with(peer));
+  const Millis patience = whole_millis(longest_patience_);
   // The disk may have been restored, so any contact before this start may be unrecorded.
   const Millis started_at = peers_[peer].clock_base + whole_millis(context_.started_at);
   const Millis stopped_at = synced_at(space) == long_ago || spaces_[space].has_uploaded_late
