@@ -30,9 +30,9 @@ target_link_libraries(simulated_disks INTERFACE rejoin::simulation SQLite::SQLit
 rejoin_tests(storage node_sources rejoin::node simulated_disks crdt_history
              nlohmann_json::nlohmann_json)
 rejoin_tests(simulation simulated_disks ZLIB::ZLIB)
-add_library(attachment_sources INTERFACE)
-target_include_directories(attachment_sources INTERFACE ${rejoin_BINARY_DIR}/layers/attachments)
-rejoin_tests(attachments attachment_sources node_sources rejoin::node simulated_disks)
+rejoin_tests(attachments node_sources rejoin::node simulated_disks)
+rejoin_use_layers(attachments_tests attachments)
+rejoin_use_layers(attachments_retention_test attachments)
 # Tests of the command line, in processes of its own.
 rejoin_tests(command rejoin_demo rejoin::node SQLite::SQLite3 nlohmann_json::nlohmann_json ZLIB::ZLIB)
 # The same on hosts of their own, with links between them that are thin, lossy or cut.

@@ -57,11 +57,14 @@ Status Collector::begin_pass() {
   Host& host = holdings_.host();
   const bool is_in_history =
       candidates_since_ && host.has_history_before(space, *candidates_since_);
+  // A fetch can outlast the last change of the space.
+  const bool has_unswept = std::ranges::any_of(
+      holdings_.items(), [](const auto& item) { return !item.second.is_referenced; });
   return host.with_core([&](Core& core, Now /*now*/) {
     if (!core.has_space(space)) return;
     const Document& document = core.document(space);
     const bool renews = candidates_since_ ? core.is_mark_stable(space) && !is_in_history
-                                          : document.fingerprint() != scanned_;
+                                          : has_unswept || document.fingerprint() != scanned_;
     if (!renews && erased_.empty()) return;
     if (renews) scanned_ = document.fingerprint();
     for (auto& [reference, item] : holdings_.items()) item.is_referenced = false;

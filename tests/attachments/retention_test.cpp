@@ -97,4 +97,25 @@ TEST_F(Retention, content_is_collected_only_after_the_renewals_end) {
   EXPECT_TRUE(w.run_until(is_collected));
 }
 
+TEST_F(Retention, a_fetch_that_ends_after_the_collection_is_collected_too) {
+  Collector collector(*holdings, *fetcher);
+  Reference other = reference;
+  ++other.size;
+  holdings->note_partial(other);
+  w.put("a", "file", other.to_string());
+  const auto run_for_minutes = [&] {
+    w.run_until([&] {
+      collector.tick();
+      return false;
+    });
+  };
+  run_for_minutes();
+  ASSERT_FALSE(holdings->has(reference));
+
+  holdings->note_partial(reference);
+  run_for_minutes();
+  EXPECT_EQ(holdings->copy_of(reference), Holdings::Copy::none);
+  EXPECT_EQ(holdings->copy_of(other), Holdings::Copy::partial);
+}
+
 }  // namespace rejoin::node::attachments::retention_test
