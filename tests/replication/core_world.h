@@ -76,6 +76,7 @@ class World {
     SpaceList spaces;
     std::unique_ptr<Core> core;  // null while crashed
     FakeDisk disk;
+    std::function<void(const PersistBatch&)> on_write;
     std::uint64_t starts = 0;
     std::int64_t clock_skew_millis = 0;
     microseconds disk_latency_min{100};
@@ -510,6 +511,7 @@ inline void World::step(microseconds limit) {
                                 now_of(name));
       } else {
         machine.disk.write(batch);
+        if (machine.on_write) machine.on_write(*batch);
         machine.durable = machine.writing_clocks;
         machine.core->persisted(batch->ticket, {}, now_of(name));
       }

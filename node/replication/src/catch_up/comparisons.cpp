@@ -120,7 +120,10 @@ void Comparisons::on_sketch(const Peer& peer, const transport::Sketch& message) 
   Link& link = links_.at(space, peer);
   uses_.exchange.set_lacks(space, peer, false);
   if (!uses_.own_ids.allows(space, peer, message.clock.get(space.document.self()))) return;
-  if (needs_nothing(space, peer, message.clock, message.retired)) return;
+  if (needs_nothing(space, peer, message.clock, message.retired)) {
+    // The sender keeps a transfer slot until this node's digest shows that it needs nothing.
+    return uses_.exchange.doubt(space, peer);
+  }
   if (!link.incoming || link.incoming->id != message.comparison) {
     // Each costs a look at every cell.
     if (message.from != 0 ||

@@ -143,6 +143,9 @@ void Collection::run(SpaceReplica& space) {
   if (waits_for_all(space) && uses_.census.is_needed(space)) {
     census_at = spaces_[space].stable.wants_word_at(space.durable_part(),
                                                     space.document.retired_hash(), patience(space));
+    // Reports made these writes stable, but only a round speaks for the members that send none.
+    const StableClock::Kept* counted = uses_.census.kept(space);
+    if (!counted || !counted->clock.includes(stable(space))) census_at = Micros{0};
   }
   uses_.census.want(space, census_at);
 }
@@ -238,7 +241,8 @@ void Collection::collect(SpaceReplica& space) {
 
 // Takes a few cells at a time, so that other work is not held up.
 bool Collection::load_stored_garbage(SpaceReplica& space, const Clock& seen_by_all) {
-  if (!is_paged(space.document)) return false;
+  // Garbage of retired ids is ripe at once, but its elements are collected only by a stable clock.
+  if (!is_paged(space.document) || seen_by_all.empty()) return false;
   const Result<bool> loaded = load_garbage(space.document, seen_by_all);
   if (loaded && !*loaded) return false;
   if (!loaded) context_.load_failed(space.name, loaded.error());

@@ -55,6 +55,7 @@ class Log : Part {
 
   // ---- Asked ----
   Position durable() const { return queue_.durable(); }
+  Position end() const { return queue_.end(); }
   Position last_gate() const { return last_gate_; }  // of any space
   bool is_sound() const { return last_gate_ <= queue_.end(); }
   bool awaits_checkpoint(const SpaceReplica& space) const;  // or another write is in flight

@@ -1,5 +1,6 @@
 #include "transfers/copies.h"
 
+#include "catch_up/exchange.h"
 #include "catch_up/reports.h"
 #include "fleet/rebases.h"
 #include "peers/holdings.h"
@@ -50,8 +51,14 @@ void Copies::on_copy(const Peer& peer, const transport::Copy& message) {
 // ---- Sending ----
 
 // A copy reproduces a checkpoint. Retiring a replica id changes no cell, but must be in it too.
-void Copies::checkpoint_if_behind(SpaceReplica& space) {
-  if (has_unsaved(space.document) || uses_.log.log_bytes(space) > 0) uses_.log.checkpoint(space);
+// Returns the position at which a checkpoint with the current state is durable.
+Position Copies::checkpoint_if_behind(SpaceReplica& space) {
+  Log& log = uses_.log;
+  if (has_unsaved(space.document) || log.log_bytes(space) > 0) {
+    log.checkpoint(space);
+    return log.end() + 1;  // its index cells are a record
+  }
+  return log.awaits_checkpoint(space) ? log.end() : log.durable();
 }
 
 bool Copies::offer_if_needed(SpaceReplica& space, const Peer& peer, const Clock& reported,
@@ -77,8 +84,14 @@ void Copies::send_page(SpaceReplica& space, const Peer& peer, const std::string&
   if (!uses_.visibility.may_send_writes(peer, space, true)) return;
   // The receiver asks again.
   if (uses_.transfers.is_sending(space, peer) || !uses_.transfers.make_room(peer)) return;
-  if (position.empty()) checkpoint_if_behind(space);
+  std::optional<Position>& current_at = links_.at(space, peer).current_at;
+  if (!current_at) current_at = checkpoint_if_behind(space);
   const Result<CopyPage> page = copy_page(space.document, position, options().part_bytes);
+  if (page && !page->header.empty()) {
+    // An earlier checkpoint could give a new member only a part of the stable writes.
+    if (*current_at > uses_.log.durable()) return;
+    current_at.reset();
+  }
   if (page) {
     uses_.transfers.start_bytes(space, peer, copy_page_format + page->encoded());
     uses_.timers.hurry(space, now());
@@ -131,6 +144,7 @@ void Copies::request(SpaceReplica& space, const Peer& peer) {
   }
   incoming.progress_at = incoming.request_at = now();
   state.incoming = std::move(incoming);
+  uses_.exchange.doubt(space, peer);  // if the offer was late, the next sync ends the copy
   uses_.timers.hurry(space, now());
 }
 

@@ -26,6 +26,7 @@ inline bool is_load_error(const Error& error) {
 class Copies : Part {
  public:
   struct Uses {
+    Exchange& exchange;
     Holdings& holdings;
     Log& log;
     OwnIds& own_ids;
@@ -83,13 +84,14 @@ class Copies : Part {
   struct Link {
     Micros refused_until{0};
     Micros offer_at{0};
+    std::optional<Position> current_at;  // the last page waits until this is durable
   };
 
   void on_close(const SpaceReplica& space) override { std::erase(writing_, &space); }
   void send(const SpaceReplica& space, const Peer& peer, transport::Copy::Kind kind,
             const std::string& position = {});
   bool takes_copy_from(const SpaceReplica& space, const Peer& peer) const;
-  void checkpoint_if_behind(SpaceReplica& space);
+  Position checkpoint_if_behind(SpaceReplica& space);
   void send_page(SpaceReplica& space, const Peer& peer, const std::string& position);
   Micros receive(SpaceReplica& space);
   Incoming staged_progress(const SpaceReplica& space) const;

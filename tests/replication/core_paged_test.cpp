@@ -1,0 +1,117 @@
+// Copies and garbage collection of paged spaces, in races that seeds of the simulator seldom reach.
+#include <gtest/gtest.h>
+
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "../crdt/paged_site.h"
+#include "core_world.h"
+
+namespace rejoin::node::worlds::core_paged_test {
+
+using std::chrono::seconds;
+
+// The cells of the batches that a machine has written.
+class WrittenCells : public CellStore {
+ public:
+  std::shared_ptr<CellSource> cells_of(const std::string& space) override { return source(space); }
+
+  void write(const PersistBatch& batch) {
+    for (const std::string& space : batch.dropped) source(space)->cells.clear();
+    for (const MoveRecord& move : batch.moved) source(move.to) = std::move(source(move.from));
+    for (const auto& record : batch.checkpoints) source(record.space)->write(record.dirty_cells);
+    for (const auto& record : batch.cells) source(record.space)->write(record.cells);
+  }
+
+ private:
+  std::shared_ptr<MapSource>& source(const std::string& space) {
+    std::shared_ptr<MapSource>& found = sources_[space];
+    if (!found) found = std::make_shared<MapSource>();
+    return found;
+  }
+
+  std::map<std::string, std::shared_ptr<MapSource>> sources_;
+};
+
+class CorePaged : public ::testing::Test {
+ protected:
+  CorePaged() { w.check_gate = false; }
+
+  void add(const std::string& name, const std::string& peer, std::size_t page_bytes) {
+    const auto adjust = [&](CoreOptions& options) {
+      options.takes_pieces = false;
+      options.copy_from_bytes = 1;
+      options.checkpoint_log_bytes = 1000;
+      options.part_bytes = page_bytes;
+    };
+    w.add(name, {peer}, adjust, {});
+    open_paged_space(name);
+  }
+  void open_paged_space(const std::string& name) {
+    const auto cells = std::make_shared<WrittenCells>();
+    w.machine(name).on_write = [cells](const PersistBatch& batch) { cells->write(batch); };
+    w.core(name).use_paging({cells, std::make_shared<CellCache>()});
+    ASSERT_TRUE(w.core(name).open_space("s", {true}, w.now_of(name)).ok());
+    w.drain(name);
+  }
+
+  World w{1};
+};
+
+TEST_F(CorePaged, a_new_node_does_not_get_an_outdated_checkpoint) {
+  add("a", "b", 1 << 20);
+  fill(w, "a", 100);
+  w.run_for(seconds(1));
+  w.put("a", "after the checkpoint", 1);
+  w.run_for(seconds(1));
+  w.machine("a").disk_latency_min = w.machine("a").disk_latency_max = seconds(1);
+
+  add("b", "a", 1 << 20);
+  ASSERT_TRUE(w.run_until([&] { return w.core("b").counters().copies_adopted > 0; }));
+  EXPECT_EQ(w.document("b").clock(), w.document("a").clock());
+}
+
+TEST_F(CorePaged, a_late_offer_does_not_copy_the_space_again) {
+  std::string offer;
+  w.tap = [&](const std::string& from, const Send& send) {
+    if (from == "a" && std::string_view(send.kind) == "copy") offer = send.bytes;
+    return true;
+  };
+  w.network.latency_min = w.network.latency_max = milliseconds(50);
+  add("a", "b", 1);
+  fill(w, "a", 100);
+  w.run_for(seconds(1));
+  add("b", "a", 1);
+  ASSERT_TRUE(w.converge());
+  w.run_for(seconds(30));
+
+  w.deliver("a", "b", offer);
+  w.run_for(seconds(60));
+  EXPECT_EQ(w.core("b").counters().copies_adopted, 1U);
+}
+
+TEST_F(CorePaged, stored_garbage_is_collected_after_a_member_without_the_space_has_joined) {
+  const auto adjust = [](CoreOptions& options) {
+    options.overlay.emplace();
+    options.forget_after = seconds(options.name == "a" ? 20 : 1);  // so that it finishes last
+  };
+  w.add("a", {}, adjust, {});
+  open_paged_space("a");
+  ASSERT_TRUE(w.core("a").open_space(members_space, {true}, w.now_of("a")).ok());
+  w.add("b", {"a"}, adjust, {{members_space, true}, {"s", true}});
+  w.run_for(seconds(30));
+  // The mark keeps a removed element, so the checkpoint after the collection queues the text.
+  w.write("a", [](Transaction& t) { return t.root().text("t").insert(0, "abcdef"); });
+  w.write("a", [](Transaction& t) { return t.root().text("t").mark(0, 3, "b", 1, Grow::nowhere); });
+  w.write("a", [](Transaction& t) { return t.root().text("t").remove(1, 4); });
+  ASSERT_TRUE(w.run_until([&] { return w.core("a").counters().elements_forgotten > 0; }));
+  ASSERT_TRUE(w.document("a").remembers_removals());
+
+  w.add("c", {"a"}, adjust, {{members_space, true}});
+  EXPECT_TRUE(w.run_until([&] { return !w.document("a").remembers_removals(); }));
+}
+
+}  // namespace rejoin::node::worlds::core_paged_test
