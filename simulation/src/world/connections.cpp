@@ -25,7 +25,7 @@ void Connections::send(Host& from, node::Send message) {
   const std::optional<NodeIndex> to = route(from, message);
   if (!to) return world_.healing_.overhear(from.index(), world_.node_index(message.to), message);
   world_.sending(from, *to, message);
-  if (is_rejection) check_rejection(from.index(), *to);
+  if (is_rejection) check_rejection(from.index(), message.to);
   world_.network_->send(from.index(), *to, std::move(message.bytes), message.kind);
 }
 
@@ -66,12 +66,12 @@ void Connections::note_refused_leaf(const Host& from, const node::Send& rejectio
 }
 
 // Otherwise two nodes that reject each other's rejections would never stop.
-void Connections::check_rejection(NodeIndex from, NodeIndex to) {
+void Connections::check_rejection(NodeIndex from, const std::string& to) {
   const auto [last, is_first] = rejected_at_.try_emplace({from, to}, world_.now());
   const Duration pause = world_.now() - std::exchange(last->second, world_.now());
   if (is_first || pause >= rejection_pause_min) return;
-  world_.fail(Promise::good_faith, world_.node_name(from) + " notified " + world_.node_name(to) +
-                                       " twice within " + std::to_string(pause.count() / 1'000) +
+  world_.fail(Promise::good_faith, world_.node_name(from) + " notified " + to + " twice within " +
+                                       std::to_string(pause.count() / 1'000) +
                                        " ms that it rejects its messages");
 }
 

@@ -49,13 +49,13 @@ class Connections final : public Endpoints {
   };
   std::optional<NodeIndex> route(Host& from, const node::Send& message);
   void note_refused_leaf(const Host& from, const node::Send& rejection);
-  void check_rejection(NodeIndex from, NodeIndex to);
+  void check_rejection(NodeIndex from, const std::string& to);
 
   World& world_;
   std::vector<Table> hosts_;
   std::set<std::pair<std::string, std::string>> may_reject_;  // two names, in order
   bool is_impersonating_ = false;
-  std::map<std::pair<NodeIndex, NodeIndex>, Duration> rejected_at_;
+  std::map<std::pair<NodeIndex, std::string>, Duration> rejected_at_;
 };
 
 }  // namespace rejoin::simulation
