@@ -86,7 +86,6 @@ void Rebases::note_report(SpaceReplica& space, const Peer& peer, const transport
     advance(space, peer, *time, !peer.is_device);
     spaces_[space].awaits_state = peer.is_device;
   }
-  if (is_level(space, peer)) link.awaits_hubs_since.reset();
   if (applied == nullptr || compare(space, peer) != Order::level) return link.mark.reset();
 
   const auto confirm_mark = [&] {

@@ -116,8 +116,8 @@ class Rebases : Part {
     // first reported.
     std::optional<Millis> complete_until;
     Millis behind_since = 0;
-    std::optional<Micros> awaits_hubs_since;  // it has insertions that another hub may know
-    std::optional<Millis> asked_at;           // for the state that is under way
+    bool awaits_hubs = false;        // it has insertions that another hub may know
+    std::optional<Millis> asked_at;  // for the state that is under way
     // This replica when it had everything that the peer had at that time.
     std::optional<std::pair<Millis, Clock>> mark;
   };
@@ -126,7 +126,6 @@ class Rebases : Part {
   void note_completeness(SpaceReplica& space, const Peer& hub, Millis until);
   bool is_uploading(const SpaceReplica& space) const;
   bool is_complete(const SpaceReplica& space, const Peer& peer) const;
-  bool is_sibling_complete(const SpaceReplica& space, const Peer& sibling) const;
   std::vector<std::string> siblings_in(const SpaceReplica& space) const;
   bool is_own_turn(const SpaceReplica& space, Millis hub_time, Millis behind_since) const;
   void tell_siblings(SpaceReplica& space);

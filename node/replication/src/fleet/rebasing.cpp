@@ -37,6 +37,7 @@ void Rebases::note_completeness(SpaceReplica& space, const Peer& hub, Millis unt
   Link& link = links_.at(space, hub);
   if (compare(space, hub) != Order::behind) {
     link.complete_until.reset();
+    link.awaits_hubs = false;
   } else if (is_uploading(space)) {
     link.complete_until.reset();
     spaces_[space].has_uploaded_late = true;
@@ -59,7 +60,7 @@ bool Rebases::is_uploading(const SpaceReplica& space) const {
 
 bool Rebases::is_wanted(const SpaceReplica& space, const Peer& peer) const {
   if (!is_rebasing_leaf() || compare(space, peer) != Order::behind) return false;
-  if (peer.is_device) return !uses_.transfers.is_sending(space, peer) && !awaits_hubs(space, peer);
+  if (peer.is_device) return !uses_.transfers.is_sending(space, peer);
   const Link* link = links_.find(space, peer);
   if (link == nullptr || !link->complete_until || awaits_hubs(space, peer)) return false;
   return !is_uploading(space) && is_own_turn(space, time_at(peer), link->behind_since);
@@ -98,7 +99,7 @@ std::vector<std::string> Rebases::siblings_in(const SpaceReplica& space) const {
 
 // Whether the peer has all that this replica ever exchanged with any hub.
 bool Rebases::is_complete(const SpaceReplica& space, const Peer& peer) const {
-  if (peer.is_device) return is_sibling_complete(space, peer);
+  if (peer.is_device) return true;
   const Link& link = *links_.find(space, peer);
   const Millis patience = whole_millis(longest_patience_);
   // The disk may have been restored, so any contact before this start may be unrecorded.
@@ -115,22 +116,9 @@ bool Rebases::is_complete(const SpaceReplica& space, const Peer& peer) const {
   return link.complete_until >= time_at(peer) - turn / 2;
 }
 
-// Only a hub can confirm that. A device that reaches none within a turn relies on its sibling.
-bool Rebases::is_sibling_complete(const SpaceReplica& space, const Peer& sibling) const {
-  for (const Peer& hub : uses_.peers.all()) {
-    if (!hub.alive || !uses_.visibility.hears(hub, space)) continue;
-    if (links_.find(space, hub) == nullptr || !is_complete(space, hub)) return false;
-    Clock shared = space.document.clock();
-    shared.meet(uses_.holdings.at(space, hub).applied());
-    return uses_.holdings.at(space, sibling).has(shared);
-  }
-  const std::optional<Micros>& since = links_.find(space, sibling)->awaits_hubs_since;
-  return since && now() - *since >= rebase_turn_intervals * options().exchange_interval;
-}
-
 bool Rebases::awaits_hubs(const SpaceReplica& space, const Peer& peer) const {
   const Link* link = links_.find(space, peer);
-  return link != nullptr && link->awaits_hubs_since && !is_complete(space, peer);
+  return link != nullptr && link->awaits_hubs && !is_complete(space, peer);
 }
 
 // ---- Rebasing ----
@@ -154,7 +142,7 @@ void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstrea
     const bool is_late = !steps->upstream_clock().includes(shared);
     if (!steps->is_possible() || is_late) return uses_.reports.ask_again(space, peer);
     if (!is_complete(space, peer) && steps->has_insertions()) {
-      links_.at(space, peer).awaits_hubs_since = now();
+      links_.at(space, peer).awaits_hubs = true;
       return;
     }
     if (commit("withdraws offline insertions", withdraw)) break;
