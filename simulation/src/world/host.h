@@ -165,8 +165,7 @@ class Host {
   void jump_wall_clock(Duration by) {
     latest_wall_millis_ = std::max(latest_wall_millis_, local_now().wall_millis);
     wall_skew_ += by;
-    // The node also writes by itself, so its hybrid clock may have had the time before the jump.
-    was_ahead_ = was_ahead_ || is_last_time_far_ahead() || -by > options_.core.clock_ahead_max;
+    was_ahead_ = was_ahead_ || is_last_time_far_ahead();
   }
   Disk& disk() { return *disk_; }
   // The disk of the crashed process holds a batch that was not acknowledged. Nobody has seen it,
