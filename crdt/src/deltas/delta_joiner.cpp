@@ -19,20 +19,16 @@ constexpr auto is_living_element = [](const auto& piece) {
   return (piece.live || piece.away) && !piece.holder;
 };
 
+constexpr auto is_beyond = [](const auto& piece, const std::vector<Sequence>& clock) {
+  return piece.id.sequence + piece.count - 1 > clock[piece.id.replica];
+};
+
 // Origins cannot place elements that the sender has settled, or those concurrent with them. A
 // replica that lacks such elements and has none of its own can take the sender's sequence instead.
 bool is_superseded(const Node& node, const DecodedSequence& decoded,
                    const std::vector<Sequence>& ours, const std::vector<Sequence>& theirs) {
-  const auto is_beyond = [](const auto& piece, const std::vector<Sequence>& clock) {
-    return piece.id.sequence + piece.count - 1 > clock[piece.id.replica];
-  };
   const auto is_new = [&](const auto& piece) { return piece.settled && is_beyond(piece, ours); };
-  if (std::ranges::none_of(decoded.pieces, is_new)) return false;
-  bool has_unsent = false;
-  with_existing_sequence(node, [&](const auto& sequence) {
-    sequence.for_each_piece([&](const auto& piece) { has_unsent |= is_beyond(piece, theirs); });
-  });
-  return !has_unsent;
+  return std::ranges::any_of(decoded.pieces, is_new) && !has_element_beyond(node, theirs);
 }
 
 }  // namespace
@@ -42,6 +38,14 @@ bool has_element_within(const Node& node, const std::vector<Sequence>& clock) {
   with_existing_sequence(node, [&](const auto& sequence) {
     sequence.for_each_piece(
         [&](const auto& piece) { has = has || piece.id.sequence <= clock[piece.id.replica]; });
+  });
+  return has;
+}
+
+bool has_element_beyond(const Node& node, const std::vector<Sequence>& clock) {
+  bool has = false;
+  with_existing_sequence(node, [&](const auto& sequence) {
+    sequence.for_each_piece([&](const auto& piece) { has = has || is_beyond(piece, clock); });
   });
   return has;
 }
@@ -287,7 +291,9 @@ void DeltaJoiner::join_cell(NodeIndex index, DecodedCell& cell, Joining& joining
       if (remove_wins && !t.value.as_bool()) cells_.remember_for_prune(index);
       std::get<Entries>(tree_.node(index).cell).push_back(std::move(t));
     }
-    const bool adopts = stale_parts_ || (joining.complete && is_superseded(tree_.node(index), cell.sequence, ours, theirs));
+    const bool adopts =
+        stale_parts_ ||
+        (joining.complete && is_superseded(tree_.node(index), cell.sequence, ours, theirs));
     if (adopts && has_element_within(tree_.node(index), theirs)) {
       adopt_sequence(index, cell.sequence, joining);
     } else if (!cell.sequence.pieces.empty() || !cell.sequence.removals.empty()) {

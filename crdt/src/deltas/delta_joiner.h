@@ -11,6 +11,8 @@ namespace rejoin {
 
 // Whether a node is a sequence with an element, live or not, that `clock` includes.
 bool has_element_within(const Node& node, const std::vector<Sequence>& clock);
+// Likewise, for an element that `clock` does not include.
+bool has_element_beyond(const Node& node, const std::vector<Sequence>& clock);
 
 class DeltaJoiner : StoreWorker {
  public:
@@ -59,7 +61,7 @@ class DeltaJoiner : StoreWorker {
                        const std::vector<Sequence>& seen);
   void adopt_sequence(NodeIndex index, DecodedSequence& decoded, Joining& joining);
 
-  std::vector<StalePart>* stale_parts_ = nullptr;  // null unless sequences are adopted
+  std::vector<StalePart>* stale_parts_ = nullptr;  // null except in a rebase
 };
 
 }  // namespace rejoin

@@ -55,16 +55,10 @@ class Rebase::Impl : StoreWorker {
 
   bool has_insertions() {
     const std::vector<Sequence> known = writers_.dense(known_);
-    bool has = false;
-    for (const NodeIndex cell : DeltaWriter(store_).touched_since(known)) {
-      if (!has_element_within(tree_.node(cell), known)) continue;
-      with_existing_sequence(tree_.node(cell), [&](const auto& sequence) {
-        sequence.for_each_piece([&](const auto& piece) {
-          has = has || piece.id.sequence + piece.count - 1 > known[piece.id.replica];
-        });
-      });
-    }
-    return has;
+    return std::ranges::any_of(DeltaWriter(store_).touched_since(known), [&](NodeIndex cell) {
+      const Node& node = tree_.node(cell);
+      return has_element_within(node, known) && has_element_beyond(node, known);
+    });
   }
 
   Status withdraw() {

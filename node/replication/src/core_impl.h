@@ -124,7 +124,8 @@ struct Core::Impl {
                                 spaces,    timers,     visibility,  window}};
   Copies copies{
       context,
-      {exchange, holdings, log, own_ids, peers, rebases, reports, sender, timers, transfers, visibility}};
+      {exchange, holdings, log, own_ids, peers, rebases, reports, sender, timers, transfers,
+        visibility}};
   Sources sources{context, {interest, peers, sender, transfers, visibility}};
   Census census{context,
                 {collection, holdings, log, membership, peers, retirement, sender, spaces, timers,
