@@ -90,8 +90,9 @@ Result<std::unique_ptr<history::Archive>> open_archive_if_any(const std::string&
   return history::Archive::open({.directory = directory, .in_doubt = !storage.doubt().empty()});
 }
 
-// Loads the whole store into memory, as an earlier release would.
-Status check_store_has_no_sorted_set(const std::string& directory) {
+// Refuses sorted sets, and converts the history. Loads the whole store into memory, as an earlier
+// release would.
+Status prepare_downgrade(const std::string& directory) {
   auto storage = SqliteStorage::open({.directory = directory});
   if (!storage) return storage.error();
   const auto spaces = (*storage)->load();
@@ -108,7 +109,7 @@ Status check_store_has_no_sorted_set(const std::string& directory) {
     }
     if (!known) return known;
   }
-  return {};
+  return *archive ? (*archive)->downgrade() : Status();
 }
 
 Status downgrade_to_format_3(const std::string& directory) {
@@ -157,7 +158,7 @@ Status downgrade_store_to(const std::string& directory, int format) {
   if (directory.empty() || sqlite::size_of(sqlite::database_path(directory)) == 0) {
     return make_error(ErrorCode::not_found, "no store found that this user can read", directory);
   }
-  if (Status known = check_store_has_no_sorted_set(directory); !known) return known;
+  if (Status prepared = prepare_downgrade(directory); !prepared) return prepared;
   Status downgraded = format == sqlite::last_version_with_log ? downgrade_to_format_2(directory)
                                                               : downgrade_to_format_3(directory);
   if (downgraded) remove_search_files(directory);

@@ -13,6 +13,7 @@
 #include "../node/history_writers.h"
 #include "disks/sqlite_vfs.h"
 #include "history/archive/archive.h"
+#include "history/archive/file/archive_file.h"
 #include "history/keep.h"
 #include "history/queries.h"
 #include "history/undoing.h"
@@ -263,6 +264,34 @@ TEST_F(HistoryWindow, uses_the_room_again_of_what_has_left) {
   EXPECT_GT(kept, 170'000u);
   EXPECT_LT(kept, 215'000u);
   EXPECT_EQ(member.archive->verify(space).value().broken, "");
+}
+
+TEST_F(HistoryWindow, grows_linearly_with_replica_ids_and_can_be_downgraded) {
+  constexpr std::uint64_t writers = 400;
+  Member member(HistoryPolicy::window(milliseconds(10)));
+  for (std::uint64_t i = 1; i <= writers; ++i) {
+    Document writer(ReplicaId::from_words(i, 1));
+    Transaction transaction = writer.begin({HybridTime::from_millis(i), "ann", ""});
+    ASSERT_TRUE(transaction.root().counter("starts").add(1).ok());
+    member.add(transaction.commit());
+    if (i % 20 == 0) member.move();
+  }
+  const Clock left = member.archive->start(space).value().clock;
+  ASSERT_GT(left.size(), writers / 2);
+  const auto bytes_of_clocks = [&] {
+    member.archive.reset();
+    const ArchiveOptions options{"/store", false, member.disk.name()};
+    const auto bytes = ArchiveFile::open(options).value()->connection->query_integer(
+        "SELECT total(length(unseen)) FROM cuts");
+    member.archive = Archive::open(options).value();
+    EXPECT_EQ(member.archive->seen(space, ReplicaId::from_words(1, 1), 1).value(), Clock());
+    EXPECT_EQ(member.archive->verify(space).value().broken, "");
+    return static_cast<std::size_t>(bytes.value());
+  };
+  EXPECT_LT(bytes_of_clocks(), 100 * writers);
+
+  ASSERT_TRUE(member.archive->downgrade().ok());
+  EXPECT_EQ(bytes_of_clocks(), left.size() * left.encoded().size());
 }
 
 TEST_F(HistoryWindow, says_since_when_there_is_a_history) {

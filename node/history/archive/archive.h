@@ -185,6 +185,8 @@ class Archive {
   Status set_policy(const std::string& space, const HistoryPolicy& policy);
   // Lets go some of what is older than the window. False when nothing of that is left.
   Result<bool> move_window(const std::string& space, HybridTime now);
+  // Stores the clocks that earlier releases expect for every writer before a window.
+  Status downgrade();
   // A window moves from one checkpoint of the storage to another. Whether it needs one now.
   enum class Checkpoint : std::uint8_t { none, of_changes, whole };
   Checkpoint wanted_checkpoint(const std::string& space, HybridTime now) const;

@@ -52,14 +52,15 @@ Status write_cut(ArchiveFile& file, ArchivedSpace& space, const State& state) {
         if (!link.ok()) return std::move(link).error();
         cut.link = *link;
       }
-      const std::string unseen = space.unseen.at(replica).encoded();
-      auto status = file.statements->put_cut.bind(1, writer.id)
-                        .bind(2, static_cast<std::int64_t>(last))
-                        .bind_blob(3, cut.link.view())
-                        .bind(4, cut.anew ? 1 : 0)
-                        .bind_blob(5, unseen)
-                        .run();
-      if (!status.ok()) return status;
+      const std::optional<Clock>& unseen = space.unseen.at(replica);
+      const std::string encoded = unseen ? unseen->encoded() : std::string();
+      sqlite::Statement& put = file.statements->put_cut;
+      put.bind(1, writer.id)
+          .bind(2, static_cast<std::int64_t>(last))
+          .bind_blob(3, cut.link.view())
+          .bind(4, cut.anew ? 1 : 0);
+      unseen ? put.bind_blob(5, encoded) : put.bind_null(5);
+      if (auto status = put.run(); !status.ok()) return status;
       cuts.emplace(replica, std::move(cut));
     }
     for (const PlacedGap& placed : *gaps) {
@@ -72,7 +73,11 @@ Status write_cut(ArchiveFile& file, ArchivedSpace& space, const State& state) {
     return file.statements->set_base.bind(1, state.number).bind(2, space.id).run();
   };
   if (auto status = file.in_transaction(write); !status.ok()) return status;
-  for (auto& [replica, cut] : cuts) space.writers.at(replica).cut = std::move(cut);
+  for (auto& [replica, cut] : cuts) {
+    ArchivedWriter& writer = space.writers.at(replica);
+    writer.cut = std::move(cut);
+    if (writer.last == writer.cut.last) writer.seen.reset();  // most never write again
+  }
   std::erase_if(space.states,
                 [number = state.number](const State& s) { return s.number < number; });
   space.begins_later = true;
@@ -97,8 +102,8 @@ Result<bool> cut(ArchiveFile& file, ArchivedSpace& space, const State& state) {
     if (++turn > writers_a_turn) return true;
     auto seen = file.seen_at(space, space.writers.at(replica), last);
     if (!seen.ok()) return std::move(seen).error();
-    Clock unseen = state.clock.beyond(*seen);
-    space.unseen.emplace(replica, unseen.size() > unseen_max ? state.clock : std::move(unseen));
+    std::optional<Clock>& unseen = space.unseen[replica] = state.clock.beyond(*seen);
+    if (unseen->size() > unseen_max) unseen.reset();
   }
   if (auto status = write_cut(file, space, state); !status.ok()) return std::move(status).error();
   return true;
@@ -150,6 +155,15 @@ std::optional<HistoryStart> Archive::start(const std::string& space) const {
   const ArchivedSpace* known = find(space);
   if (known == nullptr || !known->begins_later) return std::nullopt;
   return HistoryStart{known->states.front().clock, known->states.front().time};
+}
+
+Status Archive::downgrade() {
+  const std::lock_guard guard(mutex_);
+  return file_->connection->execute(
+      "PRAGMA synchronous=FULL;"
+      "UPDATE cuts SET unseen = (SELECT clock FROM writers JOIN spaces ON spaces.id = writers.space"
+      " JOIN states ON states.space = spaces.id AND number = begins WHERE writers.id = cuts.writer)"
+      " WHERE unseen IS NULL");
 }
 
 // ---- Checkpoints of the storage ----

@@ -23,7 +23,8 @@ struct Cut {
   Sequence last = 0;
   Digest link;                  // after that
   bool anew = false;            // something was missing before it, so that others have other links
-  std::optional<Clock> unseen;  // what had left, too, and the writer had not seen; only when read
+  // What had left, too, and the writer had not seen. Only when read; unset if that is everything.
+  std::optional<Clock> unseen;
 };
 
 // One of a space, and how far it is here.
@@ -100,7 +101,7 @@ struct ArchivedSpace {
 
   // For the state with which the history is to begin: what each writer had not seen of it.
   std::int64_t cutting_at = 0;
-  std::map<ReplicaId, Clock> unseen;
+  std::map<ReplicaId, std::optional<Clock>> unseen;
   std::optional<std::string> swept_to;  // cells behind this key may be needed by no state
 
   ArchivedWriter& writer_of(const ReplicaId& replica);

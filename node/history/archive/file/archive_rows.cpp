@@ -204,8 +204,10 @@ Result<Clock> ArchiveFile::seen_at(const ArchivedSpace& space, const ArchivedWri
   if (writer.cut.last > 0) {
     auto cut = read_cut(writer);
     if (!cut.ok()) return std::move(cut).error();
-    seen = space.states.front().clock;
-    for (const auto& [replica, sequence] : (*cut)->unseen.value()) seen.set(replica, 0);
+    if (const std::optional<Clock>& unseen = (*cut)->unseen) {
+      seen = space.states.front().clock;
+      for (const auto& [replica, sequence] : *unseen) seen.set(replica, 0);
+    }
   }
   Sequence from = writer.cut.last + 1;
   sqlite::Statement& snapshot = statements->seen_span;
@@ -266,6 +268,10 @@ Result<std::optional<Cut>> ArchiveFile::read_cut(const ArchivedWriter& writer) c
     std::copy(link.begin(), link.end(), cut.link.bytes.begin());
   }
   cut.anew = query.integer(2) != 0;
+  if (query.is_null(3)) {
+    query.reset();
+    return std::optional(std::move(cut));
+  }
   auto unseen = Clock::decode(query.bytes(3));
   query.reset();
   if (!unseen.ok()) return std::move(unseen).error();
