@@ -82,7 +82,7 @@ TEST_F(CorePaged, a_late_offer_does_not_copy_the_space_again) {
   };
   w.network.latency_min = w.network.latency_max = milliseconds(50);
   add("a", "b", 1);
-  fill(w, "a", 100);
+  fill(w, "a", 600);
   w.run_for(seconds(1));
   add("b", "a", 1);
   ASSERT_TRUE(w.converge());
@@ -90,6 +90,16 @@ TEST_F(CorePaged, a_late_offer_does_not_copy_the_space_again) {
 
   w.deliver("a", "b", offer);
   w.run_for(seconds(60));
+  EXPECT_EQ(w.core("b").counters().copies_adopted, 1U);
+}
+
+TEST_F(CorePaged, small_parts_do_not_cost_a_round_trip_per_cell_on_a_slow_link) {
+  w.network.latency_min = w.network.latency_max = milliseconds(200);
+  add("a", "b", 1);
+  fill(w, "a", 300);
+  w.run_for(seconds(1));
+  add("b", "a", 1);
+  EXPECT_TRUE(w.converge("s", seconds(60)));
   EXPECT_EQ(w.core("b").counters().copies_adopted, 1U);
 }
 

@@ -1,5 +1,7 @@
 #include "transfers/copies.h"
 
+#include <algorithm>
+
 #include "catch_up/exchange.h"
 #include "catch_up/reports.h"
 #include "fleet/rebases.h"
@@ -23,6 +25,13 @@ using CopyKind = transport::Copy::Kind;
 constexpr std::string_view progress_key("\0c", 2);
 // More than any key, and little enough to be sent back in a request.
 constexpr std::size_t position_bytes_max = transport::message_bytes_max / 2;
+
+// Unlike a part of a state, each page takes a round trip, so its size limits the rate.
+std::size_t page_bytes(const CoreOptions& options, const Peer& peer) {
+  constexpr int bytes_per_second_min = 4096;
+  const auto least = bytes_per_second_min * peer.round_trip.estimate() / std::chrono::seconds(1);
+  return std::max(options.part_bytes, static_cast<std::size_t>(least));
+}
 
 }  // namespace
 
@@ -86,7 +95,7 @@ void Copies::send_page(SpaceReplica& space, const Peer& peer, const std::string&
   if (uses_.transfers.is_sending(space, peer) || !uses_.transfers.make_room(peer)) return;
   std::optional<Position>& current_at = links_.at(space, peer).current_at;
   if (!current_at) current_at = checkpoint_if_behind(space);
-  const Result<CopyPage> page = copy_page(space.document, position, options().part_bytes);
+  const Result<CopyPage> page = copy_page(space.document, position, page_bytes(options(), peer));
   if (page && !page->header.empty()) {
     // An earlier checkpoint could give a new member only a part of the stable writes.
     if (*current_at > uses_.log.durable()) return;
