@@ -327,6 +327,45 @@ TEST_F(CoreFleet, a_rebase_waits_for_the_hub_that_got_a_late_upload) {
   EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");
 }
 
+TEST_F(CoreFleet, a_rebase_on_a_sibling_waits_for_the_hub_that_has_the_insertion) {
+  const auto with_sites = [](CoreOptions& options) {
+    options.devices = {{.names = "shop-{site}-*", .write = {"s"}}};
+  };
+  add("hub", {}, with_sites);
+  add("other", {"hub"}, with_sites);
+  add_device("shop-1-a", "a");
+  add("shop-1-b", {"other"}, [](CoreOptions& options) {
+    options.overlay->leaf = true;
+    options.overlay->site_contact = "b";
+  });
+  w.cut("shop-1-a", "other");
+  w.write("hub", [](Transaction& t) { return t.root().text("note").insert(0, "ac"); });
+  ASSERT_TRUE(w.converge());
+  w.run_for(seconds(10));
+
+  w.cut("hub", "other");
+  w.cut("shop-1-b", "hub");
+  w.cut("shop-1-b", "shop-1-a");
+  w.write("shop-1-a", [](Transaction& t) { return t.root().text("note").insert(1, "b"); });
+  w.run_for(seconds(1));
+  w.isolate("shop-1-a");
+  w.run_for(patience);
+  w.heal();
+  w.isolate("hub");
+  w.core("shop-1-a").add_peer("other", w.now_of("shop-1-a"));
+  w.cut("shop-1-a", "shop-1-b");
+  w.run_for(patience);
+  w.heal();
+  w.isolate("hub");
+  w.run_for(patience);
+  EXPECT_EQ(w.core("shop-1-a").counters().rebases, 0U) << w.describe();
+
+  w.heal();
+  ASSERT_TRUE(w.converge()) << w.describe();
+  w.check_everything();
+  EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");
+}
+
 // ---- A leaf with a link to each of two hubs ----
 
 class CoreFleetLeaf : public CoreFleet {
@@ -360,6 +399,15 @@ TEST_F(CoreFleetLeaf, an_old_sync_that_one_hub_confirms_late_does_not_make_it_st
   keep_writing(patience);
   w.tap = {};
   keep_writing(seconds(30));
+  EXPECT_EQ(w.core("shop").counters().rebases, 0U);
+}
+
+TEST_F(CoreFleetLeaf, it_stays_current_while_it_alone_writes_without_a_pause) {
+  start(patience);
+  w.network.latency_min = w.network.latency_max = milliseconds(100);
+  for (const microseconds end = w.now + 2 * patience; w.now < end; w.run_for(milliseconds(50))) {
+    w.put("shop", "busy", w.now.count());
+  }
   EXPECT_EQ(w.core("shop").counters().rebases, 0U);
 }
 

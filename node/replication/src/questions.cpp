@@ -109,7 +109,9 @@ SpaceStatus Core::status(const std::string& space, Now now) const {
       if (peer.alive) there.trouble = "its [[devices]] rule does not include this space";
     }
     if (impl_->rebases.awaits_hubs(*replica, peer)) {
-      there.trouble = "offline writes wait until it has caught up with all other hubs";
+      there.trouble = peer.is_device
+                          ? "offline writes wait until it has caught up with the hubs"
+                          : "offline writes wait until it has caught up with all other hubs";
     }
     there.lag = document.clock().distance_beyond(there.applied);
     status.peers.push_back(std::move(there));

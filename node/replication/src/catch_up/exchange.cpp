@@ -271,8 +271,9 @@ void Exchange::send_digests(const Peer& peer) {
   const Position gate = uses_.log.last_gate();
   transport::Digests page{{}, view};
   for (const std::uint32_t index : listed) {
-    const SpaceReplica& space = uses_.spaces.at(index);
+    SpaceReplica& space = uses_.spaces.at(index);
     if (!uses_.visibility.hears(peer, space)) continue;
+    uses_.rebases.keep_current(space, peer);
     refresh(space);
     page.digests.push_back(
         transport::SpaceDigest{space.name, spaces_[space].clock, space.document.hash()});

@@ -128,8 +128,7 @@ void Reports::on_report(const Peer& peer, const transport::ClockReport& message)
   const bool may_send = !only_reads && (is_rebasing_leaf() || message.currency.synced_at == 0);
   std::optional<Retirement::Told> told = uses_.retirement.understand(space, message, may_send);
   const bool is_comparable = told && !told->lacks_retired;
-  uses_.rebases.note_report(space, peer, message.currency,
-                            is_comparable ? &told->applied : nullptr);
+  uses_.rebases.note_report(space, peer, message, is_comparable ? &told->applied : nullptr);
   if (!told) return on_puzzling_report(space, peer, message);
   // It takes nothing less than the state, like a peer that lacks writes of a retired id.
   if (message.currency.needs_rebase) told->lacks_retired = true;

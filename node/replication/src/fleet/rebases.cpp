@@ -69,14 +69,16 @@ void Rebases::begin_record(SpaceReplica& space) {
   }
 }
 
-void Rebases::note_report(SpaceReplica& space, const Peer& peer, const transport::Currency& theirs,
-                          const Clock* applied) {
+void Rebases::note_report(SpaceReplica& space, const Peer& peer,
+                          const transport::ClockReport& report, const Clock* applied) {
   if (is_system_space(space.name)) return;
+  const transport::Currency& theirs = report.currency;
   if (!is_rebasing_leaf()) {
     if (applied && space.document.includes(*applied)) uses_.hubs.note_caught_up(space, peer);
     return note_leaf_report(space, peer, theirs);
   }
-  if (!peer.is_device) note_completeness(space, peer, bounded_millis(theirs.synced_at));
+  if (!peer.is_device)
+    note_completeness(space, peer, bounded_millis(theirs.synced_at), report.applied);
   Link& link = links_.at(space, peer);
   if (peer.is_device) link.synced_at = bounded_millis(theirs.synced_at);
   const std::optional<Millis> time = synced_at(space, peer);
@@ -86,6 +88,7 @@ void Rebases::note_report(SpaceReplica& space, const Peer& peer, const transport
     advance(space, peer, *time, !peer.is_device);
     spaces_[space].awaits_state = peer.is_device;
   }
+  if (is_level(space, peer)) link.deferred_at.reset();
   if (applied == nullptr || compare(space, peer) != Order::level) return link.mark.reset();
 
   const auto confirm_mark = [&] {
@@ -133,6 +136,17 @@ void Rebases::note_equal_summary(const Peer& peer) {
   state.summarized_at = now();
   for (SpaceReplica* space : uses_.peers.spaces_of(peer)) {
     if (uses_.visibility.hears(peer, *space)) note_agreement(*space, peer);
+  }
+}
+
+// A leaf that writes without a pause is always ahead of the hub's summary. Its own digests arrive
+// after its events and match, so the hub has no reason to report.
+void Rebases::keep_current(SpaceReplica& space, const Peer& peer) {
+  if (!is_rebasing_leaf() || peer.is_device || is_system_space(space.name)) return;
+  if (!is_level(space, peer)) return;
+  const std::optional<Millis> time = synced_at(space, peer);
+  if (time && *time - synced_at(space) >= whole_millis(patience_with(peer)) / ask_after_parts) {
+    uses_.reports.ask(space, peer);
   }
 }
 

@@ -39,10 +39,12 @@ class Rebases : Part {
   void greet(const Peer& peer);
   void begin_record(SpaceReplica& space);  // if it has none, and a hub is connected
   // `applied` is the report's clock in this node's terms; null if it cannot be interpreted.
-  void note_report(SpaceReplica& space, const Peer& peer, const transport::Currency& theirs,
+  void note_report(SpaceReplica& space, const Peer& peer, const transport::ClockReport& report,
                    const Clock* applied);
   void note_agreement(SpaceReplica& space, const Peer& peer);
   void note_equal_summary(const Peer& peer);
+  // Call it when a digest is sent to the peer.
+  void keep_current(SpaceReplica& space, const Peer& peer);
   // Call it before the event is logged.
   void note_commit(SpaceReplica& space, const Event& event);
   // A later replica of that name must not inherit the record.
@@ -90,6 +92,7 @@ class Rebases : Part {
   static constexpr Millis long_ago = 1;  // stale, although it may have sent writes until now
   // Parts of the patience.
   static constexpr int stale_after_parts = 2;
+  static constexpr int ask_after_parts = 4;
   static constexpr int store_every_parts = 16;
   static Millis whole_millis(Micros time) { return time / std::chrono::milliseconds(1); }
 
@@ -102,6 +105,9 @@ class Rebases : Part {
     bool is_provisional = false;
     bool awaits_state = false;       // of the sibling whose time it has adopted
     bool has_uploaded_late = false;  // to a hub, since it became stale
+    // While it is stale: its writes that a hub's latest report includes, and when that came.
+    Clock at_hubs;
+    Micros hub_reported_at{0};
   };
   struct PeerState {
     Micros patience = never;
@@ -116,16 +122,19 @@ class Rebases : Part {
     // first reported.
     std::optional<Millis> complete_until;
     Millis behind_since = 0;
-    bool awaits_hubs = false;        // it has insertions that another hub may know
-    std::optional<Millis> asked_at;  // for the state that is under way
+    std::optional<Micros> deferred_at;  // a rebase, because a hub may have its insertions
+    std::optional<Millis> asked_at;     // for the state that is under way
     // This replica when it had everything that the peer had at that time.
     std::optional<std::pair<Millis, Clock>> mark;
   };
 
   void note_leaf_report(SpaceReplica& space, const Peer& peer, const transport::Currency& theirs);
-  void note_completeness(SpaceReplica& space, const Peer& hub, Millis until);
+  void note_completeness(SpaceReplica& space, const Peer& hub, Millis until, const Clock& applied);
   bool is_uploading(const SpaceReplica& space) const;
-  bool is_complete(const SpaceReplica& space, const Peer& peer) const;
+  bool is_complete(const SpaceReplica& space, const Peer& hub) const;
+  bool may_withdraw(const SpaceReplica& space, const Peer& peer, const Clock& upstream) const;
+  const Peer* connected_hub(const SpaceReplica& space) const;
+  Micros turn() const;
   std::vector<std::string> siblings_in(const SpaceReplica& space) const;
   bool is_own_turn(const SpaceReplica& space, Millis hub_time, Millis behind_since) const;
   void tell_siblings(SpaceReplica& space);

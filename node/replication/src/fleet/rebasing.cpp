@@ -33,14 +33,17 @@ constexpr int commit_attempts = 3;  // if reading from the disk fails
 
 // ---- When ----
 
-void Rebases::note_completeness(SpaceReplica& space, const Peer& hub, Millis until) {
+void Rebases::note_completeness(SpaceReplica& space, const Peer& hub, Millis until,
+                                const Clock& applied) {
   Link& link = links_.at(space, hub);
-  if (compare(space, hub) != Order::behind) {
+  if (compare(space, hub) != Order::behind) return link.complete_until.reset();
+  Space& state = spaces_[space];
+  state.at_hubs = applied;
+  state.at_hubs.meet(space.document.clock());
+  state.hub_reported_at = now();
+  if (is_uploading(space)) {
     link.complete_until.reset();
-    link.awaits_hubs = false;
-  } else if (is_uploading(space)) {
-    link.complete_until.reset();
-    spaces_[space].has_uploaded_late = true;
+    state.has_uploaded_late = true;
   } else if (until != 0) {
     const bool was_wanted = is_wanted(space, hub);
     if (!std::exchange(link.complete_until, until)) link.behind_since = time_at(hub);
@@ -60,9 +63,10 @@ bool Rebases::is_uploading(const SpaceReplica& space) const {
 
 bool Rebases::is_wanted(const SpaceReplica& space, const Peer& peer) const {
   if (!is_rebasing_leaf() || compare(space, peer) != Order::behind) return false;
+  if (awaits_hubs(space, peer)) return false;
   if (peer.is_device) return !uses_.transfers.is_sending(space, peer);
   const Link* link = links_.find(space, peer);
-  if (link == nullptr || !link->complete_until || awaits_hubs(space, peer)) return false;
+  if (link == nullptr || !link->complete_until) return false;
   return !is_uploading(space) && is_own_turn(space, time_at(peer), link->behind_since);
 }
 
@@ -77,9 +81,10 @@ bool Rebases::is_own_turn(const SpaceReplica& space, Millis hub_time, Millis beh
     if (synced_at(space, *sibling) > stale_before) return false;
     if (sibling->name < options().name) turns += turns_for_connected_sibling;
   }
-  return hub_time - behind_since >=
-         whole_millis(turns * rebase_turn_intervals * options().exchange_interval);
+  return hub_time - behind_since >= whole_millis(turns * turn());
 }
+
+Micros Rebases::turn() const { return rebase_turn_intervals * options().exchange_interval; }
 
 void Rebases::tell_siblings(SpaceReplica& space) {
   for (const Peer* sibling : space.devices) {
@@ -97,13 +102,13 @@ std::vector<std::string> Rebases::siblings_in(const SpaceReplica& space) const {
   return names;
 }
 
-// Whether the peer has all that this replica ever exchanged with any hub.
-bool Rebases::is_complete(const SpaceReplica& space, const Peer& peer) const {
-  if (peer.is_device) return true;
-  const Link& link = *links_.find(space, peer);
+// Whether the hub has all that this replica ever exchanged with any hub.
+bool Rebases::is_complete(const SpaceReplica& space, const Peer& hub) const {
+  if (links_.find(space, hub) == nullptr) return false;
+  const Link& link = *links_.find(space, hub);
   const Millis patience = whole_millis(longest_patience_);
   // The disk may have been restored, so any contact before this start may be unrecorded.
-  const Millis started_at = peers_[peer].clock_base + whole_millis(context_.started_at);
+  const Millis started_at = peers_[hub].clock_base + whole_millis(context_.started_at);
   const Millis stopped_at = synced_at(space) == long_ago || spaces_[space].has_uploaded_late
                                 ? link.behind_since
                                 : std::max(synced_at(space), started_at) +
@@ -112,13 +117,35 @@ bool Rebases::is_complete(const SpaceReplica& space, const Peer& peer) const {
     return link.complete_until >= std::min(link.behind_since, stopped_at);
   }
   // A sibling may have passed the insertions on to any hub, until just now.
-  const Millis turn = whole_millis(rebase_turn_intervals * options().exchange_interval);
-  return link.complete_until >= time_at(peer) - turn / 2;
+  return link.complete_until >= time_at(hub) - whole_millis(turn()) / 2;
+}
+
+const Peer* Rebases::connected_hub(const SpaceReplica& space) const {
+  for (const Peer& hub : uses_.peers.all()) {
+    if (hub.alive && uses_.visibility.hears(hub, space)) return &hub;
+  }
+  return nullptr;
+}
+
+// Whether no hub has the insertions that `upstream`, the peer's state, lacks. Only a hub can
+// confirm that. A device that has waited a turn without reaching one relies on its sibling.
+bool Rebases::may_withdraw(const SpaceReplica& space, const Peer& peer,
+                           const Clock& upstream) const {
+  if (!peer.is_device) return is_complete(space, peer);
+  if (!upstream.includes(spaces_[space].at_hubs)) return false;
+  const Peer* hub = connected_hub(space);
+  return hub != nullptr ? is_complete(space, *hub)
+                        : links_.find(space, peer)->deferred_at.has_value();
 }
 
 bool Rebases::awaits_hubs(const SpaceReplica& space, const Peer& peer) const {
   const Link* link = links_.find(space, peer);
-  return link != nullptr && link->awaits_hubs && !is_complete(space, peer);
+  if (link == nullptr || !link->deferred_at) return false;
+  if (!peer.is_device) return !is_complete(space, peer);
+  if (now() - *link->deferred_at < turn()) return true;  // the sibling needs time to catch up
+  const Peer* hub = connected_hub(space);
+  return hub != nullptr ? !is_complete(space, *hub)
+                        : now() - spaces_[space].hub_reported_at < turn();
 }
 
 // ---- Rebasing ----
@@ -141,8 +168,8 @@ void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstrea
     steps = std::make_unique<Rebase>(space.document, upstream);
     const bool is_late = !steps->upstream_clock().includes(shared);
     if (!steps->is_possible() || is_late) return uses_.reports.ask_again(space, peer);
-    if (!is_complete(space, peer) && steps->has_insertions()) {
-      links_.at(space, peer).awaits_hubs = true;
+    if (!may_withdraw(space, peer, steps->upstream_clock()) && steps->has_insertions()) {
+      links_.at(space, peer).deferred_at = now();
       return;
     }
     if (commit("withdraws offline insertions", withdraw)) break;
@@ -179,6 +206,7 @@ void Rebases::rebase(SpaceReplica& space, const Peer& peer, const Delta& upstrea
 void Rebases::note_rebased(SpaceReplica& space, const Peer& peer) {
   ++counters().rebases;
   spaces_[space].has_uploaded_late = false;
+  spaces_[space].at_hubs = {};
   uses_.collection.note_rebased(space);
   links_.at(space, peer).complete_until.reset();
   const std::optional<Millis> asked_at = std::exchange(links_.at(space, peer).asked_at, {});
