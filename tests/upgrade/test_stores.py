@@ -1,6 +1,7 @@
 """Stores that a release wrote, and the way back to it."""
 
 import contextlib
+import os
 import sqlite3
 from collections.abc import Callable
 from typing import Any
@@ -98,6 +99,27 @@ def test_what_the_second_release_added_to_a_store_is_kept(fleet, second_release,
     node.run("--downgrade", "--store-format=3").check_returncode()
     node.start_as(second_release)
     assert (contents(node), expiry()) == after
+
+
+def test_a_history_window_goes_back_after_many_restarts(fleet, released, store_format):
+    node = fleet.add("a", "", PROGRAM, 'history = "window"\nhistory_bytes = 1048576')
+    for start in range(70):
+        last = node.write(put("/start", start), wait=DURABLE)["token"]
+        node.stop()
+        node.start()
+    node.write(put("/start", "done"))
+
+    def has_left_the_window():
+        node.write(put("/ballast", os.urandom(50_000).hex()), wait=DURABLE)
+        return not node.answer("at", space="s", path="/start", version=last)["ok"]
+
+    wait_until(has_left_the_window)
+    now = node.write(put("/start", "now"), wait=DURABLE)["token"]
+    node.stop()
+    assert query(node, "SELECT 1 FROM cuts WHERE unseen IS NULL", "history.db")
+    node.run("--downgrade", f"--store-format={store_format}").check_returncode()
+    node.start_as(released)
+    assert node.ask("at", space="s", path="/start", version=now)["json"] == "now"
 
 
 @pytest.mark.parametrize("goes_back", [False, True])
