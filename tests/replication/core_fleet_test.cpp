@@ -366,6 +366,25 @@ TEST_F(CoreFleet, a_rebase_on_a_sibling_waits_for_the_hub_that_has_the_insertion
   EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");
 }
 
+TEST_F(CoreFleet, a_device_without_an_uplink_rebases_its_insertion_on_a_sibling) {
+  add("hub", {},
+      [](CoreOptions& options) { options.devices = {{.names = "shop-{site}-*", .write = {"s"}}}; });
+  add_device("shop-1-a", "a");
+  add_device("shop-1-b", "b");
+  w.write("hub", [](Transaction& t) { return t.root().text("note").insert(0, "ac"); });
+  ASSERT_TRUE(w.converge());
+  w.run_for(seconds(10));
+
+  w.isolate("shop-1-a");
+  w.write("shop-1-a", [](Transaction& t) { return t.root().text("note").insert(1, "b"); });
+  w.run_for(2 * patience);
+  w.heal();
+  w.cut("shop-1-a", "hub");
+  const auto is_at_hub = [&] { return w.document("hub").root().text("note").to_string() == "abc"; };
+  EXPECT_TRUE(w.run_until(is_at_hub, patience)) << w.describe();
+  EXPECT_EQ(w.core("shop-1-a").counters().rebases, 1U);
+}
+
 // ---- A leaf with a link to each of two hubs ----
 
 class CoreFleetLeaf : public CoreFleet {

@@ -125,7 +125,7 @@ struct Core::Impl {
   Copies copies{
       context,
       {exchange, holdings, log, own_ids, peers, rebases, reports, sender, timers, transfers,
-        visibility}};
+       visibility}};
   Sources sources{context, {interest, peers, sender, transfers, visibility}};
   Census census{context,
                 {collection, holdings, log, membership, peers, retirement, sender, spaces, timers,

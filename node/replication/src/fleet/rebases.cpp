@@ -77,8 +77,9 @@ void Rebases::note_report(SpaceReplica& space, const Peer& peer,
     if (applied && space.document.includes(*applied)) uses_.hubs.note_caught_up(space, peer);
     return note_leaf_report(space, peer, theirs);
   }
-  if (!peer.is_device)
+  if (!peer.is_device) {
     note_completeness(space, peer, bounded_millis(theirs.synced_at), report.applied);
+  }
   Link& link = links_.at(space, peer);
   if (peer.is_device) link.synced_at = bounded_millis(theirs.synced_at);
   const std::optional<Millis> time = synced_at(space, peer);
