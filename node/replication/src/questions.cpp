@@ -9,7 +9,6 @@
 namespace rejoin::node {
 
 const CoreCounters& Core::counters() const { return impl_->context.counters; }
-HybridTime Core::hybrid_time() const { return impl_->context.clock.last(); }
 const CoreOptions& Core::options() const { return impl_->context.options; }
 const std::optional<Badge>& Core::badge() const { return options().badge; }
 

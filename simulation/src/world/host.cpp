@@ -125,7 +125,6 @@ bool Host::start() {
     }
   }
   has_new_image_ = false;
-  note_clock_lead();
   Status opened;
   for (const auto& space : declared_) {
     const bool is_carried = !options_.core.carried.empty();
@@ -470,14 +469,9 @@ void Host::look_for_changes() {
   }
 }
 
-bool Host::is_far_ahead(HybridTime time) const {
+bool Host::is_last_time_far_ahead() const {
   const auto ahead_max = static_cast<std::uint64_t>(options_.core.clock_ahead_max.count());
-  return time.millis() > local_now().wall_millis + ahead_max;
-}
-
-// The node's internal writes and its peers' events advance its hybrid clock too.
-void Host::note_clock_lead() {
-  was_ahead_ |= is_far_ahead(last_time_) || (up() && is_far_ahead(core_->hybrid_time()));
+  return last_time_.millis() > local_now().wall_millis + ahead_max;
 }
 
 void Host::check_write(const std::string& space, const Event& event) {
@@ -493,7 +487,7 @@ void Host::check_write(const std::string& space, const Event& event) {
   const auto ahead = static_cast<std::uint64_t>(options_.core.clock_ahead_max.count());
   // Times of a clock that was far ahead, and is no more, may end with that.
   // The node may have reset its clock at the jump, although the wall clock has come closer since.
-  const bool was_ahead = was_ahead_ || is_far_ahead(last_time_);
+  const bool was_ahead = was_ahead_ || is_last_time_far_ahead();
   if (time <= last_time_ && !was_ahead) {
     return broken("but had already written at " + last_time_.to_string());
   }

@@ -165,7 +165,7 @@ class Host {
   void jump_wall_clock(Duration by) {
     latest_wall_millis_ = std::max(latest_wall_millis_, local_now().wall_millis);
     wall_skew_ += by;
-    note_clock_lead();
+    was_ahead_ = was_ahead_ || is_last_time_far_ahead();
   }
   Disk& disk() { return *disk_; }
   // The disk of the crashed process holds a batch that was not acknowledged. Nobody has seen it,
@@ -233,8 +233,7 @@ class Host {
   bool judge(Result<std::vector<node::StoredSpace>>& stored, bool lied);
   void find_document(const std::string& name, SpaceView& space);
   void look_for_changes();
-  bool is_far_ahead(HybridTime time) const;
-  void note_clock_lead();
+  bool is_last_time_far_ahead() const;
   void check_write(const std::string& space, const Event& event);
   void set_timer(Duration deadline);
   Duration virtual_time_of(Duration monotonic) const;

@@ -606,8 +606,6 @@ class Core {
   std::map<std::string, std::size_t> room_wanted() const;
   const CoreCounters& counters() const;
   const CoreOptions& options() const;
-  // The current reading of the hybrid clock that timestamps local writes.
-  HybridTime hybrid_time() const;
   // Whether a write is safe here, and at which peers; of a clock, all that it includes.
   bool durable_here(const std::string& space, const Dot& dot) const;
   bool durable_here(const std::string& space, const Clock& writes) const;
