@@ -356,6 +356,11 @@ Duration Host::pump_once() {
     if (recorder != nullptr && notice.kind == node::Notice::Kind::changed) {
       recorder->learned(index_, notice.space, core_->document(notice.space), notice.paths);
     }
+    // Internal writes can take the hybrid clock far ahead too. The node reports its reset.
+    if (notice.kind == node::Notice::Kind::clock_right && notice.peer.empty()) {
+      const auto ahead_max = static_cast<std::uint64_t>(options_.core.clock_ahead_max.count());
+      was_ahead_ |= latest_wall_millis_ > local_now().wall_millis + ahead_max;
+    }
     services_.observer.notice(*this, notice);
     if (!notice.space.empty()) answers_.changed(notice.space);
     if (notice.kind == node::Notice::Kind::progress) continue;
