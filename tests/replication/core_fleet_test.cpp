@@ -451,6 +451,27 @@ TEST_F(CoreFleetLeaf, it_does_not_rebase_while_a_more_patient_hub_takes_its_writ
   EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");
 }
 
+TEST_F(CoreFleetLeaf, a_rebase_waits_for_a_more_patient_hub_that_has_its_insertion) {
+  start(10 * patience);
+  w.isolate("shop");
+  w.run_for(patience * 9 / 10);
+  insert("shop", 1, "b");
+  w.heal();
+  w.isolate("other");
+  ASSERT_TRUE(
+      w.run_until([&] { return w.document("hub").root().text("note").to_string() == "abc"; }));
+  w.isolate("hub");  // before it confirms the insertion
+  w.run_for(seconds(20));
+  w.heal();
+  w.isolate("hub");
+  w.run_for(seconds(30));
+  EXPECT_EQ(w.core("shop").counters().rebases, 0U);
+
+  w.heal();
+  ASSERT_TRUE(w.converge());
+  EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");
+}
+
 // ---- Waiting to rebase ----
 
 // The device cannot interpret the hub's clock, and cannot rebase until the other hub is back.

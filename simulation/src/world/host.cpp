@@ -358,8 +358,7 @@ Duration Host::pump_once() {
     }
     // Internal writes can take the hybrid clock far ahead too. The node reports its reset.
     if (notice.kind == node::Notice::Kind::clock_right && notice.peer.empty()) {
-      const auto ahead_max = static_cast<std::uint64_t>(options_.core.clock_ahead_max.count());
-      was_ahead_ |= latest_wall_millis_ > local_now().wall_millis + ahead_max;
+      was_ahead_ |= is_far_ahead(latest_wall_millis_);
     }
     services_.observer.notice(*this, notice);
     if (!notice.space.empty()) answers_.changed(notice.space);
@@ -474,9 +473,9 @@ void Host::look_for_changes() {
   }
 }
 
-bool Host::is_last_time_far_ahead() const {
+bool Host::is_far_ahead(std::uint64_t millis) const {
   const auto ahead_max = static_cast<std::uint64_t>(options_.core.clock_ahead_max.count());
-  return last_time_.millis() > local_now().wall_millis + ahead_max;
+  return millis > local_now().wall_millis + ahead_max;
 }
 
 void Host::check_write(const std::string& space, const Event& event) {
@@ -492,7 +491,7 @@ void Host::check_write(const std::string& space, const Event& event) {
   const auto ahead = static_cast<std::uint64_t>(options_.core.clock_ahead_max.count());
   // Times of a clock that was far ahead, and is no more, may end with that.
   // The node may have reset its clock at the jump, although the wall clock has come closer since.
-  const bool was_ahead = was_ahead_ || is_last_time_far_ahead();
+  const bool was_ahead = was_ahead_ || is_far_ahead(last_time_.millis());
   if (time <= last_time_ && !was_ahead) {
     return broken("but had already written at " + last_time_.to_string());
   }

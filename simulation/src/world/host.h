@@ -165,7 +165,7 @@ class Host {
   void jump_wall_clock(Duration by) {
     latest_wall_millis_ = std::max(latest_wall_millis_, local_now().wall_millis);
     wall_skew_ += by;
-    was_ahead_ = was_ahead_ || is_last_time_far_ahead();
+    was_ahead_ = was_ahead_ || is_far_ahead(last_time_.millis());
   }
   Disk& disk() { return *disk_; }
   // The disk of the crashed process holds a batch that was not acknowledged. Nobody has seen it,
@@ -233,7 +233,7 @@ class Host {
   bool judge(Result<std::vector<node::StoredSpace>>& stored, bool lied);
   void find_document(const std::string& name, SpaceView& space);
   void look_for_changes();
-  bool is_last_time_far_ahead() const;
+  bool is_far_ahead(std::uint64_t millis) const;  // of the wall clock
   void check_write(const std::string& space, const Event& event);
   void set_timer(Duration deadline);
   Duration virtual_time_of(Duration monotonic) const;

@@ -89,8 +89,9 @@ void Rebases::note_report(SpaceReplica& space, const Peer& peer,
     advance(space, peer, *time, !peer.is_device);
     spaces_[space].awaits_state = peer.is_device;
   }
-  if (is_level(space, peer)) link.deferred_at.reset();
-  if (applied == nullptr || compare(space, peer) != Order::level) return link.mark.reset();
+  if (!is_level(space, peer)) return link.mark.reset();
+  link.deferred_at.reset();
+  if (applied == nullptr) return link.mark.reset();
 
   const auto confirm_mark = [&] {
     if (!link.mark || !applied->includes(Retirement::listed(space, link.mark->second))) return;

@@ -104,20 +104,20 @@ std::vector<std::string> Rebases::siblings_in(const SpaceReplica& space) const {
 
 // Whether the hub has all that this replica ever exchanged with any hub.
 bool Rebases::is_complete(const SpaceReplica& space, const Peer& hub) const {
-  if (links_.find(space, hub) == nullptr) return false;
-  const Link& link = *links_.find(space, hub);
+  const Link* link = links_.find(space, hub);
+  if (link == nullptr) return false;
   const Millis patience = whole_millis(longest_patience_);
   // The disk may have been restored, so any contact before this start may be unrecorded.
   const Millis started_at = peers_[hub].clock_base + whole_millis(context_.started_at);
   const Millis stopped_at = synced_at(space) == long_ago || spaces_[space].has_uploaded_late
-                                ? link.behind_since
+                                ? link->behind_since
                                 : std::max(synced_at(space), started_at) +
                                       patience / stale_after_parts + patience / store_every_parts;
   if (siblings_in(space).empty()) {
-    return link.complete_until >= std::min(link.behind_since, stopped_at);
+    return link->complete_until >= std::min(link->behind_since, stopped_at);
   }
   // A sibling may have passed the insertions on to any hub, until just now.
-  return link.complete_until >= time_at(hub) - whole_millis(turn()) / 2;
+  return link->complete_until >= time_at(hub) - whole_millis(turn()) / 2;
 }
 
 const Peer* Rebases::connected_hub(const SpaceReplica& space) const {
