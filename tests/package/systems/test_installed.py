@@ -27,6 +27,13 @@ def commands(heading: str) -> list[str]:
     return re.findall(r"^\$ (.*)", section.split("```")[1], re.MULTILINE)
 
 
+def provide_wheel_dependencies(system: System) -> None:
+    """The system has no network, so its pip uses a directory in place of PyPI."""
+    pip = [ROOT / "build/venv-wheel/bin/python", "-m", "pip", "download", "--quiet"]
+    subprocess.run([*pip, "--dest", system.root / "wheels", *PACKAGES.glob("*.whl")], check=True)
+    (system.root / "etc/pip.conf").write_text("[global]\nno-index = true\nfind-links = /wheels\n")
+
+
 def test_the_deb_gives_a_node_in_two_commands_and_leaves_its_data(boot: Boot) -> None:
     system = boot()
     install, status = commands("Debian")
@@ -113,6 +120,7 @@ def test_tar_file_and_wheel_give_a_node_in_two_commands_and_leave_its_data(
     folder, removal = "rejoin-*/", "rm -r rejoin-*/"
     if heading == "Python":
         system.run("python3 -m venv venv")
+        provide_wheel_dependencies(system)
         folder, removal = "venv", "venv/bin/pip uninstall -y rejoin"
     for command in (f"set {config} /kept 17", f"health {config}"):
         system.run(install)
