@@ -294,6 +294,36 @@ TEST_F(HistoryWindow, grows_linearly_with_replica_ids_and_can_be_downgraded) {
   EXPECT_EQ(bytes_of_clocks(), left.size() * left.encoded().size());
 }
 
+// An event lists only the dependencies that have changed since its writer's previous event.
+TEST_F(HistoryWindow, knows_the_causal_past_of_a_writer_that_was_idle_among_many) {
+  Member member(HistoryPolicy::window(milliseconds(10)));
+  Document hub(ReplicaId::from_words(1, 2));
+  std::uint64_t millis = 0;
+  const auto write = [&](Document& writer) {
+    EXPECT_TRUE(writer.join(hub).ok());
+    Transaction transaction = writer.begin({HybridTime::from_millis(++millis), "ann", ""});
+    EXPECT_TRUE(transaction.root().counter("writes").add(1).ok());
+    const EventPtr event = transaction.commit();
+    EXPECT_TRUE(hub.apply(*event).ok());
+    member.add(event);
+    member.move();
+    return event->id();
+  };
+  Document idle(ReplicaId::from_words(2, 2));
+  for (std::uint64_t i = 1; i <= 100; ++i) {
+    Document other(ReplicaId::from_words(i, 1));
+    write(other);
+    if (i == 5) write(idle);
+  }
+
+  for (int i = 0; i < 150; ++i) {  // enough for further cuts, and for spans with a stored clock
+    const Clock seen = hub.clock();
+    const Result<Clock> version = version_before(*member.archive, space, write(idle));
+    ASSERT_TRUE(version.ok()) << i << ": " << version.error().to_string();
+    ASSERT_EQ(*version, seen) << i;
+  }
+}
+
 TEST_F(HistoryWindow, says_since_when_there_is_a_history) {
   Writers writers(4);
   writers.run(600);

@@ -14,6 +14,31 @@ std::string_view bytes_of(const ReplicaId& id) {
   return {reinterpret_cast<const char*>(id.bytes.data()), id.bytes.size()};
 }
 
+// Adds what the writer is known to have seen by its last event before the window.
+Status join_seen_at_cut(const ArchiveFile& file, const ArchivedSpace& space,
+                        const ArchivedWriter& writer, Clock& seen) {
+  if (writer.cut.last == 0) return {};
+  auto cut = file.read_cut(writer);
+  if (!cut.ok()) return std::move(cut).error();
+  if (const std::optional<Clock>& unseen = (*cut)->unseen) {
+    Clock at_cut = space.states.front().clock;
+    for (const auto& [replica, sequence] : *unseen) at_cut.set(replica, 0);
+    seen.join(at_cut);
+  }
+  return {};
+}
+
+// The cut of a writer that was idle for long does not record what it had seen, and its next event
+// lists only what has changed. The rest follows from the cuts of the writers that it depends on.
+Status infer_seen(const ArchiveFile& file, const ArchivedSpace& space, Clock& seen) {
+  for (const auto& [replica, other] : space.writers) {
+    if (seen.includes(space.states.front().clock)) break;
+    if (seen.get(replica) < other.cut.last) continue;
+    if (auto status = join_seen_at_cut(file, space, other, seen); !status.ok()) return status;
+  }
+  return {};
+}
+
 }  // namespace
 
 // ---- Chunks ----
@@ -201,13 +226,8 @@ Result<Clock> ArchiveFile::seen_at(const ArchivedSpace& space, const ArchivedWri
                                    Sequence last) const {
   Clock seen;
   if (last < writer.cut.last) return seen;
-  if (writer.cut.last > 0) {
-    auto cut = read_cut(writer);
-    if (!cut.ok()) return std::move(cut).error();
-    if (const std::optional<Clock>& unseen = (*cut)->unseen) {
-      seen = space.states.front().clock;
-      for (const auto& [replica, sequence] : *unseen) seen.set(replica, 0);
-    }
+  if (auto status = join_seen_at_cut(*this, space, writer, seen); !status.ok()) {
+    return std::move(status).error();
   }
   Sequence from = writer.cut.last + 1;
   sqlite::Statement& snapshot = statements->seen_span;
@@ -219,7 +239,7 @@ Result<Clock> ArchiveFile::seen_at(const ArchivedSpace& space, const ArchivedWri
     from = written;
     auto spans = spans_from(writer, from, 1);
     if (!spans.ok()) return std::move(spans).error();
-    if (!spans->empty() && spans->front().seen) seen = *spans->front().seen;
+    if (!spans->empty() && spans->front().seen) seen.join(*spans->front().seen);
     ++from;
   }
   const auto take = [&](const std::vector<LinkedEvent>& events) {
@@ -240,6 +260,11 @@ Result<Clock> ArchiveFile::seen_at(const ArchivedSpace& space, const ArchivedWri
     from = spans->front().last + 1;
   }
   take(space.newest);
+  if (writer.cut.last > 0 && last > writer.cut.last) {
+    if (auto status = infer_seen(*this, space, seen); !status.ok()) {
+      return std::move(status).error();
+    }
+  }
   return seen;
 }
 
