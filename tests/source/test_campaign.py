@@ -1,0 +1,50 @@
+"""Tests of scripts/campaign, with a fake simulator."""
+
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+
+SCRIPT = Path(__file__).parents[2] / "scripts/campaign"
+
+# Arguments: `sim run FILE`, then `--seed N --trace F` or `--seeds A..B --threads K --json F`.
+SIMULATOR = r"""#!/bin/sh
+if [ "$4" = --seed ]; then echo "$TRACE" >"$7"; exit; fi
+first=${5%..*} last=${5#*..} failures=
+if [ "${3##*/}" = star.toml ] && [ $first -le $FAILING ] && [ $FAILING -le $last ]; then
+  failures='{"seed": '$FAILING', "failure": "a bug", "promise": "convergence"}'
+fi
+cat >"$9" <<END
+{"seeds": $((last - first + 1)), "simulated_seconds": 1, "commits": 1, "messages_delivered": 1,
+ "failures": [$failures]}
+END
+[ -z "$failures" ]
+"""
+
+
+@pytest.fixture
+def campaign(tmp_path, monkeypatch):
+    program, record = tmp_path / "rejoin", tmp_path / "campaign.json"
+    program.write_text(SIMULATOR)
+    program.chmod(0o755)
+
+    def run(trace, failing):
+        monkeypatch.setenv("TRACE", trace)
+        monkeypatch.setenv("FAILING", str(failing))
+        command = [SCRIPT, "--program", program, "--record", record, "--minutes", "0"]
+        status = subprocess.run(command, check=False).returncode
+        star = json.loads(record.read_text())["star"]
+        return status, star["first_seed"], [failure["seed"] for failure in star["failures"]]
+
+    return run
+
+
+def test_a_restarted_scenario_retries_its_failing_seeds_until_they_pass(campaign):
+    assert campaign("old", failing=2) == (1, 1, [2])
+
+    status, first_seed, failures = campaign("new", failing=2)
+    assert (status, failures) == (1, [2])
+    assert first_seed > 2
+
+    assert campaign("new", failing=0) == (0, first_seed, [])
