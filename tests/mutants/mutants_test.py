@@ -2,6 +2,7 @@
 
 import json
 import os
+import runpy
 import subprocess
 import sys
 import tempfile
@@ -62,6 +63,12 @@ class Mutants(unittest.TestCase):
         done, [result] = self.judge("--patch", self.folder / "some.patch", "--seeds", "1")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual((result["by"], result["name"]), ("one_way seed 1", "some.patch"))
+
+    def test_a_selected_mutant_is_built_with_all_edits_that_name_it(self):
+        table = {"a": {"replacement": "REJOIN_MUTATED(a)"},
+                 "ab": {"replacement": "REJOIN_MUTATED(ab)"},
+                 "c": {"replacement": "REJOIN_MUTATED(c) || REJOIN_MUTATED(a)"}}
+        self.assertEqual(list(runpy.run_path(SCRIPT)["edits_for"](["a"], table)), ["a", "c"])
 
     def test_unknown_mutants_and_patches_are_named(self):
         done = self.run_script("--only", "no_such_bug")
