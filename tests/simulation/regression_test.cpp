@@ -48,5 +48,13 @@ INSTANTIATE_TEST_SUITE_P(Files, Regression, ::testing::ValuesIn(regressions()),
                            return std::filesystem::path(file.param).stem().string();
                          });
 
+TEST(Checks, a_disk_keeps_the_times_that_an_earlier_configuration_allowed) {
+  EXPECT_EQ(run(find_scenario("everything").value(), {.seed = 165887537}).failure, "");
+}
+
+TEST(Checks, an_idle_node_may_answer_a_message_that_a_fault_has_delayed) {
+  EXPECT_EQ(run(find_scenario("lossy_mesh").value(), {.seed = 165887630}).failure, "");
+}
+
 }  // namespace regression_test
 }  // namespace rejoin::simulation

@@ -330,7 +330,8 @@ void Network::send(NodeIndex from, NodeIndex to, std::string bytes, const char* 
 
 EventQueue::Action Network::arrival_of(Packet sent) {
   const Link& line = link(sent.from, sent.to);
-  return [this, &line, connection = line.connection, packet = std::move(sent)]() mutable {
+  return [this, &line, connection = line.connection, was_calm = calm_,
+          packet = std::move(sent)]() mutable {
     Recorder* const recorder = trace_.recorder();
     const bool is_open = connection == line.connection;
     // A message that was still queued at the sender ends with its connection.
@@ -343,6 +344,7 @@ EventQueue::Action Network::arrival_of(Packet sent) {
       if (recorder != nullptr) recorder->ended(packet.recorded, Recording::Fate::cut);
       return;
     }
+    if (!was_calm) last_straggler_at_ = queue_.now();
     trace(packet.spoiled ? "spoiled" : "deliver", packet.from, packet.to, packet.bytes,
           packet.kind);
     if (recorder != nullptr) recorder->handling(static_cast<std::ptrdiff_t>(packet.recorded));

@@ -86,6 +86,8 @@ class Network {
   // links that do.
   void calm();
   bool calm_now() const { return calm_; }
+  // The last delivery of a message that was sent before calm(), and may have been delayed at will.
+  Duration last_straggler_at() const { return last_straggler_at_; }
   // Whether a message was ever spoiled: receivers may then complain.
   bool corrupts() const { return counters_.corrupted > 0; }
 
@@ -176,6 +178,7 @@ class Network {
   Share slow_, loss_, duplicate_, reorder_, corrupt_;
   std::uint64_t bandwidth_ = 0;
   bool calm_ = false;
+  Duration last_straggler_at_{0};
   NetworkCounters counters_;
 };
 

@@ -306,9 +306,13 @@ void Healing::listen(Phase phase, const std::vector<Host*>& hosts, Duration limi
   idle_bytes_ = idle_messages_ = 0;
   world_.queue_.after(listened, [this, phase, hosts, limit, listened, then] {
     const std::string noise = idle_noise(hosts, listened);
+    // A node must answer a message that a fault has delayed until now.
+    const bool was_disturbed =
+        world_.network_->calm_now() &&
+        world_.network_->last_straggler_at() >= world_.queue_.now() - listened;
     if (noise.empty()) {
       then();
-    } else if (world_.queue_.now() >= limit_began_ + limit) {
+    } else if (world_.queue_.now() >= limit_began_ + limit && !was_disturbed) {
       world_.fail(phase == Phase::idle ? Promise::silence : Promise::progress,
                   "converged peers are not idle" + who_is_alone() + ": " + noise);
     } else {

@@ -478,6 +478,12 @@ bool Host::is_far_ahead(std::uint64_t millis) const {
   return millis > local_now().wall_millis + ahead_max;
 }
 
+std::uint64_t Host::time_limit_millis() const {
+  const auto ahead_max = static_cast<std::uint64_t>(options_.core.clock_ahead_max.count());
+  const std::uint64_t wall = std::max(latest_wall_millis_, local_now().wall_millis);
+  return std::max(former_limit_millis_, wall + ahead_max);
+}
+
 void Host::check_write(const std::string& space, const Event& event) {
   if (borrowed_.erase(event.writer()) > 0) {
     services_.observer.writes_as(*this, space, event.writer());
@@ -488,17 +494,15 @@ void Host::check_write(const std::string& space, const Event& event) {
                                                   " in " + space + " at " + time.to_string() +
                                                   ", " + why);
   };
-  const auto ahead = static_cast<std::uint64_t>(options_.core.clock_ahead_max.count());
   // Times of a clock that was far ahead, and is no more, may end with that.
   // The node may have reset its clock at the jump, although the wall clock has come closer since.
   const bool was_ahead = was_ahead_ || is_far_ahead(last_time_.millis());
   if (time <= last_time_ && !was_ahead) {
     return broken("but had already written at " + last_time_.to_string());
   }
-  const std::uint64_t wall = std::max(latest_wall_millis_, local_now().wall_millis);
   // The logical part may run over into a further millisecond.
-  if (time.millis() > wall + ahead + 1) {
-    return broken("although its wall clock never exceeded " + std::to_string(wall) + " ms");
+  if (const std::uint64_t limit = time_limit_millis(); time.millis() > limit + 1) {
+    return broken("although its wall clock allows at most " + std::to_string(limit) + " ms");
   }
   const auto declared = std::ranges::find_if(
       declared_, [&](const Workload::Space& one) { return one.name == space; });

@@ -103,6 +103,7 @@ class Host {
     node::Badge badge;
     HybridTime last_time;
     std::uint64_t latest_wall_millis;
+    std::uint64_t time_limit_millis;
   };
 
   Host(NodeIndex index, HostOptions options, HostServices& services, Random random);
@@ -214,6 +215,8 @@ class Host {
 
   void lose_disk();
   node::Badge complete(const node::Badge& badge);
+  // The latest time that the hybrid clock may have reached.
+  std::uint64_t time_limit_millis() const;
   void take_config(HostOptions options);
   template <class Input>
   void give_input(const Input& input) {
@@ -271,6 +274,7 @@ class Host {
   std::vector<node::Load> held_loads_;
   Duration wall_skew_{0};
   std::uint64_t latest_wall_millis_ = 0;  // that the wall clock showed before it jumped
+  std::uint64_t former_limit_millis_ = 0;  // time_limit_millis() of the disk under other options
   HybridTime last_time_;                  // of an own write in a durable space
   bool was_ahead_ = false;                // of the wall clock, by too much, at some time since
   HybridTime last_time_on_disk_;

@@ -23,7 +23,8 @@ Host::Image Host::image() const {
               {},
               options_.core.badge.value_or(node::Badge{}),
               last_time_on_disk_,
-              std::max(latest_wall_millis_, local_now().wall_millis)};
+              std::max(latest_wall_millis_, local_now().wall_millis),
+              time_limit_millis()};
   for (const auto& [name, space] : spaces_) image.on_disk[name] = space.on_disk;
   return image;
 }
@@ -37,6 +38,7 @@ void Host::install(const Image& image) {
   has_new_image_ = true;
   last_time_ = last_time_on_disk_ = image.last_time;
   latest_wall_millis_ = std::max(latest_wall_millis_, image.latest_wall_millis);
+  former_limit_millis_ = image.time_limit_millis;
   options_.core.badge = image.badge;
 }
 
@@ -55,6 +57,7 @@ void Host::restore_config() {
 void Host::take_config(HostOptions options) {
   options.core.badge = options_.core.badge;
   options.drift_ppm = options_.drift_ppm;
+  former_limit_millis_ = time_limit_millis();
   options_ = std::move(options);
   services_.network.unplug(index_);
 }
