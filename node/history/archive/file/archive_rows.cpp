@@ -32,8 +32,8 @@ Status join_seen_at_cut(const ArchiveFile& file, const ArchivedSpace& space,
 // lists only what has changed. The rest follows from the cuts of the writers that it depends on.
 Status infer_seen(const ArchiveFile& file, const ArchivedSpace& space, Clock& seen) {
   for (const auto& [replica, other] : space.writers) {
-    if (seen.includes(space.states.front().clock)) break;
     if (seen.get(replica) < other.cut.last) continue;
+    if (seen.includes(space.states.front().clock)) break;
     if (auto status = join_seen_at_cut(file, space, other, seen); !status.ok()) return status;
   }
   return {};
