@@ -109,6 +109,39 @@ TEST_F(CoreOverlay, a_few_who_know_one_find_all_others_and_talk_with_all) {
   ASSERT_TRUE(w.converge());
 }
 
+TEST_F(CoreOverlay, a_member_backs_off_while_all_others_are_full) {
+  start(12, [](CoreOptions& o) { o.overlay->neighbours = 1; });
+  w.run_for(seconds(30));
+  join("z", [](CoreOptions& o) { o.overlay->neighbours = 12; });
+  w.run_for(minutes(3));
+  const std::size_t missing = 12 - w.core("z").neighbours().size();
+  ASSERT_GT(missing, 0U);
+
+  w.forget_traffic();
+  w.run_for(minutes(5));
+  const std::uint64_t requests = w.messages_sent[{"z", "neighbour"}];
+  EXPECT_GT(requests, 0U);
+  EXPECT_LE(requests, 15 * missing);  // one attempt a minute, of up to three requests
+}
+
+TEST_F(CoreOverlay, a_leaf_that_fails_while_its_hubs_restart_is_declared_dead) {
+  const auto collect_soon = [](CoreOptions& o) { o.forget_after = seconds(10); };
+  start(2, collect_soon);
+  join("leaf", [](CoreOptions& o) { o.overlay->leaf = true; });
+  w.put("n1", "x", 1);
+  w.run_for(seconds(30));
+  ASSERT_TRUE(all_know({"leaf", "n0", "n1"}));
+  for (const std::string& name : running()) w.crash(name);
+  w.start("n0");
+  w.start("n1");
+  ASSERT_TRUE(w.run_until([&] { return all_know({"leaf", "n0", "n1"}); }));
+
+  w.write("n1", [](Transaction& t) { return t.root().remove("x", Type::reg); });
+  EXPECT_TRUE(w.run_until([&] { return all_believe("leaf", Life::dead); }));
+  w.start("leaf");
+  EXPECT_TRUE(w.run_until([&] { return all_believe("leaf", Life::alive); }));
+}
+
 // Neighbours are drawn from all, and pass on only what they have themselves.
 TEST_F(CoreOverlay, those_who_have_a_space_that_few_have_find_each_other) {
   constexpr int tenants = 8, nodes = 5 * tenants;

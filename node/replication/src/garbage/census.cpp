@@ -24,6 +24,8 @@ constexpr int failed_censuses_max = 64;
 // A peer that was just started has one part in so many of it to hear all members.
 constexpr int grace_parts = 1000;
 constexpr int pace_parts = 16;  // of the time that a round has taken so far
+// A round has stalled if its tally does not change for this many peer timeouts.
+constexpr int stall_timeouts = 6;
 }  // namespace
 
 Census::Census(Context& context, const Uses& uses) : Part(context), uses_(uses), links_(context) {
@@ -84,11 +86,14 @@ void Census::note_lacks(SpaceReplica& space, const Peer& peer) {
 }
 
 bool Census::is_needed(const SpaceReplica& space) const {
+  return some_hear_not_all() || (self_ && is_lacked(space));
+}
+
+bool Census::is_lacked(const SpaceReplica& space) const {
   const auto lacks = [&](const Peer& peer) {
     return uses_.holdings.lacks(space, peer) && place_of(peer.name);
   };
-  return some_hear_not_all() ||
-         (self_ && was_lacked(space) && std::ranges::any_of(uses_.peers.all(), lacks));
+  return was_lacked(space) && std::ranges::any_of(uses_.peers.all(), lacks);
 }
 
 bool Census::some_hear_not_all() const {
@@ -174,7 +179,7 @@ void Census::run(SpaceReplica& space) {
   for (const Peer& peer : uses_.peers.all()) {
     if (state.number > 0 && takes_part(space, peer)) next = std::min(next, tell(space, peer));
   }
-  state.due = next;
+  state.due = std::min(next, check_stall(space));
 }
 
 // ---- Rounds ----
@@ -200,6 +205,7 @@ void Census::enter(SpaceReplica& space, std::uint64_t number) {
 void Census::changed(SpaceReplica& space) {
   State& state = spaces_[space];
   ++state.version;
+  restart_stall_timer(state);
   look_by(space, now() + step());
   if (!state.tally.is_over()) return;
   const bool has_failed = state.tally.has_failed();
@@ -236,6 +242,28 @@ Micros Census::excuse(SpaceReplica& space, const Peer& peer) {
   tally.excuse(*place);
   changed(space);
   return never;
+}
+
+// The timeout grows with the round's age, as pace() does.
+void Census::restart_stall_timer(State& state) const {
+  state.stalls_at = now() + pause(std::max(stall_timeouts * options().peer_timeout,
+                                           (now() - state.round_began) / 2));
+}
+
+// Only its neighbours watch a member of an overlay. If they fail or restart when it does, it still
+// counts as alive, and nothing removes it. Returns when to check again.
+Micros Census::check_stall(const SpaceReplica& space) {
+  State& state = spaces_[space];
+  if (!uses_.membership.has_overlay() || state.tally.is_over()) return never;
+  if (state.stalls_at > now()) return state.stalls_at;
+  restart_stall_timer(state);
+  if (is_lacked(space)) return state.stalls_at;  // members without the space never answer
+  std::vector<std::string> awaited;
+  for (std::size_t place = 0; place < members_.size(); ++place) {
+    if (state.tally.waits_for(place)) awaited.push_back(members_[place]);
+  }
+  uses_.membership.suspect_unwatched(awaited);
+  return state.stalls_at;
 }
 
 // What an earlier process of a member wrote may be on its way for any time. False while one is

@@ -83,6 +83,7 @@ class Census : Part {
     std::uint64_t version = 0;    // grows with each change of these
     StableClock::Kept counted{};  // what was here when this node entered
     Micros round_began{0};
+    Micros stalls_at = never;  // unless the tally changes
     bool was_lacked = false;  // by some peer, ever
     Micros due = never;
     Micros wanted_at = never;
@@ -111,6 +112,7 @@ class Census : Part {
   void read_members();
   std::optional<std::size_t> place_of(const std::string& member) const;
   bool some_hear_not_all() const;
+  bool is_lacked(const SpaceReplica& space) const;  // by a peer that is a member
   bool takes_part(const SpaceReplica& space, const Peer& peer) const;
   Micros step() const;
   Micros pause(Micros usual) const;
@@ -122,6 +124,8 @@ class Census : Part {
   bool counts(const SpaceReplica& space, const transport::Census& message) const;
   void take_in(SpaceReplica& space, Link& link);
   Micros excuse(SpaceReplica& space, const Peer& peer);
+  void restart_stall_timer(State& state) const;
+  Micros check_stall(const SpaceReplica& space);
   bool shut_out_others(SpaceReplica& space);
   Micros tell(const SpaceReplica& space, const Peer& peer);
 

@@ -303,13 +303,17 @@ void Membership::remove_the_dead() {
   }
 }
 
-// These have asked for it, so no majority is needed. The first member that is running sees to it.
-void Membership::remove_the_stopped() {
+bool Membership::is_first_running() const {
   const auto first = std::ranges::find_if(members_, [&](const auto& member) {
     const MemberEntry entry(member.second);
     return !entry.leaf && entry.leave_after().count() == 0 && life_of(member.first) != Life::dead;
   });
-  if (first == members_.end() || first->first != options().name) return;
+  return first != members_.end() && first->first == options().name;
+}
+
+// These have asked for it, so no majority is needed.
+void Membership::remove_the_stopped() {
+  if (!is_first_running()) return;
   for (const std::string& name : missed()) {
     const auto member = members_.find(name);
     if (member == members_.end() || life_of(name) != Life::dead) continue;
@@ -327,6 +331,18 @@ void Membership::remove_the_stopped() {
 
 void Membership::suspect(const std::string& member) {
   spread(liveness_.suspect(member, now()), RecentEvents::from_here);
+}
+
+// A member that is only slow refutes the suspicion, and both rumours reach all members. To bound
+// that cost, only one node suspects, and it does so once per member_away_after.
+void Membership::suspect_unwatched(const std::vector<std::string>& members) {
+  if (!is_first_running()) return;
+  std::erase_if(spared_until_, [&](const auto& member) { return member.second <= now(); });
+  for (const std::string& name : members) {
+    const Peer* peer = uses_.peers.find(name);
+    if ((peer != nullptr && peer->alive) || life_of(name) != Life::alive) continue;
+    if (spared_until_.try_emplace(name, now() + options().member_away_after).second) suspect(name);
+  }
 }
 
 void Membership::spread(const std::optional<Rumour>& rumour, std::uint32_t from) {

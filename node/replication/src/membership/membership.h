@@ -6,6 +6,7 @@
 #pragma once
 
 #include <boost/container/flat_map.hpp>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -91,6 +92,8 @@ class Membership : Part {
   std::vector<std::string> missed() const { return liveness_.missed(); }
   Micros missed_since(const std::string& member) const { return liveness_.since(member); }
   void suspect(const std::string& member);
+  // Suspects members that fail to answer, in case no neighbour is left to notice their failure.
+  void suspect_unwatched(const std::vector<std::string>& members);
   void on_rumours(const Peer& peer, const transport::Rumours& message);
   void tell_news();
   // Everything, when beliefs differ: some rumour was lost.
@@ -109,6 +112,8 @@ class Membership : Part {
     std::uint64_t beliefs_told = 0;  // hash of those that were sent to it last
     Micros told_at{-1};
   };
+  // Whether this is the first running non-leaf member, which does what one node does for all.
+  bool is_first_running() const;
   void read_members();
   void read_patience(const MapView& root);
   bool enter(const std::string& name, const std::string& entry);
@@ -135,6 +140,7 @@ class Membership : Part {
   Micros device_patience_ = options().devices.empty() ? Micros{0} : options().member_away_after;
   Micros outnumbered_at_{0};  // when last no more than half were believed alive
   Micros due_;                // when to look after all this
+  std::map<std::string, Micros> spared_until_;  // by suspect_unwatched()
 };
 
 }  // namespace rejoin::node

@@ -30,8 +30,10 @@ constexpr std::size_t referred_max = 64;
 constexpr std::size_t referred_at_once = 4;
 // A hub accepts this many leaves before it starts referring them to other hubs.
 constexpr std::size_t leaves_before_referring = 32;
-// A leaf that has a neighbour waits this many exchange intervals before it asks a full hub again.
+// A node that has a neighbour waits this many exchange intervals before it asks full nodes again.
 constexpr int full_hub_intervals = 60;
+// After this many refusals, a non-leaf node assumes that all others are full.
+constexpr int connected_refusals_max = 32;
 // Longer than a refused leaf waits between attempts.
 constexpr Micros leaf_limit_reported_for = std::chrono::minutes(2);
 
@@ -146,7 +148,8 @@ void Neighbours::seek() {
   std::size_t have = count(false, true);
   std::vector<std::string> alive;
   if (have < wanted || !uses_.interest.rare_spaces().empty()) alive = list_alive();
-  for (; have < wanted && !alive.empty(); ++have) {
+  const bool is_backing_off = connected_refusals_ == connected_refusals_max && next_search_ > now();
+  for (; have < wanted && !alive.empty() && !is_backing_off; ++have) {
     const std::size_t drawn = context_.random.below(alive.size());
     make_candidate(alive[drawn], endpoint_of(alive[drawn]));
     alive.erase(alive.begin() + static_cast<std::ptrdiff_t>(drawn));
@@ -305,11 +308,20 @@ void Neighbours::on_neighbour(const Peer& peer, const transport::Neighbour& mess
       const bool is_isolated = count(false, false) == 0;
       if (is_isolated) ++refusals_;
       part(peer, false);
-      if (message.step == Step::refuse && options().overlay->leaf && !is_isolated) {
-        tried_[peer.name] += full_hub_intervals * options().exchange_interval;
-      }
+      if (message.step == Step::refuse && !is_isolated) back_off(peer);
     }
   }
+}
+
+void Neighbours::back_off(const Peer& refusing) {
+  const Micros pause = full_hub_intervals * options().exchange_interval;
+  if (options().overlay->leaf) {
+    tried_[refusing.name] += pause;
+    return;
+  }
+  // The peer stays available for the urgent requests that keep the overlay connected.
+  connected_refusals_ = std::min(connected_refusals_ + 1, connected_refusals_max);
+  next_search_ = now() + pause;
 }
 
 // Nothing that a device says of itself or of others counts.
@@ -382,6 +394,9 @@ void Neighbours::become(const Peer& peer) {
 
 void Neighbours::part(const Peer& peer, bool tell) {
   if (tell && peer.incarnation != 0) turn_away(peer, transport::Neighbour::Step::part);
+  if (standing(peer) == Standing::neighbour && !is_leaf(peer) && !peer.is_device) {
+    connected_refusals_ = 0;
+  }
   peers_[peer].standing = Standing::none;
   uses_.exchange.stop(peer);
   uses_.peers.leave(peer);

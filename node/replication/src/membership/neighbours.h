@@ -81,6 +81,7 @@ class Neighbours : Part {
   void seek();
   void seek_earlier_name();
   void seek_referred(std::size_t have, std::size_t wanted);
+  void back_off(const Peer& refusing);
   void on_device(const Peer& peer, transport::Neighbour::Step step);
   bool accepts_leaf(const Peer& leaf, bool is_urgent);
   void turn_away(const Peer& peer, transport::Neighbour::Step step);
@@ -92,6 +93,8 @@ class Neighbours : Part {
   int refusals_ = 0;                             // since this node had a neighbour
   int seed_rounds_ = 0;                          // the same: how often options.peers were asked
   Micros next_seeds_{0};                         // when they are asked again
+  int connected_refusals_ = 0;                   // since this node last lost a neighbour
+  Micros next_search_{0};                        // for more neighbours, after too many of those
   std::vector<Dial> dials_;
   std::string refused_leaf_;  // the last one that leaves_max kept out
   Micros refused_leaf_at_{0};
