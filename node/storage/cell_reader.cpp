@@ -15,6 +15,8 @@ namespace {
 constexpr std::size_t cached_block_bytes_max = 1u << 20;
 constexpr std::size_t location_overhead_bytes = 128;
 
+std::size_t entry_bytes(std::string_view key) { return location_overhead_bytes + key.size(); }
+
 Error not_cached() { return make_error(ErrorCode::busy, "not cached"); }
 
 }  // namespace
@@ -63,9 +65,11 @@ class CellReader::CommitIndexer : public BatchVisitor {
     location.offset += bytes.empty() ? 0 : static_cast<std::size_t>(bytes.data() - batch_.data());
     location.size = bytes.size();
     location.checksum = XXH3_64bits(bytes.data(), bytes.size());
-    if (reader_.space_named(space)->recent.insert_or_assign(std::string(key), location).second) {
-      reader_.index_bytes_ += location_overhead_bytes + key.size();
-    }
+    const auto [entry, is_new] = reader_.space_named(space)->recent.try_emplace(std::string(key));
+    if (is_new) reader_.index_bytes_ += entry_bytes(key);
+    if (!is_new && entry->second.size == 0) reader_.deleted_index_bytes_ -= entry_bytes(key);
+    if (bytes.empty()) reader_.deleted_index_bytes_ += entry_bytes(key);
+    entry->second = location;
   }
 
  private:
@@ -168,10 +172,15 @@ void CellReader::end_snapshot(std::int64_t number, const std::vector<SpaceRow>& 
   }
   unnumbered_.clear();
   std::size_t bytes = 0;
+  std::size_t deleted_bytes = 0;
   for (const auto& [name, space] : spaces_) {
     std::erase_if(space->recent, [&](const auto& cell) { return cell.second.commit <= number; });
-    for (const auto& [key, location] : space->recent) bytes += location_overhead_bytes + key.size();
+    for (const auto& [key, location] : space->recent) {
+      bytes += entry_bytes(key);
+      if (location.size == 0) deleted_bytes += entry_bytes(key);
+    }
   }
+  deleted_index_bytes_ = deleted_bytes;
   index_bytes_ = bytes;
   blocks_.clear();
   disconnect();  // the file may have been replaced

@@ -35,6 +35,7 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   void add_commit(std::int64_t number, std::string_view batch, std::size_t file,
                   std::size_t offset);
   std::size_t index_bytes() const;  // the memory that commits take
+  std::size_t deleted_index_bytes() const { return deleted_index_bytes_; }  // a part of that
 
   // ---- Snapshots ----
 
@@ -101,6 +102,7 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   Spaces spaces_;
   Spaces unnumbered_;  // the spaces without rows, by their names in the snapshot that is under way
   std::atomic<std::size_t> index_bytes_{0};
+  std::atomic<std::size_t> deleted_index_bytes_{0};
 };
 
 }  // namespace rejoin::node::sqlite

@@ -127,6 +127,7 @@ class DiskStore {
                               const SnapshotJob& job, Connection& connection,
                               const LetReadersIn& let_readers_in, std::uint64_t& updated_bytes);
   bool is_snapshot_overdue() const;
+  bool is_index_large() const;
   void begin_snapshot(bool is_urgent);
   void end_snapshot(bool wait);
   Status write_snapshot_now(const SnapshotJob& job);

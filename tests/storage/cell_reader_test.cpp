@@ -80,6 +80,36 @@ RC_GTEST_PROP(CellReader, reads_equal_a_map_across_updates_moves_and_restarts, (
   }
 }
 
+TEST(CellReader, many_deleted_cells_start_a_snapshot_before_the_log_is_full) {
+  const simulation::SqliteVfs disk;
+  const auto store =
+      SqliteStorage::open({.directory = "/store", .vfs = disk.name(), .boot_id = "boot"}).value();
+  ASSERT_TRUE(store->load_paged(std::make_shared<CellCache>()));
+  const auto write = [&](int keys, const std::string& bytes) {
+    PersistBatch batch;
+    batch.spaces.push_back({first, ReplicaId::from_words(1, 1)});
+    StoredCells& cells = batch.cells.emplace_back(CellsRecord{first, {}}).cells;
+    for (int i = 0; i < keys; ++i) cells.push_back({key_of(i), bytes});
+    ASSERT_TRUE(store->write(batch));
+  };
+  const auto blocks = [&] {
+    return sqlite::Connection::open("/store/rejoin.db", SQLITE_OPEN_READWRITE, disk.name())
+        .value()
+        ->query_integer("SELECT count(*) FROM blocks")
+        .value();
+  };
+
+  for (int round = 0; round < 5; ++round) {
+    write(1000, "");
+    write(3001, "x");
+  }
+  EXPECT_EQ(blocks(), 0);
+  write(3000, "");
+  EXPECT_EQ(blocks(), 1);
+  EXPECT_EQ(read_from(*store->cell_store()->cells_of(first), "").value(),
+            (Model{{key_of(3000), "x"}}));
+}
+
 class DamagedBlock : public testing::TestWithParam<const char*> {};
 
 TEST_P(DamagedBlock, fails_only_the_reads_of_its_keys) {

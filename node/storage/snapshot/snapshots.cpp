@@ -18,6 +18,7 @@ namespace {
 constexpr std::uint64_t commits_bytes_max = 256u << 20;
 // On a node with little memory, they may take so many times the size of a full log instead.
 constexpr std::uint64_t held_logs_max = 4;
+constexpr std::size_t deleted_index_bytes_min = 256u << 10;  // that justify a snapshot
 // Larger blocks compress better, but each changed cell rewrites its whole block.
 constexpr std::size_t block_bytes_max = 16u << 10;
 constexpr std::size_t block_bytes_min = 256;
@@ -142,6 +143,16 @@ bool DiskStore::is_snapshot_overdue() const {
          (log_->bytes() > bytes_max * 3 / 2 || (reader_ && reader_->index_bytes() > bytes_max));
 }
 
+bool DiskStore::is_index_large() const {
+  if (!reader_ || wait_until_bytes_ != 0) return false;
+  // Small cells take several times more memory in an index than in a commit.
+  if (reader_->index_bytes() > options_.vacuum_bytes_max / 2) return true;
+  // Short-lived keys fill the index of a small store with deleted cells, which scans must skip.
+  // Rewriting the database costs fewer bytes than it frees.
+  const std::size_t deleted = reader_->deleted_index_bytes();
+  return deleted > deleted_index_bytes_min && deleted > size_of(path_);
+}
+
 void DiskStore::begin_snapshot(bool is_urgent) {
   if (is_held_) {
     // The next snapshot, or the next start, reads all of these commits into memory.
@@ -151,14 +162,11 @@ void DiskStore::begin_snapshot(bool is_urgent) {
     release();
   }
   if (snapshot_.valid()) return;
-  // Small cells take several times more memory in an index than in a commit.
-  const bool is_index_large =
-      reader_ && reader_->index_bytes() > options_.vacuum_bytes_max / 2 && wait_until_bytes_ == 0;
   // An update also writes its pages to the journal. Waiting for as many bytes of commits as the
   // last one changed limits both to twice the commits, however scattered the changes are.
   const std::size_t due = std::max<std::size_t>(
       options_.vacuum_bytes_min, std::min<std::size_t>(updated_bytes_, options_.vacuum_bytes_max));
-  if (!is_urgent && !is_index_large && log_->bytes() < std::max(due, wait_until_bytes_)) return;
+  if (!is_urgent && !is_index_large() && log_->bytes() < std::max(due, wait_until_bytes_)) return;
   SnapshotJob job = next_snapshot();
   if (!check_room(job).ok()) {
     wait_until_bytes_ = log_->bytes() + due / 4;
