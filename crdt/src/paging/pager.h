@@ -15,6 +15,7 @@
 
 #include "nodes/node_tree.h"
 #include "paging/checkpoint_index.h"
+#include "paging/pool_allocator.h"
 #include "values/function_ref.h"
 
 namespace rejoin {
@@ -103,6 +104,9 @@ class Pager final : public ChildLoader {
     bool is_queued = false;
   };
 
+  using Units = std::unordered_map<NodeIndex, Unit, std::hash<NodeIndex>, std::equal_to<>,
+                                   PoolAllocator<std::pair<const NodeIndex, Unit>>>;
+
   // A child that the source lacks. Path hashes of short names collide, so it is stored in full.
   struct Absence {
     NodeRef parent;
@@ -143,8 +147,8 @@ class Pager final : public ChildLoader {
   const std::shared_ptr<CellCache> cache_;
   CheckpointIndex index_;
 
-  std::unordered_map<NodeIndex, Unit> units_;  // looked up, never iterated
-  std::deque<NodeRef> queue_;                  // candidates for eviction, in CLOCK order
+  Units units_;                // looked up, never iterated
+  std::deque<NodeRef> queue_;  // candidates for eviction, in CLOCK order
   std::vector<NodeRef> unsaved_;
   std::vector<NodeRef> saving_;  // in the pending checkpoint
   // Cells that the source may still show, with the checkpoint that deletes each.
