@@ -81,12 +81,6 @@ class Member(Node):
     def health(self, part: str = "reasons") -> str:
         return "\n".join(self.ask("health")[part])
 
-    def memory(self, field: str) -> int:
-        """Bytes, by a name in /proc/PID/status."""
-        assert self.process
-        status = Path(f"/proc/{self.process.pid}/status").read_text()
-        return int(status.split(field + ":")[1].split()[0]) * 1024
-
     def check_understanding(self) -> None:
         counters = self.ask("status")["counters"]
         assert counters["divergences"] == 0, self.log()

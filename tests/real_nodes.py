@@ -93,6 +93,12 @@ class Node:
     def log(self) -> str:
         return self.log_file.read_text(errors="replace")
 
+    def memory(self, field: str) -> int:
+        """Bytes, by a name in /proc/PID/status."""
+        assert self.process
+        status = Path(f"/proc/{self.process.pid}/status").read_text()
+        return int(status.split(field + ":")[1].split()[0]) * 1024
+
     def answer(self, command: str, **fields: Any) -> dict[str, Any]:
         """The admin socket's answer, be it an error."""
         with socket.socket(socket.AF_UNIX) as door:

@@ -1,18 +1,11 @@
 """The memory that a node returns to the system when it comes to rest."""
 
-import re
-from pathlib import Path
 from random import Random
 
 from real_nodes import Node, wait_until
 
 KEYS = 100_000
 HEAP_BYTES_PER_KEY_MAX = 470
-
-
-def heap_bytes(node):
-    status = Path(f"/proc/{node.process.pid}/status").read_text()
-    return 1024 * int(re.search(r"RssAnon:\s+(\d+)", status)[1])
 
 
 def test_packing_many_small_keys_returns_their_pages(tmp_path):
@@ -24,4 +17,4 @@ def test_packing_many_small_keys_returns_their_pages(tmp_path):
                 for key in range(first, first + 100)
             ]
             node.ask("apply", space="s", ops=ops, wait={"durable": True})
-        wait_until(lambda: heap_bytes(node) < KEYS * HEAP_BYTES_PER_KEY_MAX, "a smaller heap")
+        wait_until(lambda: node.memory("RssAnon") < KEYS * HEAP_BYTES_PER_KEY_MAX, "a smaller heap")

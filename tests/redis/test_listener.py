@@ -7,7 +7,6 @@ import ssl
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
-from pathlib import Path
 
 import pytest
 from http_client import make_certificate, rule, token_of
@@ -22,11 +21,6 @@ def exchange(port, data):
     with socket.create_connection(("127.0.0.1", port), PATIENCE) as connection:
         connection.sendall(data)
         return connection.makefile("rb").read()
-
-
-def peak_memory(node):
-    status = Path(f"/proc/{node.process.pid}/status").read_text()
-    return int(re.search(r"VmHWM:\s+(\d+)", status)[1]) << 10
 
 
 @pytest.fixture
@@ -194,7 +188,7 @@ def test_endless_transactions_and_replies_take_bounded_memory(tmp_path):
             for _ in range(100):
                 call(client, "PUBLISH", "c", value)
             wait_until(lambda: "connected_clients:1\r" in call(client, "INFO"))
-        assert peak_memory(node) < 200e6
+        assert node.memory("VmHWM") < 200e6
 
 
 def test_patterns_cannot_make_matching_slow(client):
@@ -333,7 +327,7 @@ def test_a_database_larger_than_memory(tmp_path):
         assert sorted(scan(lambda: client)) == sorted(f"key:{i}" for i in range(count))
         assert len(call(client, "KEYS", "key:123*")) == 111
         assert call(client, "MGET", "key:0", "none", "key:77") == [value, None, value]
-        assert peak_memory(node) < count * len(value)
+        assert node.memory("VmHWM") < count * len(value)
         assert pipeline(client, ["FLUSHDB"], ["DBSIZE"]) == ["OK", 0]
 
 

@@ -8,7 +8,6 @@ import socket
 import subprocess
 import time
 from contextlib import ExitStack
-from pathlib import Path
 
 import attached
 import pytest
@@ -159,11 +158,6 @@ def measured(node, *arguments):
     return done.stdout, float(seconds), int(kibibytes) * 1024
 
 
-def peak_bytes(node):
-    status = Path(f"/proc/{node.process.pid}/status").read_text()
-    return int(re.search(r"VmHWM:\s+(\d+)", status)[1]) * 1024
-
-
 @pytest.mark.parametrize(
     ("sessions", "turns", "turn_bytes", "config", "store_min"),
     [
@@ -210,5 +204,5 @@ def test_a_large_node(service, tmp_path, sessions, turns, turn_bytes, config, st
         node.destroy()
         node.change(seed_url=URL)
         assert node.start().hashes() == hashes
-        print(f"seeded and started, peak {peak_bytes(node) // MB} MB")
+        print(f"seeded and started, peak {node.memory('VmHWM') // MB} MB")
         node.destroy()
