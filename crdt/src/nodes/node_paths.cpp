@@ -75,10 +75,12 @@ void sort_for_paths(const NodeTree& tree, std::vector<NodeIndex>& nodes) {
   constexpr std::size_t by_name_max = 100'000;
   const bool by_name = nodes.size() <= by_name_max;
   std::sort(nodes.begin(), nodes.end(), [&](NodeIndex a, NodeIndex b) {
-    if (tree.node(a).parent != tree.node(b).parent)
-      return tree.node(a).parent < tree.node(b).parent;
-    if (by_name && tree.node(a).key != tree.node(b).key) return tree.node(a).key < tree.node(b).key;
-    return a < b;
+    const Node& left = tree.node(a);
+    const Node& right = tree.node(b);
+    if (left.parent != right.parent) return left.parent < right.parent;
+    if (!by_name) return a < b;
+    const auto order = left.key <=> right.key;
+    return order == 0 ? a < b : order < 0;
   });
 }
 

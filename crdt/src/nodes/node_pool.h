@@ -25,7 +25,7 @@ class NodePool {
   NodePool& operator=(const NodePool&) = delete;
 
   // A reference is good until the next call of pack_idle(), or of grow() while loading.
-  Node& operator[](NodeIndex index) const {
+  [[gnu::always_inline]] Node& operator[](NodeIndex index) const {
     const Word chunk = chunks_[index >> chunk_bits].load(std::memory_order_acquire);
     Node* const nodes = (chunk & idle) == 0 ? nodes_of(chunk) : awake(index >> chunk_bits);
     return nodes[index & (chunk_size - 1)];

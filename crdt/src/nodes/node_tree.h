@@ -29,8 +29,8 @@ class NodeTree {
 
   NodeTree();
 
-  Node& node(NodeIndex index) { return pool_[index]; }
-  const Node& node(NodeIndex index) const { return pool_[index]; }
+  [[gnu::always_inline]] Node& node(NodeIndex index) { return pool_[index]; }
+  [[gnu::always_inline]] const Node& node(NodeIndex index) const { return pool_[index]; }
   // All nodes lie below it; not all that do are in use.
   NodeIndex end() const { return end_; }
   std::size_t size() const { return in_use_; }
