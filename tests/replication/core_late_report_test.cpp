@@ -10,7 +10,7 @@ namespace rejoin::node::worlds::core_late_report_test {
 
 using std::chrono::seconds;
 
-TEST(CoreLateReport, a_needless_reconciliation_does_not_block_other_spaces) {
+void expect_other_space_to_converge(bool delivers_digests) {
   const auto adjust = [](CoreOptions& options) {
     options.takes_pieces = false;
     options.outgoing_transfers_max = options.compare_from_bytes = options.recent_bytes_max = 1;
@@ -22,7 +22,8 @@ TEST(CoreLateReport, a_needless_reconciliation_does_not_block_other_spaces) {
   transport::Message late;
   w.tap = [&](const std::string& from, const Send& send) {
     if (from == "b") late = transport::decode(send.bytes).value();
-    return from == "b" || std::string_view(send.kind) != "events";
+    const std::string_view kind = send.kind;
+    return from == "b" ? delivers_digests || kind != "digests" : kind != "events";
   };
   w.run_for(seconds(5));
   transport::ClockReport report;
@@ -37,6 +38,15 @@ TEST(CoreLateReport, a_needless_reconciliation_does_not_block_other_spaces) {
 
   EXPECT_TRUE(w.converge("other", seconds(10)));
   EXPECT_EQ(w.core("a").counters().comparisons, 1U);
+  EXPECT_LE((w.messages_sent[{"a", "sketch"}]), delivers_digests ? 2U : 3U);
+}
+
+TEST(CoreLateReport, a_needless_reconciliation_does_not_block_other_spaces) {
+  expect_other_space_to_converge(true);
+}
+
+TEST(CoreLateReport, a_needless_reconciliation_ends_without_an_equal_digest) {
+  expect_other_space_to_converge(false);
 }
 
 }  // namespace rejoin::node::worlds::core_late_report_test

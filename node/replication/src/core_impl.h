@@ -116,8 +116,8 @@ struct Core::Impl {
   CatchUp catch_up{
       context, {broadcast, comparisons, copies, holdings, peers, sender, transfers, visibility}};
   Comparisons comparisons{context,
-                          {exchange, holdings, interest, own_ids, peers, rebases, scheduler, sender,
-                           timers, transfers, visibility}};
+                          {exchange, holdings, interest, own_ids, peers, rebases, reports,
+                           scheduler, sender, timers, transfers, visibility}};
   Transfers transfers{context, {broadcast, changes,    comparisons, copies,    devices, exchange,
                                 holdings,  interest,   log,         own_ids,   peers,   rebases,
                                 reports,   retirement, room,        scheduler, sender,  sources,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "catch_up/exchange.h"
+#include "catch_up/reports.h"
 #include "fleet/rebases.h"
 #include "garbage/retirement.h"
 #include "membership/interest.h"
@@ -197,6 +198,9 @@ Micros Comparisons::run(SpaceReplica& space, const Peer& peer) {
       if (peer.alive && now() - comparing.sent_at >= patience) {
         ++comparing.silences;
         send_symbols(space, peer);
+        // A peer that needs nothing does not answer. Its report frees the transfer slot, and must
+        // not wait for a catch-up from another peer, which may need that slot.
+        if (comparing.silences > 1) uses_.reports.send(space, peer, true);
       }
       next = std::min(end, now() + patience);
     }

@@ -20,6 +20,7 @@ class Comparisons : Part {
     OwnIds& own_ids;
     Peers& peers;
     Rebases& rebases;
+    Reports& reports;
     Scheduler& scheduler;
     Sender& sender;
     Timers& timers;
