@@ -56,5 +56,9 @@ TEST(Checks, an_idle_node_may_answer_a_message_that_a_fault_has_delayed) {
   EXPECT_EQ(run(find_scenario("lossy_mesh").value(), {.seed = 165887630}).failure, "");
 }
 
+TEST(Checks, a_bit_flip_found_after_the_heal_may_cost_unreplicated_writes) {
+  EXPECT_EQ(run(find_scenario("disk_faults").value(), {.seed = 218919392}).failure, "");
+}
+
 }  // namespace regression_test
 }  // namespace rejoin::simulation

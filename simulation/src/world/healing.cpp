@@ -23,6 +23,14 @@ std::vector<Host*> keepers_of(const Workload::Space& space, std::vector<Host*> h
   return hosts;
 }
 
+Clock joined_clock(const Workload::Space& space, const std::vector<Host*>& hosts) {
+  Clock clock;
+  for (const Host* host : keepers_of(space, hosts)) {
+    clock.join(host->document(space.name).clock_with_retired());
+  }
+  return clock;
+}
+
 }  // namespace
 
 void Healing::begin() {
@@ -39,6 +47,14 @@ void Healing::begin() {
 
 void Healing::restart_deadline() { limit_began_ = world_.queue_.now(); }
 
+void Healing::note_late_damage() {
+  const std::vector<Host*> hosts = world_.all_hosts();
+  if (alive_at_heal_.empty() || !std::ranges::all_of(hosts, &Host::up)) return;
+  for (const auto& space : world_.services_->spaces) {
+    alive_at_heal_[space.name].meet(joined_clock(space, hosts));
+  }
+}
+
 // Those whose disk could not be read until now.
 void Healing::start_all(const std::vector<Host*>& hosts) {
   for (Host* host : hosts) {
@@ -52,9 +68,7 @@ void Healing::heal_all() {
   start_all(world_.all_hosts());
   if (world_.failed()) return;
   for (const auto& space : world_.services_->spaces) {
-    Clock& alive = alive_at_heal_[space.name];
-    for (const Host* host : keepers_of(space, world_.all_hosts()))
-      alive.join(host->document(space.name).clock_with_retired());
+    alive_at_heal_[space.name].join(joined_clock(space, world_.all_hosts()));
   }
   world_.queue_.after(Duration(0), [this] { check_agreement(); });
   world_.queue_.after(converge_within_, [this, began = phase_began_] {

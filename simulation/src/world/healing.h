@@ -34,6 +34,8 @@ class Healing {
   //   rewritten, so it happens once per node.
   // - A TTL ends, which makes the node vote for the removal: once per entry and process.
   void restart_deadline();
+  // Damage from before the heal has forced a restart, which loses what only that node had.
+  void note_late_damage();
 
  private:
   enum class Phase {

@@ -254,6 +254,7 @@ void World::store_damaged(Host& host) {
     if (!hosts_[node]->up()) return;
     crash(node, true);
     if (!failed()) restart(node);
+    if (!failed()) healing_.note_late_damage();
   });
 }
 
