@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core_world.h"
@@ -53,7 +54,6 @@ class Fleet : public World {
     return core(name).peer_problems(now_of(name));
   }
 
- private:
   void add_member(const std::string& name, const std::vector<std::string>& peers) {
     const auto adjust = [](CoreOptions& options) {
       options.badge = Badge{hash_bytes(options.name).low, 1, false};
@@ -134,6 +134,40 @@ TEST(CoreClones, only_the_first_of_successive_clones_inherits_the_rights) {
   w.heal();
   EXPECT_TRUE(w.converge());
   w.check_everything();
+}
+
+TEST(CoreClones, a_witness_that_learns_of_more_spending_must_confirm_again) {
+  Fleet w(1);
+  w.add_member("other", {"hub"});
+  w.start("shop");
+  w.run_for(seconds(5));
+  const auto shop_image = w.machine("shop").disk;
+  const auto hub_image = w.machine("hub").disk;
+  ASSERT_EQ(w.spend("shop", 6), 6);
+  ASSERT_TRUE(w.converge());
+  w.isolate("other");
+  for (const char* name : {"shop", "hub"}) w.crash(name);
+  w.machine("shop").disk = shop_image;
+  w.machine("hub").disk = hub_image;
+  for (const char* name : {"shop", "hub"}) w.start(name);
+
+  bool delivers_claim = false;
+  w.tap = [&](const std::string& from, const Send& send) {
+    const std::string_view kind = send.kind;
+    if (kind != "events" && kind != "chunk") return true;
+    return from == "shop" ? delivers_claim : send.to != "shop";
+  };
+  w.run_for(seconds(3));
+  w.heal();
+  w.run_for(seconds(10));
+  delivers_claim = true;
+  w.run_for(seconds(30));
+  EXPECT_EQ(w.spend("shop", 10), 0);
+
+  w.tap = nullptr;
+  ASSERT_TRUE(w.converge());
+  w.run_for(seconds(5));
+  EXPECT_EQ(w.spend("shop", 10), 4);
 }
 
 TEST(CoreClones, a_late_clone_does_not_take_the_rights_of_a_stopped_winner) {

@@ -138,7 +138,11 @@ void Reports::on_report(const Peer& peer, const transport::ClockReport& message)
     return entry.first.is_kin_of(space.document.self()) &&
            entry.second > space.document.seen(entry.first);
   });
-  if (!holds_more) own_ids.confirm(space, peer, message.durable);
+  if (holds_more) {
+    own_ids.withdraw_confirmation(space, peer);
+  } else {
+    own_ids.confirm(space, peer, message.durable);
+  }
 
   // One that does not understand us must be told what we leave out, too.
   holding.set_may_lack_retired(told->lacks_retired || !told->durable || message.puzzled);

@@ -106,6 +106,11 @@ void OwnIds::confirm(SpaceReplica& space, const Peer& peer, const Clock& durable
   if (state.awaits_rights && state.confirmed_by.insert(peer.name).second) review(space);
 }
 
+void OwnIds::withdraw_confirmation(const SpaceReplica& space, const Peer& peer) {
+  State& state = spaces_[space];
+  if (state.in_doubt) state.confirmed_by.erase(peer.name);
+}
+
 void OwnIds::review(SpaceReplica& space) {
   State& state = spaces_[space];
   if (!state.awaits_rights) return;

@@ -47,6 +47,8 @@ class OwnIds : Part {
   // The peer holds no more than is here of what this node wrote before it was started.
   // `durable` is what it has on disk.
   void confirm(SpaceReplica& space, const Peer& peer, const Clock& durable);
+  // The peer has writes of this node's lineage that are missing here, and that may spend rights.
+  void withdraw_confirmation(const SpaceReplica& space, const Peer& peer);
   // Inherits the rights of earlier ids if it is safe by now.
   void review(SpaceReplica& space);
   void review_soon() { review_at_ = now(); }  // all spaces
