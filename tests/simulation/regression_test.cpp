@@ -60,5 +60,9 @@ TEST(Checks, a_bit_flip_found_after_the_heal_may_cost_unreplicated_writes) {
   EXPECT_EQ(run(find_scenario("disk_faults").value(), {.seed = 218919392}).failure, "");
 }
 
+TEST(Checks, a_clock_that_was_far_ahead_at_the_last_write_may_have_been_reset) {
+  EXPECT_EQ(run(find_scenario("overlay").value(), {.seed = 218919656}).failure, "");
+}
+
 }  // namespace regression_test
 }  // namespace rejoin::simulation

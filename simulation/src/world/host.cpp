@@ -495,7 +495,7 @@ void Host::check_write(const std::string& space, const Event& event) {
                                                   ", " + why);
   };
   // Times of a clock that was far ahead, and is no more, may end with that.
-  // The node may have reset its clock at the jump, although the wall clock has come closer since.
+  // The node may have reset its clock back then, although the wall clock has come closer since.
   const bool was_ahead = was_ahead_ || is_far_ahead(last_time_.millis());
   if (time <= last_time_ && !was_ahead) {
     return broken("but had already written at " + last_time_.to_string());
@@ -508,7 +508,7 @@ void Host::check_write(const std::string& space, const Event& event) {
       declared_, [&](const Workload::Space& one) { return one.name == space; });
   if (declared != declared_.end() && declared->durable) {
     last_time_ = time;
-    was_ahead_ = false;
+    was_ahead_ = is_far_ahead(time.millis());
   }
 }
 
