@@ -123,8 +123,7 @@ bool Healing::agree(const std::vector<Host*>& hosts) const {
 
 std::string Healing::disagreement(const std::vector<Host*>& hosts) const {
   for (const auto& space : world_.services_->spaces) {
-    Clock all;
-    for (const Host* host : hosts) all.join(host->document(space.name).clock_with_retired());
+    const Clock all = joined_clock(space, hosts);
     for (const Host* host : keepers_of(space, hosts)) {
       const Clock& here = host->document(space.name).clock_with_retired();
       if (here == all) continue;

@@ -106,6 +106,8 @@ void OwnIds::confirm(SpaceReplica& space, const Peer& peer, const Clock& durable
   if (state.awaits_rights && state.confirmed_by.insert(peer.name).second) review(space);
 }
 
+// A confirmed node must not fall back into doubt when a clone of it writes: it would give up its
+// id.
 void OwnIds::withdraw_confirmation(const SpaceReplica& space, const Peer& peer) {
   State& state = spaces_[space];
   if (state.in_doubt) state.confirmed_by.erase(peer.name);
