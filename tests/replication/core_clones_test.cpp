@@ -19,16 +19,21 @@ using ::testing::IsEmpty;
 
 const std::vector<std::string> clone_names{"one", "two", "three"};
 
-// A hub and a stopped shop that holds ten rights.
+// A hub and a stopped shop that holds ten rights in one of the spaces "s" and "t".
 class Fleet : public World {
  public:
-  explicit Fleet(std::uint64_t seed) : World(seed) {
+  explicit Fleet(std::uint64_t seed, const std::string& space = "s") : World(seed) {
     check_gate = false;
     add_member("hub", {});
     add_member("shop", {"hub"});
-    write("shop", [](Transaction& t) { return t.root().bounded_counter("stock").increment(10); });
+    restock(space);
     run_for(seconds(5));
     crash("shop");
+  }
+
+  void restock(const std::string& space) {
+    const auto add = [](Transaction& t) { return t.root().bounded_counter("stock").increment(10); };
+    write("shop", add, space);
   }
 
   void start_clone(const std::string& name) {
@@ -60,7 +65,7 @@ class Fleet : public World {
       options.forget_after = hours(1);
       options.idle_interval = defaults::idle_interval;
     };
-    add(name, peers, adjust, {{"s", true}, {members_space, true}});
+    add(name, peers, adjust, {{"s", true}, {"t", true}, {members_space, true}});
   }
 };
 
@@ -165,6 +170,53 @@ TEST(CoreClones, a_witness_that_learns_of_more_spending_must_confirm_again) {
   EXPECT_EQ(w.spend("shop", 10), 0);
 
   w.tap = nullptr;
+  ASSERT_TRUE(w.converge());
+  w.run_for(seconds(5));
+  EXPECT_EQ(w.spend("shop", 10), 4);
+}
+
+TEST(CoreClones, spending_reported_before_the_first_counter_arrives_blocks_inheritance) {
+  Fleet w(1, "t");
+  w.add_member("early", {"shop"});
+  w.add_member("late", {"hub"});
+  w.start("shop");
+  w.put("shop", "price", 1);
+  w.run_for(seconds(5));
+  const auto shop_image = w.machine("shop").disk;
+  const auto hub_image = w.machine("hub").disk;
+  w.restock("s");
+  ASSERT_TRUE(w.converge());
+  w.isolate("early");
+  ASSERT_EQ(w.spend("shop", 6), 6);
+  w.run_for(seconds(5));
+  w.isolate("late");
+  for (const char* name : {"shop", "hub"}) w.crash(name);
+  w.machine("shop").disk = shop_image;
+  w.machine("hub").disk = hub_image;
+  for (const char* name : {"shop", "hub"}) w.start(name);
+  w.put("shop", "price", 2);
+
+  // The hub confirms and then reports both writes. Only the first write reaches the shop.
+  bool delivers_claim = false;
+  w.tap = [&](const std::string& from, const Send& send) {
+    const std::string_view kind = send.kind;
+    if (from == "early" || (kind != "events" && kind != "chunk")) return true;
+    return from == "shop" ? delivers_claim : send.to != "shop";
+  };
+  w.run_for(seconds(3));
+  w.heal();
+  w.isolate("early");
+  w.run_for(seconds(10));
+  delivers_claim = true;
+  w.run_for(seconds(30));
+  w.heal();
+  for (const char* name : {"hub", "late"}) w.cut("early", name);
+  w.run_for(seconds(60));
+  ASSERT_EQ(w.document("shop").root().bounded_counter("stock").value(), 10);
+  EXPECT_EQ(w.spend("shop", 10), 0);
+
+  w.tap = nullptr;
+  w.heal();
   ASSERT_TRUE(w.converge());
   w.run_for(seconds(5));
   EXPECT_EQ(w.spend("shop", 10), 4);

@@ -106,11 +106,8 @@ void OwnIds::confirm(SpaceReplica& space, const Peer& peer, const Clock& durable
   if (state.awaits_rights && state.confirmed_by.insert(peer.name).second) review(space);
 }
 
-// A confirmed node must not fall back into doubt when a clone of it writes: it would give up its
-// id.
 void OwnIds::withdraw_confirmation(const SpaceReplica& space, const Peer& peer) {
-  State& state = spaces_[space];
-  if (state.in_doubt) state.confirmed_by.erase(peer.name);
+  spaces_[space].confirmed_by.erase(peer.name);
 }
 
 void OwnIds::review(SpaceReplica& space) {
@@ -122,7 +119,8 @@ void OwnIds::review(SpaceReplica& space) {
   const bool is_confirmed = confirmed_at <= now();
   if (!is_confirmed) review_at_ = std::min(review_at_, confirmed_at);
   const bool inherits = is_confirmed && uses_.succession.is_granted();
-  state.in_doubt = has_rights ? !inherits : !is_confirmed;
+  // Without rights, doubt never returns: a clone's writes would make the original give up its id.
+  state.in_doubt = has_rights ? !inherits : state.in_doubt && !is_confirmed;
   if (!inherits) return;
   state.awaits_rights = false;
   state.confirmed_by.clear();
