@@ -24,10 +24,16 @@ END
 
 
 @pytest.fixture
-def campaign(tmp_path, monkeypatch):
-    program, record = tmp_path / "rejoin", tmp_path / "campaign.json"
-    program.write_text(SIMULATOR)
-    program.chmod(0o755)
+def program(tmp_path):
+    path = tmp_path / "rejoin"
+    path.write_text(SIMULATOR)
+    path.chmod(0o755)
+    return path
+
+
+@pytest.fixture
+def campaign(program, tmp_path, monkeypatch):
+    record = tmp_path / "campaign.json"
 
     def run(trace, failing):
         monkeypatch.setenv("TRACE", trace)
@@ -48,3 +54,18 @@ def test_a_restarted_scenario_retries_its_failing_seeds_until_they_pass(campaign
     assert first_seed > 2
 
     assert campaign("new", failing=0) == (0, first_seed, [])
+
+
+def test_only_adds_no_seeds_to_other_scenarios(program, tmp_path, monkeypatch):
+    record = tmp_path / "campaign.json"
+    monkeypatch.setenv("FAILING", "0")
+
+    def seeds_after(scenario, trace):
+        monkeypatch.setenv("TRACE", trace)
+        options = ["--only", scenario, "--seeds", "1", "--at-least", "20"]
+        subprocess.run([SCRIPT, "--program", program, "--record", record, *options], check=True)
+        return {name: done["seeds"] for name, done in json.loads(record.read_text()).items()}
+
+    assert seeds_after("star", "old") == {"star": 20}
+    assert seeds_after("overlay", "old") == {"star": 20, "overlay": 20}
+    assert seeds_after("overlay", "new") == {"star": 0, "overlay": 20}
