@@ -44,6 +44,16 @@ class Fleet : public World {
     start(name);
   }
 
+  // Returns a function that restarts the shop and the hub from their current disks.
+  auto snapshot() {
+    return [this, shop = machine("shop").disk, hub = machine("hub").disk] {
+      for (const char* name : {"shop", "hub"}) crash(name);
+      machine("shop").disk = shop;
+      machine("hub").disk = hub;
+      for (const char* name : {"shop", "hub"}) start(name);
+    };
+  }
+
   // Returns how many of `wanted` rights the machine could spend.
   std::int64_t spend(const std::string& name, std::int64_t wanted) {
     std::int64_t spent = 0;
@@ -146,15 +156,11 @@ TEST(CoreClones, a_witness_that_learns_of_more_spending_must_confirm_again) {
   w.add_member("other", {"hub"});
   w.start("shop");
   w.run_for(seconds(5));
-  const auto shop_image = w.machine("shop").disk;
-  const auto hub_image = w.machine("hub").disk;
+  const auto roll_back = w.snapshot();
   ASSERT_EQ(w.spend("shop", 6), 6);
   ASSERT_TRUE(w.converge());
   w.isolate("other");
-  for (const char* name : {"shop", "hub"}) w.crash(name);
-  w.machine("shop").disk = shop_image;
-  w.machine("hub").disk = hub_image;
-  for (const char* name : {"shop", "hub"}) w.start(name);
+  roll_back();
 
   bool delivers_claim = false;
   w.tap = [&](const std::string& from, const Send& send) {
@@ -182,18 +188,14 @@ TEST(CoreClones, spending_reported_before_the_first_counter_arrives_blocks_inher
   w.start("shop");
   w.put("shop", "price", 1);
   w.run_for(seconds(5));
-  const auto shop_image = w.machine("shop").disk;
-  const auto hub_image = w.machine("hub").disk;
+  const auto roll_back = w.snapshot();
   w.restock("s");
   ASSERT_TRUE(w.converge());
   w.isolate("early");
   ASSERT_EQ(w.spend("shop", 6), 6);
   w.run_for(seconds(5));
   w.isolate("late");
-  for (const char* name : {"shop", "hub"}) w.crash(name);
-  w.machine("shop").disk = shop_image;
-  w.machine("hub").disk = hub_image;
-  for (const char* name : {"shop", "hub"}) w.start(name);
+  roll_back();
   w.put("shop", "price", 2);
 
   // The hub confirms and then reports both writes. Only the first write reaches the shop.
@@ -261,6 +263,39 @@ TEST(CoreClones, a_running_original_and_its_clone_do_not_both_spend) {
   }
   EXPECT_EQ(spent, 0);
   EXPECT_EQ(w.spend("shop", 10), 10);
+}
+
+TEST(CoreClones, a_confirmed_original_without_rights_keeps_its_id_when_a_clone_writes) {
+  World w(1);
+  w.check_gate = false;
+  const SpaceList spaces{{"s", true}, {members_space, true}};
+  w.add_mesh({"hub", "shop"}, {}, spaces);
+  w.run_for(seconds(5));
+  w.crash("shop");
+  w.start("shop");
+  w.put("shop", "price", 1);
+  w.run_for(seconds(5));
+  const ReplicaId id = w.document("shop").self();
+
+  // The hub reports the clone's write, and a new peer makes the shop review its confirmations.
+  w.tap = [](const std::string&, const Send& send) {
+    const std::string_view kind = send.kind;
+    return send.to != "shop" || (kind != "events" && kind != "chunk");
+  };
+  w.cut("clone", "shop");
+  w.add_copy("clone", "shop", {"hub", "shop"});
+  w.put("clone", "price", 2);
+  w.run_for(seconds(5));
+  w.add("newcomer", {"shop"}, {}, spaces);
+  w.run_for(seconds(5));
+  ASSERT_TRUE(w.document("clone").self().is_kin_of(id));
+
+  w.heal();
+  w.run_for(seconds(30));
+  EXPECT_EQ(w.document("shop").self(), id);
+  EXPECT_FALSE(w.document("clone").self().is_kin_of(id));
+  w.tap = nullptr;
+  EXPECT_TRUE(w.converge());
 }
 
 TEST(CoreClones, the_rejection_of_an_impostor_does_not_concern_the_real_node) {
