@@ -5,6 +5,7 @@ import os
 import signal
 import socket
 import subprocess
+import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -15,6 +16,12 @@ PROGRAM = os.environ.get("REJOIN_PROGRAM", str(ROOT / "build/release/bin/rejoin"
 PATIENCE = 120.0  # seconds after which something counts as hanging
 
 T = TypeVar("T")
+
+
+def build_program() -> None:
+    """Brings PROGRAM up to date, unless REJOIN_PROGRAM names it."""
+    if "REJOIN_PROGRAM" not in os.environ:
+        subprocess.run([ROOT / "scripts/build", "rejoin_cli"], check=True, stdout=sys.stderr)
 
 
 def wait_until(holds: Callable[[], T], what: str = "the condition") -> T:
