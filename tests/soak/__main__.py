@@ -9,17 +9,15 @@ Builds the program unless REJOIN_PROGRAM names one. The exit code is 1 if a chec
 
 import argparse
 import math
-import os
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from real_nodes import ROOT
+from real_nodes import build_program
 from soak import checks, typescript
 from soak.rounds import Soak
 
@@ -69,8 +67,7 @@ def run(soak: Soak, minutes: float) -> None:
 def main() -> None:
     arguments = parse_arguments()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    if "REJOIN_PROGRAM" not in os.environ:
-        subprocess.run([ROOT / "scripts/build", "rejoin_cli"], check=True)
+    build_program()
     if has_node := bool(shutil.which("node")):
         typescript.build()
     else:
