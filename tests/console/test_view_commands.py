@@ -26,6 +26,17 @@ def test_pages_have_each_session_once_while_others_come(node: Node) -> None:
     assert "new" not in search(node)
 
 
+def test_a_search_continues_in_order_of_id_after_a_restart(node: Node) -> None:
+    names = [f"s{i}" for i in range(200)]
+    random.Random(1).shuffle(names)
+    write(node, *(turn(name, "user", "hello") for name in names))
+    first = node.ask("sessions", space=SPACE, limit=70)
+    node.stop()
+    node.start()
+    rest = search(node, cursor=first["next"])
+    assert [line["id"] for line in first["sessions"]] + rest == sorted(names)
+
+
 def test_search_finds_what_was_said_and_not_how_it_is_recorded(node: Node) -> None:
     call = {"name": "book", "arguments": '{"seat": "12C"}'}
     write(

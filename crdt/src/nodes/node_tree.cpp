@@ -182,6 +182,7 @@ NodeIndex NodeTree::new_node(NodeIndex parent, Type type, const Value& key, cons
     if ((table_used_ + 1) * 3 > table_.size() * 2) grow_table();
     table_insert({static_cast<std::uint32_t>(hash.low), index});
     ++table_used_;
+    child_order_.note_change(index);
   }
   n.in_use = true;
   ++in_use_;
@@ -255,6 +256,7 @@ void NodeTree::remove(NodeIndex index) {
 
 void NodeTree::unlink(NodeIndex index) {
   Node& n = node(index);
+  child_order_.note_change(index);
   table_erase(index);
   Node& p = node(n.parent);
   if (n.previous_sibling != no_node) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cells/effect.h"
+#include "nodes/child_order.h"
 #include "nodes/node.h"
 #include "nodes/node_pool.h"
 #include "rejoin/crdt/path.h"
@@ -84,6 +85,8 @@ class NodeTree {
     }
   }
 
+  const ChildOrder& child_order() const { return child_order_; }
+
   // Those whose path hashes begin with any of these.
   std::vector<NodeIndex> nodes_at(std::vector<std::uint64_t> places) const;
 
@@ -132,6 +135,7 @@ class NodeTree {
   void grow_table();
 
   NodePool pool_;
+  ChildOrder child_order_{pool_};
   NodeIndex end_ = 0;         // nodes ever used
   NodeIndex free_ = no_node;  // free ones are chained through next_sibling
   std::size_t in_use_ = 0;

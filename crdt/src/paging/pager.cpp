@@ -287,7 +287,8 @@ bool Pager::load_matching(NodeIndex index, FunctionRef<bool(NodeIndex)> is_wante
 // Keys sort by type, then by the length of the name, then by name. So each group of one type and
 // length is in name order, and the groups are merged.
 void Pager::visit_evicted(NodeIndex parent, std::string_view from,
-                          FunctionRef<bool(NodeIndex)> visit) {
+                          FunctionRef<bool(std::string_view)> is_end,
+                          FunctionRef<void(NodeIndex)> visit) {
   if (!tree_.node(parent).partial) return;
   const std::string prefix = stored_key(tree_, parent);
   struct Head {
@@ -313,18 +314,19 @@ void Pager::visit_evicted(NodeIndex parent, std::string_view from,
   while (!heads.empty()) {
     const Head head = heads.top();
     heads.pop();
+    const std::string_view name = head.step.key.contents();
+    if (name >= from && is_end(name)) return;
     advance(head.group, key_after(head.key));
-    if (head.step.key.contents() < from ||
+    if (name < from ||
         tree_.find_resident_child(parent, head.step.type, head.step.key) != no_node) {
       continue;
     }
     const std::size_t loaded_before = cache_->loaded_bytes;
     const NodeIndex child = load(parent, head.step);
     if (child == no_node) continue;
-    const bool goes_on = visit(child);
+    visit(child);
     unload(child);
     cache_->loaded_bytes = loaded_before;
-    if (!goes_on) return;
   }
 }
 

@@ -59,8 +59,10 @@ class Pager final : public ChildLoader {
   // only if one of its nodes is wanted.
   bool load_matching(NodeIndex index, FunctionRef<bool(NodeIndex)> is_wanted);
   // Visits the evicted children of a map whose names are not less than `from`, by name and type,
-  // until `visit` returns false. Each is in memory only during its visit.
-  void visit_evicted(NodeIndex parent, std::string_view from, FunctionRef<bool(NodeIndex)> visit);
+  // up to the first stored name for which `is_end` holds. Each is in memory only during its visit.
+  void visit_evicted(NodeIndex parent, std::string_view from,
+                     FunctionRef<bool(std::string_view)> is_end,
+                     FunctionRef<void(NodeIndex)> visit);
 
   // For a Prefetch: the key of the first unit on a path that must be read from the source.
   std::optional<std::string> first_evicted(std::span<const Step> steps);

@@ -162,7 +162,9 @@ bool Expiries::shows_below(NodeIndex index, NodeIndex mirror) const {
   }
   bool found = false;
   if (node.partial) {
-    pager_->visit_evicted(index, "", [&](NodeIndex child) { return !(found = is_shown(child)); });
+    pager_->visit_evicted(
+        index, "", [&](std::string_view) { return found; },
+        [&](NodeIndex child) { found = is_shown(child); });
   }
   return found;
 }

@@ -1,6 +1,7 @@
 #include "rejoin/crdt/types/map_walk.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "store/store.h"
 #include "types/view_access.h"
@@ -18,30 +19,32 @@ std::vector<Child> list_children(const MapView& map, std::string_view prefix, st
   const Store& store = *ViewAccess::store(map);
   from = std::max(from, prefix);
 
-  // Once `out` is full it is a max-heap. Returns false for a child beyond those that are wanted.
-  const auto offer = [&](NodeIndex child) {
+  const auto append = [&](NodeIndex child) {
     const Node& node = store.tree.node(child);
-    const std::string_view name = node.key.as_string();
-    const bool is_full = out.size() == most;
-    if (name < from || !name.starts_with(prefix) ||
-        (is_full &&
-         std::pair(name, node.type) > std::pair(std::string_view(out[0].name), out[0].type))) {
-      return false;
+    if ((!type || node.type == *type) && store.expiries.lists(child)) {
+      out.push_back({std::string(node.key.as_string()), node.type});
     }
-    if ((type && node.type != *type) || !store.expiries.lists(child)) return true;
-    if (is_full) {
-      std::pop_heap(out.begin(), out.end());
-      out.back() = {std::string(name), node.type};
-      std::push_heap(out.begin(), out.end());
-    } else {
-      out.push_back({std::string(name), node.type});
-      if (out.size() == most) std::make_heap(out.begin(), out.end());
-    }
-    return true;
   };
-  store.tree.for_each_resident_child(parent, offer);
-  if (store.pager) store.pager->visit_evicted(parent, from, offer);
-  std::sort(out.begin(), out.end());
+  // Tombstones, expired children and other types take up room in a page.
+  for (std::size_t count = most, seen = 0; out.size() < most; count *= 4) {
+    const auto page = store.tree.child_order().page(parent, prefix, from, count);
+    while (seen < page.size() && out.size() < most) append(page[seen++]);
+    if (page.size() < count) break;
+  }
+  if (!store.tree.node(parent).partial) return out;
+
+  const auto resident = std::ssize(out);
+  const auto is_end = [&](std::string_view name) {
+    const auto count_less = [&](auto begin, auto end) {
+      return std::ranges::lower_bound(begin, end, name, {}, &Child::name) - begin;
+    };
+    const auto middle = out.begin() + resident;
+    const auto less = count_less(out.begin(), middle) + count_less(middle, out.end());
+    return !name.starts_with(prefix) || std::cmp_greater_equal(less, most);
+  };
+  store.pager->visit_evicted(parent, from, is_end, append);
+  std::ranges::inplace_merge(out, out.begin() + resident);
+  if (out.size() > most) out.resize(most);
   return out;
 }
 
@@ -52,6 +55,15 @@ std::vector<Child> children_from(const MapView& map, std::string_view prefix, st
   return list_children(map, prefix, from, most, std::nullopt);
 }
 
+std::vector<std::string> maps_after(const MapView& map, const std::optional<std::string>& after,
+                                    std::size_t most) {
+  std::vector<std::string> names;
+  for (Child& child : list_children(map, "", after ? *after + '\0' : "", most, Type::map)) {
+    names.push_back(std::move(child.name));
+  }
+  return names;
+}
+
 std::optional<std::vector<std::string>> next_maps(const MapView& map,
                                                   const std::optional<std::string>& after,
                                                   std::size_t most) {
@@ -59,12 +71,7 @@ std::optional<std::vector<std::string>> next_maps(const MapView& map,
   const NodeIndex parent = ViewAccess::node(map);
   if (parent == no_node) return names;
   const Store& store = *ViewAccess::store(map);
-  if (store.tree.node(parent).partial) {
-    for (Child& one : list_children(map, "", after ? *after + '\0' : "", most, Type::map)) {
-      names.push_back(std::move(one.name));
-    }
-    return names;
-  }
+  if (store.tree.node(parent).partial) return maps_after(map, after, most);
   NodeIndex child = store.tree.node(parent).first_child;
   if (after) {
     const NodeIndex last = store.tree.find_child(parent, Type::map, Value(*after));

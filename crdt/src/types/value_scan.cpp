@@ -38,27 +38,21 @@ class ValueScan::Page {
   }
 
   void scan_children(NodeIndex map, const Position& at) {
-    std::vector<NodeIndex> resident;
-    store_.tree.for_each_resident_child(map, [&](NodeIndex child) {
-      if (name_of(child) >= at.from) resident.push_back(child);
-    });
+    const std::vector<NodeIndex> resident =
+        store_.tree.child_order().page(map, "", at.from, children_max + 1);
     std::optional<std::string> until;
-    if (resident.size() > children_max) {
-      const auto end = resident.begin() + children_max;
-      std::ranges::nth_element(resident, end, {}, [&](NodeIndex child) { return name_of(child); });
-      until = name_of(*end);
-    }
+    if (resident.size() > children_max) until = name_of(resident.back());
     std::size_t evicted = 0;
-    const auto scan_evicted = [&](NodeIndex child) {
-      if (until && name_of(child) >= *until) return false;
-      if (++evicted > children_max) {
-        until = name_of(child);
-        return false;
-      }
-      scan_child(at.map, child);
-      return true;
+    const auto is_end = [&](std::string_view name) {
+      if (until && name >= *until) return true;
+      if (evicted == children_max) until = name;
+      return evicted == children_max;
     };
-    if (store_.pager) store_.pager->visit_evicted(map, at.from, scan_evicted);
+    const auto scan_evicted = [&](NodeIndex child) {
+      ++evicted;
+      scan_child(at.map, child);
+    };
+    if (store_.pager) store_.pager->visit_evicted(map, at.from, is_end, scan_evicted);
     for (const NodeIndex child : resident) {
       if (!until || name_of(child) < *until) scan_child(at.map, child);
     }

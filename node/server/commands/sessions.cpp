@@ -34,15 +34,15 @@ class SessionSearch {
   }
 
   json walk(std::optional<std::string> after) {
+    if (after && !is_valid_cursor(*after)) {
+      refuse(ErrorCode::expired, "the session at the cursor was removed; restart the search",
+             *after);
+    }
     const auto deadline = std::chrono::steady_clock::now() + search_a_request;
     do {
       const auto copies = copy_behind(after);
-      if (!copies) {
-        refuse(ErrorCode::expired, "the session at the cursor was removed; restart the search",
-               *after);
-      }
-      if (copies->empty()) return answer(nullptr);
-      for (const SessionFilter::Copy& copy : *copies) {
+      if (copies.empty()) return answer(nullptr);
+      for (const SessionFilter::Copy& copy : copies) {
         if (found_.size() == limit_) return answer(*after);
         judge(copy);
         after = copy.id;
@@ -69,17 +69,22 @@ class SessionSearch {
   }
 
  private:
-  std::optional<std::vector<SessionFilter::Copy>> copy_behind(
-      const std::optional<std::string>& after) const {
-    std::optional<std::vector<SessionFilter::Copy>> copies;
+  // A removed session is a valid cursor until it is garbage-collected.
+  bool is_valid_cursor(const std::string& id) const {
+    bool is_valid = false;
+    space_.read([&](const Document& document) {
+      is_valid = next_maps(document.root().at(path_), id, 0).has_value();
+    });
+    return is_valid;
+  }
+
+  std::vector<SessionFilter::Copy> copy_behind(const std::optional<std::string>& after) const {
+    std::vector<SessionFilter::Copy> copies;
     space_.read([&](const Document& document) {
       const MapView sessions = document.root().at(path_);
-      const auto ids = next_maps(sessions, after, sessions_a_look);
-      if (!ids) return;
-      copies.emplace();
       std::size_t turns = 0;
-      for (const std::string& id : *ids) {
-        turns += copies->emplace_back(filter_.copy(sessions, id)).turns.size();
+      for (const std::string& id : maps_after(sessions, after, sessions_a_look)) {
+        turns += copies.emplace_back(filter_.copy(sessions, id)).turns.size();
         if (turns >= turns_a_look) return;
       }
     });
