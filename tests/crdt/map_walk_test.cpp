@@ -16,9 +16,9 @@ const ReplicaId replica = ReplicaId::from_words(1, 1);
 
 std::string name_of(int number) { return std::to_string(100'000 + number); }
 
-void add_maps(PagedSite& site, int first, int end) {
+void add_maps(PagedSite& site, int count) {
   site.commit([&](MapRef root) {
-    for (int i = first; i < end; ++i) ASSERT_TRUE(root.map(name_of(i)).counter("n").add(1));
+    for (int i = 0; i < count; ++i) ASSERT_TRUE(root.map(name_of(i)).counter("n").add(1));
   });
 }
 
@@ -30,7 +30,7 @@ std::size_t accessed_bytes(Document& document) {
 
 TEST(MapWalk, a_later_page_does_not_visit_all_resident_children) {
   PagedSite site(replica);
-  add_maps(site, 0, 20'000);
+  add_maps(site, 20'000);
   EXPECT_EQ(children_from(site.document.root(), "", "", 64).size(), 64u);
   const std::size_t all = accessed_bytes(site.document);
   EXPECT_EQ(children_from(site.document.root(), "", name_of(64), 64).back().name, name_of(127));
@@ -45,7 +45,7 @@ TEST(MapWalk, a_later_page_does_not_visit_all_resident_children) {
 
 TEST(MapWalk, a_page_does_not_read_the_store_beyond_its_end) {
   PagedSite site(replica);
-  add_maps(site, 0, 5000);
+  add_maps(site, 5000);
   site.cool();
   const MapView root = site.document.root();
   for (int i = 0; i < 4999; ++i) ASSERT_TRUE(root.contains(name_of(i), Type::map));
@@ -59,7 +59,7 @@ TEST(MapWalk, a_page_does_not_read_the_store_beyond_its_end) {
 
 TEST(MapWalk, next_maps_is_newest_first_unless_children_are_evicted) {
   PagedSite site(replica);
-  add_maps(site, 0, 5);
+  add_maps(site, 5);
   EXPECT_EQ(next_maps(site.document.root(), name_of(2), 9), (std::vector{name_of(1), name_of(0)}));
   EXPECT_EQ(next_maps(site.document.root(), "missing", 9), std::nullopt);
   site.cool();

@@ -18,14 +18,10 @@ namespace rejoin {
 
 class ChildOrder {
  public:
-  using Key = std::pair<std::string_view, Type>;
-
   explicit ChildOrder(const NodePool& pool) : pool_(pool) {}
 
-  Key key_of(NodeIndex child) const { return {pool_[child].key.contents(), pool_[child].type}; }
-
-  // The first `count` children, by key, whose names begin with `prefix` and are not less than
-  // `from`. Includes tombstones. Readers may call it concurrently.
+  // The first `count` children, by name and type, whose names begin with `prefix` and are not less
+  // than `from`. Includes tombstones. Readers may call it concurrently.
   std::vector<NodeIndex> page(NodeIndex map, std::string_view prefix, std::string_view from,
                               std::size_t count) const;
 
@@ -35,6 +31,8 @@ class ChildOrder {
   }
 
  private:
+  using Key = std::pair<std::string_view, Type>;
+
   struct Window {
     NodeIndex map = no_node;
     std::string prefix;
@@ -46,6 +44,7 @@ class ChildOrder {
     bool covers(const Key& key) const;
   };
 
+  Key key_of(NodeIndex child) const { return {pool_[child].key.contents(), pool_[child].type}; }
   std::optional<std::vector<NodeIndex>> cached_page(NodeIndex map, std::string_view prefix,
                                                     std::string_view from, std::size_t count) const;
   // Returns the number of children that it visited.
