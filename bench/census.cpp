@@ -65,10 +65,12 @@ void measure(std::size_t members) {
   for (std::size_t i = 0; i < writers; ++i) {
     write(names[i], [&](Transaction& t) { return t.root().reg(names[i]).set("here"); });
   }
-  cores.run_for(minutes(10));
-  cores.bytes_sent = 0;
+  // Skip the round that retiring the writer of the member list requires.
+  cores.run_for(minutes(30));
+  cores.bytes_sent = cores.census_bytes = 0;
   constexpr std::size_t idle_minutes = 20;
   cores.run_for(minutes(idle_minutes));
+  must(cores.census_bytes == 0, "an idle cluster ran a stability round");
   const std::size_t idle_bytes = cores.bytes_sent / idle_minutes / members;
 
   write(names[0], [&](Transaction& t) { return t.root().remove(names[0], Type::reg); });
