@@ -80,6 +80,7 @@ class Peers;
 class Rebases;
 class Registry;
 class Removals;
+class ReportQueue;
 class Reports;
 class Retirement;
 class Room;

@@ -16,6 +16,7 @@
 #include "catch_up/catch_up.h"
 #include "catch_up/comparisons.h"
 #include "catch_up/exchange.h"
+#include "catch_up/report_queue.h"
 #include "catch_up/reports.h"
 #include "changes.h"
 #include "fleet/absences.h"
@@ -104,17 +105,19 @@ struct Core::Impl {
                       {changes,    clocks,     copies,     devices, exchange, holdings,  interest,
                        log,        membership, neighbours, own_ids, peers,    rebases,   reports,
                        retirement, room,       scheduler,  sender,  timers,   visibility}};
-  Exchange exchange{context,
-                    {census,  changes,  collection, copies,     devices,    holdings,   identities,
-                     idle,    interest, log,        membership, neighbours, own_ids,    peers,
-                     rebases, reports,  room,       sender,     spaces,     visibility, window}};
+  Exchange exchange{context, {census,     changes, collection, copies,       devices,    holdings,
+                              identities, idle,    interest,   log,          membership, neighbours,
+                              own_ids,    peers,   rebases,    report_queue, reports,    room,
+                              sender,     spaces,  visibility, window}};
   IdleLinks idle{context, {exchange, peers, rebases, visibility}};
-  Reports reports{
-      context,
-      {broadcast, catch_up, changes, collection, devices, exchange, holdings, identities, interest,
-       own_ids, peers, rebases, retirement, room, sender, timers, transfers, visibility, window}};
-  CatchUp catch_up{
-      context, {broadcast, comparisons, copies, holdings, peers, sender, transfers, visibility}};
+  Reports reports{context,
+                  {broadcast,  catch_up, changes, collection, devices,    exchange,     holdings,
+                   identities, interest, own_ids, peers,      rebases,    report_queue, retirement,
+                   room,       sender,   timers,  transfers,  visibility, window}};
+  CatchUp catch_up{context,
+                   {broadcast, comparisons, copies, holdings, peers, report_queue, sender,
+                    transfers, visibility}};
+  ReportQueue report_queue{context, {peers, reports, spaces, transfers, visibility}};
   Comparisons comparisons{context,
                           {exchange, holdings, interest, own_ids, peers, rebases, reports,
                            scheduler, sender, timers, transfers, visibility}};
@@ -143,10 +146,10 @@ struct Core::Impl {
   Commits commits{context,
                   {broadcast, changes, clocks, collection, copies, expiry, log, membership, own_ids,
                    peers, rebases, retirement, scheduler, sender, visibility}};
-  Inbox inbox{
-      context,
-      {broadcast, census, comparisons, copies, devices, exchange, identities, idle, loads,
-       membership, neighbours, peers, removals, reports, sender, sources, transfers, visibility}};
+  Inbox inbox{context,
+              {broadcast, census, comparisons, copies, devices, exchange, identities, idle, loads,
+               membership, neighbours, peers, removals, report_queue, reports, sender, sources,
+               transfers, visibility}};
   Scheduler scheduler{
       context, {broadcast,  census, clocks,     collection, copies, exchange,  expiry,     holdings,
                 idle,       log,    membership, own_ids,    peers,  registry,  removals,   reports,

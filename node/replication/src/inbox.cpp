@@ -3,6 +3,7 @@
 #include "broadcast/broadcast.h"
 #include "catch_up/comparisons.h"
 #include "catch_up/exchange.h"
+#include "catch_up/report_queue.h"
 #include "catch_up/reports.h"
 #include "fleet/devices.h"
 #include "garbage/census.h"
@@ -124,6 +125,7 @@ void Inbox::take(const std::string& from, transport::Message& message) {
   // An answer that needs unreadable cells is like a lost one: the peer asks again.
   const Status handled = catch_load_error([&] { dispatch(*peer, message); });
   if (!handled.ok()) context_.load_failed("", handled.error(), from);
+  uses_.report_queue.drain(*peer);
   if (peer->is_device) uses_.devices.note_progress(*peer);
 }
 

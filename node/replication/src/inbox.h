@@ -26,6 +26,7 @@ class Inbox : Part {
     Neighbours& neighbours;
     Peers& peers;
     Removals& removals;
+    ReportQueue& report_queue;
     Reports& reports;
     Sender& sender;
     Sources& sources;

@@ -164,6 +164,10 @@ const std::vector<Knob>& knobs_in_order() {
        }},
       // Of the host: Orchestrator.
       {"discover_interval", true, {0, 0}, [](CoreOptions&, std::uint64_t) {}},
+      {"digests_per_message",
+       false,
+       {512, 512},
+       [](CoreOptions& o, std::uint64_t v) { o.digests_per_message = size(v); }},
   };
   return knobs;
 }

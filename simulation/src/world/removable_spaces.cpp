@@ -15,6 +15,13 @@ constexpr std::chrono::seconds drop_timeout{3};
 
 bool is_running(const Host& host) { return host.up() && !host.paused(); }
 
+// Only neighbours are compared, because a node that has dropped a space does not relay it.
+bool lags_behind_neighbour(const Host& host, const Host& other, const std::string& space) {
+  return other.core().has_space(space) &&
+         std::ranges::count(host.neighbours(), other.member_name()) > 0 &&
+         !host.document(space).includes(other.document(space).clock());
+}
+
 }  // namespace
 
 void RemovableSpaces::start() {
@@ -93,6 +100,11 @@ std::string RemovableSpaces::unsettled(const Space& space) const {
       return host->name() + " still stores " + space.name + ", which it has removed";
     }
     if (is_deleted) return host->name() + " still has the deleted space " + space.name;
+    for (const Host* other : hosts) {
+      if (lags_behind_neighbour(*host, *other, space.name)) {
+        return host->name() + " lacks writes to " + space.name + " that " + other->name() + " has";
+      }
+    }
     is_kept = is_kept || host->document(space.name).includes(space.durable);
   }
   return is_deleted || is_kept ? "" : "no node has all durable writes of " + space.name;

@@ -4,6 +4,7 @@
 
 #include "broadcast/broadcast.h"
 #include "catch_up/comparisons.h"
+#include "catch_up/report_queue.h"
 #include "peers/holdings.h"
 #include "peers/peers.h"
 #include "peers/visibility.h"
@@ -83,10 +84,8 @@ void CatchUp::give(SpaceReplica& space, const Peer& peer, const Clock& reported,
 
 void CatchUp::hand_over(SpaceReplica& space, const Peer& peer, const Clock& reported) {
   if (!uses_.visibility.may_send_writes(peer, space, true)) return;
-  if (uses_.transfers.is_sending(space, peer) || !uses_.transfers.may_begin(space, peer) ||
-      !uses_.transfers.make_room(peer)) {
-    return;
-  }
+  if (uses_.transfers.is_sending(space, peer) || !uses_.transfers.may_begin(space, peer)) return;
+  if (!uses_.transfers.make_room(peer)) return uses_.report_queue.add_blocked(space, peer);
   uses_.broadcast.delivery(space, peer).go_back_to(reported);
   Lack lack;
   lack.lacks_retired = true;
@@ -98,7 +97,7 @@ void CatchUp::hand_over(SpaceReplica& space, const Peer& peer, const Clock& repo
 
 void CatchUp::transfer(SpaceReplica& space, const Peer& peer, const Clock& reported, Way way) {
   if (uses_.copies.offer_if_needed(space, peer, reported, way != Way::delta)) return;
-  if (!uses_.transfers.make_room(peer)) return;
+  if (!uses_.transfers.make_room(peer)) return uses_.report_queue.add_blocked(space, peer);
   if (way == Way::comparison) return uses_.comparisons.start(space, peer);
   if (way == Way::whole) return uses_.transfers.start_whole(space, peer);
   uses_.transfers.start_since(space, peer, reported);

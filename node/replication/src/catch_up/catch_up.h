@@ -15,6 +15,7 @@ class CatchUp : Part {
     Copies& copies;
     Holdings& holdings;
     Peers& peers;
+    ReportQueue& report_queue;
     Sender& sender;
     Transfers& transfers;
     Visibility& visibility;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "catch_up/report_queue.h"
 #include "catch_up/reports.h"
 #include "changes.h"
 #include "fleet/devices.h"
@@ -304,7 +305,7 @@ void Exchange::on_digests(const Peer& peer, const transport::Digests& message) {
       // One that only reads has nothing to give, and asks by itself.
       const bool may_give = !uses_.devices.only_reads(peer, space->name);
       if (may_give && uses_.reports.may_come_to_match(*space, peer))
-        uses_.reports.ask(*space, peer);
+        uses_.report_queue.add(*space, peer);
     } else if (digest.state != space->document.hash()) {
       ++counters().certificate_checks;
       uses_.reports.note_divergence(*space, peer, digest.state);
@@ -322,6 +323,7 @@ void Exchange::agree(SpaceReplica& space, const Peer& peer, std::uint64_t their_
   refresh(space);
   links_.at(space, peer).agreed = true;
   uses_.reports.note_agreement(space, peer);
+  uses_.report_queue.remove(space, peer);
   uses_.room.note_agreement(space);
   uses_.copies.note_agreement(space, peer);
   const Clock& clock_here = space.document.clock();

@@ -28,6 +28,7 @@ class Exchange : Part {
     OwnIds& own_ids;
     Peers& peers;
     Rebases& rebases;
+    ReportQueue& report_queue;
     Reports& reports;
     Room& room;
     Sender& sender;

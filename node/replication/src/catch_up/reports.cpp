@@ -6,6 +6,7 @@
 #include "broadcast/broadcast.h"
 #include "catch_up/catch_up.h"
 #include "catch_up/exchange.h"
+#include "catch_up/report_queue.h"
 #include "changes.h"
 #include "fleet/devices.h"
 #include "fleet/rebases.h"
@@ -44,22 +45,24 @@ bool Reports::is_catching_up_from_other(const SpaceReplica& space, const Peer& p
          uses_.transfers.is_receiving_from_other(space, peer);
 }
 
-void Reports::ask(SpaceReplica& space, const Peer& peer) {
+bool Reports::ask(SpaceReplica& space, const Peer& peer) {
   Link& link = links_.at(space, peer);
   if (is_catching_up_from_other(space, peer)) {
     link.deferred = true;
-    return uses_.timers.hurry(
-        space, std::max(spaces_[space].asked_until, now() + options().gap_report_interval));
+    uses_.timers.hurry(space,
+                       std::max(spaces_[space].asked_until, now() + options().gap_report_interval));
+    return false;
   }
   link.deferred = false;
   const Micros patience = uses_.peers.resend_after(peer);
-  if (link.asked_at >= Micros{0} && now() - link.asked_at < patience) return;
+  if (link.asked_at >= Micros{0} && now() - link.asked_at < patience) return false;
   link.asked_at = now();
   if (!peer.is_device) {  // which must not keep this node from asking members
     spaces_[space].asked_slot = peer.slot;
     spaces_[space].asked_until = now() + patience;
   }
   send(space, peer, true);
+  return link.asked_at >= Micros{0};
 }
 
 void Reports::ask_again(SpaceReplica& space, const Peer& peer) {
@@ -110,6 +113,7 @@ void Reports::on_report(const Peer& peer, const transport::ClockReport& message)
                               "it reports more durable writes than applied writes");
   }
   uses_.exchange.set_lacks(space, peer, false);
+  uses_.report_queue.note_report(space, peer, !message.want_reply && !message.gap);
   OwnIds& own_ids = uses_.own_ids;
   const ReplicaId self = space.document.self();
   const bool is_heir = !message.writer.is_nil() && message.writer.is_kin_of(self);

@@ -21,6 +21,7 @@ class Reports : Part {
     OwnIds& own_ids;
     Peers& peers;
     Rebases& rebases;
+    ReportQueue& report_queue;
     Retirement& retirement;
     Room& room;
     Sender& sender;
@@ -32,8 +33,8 @@ class Reports : Part {
   Reports(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // Asks for what the peer has, to be caught up. One peer at a time: otherwise each of them would
-  // send what we lack.
-  void ask(SpaceReplica& space, const Peer& peer);
+  // send what we lack. Returns whether it sent a request.
+  bool ask(SpaceReplica& space, const Peer& peer);
   // The same, although it was asked just now.
   void ask_again(SpaceReplica& space, const Peer& peer);
   // It has given what it had: on to the next.

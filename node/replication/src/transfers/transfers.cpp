@@ -35,7 +35,7 @@ constexpr Micros transfer_pause_max = std::chrono::seconds(60);
 constexpr std::uint64_t chunk_envelope_bytes = 224;
 // Devices have slots of their own, so that they cannot hold up the members.
 constexpr std::size_t device_slots_factor = 16;
-constexpr std::size_t slots_per_device = 2;
+constexpr std::size_t transfers_per_slot_max = 64;
 }  // namespace
 
 // ---- Beginning ----
@@ -57,23 +57,41 @@ bool Transfers::has_room_for_device(const Peer& device) const {
          (slots == 0 || bytes < options().delta_bytes_max / 2);
 }
 
+// Slots bound memory, so a delta that is smaller than a chunk takes only that fraction of one.
+bool Transfers::has_room_for_member() const {
+  const std::size_t slot_bytes = options().chunk_bytes;
+  std::size_t bytes = 0;
+  for (const auto& [index, slot] : out_) {
+    const Peer& peer = uses_.peers.at(slot);
+    if (peer.is_device) continue;
+    const Link* link = links_.find(uses_.spaces.at(index), peer);
+    const std::size_t size = link && link->outgoing ? link->outgoing->bytes.size() : slot_bytes;
+    bytes += std::clamp(size, slot_bytes / transfers_per_slot_max, slot_bytes);
+  }
+  return bytes / slot_bytes < options().outgoing_transfers_max;
+}
+
 bool Transfers::make_room(const Peer& for_peer) {
   const Spaces& spaces = uses_.spaces;
   std::erase_if(out_, [&](const auto& at) {
     return !is_sending(spaces.at(at.first), uses_.peers.at(at.second));
   });
   if (for_peer.is_device) return has_room_for_device(for_peer);
-  const auto is_to_member = [&](const auto& at) { return !uses_.peers.at(at.second).is_device; };
-  if (std::cmp_less(std::ranges::count_if(out_, is_to_member), options().outgoing_transfers_max)) {
-    return true;
+  while (!has_room_for_member()) {
+    if (!abandon_stalled()) return false;
   }
+  return true;
+}
+
+bool Transfers::abandon_stalled() {
   // A short outage costs no transfer, so that peers on flapping links do not displace each other.
   const auto stalled = std::ranges::find_if(out_, [&](const auto& at) {
     const Peer& peer = uses_.peers.at(at.second);
-    return !peer.alive && uses_.peers.silent_for(&peer) >= options().transfer_timeout / 4;
+    return !peer.is_device && !peer.alive &&
+           uses_.peers.silent_for(&peer) >= options().transfer_timeout / 4;
   });
   if (stalled == out_.end()) return false;
-  const SpaceReplica& space = spaces.at(stalled->first);
+  const SpaceReplica& space = uses_.spaces.at(stalled->first);
   const Peer& peer = uses_.peers.at(stalled->second);
   links_.at(space, peer).outgoing.reset();
   uses_.comparisons.stop_sending(space, peer);

@@ -40,6 +40,8 @@ class Transfers : Part {
   };
   Transfers(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
+  static constexpr std::size_t slots_per_device = 2;
+
   // ---- Beginning ----
   void start(SpaceReplica& space, const Peer& peer, Delta delta);
   void start_whole(SpaceReplica& space, const Peer& peer);
@@ -48,7 +50,7 @@ class Transfers : Part {
   // Of something else than a delta: nothing is known to be there afterwards.
   void start_bytes(SpaceReplica& space, const Peer& peer, std::string bytes);
   bool is_sending(const SpaceReplica& space, const Peer& peer) const;  // or comparing
-  // Whether one more transfer may begin. May abandon one to a peer that has become unreachable.
+  // Whether one more transfer may begin. May abandon those to unreachable peers.
   bool make_room(const Peer& for_peer);
   // A comparison counts as one.
   void count(const SpaceReplica& space, const Peer& peer) {
@@ -106,6 +108,8 @@ class Transfers : Part {
   void merge(SpaceReplica& space, const Peer& peer, const Delta& delta, std::size_t size,
              const std::function<Result<Applied>()>& join);
   bool has_room_for_device(const Peer& device) const;
+  bool has_room_for_member() const;
+  bool abandon_stalled();
   bool may_buffer(const Peer& peer, std::size_t bytes);
   bool tells_nothing(const SpaceReplica& space, const Peer& peer, const Delta& delta);
   void note_joined(SpaceReplica& space, const Peer& peer, const Delta& delta, std::size_t bytes,
