@@ -22,7 +22,8 @@ class SpaceGateTest : public ::testing::Test {
     space.keep_back(gate, event);
     return event;
   }
-  SpaceReplica space{"main", 0, true, Document(ReplicaId::from_words(1, 1)), 1 << 20};
+  RecentEvents::Pool pool;
+  SpaceReplica space{"main", 0, true, Document(ReplicaId::from_words(1, 1)), 1 << 20, pool};
 };
 
 TEST_F(SpaceGateTest, own_events_leave_when_they_are_durable_and_in_order) {

@@ -78,12 +78,14 @@ struct OpenEvent {
     savepoints.clear();
     open.clear();
   }
-  // A very large transaction's memory is not kept for small ones.
+  // Only small buffers are reused, because a node may have thousands of documents.
   void free_large() {
-    if (effects.capacity() > bytes_kept_max) effects = std::string();
-    if (open.content.capacity() > bytes_kept_max) open.content = std::string();
+    for (std::string* buffer : {&effects, &open.content}) {
+      // An assignment would keep the capacity.
+      if (buffer->capacity() > bytes_kept_max) std::string().swap(*buffer);
+    }
   }
-  static constexpr std::size_t bytes_kept_max = 1u << 20;
+  static constexpr std::size_t bytes_kept_max = 2048;
 
   std::uint32_t replica(ReplicaIndex replica, ReplicaIndex self) {
     if (replica == self) return 0;

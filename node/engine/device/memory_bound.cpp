@@ -23,6 +23,9 @@ constexpr std::size_t uncounted_cache_max = 2;
 // A cell is in a checkpoint and its commit, and a snapshot reads and writes former ones meanwhile.
 constexpr std::size_t rewritten_copies = 8;
 constexpr std::size_t large_cell_bytes = 4096;
+// Checkpoints below this fraction of memory_max are ignored. With many spaces they are frequent,
+// and a survey visits every space.
+constexpr std::size_t notable_checkpoint_parts = 256;
 
 constexpr std::chrono::milliseconds survey_interval{1000};
 constexpr std::chrono::milliseconds survey_interval_when_full{100};
@@ -62,7 +65,9 @@ void fit_to_memory(std::size_t memory_max, SqliteOptions& store) {
 bool MemoryBound::is_full() const { return used_ > max_ / 16 * full_for_callers; }
 
 void MemoryBound::measure(const Core& core) {
+  const bool was_full = is_full();
   used_ = excess(platform::resident_memory().all + latent_, reusable_);
+  if (is_full() && !was_full) surveyed_at_ = {};  // the cache may have grown since the survey
   const auto now = std::chrono::steady_clock::now();
   if (now - surveyed_at_ < (is_full() ? survey_interval_when_full : survey_interval)) return;
   surveyed_at_ = now;
@@ -87,10 +92,11 @@ void MemoryBound::measure(const Core& core) {
   reusable_ = std::min(reusable_, max_ / 16 * reusable_max);
   // The cache is always full, and must not make a snapshot's buffers look like a lack of room.
   if (const CellCache* cache = core.cache(); cache != nullptr && !writes_history_) {
-    std::size_t evictable =
+    const std::size_t cached =
         std::min({cache->bytes, cache->bytes_max, max_ / 16 * uncounted_cache_max});
-    for (const auto& [space, last] : rewritten_) evictable = excess(evictable, 2 * last.bytes);
-    reusable_ += evictable;
+    std::size_t largest = 0;
+    for (const auto& [space, last] : rewritten_) largest = std::max(largest, last.bytes);
+    reusable_ += excess(cached, 2 * largest);
   }
   used_ = excess(used_, reusable_);
 }
@@ -136,8 +142,12 @@ void MemoryBound::note_batch(const Core& core, const PersistBatch& batch) {
     for (const Document::StoredCell& cell : checkpoint.dirty_cells) {
       if (cell.bytes.size() >= large_cell_bytes) bytes += cell.bytes.size();
     }
-    rewritten_[checkpoint.space] = {bytes, core.document(checkpoint.space).cell_count()};
-    surveyed_at_ = {};
+    if (bytes >= max_ / notable_checkpoint_parts) {
+      rewritten_[checkpoint.space] = {bytes, core.document(checkpoint.space).cell_count()};
+      surveyed_at_ = {};
+    } else if (rewritten_.erase(checkpoint.space) > 0) {
+      surveyed_at_ = {};
+    }
   }
 }
 

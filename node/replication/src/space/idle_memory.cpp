@@ -66,10 +66,9 @@ std::size_t IdleMemory::pack_cells(SpaceReplica& space, std::size_t bytes_max) {
 // Whoever lacks them after all is told cells, as of those beyond recent_bytes_max. The latest stay:
 // for a new neighbour, and for a peer whose disk did not have them when it crashed.
 std::size_t IdleMemory::drop_events(SpaceReplica& space, std::size_t bytes_max) {
-  constexpr std::size_t bytes_kept_in_all = 16u << 20;  // on a hub, which has thousands of spaces
-  const std::size_t bytes_kept = std::min<std::size_t>(
-      256u << 10,
-      options().devices.empty() ? SIZE_MAX : bytes_kept_in_all / uses_.spaces.all().size());
+  constexpr std::size_t bytes_kept_in_all = 16u << 20;
+  const std::size_t bytes_kept =
+      std::min<std::size_t>(256u << 10, bytes_kept_in_all / uses_.spaces.all().size());
   constexpr Micros time_kept = std::chrono::seconds(2);
   RecentEvents& recent = space.recent;
   const std::size_t before = recent.bytes();

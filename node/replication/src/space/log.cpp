@@ -14,6 +14,9 @@ constexpr Micros storage_pause_max = std::chrono::seconds(5);
 // also bounds the number of changed cells, and a checkpoint is due at a fraction of that number.
 constexpr std::size_t queue_bytes_per_dirty_cell = 128;
 constexpr std::size_t checkpoints_per_full_queue = 4;
+// A few logs are bounded well enough by `checkpoint_log_bytes` each.
+constexpr std::size_t logs_without_total_limit = 4;
+constexpr std::size_t cache_bytes_per_log_byte = 8;
 
 std::size_t dirty_cell_bytes(const Document& document) {
   return is_paged(document) ? document.dirty_count() * queue_bytes_per_dirty_cell : 0;
@@ -27,8 +30,7 @@ void Log::add(SpaceReplica& space, SpaceRecord record) {
 }
 
 void Log::add(SpaceReplica& space, RecordKind kind, std::string bytes) {
-  spaces_[space].log_bytes += bytes.size();
-  log_bytes_ += bytes.size();
+  grow(space, bytes.size());
   queue_.add(LogRecord{space.name, kind, std::move(bytes), space.history.is_kept()});
   join_batch(space);
   dirty_bytes_ = std::max(dirty_bytes_, dirty_cell_bytes(space.document));
@@ -104,8 +106,36 @@ CheckpointRecord Log::make_checkpoint(SpaceReplica& space) {
     queue_.add(
         CellsRecord{space.name, take_index_changes(document, record.header, record.dirty_cells)});
   }
-  log_bytes_ -= std::exchange(state.log_bytes, 0);
+  truncate(space);
   return record;
+}
+
+void Log::grow(SpaceReplica& space, std::size_t bytes) {
+  State& state = spaces_[space];
+  if (state.log_bytes == 0 && bytes > 0) state.place = logged_.insert(logged_.end(), &space);
+  state.log_bytes += bytes;
+  log_bytes_ += bytes;
+}
+
+void Log::truncate(const SpaceReplica& space) {
+  State& state = spaces_[space];
+  if (state.log_bytes > 0) logged_.erase(state.place);
+  log_bytes_ -= std::exchange(state.log_bytes, 0);
+}
+
+// Many short logs would fill the cache with cells that cannot be evicted, and then all need a
+// checkpoint at once. Instead, each batch truncates about as much as it appends.
+void Log::checkpoint_oldest() {
+  if (!context_.paged.cache || logged_.size() <= logs_without_total_limit) return;
+  const std::size_t limit = std::max(options().checkpoint_log_bytes,
+                                     context_.paged.cache->bytes_max / cache_bytes_per_log_byte);
+  std::size_t truncated = 0;
+  for (SpaceReplica* space : logged_) {
+    if (log_bytes_ - truncated <= limit || truncated > 2 * queue_.bytes()) break;
+    truncated += spaces_[*space].log_bytes;
+    spaces_[*space].checkpoint_due = true;
+    join_batch(*space);
+  }
 }
 
 void Log::note_record(bool is_urgent) {
@@ -125,6 +155,7 @@ std::shared_ptr<const PersistBatch> Log::take_batch() {
   if (!queue_.has_next() && queued_.empty()) return nullptr;
   if (uses_.window.is_open()) return nullptr;
   uses_.window.note_batch(queue_.end());
+  checkpoint_oldest();
   std::vector<CheckpointRecord> checkpoints;
   for (SpaceReplica* space : std::exchange(queued_, {})) {
     State& state = spaces_[*space];
@@ -186,7 +217,7 @@ void Log::drop(const SpaceReplica& space) {
 }
 
 void Log::on_close(const SpaceReplica& space) {
-  log_bytes_ -= spaces_[space].log_bytes;
+  truncate(space);
   std::erase(queued_, &space);
   std::erase_if(in_flight_, [&](const Written& written) { return written.space == &space; });
 }

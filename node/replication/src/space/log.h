@@ -1,6 +1,7 @@
 // What waits for the disk, of all spaces.
 #pragma once
 
+#include <list>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -28,10 +29,7 @@ class Log : Part {
   void checkpoint(SpaceReplica& space, bool whole = false);
   // The store deletes the space, and its records that wait are discarded.
   void drop(const SpaceReplica& space);
-  void was_loaded(const SpaceReplica& space, std::size_t log_bytes) {
-    spaces_[space].log_bytes = log_bytes;
-    log_bytes_ += log_bytes;
-  }
+  void was_loaded(SpaceReplica& space, std::size_t log_bytes) { grow(space, log_bytes); }
 
   // ---- A peer's copy of a space (transfers/copies.h) ----
 
@@ -76,12 +74,16 @@ class Log : Part {
 
   struct State {
     std::size_t log_bytes = 0;  // since the last checkpoint
+    std::list<SpaceReplica*>::iterator place;  // in `logged_`, while there are log bytes
     bool checkpoint_due = false;
     bool whole_checkpoint_due = false;
     bool queued = false;  // it has something for the next batch
     bool was_replaced = false;  // since the last checkpoint
   };
   void note_record(bool is_urgent);
+  void grow(SpaceReplica& space, std::size_t bytes);
+  void truncate(const SpaceReplica& space);
+  void checkpoint_oldest();
   void join_batch(SpaceReplica& space);
   CheckpointRecord make_checkpoint(SpaceReplica& space);
   void on_close(const SpaceReplica& space) override;
@@ -92,6 +94,7 @@ class Log : Part {
   std::size_t cached_before_flight_ = 0;
   std::size_t dirty_bytes_ = 0;  // of the queued space with the most changed cells
   PerSpace<State> spaces_{context_};
+  std::list<SpaceReplica*> logged_;  // those with log bytes, by the age of their first record
   std::vector<SpaceReplica*> queued_;
   std::vector<Written> in_flight_;
   Micros retry_at_ = never;

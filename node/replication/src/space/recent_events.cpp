@@ -7,6 +7,22 @@
 
 namespace rejoin::node {
 
+RecentEvents::~RecentEvents() {
+  set_bytes(0);
+  if (!entries_.empty()) pool_.by_last_write.erase(place_);
+}
+
+void RecentEvents::set_bytes(std::size_t bytes) {
+  pool_.bytes = pool_.bytes - std::exchange(bytes_, bytes) + bytes;
+}
+
+void RecentEvents::trim_pool() {
+  const std::list<RecentEvents*>& order = pool_.by_last_write;
+  while (pool_.bytes / 2 > bytes_max_ && order.size() > spared_spaces) {
+    order.front()->drop_oldest();
+  }
+}
+
 void RecentEvents::add(EventPtr event, Position gate, std::uint32_t from,
                        std::chrono::microseconds now) {
   Run& run = runs_[event->writer()];
@@ -15,10 +31,14 @@ void RecentEvents::add(EventPtr event, Position gate, std::uint32_t from,
   }
   Entry added{std::move(event), gate, now, from, run.bytes};
   run.bytes += cost(*added.event);
-  bytes_ += cost(*added.event) + sizeof(Entry);
+  set_bytes(bytes_ + cost(*added.event) + sizeof(Entry));
+  std::list<RecentEvents*>& order = pool_.by_last_write;
+  if (entries_.empty()) place_ = order.insert(order.end(), this);
+  order.splice(order.end(), order, place_);
   run.numbers.push_back(end_number());
   entries_.push_back(std::move(added));
   while (bytes_ > bytes_max_ && entries_.size() > 1) drop_oldest();
+  trim_pool();
 }
 
 void RecentEvents::forget(const ReplicaId& writer) {
@@ -26,7 +46,7 @@ void RecentEvents::forget(const ReplicaId& writer) {
   if (it == runs_.end()) return;
   for (const std::uint64_t number : it->second.numbers) {
     Entry& forgotten = entries_[number - begin_number_];
-    bytes_ -= cost(*forgotten.event);
+    set_bytes(bytes_ - cost(*forgotten.event));
     forgotten.event.reset();
   }
   it->second.numbers.clear();
@@ -51,10 +71,11 @@ void RecentEvents::drop_oldest() {
     const auto it = runs_.find(oldest.event->writer());
     REJOIN_ASSERT(it != runs_.end() && it->second.numbers.front() == begin_number_);
     it->second.numbers.pop_front();
-    bytes_ -= cost(*oldest.event);
+    set_bytes(bytes_ - cost(*oldest.event));
   }
-  bytes_ -= sizeof(Entry);
+  set_bytes(bytes_ - sizeof(Entry));
   entries_.pop_front();
+  if (entries_.empty()) pool_.by_last_write.erase(place_);
   ++begin_number_;
 }
 

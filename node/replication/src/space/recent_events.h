@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <map>
 #include <optional>
 #include <vector>
@@ -28,7 +29,18 @@ class RecentEvents {
     std::uint64_t writer_bytes = 0;  // of this writer's entries before this one, ever
   };
 
-  explicit RecentEvents(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+  // All spaces of a node. Beyond twice `bytes_max` in total, the least recently written space loses
+  // its events. The most recently written ones are spared, so that their events can be relayed.
+  static constexpr std::size_t spared_spaces = 4;
+  struct Pool {
+    std::list<RecentEvents*> by_last_write;
+    std::size_t bytes = 0;
+  };
+
+  RecentEvents(std::size_t bytes_max, Pool& pool) : bytes_max_(bytes_max), pool_(pool) {}
+  ~RecentEvents();
+  RecentEvents(const RecentEvents&) = delete;
+  RecentEvents& operator=(const RecentEvents&) = delete;
 
   void add(EventPtr event, Position gate, std::uint32_t from, std::chrono::microseconds now);
   // A delta took this writer's clock further than the events here: they are no longer the last.
@@ -63,8 +75,12 @@ class RecentEvents {
   // Index in the run of the event that begins right after `sequence`; the run's size when nothing
   // does.
   std::size_t find_after(const Run& run, Sequence sequence) const;
+  void set_bytes(std::size_t bytes);
+  void trim_pool();
 
   std::size_t bytes_max_;
+  Pool& pool_;
+  std::list<RecentEvents*>::iterator place_;  // in the pool, while there are entries
   std::size_t bytes_ = 0;
   std::uint64_t begin_number_ = 0;
   std::deque<Entry> entries_;

@@ -26,12 +26,12 @@ struct Peer;
 class SpaceReplica {
  public:
   SpaceReplica(std::string name_, std::uint32_t index_, bool durable_, Document document_,
-               std::size_t recent_bytes_max)
+               std::size_t recent_bytes_max, RecentEvents::Pool& recent_pool)
       : name(std::move(name_)),
         index(index_),
         durable(durable_),
         document(std::move(document_)),
-        recent(recent_bytes_max) {}
+        recent(recent_bytes_max, recent_pool) {}
 
   const std::string name;
   const std::uint32_t index;  // among all

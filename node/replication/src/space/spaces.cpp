@@ -42,7 +42,8 @@ SpaceReplica* Spaces::find(std::string_view name) const {
 SpaceReplica& Spaces::add(std::string name, bool durable, Document document) {
   const auto index = static_cast<std::uint32_t>(by_index_.size());
   all_.push_back(std::make_unique<SpaceReplica>(std::move(name), index, durable,
-                                                std::move(document), options().recent_bytes_max));
+                                                std::move(document), options().recent_bytes_max,
+                                                recent_pool_));
   SpaceReplica& space = *all_.back();
   by_name_.emplace(space.name, &space);
   by_index_.push_back(&space);

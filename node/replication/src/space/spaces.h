@@ -44,6 +44,7 @@ class Spaces : Part {
 
   SpaceReplica& add(std::string name, bool durable, Document document);
 
+  RecentEvents::Pool recent_pool_;  // outlives the spaces
   std::vector<std::unique_ptr<SpaceReplica>> all_;
   std::map<std::string, SpaceReplica*, std::less<>> by_name_;
   std::vector<SpaceReplica*> by_index_;  // null once removed; an index is not used again

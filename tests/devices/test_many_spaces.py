@@ -1,0 +1,28 @@
+"""Limits that apply to each space do not add up to more than a node's memory."""
+
+import random
+
+import pytest
+from real_nodes import Node, wait_until
+
+TURN_BYTES = 20_000
+
+
+def hashes(node):
+    return {space["name"]: space["hash"] for space in node.ask("status")["spaces"]}
+
+
+@pytest.mark.parametrize(("spaces", "memory_mb"), [(4, 64), (300, 96)])
+def test_a_node_holds_more_than_its_memory_and_fills_a_peer(tmp_path, spaces, memory_mb):
+    config = f'memory_max = "{memory_mb}MB"\n[[carry]]\nspaces = "tenant-*"\n'
+    generator = random.Random(1)
+    with Node(tmp_path, "a", config) as a, Node(tmp_path, "b", config) as b:
+        for number in range(spaces):
+            a.ask("open", space=f"tenant-{number}")
+        for number in range(memory_mb * 1_100_000 // TURN_BYTES):
+            turn = {"role": "user", "content": generator.randbytes(TURN_BYTES // 2).hex()}
+            ops = [{"op": "turn", "session": f"s{number}", "turn": turn}]
+            a.ask("apply", space=f"tenant-{number % spaces}", ops=ops, wait={"durable": True})
+        b.dial(a)
+        wait_until(lambda: hashes(b) == hashes(a))
+        assert max(node.memory("VmHWM") for node in (a, b)) < memory_mb * 1_000_000
