@@ -3,6 +3,7 @@
 #include "../growth.h"
 
 #include <gtest/gtest.h>
+#include <sched.h>
 
 #include <filesystem>
 #include <fstream>
@@ -540,7 +541,24 @@ double server_seconds() {
   return seconds;
 }
 
+// Pins this thread, and those that it starts. In a virtual machine, waking a thread on another core
+// can cost ten times as much as a command, and only one of two nodes may pay that.
+class OnOneCore {
+ public:
+  OnOneCore() {
+    EXPECT_EQ(sched_getaffinity(0, sizeof(allowed_), &allowed_), 0);
+    cpu_set_t one{};
+    CPU_SET(static_cast<std::size_t>(sched_getcpu()), &one);
+    EXPECT_EQ(sched_setaffinity(0, sizeof(one), &one), 0);
+  }
+  ~OnOneCore() { sched_setaffinity(0, sizeof(allowed_), &allowed_); }
+
+ private:
+  cpu_set_t allowed_{};
+};
+
 TEST(Commands, take_no_longer_where_more_is_there) {
+  const OnOneCore pinned;
   FullNode few(500);
   FullNode many(5000);
   constexpr int times = 20;
