@@ -450,6 +450,7 @@ TEST(CoreTransferPace, an_unreachable_peer_loses_its_slot_to_another) {
   w.add_mesh({"a", "b", "c"}, [](CoreOptions& o) {
     o.recent_bytes_max = 1'000;
     o.outgoing_transfers_max = 1;
+    o.chunk_bytes = 1'000;  // so that one delta fills the slot
   });
   w.run_for(seconds(2));
   w.isolate("a");
