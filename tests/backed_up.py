@@ -64,9 +64,6 @@ class BackedUp(Node):
         self.ask("erase", space="s", path=path)
         wait_until(lambda: not self.ask("erasures", space="s")["erasures"][0]["open"], "erasure")
 
-    def hashes(self):
-        return {space["name"]: space["hash"] for space in self.ask("status")["spaces"]}
-
     def metric(self, name):
         return float(re.search(rf"^{name} (\S+)", self.ask("metrics")["text"], re.MULTILINE)[1])
 

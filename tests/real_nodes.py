@@ -106,6 +106,11 @@ class Node:
         status = Path(f"/proc/{self.process.pid}/status").read_text()
         return int(status.split(field + ":")[1].split()[0]) * 1024
 
+    def cpu_seconds(self) -> float:
+        assert self.process
+        fields = Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")  # utime and stime
+
     def answer(self, command: str, **fields: Any) -> dict[str, Any]:
         """The admin socket's answer, be it an error."""
         with socket.socket(socket.AF_UNIX) as door:
@@ -122,6 +127,9 @@ class Node:
         answer = self.answer(command, **fields)
         assert answer["ok"], answer
         return answer
+
+    def hashes(self) -> dict[str, str]:
+        return {space["name"]: space["hash"] for space in self.ask("status")["spaces"]}
 
     def dial(self, other: "Node") -> None:
         self.ask("connect", peer=other.name, endpoint=other.ask("status")["listen"])

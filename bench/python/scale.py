@@ -5,7 +5,6 @@ REJOIN_PROGRAM names the program (default: the release build).
 """
 
 import argparse
-import os
 import statistics
 import tempfile
 import threading
@@ -24,12 +23,6 @@ import rejoin
 CATCH_UP_MS = 3_600_000
 
 
-def cpu_seconds(node: Node) -> float:
-    assert node.process
-    after_name = Path(f"/proc/{node.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return sum(map(int, after_name[11:13])) / os.sysconf("SC_CLK_TCK")  # utime and stime
-
-
 def peak_memory(node: Node) -> str:
     return f"{node.memory('VmHWM') / 2**20:,.0f} MiB"
 
@@ -37,7 +30,7 @@ def peak_memory(node: Node) -> str:
 def timed_start(node: Node) -> str:
     began = time.monotonic()
     node.start()
-    return f"{time.monotonic() - began:.2f} s ({cpu_seconds(node):.2f} s of CPU time)"
+    return f"{time.monotonic() - began:.2f} s ({node.cpu_seconds():.2f} s of CPU time)"
 
 
 @contextmanager
@@ -72,7 +65,7 @@ def load(node: Node, sessions: Sessions) -> None:
     with rejoin.connect(node.directory) as client, probing_writes(node):
         content = sessions.write_to(client)
     print(f"  content: {content / 1e6:,.0f} MB; peak memory: {peak_memory(node)}")
-    print(f"  CPU time per session: {1000 * cpu_seconds(node) / sessions.count:.2f} ms")
+    print(f"  CPU time per session: {1000 * node.cpu_seconds() / sessions.count:.2f} ms")
     node.kill()
     print(f"  restart after SIGKILL: {timed_start(node)}")
     node.stop()

@@ -73,12 +73,6 @@ def timed(node: Node, command: str, **fields: object) -> float:
     return (time.perf_counter() - began) * 1000
 
 
-def cpu_ms(node: Node) -> float:
-    assert node.process
-    fields = Path(f"/proc/{node.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) * 1000 / os.sysconf("SC_CLK_TCK")
-
-
 def search(node: Node, sessions: int) -> float:
     began = time.perf_counter()
     parts = [node.ask("sessions", space=SPACE, text=NEEDLE)]
@@ -94,9 +88,9 @@ def searches(node: Node, sessions: int) -> None:
         time.sleep(0.005)
         return timed(node, "apply", ops=[op("add", "/n")])
 
-    before = cpu_ms(node)
+    before = node.cpu_seconds()
     report("search through all", [search(node, sessions) for _ in range(RUNS)])
-    print(f"  CPU time of the node: {(cpu_ms(node) - before) / RUNS:.0f} ms each")
+    print(f"  CPU time of the node: {1000 * (node.cpu_seconds() - before) / RUNS:.0f} ms each")
     report("a write alone", [one_write() for _ in range(300)])
     with ThreadPoolExecutor() as pool:
         searching = pool.submit(lambda: [search(node, sessions) for _ in range(RUNS)])

@@ -1,11 +1,9 @@
 """A request beyond a limit is refused before the work is done, with a message that names it."""
 
 import json
-import os
 import resource
 import socket
 import subprocess
-from pathlib import Path
 
 import pytest
 from real_nodes import PATIENCE, PROGRAM
@@ -37,11 +35,6 @@ REQUESTS = {
 }
 
 
-def processor_seconds(node):
-    fields = Path(f"/proc/{node.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 @pytest.mark.parametrize("kind", REQUESTS)
 def test_a_refusal_takes_under_a_second_and_five_times_the_size_of_the_request(fleet, kind):
     make, limit = REQUESTS[kind]
@@ -54,11 +47,11 @@ def test_a_refusal_takes_under_a_second_and_five_times_the_size_of_the_request(f
         answers.readline()
         cap = node.memory("VmData") + 5 * len(request)
         resource.prlimit(node.process.pid, resource.RLIMIT_DATA, (cap, cap))
-        before = processor_seconds(node)
+        before = node.cpu_seconds()
         client.sendall(request)
         error = json.loads(answers.readline())["error"]
     assert error["code"] == "limit_exceeded" and limit in error["message"]
-    assert processor_seconds(node) - before < 1
+    assert node.cpu_seconds() - before < 1
     assert node.get() == {}
 
 

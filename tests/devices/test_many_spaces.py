@@ -8,10 +8,6 @@ from real_nodes import Node, wait_until
 TURN_BYTES = 20_000
 
 
-def hashes(node):
-    return {space["name"]: space["hash"] for space in node.ask("status")["spaces"]}
-
-
 @pytest.mark.parametrize(("spaces", "memory_mb"), [(4, 64), (300, 96)])
 def test_a_node_holds_more_than_its_memory_and_fills_a_peer(tmp_path, spaces, memory_mb):
     config = f'memory_max = "{memory_mb}MB"\n[[carry]]\nspaces = "tenant-*"\n'
@@ -24,5 +20,5 @@ def test_a_node_holds_more_than_its_memory_and_fills_a_peer(tmp_path, spaces, me
             ops = [{"op": "turn", "session": f"s{number}", "turn": turn}]
             a.ask("apply", space=f"tenant-{number % spaces}", ops=ops, wait={"durable": True})
         b.dial(a)
-        wait_until(lambda: hashes(b) == hashes(a))
+        wait_until(lambda: b.hashes() == a.hashes())
         assert max(node.memory("VmHWM") for node in (a, b)) < memory_mb * 1_000_000
