@@ -33,6 +33,13 @@ class AdminLines {
     return line;
   }
 
+  // Waits until the node has released the connection's resources and closed it.
+  void close() {
+    EXPECT_EQ(::shutdown(socket_.get(), SHUT_WR), 0);
+    char unexpected = 0;
+    EXPECT_EQ(::recv(socket_.get(), &unexpected, 1, 0), 0);
+  }
+
  private:
   Descriptor socket_;
   std::string input_;

@@ -318,9 +318,9 @@ class FullNode {
     client_->send(line + "\n");
     std::string response = client_->receive();
     // These two occupy their connection.
-    if (line.find("\"watch\"") != std::string::npos ||
-        line.find("\"hold_files\"") != std::string::npos)
-      client_.reset();
+    const bool holds_files = line.find("\"hold_files\"") != std::string::npos;
+    if (holds_files) client_->close();
+    if (holds_files || line.find("\"watch\"") != std::string::npos) client_.reset();
     return response;
   }
   std::string event() const {

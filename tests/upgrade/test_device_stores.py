@@ -3,7 +3,7 @@
 import json
 
 from hubs import Chain, agree, output_of
-from real_nodes import PROGRAM
+from real_nodes import PROGRAM, wait_until
 
 
 def test_a_hub_and_its_device_go_back_and_return(tmp_path_factory, released, store_format):
@@ -43,4 +43,4 @@ def test_a_hub_and_its_device_go_back_and_return(tmp_path_factory, released, sto
         write_and_agree("after")
         hub.wait_for_state("shop-1", "synced")
         assert hub.get("shop-1") == {"before": 1, "between": 1, "after": 1}
-        assert hub.members() == {"hub"}
+        wait_until(lambda: hub.members() == {"hub"}, "the device to leave the member list")
