@@ -97,10 +97,14 @@ bool Census::is_lacked(const SpaceReplica& space) const {
 }
 
 bool Census::some_hear_not_all() const {
+  const auto lacks_links = [&](const Peer& peer) {
+    if (peer.incarnation == 0) return false;
+    // In an overlay, a member that completed a handshake sends reports only if it is a neighbour.
+    const bool is_unlinked = uses_.membership.has_overlay() && !peer.alive && !peer.is_twin;
+    return peers_[peer].misses_members || (is_unlinked && place_of(peer.name));
+  };
   return self_ && (uses_.peers.view() == 0 || !uses_.membership.has_full_mesh() ||
-                   std::ranges::any_of(uses_.peers.all(), [&](const Peer& peer) {
-                     return peer.incarnation != 0 && peers_[peer].misses_members;
-                   }));
+                   std::ranges::any_of(uses_.peers.all(), lacks_links));
 }
 
 bool Census::takes_part(const SpaceReplica& space, const Peer& peer) const {
