@@ -122,6 +122,24 @@ TEST(CoreWrongClocks, all_name_the_one_that_is_wrong_until_it_is_right) {
   }
 }
 
+TEST(CoreWrongClocks, an_old_event_does_not_confirm_a_clock_that_peers_contradict) {
+  for (const bool has_majority : {true, false}) {
+    World w(5);
+    w.add_mesh({"a", "b", "c"}, [](CoreOptions& options) {
+      with_badge()(options);
+      options.clock_ahead_max = seconds(1);
+    });
+    w.run_for(seconds(3));
+    if (!has_majority) w.isolate("c");
+    w.run_for(seconds(30));
+    w.put("a", "title", "old");
+    w.run_for(seconds(3));
+    const HybridTime before = w.put("b", "title", "one").event->time();
+    w.machine("b").clock_skew_millis = -3000;  // back to the time of a's write
+    EXPECT_GT(w.put("b", "title", "two").event->time(), before) << "majority: " << has_majority;
+  }
+}
+
 TEST(CoreWrongClocks, of_two_nobody_can_tell_which_is_right_and_both_say_the_same) {
   World w(4);
   w.machines["b"].clock_skew_millis = 3'600'000;

@@ -64,5 +64,9 @@ TEST(Checks, a_clock_that_was_far_ahead_at_the_last_write_may_have_been_reset) {
   EXPECT_EQ(run(find_scenario("overlay").value(), {.seed = 218919656}).failure, "");
 }
 
+TEST(Checks, timestamps_increase_when_a_clock_is_set_back_to_an_old_event) {
+  EXPECT_EQ(run(find_scenario("overlay").value(), {.seed = 270930621}).failure, "");
+}
+
 }  // namespace regression_test
 }  // namespace rejoin::simulation

@@ -158,7 +158,12 @@ void WallClocks::compare_with_events(const SpaceReplica& space) {
       latest = std::max(latest, event->time());
     }
   }
-  if (shows_same(clock_base(latest.millis(), now()))) confirm();
+  if (!shows_same(clock_base(latest.millis(), now()))) return;
+  // A clock that was set back can match an old event, so the clocks of connected peers prevail.
+  const auto may_be_ours = [&](const ClockFlaw& flaw) {
+    return flaw.node == options().name || !flaw.is_certain;
+  };
+  if (std::ranges::none_of(wrong(context_.now), may_be_ours)) confirm();
 }
 
 // ---- Where the clocks are seen ----
