@@ -93,6 +93,43 @@ TEST_F(CorePaged, a_late_offer_does_not_copy_the_space_again) {
   EXPECT_EQ(w.core("b").counters().copies_adopted, 1U);
 }
 
+TEST_F(CorePaged, a_copy_waits_for_a_sender_that_disconnected_while_the_last_page_was_written) {
+  const auto adjust = [](CoreOptions& options) {
+    options.overlay.emplace();
+    options.takes_pieces = false;
+    options.copy_from_bytes = 1;
+    options.checkpoint_log_bytes = 1000;
+  };
+  w.add("a", {}, adjust, {});
+  open_paged_space("a");
+  fill(w, "a", 100);
+  w.add("b", {"a"}, adjust, {});
+  open_paged_space("b");
+  bool is_copying = false;
+  w.tap = [&](const std::string& from, const Send& send) {
+    is_copying |= from == "b" && std::string_view(send.kind) == "copy";
+    if (is_copying && std::string_view(send.kind) == "chunk") w.machine("b").disk_hangs = true;
+    return true;
+  };
+  for (const std::string name : {"a", "b"}) {
+    ASSERT_TRUE(w.core(name).open_space(members_space, {true}, w.now_of(name)).ok());
+    w.drain(name);
+  }
+  ASSERT_TRUE(w.run_until([&] { return w.machine("b").disk_hangs; }));
+  w.run_for(seconds(1));
+  w.tap = nullptr;
+  w.isolate("b");
+  w.run_for(seconds(60));
+  w.machine("b").disk_hangs = false;
+  w.run_for(seconds(5));
+  EXPECT_EQ(w.core("b").counters().copies_adopted, 0U);
+
+  w.heal();
+  EXPECT_TRUE(w.converge());
+  EXPECT_EQ(w.core("b").counters().copies_resumed, 1U);
+  EXPECT_EQ(w.core("b").counters().copies_adopted, 1U);
+}
+
 TEST_F(CorePaged, small_parts_do_not_cost_a_round_trip_per_cell_on_a_slow_link) {
   w.network.latency_min = w.network.latency_max = milliseconds(200);
   add("a", "b", 1);

@@ -193,6 +193,7 @@ void Copies::on_page(SpaceReplica& space, const Peer& peer, std::string_view byt
 
   incoming.position = std::move(page->position);
   incoming.header = std::move(page->header);
+  incoming.incarnation = peer.incarnation;
   incoming.progress_at = incoming.request_at = now();
   Document::StoredCell& progress = page->cells.emplace_back();
   progress.key = progress_key;
@@ -241,6 +242,8 @@ Micros Copies::receive(SpaceReplica& space) {
   if (!state.incoming || state.staged_at > uses_.log.durable()) return never;
   Incoming& incoming = *state.incoming;
   const Peer* peer = uses_.peers.find(incoming.peer);
+  // The sender may have left or restarted while the last page was written.
+  if (peer && peer->incarnation != incoming.incarnation) incoming.header.clear();
   if (peer && !incoming.header.empty()) {
     const std::string header = std::move(incoming.header);
     state.incoming.reset();
