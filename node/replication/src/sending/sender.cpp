@@ -101,7 +101,9 @@ void Sender::take(std::vector<Send>& leaving) {
     if (message.stream == attachments_stream) state.unqueued_chunks = 0;
     const bool shares = message.stream && state.takes_pieces && peer->alive;
     if (shares) let_flow(*peer);
-    if (!shares || state.out.passes(send.bytes.size(), now())) {
+    // A peer that waits to be accepted as a neighbour may not acknowledge anything until then.
+    const bool sets_up_link = std::string_view(send.kind) == "neighbour";
+    if (!shares || state.out.passes(send.bytes.size(), now()) || sets_up_link) {
       const char* kind = send.kind;
       leave(*peer, std::move(send), kind, leaving);
     } else {
