@@ -47,13 +47,18 @@ Fetcher::Fetch* Fetcher::demand(const Reference& reference, std::uint8_t hops) {
 
 // A peer waits only for a fetch with fewer hops, or one that is receiving. So no cycle of nodes
 // waits for each other.
-bool Fetcher::relay(const Reference& reference, std::uint8_t hops) {
+bool Fetcher::relay(const std::string& peer, const Reference& reference, const Message& request) {
+  const std::uint8_t hops = request.hops;
   if (hops == 0 || hops > hops_max) return false;
   const Result<CatalogEntry> entry = holdings_.entry(reference);
   if (!entry || entry->is_erased || !entry->lists_other_than(holdings_.options().name))
     return false;
-  const Fetch* fetch = demand(reference, static_cast<std::uint8_t>(hops - 1));
-  return fetch != nullptr && !fetch->has_failed && (fetch->hops < hops || fetch->reaches_holder);
+  Fetch* fetch = demand(reference, static_cast<std::uint8_t>(hops - 1));
+  if (fetch == nullptr) return false;
+  fetch->waiting.erase(peer);
+  if (fetch->has_failed || (fetch->hops >= hops && !fetch->reaches_holder)) return false;
+  fetch->waiting.emplace(peer, Message{{}, {}, request.kind, request.index, request.wanted});
+  return true;
 }
 
 void Fetcher::cancel(const Reference& reference) {
@@ -162,27 +167,36 @@ void Fetcher::request(const Reference& reference, Fetch& fetch, Message::Kind ki
                   .hops = fetch.reaches_holder ? std::uint8_t{0} : fetch.hops});
 }
 
-void Fetcher::receive(const std::string& peer, const Reference& reference, const Message& message) {
-  if (!is_active(reference)) return;
+Fetcher::Requests Fetcher::receive(const std::string& peer, const Reference& reference,
+                                   const Message& message) {
+  if (!is_active(reference)) return {};
   Fetch& fetch = fetches_.at(reference);
-  if (peer != fetch.source) return;
-  if (message.kind == Message::Kind::missing) return try_next_source(reference, fetch);
-  fetch.silences = 0;
-  if (message.kind == Message::Kind::chunk && fetch.download.expects(message.index)) {
-    take_chunk(reference, fetch, message);
+  if (peer != fetch.source) return {};
+  if (message.kind == Message::Kind::missing) {
+    try_next_source(reference, fetch);
+    return {};
   }
+  fetch.silences = 0;
+  if (message.kind != Message::Kind::chunk || !fetch.download.expects(message.index)) return {};
+  if (!take_chunk(reference, fetch, message)) return {};
+  Requests waiting = std::exchange(fetch.waiting, {});
+  finish(reference, fetch);
+  if (!holdings_.has(reference)) return {};
+  return waiting;
 }
 
-void Fetcher::take_chunk(const Reference& reference, Fetch& fetch, const Message& message) {
+// Returns whether the download is complete.
+bool Fetcher::take_chunk(const Reference& reference, Fetch& fetch, const Message& message) {
   holdings_.note_partial(reference);
   if (Status taken = fetch.download.take(message.index, message.bytes); !taken) {
     Error& problem = taken.error();
     const bool is_of_source = problem.code == ErrorCode::corrupt;
     if (is_of_source) problem.message = fetch.source + " sent damaged content: " + problem.message;
     note_problem(reference, fetch, problem);
-    return is_of_source ? try_next_source(reference, fetch) : end_attempt(reference, fetch);
+    is_of_source ? try_next_source(reference, fetch) : end_attempt(reference, fetch);
+    return false;
   }
-  if (fetch.download.is_complete()) return finish(reference, fetch);
+  if (fetch.download.is_complete()) return true;
   const Micros now = holdings_.now();
   const CoreOptions& options = holdings_.options();
   fetch.patience = std::max<Micros>(
@@ -191,6 +205,7 @@ void Fetcher::take_chunk(const Reference& reference, Fetch& fetch, const Message
   fetch.has_failed = false;
   retry_.reset(now);
   request(reference, fetch, Message::Kind::request, fetch.download.request_more());
+  return false;
 }
 
 void Fetcher::finish(const Reference& reference, Fetch& fetch) {
@@ -223,6 +238,7 @@ void Fetcher::end_attempt(const Reference& reference, Fetch& fetch) {
   const Micros now = holdings_.now();
   fetch.source.clear();
   fetch.tried.clear();
+  fetch.waiting.clear();
   fetch.has_failed = true;
   fetch.due = now + holdings_.options().resend_after;
   if (fetch.due < fetch.demanded_until) return;

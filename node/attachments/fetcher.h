@@ -16,6 +16,8 @@ namespace rejoin::node::attachments {
 
 class Fetcher {
  public:
+  using Requests = std::map<std::string, Message>;  // by peer
+
   explicit Fetcher(Holdings& holdings)
       : holdings_(holdings), retry_(holdings.options().exchange_interval) {}
 
@@ -25,13 +27,14 @@ class Fetcher {
   // At once. Failed attempts are repeated for `peer_timeout`.
   void demand(const Reference& reference) { (void)demand(reference, hops_max); }
   // For a peer that cannot reach a holder. Returns whether the peer should wait for the result.
-  bool relay(const Reference& reference, std::uint8_t hops);
+  bool relay(const std::string& peer, const Reference& reference, const Message& request);
   void cancel(const Reference& reference);
 
   bool is_active(const Reference& reference) const { return active_.contains(reference); }
   void report(const Reference& reference, AttachmentStatus& status) const;
 
-  void receive(const std::string& peer, const Reference& reference, const Message& message);
+  // If the message completes the content, returns the relayed requests that wait for it.
+  Requests receive(const std::string& peer, const Reference& reference, const Message& message);
   void tick();
   Micros deadline() const;
 
@@ -53,6 +56,7 @@ class Fetcher {
     int silences = 0;
     bool has_failed = false;  // since the last chunk
     std::optional<Error> problem = {};
+    Requests waiting = {};
   };
 
   Fetch& activate(const Reference& reference, std::uint8_t hops);
@@ -60,7 +64,7 @@ class Fetcher {
   void run(const Reference& reference, Fetch& fetch);
   void try_next_source(const Reference& reference, Fetch& fetch);
   void request(const Reference& reference, Fetch& fetch, Message::Kind kind, std::uint32_t wanted);
-  void take_chunk(const Reference& reference, Fetch& fetch, const Message& message);
+  bool take_chunk(const Reference& reference, Fetch& fetch, const Message& message);
   void finish(const Reference& reference, Fetch& fetch);
   void note_problem(const Reference& reference, Fetch& fetch, Error problem);
   void end_attempt(const Reference& reference, Fetch& fetch);

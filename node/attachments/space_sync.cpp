@@ -100,11 +100,15 @@ void SpaceSync::receive(const std::string& peer, const Message& message, Respond
       if (holdings_.has(*reference)) return responder.request(peer, holdings_, *reference, message);
       return holdings_.send(
           peer, *reference,
-          {{}, {}, fetcher_.relay(*reference, message.hops) ? Kind::busy : Kind::missing});
+          {{}, {}, fetcher_.relay(peer, *reference, message) ? Kind::busy : Kind::missing});
     case Kind::chunk:
     case Kind::missing:
     case Kind::busy:
-      return fetcher_.receive(peer, *reference, message);
+      // The cache could evict relayed content before a peer with longer timeouts asks again.
+      for (const auto& [requester, request] : fetcher_.receive(peer, *reference, message)) {
+        responder.request(requester, holdings_, *reference, request);
+      }
+      return;
     case Kind::check:
       return cache_.on_check(peer, *reference);
     case Kind::pinned:

@@ -10,6 +10,7 @@
 #include "attachments/collector.h"
 #include "attachments/content.h"
 #include "attachments/memory_files.h"
+#include "attachments/space_sync.h"
 
 namespace rejoin::node::attachments::retention_test {
 
@@ -81,6 +82,23 @@ TEST_F(Retention, a_holder_relies_only_on_a_node_that_keeps_everything) {
   list_as_holder("a");
   EXPECT_FALSE(is_evicted_after(Message::Kind::pinned));
   EXPECT_TRUE(is_evicted_after(Message::Kind::kept));
+}
+
+TEST_F(Retention, relayed_content_is_served_before_the_cache_can_evict_it) {
+  const std::string name = file_name(reference);
+  const std::string chunk = read_record(holdings->files(), reference, 0).value();
+  ASSERT_TRUE(holdings->remove(reference).ok());
+  SpaceSync space(holdings->host(), holdings->options(), "s", holdings->rule());
+  Responder responder(holdings->host());
+  const Message request{
+      .space = "s", .reference = name, .kind = Message::Kind::retry, .wanted = 1, .hops = 1};
+  space.receive("c", request, responder);
+  space.tick();
+  ASSERT_EQ(responder.deadline(), never);
+
+  space.receive("b", {"s", name, Message::Kind::chunk, 0, 0, 0, chunk}, responder);
+  ASSERT_TRUE(space.holdings().has(reference));
+  EXPECT_LE(responder.deadline(), w.now) << "no chunk is due for c";
 }
 
 // A reference that keeps moving can escape every scan, but each move renews the entry.
