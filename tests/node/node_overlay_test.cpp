@@ -16,6 +16,8 @@ class NodeOverlay : public ::testing::Test {
  protected:
   Node& add(const std::string& name, bool leaf = false, const std::string& region = "") {
     NodeOptions options = quick_options(name);
+    // A handshake has two intervals, which must suffice for twelve nodes under a sanitizer.
+    options.exchange_interval = milliseconds(250);
     options.peer_timeout = milliseconds(1000);
     options.overlay.emplace().leaf = leaf;
     options.overlay->region = region;
