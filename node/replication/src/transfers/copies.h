@@ -69,8 +69,8 @@ class Copies : Part {
 
   struct Incoming {
     std::string peer;
-    std::string position = {};  // of the next page
-    std::string header = {};    // from the last page
+    std::string position = {};      // of the next page
+    std::string header = {};        // from the last page
     std::uint64_t incarnation = 0;  // of the process that sent the header
     Micros progress_at{0};
     Micros request_at{0};
