@@ -29,9 +29,9 @@ constexpr std::size_t unqueued_chunks_max = 8;
 
 // ---- In ----
 
-Outflow::Stream Sender::stream_of(const transport::Body& body) const {
+std::optional<Outflow::Stream> Sender::stream_of(const transport::Body& body) const {
   return std::visit(
-      [&]<class T>(const T& content) -> Outflow::Stream {
+      [&]<class T>(const T& content) -> std::optional<Outflow::Stream> {
         constexpr bool is_bulk = std::is_same_v<T, transport::Chunk> ||
                                  std::is_same_v<T, transport::Sketch> ||
                                  std::is_same_v<T, transport::History>;
@@ -41,6 +41,9 @@ Outflow::Stream Sender::stream_of(const transport::Body& body) const {
           return is_bulk ? bulk_stream(*space) : events_stream(*space);
         } else if constexpr (std::is_same_v<T, transport::Attachment>) {
           return content.kind == T::Kind::chunk ? attachments_stream : Outflow::control;
+        } else if constexpr (std::is_same_v<T, transport::Neighbour>) {
+          // A peer that waits to be accepted may not acknowledge anything until then.
+          return std::nullopt;
         } else {
           return Outflow::control;
         }
@@ -58,7 +61,7 @@ void Sender::send(const Peer& peer, transport::Body body, Position gate) {
   REJOIN_ASSERT(peer.incarnation != 0);
   uses_.idle.note_message(peer, body);
   uses_.window.end_for(gate);
-  const Outflow::Stream stream = stream_of(body);
+  const std::optional<Outflow::Stream> stream = stream_of(body);
   const auto* events = std::get_if<transport::Events>(&body);
   const bool goes_on = (events && events->events.size() == 1) || stream == attachments_stream;
   if (stream == attachments_stream) ++peers_[peer].unqueued_chunks;
@@ -101,9 +104,7 @@ void Sender::take(std::vector<Send>& leaving) {
     if (message.stream == attachments_stream) state.unqueued_chunks = 0;
     const bool shares = message.stream && state.takes_pieces && peer->alive;
     if (shares) let_flow(*peer);
-    // A peer that waits to be accepted as a neighbour may not acknowledge anything until then.
-    const bool sets_up_link = std::string_view(send.kind) == "neighbour";
-    if (!shares || state.out.passes(send.bytes.size(), now()) || sets_up_link) {
+    if (!shares || state.out.passes(send.bytes.size(), now())) {
       const char* kind = send.kind;
       leave(*peer, std::move(send), kind, leaving);
     } else {

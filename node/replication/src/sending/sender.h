@@ -9,6 +9,7 @@
 // - The budget is counted of all; transfers wait for it: pace.h.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -108,7 +109,7 @@ class Sender : Part {
   static constexpr Outflow::Stream attachments_stream = UINT32_MAX;
   static Outflow::Stream events_stream(const SpaceReplica& space) { return 2 * space.index + 1; }
   static Outflow::Stream bulk_stream(const SpaceReplica& space) { return 2 * space.index + 2; }
-  Outflow::Stream stream_of(const transport::Body& body) const;
+  std::optional<Outflow::Stream> stream_of(const transport::Body& body) const;
   std::string encode(std::uint64_t receiver, transport::Body body) const;
   void leave(const Peer& peer, Send message, std::string_view content, std::vector<Send>& leaving);
 
