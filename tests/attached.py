@@ -42,4 +42,4 @@ def arrives(node, reference, space="s"):
 def files(node, reference=""):
     """The files of one attachment, or of all."""
     start = reference.split(":")[1] if reference else ""
-    return list(node.directory.glob(f"attachments/*/{start}*"))
+    return list(node.directory.glob(f"attachments/*/{start}*-*"))

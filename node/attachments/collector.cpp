@@ -35,7 +35,8 @@ void Collector::tick() {
   };
   Status done;
   if (!pass_) {
-    done = begin_pass();
+    if (!has_resumed_) done = resume();
+    if (done) done = begin_pass();
   } else if (ValueScan& scan = pass_->scan; !scan.is_done()) {
     done = holdings_.read([&](const Document& document) { scan.step(document, mark); });
   } else {
@@ -45,26 +46,41 @@ void Collector::tick() {
   due_ = holdings_.now() + (!done      ? holdings_.options().peer_timeout
                             : has_work ? step_pause
                                        : pause());
-  if (done || done.error().code == ErrorCode::closed) return;
-  holdings_.host().log({log_warn, "attachment_waits",
-                        "cannot delete unreferenced attachments: " + done.error().to_string(),
-                        holdings_.space()});
+  warn("cannot delete unreferenced attachments: ", done);
+}
+
+void Collector::warn(const char* problem, const Status& status) const {
+  if (status || status.error().code == ErrorCode::closed) return;
+  holdings_.host().log(
+      {log_warn, "attachment_waits", problem + status.error().to_string(), holdings_.space()});
+}
+
+Status Collector::set_stability_mark() const {
+  return holdings_.host().with_core(
+      [&](Core& core, Now now) { core.set_stability_mark(holdings_.space(), now); });
+}
+
+// After a restart, the wait for the history window continues, and that for stability begins again.
+Status Collector::resume() {
+  found_by_ = load_candidates(holdings_);
+  Status resumed = found_by_ ? set_stability_mark() : discard_candidates(holdings_);
+  has_resumed_ = resumed.ok();
+  return resumed;
 }
 
 Status Collector::begin_pass() {
-  if (holdings_.items().empty() && erased_.empty()) return {};
+  if (holdings_.items().empty() && erased_.empty() && !found_by_) return {};
   const std::string& space = holdings_.space();
   Host& host = holdings_.host();
-  const bool is_in_history =
-      candidates_since_ && host.has_history_before(space, *candidates_since_);
+  const bool is_in_history = found_by_ && host.has_history_before(space, found_by_->ended);
   // A fetch can outlast the last change of the space.
   const bool has_unswept = std::ranges::any_of(
       holdings_.items(), [](const auto& item) { return !item.second.is_referenced; });
   return host.with_core([&](Core& core, Now /*now*/) {
     if (!core.has_space(space)) return;
     const Document& document = core.document(space);
-    const bool renews = candidates_since_ ? core.is_mark_stable(space) && !is_in_history
-                                          : has_unswept || document.fingerprint() != scanned_;
+    const bool renews = found_by_ ? core.is_mark_stable(space) && !is_in_history
+                                  : has_unswept || document.fingerprint() != scanned_;
     if (!renews && erased_.empty()) return;
     if (renews) scanned_ = document.fingerprint();
     for (auto& [reference, item] : holdings_.items()) item.is_referenced = false;
@@ -125,8 +141,8 @@ Result<bool> Collector::delete_unless_renewed(const Reference& reference) {
   bool is_garbage = false;
   Status removed;
   const Status ran = holdings_.host().with_core([&](Core& core, Now now) {
-    is_garbage = core.has_space(space) && is_entry_within(core.document(space), reference,
-                                                          candidates_since_.value_or(Clock()));
+    is_garbage = found_by_ && core.has_space(space) &&
+                 is_entry_within(core.document(space), reference, found_by_->began);
     if (!is_garbage || core.is_read_only(space)) return;
     const auto remove = [&](Transaction& transaction) {
       return remove_entry(transaction, reference);
@@ -142,14 +158,19 @@ Result<bool> Collector::delete_unless_renewed(const Reference& reference) {
 }
 
 Status Collector::end_pass(const Pass& pass) {
+  Status saved;
   if (pass.renews_candidates && pass.found_candidates) {
-    Status marked = holdings_.host().with_core(
-        [&](Core& core, Now now) { core.set_stability_mark(holdings_.space(), now); });
+    ScanInterval scan{pass.began, {}};
+    Status marked = holdings_.read(
+        [&](const Document& document) { scan.ended = document.clock_with_retired(); });
+    if (marked) marked = set_stability_mark();
     if (!marked) return marked;
-    candidates_since_ = pass.began;
+    saved = save_candidates(holdings_, found_by_.emplace(std::move(scan)));
   } else if (pass.renews_candidates) {
-    candidates_since_.reset();
+    found_by_.reset();
+    saved = discard_candidates(holdings_);
   }
+  warn("a restart may delay the deletion of unreferenced attachments: ", saved);
   pass_.reset();
   return {};
 }

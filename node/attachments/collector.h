@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 
+#include "attachments/candidates.h"
 #include "attachments/fetcher.h"
 #include "attachments/holdings.h"
 #include "rejoin/crdt/value_scan.h"
@@ -35,21 +36,24 @@ class Collector {
   };
 
   Micros pause() const;
+  Status set_stability_mark() const;
+  Status resume();
   Status begin_pass();
   Status sweep_some(Pass& pass);
   Status sweep(Pass& pass, const Reference& reference, Holdings::Item& item);
   Status keep(const Pass& pass, const Reference& reference);
   Result<bool> delete_unless_renewed(const Reference& reference);
   Status end_pass(const Pass& pass);
+  void warn(const char* problem, const Status& status) const;
 
   Holdings& holdings_;
   Fetcher& fetcher_;
   Micros due_;
   std::set<Reference> erased_;  // for the next pass
   std::optional<Pass> pass_;
-  // When the scan began that found the candidates. Empty if there are none.
-  std::optional<Clock> candidates_since_;
-  StateHash scanned_;  // the fingerprint of the space at that time
+  std::optional<ScanInterval> found_by_;  // empty if there are no candidates
+  StateHash scanned_;                     // the fingerprint of the space before the last scan
+  bool has_resumed_ = false;
 };
 
 }  // namespace rejoin::node::attachments

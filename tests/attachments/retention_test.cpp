@@ -3,10 +3,12 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "../replication/core_world.h"
 #include "attachments/cache.h"
+#include "attachments/candidates.h"
 #include "attachments/collector.h"
 #include "attachments/content.h"
 #include "attachments/memory_files.h"
@@ -25,9 +27,7 @@ class Retention : public ::testing::Test, Host {
       options.takes_attachments = true;
       options.forget_after = seconds(10);
     });
-    holdings = std::make_unique<Holdings>(static_cast<Host&>(*this), w.core("a").options(), "s",
-                                          AttachmentRule{.on_demand = true, .cache_bytes = 1});
-    fetcher = std::make_unique<Fetcher>(*holdings);
+    load_holdings();
     Upload upload(files_, 1);
     ASSERT_TRUE(upload.write("content").ok());
     reference = upload.finish().value();
@@ -36,6 +36,22 @@ class Retention : public ::testing::Test, Host {
     list_as_holder("b");
   }
 
+  void load_holdings() {
+    holdings = std::make_unique<Holdings>(static_cast<Host&>(*this), w.core("a").options(), "s",
+                                          AttachmentRule{.on_demand = true, .cache_bytes = 1});
+    fetcher = std::make_unique<Fetcher>(*holdings);
+    ASSERT_TRUE(holdings->load().ok());
+  }
+  bool is_collected_after_restart(seconds uptime) {
+    load_holdings();
+    Collector collector(*holdings, *fetcher);
+    const auto is_collected = [&] {
+      collector.tick();
+      return !holdings->has(reference);
+    };
+    return w.run_until(is_collected, uptime);
+  }
+  Clock clock() { return w.core("a").document("s").clock_with_retired(); }
   void renew_at(const std::string& node) {
     w.write(node, [&](Transaction& t) { return renew_entry(t, reference); });
     ASSERT_TRUE(w.converge());
@@ -57,6 +73,7 @@ class Retention : public ::testing::Test, Host {
   std::unique_ptr<Holdings> holdings;
   std::unique_ptr<Fetcher> fetcher;
   Reference reference;
+  std::optional<Clock> history_start;
 
  private:
   Micros now() override { return w.now; }
@@ -66,8 +83,8 @@ class Retention : public ::testing::Test, Host {
     return {};
   }
   std::shared_ptr<Files> files(const std::string& /*space*/) override { return files_; }
-  bool has_history_before(const std::string& /*space*/, const Clock& /*clock*/) override {
-    return false;
+  bool has_history_before(const std::string& /*space*/, const Clock& version) override {
+    return history_start && !history_start->includes(version);
   }
   void log(LogEntry entry) override { ADD_FAILURE() << entry.message; }
 
@@ -134,6 +151,51 @@ TEST_F(Retention, a_fetch_that_ends_after_the_collection_is_collected_too) {
   run_for_minutes();
   EXPECT_EQ(holdings->copy_of(reference), Holdings::Copy::none);
   EXPECT_EQ(holdings->copy_of(other), Holdings::Copy::partial);
+}
+
+TEST_F(Retention, the_wait_for_the_history_window_continues_after_a_restart) {
+  history_start = Clock();
+  ASSERT_FALSE(is_collected_after_restart(seconds(60)));
+  ASSERT_FALSE(is_collected_after_restart(seconds(60)));
+  history_start = clock();
+  w.put("a", "later", "write");
+  ASSERT_FALSE(is_collected_after_restart(seconds(5))) << "sooner than forget_after";
+  EXPECT_TRUE(is_collected_after_restart(seconds(60)));
+  EXPECT_TRUE(holdings->files().list().value().empty());
+}
+
+TEST_F(Retention, a_stored_scan_does_not_cover_a_reference_that_was_removed_later) {
+  w.put("a", "file", reference.to_string());
+  ASSERT_TRUE(save_candidates(*holdings, {clock(), clock()}).ok());
+  history_start = clock();
+  w.put("a", "file", "none");
+  EXPECT_FALSE(is_collected_after_restart(seconds(60)));
+}
+
+TEST_F(Retention, a_stored_scan_of_lost_writes_is_ignored) {
+  history_start = clock();
+  Clock with_lost_write = clock();
+  with_lost_write.set(w.core("a").document("s").self(), 1000);
+  ASSERT_TRUE(save_candidates(*holdings, {clock(), with_lost_write}).ok());
+  EXPECT_TRUE(is_collected_after_restart(seconds(60)));
+}
+
+TEST_F(Retention, a_damaged_file_of_candidates_is_ignored) {
+  holdings->items().at(reference).is_candidate = true;
+  ASSERT_TRUE(save_candidates(*holdings, {clock(), clock()}).ok());
+  const std::string intact = holdings->files().read("candidates", 0, 4096).value();
+  const auto loads = [&](const std::string& bytes) {
+    EXPECT_TRUE(discard_candidates(*holdings).ok());
+    EXPECT_TRUE(holdings->files().write("candidates", 0, bytes).ok());
+    return load_candidates(*holdings).has_value();
+  };
+  ASSERT_TRUE(loads(intact));
+  for (std::size_t at = 0; at < intact.size(); ++at) {
+    std::string flipped = intact;
+    flipped[at] ^= 1;
+    EXPECT_FALSE(loads(flipped)) << at;
+    EXPECT_FALSE(loads(intact.substr(0, at))) << at;
+  }
 }
 
 }  // namespace rejoin::node::attachments::retention_test

@@ -71,6 +71,27 @@ def test_history_keeps_the_content_until_it_is_erased_everywhere(fleet):
     assert download(b, upload(a, content(2), "/again")) == content(2)
 
 
+def test_content_leaves_a_history_window_that_is_longer_than_the_uptime(fleet):
+    a = fleet.add("a", QUICK, space='history = "window"\nhistory_bytes = "1MiB"')
+    a.ask("open", space="no_history")
+    reference = upload(a, content(1), "/file")
+    a.ask("apply", space="s", ops=[{"op": "delete", "path": "/file"}], wait={"durable": True})
+
+    def restart_and_fill_a_third_of_the_window(number):
+        a.kill()
+        a.start()
+        for n in range(35):
+            a.write(put("/filler", content(100 * number + n, 5000).hex()))
+        garbage = upload(a, content(2), space="no_history")
+        wait_until(lambda: not files(a, garbage), "garbage collection")
+
+    restart_and_fill_a_third_of_the_window(0)
+    assert download(a, reference) == content(1)
+    for number in range(1, 7):
+        restart_and_fill_a_third_of_the_window(number)
+    wait_until(lambda: not files(a, reference), "the deletion of the content")
+
+
 def test_a_backup_contains_the_attachments(fleet):
     a = fleet.add("a")
     reference = upload(a, content(1), "/file")
