@@ -259,6 +259,28 @@ TEST(Run, types_that_are_not_named_are_not_written) {
   EXPECT_LT(flags.bytes, all);
 }
 
+TEST(Run, the_traffic_of_a_very_large_fixed_cluster_is_not_quadratic) {
+  const auto scenario = Scenario::from_toml(R"(
+nodes = 1100
+topology = "random"
+duration = "2s"
+buggify = false
+deep_check_every = 1000000
+[workload]
+clients = 4
+think = "1s"
+[[random_fault]]
+kind = "crash"
+every = "500ms"
+lasts = "200ms"
+)");
+  ASSERT_TRUE(scenario.ok()) << scenario.error().to_string();
+  const RunResult result = run_hashed(*scenario, 1);
+  EXPECT_TRUE(result.ok) << result.failure;
+  EXPECT_GT(result.commits, 0U);
+  EXPECT_LT(result.bytes, 1100U * 30'000);
+}
+
 TEST(Run, hundreds_of_nodes_that_talk_to_a_few_each_agree) {
   const auto scenario = Scenario::from_toml(R"(
 nodes = 300

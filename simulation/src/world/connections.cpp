@@ -138,8 +138,10 @@ bool Connections::is_listening(NodeIndex node) const { return world_.hosts_[node
 
 bool Connections::considers_reachable(NodeIndex node, NodeIndex peer) const {
   const Host& host = *world_.hosts_[node];
-  return host.up() && std::ranges::count(host.core().heard(node::members_space),
-                                         world_.hosts_[peer]->member_name()) > 0;
+  const auto& spaces = world_.services_->spaces;  // the member list is last, if there is one
+  return host.up() && !spaces.empty() &&
+         std::ranges::count(host.core().heard(spaces.back().name),
+                            world_.hosts_[peer]->member_name()) > 0;
 }
 
 void Connections::lost_connection(NodeIndex node, NodeIndex peer) {

@@ -131,7 +131,11 @@ bool Host::start() {
     if (!opened.ok() || is_carried || space.name == node::members_space) continue;
     opened = core_->open_space(space.name, {space.durable}, local_now());
   }
-  if (opened.ok()) opened = node::open_member_list(*core_, true, {}, local_now());
+  const bool has_member_list =
+      std::ranges::count(services_.spaces, node::members_space, &Workload::Space::name) > 0;
+  if (opened.ok() && has_member_list) {
+    opened = node::open_member_list(*core_, true, {}, local_now());
+  }
   if (!opened.ok()) {
     services_.observer.broken(Promise::invariants,
                               name() + " cannot open a new space: " + opened.error().to_string());

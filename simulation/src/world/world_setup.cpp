@@ -53,7 +53,10 @@ World::World(const Scenario& scenario, const RunOptions& options)
   network_ = std::make_unique<Network>(scenario, random_, queue_, schedule_, trace_, connections_);
   services_ = std::make_unique<HostServices>(
       HostServices{queue_, schedule_, *network_, trace_, *this, workload_->spaces(), {}});
-  services_->spaces.push_back({.name = node::members_space, .durable = true});
+  // A member list on every node takes memory in proportion to the square of their number.
+  if (fleet_ != nullptr || members_.are_found_out() || scenario.nodes.size() <= members_named_max) {
+    services_->spaces.push_back({.name = node::members_space, .durable = true});
+  }
   if (fleet_ != nullptr) services_->spaces.back().nodes = fleet_->members();
   for (NodeIndex i = 0; i < scenario.nodes.size(); ++i) services_->index_of[scenario.nodes[i]] = i;
   make_hosts();
