@@ -121,6 +121,121 @@ TEST(Retire, removal_of_a_subtree_takes_what_was_overwritten_before) {
   }
 }
 
+void write(Site& site, const std::string& map, const std::string& key) {
+  site.commit([&](MapRef& root) {
+    ASSERT_TRUE(root.map(map).reg(key).set(Value(true)).ok());
+    ASSERT_TRUE(root.map(map).text("text").insert(0, key).ok());
+  });
+}
+
+EventPtr clear(Site& site, const std::string& map) {
+  return site.commit([&](MapRef& root) { ASSERT_TRUE(root.map(map).clear().ok()); });
+}
+
+// Each of 100 retired ids has written one map.
+struct ManyRetired {
+  ManyRetired() {
+    for (std::uint64_t n = 100; n < 200; ++n) {
+      Site writer(id(n));
+      write(writer, std::to_string(n), "x");
+      a.pull(writer);
+    }
+    write(a, "own", "x");
+    for (std::uint64_t n = 100; n < 200; ++n) a.document.retire(id(n));
+    EXPECT_TRUE(b.document.join(a.document).ok());
+  }
+  Site a{id(1)}, b{id(2)};
+};
+
+TEST(Retire, size_of_a_removal_does_not_depend_on_retired_ids_outside_its_subtree) {
+  ManyRetired sites;
+  const std::size_t header = sites.b.document.header().size();
+  EXPECT_LT(clear(sites.a, "100")->encoded().size(), 100u);
+  sites.b.pull(sites.a);
+  EXPECT_EQ(sites.b.document.hash(), sites.a.document.hash());
+  EXPECT_LT(sites.a.document.header().size(), header + 100);
+  EXPECT_LT(sites.b.document.header().size(), header + 100);
+}
+
+TEST(Retire, delta_removes_overwritten_entries_of_retired_ids_without_the_whole_state) {
+  ManyRetired sites;
+  write(sites.a, "100", "x");
+  sites.a.commit([](MapRef& root) { ASSERT_TRUE(root.map("100").text("text").remove(0, 2).ok()); });
+  clear(sites.a, "100");
+  const Delta delta = sites.a.document.delta_since(sites.b.document.clock());
+  EXPECT_EQ(delta.scope, Delta::Scope::since);
+  ASSERT_TRUE(sites.b.document.join(delta).ok());
+  EXPECT_EQ(sites.b.document.hash(), sites.a.document.hash());
+}
+
+TEST(Retire, delta_keeps_what_a_retired_id_wrote_concurrently_with_a_removal) {
+  Site a{id(1)}, b{id(2)}, c{id(3)};
+  write(b, "m", "seen");
+  a.pull(b);
+  write(b, "m", "concurrent");
+  c.pull(b);
+  a.document.retire(id(2));
+  clear(a, "m");
+  ASSERT_TRUE(a.document.join(b.document).ok());
+  a.document.retire(id(2));
+  const Delta delta = a.document.delta_since(c.document.clock());
+  EXPECT_EQ(delta.scope, Delta::Scope::since);
+  ASSERT_TRUE(c.document.join(delta).ok());
+  EXPECT_FALSE(c.root().map("m").reg("seen").exists());
+  EXPECT_TRUE(c.root().map("m").reg("concurrent").exists());
+  EXPECT_EQ(c.document.hash(), a.document.hash());
+}
+
+TEST(Retire, delta_removes_entries_of_an_unlisted_id_that_arrived_after_its_base) {
+  Site a{id(1)}, b{id(2)}, relay{id(3)}, late{id(4)};
+  b.commit([](MapRef& root) { ASSERT_TRUE(root.map("m").reg("x").set(Value("b's")).ok()); });
+  a.pull(b);
+  write(a, "m", "x");
+  relay.pull(a);
+  a.document.retire(id(2));
+  load_again(a);
+  ASSERT_EQ(relay.receive(clear(a, "m")), Applied::applied);
+  const Delta delta = relay.document.delta_since(late.document.clock());
+  late.pull(b);
+  ASSERT_TRUE(late.document.join(delta).ok());
+  EXPECT_EQ(late.document.hash(), a.document.hash());
+  late.expect_sound();
+}
+
+TEST(Retire, removal_does_not_revive_an_element_that_the_writer_has_forgotten) {
+  Site a{id(1)}, adder{id(2)}, remover{id(3)}, peer{id(4)};
+  const auto set = [](MapRef& root) { return root.map("m").set("s", Type::remove_wins_set); };
+  adder.commit([&](MapRef& root) { ASSERT_TRUE(set(root).add(Value("x")).ok()); });
+  remover.commit([&](MapRef& root) {
+    ASSERT_TRUE(set(root).add(Value("x")).ok());
+    ASSERT_TRUE(set(root).remove(Value("x")).ok());
+  });
+  a.pull(adder);
+  a.pull(remover);
+  write(a, "m", "x");
+  peer.pull(a);
+  a.document.prune(a.document.clock());
+  a.document.retire(id(2));
+  load_again(a);
+  ASSERT_EQ(peer.receive(clear(a, "m")), Applied::applied);
+  EXPECT_EQ(peer.document.hash(), a.document.hash());
+}
+
+TEST(Retire, removal_does_not_restart_a_reconciliation_if_a_retired_id_has_no_data) {
+  Site a{id(1)}, b{id(2)}, sender{id(3)};
+  b.commit([](MapRef& root) { ASSERT_TRUE(root.map("m").reg("x").set(Value("b's")).ok()); });
+  a.pull(b);
+  write(a, "m", "x");
+  a.document.retire(id(2));
+  ASSERT_TRUE(sender.document.join(a.document).ok());
+  const Clock compared = sender.document.clock();
+  clear(sender, "m");
+  ASSERT_FALSE(sender.document.tells_since(compared));
+  const std::optional<Delta> delta = sender.document.delta_of({}, 1, compared, false);
+  ASSERT_TRUE(delta && a.document.join(*delta).ok());
+  EXPECT_EQ(a.document.hash(), sender.document.hash());
+}
+
 TEST(Retire, news_of_a_retired_id_names_it_again) {
   Pair p;
   p.a.document.retire(id(2));

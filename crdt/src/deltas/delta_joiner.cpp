@@ -89,16 +89,21 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
     joining.ours.push_back(writer.clock);
     joining.theirs.push_back(seen_there(writer.id));
   }
+  if (!joining.complete) joining.unbased = unbased_of(delta);
   Clock floor, element_floor, forgotten;
   for (const std::string_view body : bodies) {
     DecodedBody decoded = whole ? *std::move(whole) : *decode_body(body, may_forget, seen_there);
-    join_body(decoded, joining);
+    join_body(decoded, *retired, joining);
     forgotten.join(decoded.forgotten);
     floor.join(decoded.floor);
     element_floor.join(decoded.element_floor);
   }
   remove_reinserted_entries(joining);
   if (joining.complete) {
+    join_absent(delta, joining);
+  } else if (!joining.unbased.empty()) {
+    joining.complete = true;
+    joining.theirs = joining.unbased;
     join_absent(delta, joining);
   }
   // Only now it is known which elements are there.
@@ -179,7 +184,17 @@ void DeltaJoiner::load_judged(const Delta& delta, const SeenThere& seen_there) {
   });
 }
 
-void DeltaJoiner::join_body(DecodedBody& body, Joining& joining) {
+// The sender assumed that nothing of these ids is here, so its subtree removals need not list them.
+// But the delta has all their live entries, so any other in a removed subtree is gone.
+std::vector<Sequence> DeltaJoiner::unbased_of(const Delta& delta) const {
+  Clock unbased;
+  for (const auto& [id, sequence] : delta.clock) {
+    if (delta.base.get(id) == 0 && writers_.seen(id) != 0) unbased.set(id, sequence);
+  }
+  return unbased.empty() ? std::vector<Sequence>() : writers_.dense(unbased);
+}
+
+void DeltaJoiner::join_body(DecodedBody& body, const Clock& retired_there, Joining& joining) {
   std::vector<ReplicaIndex> local;
   for (const ReplicaId& id : body.table) local.push_back(writers_.find(id));
   std::vector<NodeIndex> path;
@@ -200,13 +215,15 @@ void DeltaJoiner::join_body(DecodedBody& body, Joining& joining) {
     const LocalDot dot{local[r.dot.replica], r.dot.sequence};
     if (dot.sequence <= joining.ours[dot.replica]) continue;
     joining.items.push_back({dot.replica, {dot.sequence, tree_.ref(index)}});
-    SubtreeRemover(store_).remove({dot, index, std::move(r.clock), r.keep_self});
+    joining.removed.push_back(tree_.ref(index));
+    SubtreeRemover(store_).remove({dot, index, std::move(r.clock), r.keep_self}, retired_there,
+                                  body.forgotten);
   }
   for (DecodedBody::NamedCell& named : body.cells) {
     const NodeIndex index = walk(named.path);
     named.cell.for_each_dot([&](ReplicaIndex& r, Sequence) { r = local[r]; });
     join_cell(index, named.cell, joining);
-    if (joining.complete) joining.told.push_back(tree_.ref(index));
+    if (joining.complete || !joining.unbased.empty()) joining.told.push_back(tree_.ref(index));
     if (tree_.node(index).type == Type::log) joining.logs.push_back(tree_.ref(index));
     note_reinsertion(index, joining);
   }
@@ -301,6 +318,8 @@ void DeltaJoiner::join_cell(NodeIndex index, DecodedCell& cell, Joining& joining
     }
     if (joining.complete) {
       remove_untold(index, cell.sequence, theirs);
+    } else if (!joining.unbased.empty()) {
+      remove_untold(index, cell.sequence, joining.unbased);
     }
   }
   for (const LocalDot& touch : cell.touches) {
@@ -318,6 +337,13 @@ void DeltaJoiner::join_absent(const Delta& delta, Joining& joining) {
   std::vector<NodeIndex> judged;
   if (delta.scope == Delta::Scope::cells) {
     judged = tree_.nodes_at(delta.judged);
+  } else if (delta.scope == Delta::Scope::since) {
+    const auto judge = [&](NodeIndex index) { judged.push_back(index); };
+    for (const NodeRef& root : joining.removed) {
+      if (const NodeIndex index = tree_.resolve(root); index != no_node) judge(index);
+    }
+    for (std::size_t i = 0; i < judged.size();) tree_.for_each_child(judged[i++], judge);
+    std::erase(judged, NodeTree::root);
   } else {
     tree_.for_each([&](NodeIndex index) {
       if (index != NodeTree::root) judged.push_back(index);

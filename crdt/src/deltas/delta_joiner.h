@@ -40,17 +40,21 @@ class DeltaJoiner : StoreWorker {
                     // removals
     std::vector<Sequence> ours;  // what was seen before, by replica index
     std::vector<Sequence> theirs;
-    std::vector<NodeRef> told;  // the cells that came, where it is complete
+    std::vector<NodeRef> told;  // the cells that came, if `complete` or `unbased` is set
     std::vector<NodeIndex> below_lists;
     WriteIndex::NewItems items;
     std::vector<NodeRef> logs = {};
     std::vector<ElementRange> reinserted = {};  // old ids of elements that were here before
+    // `theirs` for ids that the base lacks, but that have arrived here since; empty if none has.
+    std::vector<Sequence> unbased = {};
+    std::vector<NodeRef> removed = {};  // roots of removed subtrees
   };
   // These bring all that the join changes into memory, so that it cannot fail halfway.
   Status load(FunctionRef<void()> loading);
   void load_targets(const DecodedBody& body);
   void load_judged(const Delta& delta, const SeenThere& seen_there);
-  void join_body(DecodedBody& body, Joining& joining);
+  std::vector<Sequence> unbased_of(const Delta& delta) const;
+  void join_body(DecodedBody& body, const Clock& retired_there, Joining& joining);
   void join_cell(NodeIndex index, DecodedCell& cell, Joining& joining);
   void note_reinsertion(NodeIndex index, Joining& joining);
   void remove_reinserted_entries(const Joining& joining);

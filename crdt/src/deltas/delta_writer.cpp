@@ -9,12 +9,16 @@
 
 #include "cells/cell_codec.h"
 #include "cells/packing.h"
+#include "document/subtree_remover.h"
 #include "nodes/node_paths.h"
 #include "rejoin/crdt/limits.h"
 
 namespace rejoin {
 
 namespace {
+
+// Removals times retired ids. The receiver of a delta needs 24 bytes for each.
+constexpr std::size_t added_clock_entries_max = 1U << 20;
 
 std::size_t content_bytes(std::string_view text) { return text.size(); }
 
@@ -36,7 +40,7 @@ class DeltaWriter::BodyWriter {
   Writer& out() { return out_; }
   std::uint64_t number(ReplicaIndex r) {
     if (numbers_[r] == 0) {
-      table_.push_back(r);
+      table_.push_back(writers_.id(r));
       numbers_[r] = static_cast<std::uint32_t>(table_.size());
     }
     return numbers_[r] - 1;
@@ -59,42 +63,75 @@ class DeltaWriter::BodyWriter {
     std::string plain;
     Writer body(plain);
     body.varint(table_.size());
-    for (const ReplicaIndex r : table_) body.replica(writers_.id(r));
+    for (const ReplicaId& id : table_) body.replica(id);
     body.raw(bytes_);
     return packed(plain);
   }
 
  private:
+  std::uint64_t number(const ReplicaId& id) {
+    if (const ReplicaIndex r = writers_.find(id); r != Writers::none) return number(r);
+    const auto [found, is_new] = other_numbers_.try_emplace(id, table_.size());
+    if (is_new) table_.push_back(id);
+    return found->second;
+  }
   void entry(const ReplicaId& id, Sequence sequence) {
-    out_.varint(number(writers_.find(id)));
+    out_.varint(number(id));
     out_.varint(sequence);
   }
 
   const Writers& writers_;
   std::string bytes_;
   Writer out_{bytes_};
-  std::vector<ReplicaIndex> table_;
-  std::vector<std::uint32_t> numbers_;  // by replica index; 0: none yet
+  std::vector<ReplicaId> table_;
+  std::vector<std::uint32_t> numbers_;                // by replica index; 0: none yet
+  std::map<ReplicaId, std::uint64_t> other_numbers_;  // of retired ids without an index
 };
 
-// A subtree's removal takes along what told that something below it had been overwritten before.
-// And its clock does not name ids that were retired where it was written, but for those of which
-// something was left there. One who has an overwritten write of such an id would keep it.
-bool DeltaWriter::tells_since(const Clock& base) const {
-  const auto names_all = [&](const SubtreeRemoval& removal, const Clock& ids) {
-    return std::ranges::all_of(ids, [&](const auto& entry) {
-      return removal.clock.get(entry.first) != 0 || entry.first == writers_[removal.dot.replica].id;
-    });
-  };
-  const auto may_spare = [&](const SubtreeRemoval& removal) {
-    // All that retired ids wrote is there.
-    const bool is_news =
-        !writers_[removal.dot.replica].retired && !base.includes(writers_.to_dot(removal.dot));
-    return is_news && !(names_all(removal, base) && names_all(removal, writers_.retired()));
-  };
+// A subtree removal also removes the evidence that entries below it had been overwritten. A peer
+// that still has such an entry drops it only if the removal's clock lists its writer. The clock may
+// omit retired ids, so a delta is possible only if completed_clock() can add them.
+bool DeltaWriter::tells_since(const Clock& base, Delta::Scope scope) const {
   if (!base.includes(writers_.floors.any)) return false;
-  return std::ranges::none_of(cells_.removals(), may_spare,
-                              &std::map<std::uint64_t, SubtreeRemoval>::value_type::second);
+  if (cells_.removals().empty()) return true;
+  std::vector<ReplicaId> required;
+  for (const Clock* ids : {&base, &writers_.retired()}) {
+    for (const auto& [id, sequence] : *ids) {
+      // Ids without any data here can be far larger than the state. A reconciliation adds them
+      // anyway, because it would otherwise restart after every removal.
+      const bool is_worth_adding =
+          scope == Delta::Scope::cells || writers_.find(id) != Writers::none;
+      if (!is_worth_adding || !may_omit(id, writers_.retired(), writers_.floors.forgotten)) {
+        required.push_back(id);
+      }
+    }
+  }
+  std::size_t added = 0;
+  for (const auto& [number, removal] : cells_.removals()) {
+    const Dot dot = writers_.to_dot(removal.dot);
+    // The peer has all writes of retired ids.
+    if (writers_[removal.dot.replica].retired || base.includes(dot)) continue;
+    for (const ReplicaId& id : required) {
+      if (removal.clock.get(id) == 0 && id != dot.replica) return false;
+    }
+    added += writers_.retired().size();
+  }
+  return scope == Delta::Scope::cells || added <= added_clock_entries_max;
+}
+
+// All writes of a retired id are here, so those before its first one in the subtree are gone.
+Clock DeltaWriter::completed_clock(const SubtreeRemoval& removal) const {
+  if (writers_.retired().empty()) return removal.clock;
+  const std::vector<Sequence> firsts =
+      first_removable_writes(tree_, writers_, removal.node, removal.keep_self);
+  Clock clock;
+  for (const auto& [id, last] : writers_.retired()) {
+    if (!may_omit(id, writers_.retired(), writers_.floors.forgotten)) continue;
+    const ReplicaIndex r = writers_.find(id);
+    clock.set(id, r == Writers::none || firsts[r] == 0 ? last : firsts[r] - 1);
+  }
+  for (const auto& [id, sequence] : removal.clock) clock.set(id, sequence);
+  return clock;
 }
 
 Clock DeltaWriter::base_of(const Clock& base) const {
@@ -104,8 +141,13 @@ Clock DeltaWriter::base_of(const Clock& base) const {
 }
 
 std::size_t DeltaWriter::since_bytes_estimate(const Clock& reported) const {
-  return bytes_estimate(tells_since(reported) ? writers_.dense_with_retired(base_of(reported))
-                                              : std::vector<Sequence>(writers_.size(), 0));
+  if (!tells_since(reported)) return bytes_estimate(std::vector<Sequence>(writers_.size(), 0));
+  const std::vector<Sequence> since = writers_.dense_with_retired(base_of(reported));
+  std::size_t bytes = bytes_estimate(since);
+  for (const auto& [number, removal] : cells_.removals()) {
+    if (removal.dot.sequence > since[removal.dot.replica]) bytes += 8 * writers_.retired().size();
+  }
+  return bytes;
 }
 
 std::size_t DeltaWriter::whole_bytes_estimate() const {
@@ -191,7 +233,7 @@ void DeltaWriter::encode_body(Delta& delta, std::vector<NodeIndex> nodes,
     body.out().varint(body.number(removal->dot.replica));
     body.out().varint(removal->dot.sequence);
     body.out().u8(removal->keep_self ? 1 : 0);
-    body.clock(removal->clock);
+    body.clock(delta.scope == Delta::Scope::whole ? removal->clock : completed_clock(*removal));
   }
   sort_for_paths(tree_, nodes);
   encode_cells(nodes, since, false, body);
@@ -324,7 +366,7 @@ std::vector<Document::CellHash> DeltaWriter::cell_hashes(std::uint64_t seed) con
 std::optional<Delta> DeltaWriter::of_cells(const std::vector<std::uint64_t>& places,
                                            std::uint64_t comparison, const Clock& compared,
                                            bool with_retired) const {
-  if (!tells_since(compared)) return std::nullopt;
+  if (!tells_since(compared, Delta::Scope::cells)) return std::nullopt;
   Delta delta = begun(Delta::Scope::cells, with_retired);
   delta.comparison = comparison;
   const std::vector<Sequence> since = writers_.dense_with_retired(compared);

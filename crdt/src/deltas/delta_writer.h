@@ -21,7 +21,7 @@ class DeltaWriter {
         cells_(store.cells),
         pager_(store.pager.get()) {}
 
-  bool tells_since(const Clock& base) const;
+  bool tells_since(const Clock& base, Delta::Scope scope = Delta::Scope::since) const;
   Delta since(const Clock& base) const;
   std::size_t since_bytes_estimate(const Clock& reported) const;
 
@@ -45,6 +45,8 @@ class DeltaWriter {
   Delta begun(Delta::Scope scope, bool with_retired) const;
   // From where on what is missing is told, where it can be (tells_since).
   Clock base_of(const Clock& reported) const;
+  // The removal's clock with the retired ids that it omits.
+  Clock completed_clock(const SubtreeRemoval& removal) const;
   std::size_t bytes_estimate(const std::vector<Sequence>& since) const;
   // Fills the body of a delta whose clocks and scope are set: `nodes` with what is new beyond
   // `since`, and removals of subtrees beyond `removed_since`.

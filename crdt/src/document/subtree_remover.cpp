@@ -6,11 +6,42 @@
 
 namespace rejoin {
 
-void SubtreeRemover::remove(SubtreeRemoval removal) {
+std::vector<Sequence> first_removable_writes(const NodeTree& tree, const Writers& writers,
+                                             NodeIndex root, bool keep_self) {
+  std::vector<Sequence> firsts(writers.size(), 0);
+  const auto note = [&](const auto& write) {
+    Sequence& first = firsts[write.replica];
+    if (first == 0 || write.sequence < first) first = write.sequence;
+  };
+  const std::function<void(NodeIndex)> visit = [&](NodeIndex index) {
+    tree.for_each_child(index, std::cref(visit));
+    const Node& node = tree.node(index);
+    if (!is_counter(node.type) && (index != root || !keep_self)) {
+      std::ranges::for_each(std::get<Entries>(node.cell), note);
+    }
+    with_existing_sequence(node, [&](const auto& sequence) {
+      if (sequence.live_count() == 0) return;
+      sequence.for_each_piece([&](const auto& piece) {
+        if ((piece.live || piece.away) && !piece.holder) note(piece.id);
+      });
+    });
+  };
+  visit(root);
+  return firsts;
+}
+
+void SubtreeRemover::remove(SubtreeRemoval removal, const Clock& retired_there,
+                            const Clock& forgotten_there) {
   const std::vector<Sequence> clock = writers_.dense(removal.clock);
+  // The record omits retired ids, so it does not replace their tombstones.
+  for (const auto& [id, sequence] : std::exchange(removal.clock, {})) {
+    const bool is_omitted = may_omit(id, writers_.retired(), writers_.floors.forgotten) ||
+                            may_omit(id, retired_there, forgotten_there);
+    if (!is_omitted || id == writers_.id(removal.dot.replica)) removal.clock.set(id, sequence);
+  }
   std::vector<std::uint64_t> known;
   remove_below(removal.node, removal, clock, known);
-  drop_subsumed(removal, clock, std::move(known));
+  drop_subsumed(removal, std::move(known));
   cells_.mark_changed(removal.node);
   cells_.add_removal(std::move(removal));
 }
@@ -50,26 +81,25 @@ void SubtreeRemover::remove_below(NodeIndex index, const SubtreeRemoval& removal
   });
   // Who lacks those removals lacks this one, and this one takes the same entries away; but counters
   // are not taken away by it.
-  if (this_cell && !is_counter(n.type) &&
-      std::any_of(n.extra->touches.begin(), n.extra->touches.end(), seen)) {
+  const auto replaced = [&](LocalDot d) { return removal.clock.includes(writers_.to_dot(d)); };
+  if (this_cell && !is_counter(n.type) && std::ranges::any_of(n.extra->touches, replaced)) {
     cells_.save_cell(index);
-    cells_.drop_touches(index, seen);
+    cells_.drop_touches(index, replaced);
     cells_.mark_dirty(index);
     tree_.doom(index);
   }
 }
 
 void SubtreeRemover::drop_subsumed(const SubtreeRemoval& removal,
-                                   const std::vector<Sequence>& clock,
                                    std::vector<std::uint64_t> known) {
   std::ranges::sort(known, std::greater());
   for (const std::uint64_t number : known) {
     const auto found = cells_.removals().find(number);
     if (found == cells_.removals().end()) continue;  // gone with the element of a list
     const SubtreeRemoval& old = found->second;
-    if (old.dot.sequence > clock[old.dot.replica]) continue;
+    if (!removal.clock.includes(writers_.to_dot(old.dot))) continue;
     if (old.node == removal.node && removal.keep_self && !old.keep_self) continue;
-    if (!removal.clock.includes(old.clock)) continue;  // from no honest writer
+    if (!removal.clock.includes(old.clock)) continue;
     cells_.forget_removal(number);
   }
 }

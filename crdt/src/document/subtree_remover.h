@@ -9,18 +9,30 @@
 
 namespace rejoin {
 
+// Whether the clock of a removal may omit an id, given the retired ids and `Floors::forgotten`.
+// Other replicas may still hold forgotten entries, which must be removed together or not at all.
+inline bool may_omit(const ReplicaId& id, const Clock& retired, const Clock& forgotten) {
+  return retired.get(id) != 0 && forgotten.get(id) == 0;
+}
+
+// For each replica number, its first write in a subtree that a removal would take, or 0.
+// Loads evicted cells.
+std::vector<Sequence> first_removable_writes(const NodeTree& tree, const Writers& writers,
+                                             NodeIndex root, bool keep_self);
+
 class SubtreeRemover : StoreWorker {
  public:
   using StoreWorker::StoreWorker;
 
-  void remove(SubtreeRemoval removal);
+  // The clocks are those of a delta's sender, which may have added ids that the remover never saw.
+  void remove(SubtreeRemoval removal, const Clock& retired_there = {},
+              const Clock& forgotten_there = {});
 
  private:
   // `known` gets the records of removals at the node and below.
   void remove_below(NodeIndex index, const SubtreeRemoval& removal,
                     const std::vector<Sequence>& clock, std::vector<std::uint64_t>& known);
-  void drop_subsumed(const SubtreeRemoval& removal, const std::vector<Sequence>& clock,
-                     std::vector<std::uint64_t> known);
+  void drop_subsumed(const SubtreeRemoval& removal, std::vector<std::uint64_t> known);
 };
 
 }  // namespace rejoin

@@ -266,16 +266,15 @@ void LocalWrites::remove_subtree(NodeIndex index, bool keep_self) {
   Clock clock = writers_.clock();
   if (writers_[writers_.own()].clock > 0)
     clock.set(writers_.self(), writers_[writers_.own()].clock);
-  // Of retired replicas those of which anything is here: of the others tells_since() knows. And
-  // those that were named before.
-  for (const KnownWriter& writer : writers_) {
-    if (writer.retired && !writer.index.empty()) {
-      clock.set(writer.id, writer.clock);
+  // Retired ids are listed only if they have something to remove, or the event has named them.
+  if (!writers_.retired().empty()) {
+    const std::vector<Sequence> firsts = first_removable_writes(tree_, writers_, index, keep_self);
+    for (ReplicaIndex r = 0; r < writers_.size(); ++r) {
+      const KnownWriter& writer = writers_[r];
+      if (writer.retired && (firsts[r] != 0 || writers_.floors.forgotten.get(writer.id) != 0)) {
+        clock.set(writer.id, writer.clock);
+      }
     }
-  }
-  for (ReplicaIndex r = 0; store_.pager && r < writers_.size(); ++r) {
-    const KnownWriter& writer = writers_[r];
-    if (writer.retired && store_.pager->unindexed(r) > 0) clock.set(writer.id, writer.clock);
   }
   for (const ReplicaIndex r : event_->replicas) {
     if (writers_[r].retired) clock.set(writers_[r].id, writers_[r].clock);
