@@ -16,6 +16,8 @@ namespace {
 constexpr std::int64_t application_id = 0x524A4831;  // "RJH1"
 constexpr std::int64_t format_version = 4;
 constexpr std::int64_t version_without_erasures = 3;
+constexpr std::size_t cache_bytes_min = 512U << 10;
+constexpr unsigned transactions_per_resize = 16;
 constexpr const char* schema =
     "CREATE TABLE spaces(id INTEGER PRIMARY KEY, name TEXT, age INTEGER, bytes INTEGER, begins "
     "INTEGER, swept INTEGER);"
@@ -70,6 +72,7 @@ Result<std::unique_ptr<ArchiveFile>> ArchiveFile::open(const ArchiveOptions& opt
   auto file = std::make_unique<ArchiveFile>();
   if (auto connected = file->connect(options); !connected.ok()) return std::move(connected).error();
   if (auto prepared = file->prepare(); !prepared.ok()) return std::move(prepared).error();
+  file->resize_cache();
   if (options.read_only) return file;
   // The database and its log may be new. SQLite ignores a failure of its own directory sync.
   if (auto synced = sqlite::sync_names(vfs_of(options), options.directory); !synced.ok()) {
@@ -96,7 +99,8 @@ Status ArchiveFile::connect(const ArchiveOptions& options) {
   auto opened = sqlite::Connection::open(path, flags, options.vfs);
   if (!opened.ok()) return std::move(opened).error();
   connection = *std::move(opened);
-  const std::string cache = "PRAGMA cache_size=-" + std::to_string(options.cache_bytes >> 10);
+  cache_bytes_max_ = options.cache_bytes;
+  const std::string cache = "PRAGMA cache_spill=-" + std::to_string(options.cache_bytes >> 10);
   // The lock is taken with the first read. The log's index, and what SQLite puts aside, are kept in
   // memory: files for these would lie in /var/tmp.
   std::vector<const char*> settings = {"PRAGMA locking_mode=EXCLUSIVE", "PRAGMA mmap_size=0",
@@ -210,7 +214,19 @@ Status ArchiveFile::in_transaction(const std::function<Status()>& write) {
   auto status = write();
   if (status.ok()) status = connection->execute("COMMIT");
   if (!status.ok() && connection->in_transaction()) (void)connection->execute("ROLLBACK");
+  if (++transactions_ % transactions_per_resize == 0) resize_cache();
   return status;
+}
+
+// Most of the file is chunks, which are rarely read twice. The cache need only hold the indexes.
+// If this fails, it keeps its size.
+void ArchiveFile::resize_cache() {
+  const auto file_bytes = connection->query_integer(
+      "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size");
+  if (!file_bytes.ok()) return;
+  const std::size_t wanted = std::max(static_cast<std::size_t>(*file_bytes) / 6, cache_bytes_min);
+  const std::size_t kibibytes = std::min(wanted, cache_bytes_max_) >> 10;
+  (void)connection->execute(("PRAGMA cache_size=-" + std::to_string(kibibytes)).c_str());
 }
 
 }  // namespace rejoin::node::history

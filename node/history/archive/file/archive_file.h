@@ -77,6 +77,10 @@ struct ArchiveFile {
  private:
   Status connect(const ArchiveOptions& options);
   Status prepare();
+  void resize_cache();
+
+  std::size_t cache_bytes_max_ = 0;
+  unsigned transactions_ = 0;
 };
 
 }  // namespace rejoin::node::history
