@@ -16,9 +16,9 @@
 namespace rejoin::simulation {
 namespace {
 
-// Everybody's name at everybody is much in a larger cluster, where nobody hears all of them anyway:
-// members are then a node's peers.
-constexpr std::size_t members_named_max = 1'024;
+// A member list on every node takes memory in proportion to the square of their number. In a larger
+// fixed cluster, a node knows only its peers.
+bool can_list_members(const Scenario& scenario) { return scenario.nodes.size() <= 1'024; }
 
 std::unique_ptr<Workload> workload_of(const Scenario& scenario, const RunOptions& options) {
   if (options.workload) return options.workload();
@@ -53,8 +53,7 @@ World::World(const Scenario& scenario, const RunOptions& options)
   network_ = std::make_unique<Network>(scenario, random_, queue_, schedule_, trace_, connections_);
   services_ = std::make_unique<HostServices>(
       HostServices{queue_, schedule_, *network_, trace_, *this, workload_->spaces(), {}});
-  // A member list on every node takes memory in proportion to the square of their number.
-  if (fleet_ != nullptr || members_.are_found_out() || scenario.nodes.size() <= members_named_max) {
+  if (fleet_ != nullptr || members_.are_found_out() || can_list_members(scenario)) {
     services_->spaces.push_back({.name = node::members_space, .durable = true});
   }
   if (fleet_ != nullptr) services_->spaces.back().nodes = fleet_->members();
@@ -90,7 +89,7 @@ node::NodeOptions World::config_of(NodeIndex node, const std::vector<NodeIndex>&
     if (config.overlay->leaf) config.listen.clear();
     const auto region = scenario_.network.region.find(name);
     if (region != scenario_.network.region.end()) config.overlay->region = region->second;
-  } else if (!members_.are_found_out() && scenario_.nodes.size() <= members_named_max) {
+  } else if (!members_.are_found_out() && can_list_members(scenario_)) {
     config.members = scenario_.nodes;
   }
   config.name = name;
