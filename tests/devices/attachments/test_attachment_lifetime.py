@@ -116,7 +116,7 @@ def test_removing_a_space_removes_its_files_but_dropping_never_the_only_copy(fle
     fields = {"peer": "b"} if command == "drop_space" else {}
     # A deletion is refused until the membership entry of b has arrived.
     wait_until(lambda: a.answer(command, space="s", **fields)["ok"], command)
-    wait_until(lambda: files(a) == [], "the removal of the files")
+    wait_until(lambda: not any(a.directory.glob("attachments/*/*")), "the removal of the files")
 
 
 @pytest.mark.parametrize("command", ["drop_space", "delete_space"])
