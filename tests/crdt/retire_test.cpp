@@ -157,6 +157,15 @@ TEST(Retire, size_of_a_removal_does_not_depend_on_retired_ids_outside_its_subtre
   EXPECT_LT(sites.b.document.header().size(), header + 100);
 }
 
+TEST(Retire, removal_lists_the_ids_of_elements_that_its_transaction_has_just_removed) {
+  ManyRetired sites;
+  const EventPtr event = sites.a.commit([](MapRef& root) {
+    ASSERT_TRUE(root.map("100").text("text").remove(0, 1).ok());
+    ASSERT_TRUE(root.map("101").clear().ok());
+  });
+  EXPECT_TRUE(Event::decode(event->encoded()).ok());
+}
+
 TEST(Retire, delta_removes_overwritten_entries_of_retired_ids_without_the_whole_state) {
   ManyRetired sites;
   write(sites.a, "100", "x");

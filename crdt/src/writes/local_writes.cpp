@@ -263,6 +263,9 @@ void LocalWrites::remove_subtree(NodeIndex index, bool keep_self) {
   collect(index);
   for (NodeIndex counter : counters) counter_reset(counter);
 
+  // An open effect names its ids when it is closed.
+  settle();
+  close_sequence_effect();
   Clock clock = writers_.clock();
   if (writers_[writers_.own()].clock > 0)
     clock.set(writers_.self(), writers_[writers_.own()].clock);
