@@ -67,6 +67,17 @@ TEST_F(HistoryArchive, gives_back_what_went_in_in_its_order) {
   EXPECT_EQ(archive->verify(space).value().events, 500u);
 }
 
+TEST_F(HistoryArchive, caches_only_a_part_of_its_file) {
+  Writers writers(1);
+  writers.run(40'000);
+  const std::int64_t before = sqlite3_memory_used();
+  auto archive = filled(writers.events);
+  const std::int64_t used = sqlite3_memory_used() - before;
+  archive = nullptr;
+  EXPECT_GT(used, 0);
+  EXPECT_LT(used, std::filesystem::file_size(archive_path(directory_.path())) / 2);
+}
+
 TEST_F(HistoryArchive, finds_what_touched_a_place_by_dot_and_beyond_a_clock) {
   Writers writers(2);
   writers.run(400);
