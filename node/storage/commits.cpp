@@ -127,7 +127,12 @@ FoundCommits find_commits(CommitFiles contents, Position from, std::int64_t unti
   out.file = older;  // the one to be lost first, unless there is something in it that counts
   for (const std::size_t i : {older, 1 - older}) {
     const FileOfCommits& file = files[i];
-    if (!file.before || file.last().commits < out.last.commits) continue;
+    if (!file.before) continue;
+    if (file.last().commits < out.last.commits) {
+      // A snapshot may end in the middle of the newer file, so damage before it can hide commits.
+      if (i != older) out.has_torn_end |= has_anything_behind(out.contents[i], file.end);
+      continue;
+    }
     // It goes on where the ones before end, from its beginning or from one of its commits.
     Position here = *file.before;
     std::size_t next = 0;

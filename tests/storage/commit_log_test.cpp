@@ -1,0 +1,48 @@
+// Finding the commits that follow a snapshot.
+#include <gtest/gtest.h>
+
+#include "disks/sqlite_vfs.h"
+#include "storage/commits.h"
+
+namespace rejoin::node::sqlite::commit_log_test {
+
+constexpr std::int64_t all = 1000;
+
+class CommitLogTest : public testing::Test {
+ protected:
+  Position append() {
+    std::string frame = CommitLog::begin_frame() + "changes";
+    EXPECT_TRUE(log_->append(frame).ok());
+    return log_->last();
+  }
+  FoundCommits find_with_damage(std::size_t offset, Position snapshot) {
+    CommitFiles files = read_commit_files(vfs_, "/store").value();
+    files[0].at(offset) ^= 1;
+    return find_commits(std::move(files), snapshot, all);
+  }
+
+  simulation::SqliteVfs disk_;
+  sqlite3_vfs* vfs_ = sqlite3_vfs_find(disk_.name().c_str());
+  std::unique_ptr<CommitLog> log_ = CommitLog::open(vfs_, "/store", {}).value();
+};
+
+TEST_F(CommitLogTest, damage_at_any_offset_is_reported_if_it_hides_a_commit_after_the_snapshot) {
+  append();
+  const Position snapshot = append();
+  append();
+  for (std::size_t offset = 0; offset < log_->bytes(); ++offset) {
+    EXPECT_TRUE(find_with_damage(offset, snapshot).has_torn_end) << offset;
+  }
+}
+
+TEST_F(CommitLogTest, damage_to_a_commit_in_a_superseded_file_is_ignored) {
+  const Position snapshot = append();
+  const std::size_t offset = log_->bytes() - 1;
+  log_->turn();
+  const Position last = append();
+  const FoundCommits found = find_with_damage(offset, snapshot);
+  EXPECT_EQ(found.last, last);
+  EXPECT_FALSE(found.has_torn_end);
+}
+
+}  // namespace rejoin::node::sqlite::commit_log_test
