@@ -1,6 +1,7 @@
 // Replica ids that are left out of the clock.
 #include <gtest/gtest.h>
 
+#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/types/map.h"
 #include "site.h"
 
@@ -155,6 +156,41 @@ TEST(Retire, size_of_a_removal_does_not_depend_on_retired_ids_outside_its_subtre
   EXPECT_EQ(sites.b.document.hash(), sites.a.document.hash());
   EXPECT_LT(sites.a.document.header().size(), header + 100);
   EXPECT_LT(sites.b.document.header().size(), header + 100);
+}
+
+TEST(Retire, removals_list_all_retired_ids_in_a_transaction_that_needs_them) {
+  ManyRetired sites;
+  for (const bool is_needed : {false, true}) {
+    write(sites.a, "first", "x");
+    write(sites.a, "second", "x");
+    Transaction transaction = sites.a.document.begin({});
+    int calls = 0;
+    list_retired_ids_if(transaction, [&] { return ++calls > 0 && is_needed; });
+    ASSERT_TRUE(transaction.root().map("first").clear().ok());
+    ASSERT_TRUE(transaction.root().map("second").clear().ok());
+    EXPECT_EQ(transaction.commit()->encoded().size() > 100 * sizeof(ReplicaId), is_needed);
+    EXPECT_EQ(calls, 1);
+  }
+  EXPECT_LT(clear(sites.a, "100")->encoded().size(), 100u);
+}
+
+TEST(Retire, whole_state_replaces_a_delta_that_would_add_over_a_million_clock_entries) {
+  ManyRetired sites;
+  const auto remove_maps = [&](int from, int to) {
+    sites.a.commit([&](MapRef& root) {
+      for (int n = from; n < to; ++n) {
+        MapRef map = root.map("map " + std::to_string(n));
+        ASSERT_TRUE(map.reg("x").set(Value(true)).ok() && map.clear().ok());
+      }
+    });
+  };
+  remove_maps(0, 10'000);
+  EXPECT_TRUE(sites.a.document.tells_since(sites.b.document.clock()));
+  remove_maps(10'000, 11'000);
+  const Delta delta = sites.a.document.delta_since(sites.b.document.clock());
+  EXPECT_EQ(delta.scope, Delta::Scope::whole);
+  ASSERT_TRUE(sites.b.document.join(delta).ok());
+  EXPECT_EQ(sites.b.document.hash(), sites.a.document.hash());
 }
 
 TEST(Retire, removal_lists_the_ids_of_elements_that_its_transaction_has_just_removed) {

@@ -15,10 +15,6 @@ namespace rejoin {
 
 namespace {
 
-constexpr auto is_living_element = [](const auto& piece) {
-  return (piece.live || piece.away) && !piece.holder;
-};
-
 constexpr auto is_beyond = [](const auto& piece, const std::vector<Sequence>& clock) {
   return piece.id.sequence + piece.count - 1 > clock[piece.id.replica];
 };

@@ -22,7 +22,7 @@ std::vector<Sequence> first_removable_writes(const NodeTree& tree, const Writers
     with_existing_sequence(node, [&](const auto& sequence) {
       if (sequence.live_count() == 0) return;
       sequence.for_each_piece([&](const auto& piece) {
-        if ((piece.live || piece.away) && !piece.holder) note(piece.id);
+        if (is_living_element(piece)) note(piece.id);
       });
     });
   };
@@ -73,7 +73,7 @@ void SubtreeRemover::remove_below(NodeIndex index, const SubtreeRemoval& removal
     std::vector<ElementRange> seen_ones;
     sequence.for_each_piece([&](const auto& piece) {
       const Sequence up_to = clock[piece.id.replica];
-      if (!(piece.live || piece.away) || piece.holder || piece.id.sequence > up_to) return;
+      if (!is_living_element(piece) || piece.id.sequence > up_to) return;
       seen_ones.push_back({piece.id, std::min(piece.count, up_to - piece.id.sequence + 1)});
     });
     for (const ElementRange& range : seen_ones)

@@ -15,6 +15,11 @@ inline bool may_omit(const ReplicaId& id, const Clock& retired, const Clock& for
   return retired.get(id) != 0 && forgotten.get(id) == 0;
 }
 
+// Whether a piece of a sequence has elements that a removal would take.
+inline constexpr auto is_living_element = [](const auto& piece) {
+  return (piece.live || piece.away) && !piece.holder;
+};
+
 // For each replica number, its first write in a subtree that a removal would take, or 0.
 // Loads evicted cells.
 std::vector<Sequence> first_removable_writes(const NodeTree& tree, const Writers& writers,

@@ -39,6 +39,10 @@ void guard_sorted_sets(Transaction& transaction, std::function<Status()> check) 
   ViewAccess::store(transaction.root())->writes.check_new_sorted_set = std::move(check);
 }
 
+void list_retired_ids_if(Transaction& transaction, std::function<bool()> is_needed) {
+  ViewAccess::store(transaction.root())->writes.must_list_retired = std::move(is_needed);
+}
+
 bool had_sorted_set(const Document& document) {
   return ViewAccess::store(document.root())->tree.had_sorted_set();
 }

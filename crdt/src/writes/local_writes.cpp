@@ -253,6 +253,34 @@ void LocalWrites::counter_reset(NodeIndex index, std::optional<ReplicaIndex> onl
   cells_.add_touch(index, {writers_.own(), sequence});
 }
 
+// Retired ids are listed only if they have something to remove, the event has named them, or an
+// earlier release needs them.
+Clock LocalWrites::removal_clock(NodeIndex index, bool keep_self) {
+  Clock clock = writers_.clock();
+  if (writers_[writers_.own()].clock > 0)
+    clock.set(writers_.self(), writers_[writers_.own()].clock);
+  if (!writers_.retired().empty()) {
+    const bool lists_all = must_list_retired && must_list_retired();
+    must_list_retired = [lists_all] { return lists_all; };
+    const auto has_data = [&](ReplicaIndex r) {
+      return !writers_[r].index.empty() || (store_.pager && store_.pager->unindexed(r) > 0);
+    };
+    const std::vector<Sequence> firsts = first_removable_writes(tree_, writers_, index, keep_self);
+    for (ReplicaIndex r = 0; r < writers_.size(); ++r) {
+      const KnownWriter& writer = writers_[r];
+      if (!writer.retired) continue;
+      if (firsts[r] != 0 || (lists_all && has_data(r)) ||
+          !may_omit(writer.id, writers_.retired(), writers_.floors.forgotten)) {
+        clock.set(writer.id, writer.clock);
+      }
+    }
+  }
+  for (const ReplicaIndex r : event_->replicas) {
+    if (writers_[r].retired) clock.set(writers_[r].id, writers_[r].clock);
+  }
+  return clock;
+}
+
 void LocalWrites::remove_subtree(NodeIndex index, bool keep_self) {
   // A counter's entry cannot be split by a clock: what is removed of it is said explicitly.
   std::vector<NodeIndex> counters;
@@ -266,22 +294,7 @@ void LocalWrites::remove_subtree(NodeIndex index, bool keep_self) {
   // An open effect names its ids when it is closed.
   settle();
   close_sequence_effect();
-  Clock clock = writers_.clock();
-  if (writers_[writers_.own()].clock > 0)
-    clock.set(writers_.self(), writers_[writers_.own()].clock);
-  // Retired ids are listed only if they have something to remove, or the event has named them.
-  if (!writers_.retired().empty()) {
-    const std::vector<Sequence> firsts = first_removable_writes(tree_, writers_, index, keep_self);
-    for (ReplicaIndex r = 0; r < writers_.size(); ++r) {
-      const KnownWriter& writer = writers_[r];
-      if (writer.retired && (firsts[r] != 0 || writers_.floors.forgotten.get(writer.id) != 0)) {
-        clock.set(writer.id, writer.clock);
-      }
-    }
-  }
-  for (const ReplicaIndex r : event_->replicas) {
-    if (writers_[r].retired) clock.set(writers_[r].id, writers_[r].clock);
-  }
+  Clock clock = removal_clock(index, keep_self);
   const Sequence sequence = begin_write(EffectKind::remove_subtree, index);
   Writer out(event_->effects);
   out.varint(keep_self ? 1 : 0);

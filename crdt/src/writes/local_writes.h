@@ -47,6 +47,7 @@ class LocalWrites {
   std::vector<Written> so_far();
   bool as_first_release = false;                 // of the open one (hosting.h)
   std::function<Status()> check_new_sorted_set;  // likewise; may be empty
+  std::function<bool()> must_list_retired;       // likewise
   // Of the next write; waiting edits take theirs first.
   Dot next_dot() {
     settle();
@@ -101,6 +102,7 @@ class LocalWrites {
   bool edits_wait_at(NodeRef ref) const { return waiting_at_ == ref && ref.index != no_node; }
 
  private:
+  Clock removal_clock(NodeIndex index, bool keep_self);
   static std::size_t encoded_bytes_max(std::span<const Value> values);
   bool has_room_for(std::size_t bytes) const;
   Error too_large(NodeIndex index) const;

@@ -15,6 +15,7 @@ void LocalWrites::begin(TransactionOptions options) {
   event_->clear();
   as_first_release = false;
   check_new_sorted_set = nullptr;
+  must_list_retired = nullptr;
   event_->options = std::move(options);
   event_->first = writers_[writers_.own()].clock + 1;
   (void)savepoint();

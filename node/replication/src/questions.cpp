@@ -281,7 +281,7 @@ std::vector<std::string> Core::earlier_peers() const {
 std::vector<std::string> Core::members_stalled_by_sorted_sets() const {
   const auto has_one = [](const auto& space) { return had_sorted_set(space->document); };
   if (std::ranges::none_of(impl_->spaces.all(), has_one)) return {};
-  const std::set<std::string> names = impl_->commits.members_without_sorted_sets();
+  const std::set<std::string> names = impl_->commits.earlier_members();
   return {names.begin(), names.end()};
 }
 

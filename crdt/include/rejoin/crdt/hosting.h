@@ -22,6 +22,11 @@ void write_as_first_release(Transaction& transaction);
 // create one calls `check` first, and fails with its error.
 void guard_sorted_sets(Transaction& transaction, std::function<Status()> check);
 
+// An earlier release restarts its reconciliations whenever it applies a subtree removal that omits
+// a retired id. For the rest of this transaction, removals list all retired ids that have data if
+// `is_needed` returns true. It is called at most once.
+void list_retired_ids_if(Transaction& transaction, std::function<bool()> is_needed);
+
 // False if no sorted set has been in memory since the document was created or loaded. O(1).
 bool had_sorted_set(const Document& document);
 // A sorted set in memory, or one whose removal is still remembered. O(cells).

@@ -38,7 +38,7 @@ Status Commits::check_writable(const SpaceReplica& space) const {
                     space.name);
 }
 
-std::set<std::string> Commits::members_without_sorted_sets() const {
+std::set<std::string> Commits::earlier_members() const {
   std::set<std::string> names = uses_.membership.lacking(MemberEntry::sorted_set_capability);
   // A peer's hello is more recent than its entry: it may have just joined, or been downgraded.
   for (const Peer& peer : uses_.peers.all()) {
@@ -49,7 +49,7 @@ std::set<std::string> Commits::members_without_sorted_sets() const {
 }
 
 Status Commits::check_sorted_set_support() const {
-  const std::set<std::string> lacking = members_without_sorted_sets();
+  const std::set<std::string> lacking = earlier_members();
   if (lacking.empty()) return {};
   return make_error(ErrorCode::unsupported_version,
                     "cannot create a sorted set: member '" + *lacking.begin() +
@@ -89,6 +89,7 @@ Result<Committed> Commits::commit(SpaceReplica& space, const std::string& author
     Transaction transaction = space.document.begin(
         TransactionOptions{context_.clock.tick(context_.now.wall_millis), author, note});
     if (uses_.peers.has_earlier()) write_as_first_release(transaction);
+    list_retired_ids_if(transaction, [this] { return !earlier_members().empty(); });
     Status status;
     if (Status loaded = catch_load_error([&] { status = write(transaction); }); !loaded.ok()) {
       status = std::move(loaded);

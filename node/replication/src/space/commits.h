@@ -38,8 +38,8 @@ class Commits : Part {
                            const std::function<Status(Transaction&)>& write);
   // Commits an event that every node derives alike (Core::take_up).
   Result<Committed> take_up(SpaceReplica& space, const EventPtr& event);
-  // The members that could not read a sorted set.
-  std::set<std::string> members_without_sorted_sets() const;
+  // The members that may run a release before 0.2.0, which cannot read a sorted set.
+  std::set<std::string> earlier_members() const;
   void persisted(std::uint64_t ticket, const Status& outcome);
 
  private:
