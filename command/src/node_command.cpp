@@ -10,6 +10,7 @@
 #include <CLI/CLI.hpp>
 #include <cerrno>
 #include <chrono>
+#include <cstdlib>
 #include <cstring>
 #include <iostream>
 #include <memory>
@@ -107,10 +108,18 @@ void make_malloc_frugal() {
   ::mallopt(M_MMAP_THRESHOLD, 128 << 10);
 }
 
+// glibc allows eight arenas per core, and each keeps the free memory of its own peak.
+void limit_malloc_arenas() {
+  if (std::getenv("MALLOC_ARENA_MAX") != nullptr || std::getenv("GLIBC_TUNABLES") != nullptr)
+    return;
+  ::mallopt(M_ARENA_MAX, static_cast<int>(std::thread::hardware_concurrency()));
+}
+
 int run_node(const node::ConfigSources& config, const std::string& lock_file) {
   auto options = options_from(config);
   if (!options) return fail(options.error());
 
+  limit_malloc_arenas();
   if (options->memory_max > 0) make_malloc_frugal();
   const LogFiles logs;
   NodeSignals signals;
