@@ -216,22 +216,21 @@ void EventApplier::apply_effect(const Effect& effect, NodeIndex index, Context& 
     case EffectKind::sequence_remove: {
       cells_.remember_for_prune(index);
       Cells::Change change(cells_, index);
-      with_sequence(tree_.node(index), [&](auto& sequence) {
-        Sequence by = effect.first;
-        for (const Effect::Range& range : effect.ranges) {
-          const LocalDot target = context.dot(range.target);
-          const SequenceRemoval removal{
-              by, {target.replica, target.sequence}, range.count, range.descending};
-          by += range.count;
-          // Nobody honest removes what is not here.
-          if (removal.first().sequence + (range.count - 1) >
-              known_before(effect, target.replica, context)) {
-            continue;
-          }
-          sequence.removals().note(context.writer, removal);
-          cells_.remove_elements(index, removal.first(), range.count);
+      Sequence by = effect.first;
+      for (const Effect::Range& range : effect.ranges) {
+        const LocalDot target = context.dot(range.target);
+        const SequenceRemoval removal{
+            by, {target.replica, target.sequence}, range.count, range.descending};
+        by += range.count;
+        // Nobody honest removes what is not here.
+        if (removal.first().sequence + (range.count - 1) >
+            known_before(effect, target.replica, context)) {
+          continue;
         }
-      });
+        with_sequence(tree_.node(index),
+                      [&](auto& sequence) { sequence.removals().note(context.writer, removal); });
+        cells_.remove_elements(index, removal.first(), range.count);
+      }
       return;
     }
     case EffectKind::destroyed:
