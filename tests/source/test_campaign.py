@@ -12,7 +12,9 @@ SCRIPT = Path(__file__).parents[2] / "scripts/campaign"
 SIMULATOR = r"""#!/bin/sh
 if [ "$4" = --seed ]; then echo "$TRACE" >"$7"; exit; fi
 first=${5%..*} last=${5#*..} failures=
+if [ "$CRASH" = together ] && [ $first != $last ]; then kill -KILL $$; fi
 if [ "${3##*/}" = star.toml ] && [ $first -le $FAILING ] && [ $FAILING -le $last ]; then
+  if [ "$CRASH" = always ]; then echo "assertion failed" >&2; kill -KILL $$; fi
   failures='{"seed": '$FAILING', "failure": "a bug", "promise": "convergence"}'
 fi
 cat >"$9" <<END
@@ -69,3 +71,26 @@ def test_only_adds_no_seeds_to_other_scenarios(program, tmp_path, monkeypatch):
     assert seeds_after("star", "old") == {"star": 20}
     assert seeds_after("overlay", "old") == {"star": 20, "overlay": 20}
     assert seeds_after("overlay", "new") == {"star": 0, "overlay": 20}
+
+
+def test_a_crashing_seed_is_recorded_and_the_other_seeds_run(program, tmp_path, monkeypatch):
+    record = tmp_path / "campaign.json"
+    monkeypatch.setenv("CRASH", "always")
+
+    def run(failing):
+        monkeypatch.setenv("FAILING", str(failing))
+        options = ["--only", "star", "--seeds", "1", "--at-least", "20"]
+        command = [SCRIPT, "--program", program, "--record", record, *options]
+        status = subprocess.run(command, check=False).returncode
+        star = json.loads(record.read_text())["star"]
+        return status, star["seeds"], star["failures"]
+
+    crash = {"seed": 13, "failure": "killed by signal 9: assertion failed", "promise": "no crash"}
+    assert run(failing=13) == (1, 20, [crash])
+    assert run(failing=0) == (0, 20, [])
+
+
+def test_a_crash_that_no_seed_reproduces_stops_the_campaign(campaign, monkeypatch, capfd):
+    monkeypatch.setenv("CRASH", "together")
+    assert campaign("old", failing=0) == (2, 1, [])
+    assert "crashed, but not when run again" in capfd.readouterr().err
