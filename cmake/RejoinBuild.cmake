@@ -70,7 +70,17 @@ function(rejoin_compile_options target)
   # The libraries alone are worth the time that more takes to compile.
   get_target_property(folder ${target} SOURCE_DIR)
   if(folder MATCHES "^${rejoin_SOURCE_DIR}/(command|examples|tests)")
-    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+    # Except for those of the kernel and the simulator, tests take longer to compile than to run.
+    if(folder MATCHES "^${rejoin_SOURCE_DIR}/tests" AND NOT target MATCHES "^(crdt|simulation)_")
+      target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-Og>)
+    else()
+      target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+    endif()
+  endif()
+  # GCC generates the same code faster if it collects no garbage below 1 GiB. Builds without the
+  # tests keep the default, because they may run on small devices.
+  if(REJOIN_BUILD_TESTS)
+    target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>)
   endif()
   target_compile_definitions(${target} PRIVATE $<$<CONFIG:Debug>:_GLIBCXX_ASSERTIONS>)
   if(target MATCHES "^rejoin_(crdt|agent_layer|transport|replication|simulation)$")

@@ -43,7 +43,7 @@ if(TARGET PkgConfig::rdkafka)
 endif()
 
 # `rejoin sim plan` against two real nodes, in real time. The delay is long beside what a busy
-# machine adds to it.
+# machine adds to it. COST starts it first, so that other tests run while it waits.
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 add_test(NAME plan.real_nodes_have_the_simulated_delays_and_bytes
          COMMAND ${Python3_EXECUTABLE} ${rejoin_SOURCE_DIR}/bench/plan/run
@@ -51,7 +51,7 @@ add_test(NAME plan.real_nodes_have_the_simulated_delays_and_bytes
                  --seconds 34 --delay-ms 200 --every-ms 2000
                  --program $<TARGET_FILE:rejoin_cli>)
 set_tests_properties(plan.real_nodes_have_the_simulated_delays_and_bytes
-                     PROPERTIES TIMEOUT 300 LABELS plan SKIP_RETURN_CODE 77)
+                     PROPERTIES TIMEOUT 300 LABELS plan SKIP_RETURN_CODE 77 COST 34)
 
 add_subdirectory(fuzz)
 add_subdirectory(package)
