@@ -94,3 +94,11 @@ def test_a_crash_that_no_seed_reproduces_stops_the_campaign(campaign, monkeypatc
     monkeypatch.setenv("CRASH", "together")
     assert campaign("old", failing=0) == (2, 1, [])
     assert "crashed, but not when run again" in capfd.readouterr().err
+
+
+def test_crashing_seeds_count_towards_the_cpu_time(program, tmp_path):
+    program.write_text('#!/bin/sh\n[ "$4" = --seed ] || kill -KILL $$\n: >"$7"\n')
+    record = tmp_path / "campaign.json"
+    command = [SCRIPT, "--program", program, "--record", record, "--only", "star", "--seeds", "1"]
+    assert subprocess.run([*command, "--minutes", "0"], check=False).returncode == 1
+    assert json.loads(record.read_text())["star"]["processor_seconds"] > 0
