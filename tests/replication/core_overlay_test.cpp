@@ -282,6 +282,26 @@ TEST_F(CoreOverlay, one_that_leaves_is_a_member_no_more_and_nobody_mourns_it) {
   EXPECT_THAT(w.core("n1").neighbours(), UnorderedElementsAre("n0", "n3"));
 }
 
+TEST_F(CoreOverlay, a_graceful_stop_hands_over_removals_of_members) {
+  start(5);
+  ASSERT_TRUE(w.run_until([&] { return settled() && all_know({"n0", "n1", "n2", "n3", "n4"}); }));
+  const auto remove_and_stop = [&](const std::string& node, const std::string& member) {
+    w.isolate(node);  // the first attempt to send the removal is lost
+    ASSERT_TRUE(w.core(node).remove_member(member, "operator", w.now_of(node)).ok());
+    w.drain(node);
+    w.run_for(milliseconds(10));
+    w.heal();
+    const auto may_stop = [&] { return w.core(node).hand_over(w.now_of(node)).peers.empty(); };
+    ASSERT_TRUE(w.run_until(may_stop, seconds(3)));
+    w.crash(node);
+  };
+  remove_and_stop("n4", "n4");
+  EXPECT_TRUE(w.run_until([&] { return all_know({"n0", "n1", "n2", "n3"}); }));
+  w.crash("n3");
+  remove_and_stop("n2", "n3");
+  EXPECT_TRUE(w.run_until([&] { return names_of_members("n0").size() == 3; }));
+}
+
 TEST_F(CoreOverlay, one_that_was_taken_out_enters_itself_again_when_it_is_back) {
   start(4);
   ASSERT_TRUE(w.run_until([&] { return settled() && all_know({"n0", "n1", "n2", "n3"}); }));

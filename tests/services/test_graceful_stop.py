@@ -100,6 +100,19 @@ def test_writes_that_no_peer_has_are_handed_over(folder, dns):
 
 
 @isolated
+def test_a_node_that_removed_itself_hands_over_the_removal(folder, dns):
+    a, b = start_cluster(folder, dns, 2, SHUTDOWN_TIMEOUT_MS="100s", PEER_TIMEOUT_MS="100s")
+    set_links(b, [a], up=False)
+    a.ask("remove_member", member=a.name)
+    wait_until(lambda: a.name not in a.members())
+    a.process.terminate()
+    wait_until(lambda: not a.is_ready())
+    set_links(b, [a], up=True)
+    assert a.process.wait(PATIENCE) == 0
+    wait_until(lambda: a.name not in b.members())
+
+
+@isolated
 def test_a_node_that_may_leave_hands_over_its_attachments(folder, dns):
     a, b = start_cluster(folder, dns, 2, LINK_BYTES_PER_SECOND="300kB", **LEAVING)
     content = random.Random(1).randbytes(600_000)

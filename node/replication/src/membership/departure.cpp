@@ -47,9 +47,8 @@ StopProgress Departure::hand_over() {
   StopProgress progress;
   std::set<std::string> awaited;
   for (const auto& space : uses_.spaces.all()) {
-    const bool is_system = is_system_space(space->name);
     if (space->name == local_space || space->document.clock().empty() ||
-        (!leaves && (is_system || !clocks_->contains(space->name)))) {
+        (!leaves && !clocks_->contains(space->name))) {
       continue;
     }
     std::set<std::string> carriers;
@@ -68,7 +67,7 @@ StopProgress Departure::hand_over() {
       is_safe = is_safe || !leaves || (is_announced && has(peer, *members));
     }
     if (is_safe) continue;
-    if (!has_copy && !is_system) progress.spaces.push_back(space->name);
+    if (!has_copy && !is_system_space(space->name)) progress.spaces.push_back(space->name);
     if (leaves && (!carriers.empty() || !is_refused))
       progress.awaits_members = has_staying_member();
     awaited.merge(carriers);
