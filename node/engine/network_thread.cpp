@@ -79,6 +79,9 @@ Status NetworkThread::open_transport() {
   zmq->listen = options_.listen;
   zmq->peers = options_.peers;
   zmq->heartbeat_ms = 0;  // links may be idle
+  zmq->on_connected = [this](const std::string& peer) {
+    add_request([this, peer] { core_.move()->doubt(peer, time_now()); });
+  };
   auto transport = transport::ZmqTransport::open(*std::move(zmq));
   if (!transport) return transport.error();
   transport_ = std::move(*transport);

@@ -95,6 +95,33 @@ TEST_F(CoreIdle, a_dead_peer_is_missed_in_the_usual_time_after_a_write) {
   EXPECT_TRUE(b_is_missed(defaults::peer_timeout));
 }
 
+TEST_F(CoreIdle, a_reconnected_peer_catches_up_without_waiting_for_the_next_exchange) {
+  start();
+  for (int phase = 0; phase < 10; ++phase) {
+    w.cut("a", "b");
+    w.put("a", "k", Value(phase));
+    w.put("b", "l", Value(phase));
+    w.run_for(seconds(20) + phase * milliseconds(100));
+    w.heal();
+    w.core("a").doubt("b", w.now_of("a"));
+    w.drain("a");
+    ASSERT_TRUE(w.converge("s", milliseconds(100))) << phase;
+  }
+}
+
+TEST_F(CoreIdle, repeated_doubts_do_not_flood_an_unreachable_peer) {
+  start();
+  w.crash("b");
+  ASSERT_TRUE(b_is_missed(seconds(108)));
+  w.forget_traffic();
+  for (int i = 0; i < 1000; ++i) {
+    w.core("a").doubt("b", w.now_of("a"));
+    w.drain("a");
+    w.run_for(milliseconds(1));
+  }
+  EXPECT_LE(messages_in({}), 21u);
+}
+
 TEST_F(CoreIdle, a_doubt_ends_with_an_answer_or_with_silence) {
   start_metered();
   const auto doubt = [&] {

@@ -129,6 +129,22 @@ TEST(ZmqTransport, two_that_dial_each_other_talk_both_ways) {
   EXPECT_EQ(b->counters().bytes_received, 4u);
 }
 
+TEST(ZmqTransport, each_outgoing_connection_is_reported_once) {
+  std::vector<std::string> connected;
+  auto options = options_of("a");
+  options.on_connected = [&](const std::string& peer) { connected.push_back(peer); };
+  const auto a = opened(options);
+  const auto b = opened(options_of("b"));
+  for (std::size_t count = 1; count <= 3; ++count) {
+    ASSERT_TRUE(a->dial("b", b->listen_endpoint()).ok());
+    ASSERT_TRUE(eventually([&] { return !a->receive({}) && connected.size() >= count; }));
+    ASSERT_TRUE(arrives(*a, "b", *b, "hello"));
+    EXPECT_FALSE(a->receive({}));
+    EXPECT_EQ(connected, std::vector<std::string>(count, "b"));
+    a->hang_up("b");
+  }
+}
+
 TEST(ZmqTransport, three_in_a_ring_hear_the_right_sender) {
   std::vector<std::unique_ptr<ZmqTransport>> nodes;
   const std::vector<std::string> names = {"frankfurt", "virginia", "tokyo"};

@@ -58,6 +58,7 @@ struct ZmqTransport::Impl {
   KeyTroubles key_troubles() const;
   std::string key_trouble(const std::string& name, const Dealer& peer) const;
   void read_router_monitor();
+  void read_dealer_monitor(const std::string& peer, Dealer& dealer);
   void note_disconnected(const std::string& peer);
   void note_refused(std::string why, bool may_pass = false);
 

@@ -93,10 +93,18 @@ void ZmqTransport::Impl::note_disconnected(const std::string& peer) {
   if (disconnected.size() < sockets_max) disconnected.insert(peer);  // nobody may ever ask
 }
 
+void ZmqTransport::Impl::read_dealer_monitor(const std::string& peer, Dealer& dealer) {
+  const bool was_connected = dealer.connected;
+  const bool was_lost = dealer.read_monitor();
+  if (was_lost) note_disconnected(peer);
+  const bool is_new = dealer.connected && (was_lost || !was_connected);
+  if (is_new && options.on_connected) options.on_connected(peer);
+}
+
 void ZmqTransport::Impl::redial_the_lost() {
   host_names.update();
   for (auto& [name, peer] : peers) {
-    if (!peer.connected && peer.socket.handle()) peer.read_monitor();  // it may be news that it is
+    if (!peer.connected && peer.socket.handle()) read_dealer_monitor(name, peer);
     if (peer.connected) continue;
     if (const auto way = next_way(name, peer)) redial(name, peer, *way);
     if (const std::string host = named_host(peer.endpoint); !host.empty()) {
@@ -279,7 +287,7 @@ void ZmqTransport::Impl::poll(std::chrono::steady_clock::duration timeout) {
     if (!(poll_items[item].revents & ZMQ_POLLIN)) continue;
     if (watched[item].source == Source::monitor) {
       auto& [name, dealer] = *watched[item].peer;
-      if (dealer.read_monitor()) note_disconnected(name);
+      read_dealer_monitor(name, dealer);
     } else if (watched[item].source == Source::router_monitor) {
       read_router_monitor();
     } else {

@@ -209,7 +209,14 @@ StopProgress Core::hand_over(Now now) {
 
 void Core::doubt(const std::string& name, Now now) {
   impl_->set_time(now);
-  if (const Peer* peer = impl_->peers.find(name)) impl_->idle.doubt(*peer);
+  const Peer* peer = impl_->peers.find(name);
+  if (peer == nullptr) return;
+  impl_->idle.doubt(*peer);
+  // An unreachable peer may have reconnected. An overlay schedules its own attempts.
+  if (peer->alive || !peer->configured || impl_->membership.has_overlay()) return;
+  constexpr int attempts_per_interval = 20;
+  const Micros earliest = peer->challenged_at + options().exchange_interval / attempts_per_interval;
+  impl_->exchange.hurry(*peer, std::max(earliest, now.monotonic));
 }
 
 void Core::set_endpoint(const std::string& endpoint, Now now) {

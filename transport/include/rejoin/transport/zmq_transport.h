@@ -62,6 +62,10 @@ struct ZmqOptions {
   std::map<std::string, std::string> peer_public_keys;  // name -> public key
   // Other keys that these may have as well, while they are changed.
   std::map<std::string, std::vector<std::string>> further_public_keys = {};
+
+  // Called inside receive() when an outgoing connection has been established. Messages sent before
+  // then may have been dropped. Of the transport's functions, it may only call wake().
+  std::function<void(const std::string& peer)> on_connected = {};
 };
 
 // What keeps nodes apart because of their keys.
