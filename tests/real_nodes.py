@@ -84,6 +84,12 @@ class Node:
             self.process.kill()
             self.process.wait()
 
+    def suspend(self) -> None:
+        """Stop the process until SIGCONT. Its threads can run for a while after SIGSTOP is sent."""
+        assert self.process
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitpid(self.process.pid, os.WUNTRACED)
+
     def reload(self) -> None:
         """Returns when the node has taken up its configuration, or refused it."""
 

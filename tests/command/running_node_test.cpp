@@ -5,6 +5,7 @@
 #include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -65,6 +66,8 @@ TEST(HealthCommand, a_node_that_does_not_answer_is_not_healthy) {
   NodeProcess node("a");
   node.start();
   node.process().signal(SIGSTOP);
+  siginfo_t child{};
+  ASSERT_EQ(::waitid(P_ALL, 0, &child, WSTOPPED), 0);  // the signal takes effect asynchronously
   const Finished stopped = run({"health", "--socket", node.socket()});
   EXPECT_EQ(stopped.exit_code, 1);
   EXPECT_EQ(stopped.out, "the node did not respond within 5 s\n");

@@ -45,7 +45,7 @@ def test_the_view_shows_which_devices_are_behind_since_when_and_why(chain, node,
         summary = page.get_by_label("Devices by state").get_by_role("link")
         expect(summary.last).to_have_text("2 synced")
 
-        stalled.process.send_signal(signal.SIGSTOP)
+        stalled.suspend()
         node.ask("apply", space="catalogue", ops=[op("add", "/n")])
         counts = ["1 behind", "0 offline", "1 invited", "1 revoked", "0 elsewhere", "1 synced"]
         expect(summary).to_have_text(["4 in total", *counts])

@@ -50,7 +50,7 @@ def test_a_node_turns_unready_and_keeps_serving_during_the_delay(folder, dns):
 @isolated
 def test_running_requests_finish_and_new_ones_are_refused(folder, dns):
     a, b = start_cluster(folder, dns, 2, SHUTDOWN_TIMEOUT_MS="100s")
-    b.process.send_signal(signal.SIGSTOP)
+    b.suspend()
     with ThreadPoolExecutor() as pool:
         fields = {"space": "s", "wait": {"peers": 1}, "timeout_ms": 60_000}
         write = pool.submit(post, a, "apply", ops=[put("/a", 1)], **fields)
@@ -126,7 +126,7 @@ def test_a_node_that_may_leave_hands_over_its_attachments(folder, dns):
 @isolated
 def test_the_timeout_bounds_a_stop_and_the_log_names_what_is_left(folder, dns):
     a, b = start_cluster(folder, dns, 2, **LEAVING | {"SHUTDOWN_TIMEOUT_MS": "1s"})
-    b.process.send_signal(signal.SIGSTOP)
+    b.suspend()
     a.ask("apply", space="s", ops=[put("/a", 1)])
     a.stop()
     assert "no reachable peer has confirmed all writes to s" in a.log()
@@ -173,7 +173,7 @@ def test_a_node_that_returns_with_an_outdated_volume_catches_up_before_it_writes
     a.ask("apply", space="s", ops=[{"op": "delete", "path": "/deleted"}], wait={"peers": 1})
     dns.records.clear()
     for pod in (a, b):
-        pod.process.send_signal(signal.SIGSTOP)
+        pod.suspend()
     refusal = old.start().answer("apply", space="s", ops=[put("/new", 1)])
     assert "away for longer than forget_after_ms" in refusal["error"]["message"]
     for pod in (a, b):

@@ -2,8 +2,6 @@
 
 import asyncio
 import json
-import os
-import signal
 
 import pytest
 from langgraph.checkpoint.base import empty_checkpoint
@@ -130,7 +128,7 @@ def test_a_silent_node_is_left(cluster, connect, monkeypatch):
     a, b = cluster("ab")
     space = connect(a, b, retry_for=0).space("s", timeout=1)
     monkeypatch.setattr("rejoin._http.call._SILENCE_SECONDS", 0.5)
-    a.process.send_signal(signal.SIGSTOP)
+    a.suspend()
     with pytest.raises(rejoin.OutcomeUnknown, match=r"no response for 1.5 s"):
         space["x"] = 1
     monkeypatch.undo()
@@ -145,8 +143,7 @@ async def test_a_silent_node_is_left_if_calls_are_cancelled_before_they_time_out
         with pytest.raises(asyncio.TimeoutError):
             await asyncio.wait_for(space.call("apply", ops=[put("/x", 1)], wait={"peers": 2}), 0.2)
         assert node.call("hello")["name"] == "a"
-    a.process.send_signal(signal.SIGSTOP)
-    os.waitpid(a.process.pid, os.WUNTRACED)
+    a.suspend()
     for _ in range(2):
         with pytest.raises(asyncio.TimeoutError):
             await asyncio.wait_for(space.call("token"), 0.2)
