@@ -90,6 +90,7 @@ Result<Delta> decode_header(Reader& in) {
     if (!delta.retired.empty() && delta.retired.fingerprint() != delta.retired_hash) {
       return make_error(ErrorCode::malformed, "delta: its retired ids do not match their hash");
     }
+    if (format == delta_format && delta.retired_hash == StateHash{}) in.fail();  // not canonical
   }
   if (delta.scope == Delta::Scope::cells) {
     delta.comparison = in.fixed64();
