@@ -19,6 +19,7 @@ from pathlib import Path
 
 from real_nodes import build_program
 from soak import checks, typescript
+from soak.faults import FAULTS, PARTITIONS
 from soak.rounds import Soak
 
 from rejoin.testing._cluster import default_seed
@@ -42,6 +43,7 @@ def parse_arguments() -> argparse.Namespace:
     add("--minutes", type=positive, default=60, help=f"run this long (default 60); {growth}")
     add("--seed", type=int, default=default_seed(), help="repeat the faults of an earlier run")
     add("--rate", type=positive, default=25, help="attempt this many writes a second (default 25)")
+    add("--no-restarts", action="store_true", help="inject only partitions, and measure only n0")
     return parser.parse_args()
 
 
@@ -83,6 +85,7 @@ def main() -> None:
                 arguments.rate,
                 ROUND_SECONDS,
                 with_typescript=has_node,
+                faults=PARTITIONS if arguments.no_restarts else FAULTS,
             )
             run(soak, arguments.minutes)
     except KeyboardInterrupt:

@@ -1,6 +1,6 @@
 """Three connected nodes and their faults."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing
 from functools import partial
 from pathlib import Path
@@ -15,11 +15,11 @@ PARTITIONS = ("isolate", "cut one link")
 FAULTS = (*PARTITIONS, "kill", "terminate", "isolate and kill")
 
 
-def schedule(seed: int) -> Iterator[tuple[str, str]]:
+def schedule(seed: int, faults: Sequence[str] = FAULTS) -> Iterator[tuple[str, str]]:
     """Yield faults and their nodes. Each cycle has every fault, and none stops the first node."""
     random = Random(seed)
     while True:
-        for fault in random.sample(FAULTS, len(FAULTS)):
+        for fault in random.sample(faults, len(faults)):
             yield fault, random.choice(NAMES if fault in PARTITIONS else NAMES[1:])
 
 

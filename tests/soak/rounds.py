@@ -2,6 +2,7 @@
 
 import time
 from collections import Counter
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from functools import partial
@@ -10,7 +11,7 @@ from threading import Event
 
 from soak import checks, probes
 from soak.checks import eventually, require
-from soak.faults import NAMES, PARTITIONS, Cluster, schedule
+from soak.faults import FAULTS, NAMES, PARTITIONS, Cluster, schedule
 from soak.interfaces import RECENT, Admin, Attachments, Cli, Http, Redis
 from soak.member import SPACE, Member, cli
 from soak.mirror import Mirror
@@ -32,15 +33,17 @@ class Soak:
         round_seconds: float,
         *,
         with_typescript: bool,
+        faults: Sequence[str] = FAULTS,
     ) -> None:
         self._cluster = Cluster(stack, folder)
-        self._schedule = schedule(seed)
+        self._schedule = schedule(seed, faults)
         self._round_seconds = round_seconds
         self.members = self._cluster.members
         self.faults: Counter[str] = Counter()
         self.work: Counter[str] = Counter()
         self.errors: Counter[str] = Counter()
-        self.usage: dict[str, list[checks.Usage]] = {name: [] for name in NAMES}
+        measured = NAMES[:1] if set(faults) <= set(PARTITIONS) else NAMES
+        self.usage: dict[str, list[checks.Usage]] = {name: [] for name in measured}
 
         interfaces = [Admin(), Http(), Redis(), Cli(), Attachments()]
         interfaces += [TypeScript(stack)] if with_typescript else []

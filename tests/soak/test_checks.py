@@ -99,3 +99,7 @@ def test_a_seed_repeats_its_faults_and_never_stops_the_first_node():
     assert faults == list(islice(schedule(1), 200))
     assert {fault for fault, _ in faults[: len(FAULTS)]} == set(FAULTS)
     assert {fault for fault, node in faults if node == "n0"} == set(PARTITIONS)
+
+
+def test_a_schedule_has_only_the_chosen_faults():
+    assert {fault for fault, _ in islice(schedule(1, PARTITIONS), 20)} == set(PARTITIONS)
