@@ -17,6 +17,12 @@ RC_GTEST_PROP(element_property, members_that_begin_anew_find_every_element_in_it
   world.heal();
 }
 
+RC_GTEST_PROP(element_property, insertions_concurrent_with_a_subtree_removal_keep_their_order, ()) {
+  World world(*rc::gen::inRange(2u, 4u), World::Disks::lost_and_made_up_for);
+  world.perform(*any_actions_on_elements_and_their_map());
+  world.heal();
+}
+
 RC_GTEST_PROP(element_property, members_whose_disks_fall_back_find_every_element_in_its_place, ()) {
   World world(*rc::gen::inRange(2u, 4u), World::Disks::fall_back);
   world.perform(*any_actions_on_elements());

@@ -530,6 +530,13 @@ rc::Gen<std::vector<Action>> any_actions_that_retire() {
 
 rc::Gen<std::vector<Action>> any_actions_on_elements() { return actions_about(element_focus()); }
 
+rc::Gen<std::vector<Action>> any_actions_on_elements_and_their_map() {
+  return actions_about(rc::gen::map(element_focus(), [](Focus focus) {
+    focus.writes.push_back(Write::Kind::clear_map);
+    return focus;
+  }));
+}
+
 // ---- Documents ----
 
 std::map<std::string, std::string> visible(const Document& document) {

@@ -102,6 +102,8 @@ rc::Gen<std::vector<Action>> any_actions();
 // About one list, text or log, whose elements come, go and are forgotten, and members that begin
 // anew.
 rc::Gen<std::vector<Action>> any_actions_on_elements();
+// The same, with subtree removals.
+rc::Gen<std::vector<Action>> any_actions_on_elements_and_their_map();
 // A whole history in which replicas write under ever new ids and leave others out of their clocks,
 // each when it likes.
 rc::Gen<std::vector<Action>> any_actions_that_retire();

@@ -64,6 +64,10 @@ TEST(Checks, a_clock_that_was_far_ahead_at_the_last_write_may_have_been_reset) {
   EXPECT_EQ(run(find_scenario("overlay").value(), {.seed = 218919656}).failure, "");
 }
 
+TEST(Checks, an_absent_member_may_insert_into_a_removed_text) {
+  EXPECT_EQ(run(find_scenario("edge_link").value(), {.seed = 592172167}).failure, "");
+}
+
 TEST(Checks, timestamps_increase_when_a_clock_is_set_back_to_an_old_event) {
   EXPECT_EQ(run(find_scenario("overlay").value(), {.seed = 270930621}).failure, "");
 }
