@@ -18,7 +18,8 @@ RC_GTEST_PROP(element_property, members_that_begin_anew_find_every_element_in_it
 }
 
 RC_GTEST_PROP(element_property, insertions_concurrent_with_a_subtree_removal_keep_their_order, ()) {
-  World world(*rc::gen::inRange(2u, 4u), World::Disks::lost_and_made_up_for);
+  const auto disks = *rc::gen::element(World::Disks::lost_and_made_up_for, World::Disks::fall_back);
+  World world(*rc::gen::inRange(2u, 4u), disks);
   world.perform(*any_actions_on_elements_and_their_map());
   world.heal();
 }

@@ -226,34 +226,6 @@ TEST_F(Prune, elements_stay_until_all_know_of_a_removal_that_was_forgotten_early
   EXPECT_EQ(forgetful.hash(), away.hash());
 }
 
-TEST_F(Prune, elements_stay_until_an_absent_member_has_the_removal_of_their_container) {
-  Document remover(a);
-  Document away(b);
-  const auto insert = [&](Document& document, std::size_t index, std::string_view text) {
-    return write(document, [&](MapRef root) {
-      ASSERT_TRUE(root.map("m").text("t").insert(index, text).ok());
-    });
-  };
-  apply(away, insert(remover, 0, "wxyz"));
-  const Clock stable = away.clock();
-  const EventPtr right = insert(away, 3, "r");
-  const EventPtr left = insert(away, 2, "l");
-  apply(away, write(remover, [](MapRef root) { ASSERT_TRUE(root.remove("m", Type::map).ok()); }));
-  remover.prune(stable, remover.clock(), remover.clock());
-  Document joiner(c);
-  ASSERT_TRUE(joiner.join(remover).ok());
-
-  for (Document* document : {&remover, &joiner}) {
-    EXPECT_EQ(document->forget_elements(stable), 0U);
-    apply(*document, right);
-    apply(*document, left);
-    EXPECT_EQ(document->root().map("m").text("t").to_string(), "lr");
-    EXPECT_EQ(document->hash(), away.hash());
-    document->prune(away.clock());
-    EXPECT_EQ(document->forget_elements(away.clock()), 1U);  // "x"
-  }
-}
-
 TEST_F(Prune, a_queue_is_collected_while_its_latest_removal_is_not_stable) {
   Document forgetful(a);
   Document lagging(b);

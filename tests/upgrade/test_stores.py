@@ -101,6 +101,25 @@ def test_what_the_second_release_added_to_a_store_is_kept(fleet, second_release,
     assert (contents(node), expiry()) == after
 
 
+def test_a_recently_removed_text_goes_back(fleet, released, store_format):
+    node = fleet.add("a", 'members = ["a", "absent"]', PROGRAM)
+    node.write({"op": "splice", "path": "/m/text:t", "text": "pinned"})
+    node.write({"op": "remove", "path": "/m"}, wait=DURABLE)
+    node.stop()
+    # The window begins with a copy of the stored cells.
+    node.config_file.write_text(
+        node.config_file.read_text() + '\nhistory = "window"\nhistory_days = 9\n'
+    )
+    node.start()
+    now = node.write(put("/m/k", 1), wait=DURABLE)["token"]
+    node.stop()
+    assert query(node, "SELECT 1 FROM cells", "history.db")
+    node.run("--downgrade", f"--store-format={store_format}").check_returncode()
+    node.start_as(released)
+    assert node.get() == {"m": {"k": 1}}
+    assert node.ask("at", space="s", path="/m", version=now)["json"] == {"k": 1}
+
+
 def test_a_history_window_goes_back_after_many_restarts(fleet, released, store_format):
     node = fleet.add("a", "", PROGRAM, 'history = "window"\nhistory_bytes = 1048576')
     for start in range(70):

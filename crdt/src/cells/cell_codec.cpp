@@ -157,6 +157,12 @@ void encode_sequence(const Tree& sequence, Type type, const Writers& writers,
     put_dot(removal.target.replica, removal.target.sequence);
     out.ids.varint(removal.count << 1 | (removal.descending ? 1 : 0));
   }
+  if (base != nullptr) return;
+  for (const ElementPin& pin : sequence.removals().pins()) {
+    put_dot(pin.remover, pin.by);
+    put_dot(pin.range.id.replica, pin.range.id.sequence);
+    out.ids.varint(pin.range.count);
+  }
 }
 
 void decode_content(CellReaders& in, Type type, std::size_t at, DecodedSequence& out) {
@@ -340,6 +346,17 @@ bool decode_cell(CellReaders& in, Type type, Type parent, DecodedCell& out) {
   }
   if (!is_sequence(type)) return in.ok();
   return decode_sequence(in, type, out.sequence);
+}
+
+bool decode_pins(CellReaders& in, Type type, DecodedSequence& out) {
+  while (in.ok() && !in.shapes.at_end()) {
+    ElementPin& pin = out.pins.emplace_back();
+    std::tie(pin.remover, pin.by) = in.dot();
+    std::tie(pin.range.id.replica, pin.range.id.sequence) = in.dot();
+    pin.range.count = in.ids.varint_at_most(limits::sequence_max - pin.range.id.sequence);
+    if (pin.range.count == 0 || !may_have_pins(type)) in.fail();
+  }
+  return in.ok();
 }
 
 }  // namespace rejoin

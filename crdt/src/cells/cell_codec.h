@@ -92,6 +92,7 @@ struct DecodedSequence {
   // What each holds; of one that was dropped, what for.
   std::vector<ListSequence::Holder> holders;
   std::vector<std::pair<ReplicaIndex, SequenceRemoval>> removals;
+  std::vector<ElementPin> pins;  // only in stored cells
 };
 
 // A cell that came as bytes. Replica numbers are those of the bytes until they are translated.
@@ -120,6 +121,10 @@ struct DecodedCell {
       visit(replica, removal.by + (removal.count - 1));
       visit(removal.target.replica, removal.first().sequence + (removal.count - 1));
     }
+    for (ElementPin& pin : sequence.pins) {
+      visit(pin.remover, pin.by);
+      visit(pin.range.id.replica, pin.range.id.sequence + (pin.range.count - 1));
+    }
   }
 };
 
@@ -131,5 +136,10 @@ void encode_cell(const Node& node, const Writers& writers, const std::vector<Seq
                  const Numbering& number, CellWriters& out, bool alike = false);
 // False when it does not parse. Replica numbers are left as they are.
 bool decode_cell(CellReaders& in, Type type, Type parent, DecodedCell& out);
+// The rest of a stored cell, after decode_cell(). False when it does not parse.
+bool decode_pins(CellReaders& in, Type type, DecodedSequence& out);
+
+// Logs need none: their entries never have a collected origin.
+constexpr bool may_have_pins(Type type) { return type == Type::list || type == Type::text; }
 
 }  // namespace rejoin

@@ -27,6 +27,17 @@ bool is_superseded(const Node& node, const DecodedSequence& decoded,
   return std::ranges::any_of(decoded.pieces, is_new) && !has_element_beyond(node, theirs);
 }
 
+// The new elements that arrive already removed.
+std::vector<ElementRange> removed_beyond(const DecodedSequence& decoded,
+                                         const std::vector<Sequence>& ours) {
+  std::vector<ElementRange> removed;
+  for (const DecodedSequence::Piece& piece : decoded.pieces) {
+    if (piece.live || piece.away || !is_beyond(piece, ours)) continue;
+    removed.push_back({piece.id, piece.count});
+  }
+  return removed;
+}
+
 }  // namespace
 
 bool has_element_within(const Node& node, const std::vector<Sequence>& clock) {
@@ -105,6 +116,10 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
   // Only now it is known which elements are there.
   for (const NodeIndex index : joining.below_lists) {
     if (cells_.is_below_orphan(index)) cells_.drop(index);
+  }
+  // Subtree removals within the sender's floor came without records, so they have pinned nothing.
+  for (const auto& [id, sequence] : floor) {
+    if (sequence > writers_.seen(id)) element_floor.advance({id, sequence});
   }
   for (const auto& [id, sequence] : delta.clock) writers_.advance(writers_.intern(id), sequence);
   writers_.floors.forgotten.join(forgotten);
@@ -312,6 +327,7 @@ void DeltaJoiner::join_cell(NodeIndex index, DecodedCell& cell, Joining& joining
     } else if (!cell.sequence.pieces.empty() || !cell.sequence.removals.empty()) {
       join_sequence(store_, index, cell.sequence, ours, items);
     }
+    SubtreeRemover(store_).pin_for_removals_above(index, removed_beyond(cell.sequence, ours));
     if (joining.complete) {
       remove_untold(index, cell.sequence, theirs);
     } else if (!joining.unbased.empty()) {
@@ -373,12 +389,14 @@ void DeltaJoiner::remove_untold(NodeIndex index, const DecodedSequence& decoded,
 void DeltaJoiner::adopt_sequence(NodeIndex index, DecodedSequence& decoded, Joining& joining) {
   std::vector<ElementRange> alive;
   std::vector<std::pair<ReplicaIndex, SequenceRemoval>> unsent;
+  std::vector<ElementPin> pins;
   with_existing_sequence(tree_.node(index), [&](const auto& sequence) {
     sequence.for_each_piece([&](const auto& piece) {
       if (is_living_element(piece)) alive.push_back({piece.id, piece.count});
     });
     sequence.removals().for_each_since(
         joining.theirs, [&](ReplicaIndex by, const auto& note) { unsent.emplace_back(by, note); });
+    pins = sequence.removals().pins();
     cells_.hash -= sequence.hash(cells_.context_of(index));
   });
   tree_.node(index).extra->list.reset();
@@ -389,6 +407,7 @@ void DeltaJoiner::adopt_sequence(NodeIndex index, DecodedSequence& decoded, Join
                 joining.items);
   with_sequence(tree_.node(index), [&](auto& sequence) {
     for (const auto& [by, note] : unsent) sequence.removals().note(by, note);
+    for (const ElementPin& pin : pins) sequence.removals().pin(pin);
   });
   cells_.remember_for_prune(index);
   remove_unlisted(index, std::move(alive), joining.ours);
@@ -425,6 +444,7 @@ void DeltaJoiner::remove_unlisted(NodeIndex index, std::vector<ElementRange> ali
   if (gone.empty()) return;
   cells_.remember_for_prune(index);
   for (const ElementRange& range : gone) cells_.remove_elements(index, range.id, range.count);
+  SubtreeRemover(store_).pin_for_removals_above(index, gone);
 }
 
 }  // namespace rejoin

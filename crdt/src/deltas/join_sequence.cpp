@@ -87,7 +87,7 @@ void join_sequence(Store& store, NodeIndex index, DecodedSequence& decoded,
     }
     last.push_back({replica, sequence});
   };
-  if (!decoded.removals.empty()) store.cells.remember_for_prune(index);
+  if (!decoded.removals.empty() || !decoded.pins.empty()) store.cells.remember_for_prune(index);
   const SequenceContext context = store.cells.context_of(index);
   with_sequence(store.tree.node(index), [&](auto& sequence) {
     using Tree = std::remove_cvref_t<decltype(sequence)>;
@@ -182,6 +182,7 @@ void join_sequence(Store& store, NodeIndex index, DecodedSequence& decoded,
       sequence.removals().note(replica, removal);
       store.cells.remove_elements(index, removal.first(), removal.count);
     }
+    for (const ElementPin& pin : decoded.pins) sequence.removals().pin(pin);
     // Only now it is known which elements are there, and may be held.
     if constexpr (std::is_same_v<Tree, ListSequence>) {
       const auto for_each_moved = [&](auto visit) {

@@ -79,21 +79,14 @@ std::size_t Pruner::prune(const Clock& stable, const Clock& early, const Clock& 
     }
     return pending;
   });
-  // Only its record tells forget_elements() that a subtree removal is unstable. Records beyond
-  // `elements` stay out of the element floor, or continual removals would block all collection.
-  Clock subtree_floor;
   for (auto it = cells_.removals().end(); it != cells_.removals().begin();) {
     const auto& [number, removal] = *--it;
     if (removal.dot.sequence > known[removal.dot.replica]) continue;
-    if (removal.dot.sequence <= of_elements[removal.dot.replica]) {
-      subtree_floor.advance(writers_.to_dot(removal.dot));
-    }
     cells_.forget_removal((it++)->first);
     any = true;
   }
   if (any) writers_.raise_floor(early);
   if (elements_changed) writers_.raise_element_floor(elements);
-  if (!subtree_floor.empty()) writers_.raise_element_floor(std::move(subtree_floor));
   cells_.sweep();
   // A write compacts only the index of its own id, and an id stops writing at each restart.
   store_.written.compact_all_stale();
@@ -131,7 +124,7 @@ std::uint64_t Pruner::forget_elements(const Clock& stable) {
     return 0;
   }
   const std::vector<Sequence> clock = writers_.dense_with_retired(stable);
-  // The removal of a subtree may not be stable, and is not noted with the elements below.
+  // The removal of a subtree may not be stable. If an earlier release applied it, it has no pins.
   const auto removal_is_stable = [&](NodeIndex index) {
     for (NodeIndex i = index; i != no_node; i = tree_.node(i).parent) {
       if (!tree_.node(i).extra) continue;

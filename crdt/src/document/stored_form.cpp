@@ -8,6 +8,7 @@
 #include "deltas/join_sequence.h"
 #include "nodes/node_paths.h"
 #include "rejoin/crdt/assert.h"
+#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/limits.h"
 
 namespace rejoin {
@@ -65,6 +66,17 @@ void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& s
     n.stored = true;
     sink({stored_key(store.tree, index), std::move(bytes)});
   });
+}
+
+std::string_view cell_for_earlier_release(std::string_view key, std::string_view bytes) {
+  std::vector<Step> steps;
+  if (!decode_stored_key(key, steps) || steps.empty()) return bytes;
+  if (!may_have_pins(steps.back().type)) return bytes;
+  DecodedCell cell;
+  Reader in(bytes);
+  CellReaders column{in, in, in, in, limits::clock_entries_max, {}};
+  if (!decode_cell(column, steps.back().type, Type::map, cell)) return bytes;
+  return bytes.substr(0, bytes.size() - in.remaining());
 }
 
 void make_all_dirty(Store& store) {
@@ -155,7 +167,7 @@ Status place_cell(Store& store, std::string_view key, std::string_view bytes,
   DecodedCell cell;
   Reader in(bytes);
   CellReaders column{in, in, in, in, store.writers.size(), {}};
-  if (!decode_cell(column, type, parent, cell) || !in.at_end()) {
+  if (!decode_cell(column, type, parent, cell) || !decode_pins(column, type, cell.sequence)) {
     return make_error(ErrorCode::corrupt, "stored cell cannot be parsed",
                       Path(std::move(steps)).to_string());
   }

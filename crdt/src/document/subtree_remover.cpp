@@ -4,6 +4,8 @@
 #include <functional>
 #include <utility>
 
+#include "cells/cell_codec.h"
+
 namespace rejoin {
 
 std::vector<Sequence> first_removable_writes(const NodeTree& tree, const Writers& writers,
@@ -46,6 +48,28 @@ void SubtreeRemover::remove(SubtreeRemoval removal, const Clock& retired_there,
   cells_.add_removal(std::move(removal));
 }
 
+void SubtreeRemover::pin_for_removals_above(NodeIndex index,
+                                            const std::vector<ElementRange>& removed) {
+  if (removed.empty()) return;
+  for (NodeIndex above = index; above != no_node; above = tree_.node(above).parent) {
+    if (!tree_.node(above).extra) continue;
+    for (const std::uint64_t number : tree_.node(above).extra->removals) {
+      pin(index, cells_.removals().at(number).dot, removed);
+    }
+  }
+}
+
+void SubtreeRemover::pin(NodeIndex index, LocalDot removal,
+                         const std::vector<ElementRange>& removed) {
+  if (!may_have_pins(tree_.node(index).type)) return;
+  cells_.remember_for_prune(index);
+  with_existing_sequence(tree_.node(index), [&](auto& sequence) {
+    for (const ElementRange& range : removed) {
+      sequence.removals().pin({removal.replica, removal.sequence, range});
+    }
+  });
+}
+
 void SubtreeRemover::remove_below(NodeIndex index, const SubtreeRemoval& removal,
                                   const std::vector<Sequence>& clock,
                                   std::vector<std::uint64_t>& known) {
@@ -78,6 +102,7 @@ void SubtreeRemover::remove_below(NodeIndex index, const SubtreeRemoval& removal
     });
     for (const ElementRange& range : seen_ones)
       cells_.remove_elements(index, range.id, range.count);
+    pin(index, removal.dot, seen_ones);
   });
   // Who lacks those removals lacks this one, and this one takes the same entries away; but counters
   // are not taken away by it.

@@ -26,11 +26,13 @@ bool meet(const ElementRanges& ranges, ElementId first, Sequence last) {
   return id.replica == first.replica && id.sequence + count > first.sequence;
 }
 
+RemovalNotes::RemovalsOf& RemovalNotes::find_or_add(std::uint32_t replica) {
+  const auto it = std::ranges::find(removals_, replica, &RemovalsOf::replica);
+  return it != removals_.end() ? *it : removals_.emplace_back(RemovalsOf{replica, {}, {}});
+}
+
 void RemovalNotes::note(std::uint32_t replica, const SequenceRemoval& removal) {
-  auto it = std::find_if(removals_.begin(), removals_.end(),
-                         [&](const RemovalsOf& of) { return of.replica == replica; });
-  if (it == removals_.end()) it = removals_.insert(it, RemovalsOf{replica, {}});
-  std::vector<SequenceRemoval>& removals = it->removals;
+  std::vector<SequenceRemoval>& removals = find_or_add(replica).removals;
   if (removals.empty() || removals.back().by < removal.by) {
     if (!removals.empty() && extend(removals.back(), removal)) return;
     removals.push_back(removal);
@@ -41,9 +43,29 @@ void RemovalNotes::note(std::uint32_t replica, const SequenceRemoval& removal) {
                   removal);
 }
 
+void RemovalNotes::pin(const ElementPin& added) {
+  std::vector<ElementPin>& pins = find_or_add(added.remover).pins;
+  for (auto it = pins.rbegin(); it != pins.rend() && it->by == added.by; ++it) {
+    auto& [first, count] = it->range;
+    if (first.replica != added.range.id.replica) continue;
+    const ElementId end = std::max(first.plus(count), added.range.id.plus(added.range.count));
+    first = std::min(first, added.range.id);
+    count = end.sequence - first.sequence;
+    return;
+  }
+  pins.push_back(added);
+}
+
+std::vector<ElementPin> RemovalNotes::pins() const {
+  std::vector<ElementPin> all;
+  for (const RemovalsOf& of : removals_) all.insert(all.end(), of.pins.begin(), of.pins.end());
+  return all;
+}
+
 void RemovalNotes::forget_from(std::uint32_t replica, Sequence by) {
   for (RemovalsOf& of : removals_) {
     if (of.replica != replica) continue;
+    while (!of.pins.empty() && of.pins.back().by >= by) of.pins.pop_back();
     while (!of.removals.empty() && of.removals.back().by >= by) of.removals.pop_back();
     if (of.removals.empty()) return;
     SequenceRemoval& last = of.removals.back();
@@ -72,6 +94,7 @@ ElementRanges RemovalNotes::elements() const {
     for (const SequenceRemoval& removal : of.removals) {
       unstable.push_back({removal.first(), removal.count});
     }
+    for (const ElementPin& pin : of.pins) unstable.emplace_back(pin.range.id, pin.range.count);
   }
   std::sort(unstable.begin(), unstable.end());
   // Ranges may overlap where two removed the same: up to where any so far reaches.
@@ -92,9 +115,10 @@ RemovalNotes::Pruned RemovalNotes::prune(const std::vector<Sequence>& stable) {
     pruned.changed |= std::erase_if(of.removals, [&](const SequenceRemoval& removal) {
                         return removal.by + (removal.count - 1) <= known;
                       }) > 0;
-    if (of.removals.empty()) of.removals.shrink_to_fit();
-    pruned.pending |= !of.removals.empty();
+    pruned.changed |= std::erase_if(of.pins, [&](const auto& pin) { return pin.by <= known; }) > 0;
   }
+  std::erase_if(removals_, [](const auto& of) { return of.removals.empty() && of.pins.empty(); });
+  pruned.pending = !removals_.empty();
   return pruned;
 }
 

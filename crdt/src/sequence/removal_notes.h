@@ -30,6 +30,14 @@ struct SequenceRemoval {
 // backwards, is one removal.
 bool extend(SequenceRemoval& last, const SequenceRemoval& next);
 
+// Keeps the removed elements in a range from being collected until a subtree removal is stable.
+// Pins are stored, but never sent (docs/internals/sequence.md#subtree-removals).
+struct ElementPin {
+  std::uint32_t remover = 0;
+  Sequence by = 0;
+  ElementRange range;
+};
+
 // Elements by id, in order; each range counts as far as any before it reaches.
 using ElementRanges = std::vector<std::pair<ElementId, std::uint64_t>>;
 // Whether any of these has an element from `first` up to a sequence of the same replica.
@@ -39,7 +47,10 @@ class RemovalNotes {
  public:
   bool empty() const { return removals_.empty(); }
   void note(std::uint32_t replica, const SequenceRemoval& removal);
-  // Undoes note(), of what was removed from the dot `by` on.
+  // Consecutive pins of one removal merge into one range for each writer.
+  void pin(const ElementPin& added);
+  std::vector<ElementPin> pins() const;
+  // Undoes note() and pin(), of what was removed from the dot `by` on.
   void forget_from(std::uint32_t replica, Sequence by);
   // What was removed beyond `base` (by replica index), a replica after the other, by dot.
   void for_each_since(
@@ -62,7 +73,10 @@ class RemovalNotes {
   struct RemovalsOf {
     std::uint32_t replica;
     std::vector<SequenceRemoval> removals;  // by dot
+    std::vector<ElementPin> pins;
   };
+  RemovalsOf& find_or_add(std::uint32_t replica);
+
   std::vector<RemovalsOf> removals_;
 };
 

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "rejoin/crdt/hosting.h"
+
 namespace rejoin::node::sqlite {
 
 Result<std::unique_ptr<SnapshotWriter>> SnapshotWriter::open(sqlite3_vfs* vfs,
@@ -87,6 +89,7 @@ Status SnapshotWriter::cell(std::int64_t space, std::string_view key, std::strin
     if (auto status = move_to(space, *blocks_); !status) return status;
     return blocks_->add(key, bytes);
   }
+  bytes = cell_for_earlier_release(key, bytes);
   const std::int64_t checksum = cell_checksum(space, key, bytes);
   spaces_.at(space).cells.add(checksum);
   return put_cell_.bind(1, space).bind_blob(2, key).bind(3, checksum).bind_blob(4, bytes).run();

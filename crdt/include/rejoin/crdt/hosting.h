@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "rejoin/crdt/transaction.h"
@@ -26,6 +27,10 @@ void guard_sorted_sets(Transaction& transaction, std::function<Status()> check);
 // a retired id. For the rest of this transaction, removals list all retired ids that have data if
 // `is_needed` returns true. It is called at most once.
 void list_retired_ids_if(Transaction& transaction, std::function<bool()> is_needed);
+
+// A cell from Document::take_dirty(), without the garbage collection state that earlier releases
+// cannot read. O(bytes).
+std::string_view cell_for_earlier_release(std::string_view key, std::string_view bytes);
 
 // False if no sorted set has been in memory since the document was created or loaded. O(1).
 bool had_sorted_set(const Document& document);

@@ -9,6 +9,7 @@
 #include "history/archive/file/chunk.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hash.h"
+#include "rejoin/crdt/hosting.h"
 
 namespace rejoin::node::history {
 namespace {
@@ -158,7 +159,7 @@ Status States::put(std::int64_t space, const State& state, const CheckpointRecor
   all.push_back(state);
   for (const Document::StoredCell& cell : checkpoint.dirty_cells) {
     put_cell_.bind(1, space).bind_blob(2, cell.key).bind(3, state.number);
-    const std::string bytes = kept_form(cell.bytes);
+    const std::string bytes = kept_form(cell_for_earlier_release(cell.key, cell.bytes));
     if (cell.bytes.empty()) {  // it is gone
       put_cell_.bind(4, 0).bind_null(5);
     } else {
