@@ -226,6 +226,32 @@ TEST_F(Prune, elements_stay_until_all_know_of_a_removal_that_was_forgotten_early
   EXPECT_EQ(forgetful.hash(), away.hash());
 }
 
+TEST_F(Prune, a_new_block_may_split_a_collected_gap) {
+  const auto insert = [&](Document& document, std::size_t index, std::string_view text) {
+    return write(document,
+                 [&](MapRef root) { ASSERT_TRUE(root.text("t").insert(index, text).ok()); });
+  };
+  Document collector(a);
+  Document newcomer(b);
+  Document keeper(c);
+  const EventPtr last_block = insert(keeper, 0, "xy");
+  apply(keeper, insert(collector, 0, "vw"));
+  apply(collector, last_block);
+  apply(keeper,
+        write(collector, [](MapRef root) { ASSERT_TRUE(root.text("t").remove(0, 3).ok()); }));
+  collector.prune(collector.clock());
+  EXPECT_EQ(collector.forget_elements(collector.clock()), 1U);  // "w"
+
+  const EventPtr middle_block = insert(newcomer, 0, "n");
+  apply(collector, middle_block);
+  apply(keeper, middle_block);
+  const EventPtr concurrent = insert(collector, 1, "1");
+  apply(collector, insert(keeper, 1, "2"));  // its right origin is "x"
+  apply(keeper, concurrent);
+  EXPECT_EQ(collector.root().text("t").to_string(), "n12y");
+  EXPECT_EQ(collector.hash(), keeper.hash());
+}
+
 TEST_F(Prune, a_queue_is_collected_while_its_latest_removal_is_not_stable) {
   Document forgetful(a);
   Document lagging(b);

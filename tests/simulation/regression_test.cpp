@@ -72,6 +72,10 @@ TEST(Checks, an_indirect_member_may_insert_into_a_removed_text) {
   EXPECT_EQ(run(find_scenario("distant_removals").value(), {.seed = 14}).failure, "");
 }
 
+TEST(Checks, a_late_member_may_insert_between_two_collected_blocks) {
+  EXPECT_EQ(run(find_scenario("distant_removals").value(), {.seed = 243}).failure, "");
+}
+
 TEST(Checks, timestamps_increase_when_a_clock_is_set_back_to_an_old_event) {
   EXPECT_EQ(run(find_scenario("overlay").value(), {.seed = 270930621}).failure, "");
 }

@@ -48,6 +48,7 @@ auto Sequenced<Buffer>::forgettable(const std::vector<Sequence>& stable, Kept ke
     }
     gap.clear();
   };
+  ElementId block;
   for (const Leaf* leaf = edge_leaf(false); leaf != nullptr; leaf = leaf->next) {
     for (std::size_t s = 0; s < leaf->count; ++s) {
       const Run& run = leaf->runs[s];
@@ -62,6 +63,10 @@ auto Sequenced<Buffer>::forgettable(const std::vector<Sequence>& stable, Kept ke
         end_gap();
         continue;
       }
+      // A replica that starts empty can put a new block between any two. The first element of the
+      // second then becomes a right origin. (A stable run is settled, so `left` is its root.)
+      if (kept == Kept::first && run.left != block) end_gap();
+      block = run.left;
       gap.push_back({run.id(), run.length});
     }
   }
@@ -121,8 +126,8 @@ auto Sequenced<Buffer>::forget_elements(const std::vector<Sequence>& stable, Kep
   std::sort(named.begin(), named.end());
   named.erase(std::unique(named.begin(), named.end()), named.end());
   bool later = false;
-  const auto gone = forgettable(stable, kept, named, later);
   const bool settled = settle(stable, later);
+  const auto gone = forgettable(stable, kept, named, later);
   unpruned_ = later;
   std::uint64_t elements = 0;
   for (const auto& [id, count] : gone) {
