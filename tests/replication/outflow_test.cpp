@@ -266,6 +266,13 @@ TEST(Outflow, a_delay_that_wanders_by_itself_keeps_nothing_waiting) {
   EXPECT_LT(slowest, milliseconds(170));
 }
 
+TEST(Outflow, the_jitter_of_a_long_path_does_not_close_the_window) {
+  OutflowLink w(1'000'000, milliseconds(500));
+  w.jitter = milliseconds(450);
+  w.send(1, "large", 2'000'000);
+  EXPECT_TRUE(w.run_until([&] { return w.took("large") > microseconds(0); }, seconds(90)));
+}
+
 TEST(Outflow, a_link_that_became_thin_while_nothing_was_sent_is_not_flooded) {
   OutflowLink quick(100'000'000, microseconds(200));
   quick.send(1, "large", 10'000'000);

@@ -323,12 +323,14 @@ void Outflow::adjust(const Question& question, const transport::PieceAck& answer
   const auto carried_in = [&](Micros time) {
     return rate_ * static_cast<std::uint64_t>(time.count()) / 1'000'000;
   };
-  const std::uint64_t fits = carried_in(quickest_ + queueing_before_others_max);
+  // Jitter looks like queueing, and a long path has more of it.
+  const Micros queueing_max = std::max(queueing_before_others_max, quickest_ / 2);
+  const std::uint64_t fits = carried_in(quickest_ + queueing_max);
   const bool is_way_known = answer.came_at_millis != 0;
   const Micros in_queue = queued(question, answer, delay);
-  const Micros too_long = in_queue - queueing_before_others_max;  // by so much
+  const Micros too_long = in_queue - queueing_max;  // by so much
   // The delay wanders by itself: the more was under way, the more came through.
-  const bool may_grow = is_way_known ? in_queue <= queueing_before_others_max / 2
+  const bool may_grow = is_way_known ? in_queue <= queueing_max / 2
                                      : more_came_through && delay <= growth_delay_max;
   if (is_way_known && too_long > Micros{0}) {
     const std::uint64_t excess = std::min(carried_in(too_long), question.under_way);
