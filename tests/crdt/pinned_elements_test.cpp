@@ -58,6 +58,12 @@ class PinnedElements : public testing::Test {
 
 TEST_F(PinnedElements, stay_on_the_remover) { expect_kept_until_stable(remover); }
 
+TEST_F(PinnedElements, leave_no_work_for_each_prune) {
+  drop_records(remover);
+  EXPECT_FALSE(remover.remembers_removals());
+  EXPECT_TRUE(remover.remembers_elements());
+}
+
 TEST_F(PinnedElements, stay_while_a_member_is_away) {
   remover.prune(stable, remover.clock(), remover.clock());
   ASSERT_TRUE(other.join(remover).ok());

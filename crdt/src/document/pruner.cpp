@@ -145,6 +145,8 @@ std::uint64_t Pruner::forget_elements(const Clock& stable) {
     with_existing_sequence(n, [&](auto& sequence) {
       pending = !removal_is_stable(index);
       if (pending) return postpone(index);
+      // prune() no longer visits a sequence that has only pins.
+      if (!n.awaits_prune && sequence.removals().prune(clock).changed) cells_.mark_dirty(index);
       using Kept = typename std::remove_cvref_t<decltype(sequence)>::Kept;
       std::vector<ElementId> named =
           n.type == Type::text ? named_by_marks(index) : std::vector<ElementId>();

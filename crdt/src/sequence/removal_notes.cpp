@@ -116,9 +116,10 @@ RemovalNotes::Pruned RemovalNotes::prune(const std::vector<Sequence>& stable) {
                         return removal.by + (removal.count - 1) <= known;
                       }) > 0;
     pruned.changed |= std::erase_if(of.pins, [&](const auto& pin) { return pin.by <= known; }) > 0;
+    // Pins alone are left to Pruner::forget_elements(), which runs far less often.
+    pruned.pending |= !of.removals.empty();
   }
   std::erase_if(removals_, [](const auto& of) { return of.removals.empty() && of.pins.empty(); });
-  pruned.pending = !removals_.empty();
   return pruned;
 }
 
