@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <random>
+#include <stdexcept>
 
 #include "property_runs.h"
 #include "rejoin/crdt/delta.h"
@@ -118,9 +119,11 @@ class Race {
       }
       return places;
     };
-    Delta delta = from.delta_of(differing(from, to), 1, from.clock(), false).value();
-    delta.judged = differing(to, from);
-    RC_ASSERT(to.join(delta).ok());
+    std::optional<Delta> delta = from.delta_of(differing(from, to), 1, from.clock());
+    if (!delta) throw std::logic_error("no delta for a current comparison");
+    delta->judged = differing(to, from);
+    const Result<Applied> joined = to.join(*delta);
+    RC_ASSERT(joined.ok());
   }
 
   void send(const Document& from, Replica& to) {
