@@ -8,6 +8,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "sending/inflow.h"
 
@@ -26,6 +27,11 @@ class OutflowLink {
       : bytes_per_second_(bytes_per_second), delay_(delay) {}
 
   void send(Outflow::Stream stream, const std::string& name, std::size_t bytes) {
+    send_in_burst(stream, name, bytes);
+    leave();
+  }
+  // Sender offers all messages of one step before it takes probes. send() ends the burst.
+  void send_in_burst(Outflow::Stream stream, const std::string& name, std::size_t bytes) {
     std::string content = name;
     content.resize(std::max(bytes, name.size()), '.');
     sent_at_[name] = now;
@@ -34,7 +40,6 @@ class OutflowLink {
     } else {
       out.add({stream, std::move(content), "whole", ++last_number_, true});
     }
-    leave();
   }
 
   void run_for(microseconds span) {
@@ -285,6 +290,46 @@ TEST(Outflow, a_link_that_became_thin_while_nothing_was_sent_is_not_flooded) {
   w.send(2, "small", 200);
   ASSERT_TRUE(w.run_until([&] { return w.took("small") >= microseconds(0); }, seconds(10)));
   EXPECT_LT(w.took("small"), seconds(1));
+}
+
+TEST(Outflow, a_burst_on_a_new_link_is_not_measured_as_its_round_trip_time) {
+  OutflowLink w(8'000);
+  w.now = seconds(0);  // the round-trip time is not measured again for 10 s
+  for (int i = 0; i < 50; ++i) w.send_in_burst(1, "chunk" + std::to_string(i), 2'100);
+  w.send(1, "last", 2'100);
+  w.run_for(milliseconds(1'200));
+  w.send(2, "small", 200);
+  ASSERT_TRUE(w.run_until([&] { return w.took("small") >= microseconds(0); }, seconds(10)));
+  EXPECT_LT(w.took("small"), seconds(1));
+}
+
+// The bytes sent at once after a round-trip time of 250 ms was measured again, as `measured`.
+std::size_t burst_after_measuring(microseconds measured) {
+  Outflow out;
+  Inflow in;
+  microseconds now = seconds(100);
+  out.add({1, std::string(100'000, '.'), "whole", 1, true});
+  const auto round_trip = [&](microseconds delay) {
+    std::size_t bytes = 0;
+    std::vector<transport::PieceAck> answers;
+    while (auto next = out.next(now)) {
+      auto& piece = std::get<transport::Piece>(*next);
+      bytes += piece.bytes.size();
+      answers.push_back(in.take(std::move(piece), 100'000, now).answer);
+    }
+    now += delay;
+    for (const auto& answer : answers) out.answered(answer, now);
+    return bytes;
+  };
+  round_trip(milliseconds(250));
+  round_trip(measured);
+  return round_trip(milliseconds(250));
+}
+
+TEST(Outflow, a_late_answer_to_a_probe_does_not_widen_the_window) {
+  const std::size_t usual = burst_after_measuring(milliseconds(250));
+  EXPECT_GT(usual, 2'000u);
+  EXPECT_LE(burst_after_measuring(milliseconds(900)), usual);
 }
 
 TEST(Outflow, idle_talk_asks_nothing) {

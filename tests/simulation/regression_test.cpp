@@ -84,5 +84,9 @@ TEST(Checks, a_neighbour_may_leave_while_its_copy_is_written) {
   EXPECT_EQ(run(find_scenario("overlay").value(), {.seed = 270930654}).failure, "");
 }
 
+TEST(Checks, a_small_write_overtakes_a_transfer_that_starts_with_its_link) {
+  EXPECT_EQ(run(find_scenario("thin_links").value(), {.seed = 134142756}).failure, "");
+}
+
 }  // namespace regression_test
 }  // namespace rejoin::simulation

@@ -48,6 +48,18 @@ constexpr std::size_t stream_seconds_max = 8;  // may wait, of what the link car
 constexpr std::size_t stream_bytes_min = 64u << 10;
 constexpr std::size_t stream_bytes_max = 32u << 20;
 
+// Jitter looks like queueing, and a long path has more of it.
+Micros queueing_allowance(Micros round_trip) {
+  return std::max(queueing_before_others_max, round_trip / 2);
+}
+
+std::uint64_t rate_for_same_window(std::uint64_t rate, Micros old_round_trip, Micros round_trip) {
+  const auto with_allowance = [](Micros time) {
+    return static_cast<std::uint64_t>((time + queueing_allowance(time)).count());
+  };
+  return rate * with_allowance(old_round_trip) / with_allowance(round_trip);
+}
+
 }  // namespace
 
 // ---- What waits ----
@@ -63,6 +75,8 @@ bool Outflow::passes(std::size_t bytes, Micros now) {
   const bool is_known = now - answered_at_ < probe_after;
   const std::uint64_t room = is_known ? window() : std::min(window(), window_first);
   if (is_waiting() || bytes > whole_bytes_max() || under_way() >= room) return false;
+  // A first probe at the end of a burst would measure the burst as the path's round-trip time.
+  if (quickest_ == Micros::max() && unasked() >= window() / questions_per_window) return false;
   sent_ += bytes;
   return true;
 }
@@ -131,9 +145,8 @@ std::optional<Outflow::Next> Outflow::next(Micros now) {
   if (is_waiting() && now - probed_at_ >= probe_after && quickest_ != Micros::max()) probes_ = true;
   if (probes_ && questions_.empty() && under_way() <= window_min) return ask({}, now);
   const bool has_room = under_way() < window();
-  const std::uint64_t unasked = sent_ - std::max(asked_, arrived_);
-  if (unasked >= window() / questions_per_window ||
-      (unasked >= ask_after_bytes && now - asked_at_ >= ask_after) ||
+  if (unasked() >= window() / questions_per_window ||
+      (unasked() >= ask_after_bytes && now - asked_at_ >= ask_after) ||
       (!has_room && is_waiting() && questions_.empty())) {
     return ask({}, now);
   }
@@ -303,6 +316,8 @@ void Outflow::adjust(const Question& question, const transport::PieceAck& answer
   if (question.probes && std::exchange(probes_, false)) {
     // Much slower than before: what is known of the link is of another one.
     if (delay > 2 * quickest_ + answer_jitter) window_ = std::min(window_, window_first);
+    // The answer may have queued behind the peer's data, so its delay must not widen the window.
+    if (delay > quickest_) rate_ = rate_for_same_window(rate_, quickest_, delay);
     quickest_ = delay;
     way_.reset();
     probed_at_ = now;
@@ -323,8 +338,7 @@ void Outflow::adjust(const Question& question, const transport::PieceAck& answer
   const auto carried_in = [&](Micros time) {
     return rate_ * static_cast<std::uint64_t>(time.count()) / 1'000'000;
   };
-  // Jitter looks like queueing, and a long path has more of it.
-  const Micros queueing_max = std::max(queueing_before_others_max, quickest_ / 2);
+  const Micros queueing_max = queueing_allowance(quickest_);
   const std::uint64_t fits = carried_in(quickest_ + queueing_max);
   const bool is_way_known = answer.came_at_millis != 0;
   const Micros in_queue = queued(question, answer, delay);
