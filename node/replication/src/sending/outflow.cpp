@@ -315,9 +315,11 @@ void Outflow::adjust(const Question& question, const transport::PieceAck& answer
   patience_ = std::clamp(4 * delay, patience_min, patience_max);
   if (question.probes && std::exchange(probes_, false)) {
     // Much slower than before: what is known of the link is of another one.
-    if (delay > 2 * quickest_ + answer_jitter) window_ = std::min(window_, window_first);
-    // The answer may have queued behind the peer's data, so its delay must not widen the window.
-    if (delay > quickest_) rate_ = rate_for_same_window(rate_, quickest_, delay);
+    if (delay > 2 * quickest_ + answer_jitter) {
+      window_ = std::min(window_, window_first);
+      // The answer may also have queued behind the peer's data, which must not widen the window.
+      rate_ = rate_for_same_window(rate_, quickest_, delay);
+    }
     quickest_ = delay;
     way_.reset();
     probed_at_ = now;
