@@ -332,6 +332,19 @@ TEST(Outflow, a_late_answer_to_a_probe_does_not_widen_the_window) {
   EXPECT_LE(burst_after_measuring(milliseconds(900)), usual);
 }
 
+TEST(Outflow, a_backlog_fills_the_link_whatever_the_size_of_its_messages) {
+  constexpr std::size_t bytes_per_second = 20'000;
+  for (const int delay : {20, 100, 300}) {
+    for (std::size_t size = 200; size <= 2'600; size += 50) {
+      OutflowLink w(bytes_per_second, milliseconds(delay));
+      const std::size_t messages = 40 * bytes_per_second / size;
+      for (std::size_t i = 0; i < messages; ++i) w.send(1, "event", size);
+      EXPECT_TRUE(w.run_until([&] { return w.order.size() == messages; }, seconds(70)))
+          << size << " bytes, " << delay << " ms";
+    }
+  }
+}
+
 TEST(Outflow, idle_talk_asks_nothing) {
   OutflowLink w(1'000'000);
   for (int i = 0; i < 100; ++i) {

@@ -70,13 +70,15 @@ std::size_t Outflow::piece_bytes() const {
 
 std::size_t Outflow::whole_bytes_max() const { return std::max(piece_bytes(), whole_bytes_min); }
 
+bool Outflow::is_probe_due() const { return unasked() >= window() / questions_per_window; }
+
 bool Outflow::passes(std::size_t bytes, Micros now) {
   refresh(now);
   const bool is_known = now - answered_at_ < probe_after;
   const std::uint64_t room = is_known ? window() : std::min(window(), window_first);
   if (is_waiting() || bytes > whole_bytes_max() || under_way() >= room) return false;
   // A first probe at the end of a burst would measure the burst as the path's round-trip time.
-  if (quickest_ == Micros::max() && unasked() >= window() / questions_per_window) return false;
+  if (quickest_ == Micros::max() && is_probe_due()) return false;
   sent_ += bytes;
   return true;
 }
@@ -145,7 +147,7 @@ std::optional<Outflow::Next> Outflow::next(Micros now) {
   if (is_waiting() && now - probed_at_ >= probe_after && quickest_ != Micros::max()) probes_ = true;
   if (probes_ && questions_.empty() && under_way() <= window_min) return ask({}, now);
   const bool has_room = under_way() < window();
-  if (unasked() >= window() / questions_per_window ||
+  if (is_probe_due() ||
       (unasked() >= ask_after_bytes && now - asked_at_ >= ask_after) ||
       (!has_room && is_waiting() && questions_.empty())) {
     return ask({}, now);
@@ -160,7 +162,9 @@ std::optional<Outflow::Next> Outflow::next(Micros now) {
 // Asks whether all that was sent before has arrived.
 transport::Piece Outflow::ask(transport::Piece piece, Micros now) {
   piece.serial = ++last_serial_;
-  const bool has_little_under_way = under_way() <= window_min;
+  // A probe follows the message that exceeds the window. With a backlog of short messages, the link
+  // therefore never drains to window_min, and waiting for that would never end the measurement.
+  const bool has_little_under_way = under_way() <= (probes_ ? 2 * window_min : window_min);
   sent_ += piece.bytes.size() + envelope_bytes;
   asked_ = sent_;
   asked_at_ = now;

@@ -116,6 +116,7 @@ class Outflow {
   std::size_t piece_bytes() const;
   std::uint64_t under_way() const { return sent_ - arrived_; }
   std::uint64_t unasked() const { return sent_ - std::max(asked_, arrived_); }
+  bool is_probe_due() const;
   std::uint64_t window() const {
     if (probes_) return std::min(window_, window_min);
     return long_.empty() ? window_ : std::min(window_, proven_);
