@@ -338,7 +338,7 @@ TEST(Outflow, a_backlog_fills_the_link_whatever_the_size_of_its_messages) {
     for (std::size_t size = 200; size <= 2'600; size += 50) {
       OutflowLink w(bytes_per_second, milliseconds(delay));
       const std::size_t messages = 40 * bytes_per_second / size;
-      for (std::size_t i = 0; i < messages; ++i) w.send(1, "event", size);
+      for (std::size_t i = 0; i < messages; ++i) w.send(1, std::to_string(i), size);
       EXPECT_TRUE(w.run_until([&] { return w.order.size() == messages; }, seconds(70)))
           << size << " bytes, " << delay << " ms";
     }
