@@ -33,6 +33,20 @@ export const forgetToken = () => localStorage.removeItem(TOKEN);
 const authorization = () => (hasToken() ? { Authorization: `Bearer ${localStorage.getItem(TOKEN)}` } : {});
 
 /**
+ * False for the error of a node that is shutting down, and for the JSON of a proxy that has lost it.
+ * @param {{code?: unknown, message?: unknown} | undefined} error
+ */
+const isFromRunningNode = (error) =>
+  typeof error?.code === "string" &&
+  typeof error.message === "string" &&
+  !(error.code === "closed" && /^the node (has )?stop/.test(error.message));
+
+function reportUnavailable() {
+  connection.dispatchEvent(new Event("away"));
+  return new Refusal(0, { code: "closed", message: "The node is not responding." });
+}
+
+/**
  * @template {keyof Answers} C
  * @param {C} command @param {Fields} fields
  * @returns {Promise<Answers[C]>}
@@ -49,9 +63,9 @@ export async function ask(command, fields = {}) {
     });
     answer = parse(await response.text());
   } catch {
-    connection.dispatchEvent(new Event("away"));
-    throw new Refusal(0, { code: "closed", message: "The node is not responding." });
+    throw reportUnavailable();
   }
+  if (!answer?.ok && !isFromRunningNode(answer?.error)) throw reportUnavailable();
   connection.dispatchEvent(new Event(response.status === 401 ? "unknown-token" : "here"));
   if (!answer.ok) throw new Refusal(response.status, answer.error);
   return answer;

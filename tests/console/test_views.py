@@ -393,3 +393,26 @@ def test_the_page_outlasts_a_restart_of_its_node(node: Node, page: Page, visit: 
     write(node.start(), turn("a", "user", "After."))
     expect(page.locator(".turn").last).to_contain_text("After.")
     expect(page.get_by_role("alert")).to_have_count(0)
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        {"error": {"code": "closed", "message": "the node stopped taking requests"}},
+        {"error": {"code": "closed", "message": "the node has stopped"}},
+        {"message": "A proxy found no healthy upstream."},
+    ],
+)
+def test_the_page_keeps_its_data_while_the_node_is_unavailable(node, page, visit, body):
+    write(node, turn("a", "user", "Before."))
+    visit("sessions?id=a")
+    expect(page.locator(".turn")).to_contain_text("Before.")
+    commands = re.compile("/v1/(?!watch)")
+    page.route(commands, lambda route: route.fulfill(status=503, json=body))
+    write(node, turn("a", "user", "During."))
+    expect(page.get_by_role("alert")).to_contain_text("frankfurt is not responding")
+    expect(page.locator(".turn").first).to_contain_text("Before.")
+    page.unroute(commands)
+    write(node, turn("a", "user", "After."))
+    expect(page.locator(".turn").last).to_contain_text("After.")
+    expect(page.get_by_role("alert")).to_have_count(0)
