@@ -106,15 +106,18 @@ class Node:
     def log(self) -> str:
         return self.log_file.read_text(errors="replace")
 
+    @property
+    def pid(self) -> int:
+        assert self.process
+        return self.process.pid
+
     def memory(self, field: str) -> int:
         """Bytes, by a name in /proc/PID/status."""
-        assert self.process
-        status = Path(f"/proc/{self.process.pid}/status").read_text()
+        status = Path(f"/proc/{self.pid}/status").read_text()
         return int(status.split(field + ":")[1].split()[0]) * 1024
 
     def cpu_seconds(self) -> float:
-        assert self.process
-        fields = Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
+        fields = Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")  # utime and stime
 
     def answer(self, command: str, **fields: Any) -> dict[str, Any]:
