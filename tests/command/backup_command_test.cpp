@@ -233,22 +233,25 @@ TEST_F(BackupCommand, one_restored_node_fills_a_fresh_cluster) {
 }
 
 TEST_F(BackupCommand, a_window_of_the_history_holds_afterwards) {
-  const std::string window =
-      "[[spaces]]\nname = \"h\"\nhistory = \"window\"\nhistory_bytes = 1000000\n";
-  NodeProcess a("a", window);
+  const std::string window = "[[spaces]]\nname = \"h\"\nhistory = \"window\"\n";
+  NodeProcess a("a", window + "history_bytes = 1000000\n");
   a.start();
-  // More than the window, so that something has left it.
-  for (int i = 0; i < 24; ++i) push(a, std::string(100'000, static_cast<char>('a' + i % 26)));
   const auto has_left = [&] {
     return a.call({{"command", "history"}, {"space", "h"}, {"limit", 1}}).contains("begins_ms");
   };
   const auto deadline = std::chrono::steady_clock::now() + Process::patience;
-  while (!has_left() && std::chrono::steady_clock::now() < deadline) push(a, "x");
+  for (int i = 0; !has_left() && std::chrono::steady_clock::now() < deadline; ++i) {
+    push(a, i);
+    write_to(a, "h", {{"op", "set"}, {"path", "/filler"}, {"value", std::string(10'000, 'x')}});
+  }
   ASSERT_TRUE(has_left());
+  // Trimming runs in the background. A wide window keeps its start for the rest of the test.
+  a.call({{"command", "open"}, {"space", "h"}, {"history", "window"}, {"history_days", 30}});
   back_up(a);
   const json before = a.call({{"command", "history"}, {"space", "h"}, {"limit", 1000}});
+  EXPECT_GE(before["events"].dump().size(), 875'000u);
 
-  NodeProcess fresh("fresh", window);
+  NodeProcess fresh("fresh", window + "history_days = 30\n");
   restore(fresh);
   expect_history_holds(fresh, "all hash chains are intact");
   fresh.start();

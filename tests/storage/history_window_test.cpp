@@ -228,11 +228,25 @@ class HistoryWindow : public testing::Test {
       }
     }
 
+    std::size_t kept_bytes() const {
+      std::size_t kept = 0;
+      for (const EventPtr& event : all_of(*archive, archive->beyond(space, {}).value())) {
+        kept += event->encoded().size();
+      }
+      return kept;
+    }
+
     simulation::SqliteVfs disk;
     std::unique_ptr<Archive> archive;
     Document document{ReplicaId::from_words(9, 9)};
     HybridTime last;
   };
+
+  static EventPtr write_kilobyte(Document& writer) {
+    Transaction transaction = writer.begin({HybridTime::from_millis(1), "ann", ""});
+    EXPECT_TRUE(transaction.root().reg("r").set(Value(std::string(1000, 'x'))).ok());
+    return transaction.commit();
+  }
 
   static std::string json_at(const Archive& archive, const Clock& version) {
     const Result<Document> past = state_at(archive, space, {}, version);
@@ -257,13 +271,67 @@ TEST_F(HistoryWindow, uses_the_room_again_of_what_has_left) {
     if (i == 10'000) used = member.disk.used();
   }
   EXPECT_LT(member.disk.used(), used * 11 / 10);
-  std::size_t kept = 0;
-  for (const EventPtr& event : all_of(*member.archive, member.archive->beyond(space, {}).value())) {
-    kept += event->encoded().size();
-  }
-  EXPECT_GT(kept, 170'000u);
-  EXPECT_LT(kept, 215'000u);
+  EXPECT_GT(member.kept_bytes(), 170'000u);
+  EXPECT_LT(member.kept_bytes(), 215'000u);
   EXPECT_EQ(member.archive->verify(space).value().broken, "");
+}
+
+RC_GTEST_FIXTURE_PROP(HistoryWindow, keeps_seven_eighths_however_far_apart_checkpoints_are, ()) {
+  Document writer(ReplicaId::from_words(1, 1));
+  Member member(HistoryPolicy::window(milliseconds(0), 16'000));
+  std::size_t written = 0;
+  std::size_t largest_step = 2000;
+  for (int checkpoint = 0; checkpoint < 20; ++checkpoint) {
+    const std::size_t before = written;
+    for (int events = *rc::gen::inRange(1, 40); events > 0; --events) {
+      const EventPtr event = write_kilobyte(writer);
+      written += event->encoded().size();
+      member.add(event);
+    }
+    largest_step = std::max(largest_step, written - before);
+    member.move();
+    RC_ASSERT(member.kept_bytes() >= std::min<std::size_t>(written, 14'000));
+    RC_ASSERT(member.kept_bytes() <= 14'000 + largest_step);
+  }
+}
+
+RC_GTEST_FIXTURE_PROP(HistoryWindow, trims_backfilled_events_like_any_others, (bool restarts)) {
+  const HistoryPolicy policy = HistoryPolicy::window(milliseconds(0), 8000);
+  Document writer(ReplicaId::from_words(1, 1));
+  Member present(policy);
+  Member absent(policy);
+  const auto write_to_both = [&] {
+    const EventPtr event = write_kilobyte(writer);
+    for (Member* member : {&present, &absent}) {
+      member->add(event);
+      member->move();
+    }
+  };
+  for (int i = *rc::gen::inRange(1, 12); i > 0; --i) write_to_both();
+
+  std::vector<EventPtr> missed;
+  for (int i = *rc::gen::inRange(1, 12); i > 0; --i) {
+    present.add(missed.emplace_back(write_kilobyte(writer)));
+  }
+  present.move();
+  RC_ASSERT(absent.document.join(writer).ok());
+  absent.archive->skip(space, writer.clock());
+  absent.move();
+  for (const EventPtr& event : missed) {
+    const ChunkId hole = absent.archive->holes(space).value().at(0).chunk;
+    RC_ASSERT(absent.archive->fill(space, hole, {event}).ok());
+  }
+  if (restarts) {
+    absent.archive.reset();
+    absent.archive = Archive::open({"/store", false, absent.disk.name()}).value();
+    const StateHash header = hash_bytes(absent.document.header());
+    RC_ASSERT(absent.archive->begin(space, writer.clock(), header).ok());
+  }
+
+  for (int i = 0; i < 10; ++i) {
+    write_to_both();
+    RC_ASSERT(absent.kept_bytes() == present.kept_bytes());
+  }
 }
 
 TEST_F(HistoryWindow, grows_linearly_with_replica_ids_and_can_be_downgraded) {

@@ -265,7 +265,9 @@ Status Archive::fill(const std::string& space, ChunkId hole, const std::vector<E
   Links links;
   Clock reached;
   std::vector<LinkedEvent> linked;
+  std::uint64_t bytes = 0;
   for (const EventPtr& event : events) {
+    bytes += event->encoded().size();
     const ArchivedWriter& writer = known->writers.at(event->writer());
     if (!tails.contains(event->writer())) {
       auto old = file_->stale(writer);
@@ -298,6 +300,9 @@ Status Archive::fill(const std::string& space, ChunkId hole, const std::vector<E
       if (!status.ok()) return status;
       begin = end;
     }
+    if (auto status = file_->states->add_written(known->id, hole, bytes); !status.ok()) {
+      return status;
+    }
     return close_gaps(*file_, *known, hole, next, *gaps, reached);
   };
   if (auto status = file_->in_transaction(write); !status.ok()) return status;
@@ -306,7 +311,10 @@ Status Archive::fill(const std::string& space, ChunkId hole, const std::vector<E
     writer.seen.reset();
     if (reached.get(replica) == writer.last) writer.link = tail.link;
   }
-  for (const EventPtr& event : events) known->written += event->encoded().size();
+  known->written += bytes;
+  for (State& state : known->states) {
+    if (state.chunk > hole) state.written += bytes;
+  }
   ++fills_;
   grown_.notify_all();
   return {};

@@ -21,7 +21,6 @@
 namespace rejoin::node::history {
 namespace {
 
-constexpr int steps_a_window = 8;  // a state is kept in each
 constexpr std::size_t writers_a_turn = 16;
 constexpr std::size_t unseen_max =
     64;  // ids; beyond them a writer counts as if it had seen nothing

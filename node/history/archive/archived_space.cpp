@@ -51,8 +51,11 @@ const State* ArchivedSpace::next_base() const {
     if (!last_is_confirmed && &state == &states.back()) break;
     const bool is_old = policy.age.count() > 0 && state.time <= window_begins;
     const bool is_too_much = policy.bytes > 0 && written - before > policy.bytes;
+    // After a burst of writes, states can be further apart than the whole window.
+    const bool keeps_enough =
+        written - state.written >= policy.bytes - policy.bytes / steps_a_window;
     const bool is_base = begins_later && &state == &states.front();
-    if ((is_old || is_too_much) && !is_base) base = &state;
+    if ((is_old || (is_too_much && keeps_enough)) && !is_base) base = &state;
     before = state.written;
   }
   return base;

@@ -17,6 +17,7 @@ namespace rejoin::node::history {
 inline constexpr std::size_t spans_a_snapshot = 64;
 // Numbers that are kept free where events are missing.
 inline constexpr ChunkId chunks_reserved = ChunkId{1} << 32;
+inline constexpr int steps_a_window = 8;  // a state is kept in each
 
 // What has left of a writer's chain.
 struct Cut {

@@ -80,6 +80,8 @@ Result<std::unique_ptr<States>> States::open(sqlite::Connection& connection) {
        "SELECT number, whole, chunk, time, written, clock, hash, header FROM states WHERE space = "
        "? ORDER BY number"},
       {&states->put_state_, "REPLACE INTO states VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?)"},
+      {&states->add_written_,
+       "UPDATE states SET written = written + ? WHERE space = ? AND chunk > ?"},
       {&states->drop_state_, "DELETE FROM states WHERE space = ? AND number = ?"},
       {&states->drop_states_, "DELETE FROM states WHERE space = ? AND number > ?"},
       {&states->header_, "SELECT header FROM states WHERE space = ? AND number = ?"},
@@ -169,6 +171,10 @@ Status States::put(std::int64_t space, const State& state, const CheckpointRecor
     if (auto status = clean(space, cell.key, all); !status.ok()) return status;
   }
   return {};
+}
+
+Status States::add_written(std::int64_t space, std::int64_t chunk, std::uint64_t bytes) {
+  return add_written_.bind(1, static_cast<std::int64_t>(bytes)).bind(2, space).bind(3, chunk).run();
 }
 
 Status States::drop(std::int64_t space, const State& state) {

@@ -29,7 +29,7 @@ struct State {
   std::int64_t whole = 0;   // the last state up to this one that came with all of its cells
   std::int64_t chunk = 0;   // what came later is in chunks from this one on
   HybridTime time;          // of the last write before it, but for those of clocks that were ahead
-  std::uint64_t written = 0;      // bytes of events that had been written here by then, ever
+  std::uint64_t written = 0;      // bytes of all events before it, including trimmed ones
   Clock clock;                    // retired ids included
   StateHash header;               // hash of the document's header
   std::optional<StateHash> hash;  // of the document, where the checkpoint said it
@@ -48,6 +48,8 @@ class States {
   // brings, none stays that these do not need. One that is there goes (its checkpoint came again).
   Status put(std::int64_t space, const State& state, const CheckpointRecord& checkpoint,
              const std::vector<State>& kept);
+  // Counts events that were backfilled at `chunk` in the `written` of all later states.
+  Status add_written(std::int64_t space, std::int64_t chunk, std::uint64_t bytes);
   Status drop(std::int64_t space, const State& state);  // without its cells
   // All that came with later checkpoints than that of this number. O(cells).
   Status drop_after(std::int64_t space, std::int64_t number);
@@ -75,7 +77,7 @@ class States {
   sqlite::Connection& connection_;
   mutable sqlite::Statement select_states_, put_state_, drop_state_, header_;
   mutable sqlite::Statement put_cell_, drop_cell_, versions_, cell_, cells_, next_key_, unclean_;
-  mutable sqlite::Statement drop_states_, drop_cells_;
+  mutable sqlite::Statement drop_states_, drop_cells_, add_written_;
 };
 
 }  // namespace rejoin::node::history
