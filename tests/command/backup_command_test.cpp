@@ -246,12 +246,12 @@ TEST_F(BackupCommand, a_window_of_the_history_holds_afterwards) {
   }
   ASSERT_TRUE(has_left());
   // Trimming runs in the background. A wide window keeps its start for the rest of the test.
-  a.call({{"command", "open"}, {"space", "h"}, {"history", "window"}, {"history_days", 30}});
+  a.call({{"command", "open"}, {"space", "h"}, {"history", "window"}, {"history_bytes", 1 << 30}});
   back_up(a);
   const json before = a.call({{"command", "history"}, {"space", "h"}, {"limit", 1000}});
   EXPECT_GE(before["events"].dump().size(), 875'000u);
 
-  NodeProcess fresh("fresh", window + "history_days = 30\n");
+  NodeProcess fresh("fresh", window + "history_bytes = 1073741824\n");
   restore(fresh);
   expect_history_holds(fresh, "all hash chains are intact");
   fresh.start();

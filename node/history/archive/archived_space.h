@@ -111,8 +111,8 @@ struct ArchivedSpace {
   void skip(const Dot& last, bool placed);
   void add(OpenErasure open);
   ChunkId first_chunk() const;
-  // The last state before which all is older than the window, or more than fits into it; null where
-  // the history begins with that already.
+  // The latest state that the window can be trimmed to, or null if there is nothing to trim. The
+  // events before it are too old, or exceed the size limit while those after it fill 7/8 of it.
   const State* next_base() const;
 };
 
