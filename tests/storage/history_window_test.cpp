@@ -276,6 +276,30 @@ TEST_F(HistoryWindow, uses_the_room_again_of_what_has_left) {
   EXPECT_EQ(member.archive->verify(space).value().broken, "");
 }
 
+TEST_F(HistoryWindow, base_state_takes_at_most_twice_the_size_of_its_cells) {
+  constexpr std::size_t state_bytes = 1'000'000;
+  constexpr std::size_t empty_file_bytes_max = 100'000;
+  for (const std::size_t cell_bytes : {200u, 900u, 1100u, 1500u, 2100u, 4200u, 5200u}) {
+    Document writer(ReplicaId::from_words(1, 1));
+    Transaction transaction = writer.begin({HybridTime::from_millis(1), "ann", ""});
+    std::mt19937 random(1);
+    for (std::size_t i = 0; i < state_bytes / cell_bytes; ++i) {
+      std::string noise(cell_bytes, '\0');
+      for (char& byte : noise) byte = static_cast<char>(random());
+      ASSERT_TRUE(transaction.root().reg(std::to_string(i)).set(Value::bytes(noise)).ok());
+    }
+    ASSERT_TRUE(transaction.commit());
+
+    Member member(HistoryPolicy::window(milliseconds(10)));
+    ASSERT_TRUE(member.document.join(writer).ok());
+    member.archive->skip(space, writer.clock());
+    member.move();
+    member.archive.reset();  // removes the write-ahead log
+    EXPECT_GT(member.disk.used(), state_bytes) << cell_bytes;
+    EXPECT_LT(member.disk.used(), 2 * state_bytes + empty_file_bytes_max) << cell_bytes;
+  }
+}
+
 RC_GTEST_FIXTURE_PROP(HistoryWindow, keeps_seven_eighths_however_far_apart_checkpoints_are, ()) {
   Document writer(ReplicaId::from_words(1, 1));
   Member member(HistoryPolicy::window(milliseconds(0), 16'000));

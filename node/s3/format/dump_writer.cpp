@@ -196,8 +196,11 @@ Status dump_table(sqlite::Connection& connection, const HistoryTable& table, Row
   out.varint(static_cast<std::uint64_t>(table.columns));
   out.raw(table.definition);
   if (auto ended = rows.end(); !ended) return ended;
-  // Every table of the history is stored in the order of its primary key.
-  auto select = connection.prepare(("SELECT * FROM " + table.name).c_str());
+  std::string order;
+  for (const int column : table.key_columns) {
+    order += (order.empty() ? " ORDER BY " : ", ") + std::to_string(column + 1);
+  }
+  auto select = connection.prepare(("SELECT * FROM " + table.name + order).c_str());
   if (!select) return std::move(select).error();
   const bool has_chunks = table.name == "chunks";
   while (true) {

@@ -70,8 +70,9 @@ const char* const States::schema =
     "CREATE TABLE states(space INTEGER, number INTEGER, whole INTEGER, chunk INTEGER, time "
     "INTEGER, written INTEGER, clock BLOB, hash BLOB, header BLOB, PRIMARY KEY(space, number)) "
     "WITHOUT ROWID;"
+    // WITHOUT ROWID would give every cell above 1 KB an overflow page. Older files still have it.
     "CREATE TABLE cells(space INTEGER, key BLOB, state INTEGER, checksum INTEGER, bytes BLOB, "
-    "PRIMARY KEY(space, key, state)) WITHOUT ROWID;";
+    "PRIMARY KEY(space, key, state));";
 
 Result<std::unique_ptr<States>> States::open(sqlite::Connection& connection) {
   std::unique_ptr<States> states(new States(connection));
