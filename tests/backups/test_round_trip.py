@@ -2,8 +2,10 @@
 
 import os
 import random
+import sqlite3
 import subprocess
 import threading
+from contextlib import closing
 
 import attached
 import pytest
@@ -59,6 +61,33 @@ def test_an_increment_after_one_percent_of_small_sessions_changed_is_under_five_
     hashes = node.hashes()
     node.restore()
     assert node.hashes() == hashes
+
+
+def test_an_increment_does_not_depend_on_the_row_order_of_a_history_window(make_node, s3):
+    node = make_node("a", SPACE).start()
+
+    def execute(sql):
+        with closing(sqlite3.connect(node.directory / "history.db")) as history, history:
+            return sorted(history.execute(sql))
+
+    def has_copied_the_state():
+        node.start().write(put("/k", 1))
+        node.stop()
+        return len(execute("SELECT key FROM cells")) >= 2000
+
+    write_sessions(node, range(2000), 4, 200, seed=1)
+    node.ask("open", space="s", history="window", history_days=9)
+    node.stop()
+    wait_until(has_copied_the_state)
+    _, full = node.start().upload()
+    node.stop()
+    cells = execute("SELECT * FROM cells")
+    execute("UPDATE cells SET rowid = -rowid")
+    _, increment = node.start().upload()
+    assert uploaded_bytes(s3, increment) < 0.05 * uploaded_bytes(s3, full)
+    node.restore()
+    node.stop()
+    assert execute("SELECT * FROM cells") == cells
 
 
 def test_an_attachment_is_uploaded_once(node, s3):
