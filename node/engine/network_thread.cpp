@@ -74,7 +74,9 @@ NetworkThread::NetworkThread(const NodeOptions& options, SharedCore& core, Conta
 Status NetworkThread::open_transport() {
   auto zmq = keys_of(options_);
   if (!zmq) return zmq.error();
-  configured_keys_ = accepted_keys_ = *zmq;
+  configured_keys_ = *zmq;
+  // Keys are checked as soon as the transport listens, before this thread's first turn.
+  *zmq = accepted_keys_ = with_device_keys(configured_keys_, *core_.read(), time_now());
   zmq->name = options_.name;
   zmq->listen = options_.listen;
   zmq->peers = options_.peers;

@@ -172,6 +172,19 @@ TEST_F(CoreFleet, records_follow_events_and_deltas_of_another_hub) {
   EXPECT_GT(w.core("other").keys_version(), keys_version);
 }
 
+TEST_F(CoreFleet, a_restarted_hub_has_its_records_before_its_first_tick) {
+  start_hub_and_shop();
+  ASSERT_TRUE(invite("shop-1").ok());
+  revoke("shop");
+  w.run_for(seconds(1));
+  w.crash("hub");
+  w.start("hub");
+  const DeviceRecords& records = w.core("hub").device_records();
+  ASSERT_EQ(records.size(), 2u);
+  EXPECT_TRUE(records.at("shop").is_revoked);
+  EXPECT_TRUE(records.at("shop-1").invitation);
+}
+
 TEST_F(CoreFleet, a_contact_that_changes_back_is_not_overwritten) {
   start_hub_and_shop();
   for (const char* contact : {"second", "third", "second"}) {

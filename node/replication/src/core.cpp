@@ -82,7 +82,11 @@ Status Core::open_space(const std::string& name, SpaceOptions options, Now now) 
 
 Status Core::open_space(StoredSpace stored, Now now) {
   impl_->set_time(now);
-  return impl_->open(stored);
+  const bool is_registry = stored.name == devices_space && !options().devices.empty();
+  Status opened = impl_->open(stored);
+  // A hub needs the keys of its devices to listen, which it does before its first tick.
+  if (opened && is_registry) impl_->registry.read_records();
+  return opened;
 }
 
 Status Core::close_space(const std::string& name) {

@@ -1,10 +1,12 @@
 """Tokens, revocation and replacement of devices."""
 
+import socket
+import subprocess
 import time
 
 import pytest
 from hubs import agree, error_of, output_of, rejoin
-from real_nodes import wait_until
+from real_nodes import PROGRAM, wait_until
 
 
 def enrol(chain, token, label, *flags):
@@ -61,6 +63,22 @@ def test_a_token_stays_valid_while_the_hub_is_down(chain):
     assert "did not answer" in error_of(enrol(chain, token, "shop", "--timeout", "300ms"))
     hub.start()
     output_of(enrol(chain, token, "shop"))
+
+
+def test_a_hub_accepts_a_token_as_soon_as_it_listens(chain):
+    hub = chain.hub()
+    token = hub.invite("shop-1")
+    hub.stop()
+    slow_thread_starts = ["strace", "-D", "-o/dev/null", "-einject=clone,clone3:delay_enter=300ms"]
+    hub.process = subprocess.Popen([*slow_thread_starts, PROGRAM, "node", "-c", hub.config_file])
+    host, port = hub.endpoint.removeprefix("tcp://").split(":")
+
+    def listens():
+        with socket.socket() as probe:
+            return probe.connect_ex((host, int(port))) == 0
+
+    wait_until(listens)
+    output_of(enrol(chain, token, "shop", "--timeout", "100s"))
 
 
 def test_only_names_of_devices_can_be_invited_or_revoked(chain):

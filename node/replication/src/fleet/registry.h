@@ -43,6 +43,7 @@ class Registry : Part {
 
   void changed();  // devices_space has changed
   void tick();
+  void read_records();  // updates records() without waiting for the next tick
   Micros deadline() const { return due_; }
 
   // ---- Questions ----
@@ -65,7 +66,6 @@ class Registry : Part {
                const std::function<Status(MapRef record)>& change);
   void write_observations(SpaceReplica& space);
   Names names_to_read(const SpaceReplica& space);
-  void read_records();
   void index_record(const std::string& name, const DeviceRecord& record,
                     std::map<std::string, Site>& former_sites);
   Site linked_devices(const std::string& site) const;
