@@ -134,12 +134,14 @@ class Fleet:
     def agree(self) -> None:
         """Until all keep the same; none has met anything that it did not understand."""
 
-        def keep_the_same() -> bool:
+        def spaces_at_equal_clocks() -> list[Json]:
             spaces = [member.space() for member in self.members]
             first = spaces[0]["clock"]
-            return all(one["clock"] == one["durable_clock"] == first for one in spaces)
+            equal = all(one["clock"] == one["durable_clock"] == first for one in spaces)
+            return spaces if equal else []
 
-        wait_until(keep_the_same, "equal clocks")
-        assert len({member.space()["hash"] for member in self.members}) == 1
+        # Each hash must come from the same reply as its clock: expiry writes in the background.
+        spaces = wait_until(spaces_at_equal_clocks, "equal clocks")
+        assert len({one["hash"] for one in spaces}) == 1, spaces
         for member in self.members:
             member.check_understanding()
