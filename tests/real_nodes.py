@@ -4,10 +4,12 @@ import json
 import os
 import signal
 import socket
+import sqlite3
 import subprocess
 import sys
 import time
 from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -139,6 +141,11 @@ class Node:
 
     def hashes(self) -> dict[str, str]:
         return {space["name"]: space["hash"] for space in self.ask("status")["spaces"]}
+
+    def sql(self, statement: str, file: str = "rejoin.db") -> list[Any]:
+        """Runs and commits a statement in a database of the node, which must be stopped."""
+        with closing(sqlite3.connect(self.directory / file)) as database, database:
+            return database.execute(statement).fetchall()
 
     def dial(self, other: "Node") -> None:
         self.ask("connect", peer=other.name, endpoint=other.ask("status")["listen"])

@@ -2,10 +2,8 @@
 
 import os
 import random
-import sqlite3
 import subprocess
 import threading
-from contextlib import closing
 
 import attached
 import pytest
@@ -67,8 +65,7 @@ def test_an_increment_does_not_depend_on_the_row_order_of_a_history_window(make_
     node = make_node("a", SPACE).start()
 
     def execute(sql):
-        with closing(sqlite3.connect(node.directory / "history.db")) as history, history:
-            return sorted(history.execute(sql))
+        return sorted(node.sql(sql, "history.db"))
 
     def has_copied_the_state():
         node.start().write(put("/k", 1))

@@ -1,10 +1,8 @@
 """Dropping and deleting spaces of real nodes."""
 
 import random
-import sqlite3
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
 
 from fleet import DURABLE, Fleet, Member
 from real_nodes import PROGRAM, put, wait_until
@@ -23,8 +21,7 @@ def has_space(node: Member) -> bool:
 
 
 def archived_chunks(node: Member) -> int:
-    with closing(sqlite3.connect(node.directory / "history.db")) as history:
-        return history.execute("SELECT count(*) FROM chunks").fetchone()[0]
+    return node.sql("SELECT count(*) FROM chunks", "history.db")[0][0]
 
 
 def test_a_deleted_space_leaves_every_member_with_its_history_and_disk_space(fleet: Fleet) -> None:

@@ -1,10 +1,7 @@
 """Stores that a release wrote, and the way back to it."""
 
-import contextlib
 import os
-import sqlite3
 from collections.abc import Callable
-from typing import Any
 
 import pytest
 from fleet import DURABLE, Fleet, Json, Member, of_every_type
@@ -23,11 +20,6 @@ def contents(node: Member) -> Json:
         "state": node.get(),
         "events": [(one["event"], one["time_ms"], len(one["writes"])) for one in events],
     }
-
-
-def query(node: Member, sql: str, file: str = "rejoin.db") -> list[Any]:
-    with contextlib.closing(sqlite3.connect(node.directory / file)) as database:
-        return database.execute(sql).fetchall()
 
 
 @pytest.mark.parametrize(
@@ -57,7 +49,7 @@ def test_a_store_is_opened_whole_and_goes_back(
 
     end(node)
     node.start_as(PROGRAM)
-    assert query(node, "SELECT count(*) > 1 FROM blocks") == [(1,)]
+    assert node.sql("SELECT count(*) > 1 FROM blocks") == [(1,)]
     wait_until(lambda: "step 1 of 2" in node.log() and "step 2 of 2" in node.log(), "progress")
     assert contents(node) == before
     assert node.ask("at", space="s", path="/ballast", version=then)["json"] == "then"
@@ -110,10 +102,14 @@ def test_a_recently_removed_text_goes_back(fleet, released, store_format):
     node.config_file.write_text(
         node.config_file.read_text() + '\nhistory = "window"\nhistory_days = 9\n'
     )
-    node.start()
-    now = node.write(put("/m/k", 1), wait=DURABLE)["token"]
-    node.stop()
-    assert query(node, "SELECT 1 FROM cells", "history.db")
+
+    def version_once_copied():
+        node.start()
+        token = node.write(put("/m/k", 1), wait=DURABLE)["token"]
+        node.stop()
+        return node.sql("SELECT 1 FROM cells", "history.db") and token
+
+    now = wait_until(version_once_copied, "the window's copy of the state")
     node.run("--downgrade", f"--store-format={store_format}").check_returncode()
     node.start_as(released)
     assert node.get() == {"m": {"k": 1}}
@@ -135,7 +131,7 @@ def test_a_history_window_goes_back_after_many_restarts(fleet, released, store_f
     wait_until(has_left_the_window)
     now = node.write(put("/start", "now"), wait=DURABLE)["token"]
     node.stop()
-    assert query(node, "SELECT 1 FROM cuts WHERE unseen IS NULL", "history.db")
+    assert node.sql("SELECT 1 FROM cuts WHERE unseen IS NULL", "history.db")
     node.run("--downgrade", f"--store-format={store_format}").check_returncode()
     node.start_as(released)
     assert node.ask("at", space="s", path="/start", version=now)["json"] == "now"
@@ -190,8 +186,8 @@ def test_a_store_of_a_newer_release_is_refused_and_kept(fleet: Fleet, file: str)
     node = fleet.add("a", "set_aside_damaged_store = true", space=FULL)
     node.write(put("/kept", 1))
     node.stop()
-    [(version,)] = query(node, "PRAGMA user_version", file)
-    query(node, f"PRAGMA user_version = {version + 1}", file)
+    [(version,)] = node.sql("PRAGMA user_version", file)
+    node.sql(f"PRAGMA user_version = {version + 1}", file)
     before = (node.directory / file).read_bytes()
     for flags in [], ["--downgrade"]:
         refusal = node.refusal(*flags)
