@@ -61,7 +61,10 @@ def test_metrics_do_not_grow_with_the_fleet(chain):
 
 
 def test_health_names_a_device_that_refuses_data(chain):
-    chain.timers = QUICK + "acknowledge_within_ms = 1000\n"
+    # The large writes can outlast a short peer timeout, and a reconnection resets the lag's age.
+    chain.timers = (
+        "exchange_interval_ms = 100\npeer_timeout_ms = 60000\nacknowledge_within_ms = 1000\n"
+    )
     hub = chain.hub(SHOPS + '[[spaces]]\nname = "shop-1"\ndurable = false\n')
     shop = chain.enrol(hub, "shop-1")
     shop.edit_config(top='memory_max = "40MB"\n')
