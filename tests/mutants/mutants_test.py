@@ -8,6 +8,7 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 SCRIPT = ROOT / "scripts" / "mutants"
@@ -63,6 +64,31 @@ class Mutants(unittest.TestCase):
         done, [result] = self.judge("--patch", self.folder / "some.patch", "--seeds", "1")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual((result["by"], result["name"]), ("one_way seed 1", "some.patch"))
+
+    def is_detected(self, mutant, seconds):
+        """Judges a passing seed that takes `seconds[mutant]` on a fake clock."""
+        now = 0
+
+        def run(command, env, timeout, **_):
+            nonlocal now
+            duration = seconds[env.get("REJOIN_MUTANT")]
+            now += min(duration, timeout)
+            if duration > timeout:
+                raise subprocess.TimeoutExpired(command, timeout)
+            return subprocess.CompletedProcess(command, 0)
+
+        judge = runpy.run_path(SCRIPT)["Judge"](self.program, ["one_way"], seeds=1)
+        with mock.patch("subprocess.run", run), mock.patch("time.monotonic", lambda: now):
+            return judge.by_scenarios(mutant, spoiled_without=bool(mutant), seeds=1)["by"]
+
+    def test_a_slow_seed_is_not_a_detection(self):
+        self.assertFalse(self.is_detected("bug", {None: 110, "bug": 130}))
+        self.assertFalse(self.is_detected(None, {None: 130}))
+
+    def test_a_hang_is_a_detection(self):
+        for baseline in 1, 110, 130:
+            self.assertTrue(self.is_detected("bug", {None: baseline, "bug": 10**6}))
+        self.assertTrue(self.is_detected(None, {None: 10**6}))
 
     def test_a_selected_mutant_is_built_with_all_edits_that_name_it(self):
         table = {"a": {"replacement": "REJOIN_MUTATED(a)"},
