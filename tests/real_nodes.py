@@ -143,7 +143,7 @@ class Node:
         return {space["name"]: space["hash"] for space in self.ask("status")["spaces"]}
 
     def sql(self, statement: str, file: str = "rejoin.db") -> list[Any]:
-        """Runs and commits a statement in a database of the node, which must be stopped."""
+        """Runs and commits a statement. A running node holds an exclusive lock on history.db."""
         with closing(sqlite3.connect(self.directory / file)) as database, database:
             return database.execute(statement).fetchall()
 
