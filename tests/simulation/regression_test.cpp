@@ -68,6 +68,10 @@ TEST(Checks, an_absent_member_may_insert_into_a_removed_text) {
   EXPECT_EQ(run(find_scenario("edge_link").value(), {.seed = 592172167}).failure, "");
 }
 
+TEST(Checks, a_transfer_resumes_soon_after_a_slow_link_recovers) {
+  EXPECT_EQ(run(find_scenario("slow_drip").value(), {.seed = 738171340}).failure, "");
+}
+
 TEST(Checks, an_indirect_member_may_insert_into_a_removed_text) {
   EXPECT_EQ(run(find_scenario("distant_removals").value(), {.seed = 14}).failure, "");
 }

@@ -187,7 +187,7 @@ Micros Comparisons::run(SpaceReplica& space, const Peer& peer) {
   if (link.outgoing) {
     OutgoingComparison& comparing = *link.outgoing;
     const Micros end = comparing.progress_at + options().transfer_timeout;
-    const Micros patience = uses_.peers.resend_after(peer) * (1 << std::min(comparing.silences, 5));
+    const Micros patience = uses_.peers.backoff(peer, comparing.silences);
     if (!uses_.holdings.at(space, peer).may_lack_retired() &&
         uses_.holdings.at(space, peer).has(Retirement::listed(space, comparing.clock))) {
       link.outgoing.reset();  // it was told by somebody else
@@ -195,14 +195,16 @@ Micros Comparisons::run(SpaceReplica& space, const Peer& peer) {
       ++counters().transfers_abandoned;
       link.outgoing.reset();
     } else {
-      if (peer.alive && now() - comparing.sent_at >= patience) {
+      if (const Micros due = comparing.sent_at + patience; due > now()) {
+        next = due;
+      } else if (peer.alive) {
         ++comparing.silences;
         send_symbols(space, peer);
         // A peer that needs nothing does not answer. Its report frees the transfer slot, and must
         // not wait for a catch-up from another peer, which may need that slot.
         if (comparing.silences > 1) uses_.reports.send(space, peer, true);
       }
-      next = std::min(end, now() + patience);
+      next = std::min({next, end, now() + patience});
     }
   }
   if (link.incoming) {

@@ -412,6 +412,14 @@ bool Peers::is_away(const Peer* member) const {
   return silent_for(member) >= options().member_away_after;
 }
 
+Micros Peers::backoff(const Peer& peer, int retries) const {
+  const Micros first = resend_after(peer);
+  // The round-trip estimate outlives the congestion that raised it. Without a limit, its multiples
+  // would stall a transfer on a healthy link until the transfer times out.
+  const Micros longest = std::max(first, options().transfer_timeout / 4);
+  return std::min(first * (1 << std::min(retries, 5)), longest);
+}
+
 Result<const Peer*> Peers::find_copying(const std::string& name) const {
   const Peer* peer = find(name);
   if (peer == nullptr || !peer->alive || peer->is_device) {

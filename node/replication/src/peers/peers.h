@@ -120,6 +120,8 @@ class Peers : Part {
   Micros resend_after(const Peer& peer) const {
     return options().resend_after + 2 * peer.round_trip.estimate();
   }
+  // The wait for an answer to a chunk or a sketch that has been retransmitted `retries` times.
+  Micros backoff(const Peer& peer, int retries) const;
 
  private:
   const Uses uses_;

@@ -240,10 +240,11 @@ Micros Transfers::run(SpaceReplica& space, const Peer& peer) {
     } else {
       // While the peer is silent the transfer stands still, and goes on where it was when it is
       // back soon enough.
-      const Micros patience =
-          uses_.peers.resend_after(peer) * (1 << std::min(transfer.silences(), 5));
-      if (peer.alive && transfer.is_in_flight() && !uses_.sender.is_bulk_under_way(space, peer) &&
-          now() - transfer.sent_at() >= patience) {
+      const Micros patience = uses_.peers.backoff(peer, transfer.silences());
+      if (const Micros due = transfer.sent_at() + patience; due > now()) {
+        next = std::min(next, due);
+      } else if (peer.alive && transfer.is_in_flight() &&
+                 !uses_.sender.is_bulk_under_way(space, peer)) {
         transfer.rewind();
       }
       next =
