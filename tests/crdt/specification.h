@@ -702,18 +702,18 @@ class Replica {
 
    private:
     // From the root down to the element.
-    std::vector<ElementName> chain(const ElementName& name) const {
-      std::vector<ElementName> result;
-      for (std::optional<ElementName> at = name; at; at = nodes_.at(*at)->parent) {
-        result.push_back(*at);
+    const std::vector<ElementName>& chain(const ElementName& name) const {
+      std::vector<ElementName>& result = chains_[name];
+      if (result.empty()) {
+        if (const auto& parent = nodes_.at(name)->parent) result = chain(*parent);
+        result.push_back(name);
       }
-      std::reverse(result.begin(), result.end());
       return result;
     }
     bool before(const ElementName& a, const ElementName& b) const {
       if (a == b) return false;
-      const std::vector<ElementName> left = chain(a);
-      const std::vector<ElementName> right = chain(b);
+      const std::vector<ElementName>& left = chain(a);
+      const std::vector<ElementName>& right = chain(b);
       std::size_t i = 0;
       while (i < left.size() && i < right.size() && left[i] == right[i]) ++i;
       if (i == left.size()) return !nodes_.at(right[i])->is_left_child;  // b is below a
@@ -729,6 +729,7 @@ class Replica {
       return x.element < y.element;
     }
     std::map<ElementName, const Operation*> nodes_;
+    mutable std::map<ElementName, std::vector<ElementName>> chains_;  // memoises chain()
   };
 
   Operation& add_place(Operation::Kind kind, const Path& path, std::size_t index) {
