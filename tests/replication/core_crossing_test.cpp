@@ -119,5 +119,37 @@ TEST(CoreCrossing, what_a_thin_link_could_not_carry_comes_as_it_is_by_then) {
   w.check_everything();
 }
 
+// Returns just after a has sent a summary during a long transfer on a slow link.
+void congest(World& w, std::uint64_t bytes_per_second) {
+  connect_by_thin_link(w, bytes_per_second, [](CoreOptions& o) { o.peer_timeout = seconds(120); });
+  w.put("a", "value", text(w.dice, 60'000), "large");
+  w.run_for(seconds(100));
+  w.forget_traffic();
+  ASSERT_TRUE(w.run_until([&] { return w.messages_sent[{"a", "summary"}] > 0; }));
+  ASSERT_FALSE(w.converged("large"));
+  w.forget_traffic();
+}
+
+TEST(CoreCrossing, summaries_are_rare_while_a_link_is_congested) {
+  World w(1);
+  ASSERT_NO_FATAL_FAILURE(congest(w, 200));
+  w.run_for(seconds(30));  // until then, the sender may still time out and drop its backlog
+  w.forget_traffic();
+  w.run_for(seconds(60));
+  EXPECT_LE((w.messages_sent[{"a", "summary"}]), 4u);
+}
+
+TEST(CoreCrossing, summaries_resume_when_a_congested_link_recovers) {
+  for (const std::uint64_t bytes_per_second : {200, 300, 400}) {
+    World w(1);
+    ASSERT_NO_FATAL_FAILURE(congest(w, bytes_per_second));
+    w.network.bytes_per_second = 0;
+    ASSERT_TRUE(w.converge("large"));
+    w.forget_traffic();
+    w.run_for(2 * CoreOptions().exchange_interval);
+    EXPECT_GT((w.messages_sent[{"a", "summary"}]), 0u) << bytes_per_second << " bytes per second";
+  }
+}
+
 }  // namespace core_crossing_test
 }  // namespace rejoin::node::worlds

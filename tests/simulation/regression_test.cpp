@@ -68,7 +68,7 @@ TEST(Checks, an_absent_member_may_insert_into_a_removed_text) {
   EXPECT_EQ(run(find_scenario("edge_link").value(), {.seed = 592172167}).failure, "");
 }
 
-TEST(Checks, a_transfer_resumes_soon_after_a_slow_link_recovers) {
+TEST(Checks, garbage_is_collected_soon_after_a_slow_link_recovers) {
   EXPECT_EQ(run(find_scenario("slow_drip").value(), {.seed = 738171340}).failure, "");
 }
 

@@ -112,7 +112,12 @@ void Exchange::hurry_others(const SpaceReplica& space, Micros when, const Peer& 
 }
 
 void Exchange::tick(const Peer& peer) {
-  if (peers_[peer].next <= now()) exchange(peer);
+  State& state = peers_[peer];
+  if (state.next > now()) return;
+  // A pause can last for minutes. If it outlived the congestion, the peer would hear nothing.
+  state.paused_until = std::min(state.paused_until, now() + uses_.sender.pause_on_thin_link(peer));
+  if (!peer.alive || state.paused_until <= now()) return exchange(peer);
+  state.next = std::min(state.paused_until, now() + options().exchange_interval);
 }
 
 void Exchange::exchange(const Peer& peer) {
@@ -122,7 +127,7 @@ void Exchange::exchange(const Peer& peer) {
       now() + std::max(Micros{1}, interval - interval / 10 +
                                       Micros(context_.random.below(interval.count() / 5 + 1)));
   if (peer.alive) {
-    state.next = std::max(state.next, now() + uses_.sender.pause_on_thin_link(peer));
+    state.paused_until = now() + uses_.sender.pause_on_thin_link(peer);
     uses_.identities.settle_cluster();
     if (options().badge && !uses_.identities.is_introduced(peer)) uses_.peers.challenge(peer);
     return send_summary(peer);

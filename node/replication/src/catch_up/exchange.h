@@ -48,7 +48,9 @@ class Exchange : Part {
   void meet(const Peer& peer) { peers_[peer].next = now(); }
   void greet(const Peer& peer);  // it is heard again
   void hurry(const Peer& peer, Micros when) {
-    peers_[peer].next = std::min(peers_[peer].next, when);
+    State& state = peers_[peer];
+    state.next = std::min(state.next, when);
+    state.paused_until = std::min(state.paused_until, when);
   }
   // All who are heard and may have the space, but one.
   void hurry_others(const SpaceReplica& space, Micros when, const Peer& except);
@@ -88,6 +90,7 @@ class Exchange : Part {
   };
   struct State {
     Micros next{0};
+    Micros paused_until{0};  // on a congested link, rounds are skipped until then at the latest
     // Spaces (by index) whose digest is not known to be the same there as here. `all_unagreed`:
     // every space is, listed or not.
     std::vector<std::uint32_t> unagreed;
