@@ -6,7 +6,6 @@
 #include "membership/interest.h"
 #include "peers/peers.h"
 #include "peers/visibility.h"
-#include "rejoin/crdt/mutant.h"
 #include "sending/sender.h"
 #include "transfers/transfers.h"
 
