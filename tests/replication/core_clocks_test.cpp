@@ -140,6 +140,38 @@ TEST(CoreWrongClocks, an_old_event_does_not_confirm_a_clock_that_peers_contradic
   }
 }
 
+TEST(CoreWrongClocks, timestamps_increase_when_two_tolerated_skews_add_up) {
+  for (const bool restarts : {false, true}) {
+    World w(1);
+    w.machines["a"].clock_skew_millis = 55'000;
+    w.add_mesh({"a", "b", "c"}, with_badge());
+    w.run_for(seconds(3));
+    const HybridTime before = w.put("b", "title", "one").event->time();
+    w.put("a", "x", 1);  // b adopts this timestamp
+    ASSERT_TRUE(w.converge());
+    if (restarts) w.put("b", "x", 2);  // and stores it
+    w.run_for(seconds(1));
+    w.machine("b").clock_skew_millis = -55'000;
+    if (restarts) {
+      w.crash("b");
+      w.start("b");
+    }
+    w.run_for(seconds(3));
+    EXPECT_GT(w.put("b", "title", "two").event->time(), before) << "restarts: " << restarts;
+  }
+}
+
+TEST(CoreWrongClocks, timestamps_are_reset_from_beyond_twice_the_tolerated_skew) {
+  World w(1);
+  w.machines["b"].clock_skew_millis = 130'000;
+  w.add_mesh({"a", "b"}, with_badge());
+  w.run_for(seconds(3));
+  w.put("b", "title", "draft");
+  w.machine("b").clock_skew_millis = 0;
+  w.run_for(seconds(3));
+  expect_right_times(w);
+}
+
 TEST(CoreWrongClocks, of_two_nobody_can_tell_which_is_right_and_both_say_the_same) {
   World w(4);
   w.machines["b"].clock_skew_millis = 3'600'000;

@@ -84,6 +84,10 @@ TEST(Checks, timestamps_increase_when_a_clock_is_set_back_to_an_old_event) {
   EXPECT_EQ(run(find_scenario("overlay").value(), {.seed = 270930621}).failure, "");
 }
 
+TEST(Checks, timestamps_increase_when_two_tolerated_skews_add_up) {
+  EXPECT_EQ(run(find_scenario("overlay").value(), {.seed = 795034357}).failure, "");
+}
+
 TEST(Checks, a_neighbour_may_leave_while_its_copy_is_written) {
   EXPECT_EQ(run(find_scenario("overlay").value(), {.seed = 270930654}).failure, "");
 }

@@ -140,6 +140,10 @@ void WallClocks::tell(const std::string& node, bool is_right, const std::string&
 
 void WallClocks::confirm() {
   if (context_.now.wall_millis < set_clock_millis_min) return;
+  // Two tolerated skews can add up: a timestamp adopted from a peer that is ahead, and a step back
+  // of this node's clock. Only a larger lead proves that this node's clock was too far ahead.
+  const auto tolerated = 2 * static_cast<std::uint64_t>(options().clock_ahead_max.count());
+  if (context_.clock.last().millis() <= context_.now.wall_millis + tolerated) return;
   if (!context_.clock.confirm(context_.now.wall_millis)) return;
   // A start later shall not go on from what was written before, either.
   for (const auto& space : uses_.spaces.all()) {
