@@ -71,6 +71,9 @@ Status SpaceSync::follow_entry(const Reference& reference) {
     if (copy != Holdings::Copy::none) collector_.erase(reference);
   } else if (!is_complete && fetches_all && entry->lists_other_than(self)) {
     fetcher_.want(reference);
+  } else {
+    // If the last holder has lost its copy, any other node that has one lists itself.
+    fetcher_.unwant(reference);
   }
 
   // Only once, because a clone with the same name may list itself again.

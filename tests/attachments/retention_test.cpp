@@ -101,6 +101,30 @@ TEST_F(Retention, a_holder_relies_only_on_a_node_that_keeps_everything) {
   EXPECT_TRUE(is_evicted_after(Message::Kind::kept));
 }
 
+TEST_F(Retention, content_is_requested_only_while_it_has_a_holder) {
+  ASSERT_TRUE(holdings->remove(reference).ok());
+  SpaceSync space(holdings->host(), holdings->options(), "s", AttachmentRule{});
+  const auto is_requested_within = [&](seconds limit) {
+    space.changed(Path());
+    w.messages_sent.clear();
+    const auto is_requested = [&] {
+      space.tick();
+      return w.messages_sent.contains({"a", "attachment"});
+    };
+    return w.run_until(is_requested, limit);
+  };
+  ASSERT_TRUE(is_requested_within(seconds(1)));
+  Responder responder(holdings->host());
+  space.receive("b", {"s", file_name(reference), Message::Kind::missing}, responder);
+
+  w.write("b", [&](Transaction& t) { return remove_holder(t, reference, "b"); });
+  ASSERT_TRUE(w.converge());
+  EXPECT_FALSE(is_requested_within(seconds(8)));
+
+  list_as_holder("b");
+  EXPECT_TRUE(is_requested_within(seconds(1)));
+}
+
 TEST_F(Retention, relayed_content_is_served_before_the_cache_can_evict_it) {
   const std::string name = file_name(reference);
   const std::string chunk = read_record(holdings->files(), reference, 0).value();

@@ -88,6 +88,11 @@ TEST(Checks, timestamps_increase_when_two_tolerated_skews_add_up) {
   EXPECT_EQ(run(find_scenario("overlay").value(), {.seed = 795034357}).failure, "");
 }
 
+TEST(Checks, a_lost_attachment_is_not_requested_from_flapping_peers) {
+  EXPECT_EQ(run(find_scenario("attachments_relayed").value(), {.seed = 930959059}).failure, "");
+  EXPECT_EQ(run(find_scenario("attachments_relayed").value(), {.seed = 930959061}).failure, "");
+}
+
 TEST(Checks, a_neighbour_may_leave_while_its_copy_is_written) {
   EXPECT_EQ(run(find_scenario("overlay").value(), {.seed = 270930654}).failure, "");
 }
