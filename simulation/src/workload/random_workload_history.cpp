@@ -44,9 +44,18 @@ void RandomWorkload::read_signature(const MapView& root, const SpaceState& space
 }
 
 void RandomWorkload::judge(const std::string& space, const HistoryChecker::Operation& read) {
-  if (const auto wrong = state(space).history->read(read)) {
-    cluster_->fail(wrong->promise, "in " + space + ' ' + wrong->what);
+  const auto wrong = state(space).history->read(read);
+  if (!wrong) return;
+  if (wrong->promise == Promise::whole_transactions) {
+  const Clock clock = cluster_->document(read.node, space).clock_with_retired();
+  for (std::size_t pair = 0; pair < KeySpace::pairs; ++pair) {
+    const LeafIndex leaf = keys_->pair_first(pair);
+    for (const auto& line : state(space).oracle->history(leaf, clock)) {
+      cluster_->explain("history " + keys_->leaves()[leaf].name + ' ' + line);
+    }
   }
+  }
+  cluster_->fail(wrong->promise, "in " + space + ' ' + wrong->what);
 }
 
 // A pair, what the client signed, and what another one did: who wrote the pair, if anybody did.
