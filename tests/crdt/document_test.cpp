@@ -53,6 +53,41 @@ TEST_P(Exchange, a_write_that_saw_another_wins_whatever_its_time) {
   EXPECT_EQ(b.root().reg("x").siblings().size(), 1u);
 }
 
+// The limit that docs/concepts/consistency.md states for concurrent transactions.
+TEST_P(Exchange, a_losing_write_shows_if_the_winner_is_removed_or_replaced_with_an_older_time) {
+  const auto write_both = [](const char* value) {
+    return [value](MapRef& r) {
+      EXPECT_TRUE(r.reg("x").set(value).ok());
+      EXPECT_TRUE(r.reg("y").set(value).ok());
+    };
+  };
+  for (const bool removes : {false, true}) {
+    Site a(1);
+    Site b(2);
+    Site c(3);
+    a.time = 100;
+    b.time = 200;
+    c.time = removes ? 300 : 0;
+    const EventPtr from_b = b.commit(write_both("b"));
+    c.receive(from_b);
+    const EventPtr from_a = a.commit(write_both("a"));
+    a.receive(from_b);
+    ASSERT_EQ(a.root().reg("x").get(), Value("b"));
+
+    const EventPtr from_c = c.commit(
+        [&](MapRef& r) { EXPECT_TRUE((removes ? r.reg("x").clear() : r.reg("x").set("c")).ok()); });
+    c.receive(from_a);
+    if (GetParam()) {
+      a.receive(from_c);
+    } else {
+      a.pull(c);
+    }
+    expect_equal(a, c);
+    EXPECT_EQ(a.root().reg("x").get(), Value("a"));
+    EXPECT_EQ(a.root().reg("y").get(), Value("b"));
+  }
+}
+
 TEST_P(Exchange, a_reset_takes_away_only_the_increments_that_it_saw) {
   Site a(1), b(2);
   then(a, b, [](MapRef& r) { EXPECT_TRUE(r.counter("n").add(5).ok()); });
