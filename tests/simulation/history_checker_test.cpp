@@ -135,6 +135,33 @@ TEST_F(History, half_of_each_of_two_concurrent_transactions_is_seen) {
             "transactions wrote both cells, but the read sees half of each");
 }
 
+TEST_F(History, a_third_write_does_not_explain_two_winners_unless_it_is_backdated) {
+  write(alice, n1, {{x, 1}, {y, 1}});
+  write(bob, n2, {{x, 2}, {y, 2}});
+  write(bob, n2, {{x, 3}});
+  EXPECT_NE(look(n1, {{x, 1}, {y, 2}}), "");
+  checker.backdated(x);
+  EXPECT_EQ(look(n1, {{x, 1}, {y, 2}}), "");
+  EXPECT_EQ(look(n1, {{y, 2}, {x, 1}}), "");
+}
+
+TEST_F(History, a_backdated_write_before_both_transactions_does_not_explain_two_winners) {
+  write(bob, n2, {{x, 3}});
+  checker.backdated(x);
+  write(alice, n1, {{x, 1}, {y, 1}});
+  write(bob, n2, {{x, 2}, {y, 2}});
+  EXPECT_NE(look(n1, {{x, 1}, {y, 2}}), "");
+}
+
+TEST_F(History, a_backdated_write_to_both_registers_does_not_explain_two_winners) {
+  write(alice, n1, {{x, 1}, {y, 1}});
+  write(bob, n2, {{x, 2}, {y, 2}});
+  write(bob, n2, {{x, 3}, {y, 3}});
+  checker.backdated(x);
+  checker.backdated(y);
+  EXPECT_NE(look(n1, {{x, 1}, {y, 2}}), "");
+}
+
 TEST_F(History, acknowledged_write_is_gone_after_a_crash) {
   receipt(write(alice, n1, {{x, 1}}), n1, n1);
   checker.process_ended(n1);

@@ -88,6 +88,10 @@ TEST(Checks, timestamps_increase_when_two_tolerated_skews_add_up) {
   EXPECT_EQ(run(find_scenario("overlay").value(), {.seed = 795034357}).failure, "");
 }
 
+TEST(Checks, a_backdated_write_may_expose_the_loser_of_two_transactions) {
+  EXPECT_EQ(run(find_scenario("clock_skew").value(), {.seed = 930958985}).failure, "");
+}
+
 TEST(Checks, a_lost_attachment_is_not_requested_from_flapping_peers) {
   EXPECT_EQ(run(find_scenario("attachments_relayed").value(), {.seed = 930959059}).failure, "");
   EXPECT_EQ(run(find_scenario("attachments_relayed").value(), {.seed = 930959061}).failure, "");

@@ -22,7 +22,7 @@ HistoryChecker::HistoryChecker(std::vector<std::string> nodes) {
 }
 
 HistoryChecker::Place HistoryChecker::place(std::string name) {
-  places_.push_back({std::move(name), {}});
+  places_.push_back({std::move(name), {}, {}});
   return places_.size() - 1;
 }
 
@@ -119,18 +119,29 @@ bool HistoryChecker::has(WriteNumber write, const Cell& cell) const {
          transactions_[write].operation.cells.end();
 }
 
+bool HistoryChecker::wrote_value(WriteNumber write, Place place) const {
+  return std::ranges::any_of(transactions_[write].operation.cells, [&](const Cell& cell) {
+    return cell.place == place && cell.value != 0;
+  });
+}
+
+// A backdated write can replace `winner` at `place` but not at `kept`, and then lose to the
+// concurrent write that `winner` had beaten (docs/concepts/consistency.md, "Atomic transactions").
+bool HistoryChecker::may_be_displaced(WriteNumber winner, Place place, Place kept) const {
+  return std::ranges::any_of(places_[place].backdated, [&](WriteNumber write) {
+    return write > winner && !wrote_value(write, kept);
+  });
+}
+
 // Of two concurrent transactions that wrote the same two places one must win in both.
 std::optional<HistoryChecker::Violation> HistoryChecker::check_halves(const Operation& read) const {
-  const auto wrote_place = [&](WriteNumber write, Place place) {
-    return std::ranges::any_of(transactions_[write].operation.cells, [&](const Cell& cell) {
-      return cell.place == place && cell.value != 0;
-    });
-  };
   for (std::size_t a = 0; a < shown_.size(); ++a) {
     for (std::size_t b = 0; b < a; ++b) {
       if (shown_[a] == nobody || shown_[b] == nobody || shown_[a] == shown_[b]) continue;
-      if (!wrote_place(shown_[a], read.cells[b].place)) continue;
-      if (!wrote_place(shown_[b], read.cells[a].place)) continue;
+      const Place at_a = read.cells[a].place, at_b = read.cells[b].place;
+      if (!wrote_value(shown_[a], at_b) || !wrote_value(shown_[b], at_a)) continue;
+      if (may_be_displaced(shown_[a], at_b, at_a)) continue;
+      if (may_be_displaced(shown_[b], at_a, at_b)) continue;
       return Violation{Promise::whole_transactions,
                        reads(read, b) + " (" + wrote(shown_[b], read.cells[b].place) + ") and " +
                            places_[read.cells[a].place].name + " = " +
@@ -157,6 +168,10 @@ HistoryChecker::WriteNumber HistoryChecker::write(Operation write) {
   for (const Cell& cell : write.cells) places_[cell.place].writes.push_back({cell.value, number});
   transactions_.push_back({std::move(write), session.written, session.token});
   return number;
+}
+
+void HistoryChecker::backdated(Place place) {
+  places_[place].backdated.push_back(transactions_.size() - 1);
 }
 
 // What another node says of a keeper it heard some time after the write; from a disk that is lost

@@ -68,6 +68,9 @@ class HistoryChecker {
   void carry(Session session);
   // The token stands for what is written, and for what the session saw there.
   WriteNumber write(Operation write);
+  // The latest write replaced a value at `place` that had a later timestamp than its own. This
+  // takes clocks that are skewed by more than the hybrid clock tolerates.
+  void backdated(Place place);
   // Node `by` said that this transaction is durable at `keeper`, which may be itself.
   void receipt(WriteNumber write, NodeIndex by, NodeIndex keeper, Duration at);
   void process_ended(NodeIndex node);
@@ -100,6 +103,7 @@ class HistoryChecker {
   struct PlaceState {
     std::string name;
     std::vector<std::pair<Value, WriteNumber>> writes;
+    std::vector<WriteNumber> backdated;
   };
   struct Receipt {
     WriteNumber write;
@@ -121,6 +125,8 @@ class HistoryChecker {
   std::optional<Violation> check_cell(const Operation& read, std::size_t cell);
   bool may_be_removed(const Operation& read, std::size_t cell, WriteNumber write) const;
   bool has(WriteNumber write, const Cell& cell) const;
+  bool wrote_value(WriteNumber write, Place place) const;
+  bool may_be_displaced(WriteNumber winner, Place place, Place kept) const;
   std::optional<Violation> check_halves(const Operation& read) const;
   Violation explain(const Operation& read, std::size_t cell, WriteNumber missing) const;
   std::string reads(const Operation& read, std::size_t cell) const;

@@ -130,6 +130,18 @@ Oracle::Refs Oracle::visible(const Refs& ops, const Shown& shown) const {
   return in_view;
 }
 
+bool Oracle::is_backdated(LeafIndex leaf) const {
+  const Refs& ops = by_leaf_[leaf];
+  if (ops.empty() || ops.back().commit + 1 != commits_.size()) return false;
+  if (op(ops.back()).kind != Op::Kind::write) return false;
+  const Commit& latest = commits_.back();
+  Refs replaced;
+  for (const OpRef& ref : visible(ops, latest.before)) push_latest(replaced, ref);
+  return std::ranges::any_of(replaced, [&](const OpRef& ref) {
+    return op(ref).kind == Op::Kind::write && commits_[ref.commit].time > latest.time;
+  });
+}
+
 std::optional<Oracle::Difference> Oracle::compare(const Document& document) const {
   const Dense view = dense(document.clock_with_retired());
   if (auto wrong = check_whole_transactions(view)) return Difference{*wrong, std::nullopt};

@@ -91,6 +91,8 @@ class Oracle {
   std::optional<Difference> compare(const Document& document) const;
   // What was done to a cell, oldest first, a line each, with whether this clock includes it.
   std::vector<std::string> history(LeafIndex leaf, const Clock& clock) const;
+  // Whether the latest transaction wrote this register, and replaced a value with a later time.
+  bool is_backdated(LeafIndex leaf) const;
   std::size_t transactions() const { return commits_.size(); }
   // What a replica writes that, with this clock, answers the requests to it at a bounded counter.
   // `owns`: its id, and those that it has inherited.

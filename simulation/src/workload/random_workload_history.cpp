@@ -47,13 +47,13 @@ void RandomWorkload::judge(const std::string& space, const HistoryChecker::Opera
   const auto wrong = state(space).history->read(read);
   if (!wrong) return;
   if (wrong->promise == Promise::whole_transactions) {
-  const Clock clock = cluster_->document(read.node, space).clock_with_retired();
-  for (std::size_t pair = 0; pair < KeySpace::pairs; ++pair) {
-    const LeafIndex leaf = keys_->pair_first(pair);
-    for (const auto& line : state(space).oracle->history(leaf, clock)) {
-      cluster_->explain("history " + keys_->leaves()[leaf].name + ' ' + line);
+    const Clock clock = cluster_->document(read.node, space).clock_with_retired();
+    for (std::size_t pair = 0; pair < KeySpace::pairs; ++pair) {
+      const LeafIndex leaf = keys_->pair_first(pair);
+      for (const auto& line : state(space).oracle->history(leaf, clock)) {
+        cluster_->explain("history " + keys_->leaves()[leaf].name + ' ' + line);
+      }
     }
-  }
   }
   cluster_->fail(wrong->promise, "in " + space + ' ' + wrong->what);
 }
@@ -87,6 +87,14 @@ void RandomWorkload::look(NodeIndex node, const std::string& name) {
     read_signature(root, space, session, read.cells);
   }
   judge(name, read);
+}
+
+void RandomWorkload::report_backdated_pairs(SpaceState& space) const {
+  for (LeafIndex leaf = 0; leaf < space.pairs.size(); ++leaf) {
+    if (space.oracle->is_backdated(keys_->pair_first(0) + leaf)) {
+      space.history->backdated(space.pairs[leaf]);
+    }
+  }
 }
 
 std::optional<HistoryChecker::WriteNumber> RandomWorkload::remember(
