@@ -18,6 +18,7 @@ class History : public ::testing::Test {
   const HistoryChecker::Session alice = checker.begin_session("alice");
   const HistoryChecker::Session bob = checker.begin_session("bob");
   int now = 0;
+  HistoryChecker::Displaced displaced = [](auto, const auto&) { return false; };
 
   Duration next() { return std::chrono::seconds(++now); }
   HistoryChecker::WriteNumber write(HistoryChecker::Session who, NodeIndex node, Cells cells) {
@@ -25,7 +26,7 @@ class History : public ::testing::Test {
   }
   // Empty when nothing is wrong; else "<promise>: <what>".
   std::string read(HistoryChecker::Session who, NodeIndex node, Cells cells) {
-    const auto wrong = checker.read({who, node, next(), std::move(cells)});
+    const auto wrong = checker.read({who, node, next(), std::move(cells)}, displaced);
     return wrong ? std::string(to_string(wrong->promise)) + ": " + wrong->what : "";
   }
   std::string look(NodeIndex node, Cells cells) {
@@ -135,31 +136,17 @@ TEST_F(History, half_of_each_of_two_concurrent_transactions_is_seen) {
             "transactions wrote both cells, but the read sees half of each");
 }
 
-TEST_F(History, a_third_write_does_not_explain_two_winners_unless_it_is_backdated) {
-  write(alice, n1, {{x, 1}, {y, 1}});
-  write(bob, n2, {{x, 2}, {y, 2}});
-  write(bob, n2, {{x, 3}});
-  EXPECT_NE(look(n1, {{x, 1}, {y, 2}}), "");
-  checker.backdated(x);
-  EXPECT_EQ(look(n1, {{x, 1}, {y, 2}}), "");
-  EXPECT_EQ(look(n1, {{y, 2}, {x, 1}}), "");
-}
-
-TEST_F(History, a_backdated_write_before_both_transactions_does_not_explain_two_winners) {
-  write(bob, n2, {{x, 3}});
-  checker.backdated(x);
-  write(alice, n1, {{x, 1}, {y, 1}});
-  write(bob, n2, {{x, 2}, {y, 2}});
-  EXPECT_NE(look(n1, {{x, 1}, {y, 2}}), "");
-}
-
-TEST_F(History, a_backdated_write_to_both_registers_does_not_explain_two_winners) {
-  write(alice, n1, {{x, 1}, {y, 1}});
-  write(bob, n2, {{x, 2}, {y, 2}});
-  write(bob, n2, {{x, 3}, {y, 3}});
-  checker.backdated(x);
-  checker.backdated(y);
-  EXPECT_NE(look(n1, {{x, 1}, {y, 2}}), "");
+TEST_F(History, two_winners_are_accepted_only_where_one_was_displaced) {
+  write(alice, n1, {{x, 11}, {y, 12}});
+  write(bob, n2, {{x, 21}, {y, 22}});
+  write(bob, n2, {{x, 31}});
+  EXPECT_NE(look(n1, {{x, 11}, {y, 22}}), "");
+  displaced = [&](HistoryChecker::Value winner, const HistoryChecker::Cell& shown) {
+    return winner == 21 && shown == HistoryChecker::Cell{x, 11};
+  };
+  EXPECT_EQ(look(n1, {{x, 11}, {y, 22}}), "");
+  EXPECT_EQ(look(n1, {{y, 22}, {x, 11}}), "");
+  EXPECT_NE(look(n1, {{x, 21}, {y, 12}}), "");
 }
 
 TEST_F(History, acknowledged_write_is_gone_after_a_crash) {

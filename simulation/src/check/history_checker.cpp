@@ -22,7 +22,7 @@ HistoryChecker::HistoryChecker(std::vector<std::string> nodes) {
 }
 
 HistoryChecker::Place HistoryChecker::place(std::string name) {
-  places_.push_back({std::move(name), {}, {}});
+  places_.push_back({std::move(name), {}});
   return places_.size() - 1;
 }
 
@@ -56,7 +56,8 @@ void HistoryChecker::go_to(SessionState& session, NodeIndex node) {
   session.here.clear();
 }
 
-std::optional<HistoryChecker::Violation> HistoryChecker::read(const Operation& read) {
+std::optional<HistoryChecker::Violation> HistoryChecker::read(const Operation& read,
+                                                              const Displaced& displaced) {
   SessionState& session = sessions_[read.session];
   go_to(session, read.node);
   owed_ = session.token;
@@ -76,7 +77,7 @@ std::optional<HistoryChecker::Violation> HistoryChecker::read(const Operation& r
   for (std::size_t cell = 0; cell < read.cells.size(); ++cell) {
     if (auto wrong = check_cell(read, cell)) return wrong;
   }
-  if (auto wrong = check_halves(read)) return wrong;
+  if (auto wrong = check_halves(read, displaced)) return wrong;
   if (read.session != onlooker()) session.here = owed_;
   return std::nullopt;
 }
@@ -119,29 +120,22 @@ bool HistoryChecker::has(WriteNumber write, const Cell& cell) const {
          transactions_[write].operation.cells.end();
 }
 
-bool HistoryChecker::wrote_value(WriteNumber write, Place place) const {
-  return std::ranges::any_of(transactions_[write].operation.cells, [&](const Cell& cell) {
-    return cell.place == place && cell.value != 0;
-  });
-}
-
-// A backdated write can replace `winner` at `place` but not at `kept`, and then lose to the
-// concurrent write that `winner` had beaten (docs/concepts/consistency.md, "Atomic transactions").
-bool HistoryChecker::may_be_displaced(WriteNumber winner, Place place, Place kept) const {
-  return std::ranges::any_of(places_[place].backdated, [&](WriteNumber write) {
-    return write > winner && !wrote_value(write, kept);
-  });
+HistoryChecker::Value HistoryChecker::written(WriteNumber write, Place place) const {
+  const auto& cells = transactions_[write].operation.cells;
+  const auto found = std::ranges::find(cells, place, &Cell::place);
+  return found == cells.end() ? 0 : found->value;
 }
 
 // Of two concurrent transactions that wrote the same two places one must win in both.
-std::optional<HistoryChecker::Violation> HistoryChecker::check_halves(const Operation& read) const {
+std::optional<HistoryChecker::Violation> HistoryChecker::check_halves(
+    const Operation& read, const Displaced& displaced) const {
   for (std::size_t a = 0; a < shown_.size(); ++a) {
     for (std::size_t b = 0; b < a; ++b) {
       if (shown_[a] == nobody || shown_[b] == nobody || shown_[a] == shown_[b]) continue;
-      const Place at_a = read.cells[a].place, at_b = read.cells[b].place;
-      if (!wrote_value(shown_[a], at_b) || !wrote_value(shown_[b], at_a)) continue;
-      if (may_be_displaced(shown_[a], at_b, at_a)) continue;
-      if (may_be_displaced(shown_[b], at_a, at_b)) continue;
+      const Value hidden_at_a = written(shown_[b], read.cells[a].place);
+      const Value hidden_at_b = written(shown_[a], read.cells[b].place);
+      if (hidden_at_a == 0 || hidden_at_b == 0) continue;
+      if (displaced(hidden_at_a, read.cells[a]) || displaced(hidden_at_b, read.cells[b])) continue;
       return Violation{Promise::whole_transactions,
                        reads(read, b) + " (" + wrote(shown_[b], read.cells[b].place) + ") and " +
                            places_[read.cells[a].place].name + " = " +
@@ -168,10 +162,6 @@ HistoryChecker::WriteNumber HistoryChecker::write(Operation write) {
   for (const Cell& cell : write.cells) places_[cell.place].writes.push_back({cell.value, number});
   transactions_.push_back({std::move(write), session.written, session.token});
   return number;
-}
-
-void HistoryChecker::backdated(Place place) {
-  places_[place].backdated.push_back(transactions_.size() - 1);
 }
 
 // What another node says of a keeper it heard some time after the write; from a disk that is lost

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -52,6 +53,10 @@ class HistoryChecker {
     Promise promise;
     std::string what;
   };
+  // Whether the write of `winner` beat the concurrent write of `shown` to the same register, but
+  // was replaced by a write that lost to it (docs/concepts/consistency.md, "Atomic transactions").
+  // The answer depends on timestamps, which a history does not contain.
+  using Displaced = std::function<bool(Value winner, const Cell& shown)>;
 
   explicit HistoryChecker(std::vector<std::string> nodes);
 
@@ -63,14 +68,11 @@ class HistoryChecker {
 
   // ---- What happened, in the order in which it did ----
   // O(cells * (sessions + later writes of the same place)).
-  std::optional<Violation> read(const Operation& read);
+  std::optional<Violation> read(const Operation& read, const Displaced& displaced);
   // The session's token stands from now on for all that it saw at this node.
   void carry(Session session);
   // The token stands for what is written, and for what the session saw there.
   WriteNumber write(Operation write);
-  // The latest write replaced a value at `place` that had a later timestamp than its own. This
-  // takes clocks that are skewed by more than the hybrid clock tolerates.
-  void backdated(Place place);
   // Node `by` said that this transaction is durable at `keeper`, which may be itself.
   void receipt(WriteNumber write, NodeIndex by, NodeIndex keeper, Duration at);
   void process_ended(NodeIndex node);
@@ -103,7 +105,6 @@ class HistoryChecker {
   struct PlaceState {
     std::string name;
     std::vector<std::pair<Value, WriteNumber>> writes;
-    std::vector<WriteNumber> backdated;
   };
   struct Receipt {
     WriteNumber write;
@@ -125,9 +126,8 @@ class HistoryChecker {
   std::optional<Violation> check_cell(const Operation& read, std::size_t cell);
   bool may_be_removed(const Operation& read, std::size_t cell, WriteNumber write) const;
   bool has(WriteNumber write, const Cell& cell) const;
-  bool wrote_value(WriteNumber write, Place place) const;
-  bool may_be_displaced(WriteNumber winner, Place place, Place kept) const;
-  std::optional<Violation> check_halves(const Operation& read) const;
+  Value written(WriteNumber write, Place place) const;  // 0 if it wrote no value there
+  std::optional<Violation> check_halves(const Operation& read, const Displaced& displaced) const;
   Violation explain(const Operation& read, std::size_t cell, WriteNumber missing) const;
   std::string reads(const Operation& read, std::size_t cell) const;
   std::string wrote(WriteNumber write, Place place) const;

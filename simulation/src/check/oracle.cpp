@@ -130,15 +130,24 @@ Oracle::Refs Oracle::visible(const Refs& ops, const Shown& shown) const {
   return in_view;
 }
 
-bool Oracle::is_backdated(LeafIndex leaf) const {
-  const Refs& ops = by_leaf_[leaf];
-  if (ops.empty() || ops.back().commit + 1 != commits_.size()) return false;
-  if (op(ops.back()).kind != Op::Kind::write) return false;
-  const Commit& latest = commits_.back();
-  Refs replaced;
-  for (const OpRef& ref : visible(ops, latest.before)) push_latest(replaced, ref);
-  return std::ranges::any_of(replaced, [&](const OpRef& ref) {
-    return op(ref).kind == Op::Kind::write && commits_[ref.commit].time > latest.time;
+bool Oracle::is_older(const OpRef& a, const OpRef& b) const {
+  const Commit& first = commits_[a.commit];
+  const Commit& second = commits_[b.commit];
+  return std::tie(first.time, first.replica, first.last) <
+         std::tie(second.time, second.replica, second.last);
+}
+
+bool Oracle::is_displaced(LeafIndex leaf, const Clock& clock, const Value& winner,
+                          const Value& loser) const {
+  Refs writes = visible(by_leaf_[leaf], dense(clock));
+  std::erase_if(writes, [&](const OpRef& ref) { return op(ref).kind != Op::Kind::write; });
+  const auto value_of = [&](const OpRef& ref) -> const Value& { return op(ref).value; };
+  const auto won = std::ranges::find(writes, winner, value_of);
+  const auto lost = std::ranges::find(writes, loser, value_of);
+  if (won == writes.end() || lost == writes.end()) return false;
+  if (!is_older(*lost, *won) || saw(*lost, *won)) return false;
+  return std::ranges::any_of(writes, [&](const OpRef& third) {
+    return saw(third, *won) && !saw(third, *lost) && is_older(third, *lost);
   });
 }
 
@@ -298,9 +307,7 @@ std::string Oracle::compare_register(const RegisterView& shown, Type type, const
   const OpRef* best = &live.front();
   for (const OpRef& ref : live) {
     if (type == Type::reg) {
-      const Commit& a = commits_[ref.commit];
-      const Commit& b = commits_[best->commit];
-      if (std::tie(a.time, a.replica, a.last) > std::tie(b.time, b.replica, b.last)) best = &ref;
+      if (is_older(*best, ref)) best = &ref;
     } else {
       const auto order = compare_numerically(op(ref).value, op(*best).value);
       if (type == Type::max_register ? order > 0 : order < 0) best = &ref;

@@ -91,8 +91,10 @@ class Oracle {
   std::optional<Difference> compare(const Document& document) const;
   // What was done to a cell, oldest first, a line each, with whether this clock includes it.
   std::vector<std::string> history(LeafIndex leaf, const Clock& clock) const;
-  // Whether the latest transaction wrote this register, and replaced a value with a later time.
-  bool is_backdated(LeafIndex leaf) const;
+  // Whether, at `clock`, the register's write of `winner` is later than the concurrent write of
+  // `loser`, but was replaced by a write that is concurrent with `loser` and older than it.
+  bool is_displaced(LeafIndex leaf, const Clock& clock, const Value& winner,
+                    const Value& loser) const;
   std::size_t transactions() const { return commits_.size(); }
   // What a replica writes that, with this clock, answers the requests to it at a bounded counter.
   // `owns`: its id, and those that it has inherited.
@@ -159,6 +161,8 @@ class Oracle {
   std::string compare_tree(const TreeView& shown, const Refs& ops) const;
   std::string compare_parents(const std::map<std::string, std::string>& shown,
                               const std::map<std::string, TreeNode>& nodes) const;
+  // In last-writer-wins order.
+  bool is_older(const OpRef& a, const OpRef& b) const;
   const OpRef* latest(const Refs& writes) const;  // null where there is none
   // A write that may count over others that did not see it, by its time, or by one just after that
   // of a write that it saw: between these two.

@@ -18,13 +18,8 @@ struct Oracle::TreeNode {
 };
 
 const Oracle::OpRef* Oracle::latest(const Refs& writes) const {
-  const auto key = [&](const OpRef& ref) {
-    const Commit& commit = commits_[ref.commit];
-    return std::tie(commit.time, commit.replica, commit.last);
-  };
-  const auto found =
-      std::max_element(writes.begin(), writes.end(),
-                       [&](const OpRef& a, const OpRef& b) { return key(a) < key(b); });
+  const auto found = std::ranges::max_element(
+      writes, [&](const OpRef& a, const OpRef& b) { return is_older(a, b); });
   return found == writes.end() ? nullptr : &*found;
 }
 

@@ -160,7 +160,6 @@ std::optional<Dot> RandomWorkload::commit(Client& client, bool signs, std::vecto
   const Event& event = *committed->event;
   const auto in_history = remember(client, ops, signs ? std::optional(mark) : std::nullopt);
   state(client.space).oracle->record(event, before, std::move(ops));
-  report_backdated_pairs(state(client.space));
   client.token.join(committed->clock);
   auto& recent = state(client.space).recent;
   if (options_.shown_within > Duration(0)) expect_shown(client.node, client.space, event.id());

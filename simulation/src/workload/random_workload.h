@@ -97,9 +97,8 @@ class RandomWorkload final : public Workload {
                  std::vector<HistoryChecker::Cell>& cells) const;
   void read_signature(const MapView& root, const SpaceState& space, HistoryChecker::Session session,
                       std::vector<HistoryChecker::Cell>& cells) const;
-  void judge(const std::string& space, const HistoryChecker::Operation& read);
-  // Call after both the history checker and the oracle have recorded a transaction.
-  void report_backdated_pairs(SpaceState& space) const;
+  void judge(const std::string& name, const Document& document,
+             const HistoryChecker::Operation& read);
   // What the history needs to know of a transaction; nothing when it wrote none of its registers.
   std::optional<HistoryChecker::WriteNumber> remember(Client& client, const std::vector<Op>& ops,
                                                       std::optional<std::int64_t> mark);

@@ -1,4 +1,5 @@
 // What the clients of the built-in workload read and wrote, as the history checker is told of it.
+#include <algorithm>
 #include <utility>
 
 #include "workload/random_workload.h"
@@ -43,19 +44,28 @@ void RandomWorkload::read_signature(const MapView& root, const SpaceState& space
   cells.push_back({signature.place, value ? value->as_integer() : 0});
 }
 
-void RandomWorkload::judge(const std::string& space, const HistoryChecker::Operation& read) {
-  const auto wrong = state(space).history->read(read);
+void RandomWorkload::judge(const std::string& name, const Document& document,
+                           const HistoryChecker::Operation& read) {
+  SpaceState& space = state(name);
+  // Only pairs have concurrent writers: each signature belongs to one session.
+  const auto displaced = [&](HistoryChecker::Value winner, const HistoryChecker::Cell& shown) {
+    const auto found = std::ranges::find(space.pairs, shown.place);
+    if (found == space.pairs.end()) return false;
+    const auto leaf = keys_->pair_first(0) + static_cast<LeafIndex>(found - space.pairs.begin());
+    return space.oracle->is_displaced(leaf, document.clock_with_retired(), winner, shown.value);
+  };
+  const auto wrong = space.history->read(read, displaced);
   if (!wrong) return;
   if (wrong->promise == Promise::whole_transactions) {
-    const Clock clock = cluster_->document(read.node, space).clock_with_retired();
+    const Clock clock = document.clock_with_retired();
     for (std::size_t pair = 0; pair < KeySpace::pairs; ++pair) {
       const LeafIndex leaf = keys_->pair_first(pair);
-      for (const auto& line : state(space).oracle->history(leaf, clock)) {
+      for (const auto& line : space.oracle->history(leaf, clock)) {
         cluster_->explain("history " + keys_->leaves()[leaf].name + ' ' + line);
       }
     }
   }
-  cluster_->fail(wrong->promise, "in " + space + ' ' + wrong->what);
+  cluster_->fail(wrong->promise, "in " + name + ' ' + wrong->what);
 }
 
 // A pair, what the client signed, and what another one did: who wrote the pair, if anybody did.
@@ -69,7 +79,7 @@ void RandomWorkload::read(Client& client) {
   auto other = space.history->writer(read.cells[0]);
   if (!other) other = space.history->session(client.steps);
   if (*other != client.in_history) read_signature(root, space, *other, read.cells);
-  judge(client.space, read);
+  judge(client.space, document, read);
   // What was read is in the token from now on, as far as this client looked.
   if (cluster_->failed() || !cluster_->random().coin()) return;
   client.token.join(document.clock());
@@ -79,22 +89,15 @@ void RandomWorkload::read(Client& client) {
 // Reads everything, as somebody without a past.
 void RandomWorkload::look(NodeIndex node, const std::string& name) {
   SpaceState& space = state(name);
-  const MapView root = cluster_->document(node, name).root();
+  const Document& document = cluster_->document(node, name);
+  const MapView root = document.root();
   HistoryChecker::Operation read{space.history->onlooker(), node, cluster_->now(), {}};
   for (std::size_t pair = 0; pair < KeySpace::pairs; ++pair)
     read_pair(root, space, pair, read.cells);
   for (const auto& [session, signature] : space.signatures) {
     read_signature(root, space, session, read.cells);
   }
-  judge(name, read);
-}
-
-void RandomWorkload::report_backdated_pairs(SpaceState& space) const {
-  for (LeafIndex leaf = 0; leaf < space.pairs.size(); ++leaf) {
-    if (space.oracle->is_backdated(keys_->pair_first(0) + leaf)) {
-      space.history->backdated(space.pairs[leaf]);
-    }
-  }
+  judge(name, document, read);
 }
 
 std::optional<HistoryChecker::WriteNumber> RandomWorkload::remember(
