@@ -141,8 +141,8 @@ TEST_F(History, two_winners_are_accepted_only_where_one_was_displaced) {
   write(bob, n2, {{x, 21}, {y, 22}});
   write(bob, n2, {{x, 31}});
   EXPECT_NE(look(n1, {{x, 11}, {y, 22}}), "");
-  displaced = [&](HistoryChecker::Value winner, const HistoryChecker::Cell& shown) {
-    return winner == 21 && shown == HistoryChecker::Cell{x, 11};
+  displaced = [&](const HistoryChecker::Cell& winner, const HistoryChecker::Cell& loser) {
+    return winner == HistoryChecker::Cell{y, 22} && loser == HistoryChecker::Cell{x, 11};
   };
   EXPECT_EQ(look(n1, {{x, 11}, {y, 22}}), "");
   EXPECT_EQ(look(n1, {{y, 22}, {x, 11}}), "");

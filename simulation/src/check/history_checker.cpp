@@ -132,10 +132,10 @@ std::optional<HistoryChecker::Violation> HistoryChecker::check_halves(
   for (std::size_t a = 0; a < shown_.size(); ++a) {
     for (std::size_t b = 0; b < a; ++b) {
       if (shown_[a] == nobody || shown_[b] == nobody || shown_[a] == shown_[b]) continue;
-      const Value hidden_at_a = written(shown_[b], read.cells[a].place);
-      const Value hidden_at_b = written(shown_[a], read.cells[b].place);
-      if (hidden_at_a == 0 || hidden_at_b == 0) continue;
-      if (displaced(hidden_at_a, read.cells[a]) || displaced(hidden_at_b, read.cells[b])) continue;
+      const Cell& at_a = read.cells[a];
+      const Cell& at_b = read.cells[b];
+      if (written(shown_[a], at_b.place) == 0 || written(shown_[b], at_a.place) == 0) continue;
+      if (displaced(at_a, at_b) || displaced(at_b, at_a)) continue;
       return Violation{Promise::whole_transactions,
                        reads(read, b) + " (" + wrote(shown_[b], read.cells[b].place) + ") and " +
                            places_[read.cells[a].place].name + " = " +
@@ -245,11 +245,9 @@ std::string HistoryChecker::reads(const Operation& read, std::size_t cell) const
 
 std::string HistoryChecker::wrote(WriteNumber write, Place place) const {
   const Operation& operation = transactions_[write].operation;
-  const auto& cells = operation.cells;
-  const auto cell = std::ranges::find(cells, place, &Cell::place);
-  const bool removed = cell == cells.end() || cell->value == 0;
+  const Value value = written(write, place);
   return sessions_[operation.session].client +
-         (removed ? " removed the value" : " wrote " + std::to_string(cell->value)) + " there at " +
+         (value == 0 ? " removed the value" : " wrote " + std::to_string(value)) + " there at " +
          nodes_[operation.node].name + " at " + seconds(operation.at);
 }
 

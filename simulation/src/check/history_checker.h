@@ -53,10 +53,10 @@ class HistoryChecker {
     Promise promise;
     std::string what;
   };
-  // Whether the write of `winner` beat the concurrent write of `shown` to the same register, but
-  // was replaced by a write that lost to it (docs/concepts/consistency.md, "Atomic transactions").
-  // The answer depends on timestamps, which a history does not contain.
-  using Displaced = std::function<bool(Value winner, const Cell& shown)>;
+  // Whether the transaction that wrote `winner` also beat the one that wrote `loser`, but was
+  // replaced there alone, by a write that lost (docs/concepts/consistency.md, "Atomic
+  // transactions"). The answer depends on timestamps, which a history does not contain.
+  using Displaced = std::function<bool(const Cell& winner, const Cell& loser)>;
 
   explicit HistoryChecker(std::vector<std::string> nodes);
 

@@ -137,13 +137,17 @@ bool Oracle::is_older(const OpRef& a, const OpRef& b) const {
          std::tie(second.time, second.replica, second.last);
 }
 
-bool Oracle::is_displaced(LeafIndex leaf, const Clock& clock, const Value& winner,
-                          const Value& loser) const {
-  Refs writes = visible(by_leaf_[leaf], dense(clock));
-  std::erase_if(writes, [&](const OpRef& ref) { return op(ref).kind != Op::Kind::write; });
+bool Oracle::is_displaced(const Clock& clock, const Reading& winner, const Reading& loser) const {
+  const Dense view = dense(clock);
   const auto value_of = [&](const OpRef& ref) -> const Value& { return op(ref).value; };
-  const auto won = std::ranges::find(writes, winner, value_of);
-  const auto lost = std::ranges::find(writes, loser, value_of);
+  const Refs at_winner = visible(by_leaf_[winner.leaf], view);
+  const auto kept = std::ranges::find(at_winner, winner.value, value_of);
+  if (kept == at_winner.end() || seen_by_any(*kept, at_winner)) return false;
+
+  Refs writes = visible(by_leaf_[loser.leaf], view);
+  std::erase_if(writes, [&](const OpRef& ref) { return op(ref).kind != Op::Kind::write; });
+  const auto won = std::ranges::find(writes, kept->commit, &OpRef::commit);
+  const auto lost = std::ranges::find(writes, loser.value, value_of);
   if (won == writes.end() || lost == writes.end()) return false;
   if (!is_older(*lost, *won) || saw(*lost, *won)) return false;
   return std::ranges::any_of(writes, [&](const OpRef& third) {

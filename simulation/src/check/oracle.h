@@ -91,10 +91,14 @@ class Oracle {
   std::optional<Difference> compare(const Document& document) const;
   // What was done to a cell, oldest first, a line each, with whether this clock includes it.
   std::vector<std::string> history(LeafIndex leaf, const Clock& clock) const;
-  // Whether, at `clock`, the register's write of `winner` is later than the concurrent write of
-  // `loser`, but was replaced by a write that is concurrent with `loser` and older than it.
-  bool is_displaced(LeafIndex leaf, const Clock& clock, const Value& winner,
-                    const Value& loser) const;
+  struct Reading {
+    LeafIndex leaf = 0;  // a register
+    Value value;
+  };
+  // Whether both readings can be correct at `clock`, although the transaction of `winner` wrote
+  // both registers and is later than the concurrent one of `loser`. It must be current in its own
+  // register, and replaced in the other by a write that is concurrent with `loser` and older.
+  bool is_displaced(const Clock& clock, const Reading& winner, const Reading& loser) const;
   std::size_t transactions() const { return commits_.size(); }
   // What a replica writes that, with this clock, answers the requests to it at a bounded counter.
   // `owns`: its id, and those that it has inherited.

@@ -2,7 +2,6 @@
 // other it does not say which one gives way: that the nodes do so alike the certificate shows.
 #include <algorithm>
 #include <set>
-#include <tuple>
 
 #include "check/oracle.h"
 

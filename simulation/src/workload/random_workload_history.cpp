@@ -48,11 +48,16 @@ void RandomWorkload::judge(const std::string& name, const Document& document,
                            const HistoryChecker::Operation& read) {
   SpaceState& space = state(name);
   // Only pairs have concurrent writers: each signature belongs to one session.
-  const auto displaced = [&](HistoryChecker::Value winner, const HistoryChecker::Cell& shown) {
-    const auto found = std::ranges::find(space.pairs, shown.place);
-    if (found == space.pairs.end()) return false;
+  const auto in_pairs = [&](const HistoryChecker::Cell& cell) -> std::optional<Oracle::Reading> {
+    const auto found = std::ranges::find(space.pairs, cell.place);
+    if (found == space.pairs.end()) return std::nullopt;
     const auto leaf = keys_->pair_first(0) + static_cast<LeafIndex>(found - space.pairs.begin());
-    return space.oracle->is_displaced(leaf, document.clock_with_retired(), winner, shown.value);
+    return Oracle::Reading{leaf, cell.value};
+  };
+  const auto displaced = [&](const auto& winner, const auto& loser) {
+    const auto won = in_pairs(winner);
+    const auto lost = in_pairs(loser);
+    return won && lost && space.oracle->is_displaced(document.clock_with_retired(), *won, *lost);
   };
   const auto wrong = space.history->read(read, displaced);
   if (!wrong) return;
