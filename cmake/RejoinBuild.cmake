@@ -168,7 +168,8 @@ endfunction()
 # the root of the repository, with the path of the command line in REJOIN_PROGRAM.
 function(rejoin_tests folder)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cpp)
-  rejoin_units(units 80000 ${sources})
+  # Larger units than the libraries have: each one instantiates GoogleTest and RapidCheck again.
+  rejoin_units(units 240000 ${sources})
   set(target ${folder}_tests)
   add_executable(${target} ${units})
   set(targets ${target})
