@@ -1,6 +1,7 @@
--- For wrk: sends the requests of a file in turn, and counts the answers that lack a text.
+-- For wrk: sends the requests of a file in turn, and checks that each response contains a text.
+-- The last line of the output is the rate, followed by a description of any errors.
 local requests, sent, expected, threads = {}, 0, "", {}
-wrong = 0
+wrong, first_wrong = 0, ""
 
 function setup(thread) table.insert(threads, thread) end
 
@@ -17,10 +18,17 @@ function request()
 end
 
 function response(status, _, body)
-  if status ~= 200 or not body:find(expected, 1, true) then wrong = wrong + 1 end
+  if status == 200 and body:find(expected, 1, true) then return end
+  wrong = wrong + 1
+  if wrong == 1 then first_wrong = status .. " " .. body:gsub("%c", " ") end
 end
 
 function done(summary)
   local lost = summary.errors.connect + summary.errors.read + summary.errors.write
-  print(summary.requests / summary.duration * 1e6, threads[1]:get("wrong") + lost)
+  local thread, errors = threads[1], {}
+  if lost > 0 then table.insert(errors, lost .. " socket errors") end
+  if thread:get("wrong") > 0 then
+    table.insert(errors, thread:get("wrong") .. " wrong responses, first " .. thread:get("first_wrong"))
+  end
+  print(summary.requests / summary.duration * 1e6, table.concat(errors, "; "))
 end

@@ -44,8 +44,9 @@ class Work:
         bodies.write_text("".join(self.body(key, value) + "\n" for value in VALUES for key in KEYS))
         wrk = ["wrk", "-t1", f"-c{connections}", "-d2", "-s", Path(__file__).with_name("load.lua")]
         wrk += ["-H", f"Authorization: Bearer {self.token}"] if self.token else []
-        rate, wrong = subprocess.check_output([*wrk, self.url, bodies, self.expected]).split()[-2:]
-        assert int(wrong) == 0, f"{int(wrong)} wrong answers of {self.url}"
+        output = subprocess.check_output([*wrk, self.url, bodies, self.expected], text=True)
+        rate, errors = output.splitlines()[-1].split("\t")
+        assert not errors, f"{self.url}, expected {self.expected}: {errors}"
         return float(rate)
 
 
@@ -124,11 +125,13 @@ def main() -> None:
         for _, write in stores.values():
             for key in KEYS:
                 wait_until(lambda write=write, key=key: write.once(key), write.url)
+        # No server has two consecutive runs. Webdis can send a response that was pending at the end
+        # of one run to a connection of the next.
         for connections in [1, 32] * 3:
-            for name, works in stores.items():
-                for kind, work in zip(["reads", "durable writes"], works, strict=True):
+            for index, kind in enumerate(["reads", "durable writes"]):
+                for name, works in stores.items():
                     rates[f"{kind}, {connections} at a time"][name].append(
-                        work.a_second(folder, connections)
+                        works[index].a_second(folder, connections)
                     )
     print("| a second |", " | ".join(stores), "|\n| --- | ---: | ---: | ---: |")
     for kind, row in rates.items():
