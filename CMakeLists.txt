@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(
   rejoin
-  VERSION 0.2.0
+  VERSION 0.3.0
   DESCRIPTION "Conflict-free replicated state for agents that come and go"
   LANGUAGES CXX)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
