@@ -16,8 +16,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::array<std::string_view, 4> kept_names = {"rejoin.", "history.db", "badge.json",
-                                                        "peers.json"};
+constexpr std::array<std::string_view, 5> kept_names = {"rejoin.", "history.db", "badge.json",
+                                                        "peers.json", "clock.json"};
 constexpr fs::perms of_others = fs::perms::group_all | fs::perms::others_all;
 
 // Only where there is something to take: a change is noted as one of the file.

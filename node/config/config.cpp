@@ -285,6 +285,7 @@ Result<NodeOptions> read_options(const toml::table& table, ConfigReading& proble
   top.milliseconds("member_away_after_ms", options.member_away_after, absence_ms_max);
   top.milliseconds("forget_after_ms", options.forget_after, absence_ms_max);
   top.milliseconds("clock_ahead_max_ms", options.clock_ahead_max);
+  top.milliseconds("clock_doubt_ms", options.clock_doubt, absence_ms_max);
   top.milliseconds("acknowledge_within_ms", options.acknowledge_within);
   top.bytes("link_bytes_per_second", options.link_bytes_per_second,
             {parse_bandwidth, bandwidth_hint});

@@ -268,6 +268,7 @@ Check check(const NodeOptions& options) {
       {"member_away_after_ms", options.member_away_after},
       {"forget_after_ms", options.forget_after},
       {"clock_ahead_max_ms", options.clock_ahead_max},
+      {"clock_doubt_ms", options.clock_doubt},
       {"acknowledge_within_ms", options.acknowledge_within}};
   for (const auto& [option, interval] : intervals) {
     if (interval.count() < 1) return Flaw{option, "must be at least 1"};

@@ -31,6 +31,7 @@ CoreOptions core_options(const NodeOptions& options) {
   core.member_away_after = options.member_away_after;
   core.forget_after = options.forget_after;
   core.clock_ahead_max = options.clock_ahead_max;
+  core.clock_doubt = options.clock_doubt;
   core.link_bytes_per_second = options.link_bytes_per_second;
   core.carried = options.carried;
   core.takes_rebases = true;

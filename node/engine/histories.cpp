@@ -107,14 +107,7 @@ history::Upkeep::Node Histories::node() {
     core->send_history(std::move(message));
     core.publish(true);
   };
-  // Not while it is wrong by those of others, who have a minute to tell theirs.
-  node.trusts_clock = [this](const std::string& space) {
-    const auto core = core_.read();
-    const std::vector<ClockFlaw> wrong = core->wrong_clocks(time_now());
-    if (std::ranges::find(wrong, options_.name, &ClockFlaw::node) != wrong.end()) return false;
-    return core->options().peers.empty() || !core->heard(space).empty() ||
-           std::chrono::steady_clock::now() - started_at_ > std::chrono::minutes(1);
-  };
+  node.trusted_millis = [this] { return core_.ask(&Core::trusted_millis, time_now()); };
   node.checkpoint = [this](const std::string& space, bool whole) {
     const auto core = core_.move();
     if (!keeps_history(*core, space)) return;

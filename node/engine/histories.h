@@ -51,7 +51,6 @@ class Histories {
   const NodeOptions& options_;
   SharedCore& core_;
   Watches& watches_;
-  const std::chrono::steady_clock::time_point started_at_ = std::chrono::steady_clock::now();
 
   mutable std::mutex mutex_;
   std::shared_ptr<history::Archive> archive_;

@@ -13,6 +13,7 @@
 #include "rejoin/node/key_file.h"
 #include "rejoin/transport/blocked_signals.h"
 #include "storage/badge_file.h"
+#include "storage/clock_file.h"
 
 namespace rejoin::node {
 namespace {
@@ -180,6 +181,7 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
   std::vector<Send> outbox;
   std::vector<Dial> dials;
   std::optional<Badge> badge;
+  std::optional<ClockRecord> clock_record;
   std::optional<std::string> known_peers;
   const bool looks_around = look_around_at_ <= time_now().monotonic;
   bool last = false;
@@ -200,6 +202,7 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
     outbox = take_sends(*core);
     std::ranges::move(core->take_dials(), std::back_inserter(dials));
     badge = core->badge();
+    if (looks_around || last) clock_record = core->take_clock_record(last);
     has_other_keys = core->keys_version() != keys_version_;
     core.publish(false);
     const Now now = time_now();
@@ -217,6 +220,7 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
     transport_->send(send.to, send.bytes);
   for (const Send& send : outbox) transport_->send_to_process(send.to, send.process, send.bytes);
   keep_known_peers(known_peers);
+  keep_clock_record(clock_record);
   if (looks_around || pack_at_ <= time_now().monotonic) pack_idle_cells();
   wake_at_ = std::min({wake_at_, pack_at_, discovery_.deadline()});
   return !last;
@@ -272,6 +276,13 @@ void NetworkThread::keep_badge(const std::optional<Badge>& badge) {
   if (options_.directory.empty()) return;
   if (auto saved = save_badge(options_.directory, *badge); !saved) {
     watches_.log({log_warn, "badge_not_kept", saved.error().to_string()});
+  }
+}
+
+void NetworkThread::keep_clock_record(const std::optional<ClockRecord>& record) {
+  if (!record || options_.directory.empty()) return;
+  if (auto saved = save_clock_record(options_.directory, *record); !saved) {
+    watches_.log({log_warn, "clock_not_saved", saved.error().to_string()});
   }
 }
 

@@ -96,6 +96,7 @@ class NetworkThread {
   void look_around();
   void pack_idle_cells();
   void keep_badge(const std::optional<Badge>& badge);
+  void keep_clock_record(const std::optional<ClockRecord>& record);
   void keep_known_peers(const std::optional<std::string>& text);
 
   const NodeOptions& options_;

@@ -15,6 +15,7 @@
 #include "rejoin/node/sqlite_storage.h"
 #include "rejoin/node/startup.h"
 #include "storage/badge_file.h"
+#include "storage/clock_file.h"
 
 namespace rejoin::node {
 namespace {
@@ -26,6 +27,7 @@ std::uint64_t random_word(std::random_device& device) {
 CoreOptions options_of_process(const NodeOptions& options) {
   CoreOptions core = core_options(options);
   core.badge = load_badge(options.directory);
+  core.clock_record = load_clock_record(options.directory);
   if (options.overlay && !options.overlay->discover.empty() && !core.badge->settled) {
     core.badge->cluster = std::min(core.badge->cluster, founding_cluster_number(options));
   }

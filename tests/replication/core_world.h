@@ -420,6 +420,7 @@ inline void World::check_released(const std::string& name, const Send& send) {
 }
 
 inline void World::drain(const std::string& name) {
+  if (auto record = core(name).take_clock_record(false)) machine(name).options.clock_record = record;
   Machine& machine = machines.at(name);
   if (check_gate) note_state(name);
   machine.options.badge = machine.core->badge();  // as its file has it

@@ -87,7 +87,7 @@ class ExpiryCollector : StoreWorker {
       const auto written = static_cast<std::int64_t>(entry.time.millis());
       if (written <= expiries_.now()) latest = std::max(latest, written);
     }
-    return expiries_.now() - latest < members_.patience.count();
+    return expiries_.trusted_now() - latest < members_.patience.count();
   }
 
   // Only who set it aside does, so that it comes back once. True when anything did.
@@ -132,11 +132,21 @@ class ExpiryCollector : StoreWorker {
     std::vector<NodeIndex> records;
     if (!members_.are_complete) return records;
     const auto [passed, seen] = common_vote();
-    for (const auto& [due, record] : expiries_.by_time()) {
-      if (due > passed || records.size() == collected_at_once_max) break;
+    const std::int64_t trusted = std::min(passed, expiries_.trusted_now());
+    const std::int64_t steady_since = expiries_.doubt().steady_since.time_since_epoch().count();
+    const Expiries::ByTime& all = expiries_.by_time();
+    for (auto at = all.begin(); at != all.end() && records.size() < collected_at_once_max;) {
+      const auto [due, record] = *at++;
+      if (due > passed) break;
+      // Beyond the trusted time, only a TTL that this node has seen run from start to end counts.
+      if (due > trusted && due <= steady_since) {
+        at = all.upper_bound({steady_since, no_node});
+        continue;
+      }
+      if (due > trusted && timetable_.first_set_at(record) < steady_since) continue;
       if (seen && !seen->includes(dots_of(record))) continue;
       if (awaits_dependents(due, record)) continue;
-      if (!is_needed(record, passed)) records.push_back(record);
+      if (!is_needed(record, due > trusted ? passed : trusted)) records.push_back(record);
     }
     return records;
   }
@@ -151,18 +161,19 @@ class ExpiryCollector : StoreWorker {
   Result<ExpiryCollection> vote() {
     ExpiryCollection outcome;
     ExpiryVote vote{0, {}, members_.lacking};
+    const std::int64_t now = expiries_.trusted_now();
     for (const auto& [due, record] : expiries_.by_time()) {
-      if (due > expiries_.now()) break;
+      if (due > now) break;
       if (awaits_dependents(due, record)) continue;
       const std::int64_t time =
           expiries_.is_of_copy(record) ? timetable_.lifetime_of_copy(record).until : due;
-      if (time <= expiries_.now()) vote.passed = std::max(vote.passed, time);
+      if (time <= now) vote.passed = std::max(vote.passed, time);
       vote.seen.join(dots_of(record));
       ++outcome.waiting;
     }
     RegisterRef own = votes_.reg(members_.self);
     const ExpiryVote before = ExpiryVote::of(own);
-    const bool stands = vote.passed <= before.passed && before.passed <= expiries_.now() &&
+    const bool stands = vote.passed <= before.passed && before.passed <= now &&
                         before.seen.includes(vote.seen) && before.lacking == vote.lacking;
     Status done;
     if (expiries_.by_time().empty()) {

@@ -48,8 +48,11 @@ Status expire_after(Transaction& transaction, const Path& path, std::chrono::mil
                       "set_time(); specify an absolute expiry time",
                       path.to_string());
   }
-  return expire_at(transaction, path,
-                   wall_time(now + std::min<std::int64_t>(span.count(), Lifetime::time_max)));
+  const std::int64_t until = now + std::min<std::int64_t>(span.count(), Lifetime::time_max);
+  if (until <= now) return expire_at(transaction, path, wall_time(until));
+  const Result<std::chrono::milliseconds> correction = ttl_correction(transaction.root());
+  if (!correction) return correction.error();
+  return expire_at(transaction, path, wall_time(until) + *correction);
 }
 
 Status persist(Transaction& transaction, const Path& path) {

@@ -105,8 +105,9 @@ Status Timetable::set_aside(NodeIndex mirror) {
   const Path path = expiries_.mirrored_path(mirror);
   const std::string copy = store_.writes.next_dot().full_name();
   Status done = note_renewals(mirror);
+  const NodeIndex expiry = expiries_.record_at(mirror);
   if (done)
-    done = write(mirror, copy, {expiries_.now(), expiries_.until(expiries_.record_at(mirror))});
+    done = write(mirror, copy, {expiries_.now(), expiries_.until(expiry), first_set_at(expiry)});
   if (done) done = copy_named(path, NodeTree::root, mirror_root(copy));
   if (done) done = copy_expiries(mirror, mirror_root(timetable_of_copy(copy)), false);
   if (done) done = remove_expired(mirror);
@@ -131,6 +132,15 @@ Lifetime Timetable::lifetime_of_copy(NodeIndex record) const {
     }
   }
   return copy;
+}
+
+std::int64_t Timetable::first_set_at(NodeIndex record) const {
+  std::int64_t first = Lifetime::endless;
+  for (const Entry& entry : std::get<Entries>(tree_.node(record).cell)) {
+    const Lifetime lifetime = Lifetime::of(entry.value);
+    first = std::min(first, expiries_.is_of_copy(record) ? lifetime.original_since : lifetime.since);
+  }
+  return first;
 }
 
 bool Timetable::was_too_early(NodeIndex record) const {

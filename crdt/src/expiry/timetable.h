@@ -24,6 +24,8 @@ class Timetable : StoreWorker {
   Status bring_back(NodeIndex record);
   // When it was set aside, and when it expires with the renewals that have come since.
   Lifetime lifetime_of_copy(NodeIndex record) const;
+  // When the expiry of this record, or of the entry that it is a copy of, was first set.
+  std::int64_t first_set_at(NodeIndex record) const;
   // Whether that copy had not expired after all.
   bool was_too_early(NodeIndex record) const;
 

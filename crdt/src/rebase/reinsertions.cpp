@@ -112,9 +112,9 @@ Status Reinsertions::record(Store& store, const DotRange& old_ids, const Dot& fi
 }
 
 Status Reinsertions::forget_older_than(Store& store, std::chrono::milliseconds age) {
+  const auto margin = static_cast<std::uint64_t>((age + store.expiries.doubt().ahead).count());
   const auto is_old = [&](const Entry& entry) {
-    return entry.time.millis() + static_cast<std::uint64_t>(age.count()) <
-           store.writes.time().millis();
+    return entry.time.millis() + margin < store.writes.time().millis();
   };
   for (const NodeIndex cell : reinsertion_cells(store)) {
     if (!std::ranges::all_of(std::get<Entries>(store.tree.node(cell).cell), is_old)) continue;

@@ -13,6 +13,7 @@ Value Lifetime::encoded() const {
   Writer out(bytes);
   out.varint(static_cast<std::uint64_t>(since));
   out.varint(until == endless ? 0 : static_cast<std::uint64_t>(until));
+  if (original_since != 0) out.varint(static_cast<std::uint64_t>(original_since));
   return Value::bytes(bytes);
 }
 
@@ -21,7 +22,8 @@ Lifetime Lifetime::of(const Value& value) {
   const auto first = static_cast<std::int64_t>(in.varint_at_most(time_max));
   const auto last = static_cast<std::int64_t>(in.varint_at_most(time_max));
   if (!value.is_bytes() || !in.ok()) return {};
-  return {first, last == 0 ? endless : last};
+  const auto original = static_cast<std::int64_t>(in.at_end() ? 0 : in.varint_at_most(time_max));
+  return {first, last == 0 ? endless : last, in.ok() ? original : 0};
 }
 
 // ---- The timetable ----

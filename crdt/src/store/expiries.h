@@ -5,6 +5,7 @@
 // aside (docs/internals/formats.md). This is an index of the records by time, and answers readers.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include "nodes/node_tree.h"
+#include "rejoin/crdt/clock_doubt.h"
 #include "store/changed_nodes.h"
 #include "store/memos.h"
 
@@ -30,6 +32,7 @@ struct Lifetime {
 
   std::int64_t since = 0;  // when the first expiry was given; renewals keep it
   std::int64_t until = endless;
+  std::int64_t original_since = 0;  // of a copy: `since` of the expired entry; 0: unknown
 
   Value encoded() const;
   static Lifetime of(const Value& value);  // endless where it is none
@@ -49,6 +52,10 @@ class Expiries {
   void set_pager(Pager* pager) { pager_ = pager; }
   std::int64_t now() const { return now_; }
   bool set_time(std::int64_t now);
+  const ClockDoubt& doubt() const { return doubt_; }
+  void set_doubt(const ClockDoubt& doubt) { doubt_ = doubt; }
+  // The time that is known to have passed. Only this one may cause a deletion.
+  std::int64_t trusted_now() const { return std::max<std::int64_t>(0, now_ - doubt_.ahead.count()); }
 
   // ---- What is shown. O(1) while nothing is due, else O(depth) ----
   bool is_any_due() const { return !by_time_.empty() && by_time_.begin()->first <= now_; }
@@ -111,6 +118,7 @@ class Expiries {
   ChangedNodes& changed_;
   Pager* pager_ = nullptr;
   std::int64_t now_ = 0;
+  ClockDoubt doubt_;
   int suspensions_ = 0;
   ByTime by_time_;
   std::unordered_map<NodeIndex, std::int64_t> until_;  // looked up, never iterated

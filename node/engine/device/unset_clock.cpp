@@ -15,7 +15,8 @@ constexpr std::uint64_t meant_expiry_millis_min = 1'750'000'000'000;
 
 std::string unset_clock_text(const Now& now) {
   return "the clock of this node has not been set (it shows " + time_text(now.wall_millis) +
-         "): until it is set, the node accepts all writes except relative expiry times (TTLs)";
+         "): until it is set or a peer reports the time, the node accepts all writes except "
+         "relative expiry times (TTLs)";
 }
 
 Status check_expiries(Transaction& transaction, const Now& now) {

@@ -153,8 +153,12 @@ std::vector<std::string> flaws_of(Runtime& runtime) {
     return out;
   }
   for (const ClockFlaw& clock : runtime.core().ask(&Core::wrong_clocks, time_now())) {
-    if (clock.node == runtime.options().name) out.push_back(clock.what);
+    if (clock.node != runtime.options().name) continue;
+    out.push_back(clock.what);
+    return out;
   }
+  const auto doubted = runtime.core().ask(&Core::doubted_clock, time_now());
+  if (doubted && doubted->is_certain) out.push_back(doubted->what);
   return out;
 }
 
@@ -163,6 +167,8 @@ std::vector<std::string> remarks_of(Runtime& runtime) {
   for (const ClockFlaw& clock : runtime.core().ask(&Core::wrong_clocks, time_now())) {
     if (clock.node != runtime.options().name) out.push_back(clock.what);
   }
+  const auto doubted = runtime.core().ask(&Core::doubted_clock, time_now());
+  if (doubted && !doubted->is_certain) out.push_back(doubted->what);
   std::ranges::move(runtime.core().ask(&Core::repaired_clocks, time_now()),
                     std::back_inserter(out));
   find_lagging_devices(runtime, out);

@@ -35,6 +35,7 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"member_away_after_ms", now.member_away_after == wanted.member_away_after},
       {"forget_after_ms", now.forget_after == wanted.forget_after},
       {"clock_ahead_max_ms", now.clock_ahead_max == wanted.clock_ahead_max},
+      {"clock_doubt_ms", now.clock_doubt == wanted.clock_doubt},
       {"link_bytes_per_second", now.link_bytes_per_second == wanted.link_bytes_per_second},
       {"acknowledge_within_ms", now.acknowledge_within == wanted.acknowledge_within},
       {"shutdown_delay_ms", now.shutdown_delay == wanted.shutdown_delay},

@@ -11,7 +11,6 @@ namespace {
 constexpr std::size_t inbox_max = 64;
 constexpr std::size_t answer_bytes_max = 256u << 10;
 constexpr std::chrono::seconds pause_after_trouble{10};
-constexpr std::chrono::milliseconds look_at_clock_again{100};
 
 std::chrono::microseconds now() {
   return std::chrono::duration_cast<std::chrono::microseconds>(
@@ -111,11 +110,9 @@ Upkeep::Micros Upkeep::work() {
 }
 
 Upkeep::Micros Upkeep::work(const std::string& name, Space& space) {
-  const bool is_due = space.window.due() <= now();
-  // A clock that is ahead for a moment must not make everything old.
-  const bool waits = is_due && !node_.trusts_clock(name);
-  if (is_due && !waits) {
-    const auto wanted = space.window.work(now(), wall_time());
+  if (space.window.due() <= now()) {
+    const HybridTime trusted = HybridTime::from_millis(node_.trusted_millis());
+    const auto wanted = space.window.work(now(), wall_time(), trusted);
     if (!wanted.ok()) {
       say("history_window_stays", name, "", wanted.error());
       return now() + pause_after_trouble;
@@ -132,7 +129,7 @@ Upkeep::Micros Upkeep::work(const std::string& name, Space& space) {
     }
     if (*question) node_.send(**std::move(question));
   }
-  return std::min(waits ? now() + look_at_clock_again : space.window.due(), space.backfill.due());
+  return std::min(space.window.due(), space.backfill.due());
 }
 
 void Upkeep::say(const char* event, const std::string& space, const std::string& peer,

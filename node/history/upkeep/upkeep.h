@@ -25,7 +25,7 @@ class Upkeep {
     std::function<std::vector<std::string>(const std::string& space)> peers;  // that are heard
     std::function<void(HistoryMessage)> send;
     std::function<void(const std::string& space, bool whole)> checkpoint;
-    std::function<bool(const std::string& space)> trusts_clock;  // what is old by it is old
+    std::function<std::uint64_t()> trusted_millis;  // Core::trusted_millis()
     std::function<void(const LogEntry&)> log;
   };
   // The archive must outlive it.

@@ -27,9 +27,9 @@ Micros pause(const HistoryPolicy& policy) {
 
 }  // namespace
 
-Result<Archive::Checkpoint> Window::work(Micros now, HybridTime wall) {
+Result<Archive::Checkpoint> Window::work(Micros now, HybridTime wall, HybridTime trusted) {
   due_ = now;
-  auto more = archive_.move_window(space_, wall);
+  auto more = archive_.move_window(space_, trusted);
   if (!more.ok()) return std::move(more).error();
   if (*more) return Archive::Checkpoint::none;
   const HistoryPolicy policy = archive_.policy(space_);

@@ -17,8 +17,9 @@ class Window {
   // `space` of this archive, which may keep everything.
   Window(Archive& archive, std::string space) : archive_(archive), space_(std::move(space)) {}
 
-  // Does a bounded part of what there is to do. What the storage is asked for now.
-  Result<Archive::Checkpoint> work(Micros now, HybridTime wall);
+  // Does a bounded part of what there is to do. What the storage is asked for now. The age of
+  // events is measured from the trusted time.
+  Result<Archive::Checkpoint> work(Micros now, HybridTime wall, HybridTime trusted);
   // When work() wants to be called next; Micros::max() when never, until look_again().
   Micros due() const { return due_; }
   // The policy may have changed, or something came without its events.

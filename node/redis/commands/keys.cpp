@@ -125,7 +125,8 @@ void expire_key(Call& call) {
   const ExpireConditions conditions(call);
   std::int64_t ms = 0;
   if (__builtin_mul_overflow(call.integer(2), UnitMs, &ms) ||
-      __builtin_add_overflow(ms, IsAbsolute ? 0 : call.now_ms(), &ms)) {
+      __builtin_add_overflow(ms, IsAbsolute ? 0 : (ms > 0 ? call.ttl_start_ms() : call.now_ms()),
+                             &ms)) {
     fail("ERR invalid expire time in '" + call.lower_case(0) + "' command");
   }
   const Key key = call.key(call[1]);

@@ -60,7 +60,7 @@ struct SetOptions {
     if (!time) return std::nullopt;
     std::int64_t ms = to_integer(*time);
     if (ms <= 0 || __builtin_mul_overflow(ms, expiry_option[0] == 'e' ? 1000 : 1, &ms) ||
-        __builtin_add_overflow(ms, expiry_option.ends_with("at") ? 0 : call.now_ms(), &ms)) {
+        __builtin_add_overflow(ms, expiry_option.ends_with("at") ? 0 : call.ttl_start_ms(), &ms)) {
       fail("ERR invalid expire time in '" + call.lower_case(0) + "' command");
     }
     return ms;

@@ -3,6 +3,7 @@
 #include <cmath>
 
 #include "redis/execution/batch.h"
+#include "rejoin/crdt/clock_doubt.h"
 #include "rejoin/crdt/types/subtree.h"
 
 namespace rejoin::node::redis {
@@ -40,6 +41,12 @@ void Call::reply_value(const Value& value) {
 }
 
 std::int64_t Call::now_ms() const { return batch_.now_ms_; }
+
+std::int64_t Call::ttl_start_ms() const {
+  const Result<std::chrono::milliseconds> correction = ttl_correction(read());
+  check(correction);
+  return now_ms() + correction->count();
+}
 
 std::int64_t Call::database_number() const {
   return static_cast<std::int64_t>(batch_.database_.number);

@@ -90,6 +90,7 @@ class Sources;
 class Spaces;
 class Succession;
 class SyncWindow;
+class Timekeeper;
 class Timers;
 class Transfers;
 class Uplink;

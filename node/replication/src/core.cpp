@@ -27,6 +27,7 @@ Status Core::Impl::open(StoredSpace& stored) {
     if (peer.incarnation != 0) holdings.expect_takeover(space, peer);
   }
   context.clock.restore(stored.last_time);
+  timekeeper.note_stored_write(stored.last_time);
   clocks.compare_with_events(space);
   own_ids.was_loaded(space);
   if (space.name == local_space) return {};
@@ -144,6 +145,7 @@ const char* Core::receive(const std::string& from, std::string_view bytes, Now n
 
 void Core::tick(Now now) {
   impl_->set_time(now);
+  impl_->timekeeper.update();
   impl_->scheduler.tick();
 }
 
@@ -308,6 +310,10 @@ std::vector<HistoryMessage> Core::take_history() { return impl_->inbox.take_hist
 std::vector<Load> Core::take_loads() { return impl_->loads.take(); }
 
 std::vector<RemovedSpace> Core::take_removed() { return impl_->removals.take(); }
+
+std::optional<ClockRecord> Core::take_clock_record(bool is_last) {
+  return impl_->timekeeper.take_record(is_last);
+}
 
 std::chrono::microseconds Core::next_deadline() const { return impl_->scheduler.deadline(); }
 

@@ -9,6 +9,7 @@
 //   transfers/    states and deltas in chunks, and disk-to-disk copies
 //   sending/      the durability barrier and flow control
 //   garbage/      stability, garbage collection and expiry
+//   time/         how far the wall clock can be trusted
 //   fleet/        devices and their permissions, and leaves that are absent for long
 #pragma once
 
@@ -55,6 +56,7 @@
 #include "space/spaces.h"
 #include "space/succession.h"
 #include "space/sync_window.h"
+#include "time/timekeeper.h"
 #include "timers.h"
 #include "transfers/copies.h"
 #include "transfers/sources.h"
@@ -87,16 +89,18 @@ struct Core::Impl {
   OwnIds own_ids{context, {changes, log, retirement, spaces, succession, visibility}};
   Succession succession{
       context, {broadcast, commits, exchange, holdings, membership, own_ids, peers, spaces}};
-  Peers peers{
-      context,
-      {broadcast, census, clocks, collection, devices, exchange, holdings, identities, idle,
-       membership, neighbours, rebases, registry, retirement, sender, spaces, transfers, uplink}};
+  Peers peers{context,
+              {broadcast, census, clocks, collection, devices, exchange, holdings, identities, idle,
+               membership, neighbours, rebases, registry, retirement, sender, spaces, timekeeper,
+               transfers, uplink}};
+  Timekeeper timekeeper{context, {peers}};
   Identities identities{context, {commits, idle, own_ids, peers, sender, spaces}};
   WallClocks clocks{context, {holdings, identities, log, peers, spaces}};
   Holdings holdings{context, {peer_clocks}};
   Membership membership{context,
                         {absences, census, collection, commits, exchange, holdings, interest,
-                         neighbours, own_ids, peers, retirement, sender, spaces, succession}};
+                         neighbours, own_ids, peers, retirement, sender, spaces, succession,
+                         timekeeper}};
   Neighbours neighbours{context, {devices, exchange, interest, membership, peers, sender, uplink}};
   Departure departure{context, {holdings, membership, neighbours, peers, spaces, visibility}};
   Interest interest{context,
@@ -139,8 +143,9 @@ struct Core::Impl {
   Retirement retirement{context,
                         {broadcast, census, changes, collection, exchange, holdings, log,
                          membership, peer_clocks, peers, reports, spaces, timers}};
-  Expiry expiry{context,
-                {changes, commits, holdings, membership, peers, registry, spaces, visibility}};
+  Expiry expiry{
+      context,
+      {changes, commits, holdings, membership, peers, registry, spaces, timekeeper, visibility}};
   Sender sender{context, {devices, exchange, idle, inbox, log, peers, spaces, window}};
   Visibility visibility{context, {devices, holdings, membership, rebases, spaces}};
   Commits commits{context,

@@ -239,6 +239,12 @@ std::vector<std::string> Core::repaired_clocks(Now now) const {
   return impl_->clocks.repaired(now);
 }
 
+std::uint64_t Core::trusted_millis(Now now) const { return impl_->timekeeper.at(now).millis(); }
+
+std::optional<ClockFlaw> Core::doubted_clock(Now now) const {
+  return impl_->timekeeper.at(now).describe(options().name, impl_->timekeeper.has_peers());
+}
+
 std::vector<std::string> Core::peer_problems(Now now) const {
   std::vector<std::string> problems = impl_->identities.duplicate_names();
   if (std::string limit = impl_->neighbours.leaf_limit_problem(now); !limit.empty()) {

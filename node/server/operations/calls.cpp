@@ -4,6 +4,7 @@
 #include <charconv>
 #include <functional>
 
+#include "rejoin/crdt/clock_doubt.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/limits.h"
@@ -46,6 +47,17 @@ std::int64_t written_ms(const RegisterView& cell) {
       std::ranges::max(cell.siblings(), {}, &Sibling::time).time.millis());
 }
 
+std::int64_t called_ms(const RegisterView& cell) {
+  std::int64_t latest = written_ms(cell);
+  for (const Sibling& last : cell.siblings()) {
+    Reader in(last.value.contents());
+    (void)in.zigzag();
+    (void)in.varint();
+    if (!in.at_end()) latest = std::max(latest, in.zigzag());
+  }
+  return latest;
+}
+
 // O(clients), so a few times an hour.
 Status forget_old_clients(MapRef calls, std::int64_t now_ms) {
   RegisterRef looked = calls.reg("", Type::multi_register);
@@ -53,11 +65,12 @@ Status forget_old_clients(MapRef calls, std::int64_t now_ms) {
     return {};
   std::vector<std::pair<std::int64_t, std::string>> clients;
   for (const auto& [name, type] : calls.children()) {
-    if (type == Type::reg) clients.emplace_back(written_ms(calls.reg(name)), name);
+    if (type == Type::reg) clients.emplace_back(called_ms(calls.reg(name)), name);
   }
   std::ranges::sort(clients);
+  const std::int64_t kept_from = now_ms - (clock_doubt(calls).ahead + calls_kept_for).count();
   for (std::size_t i = 0; i + calls_kept_min < clients.size(); ++i) {
-    if (now_ms - clients[i].first <= calls_kept_for.count()) break;
+    if (clients[i].first >= kept_from) break;
     if (i == calls_forgotten_at_once) return {};  // the next new client goes on
     for (const Type type : {Type::reg, Type::map}) {
       if (auto removed = calls.remove(clients[i].second, type); !removed) return removed;
@@ -104,6 +117,8 @@ Status remember(MapRef root, const Call& call, const OperationResults& results,
   Writer out(bytes);
   out.zigzag(call.number);
   out.varint(results.size());
+  const auto behind = clock_doubt(root).behind.value_or(std::chrono::milliseconds(0));
+  if (behind.count() > 0) out.zigzag(now_ms + behind.count());
   RegisterRef last = calls.reg(call.client);
   if (!last.exists()) {
     if (auto forgotten = forget_old_clients(calls, now_ms); !forgotten) return forgotten;

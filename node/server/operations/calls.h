@@ -1,7 +1,8 @@
 // The last write of each client, so that it can be repeated without being done twice. It is noted
 // in the write's own event: no crash keeps the one without the other.
 //
-//   /rejoin.calls/register:<client>        its number, and how many results it had
+//   /rejoin.calls/register:<client>        its number, how many results it had and, if the writer's
+//                                          clock was behind, the time according to its peers
 //                 map:<client>/<path>/<n>  its n-th result, under the path that this is content of
 //                 multi_register:          written when clients were last looked at to be forgotten
 #pragma once

@@ -28,7 +28,8 @@ using WallTime = std::chrono::sys_time<std::chrono::milliseconds>;
 // nothing where nothing is shown. `invalid_argument` unless the path names a child of a map below
 // maps, `out_of_range` for a time before 1970 or after 9999. O(depth + log expiries).
 Status expire_at(Transaction& transaction, const Path& path, WallTime time);
-// The same, counted from the document's time; `invalid_argument` where it was told none.
+// The same, counted from the document's time; `invalid_argument` where it was told none. If that
+// time is behind, the TTL is corrected or refused as `busy` (rejoin/crdt/clock_doubt.h).
 Status expire_after(Transaction& transaction, const Path& path, std::chrono::milliseconds span);
 // Ends the path's own expiry, and wins over concurrent ones.
 Status persist(Transaction& transaction, const Path& path);

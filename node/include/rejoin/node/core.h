@@ -22,6 +22,7 @@
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/transaction.h"
 #include "rejoin/node/affinity.h"
+#include "rejoin/node/clock_record.h"
 #include "rejoin/node/devices.h"
 #include "rejoin/node/history_policy.h"
 #include "rejoin/node/storage.h"
@@ -50,6 +51,7 @@ inline constexpr std::chrono::seconds refute_within{3};
 inline constexpr std::chrono::hours member_away_after{7 * 24};
 inline constexpr std::chrono::hours forget_after{24};
 inline constexpr std::chrono::seconds clock_ahead_max{60};
+inline constexpr std::chrono::hours clock_doubt{24};
 }  // namespace defaults
 
 // Least and greatest budget of a link: enough for chunks that are not all envelope, and a terabyte.
@@ -215,6 +217,11 @@ struct CoreOptions {
   std::vector<DeviceRule> devices = {};
 
   bool takes_attachments = false;  // the host handles take_attachments()
+
+  // For how long a forward jump of the wall clock deletes nothing, unless a peer confirms it.
+  std::chrono::microseconds clock_doubt = defaults::clock_doubt;
+  // The last one from Core::take_clock_record(), of an earlier process on this store.
+  std::optional<ClockRecord> clock_record = {};
 };
 
 struct SpaceOptions {
@@ -576,6 +583,8 @@ class Core {
   std::vector<RemovedSpace> take_removed();
   // As it is to be kept now; nothing where CoreOptions had none.
   const std::optional<Badge>& badge() const;
+  // The record to store, if a new one is due. `is_last`: the process is stopping.
+  std::optional<ClockRecord> take_clock_record(bool is_last);
   // When tick() wants to be called next; microseconds::max() when never.
   std::chrono::microseconds next_deadline() const;
 
@@ -595,6 +604,11 @@ class Core {
   // right for less than an hour.
   std::vector<ClockFlaw> wrong_clocks(Now now) const;
   std::vector<std::string> repaired_clocks(Now now) const;
+  // The latest time that is known to have passed, in ms since 1970. Anything that deletes by age
+  // must use it instead of the wall clock.
+  std::uint64_t trusted_millis(Now now) const;
+  // Why this node does not rely on its own wall clock; unset if it does.
+  std::optional<ClockFlaw> doubted_clock(Now now) const;
   // Describes the duplicate node names, refused clusters, limits, missing permissions and absent
   // members that currently affect this node.
   std::vector<std::string> peer_problems(Now now) const;

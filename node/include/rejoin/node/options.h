@@ -158,6 +158,8 @@ struct NodeOptions {
   // Node::drain() keeps serving for the delay, and then takes at most the timeout.
   std::chrono::milliseconds shutdown_delay{0};
   std::chrono::milliseconds shutdown_timeout{5000};
+  // For how long a forward jump of the wall clock deletes nothing, unless a peer confirms it.
+  std::chrono::milliseconds clock_doubt = defaults::clock_doubt;
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;

@@ -10,6 +10,7 @@
 #include "peers/visibility.h"
 #include "space/commits.h"
 #include "space/spaces.h"
+#include "time/timekeeper.h"
 
 namespace rejoin::node {
 
@@ -31,6 +32,7 @@ WallTime wall_time_of(const Now& now) {
 void Expiry::tell_time(SpaceReplica& space) {
   const WallTime wall = wall_time_of(context_.now);
   told_ = std::max(told_, wall);
+  set_clock_doubt(space.document, uses_.timekeeper.doubt());
   if (!set_time(space.document, wall)) return;
   uses_.changes.shown(space);
   if (const auto found = spaces_.find(space.index); found != spaces_.end()) {

@@ -22,6 +22,7 @@ class Expiry : Part {
     Peers& peers;
     Registry& registry;
     Spaces& spaces;
+    Timekeeper& timekeeper;
     Visibility& visibility;
   };
   Expiry(Context& context, const Uses& uses) : Part(context), uses_(uses) {}

@@ -20,6 +20,7 @@
 #include "space/own_ids.h"
 #include "space/spaces.h"
 #include "space/succession.h"
+#include "time/timekeeper.h"
 
 namespace rejoin::node {
 
@@ -160,7 +161,7 @@ void Membership::read_members() {
 // A wall clock that was far ahead holds nothing up for longer than a right one would.
 void Membership::read_patience(const MapView& root) {
   const std::optional<Value> until = root.reg(complete_from_name, Type::max_register).get();
-  const auto wall = static_cast<std::int64_t>(context_.now.wall_millis);
+  const auto wall = static_cast<std::int64_t>(uses_.timekeeper.update().millis());
   if (is_listed_ || !until || !until->is_integer() || until->as_integer() <= wall) return;
   if (std::exchange(patient_until_, until->as_integer()) == until->as_integer()) return;
   using std::chrono::milliseconds;

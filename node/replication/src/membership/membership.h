@@ -34,6 +34,7 @@ class Membership : Part {
     Sender& sender;
     Spaces& spaces;
     Succession& succession;
+    Timekeeper& timekeeper;
   };
   Membership(Context& context, const Uses& uses)
       : Part(context),

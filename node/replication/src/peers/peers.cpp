@@ -22,6 +22,7 @@
 #include "rejoin/crdt/codec.h"
 #include "sending/sender.h"
 #include "space/spaces.h"
+#include "time/timekeeper.h"
 #include "transfers/transfers.h"
 
 namespace rejoin::node {
@@ -177,6 +178,7 @@ transport::Terms Peers::terms_for(const Peer& peer) const {
 
 void Peers::note_terms(const Peer& peer, const transport::Hello& hello) {
   if (!hello.self) return;
+  uses_.timekeeper.note_peer_clock(peer, hello.self->clock);
   if (peer.is_device) {
     uses_.devices.note_introduction(peer, *hello.self);
   } else {
@@ -211,7 +213,7 @@ void Peers::void_challenge(const Peer& peer) {
 void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello) {
   Identities& identities = uses_.identities;
   if (from.is_device && !uses_.devices.accepts(from, sender, hello)) return;
-  // What a device says of disks, clusters and clocks has no effect here.
+  // What a device says of disks and clusters has no effect, and its clock only in Timekeeper.
   const bool is_believed = hello.self && !from.is_device;
   if (is_believed && !identities.admits(from, sender, *hello.self)) return;
   const bool answered = hello.answer != 0 && (hello.answer == from.challenge);

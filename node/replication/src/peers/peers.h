@@ -40,6 +40,7 @@ class Peers : Part {
     Retirement& retirement;
     Sender& sender;
     Spaces& spaces;
+    Timekeeper& timekeeper;
     Transfers& transfers;
     Uplink& uplink;
   };

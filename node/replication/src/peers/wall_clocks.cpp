@@ -11,6 +11,7 @@
 #include "rejoin/node/time_text.h"
 #include "space/log.h"
 #include "space/spaces.h"
+#include "time/span_text.h"
 
 namespace rejoin::node {
 
@@ -23,15 +24,6 @@ constexpr std::size_t right_clocks_named_max = 3;
 std::int64_t clock_base(std::uint64_t wall_millis, Micros monotonic) {
   return static_cast<std::int64_t>(wall_millis) -
          std::chrono::duration_cast<std::chrono::milliseconds>(monotonic).count();
-}
-
-std::string apart_text(std::int64_t millis) {
-  constexpr std::int64_t second = 1000, hour = 3600 * second, day = 24 * hour;
-  const std::int64_t apart = std::abs(millis);
-  const auto in = [&](std::int64_t unit) { return std::to_string((apart + unit / 2) / unit); };
-  return apart < 2 * hour  ? in(second) + " s"
-         : apart < 3 * day ? in(hour) + " h"
-                           : in(day) + " days";
 }
 
 std::string names_of_right(const std::vector<const ShownClock*>& right) {
@@ -63,7 +55,7 @@ std::vector<ClockFlaw> judge(std::vector<ShownClock> clocks, std::chrono::millis
     if (agree(right, shown)) continue;
     const std::int64_t ahead = shown.base - right.base;
     flaws.push_back({shown.node,
-                     "the clock of " + shown.node + " is " + apart_text(ahead) +
+                     "the clock of " + shown.node + " is " + span_text(ahead) +
                          (ahead > 0 ? " ahead of " : " behind ") + names_of_right(all_right) +
                          (is_known ? "" : "; one of the two is wrong"),
                      is_known});
