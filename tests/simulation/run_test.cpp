@@ -49,6 +49,7 @@ TEST(Run, seeds_of_big_catch_up_pass) { expect_seeds_pass("big_catch_up", 10); }
 TEST(Run, seeds_of_several_sources_pass) { expect_seeds_pass("several_sources", 10); }
 TEST(Run, seeds_of_unlisted_ring_pass) { expect_seeds_pass("unlisted_ring", 30); }
 TEST(Run, seeds_of_absent_devices_pass) { expect_seeds_pass("absent_devices", 60); }
+TEST(Run, seeds_of_wrong_clocks_pass) { expect_seeds_pass("wrong_clocks", 30); }
 TEST(Run, seeds_of_absent_sites_pass) { expect_seeds_pass("absent_sites", 60); }
 TEST(Run, seeds_of_absent_leaves_pass) { expect_seeds_pass("absent_leaves", 40); }
 TEST(Run, seeds_of_rogue_device_pass) { expect_seeds_pass("rogue_device", 100); }

@@ -14,7 +14,7 @@ constexpr int catalogue_entries = 8;
 }  // namespace
 
 Fleet::Fleet(World& world, const Scenario& scenario, const Random& random)
-    : world_(world), layout_(scenario), random_(random) {}
+    : world_(world), layout_(scenario), random_(random), deadlines_(scenario) {}
 
 std::set<NodeIndex> Fleet::members() const {
   if (!options_.rules) return {};
@@ -67,6 +67,7 @@ void Fleet::restarted(NodeIndex node) {
 }
 
 void Fleet::disk_lost(NodeIndex node) {
+  deadlines_.forget(node);
   writes_.note_disk_loss(node, layout_.role(node) == FleetRole::hub, running_hubs());
 }
 
@@ -145,6 +146,7 @@ void Fleet::be_absent(const FleetLayout::Site& site, Duration lasts) {
     in_the_end([this, node = site.front(), restore = world_.clones_.snapshot(site.front())] {
       if (!restore || !restore()) return;
       world_.count("backups restored", 1);
+      deadlines_.forget(node);
       world_.restart(node);
     });
   } else {
@@ -223,8 +225,9 @@ void Fleet::watch() {
   hub_cells_max_ = std::max(hub_cells_max_, cells);
   hub_bytes_max_ = std::max(hub_bytes_max_, bytes);
   if (world_.healing()) return;
-  world_.after(std::max(Duration(1), world_.scenario_.duration / watches_per_run),
-               [this] { watch(); });
+  const Duration interval = std::max(Duration(1), world_.scenario_.duration / watches_per_run);
+  deadlines_.observe(world_.all_hosts(), interval);
+  world_.after(interval, [this] { watch(); });
 }
 
 void Fleet::note_send(const Host& from, NodeIndex to, const node::Send& send) {
@@ -259,6 +262,9 @@ bool Fleet::note(Host& host, const node::Notice& notice) {
   }
   if (notice.kind == node::Notice::Kind::changed && !node::is_system_space(notice.space)) {
     world_.checks_.certify(host, notice.space);
+    if (const auto wrong = deadlines_.check(host, notice.space, world_.now())) {
+      world_.fail(Promise::deadlines, *wrong);
+    }
   }
   return true;
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "fleet/deadlines.h"
 #include "fleet/layout.h"
 #include "fleet/rogue.h"
 #include "fleet/shop_writes.h"
@@ -73,7 +74,8 @@ class Fleet final : public Workload {
   const FleetLayout layout_;
   const FleetOptions& options_ = layout_.options();
   Random random_;
-  ShopWrites writes_;
+  Deadlines deadlines_;
+  ShopWrites writes_{deadlines_};
   std::map<NodeIndex, Rogue> rogues_;
   std::set<NodeIndex> off_;
   std::map<NodeIndex, Duration> cut_off_;  // since when

@@ -115,6 +115,7 @@ std::string Fleet::wrong_status(const Host& hub) const {
 }
 
 void Fleet::finished() {
+  if (deadlines_.checks() > 0) world_.count("entries hidden by a wrong clock", deadlines_.checks());
   world_.count("hub cells at the peak", hub_cells_max_);
   world_.count("hub bytes at the peak", hub_bytes_max_);
   for (const FleetLayout::Space& space : layout_.spaces()) {

@@ -28,9 +28,12 @@ Status open_session(Transaction& transaction, const std::string& label, Duration
 // ---- Writing ----
 
 Status ShopWrites::add_expiring(Host& host, const std::string& space, Duration ttl) {
-  return host.transact(space, "", [&](Transaction& transaction) {
-    return open_session(transaction, next_label(), ttl);
-  });
+  const std::string label = next_label();
+  const auto committed = host.transact(
+      space, "", [&](Transaction& transaction) { return open_session(transaction, label, ttl); });
+  if (committed)
+    deadlines_.add(host, space, session_path(label), committed->event->id(), now_ + ttl);
+  return committed;
 }
 
 Status ShopWrites::write(Host& host, const std::string& space, Duration ttl, Random& random) {
@@ -54,6 +57,9 @@ Status ShopWrites::write(Host& host, const std::string& space, Duration ttl, Ran
   });
   if (committed && committed->event && write.kind != Kind::other) {
     write.dot = committed->event->id();
+    if (write.kind == Kind::session) {
+      deadlines_.add(host, space, session_path(write.label), write.dot, now_ + ttl);
+    }
     spaces_[space].push_back(std::move(write));
   }
   return committed;

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "fleet/deadlines.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/simulation/cluster.h"
 #include "rejoin/simulation/random.h"
@@ -18,6 +19,8 @@ namespace rejoin::simulation {
 // state or among the held writes, once; and a label that was removed must not be there.
 class ShopWrites {
  public:
+  explicit ShopWrites(Deadlines& deadlines) : deadlines_(deadlines) {}
+
   // These return the outcome of the transaction.
   Status write(Host& host, const std::string& space, Duration ttl, Random& random);
   Status add_expiring(Host& host, const std::string& space, Duration ttl);
@@ -58,6 +61,7 @@ class ShopWrites {
   static std::string wrong_entry(const Writes& writes, const Write& write, std::size_t shown);
   static std::string wrong_session(const Write& write, const Document& document);
 
+  Deadlines& deadlines_;
   std::map<std::string, Writes> spaces_;
   std::uint64_t labels_ = 0;
   Duration now_{0};

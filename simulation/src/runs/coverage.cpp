@@ -38,6 +38,7 @@ constexpr const char* run_states[] = {
     "devices revoked",
     "duplicate names reported",
     "entries expired",
+    "entries hidden by a wrong clock",
     "hub bytes at the peak",
     "hub cells at the peak",
     "large values written",

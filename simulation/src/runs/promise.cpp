@@ -40,6 +40,9 @@ constexpr std::array<PromiseWords, promises> words = {{
     {"survival", "the process does not crash or fail an assertion"},
     {"goal", "the deployment meets its goals"},
     {"permissions", "a device reads and changes nothing beyond its rule"},
+    {"deadlines",
+     "nothing is deleted before its true deadline while a correct clock is reachable, or within "
+     "the period of doubt"},
 }};
 
 }  // namespace

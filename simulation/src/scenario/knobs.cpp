@@ -168,6 +168,10 @@ const std::vector<Knob>& knobs_in_order() {
        false,
        {512, 512},
        [](CoreOptions& o, std::uint64_t v) { o.digests_per_message = size(v); }},
+      {"clock_doubt",
+       true,
+       {1 * s, 60 * s},
+       [](CoreOptions& o, std::uint64_t v) { o.clock_doubt = micros(v); }},
   };
   return knobs;
 }

@@ -76,7 +76,7 @@ void read_planned(TomlTable table, Scenario& scenario) {
   table.read("nodes", fault.nodes);
   fault.nodes = with_groups_spelled_out(scenario, fault.nodes);
   if (fault.kind == FaultKind::clock_jump) table.read("jump", fault.jump);
-  if (!is_momentary(fault.kind)) {
+  if (!is_momentary(fault.kind) || (fault.kind == FaultKind::clock_jump && table.has("lasts"))) {
     if (!table.has("lasts")) table.problem("fault.lasts: is required (the duration of the fault)");
     table.read("lasts", fault.lasts);
   }
@@ -130,7 +130,7 @@ RandomFault read_random(TomlTable table, const Scenario& scenario) {
     table.problem("every", "random_fault.every: must be at least 1ms");
   }
   if (fault.kind == FaultKind::clock_jump) table.read("jump", fault.jump);
-  if (!is_momentary(fault.kind)) {
+  if (!is_momentary(fault.kind) || (fault.kind == FaultKind::clock_jump && table.has("lasts"))) {
     if (!table.has("lasts"))
       table.problem("random_fault.lasts: is required (the duration of the fault)");
     table.read("lasts", fault.lasts);

@@ -239,7 +239,8 @@ void write_planned(Table table, const PlannedFault& fault) {
   table.line("kind", toml_text(to_string(fault.kind)));
   table.line("at", written(fault.at));
   if (fault.kind == FaultKind::clock_jump) table.line("jump", written(fault.jump));
-  if (!is_momentary(fault.kind)) table.line("lasts", written(fault.lasts));
+  const bool is_corrected = fault.kind == FaultKind::clock_jump && fault.lasts > Duration(0);
+  if (!is_momentary(fault.kind) || is_corrected) table.line("lasts", written(fault.lasts));
   table.line("nodes", written_list(fault.nodes));
 }
 
@@ -267,7 +268,8 @@ void write_random(Table table, const RandomFault& fault) {
   table.line("kind", toml_text(to_string(fault.kind)));
   table.line("every", written(fault.every));
   if (fault.kind == FaultKind::clock_jump) table.line("jump", written(fault.jump));
-  if (!is_momentary(fault.kind)) table.line("lasts", written(fault.lasts));
+  const bool is_corrected = fault.kind == FaultKind::clock_jump && fault.lasts.high > Duration(0);
+  if (!is_momentary(fault.kind) || is_corrected) table.line("lasts", written(fault.lasts));
 }
 
 void write_provider(Table table, const Provider& provider) {

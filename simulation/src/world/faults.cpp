@@ -91,7 +91,7 @@ void Faults::start() {
             if (fault.kind == FaultKind::pause) pause(node, fault.lasts);
             if (fault.kind == FaultKind::slow) slow_down(node, fault.lasts);
             if (fault.kind == FaultKind::other_version) change_version(node, fault.lasts);
-            if (fault.kind == FaultKind::clock_jump) jump(node, fault.jump);
+            if (fault.kind == FaultKind::clock_jump) jump(node, fault.jump, fault.lasts);
             if (fault.kind == FaultKind::bit_flip) flip_bit(node);
             if (fault.kind == FaultKind::rollback) roll_back(node, fault.lasts);
             if (fault.kind == FaultKind::impostor) impersonate(node, fault.lasts);
@@ -170,7 +170,7 @@ void Faults::strike(Recurring& recurring) {
       pause(node, lasts);
       break;
     case FaultKind::clock_jump:
-      jump(node, random.draw(fault.jump));
+      jump(node, random.draw(fault.jump), lasts);
       break;
     case FaultKind::disk_failure:
     case FaultKind::read_error:
@@ -455,8 +455,22 @@ void Faults::pause(NodeIndex node, Duration lasts) {
   });
 }
 
-void Faults::jump(NodeIndex node, Duration by) {
-  note({FaultKind::clock_jump, {}, {}, {hosts_[node]->name()}, by});
+void Faults::jump(NodeIndex node, Duration by, Duration lasts) {
+  PlannedFault fault{FaultKind::clock_jump, {}, lasts, {hosts_[node]->name()}, by};
+  if (lasts == Duration(0)) {
+    note(std::move(fault));
+    return shift_clock(node, by);
+  }
+  // The invariant `deadlines` is about one wrong clock.
+  if (std::exchange(awaits_clock_correction_, true)) return;
+  shift_clock(node, by);
+  begin(std::move(fault), [this, node, by] {
+    awaits_clock_correction_ = false;
+    shift_clock(node, -by);
+  });
+}
+
+void Faults::shift_clock(NodeIndex node, Duration by) {
   trace("clock_jump " + hosts_[node]->name() + ' ' + std::to_string(by.count()) + "us");
   hosts_[node]->jump_wall_clock(by);
   if (trace_.recorder() != nullptr) {

@@ -40,7 +40,8 @@ class Faults {
          FaultTargets& targets);
 
   void start();
-  // Ends every fault: all nodes up, all links open, all disks writable. Wrong clocks stay wrong.
+  // Ends every fault: all nodes up, all links open, all disks writable. Wrong clocks stay wrong,
+  // unless their fault has a duration.
   void heal();
   // After that: keeps a node from those that are healed, until end_absences().
   void keep_away(NodeIndex node, Absence absence, const std::vector<NodeIndex>& healed);
@@ -88,7 +89,8 @@ class Faults {
   void limit_memory(NodeIndex node, Duration lasts);
 
   void pause(NodeIndex node, Duration lasts);
-  void jump(NodeIndex node, Duration by);
+  void jump(NodeIndex node, Duration by, Duration lasts);
+  void shift_clock(NodeIndex node, Duration by);
   void spoil_disk(NodeIndex node, FaultKind kind, Duration lasts);
   void flip_bit(NodeIndex node);
   void trace(const std::string& text);
@@ -108,6 +110,7 @@ class Faults {
   std::map<std::uint64_t, std::function<void()>> active_;
   std::uint64_t next_id_ = 0;
   bool healed_ = false;
+  bool awaits_clock_correction_ = false;
   std::array<std::uint64_t, fault_kinds> counts_{};
   std::vector<PlannedFault> struck_;
 };

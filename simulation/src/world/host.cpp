@@ -203,6 +203,7 @@ void Host::lose_disk() {
   ++disks_lost_;
   for (auto& [name, space] : spaces_) space.on_disk = Clock();
   forget_badge();
+  options_.core.clock_record.reset();
   last_time_on_disk_ = HybridTime();
 }
 
@@ -343,6 +344,7 @@ Duration Host::pump_once() {
   for (const auto& message : outputs.attachments) services_.observer.attachment(*this, message);
   for (node::Load& load : outputs.loads) begin_load(std::move(load));
   if (options_.core.badge != core_->badge()) options_.core.badge = core_->badge();
+  if (auto record = core_->take_clock_record(false)) options_.core.clock_record = record;
   if (outputs.batch) {
     if (writing_) {
       services_.observer.broken(Promise::invariants,

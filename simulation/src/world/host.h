@@ -104,6 +104,7 @@ class Host {
     HybridTime last_time;
     std::uint64_t latest_wall_millis;
     std::uint64_t time_limit_millis;
+    std::optional<node::ClockRecord> clock_record;
   };
 
   Host(NodeIndex index, HostOptions options, HostServices& services, Random random);

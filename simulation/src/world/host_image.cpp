@@ -24,7 +24,8 @@ Host::Image Host::image() const {
               options_.core.badge.value_or(node::Badge{}),
               last_time_on_disk_,
               std::max(latest_wall_millis_, local_now().wall_millis),
-              time_limit_millis()};
+              time_limit_millis(),
+              options_.core.clock_record};
   for (const auto& [name, space] : spaces_) image.on_disk[name] = space.on_disk;
   return image;
 }
@@ -40,6 +41,7 @@ void Host::install(const Image& image) {
   latest_wall_millis_ = std::max(latest_wall_millis_, image.latest_wall_millis);
   former_limit_millis_ = image.time_limit_millis;
   options_.core.badge = image.badge;
+  options_.core.clock_record = image.clock_record;
 }
 
 void Host::copy_config(const Host& from) {
@@ -56,6 +58,7 @@ void Host::restore_config() {
 // The node identity stays with the disk, and the clock with the machine.
 void Host::take_config(HostOptions options) {
   options.core.badge = options_.core.badge;
+  options.core.clock_record = options_.core.clock_record;
   options.drift_ppm = options_.drift_ppm;
   former_limit_millis_ = time_limit_millis();
   options_ = std::move(options);

@@ -5,6 +5,7 @@
 
 #include "attachments/attachment_clients.h"
 #include "fleet/fleet.h"
+#include "rejoin/crdt/clock_doubt.h"
 #include "measure/goals.h"
 #include "rejoin/transport/message.h"
 #include "runs/counter_names.h"
@@ -109,7 +110,8 @@ Result<node::Committed> World::transact(NodeIndex node, const std::string& space
   }
   if (!committed.ok() && committed.error().code == ErrorCode::busy) {
     count("commits refused as busy", 1);
-    if (!hosts_[node]->is_writing()) {
+    const bool refuses_ttls = !ttl_correction(hosts_[node]->document(space).root());
+    if (!hosts_[node]->is_writing() && !refuses_ttls) {
       fail(Promise::accepted_writes, node_name(node) + " is busy, although its disk is idle");
     }
   }

@@ -30,8 +30,9 @@ enum class Promise {
   survival,            // no assertion fails, and no signal ends the process
   goal,                // a deployment meets its goals
   permissions,         // a device reads and changes nothing beyond its rule
+  deadlines,           // one wrong clock deletes nothing before its true deadline
 };
-inline constexpr int promises = 23;
+inline constexpr int promises = 24;
 
 std::string_view to_string(Promise promise);  // "durable_first"
 // "nothing is shown elsewhere before it is durable where it was written"

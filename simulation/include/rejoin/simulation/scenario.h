@@ -153,7 +153,7 @@ enum class FaultKind {
   crash,         // the process dies; what was not durable is gone
   disk_loss,     // a crash that takes the store along; the node comes back with new replica ids
   pause,         // the process stands still; messages wait for it
-  clock_jump,    // the wall clock jumps, for good
+  clock_jump,    // the wall clock jumps; if the fault lasts, the clock is corrected afterwards
   disk_failure,  // every write to the disk is refused (full, or an I/O error)
   link_cut,      // two nodes cannot talk with each other, though both may reach the others
   flapping,      // the same, on and off again all the time
@@ -181,7 +181,7 @@ enum class FaultKind {
   memory_pressure,  // the node has almost no memory for the data that its peers send
 };
 inline constexpr int fault_kinds = 22;
-// Those of a moment, which do not last.
+// Those of a moment, which need no duration.
 constexpr bool is_momentary(FaultKind kind) {
   return kind == FaultKind::clock_jump || kind == FaultKind::bit_flip;
 }
