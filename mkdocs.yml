@@ -104,6 +104,7 @@ nav:
       - internals/protocol.md
       - internals/replication.md
       - internals/fleets.md
+      - internals/clocks.md
       - internals/attachments.md
       - internals/search.md
       - internals/redis.md
