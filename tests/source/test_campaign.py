@@ -1,104 +1,114 @@
-"""Tests of scripts/campaign, with a fake simulator."""
+"""Tests of scripts/campaign, mostly with a fake simulator."""
 
 import json
 import subprocess
-from pathlib import Path
 
 import pytest
+from real_nodes import PROGRAM, ROOT
 
-SCRIPT = Path(__file__).parents[2] / "scripts/campaign"
-
-# Arguments: `sim run FILE`, then `--seed N --trace F` or `--seeds A..B --threads K --json F`.
+# Arguments: `sim run FILE --seeds A..B --threads K --json F`. A seed of `overlay` costs ten times
+# as much as any other.
 SIMULATOR = r"""#!/bin/sh
-if [ "$4" = --seed ]; then echo "$TRACE" >"$7"; exit; fi
-first=${5%..*} last=${5#*..} failures=
-if [ "$CRASH" = together ] && [ $first != $last ]; then kill -KILL $$; fi
-if [ "${3##*/}" = star.toml ] && [ $first -le $FAILING ] && [ $FAILING -le $last ]; then
-  if [ "$CRASH" = always ]; then echo "assertion failed" >&2; kill -KILL $$; fi
-  failures='{"seed": '$FAILING', "failure": "a bug", "promise": "convergence"}'
+first=${5%..*} last=${5#*..} failed=0 failures= missed='"rare"'
+seeds=$((last - first + 1))
+includes() { [ -n "$1" ] && [ $first -le $1 ] && [ $1 -le $last ]; }
+case ${3##*/} in overlay.toml) steps=$((seeds * 1000)) ;; *) steps=$((seeds * 100)) ;; esac
+while [ $steps -gt 0 ]; do steps=$((steps - 1)); done
+if includes "$INTERRUPTED"; then kill -INT $PPID; exec sleep 60; fi
+if includes "$CRASHING" || { [ -n "$CRASH_TOGETHER" ] && [ $seeds -gt 1 ]; }; then
+  echo "assertion failed" >&2
+  kill -KILL $$
 fi
+if includes "$FAILING"; then
+  failed=1 failures='{"seed": '$FAILING', "failure": "a bug", "promise": "convergence"}'
+fi
+if includes "${REACHING-1}"; then missed=; fi
 cat >"$9" <<END
-{"seeds": $((last - first + 1)), "simulated_seconds": 1, "commits": 1, "messages_delivered": 1,
- "failures": [$failures]}
+{"seeds": $seeds, "failed": $failed, "simulated_seconds": 1, "failures": [$failures],
+ "missed": [$missed]}
 END
-[ -z "$failures" ]
+exit $failed
 """
 
 
 @pytest.fixture
-def program(tmp_path):
-    path = tmp_path / "rejoin"
-    path.write_text(SIMULATOR)
-    path.chmod(0o755)
-    return path
+def campaign(tmp_path):
+    fake, record = tmp_path / "rejoin", tmp_path / "record.json"
+    fake.write_text(SIMULATOR)
+    fake.chmod(0o755)
 
-
-@pytest.fixture
-def campaign(program, tmp_path, monkeypatch):
-    record = tmp_path / "campaign.json"
-
-    def run(trace, failing):
-        monkeypatch.setenv("TRACE", trace)
-        monkeypatch.setenv("FAILING", str(failing))
-        command = [SCRIPT, "--program", program, "--record", record, "--minutes", "0"]
-        status = subprocess.run(command, check=False).returncode
-        star = json.loads(record.read_text())["star"]
-        return status, star["first_seed"], [failure["seed"] for failure in star["failures"]]
+    def run(*only, seconds=0.5, program=fake, **variables):
+        command = ["env", "--default-signal=INT"]
+        command += [f"{name}={value}" for name, value in variables.items()]
+        command += [ROOT / "scripts/campaign", "--program", program, "--json", record]
+        command += ["--first-seed", "1", "--minutes", str(seconds / 60)]
+        command += ["--only", *only] if only else []
+        ended = subprocess.run(command, capture_output=True, text=True)
+        return ended, json.loads(record.read_text())["scenarios"]
 
     return run
 
 
-def test_a_restarted_scenario_retries_its_failing_seeds_until_they_pass(campaign):
-    assert campaign("old", failing=2) == (1, 1, [2])
-
-    status, first_seed, failures = campaign("new", failing=2)
-    assert (status, failures) == (1, [2])
-    assert first_seed > 2
-
-    assert campaign("new", failing=0) == (0, first_seed, [])
+def test_cheap_and_costly_scenarios_get_the_same_cpu_time(campaign):
+    ended, results = campaign("star", "overlay", seconds=2)
+    assert ended.returncode == 0
+    star, overlay = results["star"], results["overlay"]
+    assert 1 <= star["cpu_seconds"] < 2 and 1 <= overlay["cpu_seconds"] < 2
+    assert star["seeds"] > 2 * overlay["seeds"]
 
 
-def test_only_adds_no_seeds_to_other_scenarios(program, tmp_path, monkeypatch):
-    record = tmp_path / "campaign.json"
-    monkeypatch.setenv("FAILING", "0")
-
-    def seeds_after(scenario, trace):
-        monkeypatch.setenv("TRACE", trace)
-        options = ["--only", scenario, "--seeds", "1", "--at-least", "20"]
-        subprocess.run([SCRIPT, "--program", program, "--record", record, *options], check=True)
-        return {name: done["seeds"] for name, done in json.loads(record.read_text()).items()}
-
-    assert seeds_after("star", "old") == {"star": 20}
-    assert seeds_after("overlay", "old") == {"star": 20, "overlay": 20}
-    assert seeds_after("overlay", "new") == {"star": 0, "overlay": 20}
+def test_long_scenarios_run_only_on_request(campaign):
+    bundled = {path.stem for path in ROOT.glob("simulation/scenarios/*.toml")}
+    _, results = campaign(seconds=1e-6)
+    assert all(done["seeds"] == 1 for done in results.values())
+    left_out = bundled - results.keys()
+    assert left_out >= {"week_of_2000", "year_away", "year_of_12", "year_of_1000"}
+    assert all(name.startswith(("week_", "year_")) for name in left_out)
+    assert campaign("year_away", seconds=1e-6)[1]["year_away"]["seeds"] == 1
 
 
-def test_a_crashing_seed_is_recorded_and_the_other_seeds_run(program, tmp_path, monkeypatch):
-    record = tmp_path / "campaign.json"
-    monkeypatch.setenv("CRASH", "always")
-
-    def run(failing):
-        monkeypatch.setenv("FAILING", str(failing))
-        options = ["--only", "star", "--seeds", "1", "--at-least", "20"]
-        command = [SCRIPT, "--program", program, "--record", record, *options]
-        status = subprocess.run(command, check=False).returncode
-        star = json.loads(record.read_text())["star"]
-        return status, star["seeds"], star["failures"]
-
-    crash = {"seed": 13, "failure": "killed by signal 9: assertion failed", "promise": "no crash"}
-    assert run(failing=13) == (1, 20, [crash])
-    assert run(failing=0) == (0, 20, [])
+def test_a_failing_seed_is_printed_with_its_command(campaign):
+    ended, results = campaign("star", FAILING=3)
+    assert ended.returncode == 1 and results["star"]["failed"] == 1
+    assert "rejoin sim run star --seed 3: a bug (convergence)" in ended.stdout
 
 
-def test_a_crash_that_no_seed_reproduces_stops_the_campaign(campaign, monkeypatch, capfd):
-    monkeypatch.setenv("CRASH", "together")
-    assert campaign("old", failing=0) == (2, 1, [])
-    assert "crashed, but not when run again" in capfd.readouterr().err
+def test_a_crashing_seed_is_isolated_and_the_other_seeds_run(campaign):
+    ended, results = campaign("star", CRASHING=6)
+    crash = {"seed": 6, "invariant": "no crash", "message": "killed by signal 9: assertion failed"}
+    assert ended.returncode == 1 and results["star"]["failures"] == [crash]
+    assert results["star"]["seeds"] > 8
 
 
-def test_crashing_seeds_count_towards_the_cpu_time(program, tmp_path):
-    program.write_text('#!/bin/sh\n[ "$4" = --seed ] || kill -KILL $$\n: >"$7"\n')
-    record = tmp_path / "campaign.json"
-    command = [SCRIPT, "--program", program, "--record", record, "--only", "star", "--seeds", "1"]
-    assert subprocess.run([*command, "--minutes", "0"], check=False).returncode == 1
-    assert json.loads(record.read_text())["star"]["processor_seconds"] > 0
+def test_a_crash_that_no_seed_reproduces_stops_the_campaign(campaign):
+    ended, _ = campaign("star", CRASH_TOGETHER=1)
+    assert ended.returncode == 2 and "crashed, but not when run again" in ended.stderr
+
+
+def test_crashing_seeds_count_towards_the_cpu_time(campaign):
+    _, results = campaign("star", seconds=1e-6, CRASHING=1)
+    assert results["star"]["seeds"] == 1 and results["star"]["cpu_seconds"] > 0
+
+
+@pytest.mark.parametrize(
+    ("seconds", "reaching", "status", "missed"),
+    [(0.5, 5, 0, []), (0.5, "", 3, ["rare"]), (1e-6, "", 0, ["rare"])],
+    ids=["reached once", "never reached", "too few seeds"],
+)
+def test_a_missed_state_fails_only_after_many_seeds(campaign, seconds, reaching, status, missed):
+    ended, results = campaign("star", seconds=seconds, REACHING=reaching)
+    assert (ended.returncode, results["star"]["missed"]) == (status, missed)
+    assert ("star never reached: rare" in ended.stdout) == bool(missed)
+
+
+def test_an_interrupted_campaign_prints_its_results(campaign):
+    ended, results = campaign("star", seconds=60, INTERRUPTED=5)
+    assert ended.returncode == 130 and results["star"]["seeds"] == 4
+    assert "| star |" in ended.stdout
+
+
+def test_the_summary_of_the_real_simulator_is_understood(campaign):
+    ended, results = campaign("half_upgraded", seconds=1e-6, program=PROGRAM)
+    assert ended.returncode == 0, ended.stderr
+    assert results["half_upgraded"]["seeds"] == 1
+    assert results["half_upgraded"]["simulated_seconds"] > 0
