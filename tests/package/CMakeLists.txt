@@ -52,3 +52,16 @@ target_compile_options(second_release PRIVATE -Wno-deprecated-declarations $<$<C
 add_test(NAME package.programs_written_against_the_second_release_work COMMAND second_release)
 set_tests_properties(package.programs_written_against_the_second_release_work
                      PROPERTIES TIMEOUT 300 LABELS package)
+
+# The same for what release 0.2.0 added.
+if(REJOIN_SEARCH)
+  add_executable(third_release third_release/libraries.cpp)
+  target_link_libraries(third_release PRIVATE rejoin::node rejoin::agent nlohmann_json::nlohmann_json)
+  rejoin_compile_options(third_release)
+  # Later releases may add fields to the end of a struct.
+  target_compile_options(third_release PRIVATE -Wno-deprecated-declarations
+                                               -Wno-missing-field-initializers $<$<CONFIG:Release>:-O0>)
+  add_test(NAME package.programs_written_against_the_third_release_work COMMAND third_release)
+  set_tests_properties(package.programs_written_against_the_third_release_work
+                       PROPERTIES TIMEOUT 300 LABELS package)
+endif()

@@ -1,8 +1,10 @@
 # A project of somebody else's that uses the installed package.
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
+# A request for any earlier release accepts this one.
 find_package(rejoin 0.1 REQUIRED)
-foreach(component crdt transport node simulation)
+find_package(rejoin 0.2 REQUIRED COMPONENTS node)
+foreach(component crdt agent transport node simulation)
   if(NOT TARGET rejoin::${component})
     message(FATAL_ERROR "find_package(rejoin) does not define rejoin::${component}")
   endif()
