@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from fleet import Fleet, Member, of_every_type
 from real_nodes import PROGRAM, put, wait_until
+from releases import CURRENT_STORE_FORMAT, before_0_2_0
 
 QUICK = "exchange_interval_ms = 200\npeer_timeout_ms = 60000\n"
 
@@ -77,7 +78,7 @@ def test_five_nodes_are_upgraded_under_load_and_go_back(
                     client.restarts += 1
                     node.kill() if node.name == "c" else node.stop()
                     go_on([other for other in clients if other is not client])
-                    if program == released:
+                    if program == released and store_format != CURRENT_STORE_FORMAT:
                         node.run("--downgrade", f"--store-format={store_format}").check_returncode()
                     node.start_as(program)
                     client.restarts += 1
@@ -153,6 +154,7 @@ def test_a_sync_window_is_no_silence_to_the_release(fleet: Fleet, released: str)
     fleet.agree()
 
 
+@before_0_2_0
 @pytest.mark.parametrize("links", ["", "[overlay]"], ids=["peers", "overlay"])
 def test_a_space_is_deleted_only_when_all_members_are_upgraded(
     fleet: Fleet, released: str, links: str

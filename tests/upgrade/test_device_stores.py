@@ -4,8 +4,10 @@ import json
 
 from hubs import Chain, agree, output_of
 from real_nodes import PROGRAM, wait_until
+from releases import before_0_2_0
 
 
+@before_0_2_0
 def test_a_hub_and_its_device_go_back_and_return(tmp_path_factory, released, store_format):
     with Chain(tmp_path_factory.mktemp("chain")) as chain:
         hub = chain.hub()

@@ -1,8 +1,11 @@
-"""A release and this build list different retired ids in subtree removals."""
+"""Releases before 0.2.0 and this build list different retired ids in subtree removals."""
 
 import pytest
 from fleet import Fleet
 from real_nodes import put, wait_until
+from releases import before_0_2_0
+
+pytestmark = before_0_2_0
 
 CONFIG = """
 exchange_interval_ms = 100

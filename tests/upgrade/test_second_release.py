@@ -1,33 +1,27 @@
-"""Programs, configs and backups of release 761828f, with that release and with this build."""
+"""Programs, configs and backups of release 0.1.1, with that release and with this build."""
 
-import os
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 from fleet import DURABLE, of_every_type
-from real_nodes import PROGRAM, ROOT, Node, put
+from real_nodes import PROGRAM, Node, put
+from releases import old_and_new, run_script
 
 FROZEN = Path(__file__).parent / "second_release"
 DOWNGRADE = ("--downgrade", "--store-format=3")
 
 
 @pytest.fixture(scope="session")
-def releases(second_release, tmp_path_factory):
-    """The program and the Python package of each side."""
-    folder = tmp_path_factory.mktemp("released")
-    archive = subprocess.check_output(["git", "archive", "761828f", "python/rejoin"], cwd=ROOT)
-    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
-    return {"old": (second_release, folder / "python"), "new": (PROGRAM, ROOT / "python")}
+def releases(tmp_path_factory):
+    return old_and_new("0.1.1", tmp_path_factory.mktemp("released"))
 
 
 @pytest.fixture
 def run(releases, tmp_path):
     def run_frozen(name, *arguments, node="new", package="new"):
-        chosen = {"REJOIN_PROGRAM": releases[node][0], "PYTHONPATH": str(releases[package][1])}
-        command = [sys.executable, FROZEN / name, *arguments]
-        subprocess.run(command, cwd=tmp_path, env=os.environ | chosen, check=True)
+        sides = {"node": releases[node], "package": releases[package]}
+        run_script(FROZEN / name, *arguments, folder=tmp_path, **sides)
 
     return run_frozen
 
@@ -49,7 +43,7 @@ def test_the_adapters_read_and_continue_what_the_other_release_stored(run, tmp_p
 
 @pytest.mark.parametrize("side", ["old", "new"])
 def test_the_configs_and_the_http_client_work(run, releases, tmp_path, side):
-    program = releases[side][0]
+    program = releases[side].program
     subprocess.run([program, "node", "--check", "--config", FROZEN / "device.toml"], check=True)
     with Node(tmp_path, "a", (FROZEN / "node.toml").read_text(), program) as node:
         run("http_api.py", node.ask("status")["http"].removeprefix("http://"))
@@ -62,7 +56,7 @@ def test_a_backup_is_restored_whole_for_the_other_release(fleet, releases, maker
         expiry = node.ask("read", space="s", paths=[{"path": "/brief", "as": "expiry"}])["results"]
         return node.get(), node.space()["hash"], expiry, [event["event"] for event in events]
 
-    node = fleet.add("a", "", releases[maker][0], 'history = "full"')
+    node = fleet.add("a", "", releases[maker].program, 'history = "full"')
     node.write(*of_every_type("checkpointed"))
     node.stop()  # writes a snapshot
     node.start()
@@ -74,7 +68,7 @@ def test_a_backup_is_restored_whole_for_the_other_release(fleet, releases, maker
     subprocess.run([node.program, "backup", "--config", node.config_file, backup], check=True)
     node.stop()
     node.directory.rename(fleet.folder / "lost")
-    program, restore = releases[user][0], ["restore", "--config", node.config_file, backup]
+    program, restore = releases[user].program, ["restore", "--config", node.config_file, backup]
     if user == "old":
         refused = subprocess.run([program, *restore], capture_output=True, text=True)
         assert refused.returncode == 1 and "the store has format 5" in refused.stderr

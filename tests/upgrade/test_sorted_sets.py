@@ -1,8 +1,9 @@
-"""Released nodes cannot read sorted sets: in the same cluster, joining later, or as a downgrade."""
+"""Releases before 0.2.0 cannot read sorted sets: as members, joining later, or in a downgrade."""
 
 import pytest
 from fleet import Fleet
 from real_nodes import PROGRAM, wait_until
+from releases import before_0_2_0
 
 QUICK = "exchange_interval_ms = 200\npeer_timeout_ms = 60000\n"
 ASSIGNMENT = {"op": "set_score", "path": "/board", "member": "ann", "score": 1}
@@ -19,6 +20,7 @@ def assign_once_supported(node):
     wait_until(lambda: node.try_write(ASSIGNMENT)["ok"], "a sorted set")
 
 
+@before_0_2_0
 @pytest.mark.parametrize("links", ["", "[overlay]"], ids=["peers", "overlay"])
 def test_none_is_created_until_all_members_are_upgraded(
     fleet: Fleet, released: str, links: str
@@ -44,6 +46,7 @@ def test_none_is_created_until_all_members_are_upgraded(
     assert old.get() == {"n": 2, "board": AS_JSON}
 
 
+@before_0_2_0
 def test_a_released_node_that_joins_later_is_named_and_loses_nothing(
     fleet: Fleet, released: str
 ) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Callable
 import pytest
 from fleet import DURABLE, Fleet, Json, Member, of_every_type
 from real_nodes import PROGRAM, put, wait_until
+from releases import before_0_2_0
 
 FULL = 'history = "full"'
 
@@ -22,6 +23,7 @@ def contents(node: Member) -> Json:
     }
 
 
+@before_0_2_0
 @pytest.mark.parametrize(
     ("end", "history"),
     [(Member.stop, FULL), (Member.kill, 'history = "window"\nhistory_days = 9')],
@@ -93,6 +95,7 @@ def test_what_the_second_release_added_to_a_store_is_kept(fleet, second_release,
     assert (contents(node), expiry()) == after
 
 
+@before_0_2_0
 def test_a_recently_removed_text_goes_back(fleet, released, store_format):
     node = fleet.add("a", 'members = ["a", "absent"]', PROGRAM)
     node.write({"op": "splice", "path": "/m/text:t", "text": "pinned"})
@@ -116,6 +119,7 @@ def test_a_recently_removed_text_goes_back(fleet, released, store_format):
     assert node.ask("at", space="s", path="/m", version=now)["json"] == {"k": 1}
 
 
+@before_0_2_0
 def test_a_history_window_goes_back_after_many_restarts(fleet, released, store_format):
     node = fleet.add("a", "", PROGRAM, 'history = "window"\nhistory_bytes = 1048576')
     for start in range(70):
