@@ -17,7 +17,7 @@ using Rows = IndexFile::Rows;
 constexpr std::size_t page_limit_max = 10'000;
 constexpr std::size_t page_offset_max = 100'000;
 constexpr std::size_t graph_worth_from = 2000;  // vectors
-// Quantization may swap close neighbours, so this many more than needed get their exact score.
+// Quantization may swap close neighbours, so at least this many extra get their exact score.
 constexpr std::size_t rescored_extra = 10;
 constexpr std::int64_t text_ids_max = 4096;
 constexpr double bm25_unit = 1e12;
@@ -249,11 +249,13 @@ BestCandidates Ranking::by_vector(const BestCandidates& none, std::size_t wanted
 bool Ranking::search_graph(std::size_t breadth, std::size_t wanted, BestCandidates& best) {
   std::set<std::int64_t> seen;
   std::size_t accepted = 0;
-  for (const std::int64_t id : graph_.nearest(vector_, breadth)) {
+  for (const auto& [id, score_max] : graph_.nearest(vector_, breadth)) {
+    if (accepted >= wanted + rescored_extra && !best.may_take(score_max)) break;
     if (!seen.insert(id).second) continue;
     Rows row = file_.query("SELECT item, data FROM vectors WHERE id = ?", id);
-    if (row.next() && offer(row.integer(0), similarity(row, 1), best)) ++accepted;
-    if (accepted == wanted + rescored_extra) break;
+    if (!row.next()) continue;
+    const double score = similarity(row, 1);
+    if (!best.may_take(score) || offer(row.integer(0), score, best)) ++accepted;
   }
   return accepted >= wanted && best.missing() == 0;
 }
