@@ -21,6 +21,11 @@ struct Damage : Failure {
   using Failure::Failure;
 };
 
+// Another release wrote the index file.
+struct OtherFormat : Damage {
+  using Damage::Damage;
+};
+
 [[noreturn]] inline void fail(ErrorCode code, std::string message, std::string where = {}) {
   throw Failure(make_error(code, std::move(message), std::move(where)));
 }

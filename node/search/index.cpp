@@ -177,6 +177,11 @@ bool Index::begin_round(const Space& space, const Round& round) {
   if (!has_begun_) {
     is_durable_ = !path_.empty() && space.status().durable;
     if (!is_durable_ && !path_.empty()) IndexFile::remove(path_);
+    try {
+      file();
+    } catch (const OtherFormat&) {
+      IndexFile::remove(path_);
+    }
     const std::string state = file().setting("state");
     if (state.empty() || state != round.first_state) subtrees.insert("");
     write([&] {

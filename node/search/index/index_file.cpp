@@ -10,13 +10,11 @@
 #include "search/failure.h"
 #include "search/text/highlight.h"
 #include "search/text/scoped_bm25.h"
-#include "search/text/tokenizer.h"
+#include "search/text/word_forms.h"
 
 namespace rejoin::node::search {
 namespace {
 
-// Raise it when the tables, the encodings or the tokenizer change: other files are rebuilt.
-constexpr std::int64_t index_format = 1;
 constexpr std::size_t removals_a_call = 1000;
 constexpr std::size_t text_change_bytes_max = 1U << 20;
 
@@ -29,6 +27,9 @@ constexpr const char* index_tables = R"(
   CREATE TABLE entries(entry BLOB PRIMARY KEY, item INTEGER) WITHOUT ROWID;
   CREATE TABLE vectors(id INTEGER PRIMARY KEY AUTOINCREMENT, item INTEGER UNIQUE, data BLOB);
 )";
+
+// Raise it when the tables, the encodings or the tokenizer change: other files are rebuilt.
+std::int64_t index_format(const Layout& layout) { return layout.has_text ? 2 : 1; }
 
 std::string_view bytes_of(const std::vector<float>& numbers) {
   return {reinterpret_cast<const char*>(numbers.data()), numbers.size() * sizeof(float)};
@@ -43,7 +44,7 @@ bool extend_fts5(sqlite3* database) {
     sqlite3_step(statement);
   }
   sqlite3_finalize(statement);
-  return api != nullptr && register_tokenizer(api) && register_phrase_counts(api) &&
+  return api != nullptr && register_tokenizers(api) && register_phrase_counts(api) &&
          register_mark_matches(api);
 }
 
@@ -85,19 +86,20 @@ IndexFile::IndexFile(const std::string& path, const Layout& layout, std::size_t 
   const std::int64_t format = number("PRAGMA user_version");
   if (format == 0) {
     create_tables();
-  } else if (format != index_format) {
-    report(connection_->corrupt("it has format " + std::to_string(format)));
+  } else if (format != index_format(layout)) {
+    throw OtherFormat(make_error(ErrorCode::corrupt,
+                                 "the index file has format " + std::to_string(format), path));
   }
 }
 
 void IndexFile::create_tables() {
   transact([&] {
     execute(index_tables);
-    execute("PRAGMA user_version = " + std::to_string(index_format));
+    execute("PRAGMA user_version = " + std::to_string(index_format(layout_)));
     if (!layout_.has_text) return;
     execute(std::string("CREATE VIRTUAL TABLE words USING fts5(text, content = items, "
                         "content_rowid = id, tokenize = '") +
-            (layout_.stems_english ? "porter rejoin')" : "rejoin')"));
+            (layout_.stems_english ? "rejoin_english')" : "rejoin')"));
   });
 }
 

@@ -1,6 +1,5 @@
 #include "search/text/tokenizer.h"
 
-#include <sqlite3.h>
 #include <utf8proc.h>
 
 #include <algorithm>
@@ -57,6 +56,19 @@ std::string_view plain_letters(CodePoint code) {
   }
 }
 
+// Whether a character that folds to letters or digits is something else: a symbol, a fraction, a
+// superscript or a subscript. Unassigned characters are signs, because most new ones are emoji.
+bool is_sign(CodePoint code) {
+  const utf8proc_property_t& property = *utf8proc_get_property(code);
+  const bool is_letter =
+      property.category >= UTF8PROC_CATEGORY_LU && property.category <= UTF8PROC_CATEGORY_LO;
+  return (!is_letter && property.category != UTF8PROC_CATEGORY_ND) ||
+         property.decomp_type == UTF8PROC_DECOMP_TYPE_SUPER ||
+         property.decomp_type == UTF8PROC_DECOMP_TYPE_SUB || code == U'ℹ';
+}
+
+bool is_digit(char c) { return c >= '0' && c <= '9'; }
+
 class Splitter {
  public:
   explicit Splitter(const std::function<bool(const Token&)>& visit) : visit_(visit) {}
@@ -65,7 +77,8 @@ class Splitter {
     for (; begin_ < text.size() && goes_on_; begin_ = end_) {
       end_ = begin_ + 1;
       const char c = text[begin_];
-      if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9')) {
+      is_sign_ = false;
+      if ((c >= 'a' && c <= 'z') || is_digit(c)) {
         add_to_word(c);
       } else if (c >= 'A' && c <= 'Z') {
         add_to_word(static_cast<char>(c - 'A' + 'a'));
@@ -86,6 +99,7 @@ class Splitter {
     if (size <= 0) return finish();
     end_ = begin_ + static_cast<std::size_t>(size);
     if (code == 0x200B) return finish();  // a zero-width space separates; other ignorables do not
+    is_sign_ = is_sign(code);
     constexpr int options =
         UTF8PROC_DECOMPOSE | UTF8PROC_COMPAT | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE;
     std::array<CodePoint, 32> parts{};  // the longest decomposition has 18
@@ -93,20 +107,24 @@ class Splitter {
     const auto flags = static_cast<utf8proc_option_t>(options);
     const auto count = utf8proc_decompose_char(code, parts.data(), parts.size(), flags, nullptr);
     for (utf8proc_ssize_t i = 0; i < std::min(count, std::ssize(parts)); ++i) add(parts[i]);
+    // A symbol ends the word before it, as in Foldbox™Pro. A subscript does not, as in H₂O.
+    if (token_.parts.size() > 1 && utf8proc_category(code) == UTF8PROC_CATEGORY_SO) finish();
   }
 
   void add(CodePoint code) {
     const utf8proc_category_t category = utf8proc_category(code);
-    const bool is_mark = category >= UTF8PROC_CATEGORY_MN && category <= UTF8PROC_CATEGORY_ME;
+    const bool is_mark = category == UTF8PROC_CATEGORY_MN || category == UTF8PROC_CATEGORY_MC;
+    const bool is_symbol = category == UTF8PROC_CATEGORY_SO;
     std::array<std::uint8_t, 4> encoded{};
     const auto size = static_cast<std::size_t>(utf8proc_encode_char(code, encoded.data()));
     std::string_view bytes(reinterpret_cast<const char*>(encoded.data()), size);
     if (is_mark || is_among({&rest_of_hangul_syllable, 1}, code)) {
-      if (!token_.folded.empty() && !is_among(accents, code)) token_.folded += bytes;
+      if (!token_.folded.empty() && !is_among(accents, code)) append(bytes);
       token_.end = end_;
-    } else if (category > UTF8PROC_CATEGORY_NO && category != UTF8PROC_CATEGORY_SO) {
+    } else if (category == UTF8PROC_CATEGORY_ME ||  // such as a keycap
+               (category > UTF8PROC_CATEGORY_NO && !is_symbol)) {
       finish();
-    } else if (category == UTF8PROC_CATEGORY_SO || is_among(unspaced, code)) {  // emoji too
+    } else if ((is_symbol && code != U'®') || is_among(unspaced, code)) {  // ® is treated like ™
       finish();
       token_ = {std::string(bytes), begin_, end_, true};
     } else {
@@ -116,15 +134,26 @@ class Splitter {
   }
 
   void add_to_word(char c) {
-    if (token_.is_character) finish();
+    const bool begins_part = token_.parts.empty() || token_.parts.back().is_sign != is_sign_;
+    const bool follows_digit = !token_.folded.empty() && is_digit(token_.folded.back());
+    // 10² is not 102.
+    if (token_.is_character || (begins_part && follows_digit && is_digit(c))) finish();
     if (token_.folded.empty()) token_.begin = begin_;
+    if (begins_part) token_.parts.push_back({token_.folded.size(), 0, is_sign_});
     token_.folded += c;
+    ++token_.parts.back().size;
     token_.end = end_;
+  }
+
+  void append(std::string_view mark) {
+    token_.folded += mark;
+    if (!token_.parts.empty()) token_.parts.back().size += mark.size();
   }
 
   void finish() {
     if (!token_.folded.empty() && goes_on_) goes_on_ = visit_(token_);
     token_.folded.clear();
+    token_.parts.clear();
     token_.is_character = false;
   }
 
@@ -132,35 +161,14 @@ class Splitter {
   Token token_;
   std::size_t begin_ = 0;  // of the current character
   std::size_t end_ = 0;
+  bool is_sign_ = false;
   bool goes_on_ = true;
 };
-
-int tokenize_for_fts5(Fts5Tokenizer*, void* context, int, const char* text, int size,
-                      int (*emit)(void*, int, const char*, int, int, int)) try {
-  int code = SQLITE_OK;
-  tokenize({text, static_cast<std::size_t>(size)}, [&](const Token& token) {
-    code = emit(context, 0, token.folded.data(), static_cast<int>(token.folded.size()),
-                static_cast<int>(token.begin), static_cast<int>(token.end));
-    return code == SQLITE_OK;
-  });
-  return code == SQLITE_DONE ? SQLITE_OK : code;
-} catch (const std::bad_alloc&) {
-  return SQLITE_NOMEM;
-}
 
 }  // namespace
 
 void tokenize(std::string_view text, const std::function<bool(const Token&)>& visit) {
   Splitter(visit).split(text);
-}
-
-bool register_tokenizer(fts5_api* api) {
-  const auto create = [](void* context, const char**, int, Fts5Tokenizer** made) {
-    *made = static_cast<Fts5Tokenizer*>(context);  // it has no state, but must not be null
-    return SQLITE_OK;
-  };
-  fts5_tokenizer tokenizer{create, [](Fts5Tokenizer*) {}, tokenize_for_fts5};
-  return api->xCreateTokenizer(api, "rejoin", api, &tokenizer, nullptr) == SQLITE_OK;
 }
 
 }  // namespace rejoin::node::search

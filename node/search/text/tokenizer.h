@@ -6,22 +6,26 @@
 #include <functional>
 #include <string>
 #include <string_view>
-
-struct fts5_api;
+#include <vector>
 
 namespace rejoin::node::search {
 
 struct Token {
+  // A run of ordinary letters and digits, or of signs such as ™, ² and ½.
+  struct Part {
+    std::size_t begin = 0;  // bytes of `folded`
+    std::size_t size = 0;
+    bool is_sign = false;
+  };
+
   std::string folded;
   std::size_t begin = 0;  // bytes of the text
   std::size_t end = 0;
   bool is_character = false;
+  std::vector<Part> parts = {};  // none if it is a character
 };
 
 // Stops when `visit` returns false.
 void tokenize(std::string_view text, const std::function<bool(const Token&)>& visit);
-
-// Makes it available to FTS5 as "rejoin".
-bool register_tokenizer(fts5_api* api);
 
 }  // namespace rejoin::node::search
