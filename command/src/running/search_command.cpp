@@ -8,8 +8,9 @@
 #include "answer_fields.h"
 #include "command.h"
 #include "rejoin/crdt/json.h"
-#include "rejoin/node/text_file.h"
+#include "rejoin/node/plain_text.h"
 #include "running_space.h"
+#include "vector_file.h"
 
 namespace rejoin::command {
 namespace {
@@ -43,11 +44,8 @@ Result<nlohmann::json> search_request(const SearchOptions& options) {
     request["filter"] = *std::move(filter);
   }
   if (!options.vector_file.empty()) {
-    const auto content = node::read_text(options.vector_file);
-    if (!content) return content.error();
-    auto vector = parse_json(*content);
-    if (!vector)
-      return make_error(vector.error().code, vector.error().message, options.vector_file);
+    auto vector = read_vector_file(options.vector_file);
+    if (!vector) return vector.error();
     request["vector"] = *std::move(vector);
   }
   return request;
@@ -110,7 +108,7 @@ void add_search_command(CLI::App& app, int& exit_code) {
       ->capture_default_str();
   add("--filter", options->filter, "JSON", "Require these values of fields");
   add("--vector", options->vector_file, "FILE",
-      "Rank by similarity to the JSON array in this file");
+      "Rank by similarity to the vector in this JSON or .npy file");
   add("--order", options->order, "FIELD", "Sort by this field; --order=-FIELD is descending");
   add("--select", options->select, "PATH", "Print this part of each item");
   add("--limit", options->limit, "N", "Print at most this many hits")->capture_default_str();

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "command.h"
+#include "json_lines.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/text_file.h"
 #include "running_space.h"
@@ -67,6 +68,11 @@ int run_set(const SetOptions& options) {
     text = *std::move(read);
   }
   if (!options.as_text && (text.starts_with('[') || text.starts_with('{'))) {
+    if (is_json_lines(text)) {
+      throw CLI::ValidationError(is_named ? "VALUE" : file,
+                                 "is JSON Lines, not one JSON value; convert it to an array with "
+                                 "`jq -s .`, or use --text to store it as a string");
+    }
     if (auto fits = node::AdminClient::check_value(text); !fits) return fail(fits.error());
   }
   const json value = value_of(std::move(text), options.as_text, is_named ? "VALUE" : file);
@@ -89,6 +95,13 @@ int run_import(ImportOptions options) {
   }
   const auto text = node::read_text(options.file);
   if (!text) return fail(text.error());
+  if (is_json_lines(*text)) {
+    return fail(make_error(ErrorCode::malformed,
+                           "is JSON Lines, not one JSON object. To store each line under its "
+                           "\"id\", use `jq -s 'INDEX(.id)' FILE | rejoin import PATH`; to store "
+                           "a list, use `jq -s . FILE | rejoin set PATH -`",
+                           options.file));
+  }
   if (auto fits = node::AdminClient::check_value(*text); !fits) return fail(fits.error());
   auto object = parse_json(*text);
   if (!object) {

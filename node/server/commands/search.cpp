@@ -112,6 +112,12 @@ std::vector<float> search_vector(const Fields& fields) {
   const json& given = fields.any("vector");
   std::vector<float> vector;
   if (given.is_array()) {
+    if (std::ranges::any_of(given, [](const json& one) { return one.is_array(); })) {
+      fields.fail("vector", "must be a flat array of numbers, not a nested array");
+    }
+    if (std::ranges::any_of(given, [](const json& one) { return one.is_string(); })) {
+      fields.fail("vector", "must be an array of numbers, not of strings");
+    }
     vector.reserve(given.size());
     for (const json& one : given) vector.push_back(one.is_number() ? one.get<float>() : NAN);
   } else if (const Result<Value> packed = value_from_json(given); packed && packed->is_bytes()) {
