@@ -17,6 +17,7 @@
 #include "rejoin/node/plain_text.h"
 #include "rejoin/node/replace_file.h"
 #include "rejoin/node/text_file.h"
+#include "rejoin/transport/endpoint.h"
 
 namespace rejoin::command {
 namespace {
@@ -75,9 +76,12 @@ int run_enrol(EnrolOptions options) {
   // The token works once, so the options are checked before it is used.
   const node::Enrolment example{
       "device", "cluster", {{"hub", {"tcp://hub:1", std::string(40, '0')}}}, {}, {}};
-  if (auto valid = node::NodeOptions::from_toml(device_config(options, example), "--site-address");
-      !valid) {
-    return fail(valid.error());
+  const auto config =
+      node::NodeOptions::from_toml(device_config(options, example), "--site-address");
+  if (!config) return fail(config.error());
+  // Only the syntax: a device may be enrolled before it is at its site.
+  if (!config->listen.empty()) {
+    if (Status valid = transport::check_listen(config->listen); !valid) return fail(valid.error());
   }
   if (options.token == "-") {
     Result<std::string> token = node::read_text("-");

@@ -153,9 +153,10 @@ int run_node(const node::ConfigSources& config, const std::string& lock_file) {
 
 // Says what the config would make, and what of it cannot be used.
 int check_config(const node::ConfigSources& config) {
-  const auto effective = node::load_config(config);
+  const auto effective = node::load_and_check_config(config);
   if (!effective) return fail(effective.error());
   const node::NodeOptions* options = &effective->options;
+  for (const std::string& warning : options->warnings) std::cerr << "warning: " << warning << "\n";
   if (!options->key_file.empty()) {
     const auto keys = node::read_key_file(options->key_file);
     if (!keys) return fail(keys.error());
@@ -170,7 +171,6 @@ int check_config(const node::ConfigSources& config) {
     const Status usable = node::check_certificate(redis.certificate_file, redis.key_file);
     if (!usable) return fail(usable.error());
   }
-  for (const std::string& warning : options->warnings) std::cerr << "warning: " << warning << "\n";
   std::string spaces;
   for (const node::SpaceConfig& space : options->spaces) {
     spaces += (spaces.empty() ? "" : ", ") + space.name;

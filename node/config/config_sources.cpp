@@ -5,14 +5,18 @@
 #include <algorithm>
 #include <array>
 #include <climits>
+#include <iterator>
 
+#include "config/endpoint_checks.h"
 #include "config/overrides.h"
 #include "config/spellings.h"
+#include "config/stray_text.h"
 
 namespace rejoin::node {
 namespace {
 
 constexpr std::string_view variable_prefix = "REJOIN_";
+constexpr const char* config_variable = "REJOIN_CONFIG";
 constexpr const char* default_origin = "default without a file";
 
 using Environment = std::map<std::string, std::string>;
@@ -114,6 +118,20 @@ std::optional<std::string> warning_for(const std::string& name, const std::strin
     is_in_table = is_in_table || name.starts_with(known + '_');
   }
   return is_in_table ? std::optional(ignored) : std::nullopt;
+}
+
+// Warnings about the values of the variables that the node reads.
+std::vector<std::string> find_stray_text(const ConfigSources& sources) {
+  std::vector<std::string> warnings;
+  for (const auto& [name, value] : sources.environment) {
+    if (!name.starts_with(variable_prefix)) continue;
+    const auto path = find_key(lower_case(name).substr(variable_prefix.size()), '_');
+    if (!path && !(name == config_variable && sources.file.empty())) continue;
+    const bool is_path = !path || path->is_file;
+    const ConfigKey::Kind kind = is_path ? ConfigKey::Kind::text : path->key->kind;
+    if (auto warning = stray_text_warning(name, value, kind)) warnings.push_back(*warning);
+  }
+  return warnings;
 }
 
 Status apply_variables(const Environment& environment, MergedConfig& config,
@@ -245,6 +263,70 @@ std::string effective_text(const MergedConfig& config, const ConfigReading& read
   return text;
 }
 
+// ---- Loading ----
+
+enum class Checks : std::uint8_t { values, values_and_endpoints };
+
+Result<NodeOptions> read_checked_options(const toml::table& table, ConfigReading& reading,
+                                         Checks checks) {
+  Result<NodeOptions> options = read_options(table, reading);
+  if (!options) return options;
+  warn_of_unusable_advertise(*options, options->warnings);
+  if (checks == Checks::values) return options;
+  const Status usable = check_endpoints(*options, options->warnings);
+  if (usable) return options;
+  const Error& flaw = usable.error();
+  const auto line = reading.lines.find(flaw.where);
+  return make_error(
+      ErrorCode::malformed, flaw.where + ": " + flaw.message,
+      reading.source + (line == reading.lines.end() ? "" : ':' + std::to_string(line->second)));
+}
+
+Result<EffectiveConfig> merge_sources(const ConfigSources& sources, Checks checks) {
+  Environment environment = sources.environment;
+  for (auto& [name, value] : environment) {
+    if (name.starts_with(variable_prefix)) value = std::string(bare_value(value));
+  }
+  const std::string file =
+      sources.file.empty() ? variable_in(environment, config_variable) : sources.file;
+  Result<toml::table> from_file = file.empty() ? toml::table() : parse_config_file(file);
+  if (!from_file) return from_file.error();
+  MergedConfig config(*std::move(from_file));
+  std::vector<std::string> warnings;
+  if (Status set = apply_variables(environment, config, warnings); !set) return set.error();
+  for (const ConfigSources::Setting& setting : sources.settings) {
+    if (Status set = apply_setting(setting, config); !set) return set.error();
+  }
+  if (file.empty()) apply_defaults(environment, config);
+
+  ConfigReading reading(file);
+  Result<NodeOptions> options = read_checked_options(config.table(), reading, checks);
+  if (!options) {
+    Error error = options.error();
+    const MergedConfig::Change* change = config.change_of(error.message);
+    if (change == nullptr && !file.empty() && error.where != file + ":0") {
+      return with_upgrade_hint(error);
+    }
+    error.where = change != nullptr ? change->origin : file;
+    return error;
+  }
+  options->warnings.insert(options->warnings.end(), warnings.begin(), warnings.end());
+  return EffectiveConfig{*std::move(options), file, effective_text(config, reading)};
+}
+
+// Stray text can make another key invalid, as a name does `members`, so any error mentions it.
+Result<EffectiveConfig> load_with_warnings(const ConfigSources& sources, Checks checks) {
+  std::vector<std::string> stray = find_stray_text(sources);
+  Result<EffectiveConfig> config = merge_sources(sources, checks);
+  if (config) {
+    std::ranges::move(stray, std::back_inserter(config->options.warnings));
+    return config;
+  }
+  Error error = config.error();
+  for (const std::string& warning : stray) error.message.append(". ").append(warning);
+  return error;
+}
+
 }  // namespace
 
 ConfigSources ConfigSources::of_process(std::string file) {
@@ -267,35 +349,11 @@ std::vector<std::string> config_keys() {
 }
 
 Result<EffectiveConfig> load_config(const ConfigSources& sources) {
-  Environment environment = sources.environment;
-  for (auto& [name, value] : environment) {
-    if (name.starts_with(variable_prefix)) value = std::string(bare_value(value));
-  }
-  const std::string file =
-      sources.file.empty() ? variable_in(environment, "REJOIN_CONFIG") : sources.file;
-  Result<toml::table> from_file = file.empty() ? toml::table() : parse_config_file(file);
-  if (!from_file) return from_file.error();
-  MergedConfig config(*std::move(from_file));
-  std::vector<std::string> warnings;
-  if (Status set = apply_variables(environment, config, warnings); !set) return set.error();
-  for (const ConfigSources::Setting& setting : sources.settings) {
-    if (Status set = apply_setting(setting, config); !set) return set.error();
-  }
-  if (file.empty()) apply_defaults(environment, config);
+  return load_with_warnings(sources, Checks::values);
+}
 
-  ConfigReading reading(file);
-  Result<NodeOptions> options = read_options(config.table(), reading);
-  if (!options) {
-    Error error = options.error();
-    const MergedConfig::Change* change = config.change_of(error.message);
-    if (change == nullptr && !file.empty() && error.where != file + ":0") {
-      return with_upgrade_hint(error);
-    }
-    error.where = change != nullptr ? change->origin : file;
-    return error;
-  }
-  options->warnings.insert(options->warnings.end(), warnings.begin(), warnings.end());
-  return EffectiveConfig{*std::move(options), file, effective_text(config, reading)};
+Result<EffectiveConfig> load_and_check_config(const ConfigSources& sources) {
+  return load_with_warnings(sources, Checks::values_and_endpoints);
 }
 
 }  // namespace rejoin::node

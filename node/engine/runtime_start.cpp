@@ -86,6 +86,9 @@ Runtime::~Runtime() { stop(); }
 
 Status Runtime::start() {
   watches_.start();  // a migration logs its progress
+  for (const std::string& warning : options_.warnings) {
+    watches_.log({log_warn, "config_adjusted", warning});
+  }
   // The store comes first: its lock keeps a second process from this directory.
   auto store = open_store();
   if (!store) return store.error();
@@ -117,9 +120,6 @@ Status Runtime::start() {
 
   if (const Now now = time_now(); is_clock_unset(now)) {
     watches_.log({log_warn, "clock_unset", unset_clock_text(now)});
-  }
-  for (const std::string& warning : options_.warnings) {
-    watches_.log({log_warn, "config_adjusted", warning});
   }
   if (*store) disk_.start(*std::move(store));
   {

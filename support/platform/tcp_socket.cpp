@@ -1,8 +1,6 @@
 #include "platform/tcp_socket.h"
 
 #include <arpa/inet.h>
-#include <ifaddrs.h>
-#include <net/if.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
@@ -74,27 +72,5 @@ Result<Descriptor> listen_tcp(const std::string& address) {
 
 std::string own_address(int socket) { return address_by(::getsockname, socket); }
 std::string address_of_other_side(int socket) { return address_by(::getpeername, socket); }
-
-std::string interface_address(bool takes_ipv6) {
-  std::string ipv4;
-  std::string ipv6;
-  ifaddrs* all = nullptr;
-  if (::getifaddrs(&all) != 0) all = nullptr;
-  for (const ifaddrs* one = all; one != nullptr && ipv4.empty(); one = one->ifa_next) {
-    const bool is_usable = (one->ifa_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP;
-    if (!is_usable || one->ifa_addr == nullptr) continue;
-    char text[INET6_ADDRSTRLEN] = {};
-    if (one->ifa_addr->sa_family == AF_INET) {
-      const in_addr& address = reinterpret_cast<const sockaddr_in*>(one->ifa_addr)->sin_addr;
-      ipv4 = ::inet_ntop(AF_INET, &address, text, sizeof text);
-    } else if (one->ifa_addr->sa_family == AF_INET6 && takes_ipv6 && ipv6.empty()) {
-      const in6_addr& address = reinterpret_cast<const sockaddr_in6*>(one->ifa_addr)->sin6_addr;
-      if (IN6_IS_ADDR_LINKLOCAL(&address)) continue;
-      ipv6 = '[' + std::string(::inet_ntop(AF_INET6, &address, text, sizeof text)) + ']';
-    }
-  }
-  if (all != nullptr) ::freeifaddrs(all);
-  return !ipv4.empty() ? ipv4 : !ipv6.empty() ? ipv6 : "127.0.0.1";
-}
 
 }  // namespace rejoin

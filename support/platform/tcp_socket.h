@@ -16,8 +16,5 @@ std::string_view host_of(std::string_view address);
 Result<Descriptor> listen_tcp(const std::string& address);
 std::string own_address(int socket);
 std::string address_of_other_side(int socket);
-// The first address, without a port, at which other machines may reach this one; 127.0.0.1 if it
-// has none. IPv4 is preferred.
-std::string interface_address(bool takes_ipv6);
 
 }  // namespace rejoin

@@ -58,23 +58,25 @@ Result<Descriptor> connect_unix(const std::string& path) {
   return system_error("cannot connect", path);
 }
 
+Status check_unix_path(const std::string& path) {
+  if (!address_of(path)) return too_long(path);
+  struct stat found {};
+  if (::lstat(path.c_str(), &found) != 0 || S_ISSOCK(found.st_mode)) return {};
+  return make_error(ErrorCode::address_in_use,
+                    "a file with this name already exists; remove it, or set another admin_socket",
+                    path);
+}
+
 Result<Descriptor> listen_unix(const std::string& path) {
   const auto address = address_of(path);
   if (!address) return too_long(path);
+  if (Status usable = check_unix_path(path); !usable) return usable.error();
   if (connect_unix(path)) {
     return make_error(
         ErrorCode::address_in_use,
         "a running node is using this admin socket; stop it, or set another admin_socket", path);
   }
-  struct stat found {};
-  if (::lstat(path.c_str(), &found) == 0) {
-    if (!S_ISSOCK(found.st_mode)) {
-      return make_error(
-          ErrorCode::address_in_use,
-          "a file with this name already exists; remove it, or set another admin_socket", path);
-    }
-    ::unlink(path.c_str());  // left behind by a process that was killed
-  }
+  ::unlink(path.c_str());  // left behind by a process that was killed
 
   Descriptor socket = new_socket();
   if (socket.get() < 0) return system_error("cannot create a socket", path);

@@ -30,6 +30,8 @@ class Descriptor {
 // `not_found` when nobody listens at `path`, `invalid_argument` when the path is too long for a
 // socket, `io` otherwise.
 Result<Descriptor> connect_unix(const std::string& path);
+// Fails like listen_unix() if the path is too long, or names a file that is not a socket.
+Status check_unix_path(const std::string& path);
 // Listens at `path`, for this user only (mode 0600). A file whose process is gone is replaced;
 // `address_in_use` when somebody listens there.
 Result<Descriptor> listen_unix(const std::string& path);

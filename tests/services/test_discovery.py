@@ -4,6 +4,7 @@ import json
 import random
 import shutil
 
+from balancer import Balancer
 from pods import Pod, isolated, start_cluster, wait_for_cluster
 from real_nodes import put, wait_until
 
@@ -100,3 +101,13 @@ def test_a_node_with_another_key_is_not_admitted(folder, dns):
     for pod in (a.start(), b.start()):
         wait_until(lambda pod=pod: "both nodes have the same key_file" in pod.log())
         assert list(pod.members()) == [pod.name]
+
+
+@isolated
+def test_a_proxy_without_its_node_is_not_blamed_on_keys(folder, dns):
+    dns.records["peers.test"] = ["127.0.1.1", "127.0.1.2"]
+    with Balancer("127.0.1.2:7000") as balancer:
+        pod = Pod(folder, "a", "127.0.1.1").start()
+        balancer.wait_for_drops(8)
+        assert "key_file" not in pod.log()
+        wait_until(lambda: "accepts connections, but no node answers" in pod.log())

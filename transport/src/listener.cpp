@@ -12,6 +12,8 @@
 #include <cstring>
 #include <utility>
 
+#include "platform/interfaces.h"
+
 namespace rejoin::transport {
 namespace {
 
@@ -50,20 +52,33 @@ std::vector<SocketAddress> looked_up(const std::string& host, int flags) {
   return addresses;
 }
 
-// The first of IPv4, or else of IPv6.
+std::string host_text(const SocketAddress& address) {
+  char host[NI_MAXHOST] = "";
+  getnameinfo(address.get(), address.size, host, sizeof host, nullptr, 0, NI_NUMERICHOST);
+  return address.is_ipv6() ? '[' + std::string(host) + ']' : host;
+}
+
+bool is_routable(const SocketAddress& address) {
+  return !platform::is_link_local(host_text(address));
+}
+
+// The first of IPv4, or else of IPv6. If that one is link-local, also the first routable one.
 std::vector<SocketAddress> of_interface(const std::string& name) {
   ifaddrs* all = nullptr;
   std::vector<SocketAddress> addresses;
   if (getifaddrs(&all) != 0) return addresses;
   for (const int family : {AF_INET, AF_INET6}) {
     const socklen_t size = family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
-    for (const ifaddrs* one = all; one != nullptr && addresses.empty(); one = one->ifa_next) {
+    for (const ifaddrs* one = all; one != nullptr; one = one->ifa_next) {
       if (one->ifa_addr == nullptr || one->ifa_addr->sa_family != family) continue;
       if (name == one->ifa_name) addresses.push_back(copied(one->ifa_addr, size));
     }
   }
   freeifaddrs(all);
-  return addresses;
+  if (addresses.empty()) return addresses;
+  const auto routable = std::ranges::find_if(addresses, is_routable);
+  if (routable == addresses.begin() || routable == addresses.end()) return {addresses.front()};
+  return {addresses.front(), *routable};
 }
 
 std::vector<SocketAddress> addresses_of(const std::string& host) {
@@ -103,10 +118,7 @@ SocketAddress bound_address(int socket) {
 }
 
 std::string endpoint_text(SocketAddress address) {
-  char host[NI_MAXHOST] = "";
-  getnameinfo(address.get(), address.size, host, sizeof host, nullptr, 0, NI_NUMERICHOST);
-  const std::string text = address.is_ipv6() ? '[' + std::string(host) + ']' : host;
-  return "tcp://" + text + ':' + std::to_string(ntohs(address.port()));
+  return "tcp://" + host_text(address) + ':' + std::to_string(ntohs(address.port()));
 }
 
 Error cannot_listen(int reason, const std::string& endpoint) {
@@ -135,6 +147,7 @@ bool is_absent(int reason) { return reason == EADDRNOTAVAIL || reason == EAFNOSU
 Result<std::unique_ptr<Listener>> Listener::open(const std::string& endpoint) {
   const std::size_t host_at = std::strlen("tcp://"), colon = endpoint.rfind(':');
   std::vector<SocketAddress> addresses = addresses_of(endpoint.substr(host_at, colon - host_at));
+  std::ranges::stable_partition(addresses, is_routable);  // the first one is advertised
   const std::string port = endpoint.substr(colon + 1);
   const bool picks = port == "*" || port == "0";
   int reason = EADDRNOTAVAIL;

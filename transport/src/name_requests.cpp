@@ -9,10 +9,18 @@
 namespace rejoin::transport {
 namespace {
 
+// KeyEvidence has no poll item, so it is advanced at this interval.
+constexpr std::chrono::milliseconds evidence_interval{20};
+
 struct Probe {
   Dealer dealer;
   bool has_asked = false;
 };
+
+Error mismatched_keys() {
+  return make_error(ErrorCode::invalid_argument,
+                    "the handshake failed; check that both nodes have the same key_file");
+}
 
 // Does not wait. Returns nothing while the outcome is open.
 std::optional<Result<std::string>> advance(Probe& probe) {
@@ -30,11 +38,14 @@ std::optional<Result<std::string>> advance(Probe& probe) {
   }
   if (!dealer.failed) return std::nullopt;
   const Dealer::Failures& failures = dealer.failures;
-  if (failures.key_refused || failures.other_security ||
-      (failures.closed > 0 && !dealer.way.key.empty())) {
-    return make_error(ErrorCode::invalid_argument,
-                      "the handshake failed; check that both nodes have the same key_file");
+  const KeyEvidence& evidence = failures.evidence;
+  if (failures.key_refused || failures.other_security || evidence.is_wrong(dealer.way.key)) {
+    return mismatched_keys();
   }
+  if (evidence.server() == KeyEvidence::Server::absent) {
+    return make_error(ErrorCode::io, "it accepts connections, but no node answers");
+  }
+  if (evidence.has_closed_handshakes()) return std::nullopt;
   return make_error(ErrorCode::io, "cannot connect");
 }
 
@@ -59,12 +70,20 @@ void ask_with_key(const ZmqOptions& options, const std::string& key,
       items.push_back({probe.dealer.socket.handle(), 0, events, 0});
       items.push_back({probe.dealer.monitor.handle(), 0, ZMQ_POLLIN, 0});
     }
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - steady_clock::now());
+    const auto left =
+        std::min(std::chrono::ceil<std::chrono::milliseconds>(deadline - steady_clock::now()),
+                 evidence_interval);
     zmq_poll(items.data(), static_cast<int>(items.size()), std::max<long>(left.count(), 0));
     for (auto probe = probes.begin(); probe != probes.end();) {
       const auto outcome = advance(probe->second);
       if (outcome) names.insert_or_assign(probe->first, *outcome);
       probe = outcome ? probes.erase(probe) : std::next(probe);
+    }
+  }
+  // A slow link leaves no time for the second handshake, and the next key must still be tried.
+  for (const auto& [endpoint, probe] : probes) {
+    if (probe.dealer.failures.evidence.server() == KeyEvidence::Server::present) {
+      names.insert_or_assign(endpoint, mismatched_keys());
     }
   }
 }

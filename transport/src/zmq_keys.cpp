@@ -118,9 +118,10 @@ std::string ZmqTransport::Impl::key_trouble(const std::string& name, const Deale
     return has_keys(options) ? "it does not use keys, but this node does"
                              : "it uses keys, but this node does not";
   }
-  // Once it may just have ended; and of several keys all but one are wrong.
+  // Of several keys all but one are wrong.
   const std::vector<std::string> keys = keys_of(options, name);
-  if (!has_keys(options) || failures.closed <= static_cast<int>(keys.size())) return "";
+  const auto is_wrong = [&](const std::string& key) { return failures.evidence.is_wrong(key); };
+  if (!has_keys(options) || !std::ranges::all_of(keys, is_wrong)) return "";
   std::string expected;
   for (const std::string& key : keys) expected += (expected.empty() ? "" : " or ") + key;
   return "it does not have the public key configured for it on this node, " + expected;

@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <charconv>
@@ -9,6 +10,7 @@
 #include <set>
 
 #include "authenticator.h"
+#include "host_names.h"
 #include "rejoin/transport/message.h"
 
 namespace rejoin::transport {
@@ -60,6 +62,16 @@ Status check_endpoint(const std::string& endpoint, const char* example) {
   return error == std::errc() && stop == end ? Status() : wrong();
 }
 
+// Whether zmq_connect() accepts it.
+bool is_connectable_host(std::string_view host) {
+  const auto is_alphanumeric_or = [](std::string_view others, char c) {
+    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
+           others.find(c) != std::string_view::npos;
+  };
+  return is_alphanumeric_or("[", host.front()) &&
+         std::ranges::all_of(host, [&](char c) { return is_alphanumeric_or("%*-.:;[]_", c); });
+}
+
 void configure(zmq::socket_t& socket, const ZmqOptions& options, int keepalive_idle_s) {
   socket.set(zmq::sockopt::linger, 0);
   socket.set(zmq::sockopt::sndhwm, options.high_water_mark);
@@ -96,7 +108,7 @@ void stop_monitoring(zmq::socket_t& socket) {
 constexpr int dealer_events = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED |
                               ZMQ_EVENT_CLOSED | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH |
                               ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |
-                              ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL;
+                              ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_CONNECTED;
 
 }  // namespace
 
@@ -236,6 +248,10 @@ Dealer::~Dealer() { stop_monitoring(socket); }
 bool Dealer::read_monitor() {
   bool was_lost = false;
   while (const auto event = next_event(monitor)) {
+    if (event->number == ZMQ_EVENT_CONNECTED) {  // by TCP only
+      failures.evidence.note_handshake_started();
+      continue;
+    }
     const bool was_connected = std::exchange(connected, false);
     failed = !was_connected;
     was_lost |= was_connected;
@@ -256,20 +272,36 @@ bool Dealer::read_monitor() {
         failures.other_security = event->value == ZMQ_PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH;
         break;
       case ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL:
-        ++failures.closed;
+        // The value is errno. A handshake that timed out says nothing about keys.
+        if (event->value == EPIPE || event->value == ECONNRESET) {
+          failures.evidence.note_handshake_closed(way.key);
+        }
         break;
       default:  // disconnected, also after a failure
         break;
     }
     if (connected != was_connected) since = std::chrono::steady_clock::now();
   }
+  if (failures.evidence.advance(way.address)) {  // the peer is down, whatever it said before
+    failures.key_refused = failures.other_security = false;
+  }
   return was_lost;
+}
+
+Status check_peer_endpoint(const std::string& endpoint) {
+  if (auto status = check_endpoint(endpoint, "tcp://10.0.0.7:7000"); !status) return status;
+  if (endpoint.ends_with('*')) return invalid("a peer's endpoint requires a port", endpoint);
+  // A name is resolved before ZeroMQ sees it.
+  constexpr std::size_t host_at = std::char_traits<char>::length("tcp://");
+  const std::string host = endpoint.substr(host_at, endpoint.rfind(':') - host_at);
+  if (!named_host(endpoint).empty() || is_connectable_host(host)) return {};
+  return invalid("not a valid host name or address; expected an endpoint like tcp://10.0.0.7:7000",
+                 endpoint);
 }
 
 Status check_dial(const ZmqOptions& options, const std::string& peer, const std::string& endpoint) {
   if (!is_valid_name(peer)) return invalid("a peer has an invalid name", peer);
-  if (auto status = check_endpoint(endpoint, "tcp://10.0.0.7:7000"); !status) return status;
-  if (endpoint.ends_with('*')) return invalid("a peer's endpoint requires a port", endpoint);
+  if (auto status = check_peer_endpoint(endpoint); !status) return status;
   if (keys_of(options, peer).empty()) {
     return invalid("the public key of this peer is missing", peer);
   }

@@ -9,8 +9,10 @@
 #include <vector>
 #include <zmq.hpp>
 
+#include "key_evidence.h"
 #include "listener.h"
 #include "rejoin/crdt/result.h"
+#include "rejoin/transport/endpoint.h"
 #include "rejoin/transport/routes.h"
 #include "rejoin/transport/zmq_transport.h"
 
@@ -43,8 +45,6 @@ struct Router {
   zmq::socket_t socket;
   zmq::socket_t monitor;
 };
-// `invalid_argument` unless `endpoint` may be listened at.
-Status check_listen(const std::string& endpoint);
 // The ROUTER of those who dial in at `listener`. Throws zmq::error_t.
 Router listening_router(zmq::context_t& context, const ZmqOptions& options,
                         const Listener& listener);
@@ -67,8 +67,7 @@ struct Dealer {
   struct Failures {
     bool key_refused = false;     // it does not know our key
     bool other_security = false;  // one of us uses keys, and the other does not
-    int closed = 0;  // times in a row that it ended the connection at our greeting: as those do who
-                     // do not have the key that we expect
+    KeyEvidence evidence;         // that it does not have the key that we expect
   };
 
   Dealer() = default;

@@ -149,7 +149,7 @@ void ZmqTransport::Impl::redial(const std::string& name, Dealer& peer, const Way
   auto again = dialled(context, options, name, peer.endpoint, way);
   if (!again) return;
   if (peer.connected) note_disconnected(name);
-  again->failures = peer.failures;
+  again->failures = std::move(peer.failures);
   peer = *std::move(again);
   rebuild_poll_items();
 }

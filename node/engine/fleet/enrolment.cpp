@@ -145,6 +145,13 @@ Result<Enrolment> enrol(const std::string& text, const std::string& public_key,
                         token->device);
     }
   } while (std::chrono::steady_clock::now() < deadline);
+  if ((*link)->key_troubles().peers.contains(token->hub)) {
+    return make_error(ErrorCode::invalid_argument,
+                      "the node at this address does not have the key of the hub '" + token->hub +
+                          "' that the token contains; if the hub's key or address has changed, "
+                          "ask for a new token",
+                      token->hub_endpoint);
+  }
   return make_error(
       ErrorCode::timeout,
       "the hub '" + token->hub + "' did not answer; check that it is running and reachable",

@@ -10,7 +10,7 @@
 #include "base/time_now.h"
 #include "config/spellings.h"
 #include "engine/monitoring/log.h"
-#include "platform/tcp_socket.h"
+#include "platform/interfaces.h"
 #include "rejoin/crdt/chain.h"
 #include "rejoin/node/key_file.h"
 #include "rejoin/transport/blocked_signals.h"
@@ -35,7 +35,8 @@ std::string advertised_endpoint(const NodeOptions& options, const std::string& l
   if (!options.overlay->advertise.empty()) return options.overlay->advertise;
   if (options.overlay->leaf || !is_any_address(options.listen)) return listening;
   const bool takes_ipv6 = options.listen.find("//0.0.0.0") == std::string::npos;
-  return "tcp://" + interface_address(takes_ipv6) + listening.substr(listening.rfind(':'));
+  const std::string host = platform::most_reachable(platform::interface_addresses(), takes_ipv6);
+  return "tcp://" + host + listening.substr(listening.rfind(':'));
 }
 
 std::uint64_t founding_cluster_number(const NodeOptions& options) {

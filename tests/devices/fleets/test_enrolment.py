@@ -65,6 +65,13 @@ def test_a_token_stays_valid_while_the_hub_is_down(chain):
     output_of(enrol(chain, token, "shop"))
 
 
+def test_a_bad_site_address_does_not_use_up_the_token(chain):
+    hub = chain.hub()
+    refusal = enrol(chain, hub.invite("shop-1"), "shop", "--site-address", "127.0.0.1:70000")
+    assert "not a valid endpoint" in error_of(refusal)
+    assert hub.states() == {"shop-1": "invited"}
+
+
 def test_a_hub_accepts_a_token_as_soon_as_it_listens(chain):
     hub = chain.hub()
     token = hub.invite("shop-1")

@@ -35,6 +35,10 @@ struct EffectiveConfig {
 // `malformed` names the key, and the file and line, variable or flag that set it.
 Result<EffectiveConfig> load_config(const ConfigSources& sources);
 
+// Also fails if a node that started on this machine would reject one of the endpoints. It contacts
+// no peer, and ignores whether another process is using a port or the admin socket.
+Result<EffectiveConfig> load_and_check_config(const ConfigSources& sources);
+
 // Reads a file that holds one value, such as a secret, without a byte order mark, surrounding white
 // space and one pair of quotes. An empty value is `malformed`.
 Result<std::string> read_value_file(const std::string& path);
