@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 from base64 import b64encode
+from pathlib import Path
 
 from fake_s3 import ACCESS_KEY, BUCKET, SECRET_KEY
 from real_nodes import PATIENCE, PROGRAM, Node, wait_until
@@ -13,6 +14,13 @@ from real_nodes import PATIENCE, PROGRAM, Node, wait_until
 URL = f"s3://{BUCKET}/prod"
 SPACE = '[[spaces]]\nname = "s"\n'
 WITH_HISTORY = SPACE + 'history = "full"\n'
+
+
+def fake_clock(setting):
+    """The variables that give a process libfaketime's clock, such as "+365d" or "+0 x10"."""
+    library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
+    variables = {"LD_PRELOAD": str(library), "FAKETIME": setting}
+    return variables if "x" in setting else variables | {"FAKETIME_DONT_FAKE_MONOTONIC": "1"}
 
 
 class BackedUp(Node):
@@ -66,6 +74,11 @@ class BackedUp(Node):
 
     def metric(self, name):
         return float(re.search(rf"^{name} (\S+)", self.ask("metrics")["text"], re.MULTILINE)[1])
+
+    def wait_for_backups(self, count=2):
+        """Two ensure that one began after this call."""
+        before = self.metric("rejoin_backups_total")
+        wait_until(lambda: self.metric("rejoin_backups_total") >= before + count, "backups")
 
     def destroy(self):
         self.kill()

@@ -22,13 +22,13 @@ def error(status, code, **headers):
     return status, f"<Error><Code>{code}</Code><Message>m</Message></Error>".encode(), headers
 
 
-def signature_problem(method, target, headers, body):
+def signature_problem(method, target, headers, body, secrets):
     """Follows the specification, so it also rejects a request that is not in canonical form."""
     pattern = r"AWS4-HMAC-SHA256 Credential=(\w+)/(\S+), SignedHeaders=(\S+), Signature=(\w+)"
     found = re.fullmatch(pattern, headers.get("Authorization", ""))
-    if not found or found[1] != ACCESS_KEY:
+    if not found or found[1] not in secrets:
         return error(403, "InvalidAccessKeyId")
-    _, scope, signed, signature = found.groups()
+    access_key, scope, signed, signature = found.groups()
     names = signed.split(";")
     if any(name.lower().startswith("x-amz-") and name.lower() not in names for name in headers):
         return error(403, "AccessDenied")
@@ -43,7 +43,7 @@ def signature_problem(method, target, headers, body):
         hashlib.sha256(body).hexdigest(),
     ]
     digest = hashlib.sha256("\n".join(canonical).encode()).hexdigest()
-    key = f"AWS4{SECRET_KEY}".encode()
+    key = f"AWS4{secrets[access_key]}".encode()
     for part in [
         *scope.split("/"),
         f"AWS4-HMAC-SHA256\n{headers['X-Amz-Date']}\n{scope}\n{digest}",
@@ -62,7 +62,7 @@ class Handler(BaseHTTPRequestHandler):
 
     def respond(self):
         size = int(self.headers.get("Content-Length", 0))
-        body = self.rfile.read(size)
+        body = self.server.service.read_body(self.rfile, size)
         reply = DROP
         if len(body) == size:
             reply = self.server.service.serve(self.command, self.path, self.headers, body)
@@ -76,21 +76,21 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(content)
 
-    do_GET = do_PUT = do_DELETE = respond
+    do_GET = do_PUT = do_POST = do_DELETE = respond
+
+    def date_time_string(self, timestamp=None):
+        return super().date_time_string(self.server.service.now())
 
     def log_message(self, *_):
         pass
 
 
-class FakeS3:
-    """`fault(method, key)` runs before each request, and may return a reply or DROP."""
+class FakeService:
+    """Listens on loopback, and passes each request to `serve`."""
 
     def __init__(self, certificate=None, key=None):
-        self.objects = {}
-        self.written_at = {}  # in seconds since the epoch
-        self.requests = []
-        self.last_headers = None
-        self.fault = lambda method, key: None
+        self.seconds_ahead = 0  # of its clock
+        self.read_body = lambda stream, size: stream.read(size)
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.server.service = self
         origin = "http://127.0.0.1"
@@ -109,6 +109,26 @@ class FakeS3:
         self.server.shutdown()
         self.server.server_close()
 
+    def now(self):
+        return time.time() + self.seconds_ahead
+
+
+class FakeS3(FakeService):
+    """`fault(method, key)` runs before each request, and may return a reply or DROP."""
+
+    def __init__(self, certificate=None, key=None):
+        super().__init__(certificate, key)
+        self.secrets = {ACCESS_KEY: SECRET_KEY}
+        self.objects = {}
+        self.written_at = {}  # in seconds since the epoch
+        self.requests = []
+        self.last_headers = None
+        self.fault = lambda method, key: None
+
+    def signer(self):
+        """The access key of the last request."""
+        return re.search(r"Credential=(\w+)", self.last_headers["Authorization"])[1]
+
     def keys(self, part=""):
         return sorted(key for key in list(self.objects) if part in key)
 
@@ -119,12 +139,13 @@ class FakeS3:
         bucket, _, key = unquote(path)[1:].partition("/")
         self.requests.append((method, key))
         self.last_headers = headers
-        if reply := signature_problem(method, target, headers, body) or self.fault(method, key):
+        problem = signature_problem(method, target, headers, body, dict(self.secrets))
+        if reply := problem or self.fault(method, key):
             return reply
         if bucket != BUCKET:
             return error(404, "NoSuchBucket")
         if method == "PUT":
-            self.written_at[key] = time.time()
+            self.written_at[key] = self.now()
             self.objects[key] = body
             return 200, b"", {}
         if method == "DELETE":

@@ -22,12 +22,14 @@
 #include "config_flags.h"
 #include "log_files.h"
 #include "platform/system.h"
+#include "rejoin/node/backup.h"
 #include "rejoin/node/certificate.h"
 #include "rejoin/node/config_sources.h"
 #include "rejoin/node/downgrade.h"
 #include "rejoin/node/key_file.h"
 #include "rejoin/node/node.h"
 #include "service_manager.h"
+#include "stop_guard.h"
 
 namespace rejoin::command {
 namespace {
@@ -115,6 +117,18 @@ void limit_malloc_arenas() {
   ::mallopt(M_ARENA_MAX, static_cast<int>(std::thread::hardware_concurrency()));
 }
 
+// Seeding, a migration or a large store can take minutes, and all of them survive a crash. A start
+// that is nearly done may finish, so that the node stops cleanly.
+Result<node::Node> open_unless_stopped(node::NodeOptions options) {
+  const auto give_up = [name = options.name, directory = options.directory] {
+    node::abandon_restore(directory);
+    std::cout << "rejoin: " << name << " has stopped before it finished starting" << std::endl;
+    std::_Exit(exit_done);
+  };
+  const StopGuard guard(give_up, std::chrono::seconds(2));
+  return node::Node::open(std::move(options));
+}
+
 int run_node(const node::ConfigSources& config, const std::string& lock_file) {
   auto options = options_from(config);
   if (!options) return fail(options.error());
@@ -127,7 +141,7 @@ int run_node(const node::ConfigSources& config, const std::string& lock_file) {
     if (auto watched = stop_when_unlocked(lock_file); !watched) return fail(watched.error());
   }
   platform::raise_descriptor_limit();  // each peer and client connection takes one
-  auto opened = node::Node::open(*std::move(options));
+  auto opened = open_unless_stopped(*std::move(options));
   if (!opened) return fail(opened.error());
   node::Node node = *std::move(opened);
   node.on_stop_request([] { ::kill(::getpid(), SIGTERM); });

@@ -18,6 +18,7 @@
 #include "rejoin/node/time_text.h"
 #include "rejoin/node/utc_time.h"
 #include "s3_transfer.h"
+#include "stop_guard.h"
 #include "text/units.h"
 
 namespace rejoin::command {
@@ -126,6 +127,9 @@ int run_restore(const RestoreOptions& options) {
     if (config) return fail(options.config + ": no data directory is configured; set `directory`");
     throw CLI::ValidationError("specify the destination with --config or --directory");
   }
+  const StopGuard guard([&] {
+    if (!options.only_check) node::abandon_restore(directory);
+  });
   if (from_s3) return restore_url(options, access, directory, config);
 
   const bool from_input = options.file == "-";

@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <mutex>
 #include <nlohmann/json.hpp>
 #include <random>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "backup/blocks.h"
 #include "base/may_exist.h"
 #include "base/packing.h"
+#include "base/time_now.h"
 #include "history/archive/archive.h"
 #include "platform/unix_socket.h"
 #include "rejoin/node/backup.h"
@@ -41,6 +43,9 @@ using backup::Receiver;
 using nlohmann::json;
 
 constexpr const char* staging_folder = "rejoin.restoring";
+
+// Held during the steps that abandon_restore() must not interrupt, and that must not follow it.
+std::mutex staging_mutex;
 
 // The files that a backup may have, which a node finds in its directory.
 constexpr std::string_view file_names[] = {"rejoin.db", "rejoin.commits-0", "rejoin.commits-1",
@@ -141,6 +146,7 @@ Status make_parents(fs::path folder, const fs::path& relative_name) {
 class Workshop {
  public:
   static Result<Workshop> open(const std::string& directory) {
+    const std::lock_guard guard(staging_mutex);
     std::error_code failed;
     const fs::path folder = fs::path(directory) / staging_folder;
     const bool is_new = !fs::exists(directory, failed);
@@ -155,8 +161,10 @@ class Workshop {
   Workshop(Workshop&& other) noexcept : folder_(std::exchange(other.folder_, {})) {}
   Workshop& operator=(Workshop&&) = delete;
   ~Workshop() {
+    if (folder_.empty()) return;
+    const std::lock_guard guard(staging_mutex);
     std::error_code ignored;
-    if (!folder_.empty()) fs::remove_all(folder_, ignored);
+    fs::remove_all(folder_, ignored);
   }
   std::string folder() const { return folder_; }
 
@@ -251,13 +259,20 @@ Status verify_histories(const std::string& folder) {
 
 // The database last: as long as it is missing, there is no store.
 Status move_in(const std::string& folder, const std::string& directory) {
+  std::unique_lock lock(staging_mutex);
   std::vector<fs::path> files;
   for (const auto& entry : fs::recursive_directory_iterator(folder)) {
     if (!entry.is_directory()) files.push_back(entry.path());
   }
+  lock.unlock();
   const fs::path database = sqlite::database_path(folder);
-  std::ranges::partition(files, [&](const fs::path& file) { return file != database; });
+  // Attachments come first. They can be many, and are no store, so a stop need not wait for them.
+  const auto is_attachment = [&](const fs::path& file) { return file.parent_path() != folder; };
+  std::ranges::sort(files, {}, [&](const fs::path& file) {
+    return std::pair(!is_attachment(file), file == database);
+  });
   for (const fs::path& file : files) {
+    if (!is_attachment(file) && !lock.owns_lock()) lock.lock();
     const fs::path name = file.lexically_relative(folder);
     if (auto made = make_parents(directory, name); !made) return made;
     const fs::path target = directory / name;
@@ -307,6 +322,16 @@ Status backup::finish_interrupted_restore(const std::string& directory) {
   return {};
 }
 
+void abandon_restore(const std::string& directory) {
+  staging_mutex.lock();  // until the process exits
+  // Otherwise finish_interrupted_restore() may need the staged files.
+  if (directory.empty() || !backup::check_is_free(directory)) return;
+  std::error_code failed;
+  do {  // the restoring thread may still be adding files
+    fs::remove_all(fs::path(directory) / staging_folder, failed);
+  } while (failed == std::errc::directory_not_empty);
+}
+
 Result<Backup> check_backup(int descriptor, const std::string& name,
                             const BackupProgress& progress) {
   const Receiver nobody{[](std::string_view) { return Status(); },
@@ -333,7 +358,8 @@ bool is_too_old_to_rejoin(const Backup& backup, const NodeOptions& options) {
                                 ? options.overlay || !options.peers.empty() || may_be_dialled
                                 : options.members.size() > 1;
   const auto made = std::chrono::milliseconds(backup.time_millis);
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const auto now = std::chrono::milliseconds(backup.read_at_millis > 0 ? backup.read_at_millis
+                                                                       : time_now().wall_millis);
   return peers_forget && now - made >= options.forget_after;
 }
 

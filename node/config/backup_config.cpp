@@ -1,6 +1,7 @@
 #include "config/backup_config.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 namespace rejoin::node {
@@ -26,11 +27,87 @@ bool is_endpoint(std::string_view text) {
   return consists_of(text, std::string(name_characters) + ":[]");
 }
 
+// libcurl would assume port 1080, which hardly any HTTP proxy uses.
+bool is_proxy(const std::string& text) {
+  const std::string origin = ProxyUrl::split(text).origin;
+  return is_visible_ascii(text) && is_endpoint(origin) &&
+         consists_of(std::string_view(origin).substr(origin.rfind(':') + 1), "0123456789");
+}
+
+Status validate_key_pair(const BackupConfig& config) {
+  for (const auto& [key, value] : {std::pair{"access_key_id", &config.access_key_id},
+                                   std::pair{"secret_access_key", &config.secret_access_key},
+                                   std::pair{"session_token", &config.session_token}}) {
+    if (value->empty() && value != &config.session_token) {
+      return wrong_backup_option(key, "is missing; set a key pair, or backup.web_identity");
+    }
+    if (!is_visible_ascii(*value)) {
+      return wrong_backup_option(key, "contains a blank, a line break or a non-ASCII character");
+    }
+  }
+  return {};
+}
+
+Status validate_web_identity(const BackupConfig& config, const WebIdentity& identity) {
+  if (!(config.access_key_id + config.secret_access_key + config.session_token).empty()) {
+    return wrong_backup_option(config.web_identity ? "web_identity" : "role_arn",
+                               "a web identity excludes access_key_id, secret_access_key and "
+                               "session_token; configure only one kind of credentials");
+  }
+  const auto missing = [&](const std::string& key, const std::string& variable) {
+    return wrong_backup_option(
+        key, config.web_identity ? "is missing, and " + variable +
+                                       " is not set; on EKS, annotate the pod's service account "
+                                       "with eks.amazonaws.com/role-arn"
+                                 : "is missing; set it, or backup.web_identity to use " + variable);
+  };
+  if (identity.role_arn.empty()) return missing("role_arn", "AWS_ROLE_ARN");
+  if (identity.token_file.empty()) {
+    return missing("web_identity_token_file", "AWS_WEB_IDENTITY_TOKEN_FILE");
+  }
+  if (!identity.role_arn.starts_with("arn:") || !is_visible_ascii(identity.role_arn)) {
+    return wrong_backup_option("role_arn",
+                               "must be an ARN, such as arn:aws:iam::123456789012:role/backups");
+  }
+  if (!is_endpoint(identity.sts_endpoint)) {
+    return wrong_backup_option("sts_endpoint",
+                               "must be a URL without a path, such as https://sts.example.org");
+  }
+  return {};
+}
+
+}  // namespace
+
 bool is_visible_ascii(std::string_view text) {
   return std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
 }
 
-}  // namespace
+std::optional<WebIdentity> WebIdentity::of(const BackupConfig& config) {
+  if (!config.web_identity && config.role_arn.empty() && config.web_identity_token_file.empty()) {
+    return std::nullopt;
+  }
+  const auto or_variable = [&](const std::string& value, const char* name) -> std::string {
+    if (!value.empty() || !config.web_identity) return value;
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): Rejoin never changes its environment
+    const char* found = std::getenv(name);
+    return found == nullptr ? "" : found;
+  };
+  const char* domain = config.region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com";
+  return WebIdentity{
+      or_variable(config.role_arn, "AWS_ROLE_ARN"),
+      or_variable(config.web_identity_token_file, "AWS_WEB_IDENTITY_TOKEN_FILE"),
+      config.sts_endpoint.empty() ? "https://sts." + config.region + domain : config.sts_endpoint};
+}
+
+ProxyUrl ProxyUrl::split(std::string_view text) {
+  if (text.ends_with('/')) text.remove_suffix(1);
+  const std::size_t slashes = text.find("//");
+  const std::size_t at = text.rfind('@');  // a password may contain another
+  if (at == text.npos || slashes > at) return {std::string(text), ""};
+  const std::size_t login = slashes + 2;
+  return {std::string(text.substr(0, login)).append(text.substr(at + 1)),
+          std::string(text.substr(login, at - login))};
+}
 
 Result<S3Url> S3Url::parse(std::string_view text) {
   const auto wrong = [whole = std::string(text)](const std::string& what) {
@@ -73,15 +150,13 @@ Status validate_s3_access(const BackupConfig& config) {
   if (!consists_of(config.region, name_characters)) {
     return wrong_backup_option("region", "must be a region name, such as us-east-1");
   }
-  for (const auto& [key, value] : {std::pair{"access_key_id", &config.access_key_id},
-                                   std::pair{"secret_access_key", &config.secret_access_key},
-                                   std::pair{"session_token", &config.session_token}}) {
-    if (value->empty() && value != &config.session_token) {
-      return wrong_backup_option(key, "is missing; only explicit credentials are used");
-    }
-    if (!is_visible_ascii(*value)) {
-      return wrong_backup_option(key, "contains a blank, a line break or a non-ASCII character");
-    }
+  const auto identity = WebIdentity::of(config);
+  Status valid = identity ? validate_web_identity(config, *identity) : validate_key_pair(config);
+  if (!valid) return valid;
+  if (!config.proxy.empty() && !is_proxy(config.proxy)) {
+    return wrong_backup_option("proxy",
+                               "must be an http:// or https:// URL with a port, such as "
+                               "http://proxy.example.org:3128");
   }
   const std::string& secret = config.encryption_secret;
   if (!secret.empty() && (secret.size() != 64 || !consists_of(secret, "0123456789abcdefABCDEF"))) {

@@ -1,6 +1,7 @@
 // The syntax of the options in [backup].
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,6 +17,25 @@ struct S3Url {
 
   static Result<S3Url> parse(std::string_view text);
 };
+
+struct WebIdentity {
+  std::string role_arn;
+  std::string token_file;
+  std::string sts_endpoint;
+
+  // Applies the defaults. Returns nothing if the config does not ask for a web identity.
+  static std::optional<WebIdentity> of(const BackupConfig& config);
+};
+
+struct ProxyUrl {
+  std::string origin;  // safe to print
+  std::string login;   // USER:PASSWORD, percent-encoded; may be empty
+
+  static ProxyUrl split(std::string_view text);
+};
+
+// Whether the text can be part of a credential, which is sent in a header.
+bool is_visible_ascii(std::string_view text);
 
 // Checks the options that every request needs. `invalid_argument` names the option, and never
 // contains a secret.

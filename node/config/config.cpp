@@ -131,6 +131,11 @@ void read_backup(ConfigTable& reader, BackupConfig& into) {
   reader.milliseconds("retry_for_ms", into.retry_for);
   reader.read("seed_url", into.seed_url);
   reader.read("seed_any_age", into.seed_any_age);
+  reader.read("web_identity", into.web_identity);
+  reader.read("role_arn", into.role_arn);
+  reader.file("web_identity_token_file", into.web_identity_token_file);
+  reader.read("sts_endpoint", into.sts_endpoint);
+  reader.read("proxy", into.proxy);
 }
 
 void read_access(ConfigTable& reader, AccessRule& rule) {

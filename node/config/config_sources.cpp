@@ -44,6 +44,10 @@ class MergedConfig {
     if (Status done = set_key(table_, path, text); !done) {
       return make_error(done.error().code, done.error().message, origin);
     }
+    std::erase_if(files_, [&](const auto& file) {
+      return file.first == path.full() || before.at_path(file.first) != table().at_path(file.first);
+    });
+    if (path.is_file) files_[path.full()] = text;
     if (path.key == nullptr || path.key->kind != ConfigKey::Kind::table) {
       if (table_ != before) changes_.push_back({path.full(), origin, path.is_file});
       return {};
@@ -76,8 +80,15 @@ class MergedConfig {
     return last == changes_.rend() ? nullptr : &*last;
   }
 
+  // The file from which the key has its value; empty if there is none.
+  std::string file_of(const std::string& key) const {
+    const auto found = files_.find(key);
+    return found == files_.end() ? "" : found->second;
+  }
+
  private:
   toml::table table_;
+  std::map<std::string, std::string> files_;  // by key
   std::vector<Change> changes_;
 };
 
@@ -220,6 +231,7 @@ void apply_defaults(const Environment& environment, MergedConfig& config) {
 
 bool is_secret(const ConfigKey& key) {
   const std::string& name = key.name;
+  if (name == "proxy") return key.value.find('@') != std::string::npos;
   const auto is_in_name = [&](const char* word) { return name.find(word) != std::string::npos; };
   return key.kind == ConfigKey::Kind::text && !name.ends_with("_file") &&
          std::ranges::any_of(std::array{"secret", "password", "passphrase", "token"}, is_in_name);
@@ -310,6 +322,9 @@ Result<EffectiveConfig> merge_sources(const ConfigSources& sources, Checks check
     error.where = change != nullptr ? change->origin : file;
     return error;
   }
+  options->backup.access_key_id_file = config.file_of("backup.access_key_id");
+  options->backup.secret_access_key_file = config.file_of("backup.secret_access_key");
+  options->backup.session_token_file = config.file_of("backup.session_token");
   options->warnings.insert(options->warnings.end(), warnings.begin(), warnings.end());
   return EffectiveConfig{*std::move(options), file, effective_text(config, reading)};
 }

@@ -176,18 +176,18 @@ Result<std::vector<StoredBackup>> list_backups(const BackupConfig& config, const
   const auto nodes = s3::find_backups(*repository);
   if (!nodes) return nodes.error();
   std::vector<StoredBackup> all;
-  for (const auto& [folder, ids] : *nodes) {
-    for (const s3::BackupId& id : ids) {
-      const auto manifest = folder.read_manifest(id);
+  for (const s3::NodeBackups& backups : *nodes) {
+    for (const auto& [id, time_millis] : backups.times) {
+      const auto manifest = backups.read_manifest(id);
       if (manifest) {
-        all.push_back(folder.describe(*manifest));
+        all.push_back(backups.folder.describe(*manifest));
         continue;
       }
       if (manifest.error().code == ErrorCode::timeout) return manifest.error();
       if (manifest.error().code == ErrorCode::not_found) continue;  // it has just expired
       StoredBackup& listed = all.emplace_back();
-      listed.url = folder.url(id);
-      listed.backup.time_millis = id.time_millis;
+      listed.url = backups.folder.url(id);
+      listed.backup.time_millis = time_millis;
       listed.unreadable = manifest.error();
     }
   }

@@ -25,10 +25,12 @@ std::string object_name(const BackupId& id, std::uint64_t number) {
 }  // namespace
 
 Result<Repository> Repository::open(const BackupConfig& config, const std::string& url,
-                                    const TransferHooks& hooks) {
+                                    const TransferHooks& hooks,
+                                    std::shared_ptr<CredentialSource> credentials) {
   auto parsed = S3Url::parse(url);
   if (!parsed) return std::move(parsed).error();
-  auto bucket = Bucket::open(config, parsed->bucket, hooks);
+  if (!credentials) credentials = CredentialSource::of(config);
+  auto bucket = Bucket::open(config, parsed->bucket, hooks, std::move(credentials));
   if (!bucket) return std::move(bucket).error();
   auto envelope = Envelope::with_secret(config.encryption_secret);
   if (!envelope) return std::move(envelope).error();
@@ -37,6 +39,13 @@ Result<Repository> Repository::open(const BackupConfig& config, const std::strin
 
 std::string Repository::prefix_of_node(const std::string& name) const {
   return prefix + escaped(name, '!', name.starts_with('.') ? "-_" : "-_.") + '/';
+}
+
+std::uint64_t FolderListing::time_of(const BackupId& id) const {
+  const auto completed = completed_at.find(id);
+  const bool is_ahead =
+      completed != completed_at.end() && id.time_millis > completed->second + clock_skew_millis_max;
+  return is_ahead ? completed->second : id.time_millis;
 }
 
 std::string Folder::url(const BackupId& id) const {
@@ -61,7 +70,7 @@ Result<FolderListing> Folder::list() const {
     const auto id = id_in(key, manifest_suffix);
     if (!id) continue;
     found.complete.insert(*id);
-    found.completed_at[*id] = object.modified;
+    found.completed_at[*id] = object.modified_millis.value_or(id->time_millis);
   }
   for (const std::string& folder : listing->folders) {
     if (const auto id = id_in(folder, "/")) {

@@ -24,16 +24,22 @@ struct Repository {
   Envelope envelope;
   std::string prefix;
 
+  // `credentials` carries renewed ones from one backup to the next. Null: those of `config`.
   static Result<Repository> open(const BackupConfig& config, const std::string& url,
-                                 const TransferHooks& hooks);
+                                 const TransferHooks& hooks,
+                                 std::shared_ptr<CredentialSource> credentials = nullptr);
   std::string prefix_of_node(const std::string& name) const;
 };
 
 struct FolderListing {
-  std::set<BackupId> complete;                   // with a manifest
-  std::set<BackupId> with_data;                  // complete or not
-  std::set<std::string> subfolders;              // the prefixes of all others
-  std::map<BackupId, std::string> completed_at;  // ListedObject::modified of each manifest
+  std::set<BackupId> complete;                     // with a manifest
+  std::set<BackupId> with_data;                    // complete or not
+  std::set<std::string> subfolders;                // the prefixes of all others
+  std::map<BackupId, std::uint64_t> completed_at;  // the LastModified of each manifest
+
+  // Ids give the order of a node's backups. They give the time too, unless the service completed
+  // the backup before it: ids ascend, so all that follow one from the future are in the future.
+  std::uint64_t time_of(const BackupId& id) const;
 };
 
 // It refers to its repository, which must outlive it.
@@ -44,6 +50,7 @@ class Folder {
 
   const std::string& prefix() const { return prefix_; }
   std::string url(const BackupId& id) const;
+  std::uint64_t now_millis() const { return repository_->bucket.now_millis(); }
   StoredBackup describe(const Manifest& manifest) const;
 
   Result<FolderListing> list() const;

@@ -5,24 +5,22 @@
 #include <string>
 #include <utility>
 
-#include "rejoin/node/time_text.h"
-
 namespace rejoin::node::s3 {
 
 Result<std::uint64_t> delete_expired(const Folder& folder, std::uint64_t now_millis,
                                      std::chrono::milliseconds keep) {
   const auto listing = folder.list();
   if (!listing) return listing.error();
-  const std::uint64_t horizon_millis =
-      now_millis - std::min(now_millis, static_cast<std::uint64_t>(keep.count()));
-  const std::string horizon = time_text(horizon_millis);  // such times sort as text
+  if (listing->completed_at.empty()) return std::uint64_t{0};
+  const auto keep_millis = static_cast<std::uint64_t>(keep.count());
+  // LastModified may be rounded down to seconds.
+  const std::uint64_t service_millis = listing->completed_at.rbegin()->second + 999;
   std::uint64_t oldest_needed = 0;
   for (const auto& [id, completed_at] : listing->completed_at) {
-    // Ids ascend, so after one from a clock that was ahead, only the service knows their ages.
-    const bool is_old = id.time_millis > now_millis
-                            ? !completed_at.empty() && completed_at <= horizon
-                            : id.time_millis <= horizon_millis;
-    if (is_old) oldest_needed = id.time_millis;
+    // The node's clock cannot judge an id from its future.
+    const bool is_recent =
+        id.time_millis <= now_millis && now_millis - id.time_millis < keep_millis;
+    if (!is_recent && completed_at + keep_millis <= service_millis) oldest_needed = id.time_millis;
   }
   // An incomplete backup counts as well, because it may be an upload that is still running.
   std::set<std::string> needed_chains;

@@ -11,6 +11,7 @@
 #include "rejoin/transport/blocked_signals.h"
 #include "s3/folder.h"
 #include "s3/format/index.h"
+#include "s3/upload.h"
 #include "text/units.h"
 
 namespace rejoin::node::s3 {
@@ -27,10 +28,10 @@ constexpr Millis overdue_margin = std::chrono::minutes(1);
 
 }  // namespace
 
-Scheduler::Success Scheduler::Success::of(std::uint64_t wall_millis) {
-  const std::uint64_t now = time_now().wall_millis;
-  if (wall_millis == 0 || wall_millis > now) return {};
-  return {wall_millis, steady_clock::now() - Millis(static_cast<std::int64_t>(now - wall_millis))};
+Scheduler::Success Scheduler::Success::of(std::uint64_t wall_millis, std::uint64_t now_millis) {
+  if (wall_millis == 0 || wall_millis > now_millis) return {};
+  const Millis age(static_cast<std::int64_t>(now_millis - wall_millis));
+  return {wall_millis, steady_clock::now() - age};
 }
 
 Scheduler::Scheduler(NodeHandle node, NodeOptions options, std::function<void(LogEntry)> log)
@@ -99,10 +100,11 @@ Scheduler::Success Scheduler::indexed() const {
   if (!index) return {};
   index_modified_ = modified;
   // Ids ascend, so once one lies in the future, all further ones do.
-  indexed_ = Success::of(index->head().id.time_millis);
+  const std::uint64_t now = time_now().wall_millis;
+  indexed_ = Success::of(index->head().id.time_millis, now);
   if (!indexed_.is_known()) {
     indexed_ =
-        Success::of(static_cast<std::uint64_t>(std::chrono::floor<Millis>(modified).count()));
+        Success::of(static_cast<std::uint64_t>(std::chrono::floor<Millis>(modified).count()), now);
   }
   return indexed_;
 }
@@ -120,6 +122,10 @@ Scheduler::Time Scheduler::due() const {
 }
 
 void Scheduler::run(const NodeHandle& node) {
+  const auto warn = [this](const std::string& why) {
+    log_({log_warn, "backup_credentials_kept", "keeping the previous S3 credentials: " + why});
+  };
+  BackupConfig configured;  // what `credentials_` was made of
   std::unique_lock lock(mutex_);
   while (node_) {
     if (options_.backup.url.empty() || !options_.backup.scheduled) {
@@ -131,6 +137,10 @@ void Scheduler::run(const NodeHandle& node) {
       continue;
     }
     const NodeOptions options = options_;
+    if (options.backup != configured) {
+      configured = options.backup;
+      credentials_ = CredentialSource::of(configured, warn);
+    }
     const bool must_list = !std::exchange(has_listed_, true);
     is_cancelled_ = false;
     lock.unlock();
@@ -176,13 +186,14 @@ TransferHooks Scheduler::hooks() {
 // This also reveals wrong credentials at once, and not only when the first backup is due.
 Status Scheduler::find_newest(const NodeOptions& options) {
   const TransferHooks transfer = hooks();
-  auto repository = Repository::open(options.backup, options.backup.url, transfer);
+  auto repository = Repository::open(options.backup, options.backup.url, transfer, credentials_);
   if (!repository) return std::move(repository).error();
   const auto listing = Folder(*repository, repository->prefix_of_node(options.name)).list();
   if (!listing) return listing.error();
   const std::lock_guard guard(mutex_);
   const std::set<BackupId>& ids = listing->complete;
-  stored_ = Success::of(ids.empty() ? 0 : ids.rbegin()->time_millis);
+  stored_ = Success::of(ids.empty() ? 0 : listing->time_of(*ids.rbegin()),
+                        repository->bucket.now_millis());
   status_.consecutive_failures = 0;  // if uploads were failing, the next one is due now
   return {};
 }
@@ -195,7 +206,7 @@ Status Scheduler::upload(const NodeHandle& node, const NodeOptions& options) {
     return PinnedFiles{files->files(), [files] { return files->check(); }};
   };
   const auto begun = steady_clock::now();
-  const auto uploaded = upload_backup(options, pin_files, false, hooks());
+  const auto uploaded = upload_with(credentials_, options, pin_files, false, hooks());
   const auto took = std::chrono::ceil<Millis>(steady_clock::now() - begun);
   give_back_spare_memory();
   if (!uploaded) return uploaded.error();
@@ -210,7 +221,7 @@ Status Scheduler::upload(const NodeHandle& node, const NodeOptions& options) {
           "cannot delete expired backups: " + error->to_string()});
   }
   const std::lock_guard guard(mutex_);
-  stored_ = {std::min(stored.backup.time_millis, time_now().wall_millis), begun};
+  stored_ = {stored.backup.time_millis, begun};
   if (!indexed().is_known()) indexed_ = stored_;  // the file system's clock may be ahead too
   status_.last_duration = took;
   status_.uploaded_bytes += stored.uploaded_bytes;

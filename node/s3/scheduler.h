@@ -5,6 +5,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <thread>
@@ -15,6 +16,8 @@
 #include "rejoin/node/s3_backup.h"
 
 namespace rejoin::node::s3 {
+
+class CredentialSource;
 
 class Scheduler final : public BackupSchedule {
  public:
@@ -33,7 +36,7 @@ class Scheduler final : public BackupSchedule {
   using Time = std::chrono::steady_clock::time_point;
   struct Success {
     // Returns an unknown one for a time in the future, which would hold up backups until then.
-    static Success of(std::uint64_t wall_millis);
+    static Success of(std::uint64_t wall_millis, std::uint64_t now_millis);
     bool is_known() const { return wall_millis > 0; }
 
     std::uint64_t wall_millis = 0;
@@ -52,7 +55,8 @@ class Scheduler final : public BackupSchedule {
   void note_failure(const Error& error);
 
   std::function<void(LogEntry)> log_;
-  std::atomic<bool> is_cancelled_{false};  // by stop() or configure()
+  std::atomic<bool> is_cancelled_{false};          // by stop() or configure()
+  std::shared_ptr<CredentialSource> credentials_;  // only the thread uses it
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;

@@ -9,14 +9,14 @@ namespace {
 Result<Selection> select_in(const NodeBackups& backups, std::optional<std::uint64_t> at_millis) {
   Selection selection{backups.folder, {}, {}};
   const auto later = std::ranges::find_if(
-      backups.ids, [&](const BackupId& id) { return at_millis && id.time_millis > *at_millis; });
-  if (later != backups.ids.begin()) {
-    auto manifest = backups.folder.read_manifest(*std::prev(later));
+      backups.times, [&](const auto& one) { return at_millis && one.second > *at_millis; });
+  if (later != backups.times.begin()) {
+    auto manifest = backups.read_manifest(std::prev(later)->first);
     if (!manifest) return std::move(manifest).error();
     selection.base = *std::move(manifest);
   }
-  if (later != backups.ids.end()) {
-    auto manifest = backups.folder.read_manifest(*later);
+  if (later != backups.times.end()) {
+    auto manifest = backups.read_manifest(later->first);
     if (!manifest) return std::move(manifest).error();
     selection.later = *std::move(manifest);
   }
@@ -24,6 +24,14 @@ Result<Selection> select_in(const NodeBackups& backups, std::optional<std::uint6
 }
 
 }  // namespace
+
+Result<Manifest> NodeBackups::read_manifest(const BackupId& id) const {
+  auto manifest = folder.read_manifest(id);
+  if (!manifest) return manifest;
+  manifest->about.time_millis = times.at(id);
+  manifest->about.read_at_millis = folder.now_millis();
+  return manifest;
+}
 
 const Manifest& Selection::first() const {
   if (base) return *base;
@@ -37,7 +45,10 @@ Result<std::vector<NodeBackups>> find_backups(Repository& repository) {
   if (!path.empty()) path.remove_suffix(1);
   const std::size_t name_at = path.rfind('/') + 1;
   if (const auto id = BackupId::parse(path.substr(name_at))) {
-    found.push_back({Folder(repository, std::string(path.substr(0, name_at))), {*id}});
+    const Folder folder(repository, std::string(path.substr(0, name_at)));
+    const auto listing = folder.list();
+    if (!listing) return listing.error();
+    found.push_back({folder, {{*id, listing->time_of(*id)}}});
     return found;
   }
   std::vector<std::string> prefixes{repository.prefix};
@@ -46,7 +57,8 @@ Result<std::vector<NodeBackups>> find_backups(Repository& repository) {
     auto listing = folder.list();
     if (!listing) return std::move(listing).error();
     if (!listing->complete.empty()) {
-      found.push_back({folder, std::move(listing->complete)});
+      found.push_back({folder, {}});
+      for (const BackupId& id : listing->complete) found.back().times[id] = listing->time_of(id);
     } else if (i == 0) {
       prefixes.insert(prefixes.end(), listing->subfolders.begin(), listing->subfolders.end());
     }
@@ -61,7 +73,7 @@ Result<std::optional<Selection>> select_backup(Repository& repository,
   // Its own backups may have writes and spaces that no other node has.
   const std::string own = repository.prefix_of_node(request.node);
   std::ranges::sort(*candidates, std::greater(), [&](const NodeBackups& backups) {
-    return std::pair(backups.folder.prefix() == own, *backups.ids.rbegin());
+    return std::pair(backups.folder.prefix() == own, backups.times.rbegin()->second);
   });
   std::optional<Error> refusal;
   for (const NodeBackups& backups : *candidates) {

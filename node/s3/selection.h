@@ -1,8 +1,9 @@
 // Finds the backups that a URL refers to.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "s3/folder.h"
@@ -11,7 +12,10 @@ namespace rejoin::node::s3 {
 
 struct NodeBackups {
   Folder folder;
-  std::set<BackupId> ids;  // not empty
+  std::map<BackupId, std::uint64_t> times;  // see FolderListing::time_of(); not empty
+
+  // Gives the manifest its time from `times`.
+  Result<Manifest> read_manifest(const BackupId& id) const;
 };
 
 // Returns the folders with backups at the repository's prefix or directly below it. If the prefix

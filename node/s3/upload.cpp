@@ -1,11 +1,11 @@
-// Making one backup.
+#include "s3/upload.h"
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "base/time_now.h"
 #include "rejoin/node/replace_file.h"
-#include "rejoin/node/s3_backup.h"
 #include "s3/folder.h"
 #include "s3/format/differ.h"
 #include "s3/format/dump.h"
@@ -31,8 +31,10 @@ class Upload {
   Upload(const Upload&) = delete;
   Upload& operator=(const Upload&) = delete;
 
-  Result<Uploaded> run(const std::function<Result<PinnedFiles>()>& pin_files, bool full) {
-    auto repository = Repository::open(options_.backup, options_.backup.url, hooks_);
+  Result<Uploaded> run(std::shared_ptr<CredentialSource> credentials,
+                       const std::function<Result<PinnedFiles>()>& pin_files, bool full) {
+    auto repository =
+        Repository::open(options_.backup, options_.backup.url, hooks_, std::move(credentials));
     if (!repository) return std::move(repository).error();
     const Folder folder(*repository, repository->prefix_of_node(options_.name));
     const auto listing = folder.list();
@@ -44,7 +46,8 @@ class Upload {
     auto pinned = pin_files();
     if (!pinned) return std::move(pinned).error();
     pinned_ = *std::move(pinned);
-    const std::uint64_t now = time_now().wall_millis;
+    const std::uint64_t now = folder.now_millis();
+    const std::uint64_t own_now = time_now().wall_millis;
     const std::uint64_t newest =
         listing->complete.empty() ? 0 : listing->complete.rbegin()->time_millis;
     Status status = write_data(folder, std::max(now, newest + 1));
@@ -57,8 +60,10 @@ class Upload {
     if (status) status = commit(folder);
     if (!status) return std::move(status).error();
 
+    if (manifest_.about.time_millis > now + clock_skew_millis_max)
+      manifest_.about.time_millis = now;
     Uploaded uploaded{folder.describe(manifest_)};
-    const auto deleted = delete_expired(folder, now, options_.backup.keep);
+    const auto deleted = delete_expired(folder, own_now, options_.backup.keep);
     if (deleted) {
       uploaded.deleted_backups = *deleted;
     } else {
@@ -177,11 +182,11 @@ class Upload {
 };
 
 }  // namespace
-}  // namespace s3
 
-Result<Uploaded> upload_backup(const NodeOptions& options,
-                               const std::function<Result<PinnedFiles>()>& pin_files, bool full,
-                               const TransferHooks& hooks) {
+Result<Uploaded> upload_with(std::shared_ptr<CredentialSource> credentials,
+                             const NodeOptions& options,
+                             const std::function<Result<PinnedFiles>()>& pin_files, bool full,
+                             const TransferHooks& hooks) {
   if (options.backup.url.empty() || options.directory.empty()) {
     return make_error(ErrorCode::invalid_argument, "an upload requires backup.url and directory");
   }
@@ -190,7 +195,15 @@ Result<Uploaded> upload_backup(const NodeOptions& options,
     return make_error(ErrorCode::busy, "another backup is in progress; wait for it to finish");
   }
   if (!lock) return std::move(lock).error();
-  return s3::Upload(options, hooks).run(pin_files, full);
+  return Upload(options, hooks).run(std::move(credentials), pin_files, full);
+}
+
+}  // namespace s3
+
+Result<Uploaded> upload_backup(const NodeOptions& options,
+                               const std::function<Result<PinnedFiles>()>& pin_files, bool full,
+                               const TransferHooks& hooks) {
+  return s3::upload_with(s3::CredentialSource::of(options.backup), options, pin_files, full, hooks);
 }
 
 }  // namespace rejoin::node

@@ -53,17 +53,13 @@ def test_backups_continue_and_failures_show_after_a_clock_was_far_ahead(make_nod
         environment.setenv("FAKETIME_DONT_FAKE_MONOTONIC", "1")
         node = make_node(scheduled=True, every_ms=100).start()
 
-    def wait_for_backups():
-        before = node.metric("rejoin_backups_total")
-        wait_until(lambda: node.metric("rejoin_backups_total") >= before + 3, "backups")
-
-    wait_for_backups()
+    node.wait_for_backups(3)
     clock.with_suffix(".new").write_text("+0\n")
     clock.with_suffix(".new").replace(clock)
-    wait_for_backups()
+    node.wait_for_backups(3)
     node.stop()
     node.start()
-    wait_for_backups()
+    node.wait_for_backups(3)
     assert abs(node.metric("rejoin_backup_last_success_timestamp_seconds") - time.time()) < 60
     s3.fault = lambda method, _: method == "PUT" and error(403, "AccessDenied")
     wait_until(lambda: "backups are failing" in str(node.ask("health")["reasons"]), "the problem")
@@ -93,10 +89,11 @@ def test_an_erasure_during_an_upload_fails_it(node, s3):
 
 
 def backdate(s3, keys, days):
-    """Returns the new keys. Retention reads only names; these objects cannot be restored."""
+    """Returns the new keys. Retention reads only listings; these objects cannot be restored."""
     date = time.strftime("%Y%m%d", time.gmtime(time.time() - days * 86400))
     renamed = {re.sub(r"\d{8}(?=T)", date, key): s3.objects.pop(key) for key in keys}
     s3.objects |= renamed
+    s3.written_at |= dict.fromkeys(renamed, time.time() - max(days, 0) * 86400)
     return set(renamed)
 
 

@@ -210,6 +210,9 @@ def test_the_certificate_is_verified(node, tmp_path):
         ("secret_access_key", "hidden\nx-amz-acl: public-read"),
         ("encryption_secret", "hidden"),
         ("increments_max", 201),
+        ("proxy", "me:hidden@127.0.0.1:1"),
+        ("proxy", "http://me:hidden@127.0.0.1"),
+        ("proxy", "socks5://me:hidden@127.0.0.1:1"),
     ],
 )
 def test_a_wrong_option_is_named_without_its_secret(make_node, key, value):

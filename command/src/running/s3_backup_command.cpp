@@ -11,6 +11,7 @@
 #include "rejoin/node/config_sources.h"
 #include "rejoin/node/time_text.h"
 #include "s3_transfer.h"
+#include "stop_guard.h"
 #include "text/table.h"
 #include "text/units.h"
 
@@ -56,6 +57,7 @@ int upload_to_s3(const RunningNode& running, bool full) {
   if (!config) return fail(config.error());
   const node::NodeOptions& options = config->options;
   if (options.backup.url.empty()) return fail(no_backup_url);
+  const StopGuard guard;
   if (const auto client = running.connect(); !client) return fail(client.error());
   const auto uploaded = [&] {
     ProgressLine line("backing up " + options.name);
@@ -81,6 +83,7 @@ int list_in_s3(const std::string& config_file, const std::string& url) {
   const node::BackupConfig& access = config->options.backup;
   const std::string& listed = url.empty() ? access.url : url;
   if (listed.empty()) return fail(no_backup_url);
+  const StopGuard guard;
   ProgressLine line("listing");
   const auto backups = node::list_backups(access, listed, hooks_for(line));
   if (!backups) return fail(backups.error());

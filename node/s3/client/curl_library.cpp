@@ -14,6 +14,8 @@
 #pragma weak curl_easy_strerror
 #pragma weak curl_slist_append
 #pragma weak curl_slist_free_all
+#pragma weak curl_easy_header
+#pragma weak curl_getdate
 #pragma weak curl_global_init
 #pragma weak curl_version_info
 
@@ -50,7 +52,9 @@ Result<CurlLibrary> load_curl() {
                          symbols.find(curl_easy_perform, "curl_easy_perform"),
                          symbols.find(curl_easy_strerror, "curl_easy_strerror"),
                          symbols.find(curl_slist_append, "curl_slist_append"),
-                         symbols.find(curl_slist_free_all, "curl_slist_free_all")};
+                         symbols.find(curl_slist_free_all, "curl_slist_free_all"),
+                         symbols.find(curl_easy_header, "curl_easy_header"),
+                         symbols.find(curl_getdate, "curl_getdate")};
   const auto global_init = symbols.find(curl_global_init, "curl_global_init");
   const auto version_info = symbols.find(curl_version_info, "curl_version_info");
   const auto unusable = [](const std::string& why) {

@@ -18,6 +18,8 @@ struct CurlLibrary {
   decltype(&curl_easy_strerror) describe = nullptr;
   decltype(&curl_slist_append) list_append = nullptr;
   decltype(&curl_slist_free_all) list_free = nullptr;
+  decltype(&curl_easy_header) header = nullptr;
+  decltype(&curl_getdate) parse_date = nullptr;
 };
 
 // Thread-safe. `unsupported_version` if it is not installed, or too old.

@@ -1,55 +1,30 @@
 #include "s3/client/http.h"
 
-#include <openssl/evp.h>
+#include <unistd.h>
 
 #include <array>
 #include <utility>
-#include <vector>
 
 #include "s3/client/curl_library.h"
-#include "s3/format/hex.h"
 
 namespace rejoin::node::s3 {
 namespace {
 
 constexpr long connect_seconds_max = 15;
-constexpr long stalled_seconds_max = 30;
 
-// The canonical form of SigV4. libcurl 7.88 signs the path and the query as they are.
-std::string uri_encoded(std::string_view text, bool keeps_slashes) {
-  return escaped(text, '%', keeps_slashes ? "-._~/" : "-._~");
+int on_socket_opened(void* sockets, curl_socket_t socket, curlsocktype /*purpose*/) {
+  static_cast<Sockets*>(sockets)->insert(socket);
+  return CURL_SOCKOPT_OK;
 }
 
-std::string digest_of(std::string_view bytes, const EVP_MD* algorithm) {
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  unsigned size = 0;
-  EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, algorithm, nullptr);
-  return {reinterpret_cast<const char*>(digest.data()), size};
-}
-
-std::string md5_base64(std::string_view bytes) {
-  const std::string digest = digest_of(bytes, EVP_md5());
-  std::array<unsigned char, 32> text{};
-  EVP_EncodeBlock(text.data(), reinterpret_cast<const unsigned char*>(digest.data()),
-                  static_cast<int>(digest.size()));
-  return reinterpret_cast<const char*>(text.data());
-}
-
-std::vector<std::string> headers_of(const HttpRequest& request, const BackupConfig& config) {
-  std::vector<std::string> headers{"x-amz-content-sha256: " +
-                                   to_hex(digest_of(request.body, EVP_sha256()))};
-  if (!config.session_token.empty()) {
-    headers.push_back("x-amz-security-token: " + config.session_token);
-  }
-  if (!request.body.empty()) {
-    headers.emplace_back("content-type: application/octet-stream");
-    headers.push_back("content-md5: " + md5_base64(request.body));  // Object Lock requires it
-  }
-  return headers;
+int close_socket(void* sockets, curl_socket_t socket) {
+  static_cast<Sockets*>(sockets)->erase(socket);
+  return ::close(socket);
 }
 
 struct Transfer {
   const std::function<Status()>& keep_going;
+  StallTimer timer;
   Status cancelled = {};
   std::string body = {};
 
@@ -59,16 +34,17 @@ struct Transfer {
     received.append(data, size);
     return size;
   }
-  static int on_progress(void* self, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  static int on_progress(void* self, curl_off_t, curl_off_t received, curl_off_t, curl_off_t sent) {
     auto& transfer = *static_cast<Transfer*>(self);
     if (transfer.cancelled) transfer.cancelled = transfer.keep_going();
-    return transfer.cancelled ? 0 : 1;
+    return transfer.cancelled && !transfer.timer.has_expired(sent, received) ? 0 : 1;
   }
 };
 
 Error transfer_error(CURLcode code, const std::string& detail, const std::string& endpoint) {
   switch (code) {
     case CURLE_COULDNT_RESOLVE_HOST:
+    case CURLE_COULDNT_RESOLVE_PROXY:
     case CURLE_COULDNT_CONNECT:
     case CURLE_OPERATION_TIMEDOUT:
     case CURLE_SSL_CONNECT_ERROR:
@@ -91,69 +67,80 @@ Error transfer_error(CURLcode code, const std::string& detail, const std::string
 
 }  // namespace
 
-Result<HttpClient> HttpClient::open(const BackupConfig& config, const std::string& bucket) {
+Result<HttpClient> HttpClient::open(const BackupConfig& config, const std::string& endpoint) {
   const Result<CurlLibrary>& curl = curl_library();
   if (!curl) return curl.error();
-  HttpClient client(*curl, config, bucket);
+  HttpClient client(*curl, config, endpoint);
   if (!client.handle_) return make_error(ErrorCode::io, "libcurl failed to initialize");
   return client;
 }
 
-HttpClient::HttpClient(const CurlLibrary& curl, BackupConfig config, const std::string& bucket)
-    : curl_(&curl), handle_(curl.easy_init(), curl.easy_cleanup), config_(std::move(config)) {
-  if (config_.endpoint.ends_with('/')) config_.endpoint.pop_back();
-  bucket_url_ = config_.endpoint;
-  if (config_.virtual_hosted) {
-    bucket_url_.insert(bucket_url_.find("//") + 2, bucket + '.');
-  } else {
-    bucket_url_ += '/' + bucket;
-  }
-}
+HttpClient::HttpClient(const CurlLibrary& curl, const BackupConfig& config,
+                       const std::string& endpoint)
+    : curl_(&curl),
+      sockets_(std::make_unique<Sockets>()),
+      handle_(curl.easy_init(), curl.easy_cleanup),
+      region_(config.region),
+      ca_file_(config.ca_file),
+      proxy_(ProxyUrl::split(config.proxy)),
+      destination_(proxy_.origin.empty() ? endpoint : endpoint + " through " + proxy_.origin) {}
 
-std::string HttpClient::url_of(const HttpRequest& request) const {
-  std::string url = bucket_url_;
-  if (config_.virtual_hosted || !request.key.empty()) url += '/' + uri_encoded(request.key, true);
-  char separator = '?';
-  for (const auto& [name, value] : request.query) {
-    url += std::exchange(separator, '&') + name + '=' + uri_encoded(value, false);
-  }
-  return url;
-}
-
-Status HttpClient::set_connection_options() {
+void HttpClient::set_connection_options() {
   void* const handle = handle_.get();
-  curl_->set(handle, CURLOPT_PROXY, "");  // overrides the environment
+  // These two override the environment, even if they are empty.
+  curl_->set(handle, CURLOPT_PROXY, proxy_.origin.c_str());
+  curl_->set(handle, CURLOPT_NOPROXY, "");
+  // The login is separate, because libcurl quotes the proxy's URL in errors.
+  if (!proxy_.login.empty()) curl_->set(handle, CURLOPT_PROXYUSERPWD, proxy_.login.c_str());
   curl_->set(handle, CURLOPT_FOLLOWLOCATION, 0L);
   curl_->set(handle, CURLOPT_NOSIGNAL, 1L);
   curl_->set(handle, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
   curl_->set(handle, CURLOPT_CONNECTTIMEOUT, connect_seconds_max);
-  curl_->set(handle, CURLOPT_LOW_SPEED_LIMIT, 1L);
-  curl_->set(handle, CURLOPT_LOW_SPEED_TIME, stalled_seconds_max);
-  if (!config_.ca_file.empty()) {
-    curl_->set(handle, CURLOPT_CAINFO, config_.ca_file.c_str());
+  curl_->set(handle, CURLOPT_SOCKOPTFUNCTION, &on_socket_opened);
+  curl_->set(handle, CURLOPT_SOCKOPTDATA, sockets_.get());
+  curl_->set(handle, CURLOPT_CLOSESOCKETFUNCTION, &close_socket);
+  curl_->set(handle, CURLOPT_CLOSESOCKETDATA, sockets_.get());
+  if (!ca_file_.empty()) {
+    curl_->set(handle, CURLOPT_CAINFO, ca_file_.c_str());
     curl_->set(handle, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+    curl_->set(handle, CURLOPT_PROXY_CAINFO, ca_file_.c_str());
   }
+}
+
+Status HttpClient::sign(const Credentials& credentials) {
+  void* const handle = handle_.get();
   // Without this option, libcurl would send the credentials as Basic authentication.
-  const std::string scope = "aws:amz:" + config_.region + ":s3";
+  const std::string scope = "aws:amz:" + region_ + ":s3";
   if (curl_->set(handle, CURLOPT_AWS_SIGV4, scope.c_str()) != CURLE_OK) {
     return make_error(ErrorCode::unsupported_version, "this libcurl was built without SigV4");
   }
-  curl_->set(handle, CURLOPT_USERNAME, config_.access_key_id.c_str());
-  curl_->set(handle, CURLOPT_PASSWORD, config_.secret_access_key.c_str());
+  curl_->set(handle, CURLOPT_USERNAME, credentials.access_key_id.c_str());
+  curl_->set(handle, CURLOPT_PASSWORD, credentials.secret_access_key.c_str());
   return {};
+}
+
+std::optional<std::uint64_t> HttpClient::response_date() const {
+  curl_header* date = nullptr;
+  if (curl_->header(handle_.get(), "Date", 0, CURLH_HEADER, -1, &date) != CURLHE_OK) return {};
+  const time_t seconds = curl_->parse_date(date->value, nullptr);
+  if (seconds <= 0) return {};
+  return static_cast<std::uint64_t>(seconds) * 1000;
 }
 
 Result<HttpResponse> HttpClient::send(const HttpRequest& request,
                                       const std::function<Status()>& keep_going) {
   void* const handle = handle_.get();
-  if (auto set = set_connection_options(); !set) return std::move(set).error();
+  set_connection_options();
+  if (request.signer != nullptr) {
+    if (auto set = sign(*request.signer); !set) return std::move(set).error();
+  }
   curl_slist* headers = nullptr;
-  for (const std::string& header : headers_of(request, config_)) {
+  for (const std::string& header : request.headers) {
     headers = curl_->list_append(headers, header.c_str());
   }
-  Transfer transfer{keep_going};
+  Transfer transfer{keep_going, StallTimer(*sockets_)};
   std::array<char, CURL_ERROR_SIZE> detail{};
-  curl_->set(handle, CURLOPT_URL, url_of(request).c_str());
+  curl_->set(handle, CURLOPT_URL, request.url.c_str());
   curl_->set(handle, CURLOPT_CUSTOMREQUEST, std::string(request.method).c_str());
   curl_->set(handle, CURLOPT_HTTPHEADER, headers);
   if (!request.body.empty()) {
@@ -170,18 +157,32 @@ Result<HttpResponse> HttpClient::send(const HttpRequest& request,
 
   const CURLcode code = curl_->perform(handle);
   long status = 0;
+  long tunnel_status = 0;
   curl_off_t retry_after = 0;
   curl_->get(handle, CURLINFO_RESPONSE_CODE, &status);
   curl_->get(handle, CURLINFO_RETRY_AFTER, &retry_after);
+  curl_->get(handle, CURLINFO_HTTP_CONNECTCODE, &tunnel_status);
+  const auto date = response_date();
   curl_->easy_reset(handle);  // keeps the connection
   curl_->list_free(headers);
 
   if (!transfer.cancelled) return transfer.cancelled.error();
+  if (code == CURLE_ABORTED_BY_CALLBACK) {
+    return make_error(ErrorCode::timeout,
+                      "the request to " + destination_ + " made no progress for " +
+                          std::to_string(transfer.timer.limit().count()) + " s");
+  }
+  if (status == 407 || tunnel_status == 407 || tunnel_status == 403) {
+    return make_error(ErrorCode::invalid_argument,
+                      "the proxy refused the request to " + destination_ + " (HTTP " +
+                          std::to_string(status == 407 ? status : tunnel_status) +
+                          "); check its rules, and the user and password in backup.proxy");
+  }
   if (code != CURLE_OK) {
     return transfer_error(code, detail[0] != '\0' ? detail.data() : curl_->describe(code),
-                          config_.endpoint);
+                          destination_);
   }
-  return HttpResponse{status, std::move(transfer.body), std::chrono::seconds(retry_after)};
+  return HttpResponse{status, std::move(transfer.body), std::chrono::seconds(retry_after), date};
 }
 
 }  // namespace rejoin::node::s3

@@ -1,9 +1,12 @@
 #include "s3/client/responses.h"
 
 #include <algorithm>
+#include <array>
 #include <boost/property_tree/ptree.hpp>
 #include <boost/property_tree/xml_parser.hpp>
 #include <sstream>
+
+#include "rejoin/node/utc_time.h"
 
 namespace rejoin::node::s3 {
 namespace {
@@ -59,8 +62,8 @@ std::optional<ListingPage> parse_listing(const std::string& xml) {
   ListingPage page;
   for (const auto& [name, element] : *result) {
     if (name == "Contents") {
-      page.listing.objects[element.get("Key", "")] = {element.get("Size", std::uint64_t{0}),
-                                                      element.get("LastModified", "")};
+      page.listing.objects[element.get("Key", "")] = {
+          element.get("Size", std::uint64_t{0}), parse_utc_time(element.get("LastModified", ""))};
     } else if (name == "CommonPrefixes") {
       page.listing.folders.push_back(element.get("Prefix", ""));
     }
@@ -70,9 +73,53 @@ std::optional<ListingPage> parse_listing(const std::string& xml) {
   return page;
 }
 
-ServiceError parse_service_error(const std::string& xml) {
+std::optional<AssumedRole> parse_assumed_role(const std::string& xml) {
   const Element document = parse_xml(xml);
-  return {printable(document.get("Error.Code", "")), printable(document.get("Error.Message", ""))};
+  const auto found = document.get_child_optional(
+      "AssumeRoleWithWebIdentityResponse.AssumeRoleWithWebIdentityResult.Credentials");
+  if (!found) return std::nullopt;
+  const Credentials credentials{found->get("AccessKeyId", ""), found->get("SecretAccessKey", ""),
+                                found->get("SessionToken", "")};
+  for (const std::string* part :
+       {&credentials.access_key_id, &credentials.secret_access_key, &credentials.session_token}) {
+    if (part->empty() || !is_visible_ascii(*part)) return std::nullopt;
+  }
+  const auto expiry = parse_utc_time(found->get("Expiration", ""));
+  if (!expiry) return std::nullopt;
+  return AssumedRole{credentials, *expiry};
+}
+
+bool ServiceError::is_transient(long status) const {
+  constexpr std::array codes{"SlowDown",
+                             "RequestTimeout",
+                             "InternalError",
+                             "OperationAborted",
+                             "IncompleteBody",
+                             "BadDigest",
+                             "XAmzContentSHA256Mismatch",
+                             "Throttling",
+                             "IDPCommunicationError"};
+  return status == 408 || status == 429 || (status >= 500 && status != 501) ||
+         std::ranges::any_of(codes, [&](const char* one) { return code == one; });
+}
+
+std::string ServiceError::to_string(long status) const {
+  std::string text = "HTTP " + std::to_string(status);
+  if (!code.empty()) text += ' ' + code;
+  if (!message.empty()) text += ": " + message;
+  return text;
+}
+
+ServiceError parse_service_error(const std::string& xml, const std::string& token) {
+  const Element document = parse_xml(xml);
+  const Element& root = document.get_child("ErrorResponse", document);  // only STS has this level
+  std::string message = root.get("Error.Message", "");
+  // The message ends where the token begins, so that a shortened token is removed as well.
+  constexpr std::size_t token_start_bytes = 16;
+  const std::size_t quoted =
+      token.empty() ? message.npos : message.find(token.substr(0, token_start_bytes));
+  if (quoted != message.npos) message.replace(quoted, message.npos, "(hidden)");
+  return {printable(root.get("Error.Code", "")), printable(message)};
 }
 
 }  // namespace rejoin::node::s3

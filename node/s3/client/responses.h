@@ -1,4 +1,4 @@
-// The XML documents with which S3 responds.
+// The XML documents with which S3 and STS respond.
 #pragma once
 
 #include <cstdint>
@@ -7,11 +7,13 @@
 #include <string>
 #include <vector>
 
+#include "s3/client/http.h"
+
 namespace rejoin::node::s3 {
 
 struct ListedObject {
   std::uint64_t bytes = 0;
-  std::string modified;  // by the service's clock, such as "2026-12-27T13:02:58.000Z"
+  std::optional<std::uint64_t> modified_millis = {};  // by the service's clock
 };
 
 struct Listing {
@@ -25,11 +27,22 @@ struct ListingPage {
 };
 std::optional<ListingPage> parse_listing(const std::string& xml);
 
-// Both are empty if the body is not an S3 error. They are shortened, and safe to print.
+struct AssumedRole {
+  Credentials credentials;
+  std::uint64_t expiry_millis = 0;  // by the service's clock
+};
+std::optional<AssumedRole> parse_assumed_role(const std::string& xml);
+
+// Both are empty if the body is not an S3 or STS error. They are shortened, and safe to print.
 struct ServiceError {
   std::string code;
   std::string message;
+
+  // Whether the request should be repeated.
+  bool is_transient(long status) const;
+  std::string to_string(long status) const;  // such as "HTTP 403 AccessDenied: Access Denied"
 };
-ServiceError parse_service_error(const std::string& xml);
+// Removes the request's `token` from the message, in case the service quotes it.
+ServiceError parse_service_error(const std::string& xml, const std::string& token = "");
 
 }  // namespace rejoin::node::s3

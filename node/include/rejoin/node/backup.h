@@ -24,6 +24,8 @@ struct Backup {
   std::vector<std::string> spaces;
   std::uint64_t bytes = 0;  // of the files in it
   bool can_rebase = false;  // it is of a leaf, and records when that last agreed with a hub
+  // When it was read from S3, checked against the service's clock; otherwise 0.
+  std::uint64_t read_at_millis = 0;
 };
 
 struct NodeOptions;
@@ -73,5 +75,10 @@ Result<Restored> restore_backup(int descriptor, const std::string& name,
                                 const std::string& directory, const std::string& node,
                                 const std::function<Status(const Backup&)>& accept,
                                 const BackupProgress& progress);
+
+// For a process that is about to exit while another thread may be restoring or seeding. Afterwards
+// `directory` has either a whole store or no part of one. Restores in this process then block
+// forever. Call it at most once.
+void abandon_restore(const std::string& directory);
 
 }  // namespace rejoin::node

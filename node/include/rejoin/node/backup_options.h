@@ -25,6 +25,17 @@ struct BackupConfig {
   std::chrono::milliseconds retry_for = std::chrono::minutes(2);  // for each request
   std::string seed_url = {};                                      // restored if there is no store
   bool seed_any_age = false;
+  // Temporary credentials from AssumeRoleWithWebIdentity, instead of a key pair.
+  std::string role_arn = {};
+  std::string web_identity_token_file = {};
+  bool web_identity = false;      // those two default to AWS_ROLE_ARN, AWS_WEB_IDENTITY_TOKEN_FILE
+  std::string sts_endpoint = {};  // empty: that of AWS in `region`
+  std::string proxy = {};         // http://[USER:PASSWORD@]HOST:PORT; empty: direct connections
+  // The files from which the credentials above were read, if any. Their later contents replace
+  // those values.
+  std::string access_key_id_file = {};
+  std::string secret_access_key_file = {};
+  std::string session_token_file = {};
 
   friend bool operator==(const BackupConfig&, const BackupConfig&) = default;
 };
