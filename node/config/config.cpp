@@ -3,6 +3,7 @@
 #include <toml++/toml.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <utility>
@@ -19,7 +20,6 @@
 namespace rejoin::node {
 namespace {
 
-constexpr std::size_t token_characters_min = 16;
 constexpr std::int64_t absence_ms_max = std::int64_t{3650} * 24 * 3600 * 1000;
 
 // A table of name = "endpoint".
@@ -83,6 +83,10 @@ void read_http(ConfigTable& reader, HttpConfig& into) {
   reader.file("key_file", into.key_file);
   reader.integer("connections_max", 0, into.connections_max);
   reader.milliseconds("client_timeout_ms", into.client_timeout);
+  // Configurations for 0.2.0 raise the keep-alive time through the client timeout.
+  into.keep_alive = std::clamp(12 * into.client_timeout, into.keep_alive,
+                               std::chrono::milliseconds(interval_ms_max));
+  reader.milliseconds("keep_alive_ms", into.keep_alive);
 }
 
 void read_token_file(ConfigTable& reader, AccessRule& rule) {
@@ -92,16 +96,11 @@ void read_token_file(ConfigTable& reader, AccessRule& rule) {
   if (reader.has("token_hash")) {
     return reader.fail("token_file", "conflicts with token_hash; set only one of them");
   }
-  const Result<std::string> token = read_value_file(file);
-  if (!token) return reader.fail("token_file", file + ": " + token.error().message);
-  if (token->size() < token_characters_min ||
-      !std::ranges::all_of(*token, [](char c) { return c > ' ' && c <= '~'; })) {
-    return reader.fail("token_file",
-                       file + " must contain one token of at least " +
-                           std::to_string(token_characters_min) +
-                           " ASCII characters without spaces; `rejoin access new` creates one");
-  }
-  rule.token_hash = hash_of_access_token(*token);
+  const Result<std::string> hash = hash_of_token_file(file);
+  if (!hash) return reader.fail("token_file", hash.error().message);
+  rule.token_hash = *hash;
+  // A pipe can be read only once.
+  if (std::error_code code; std::filesystem::is_regular_file(file, code)) rule.token_file = file;
 }
 
 void read_redis(ConfigTable& reader, RedisConfig& into) {

@@ -17,6 +17,9 @@ Status validate(const NodeOptions& options);
 Status validate_name(const std::string& option, const std::string& name);
 Status validate_servers(const NodeOptions& options);
 
+// Reads an access token, and returns its hash. The error's message names the file.
+Result<std::string> hash_of_token_file(const std::string& file);
+
 // How options within tables are named: "spaces[0].", "carry[0].", "spaces[0].answers[1].".
 std::string space_key(std::size_t index);
 std::string carry_key(std::size_t index);

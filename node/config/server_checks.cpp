@@ -5,11 +5,14 @@
 #include "config/config.h"
 #include "platform/tcp_socket.h"
 #include "rejoin/crdt/chain.h"
+#include "rejoin/node/access_token.h"
+#include "rejoin/node/config_sources.h"
 
 namespace rejoin::node {
 namespace {
 
 constexpr std::int64_t http_connections_max = 1'000'000;
+constexpr std::size_t token_characters_min = 16;
 
 Status wrong_option(const std::string& option, const std::string& what) {
   return make_error(ErrorCode::invalid_argument, what, option);
@@ -50,6 +53,7 @@ Status check_http(const HttpConfig& http) {
   }
   if (http.client_timeout.count() < 1)
     return wrong_option("http.client_timeout_ms", "must be at least 1");
+  if (http.keep_alive.count() < 1) return wrong_option("http.keep_alive_ms", "must be at least 1");
   return {};
 }
 
@@ -117,6 +121,19 @@ Status check_rule(const std::string& key, const AccessRule& rule) {
 }
 
 }  // namespace
+
+Result<std::string> hash_of_token_file(const std::string& file) {
+  const Result<std::string> token = read_value_file(file);
+  if (!token) return make_error(token.error().code, file + ": " + token.error().message);
+  if (token->size() < token_characters_min ||
+      !std::ranges::all_of(*token, [](char c) { return c > ' ' && c <= '~'; })) {
+    return make_error(ErrorCode::malformed,
+                      file + " must contain one token of at least " +
+                          std::to_string(token_characters_min) +
+                          " ASCII characters without spaces; `rejoin access new` creates one");
+  }
+  return hash_of_access_token(*token);
+}
 
 Status validate_servers(const NodeOptions& options) {
   if (auto valid = check_listen("metrics.listen", options.metrics_listen, "9464"); !valid)

@@ -110,7 +110,8 @@ bool NodeHandle::is_ready() const {
   }
   const auto core = runtime_->core().read();
   return !core.is_closing() && !runtime_->memory().is_full() &&
-         runtime_->readiness().is_ready(*core, runtime_->network().discovery(), time_now());
+         runtime_->readiness().is_ready(*core, runtime_->network().discovery(), time_now()) &&
+         !runtime_->fills().delays_readiness(*core);
 }
 
 StorageStatus NodeHandle::storage_status() const { return runtime_->disk().status(); }

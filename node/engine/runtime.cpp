@@ -47,8 +47,10 @@ Status Runtime::open_space(const std::string& name, SpaceOptions options) {
     if (!is_kept) before = known ? core->document(name).clock_with_retired() : Clock();
     if (auto kept = histories_.keep(name, *options.history, before); !kept) return kept;
   }
+  const bool is_elsewhere = has_started_ && !known && core->spaces_elsewhere().contains(name);
   if (auto opened = core->open_space(name, options, time_now()); !opened) return opened;
   if (has_started_) {
+    if (!known) fills_.opened(name, is_elsewhere);
     histories_.look_again();
     core.publish(true);
   }
@@ -281,6 +283,7 @@ void Runtime::publish(const SharedCore::Mover& core, bool send_soon) {
   }
   if (!options_.directory.empty()) {
     if (core.is_closing()) core->sync_now();
+    fills_.save(*core);
     // Null while one is being written.
     if (auto batch = core->take_batch()) {
       memory_.note_batch(*core, *batch);
@@ -299,6 +302,7 @@ void Runtime::take_notices(const SharedCore::Mover& core) {
   const std::uint64_t now = time_now().wall_millis;
   for (const Notice& notice : core->take_notices()) {
     member_changes_.note(*core, notice, now);
+    fills_.note(*core, notice);
     switch (notice.kind) {
       case Notice::Kind::changed:
         watches_.changed(notice.space, notice.paths);

@@ -36,6 +36,7 @@
 #include "engine/disk_thread.h"
 #include "engine/histories.h"
 #include "engine/load_thread.h"
+#include "engine/monitoring/fills.h"
 #include "engine/monitoring/health.h"
 #include "engine/monitoring/member_changes.h"
 #include "engine/monitoring/readiness.h"
@@ -132,6 +133,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   const SharedCore& core() const { return core_; }
   NetworkThread& network() { return network_; }
   Readiness& readiness() { return readiness_; }
+  Fills& fills() { return fills_; }
+  ListenerReport& listener_report() { return listener_report_; }
   DiskThread& disk() { return disk_; }
   std::atomic<bool>& has_held_files() { return has_held_files_; }  // a HeldFiles exists
   const MemoryBound& memory() const { return memory_; }
@@ -208,6 +211,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   LoadThread loads_{core_};
   NetworkThread network_;
   PeerChanges peer_changes_;
+  Fills fills_{options_, core_, network_.discovery(), watches_};
+  ListenerReport listener_report_;
   const DecrementCheck check_decrement_;
   std::shared_ptr<SpaceObserver> observer_;  // may be null
   std::atomic<bool> has_held_files_{false};

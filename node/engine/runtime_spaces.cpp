@@ -77,6 +77,7 @@ void Runtime::take_removed(const SharedCore::Mover& core) {
                     space.name});
     }
     memory_.note_removal(space.name);
+    fills_.removed(space.name);
     attachments_.removed(space.name);
     watches_.changed(space.name, {Path()});
     observed_.erase(space.name);

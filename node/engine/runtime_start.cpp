@@ -124,6 +124,7 @@ Status Runtime::start() {
   if (*store) disk_.start(*std::move(store));
   {
     const auto core = core_.move();
+    fills_.start(*core);
     join_cluster(*core, advertised_endpoint(options_, network_.listen_endpoint()), time_now());
     member_changes_.begin(*core);
     has_started_ = true;

@@ -4,6 +4,7 @@
 #include "redis/execution/instance.h"
 #include "redis/sessions/session.h"
 #include "server/io/listening.h"
+#include "server/server.h"
 
 namespace rejoin::node::redis {
 namespace {
@@ -22,14 +23,15 @@ LogEntry opening_entry(const RedisConfig& config, const std::string& address) {
 
 }  // namespace
 
-Listener::Listener(NodeHandle node, const NodeOptions& options, AccessTokens& tokens)
-    : config_(options.redis),
-      instance_(std::make_unique<Instance>(std::move(node), options, tokens)) {}
+Listener::Listener(Server& server)
+    : config_(server.options().redis),
+      credentials_(server.credentials()),
+      instance_(std::make_unique<Instance>(server.node(), server.options(), server.tokens(),
+                                           server.fill_check())) {}
 
 Listener::~Listener() { close(); }
 
 Result<std::string> Listener::open(const std::function<void(LogEntry)>& log) try {
-  if (Status loaded = reload_certificate(); !loaded) return loaded.error();
   Result<Descriptor> socket = listen_for("redis", config_.listen);
   if (!socket) return socket.error();
   Instance& instance = *instance_;
@@ -39,32 +41,19 @@ Result<std::string> Listener::open(const std::function<void(LogEntry)>& log) try
   if (Status opened = instance.open(log); !opened) return opened.error();
 
   const auto serve = [this, &instance](Connection& client) {
-    if (const TlsContext context = tls()) client.use_tls(context);
+    if (const TlsContext context = credentials_.tls("redis")) client.use_tls(context);
     return serve_client(instance, client);
   };
   const auto wanted = static_cast<std::size_t>(config_.connections_max);
-  loop_->listen(*std::move(socket), {fitted_connections(wanted, instance.options.memory_max),
-                                     tls() ? "" : "-ERR max number of clients reached\r\n", serve});
+  loop_->listen(*std::move(socket),
+                {fitted_connections(wanted, instance.options.memory_max),
+                 credentials_.tls("redis") ? "" : "-ERR max number of clients reached\r\n", serve});
   log(opening_entry(config_, instance.address));
   loop_->start();
   return instance.address;
 } catch (const std::exception& failure) {  // no more threads or descriptors
   return make_error(ErrorCode::io,
                     std::string("cannot start the Redis listener: ") + failure.what());
-}
-
-Status Listener::reload_certificate() {
-  if (config_.key_file.empty()) return {};
-  Result<TlsContext> loaded = load_certificate(config_.certificate_file, config_.key_file);
-  if (!loaded) return loaded.error();
-  const std::lock_guard guard(mutex_);
-  tls_ = *std::move(loaded);
-  return {};
-}
-
-TlsContext Listener::tls() const {
-  const std::lock_guard guard(mutex_);
-  return tls_;
 }
 
 bool Listener::drain() {

@@ -30,6 +30,11 @@ void check_access(ClientSession& session, const Command& command, json& request)
   session.caller->sign(command, request);
 }
 
+// The others manage a space, or wait for it.
+bool uses_data(const Command& command) {
+  return command.needs == Needs::read || command.needs == Needs::write || command.name == "token";
+}
+
 // Also limits the wait for ClientSession::after, even if the command itself does not wait.
 std::chrono::milliseconds timeout_of(const ClientSession& session, const Command& command,
                                      json& request) {
@@ -93,6 +98,9 @@ Response run_request(ClientSession& session, json& request) {
              "at most 10 s");
     }
     const Fields fields(request, command.request, {"request"}, {"command", "id"});
+    if (session.caller && uses_data(command) && command.takes("space")) {
+      co_await session.require_filled(fields.text("space"));
+    }
     Request running{session, fields, steady_now() + timeout};
     if (command.takes("space")) {
       auto space = running.node().space(fields.text("space"));

@@ -34,6 +34,18 @@ Task<> ClientSession::sleep_until(Deadline deadline) const {
   co_return {};
 }
 
+Task<> ClientSession::require_filled(const std::string& space) const {
+  if (!caller) co_return {};
+  FillState state = server.fill_check()(space);
+  while (state == FillState::waiting && !is_abandoned() && !server.is_draining()) {
+    co_await connection.next_event(steady_now() + fill_check_interval);
+    state = server.fill_check()(space);
+  }
+  // Without a `where`: clients take `busy` at a path for the result of an operation.
+  if (state != FillState::serving) refuse(ErrorCode::busy, filling_message(space));
+  co_return {};
+}
+
 CausalToken Request::token_in(const char* key) {
   CausalToken token = require(CausalToken::parse(fields.text(key)));
   if (token.space() != space().name()) fields.fail(key, "is a token for another space");

@@ -36,6 +36,8 @@ struct ClientSession {
   // These hold no thread, and end early if the session is abandoned.
   Task<Status> wait(const Space& space, const WaitCondition& condition, Deadline deadline) const;
   Task<> sleep_until(Deadline deadline) const;
+  // Throws `busy` while a peer fills the space. The admin socket is exempt.
+  Task<> require_filled(const std::string& space) const;
 };
 
 struct Request {

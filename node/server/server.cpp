@@ -32,11 +32,11 @@ std::string url_of(const HttpConfig& config, const std::string& address) {
 }  // namespace
 
 Status Server::open() try {
-  require(reload(options_));
   // All addresses are known before any request can ask for them.
   Descriptor http = require(listen_for("http", options_.http.listen));
   Descriptor metrics = require(listen_for("metrics", options_.metrics_listen));
-  if (options_.admin_socket.empty() && http.get() < 0 && metrics.get() < 0) return {};
+  const bool has_listener = http.get() >= 0 || metrics.get() >= 0 || !redis_address_.empty();
+  if (options_.admin_socket.empty() && !has_listener) return {};
   auto loop = std::make_unique<EventLoop>();
 
   if (!options_.admin_socket.empty()) {
@@ -55,21 +55,24 @@ Status Server::open() try {
   if (http.get() >= 0) {
     http_url_ = url_of(options_.http, own_address(http.get()));
     const std::string& listen = options_.http.listen;
-    const bool is_bare = !tls() && !listen.starts_with("127.") && !listen.starts_with("[::1]");
-    log_({is_bare ? log_warn : log_info, "http_open",
-          "serving " + http_url_ +
-              (is_bare ? " to the network without TLS: tokens and data can be read in transit"
-                       : "")});
+    const bool has_tls = credentials_.tls("http") != nullptr;
+    const bool is_bare = !has_tls && !listen.starts_with("127.") && !listen.starts_with("[::1]");
+    engine_.log(
+        {is_bare ? log_warn : log_info, "http_open",
+         "serving " + http_url_ +
+             (is_bare ? " to the network without TLS: tokens and data can be read in transit"
+                      : "")});
     const auto serve = [this](Connection& client) {
-      if (const TlsContext context = tls()) client.use_tls(context);
-      return HttpExchange::serve(client, options_.http.client_timeout,
+      if (const TlsContext context = credentials_.tls("http")) client.use_tls(context);
+      return HttpExchange::serve(client, options_.http.client_timeout, options_.http.keep_alive,
                                  [this](HttpExchange& exchange) { return route(*this, exchange); });
     };
     const auto wanted = static_cast<std::size_t>(options_.http.connections_max);
     loop->listen(std::move(http), {fitted_connections(wanted, options_.memory_max),
-                                   tls() ? "" : HttpExchange::busy_answer(), serve, true});
+                                   has_tls ? "" : HttpExchange::busy_answer(), serve, true});
   }
   loop->repeat([this] { return uploads_.abandon_idle(); });
+  loop->repeat([this] { return refresh_credentials(); });
   const std::lock_guard guard(mutex_);
   loop_ = std::move(loop);
   loop_->start();
@@ -100,26 +103,29 @@ bool Server::drain() {
 }
 
 Status Server::reload(const NodeOptions& options) {
-  if (const HttpConfig& http = options_.http; !http.listen.empty() && !http.key_file.empty()) {
-    auto loaded = load_certificate(http.certificate_file, http.key_file);
-    if (!loaded) return loaded.error();
-    const std::lock_guard guard(mutex_);
-    tls_ = *std::move(loaded);
-  }
+  if (Status loaded = credentials_.load_certificates(); !loaded) return loaded;
   set_access(options.access);
   encrypts_backups_ = !options.backup.encryption_secret.empty();
   return {};
 }
 
 void Server::set_access(const std::vector<AccessRule>& rules) {
-  tokens_.set_rules(rules);
-  const std::lock_guard guard(mutex_);
-  if (loop_) loop_->wake_all();  // streams end if their rule has changed
+  credentials_.set_rules(rules);
+  engine_.report_health(credentials_.health());
+  wake_connections();
 }
 
-TlsContext Server::tls() const {
+Deadline Server::refresh_credentials() {
+  const std::uint64_t rules_version = tokens_.version();
+  credentials_.refresh();
+  engine_.report_health(credentials_.health());
+  if (tokens_.version() != rules_version) wake_connections();
+  return steady_now() + Credentials::refresh_interval;
+}
+
+void Server::wake_connections() {
   const std::lock_guard guard(mutex_);
-  return tls_;
+  if (loop_) loop_->wake_all();  // streams end if their rule has changed
 }
 
 std::string Server::metrics() const {
@@ -133,8 +139,18 @@ std::string Server::metrics() const {
     metric.counter.value = static_cast<double>(count);
     refused.metric.push_back(std::move(metric));
   }
+  prometheus::MetricFamily expiry{
+      "rejoin_tls_certificate_expiry_timestamp_seconds",
+      "Unix time at which the certificate that a listener serves expires. Absent without TLS.",
+      prometheus::MetricType::Gauge,
+      {}};
+  for (const auto& [listener, validity] : credentials_.validities()) {
+    prometheus::ClientMetric& metric = expiry.metric.emplace_back();
+    metric.label.push_back({"listener", listener});
+    metric.gauge.value = static_cast<double>(validity.not_after.time_since_epoch().count());
+  }
   const prometheus::Serializer& serializer = prometheus::TextSerializer();
-  return node_.metrics() + serializer.Serialize({refused});
+  return node_.metrics() + serializer.Serialize({refused, expiry});
 }
 
 // Parsed and written, a request of small values takes some fifty times its size.

@@ -7,8 +7,10 @@
 #include <mutex>
 #include <string>
 
+#include "base/fill_state.h"
 #include "rejoin/node/node_handle.h"
 #include "rejoin/node/options.h"
+#include "server/access/credentials.h"
 #include "server/access/tokens.h"
 #include "server/attachments/uploads.h"
 #include "server/io/event_loop.h"
@@ -21,10 +23,16 @@ class Search;
 // Thread-safe, except for open(), drain() and close().
 class Server {
  public:
-  Server(NodeHandle node, NodeOptions options, const std::function<void(LogEntry)>& log)
-      : node_(std::move(node)), options_(std::move(options)), log_(log), tokens_(log) {}
+  // What the server needs of the engine, beyond the public API.
+  struct Engine {
+    std::function<void(LogEntry)> log;
+    FillCheck fill_state;
+    std::function<void(ListenerHealth)> report_health;
+  };
+  Server(NodeHandle node, NodeOptions options, Engine engine)
+      : node_(std::move(node)), options_(std::move(options)), engine_(std::move(engine)) {}
 
-  Status open();  // listens where the options say
+  Status open();  // listens where the options say; after a first reload()
   void close();
   // Takes over these access rules and the present content of the certificate's files; or neither.
   Status reload(const NodeOptions& options);
@@ -36,6 +44,8 @@ class Server {
   const NodeOptions& options() const { return options_; }            // as they were at the start
   const std::shared_ptr<Search>& search() const { return search_; }  // may be null
   AccessTokens& tokens() { return tokens_; }
+  const Credentials& credentials() const { return credentials_; }
+  const FillCheck& fill_check() const { return engine_.fill_state; }
   SlowJobs& slow_jobs() { return slow_jobs_; }
   Uploads& uploads() { return uploads_; }
   // These are empty without that server.
@@ -64,13 +74,15 @@ class Server {
   bool request_stop();  // false if there is no handler
 
  private:
-  TlsContext tls() const;
+  Deadline refresh_credentials();
+  void wake_connections();
 
   NodeHandle node_;
   const NodeOptions options_;
-  const std::function<void(LogEntry)> log_;
+  const Engine engine_;
   std::shared_ptr<Search> search_;
-  AccessTokens tokens_;
+  AccessTokens tokens_{engine_.log};
+  Credentials credentials_{options_, tokens_, engine_.log};
   SlowJobs slow_jobs_;
   Uploads uploads_;
   std::string http_url_;
@@ -84,7 +96,6 @@ class Server {
   std::atomic<Deadline> last_http_request_ = Deadline::min();
 
   mutable std::mutex mutex_;
-  TlsContext tls_;
   std::function<void()> stop_handler_;
   std::unique_ptr<EventLoop> loop_;
 };

@@ -12,6 +12,15 @@
 #endif
 
 namespace rejoin::node {
+namespace {
+
+Server::Engine engine_for_server(const std::shared_ptr<Runtime>& runtime) {
+  return {std::bind_front(&Runtime::log, runtime),
+          [runtime](const std::string& space) { return runtime->fills().state(space); },
+          [runtime](ListenerHealth health) { runtime->listener_report().set(std::move(health)); }};
+}
+
+}  // namespace
 
 Result<Node> Node::open(NodeOptions options) {
   if (auto seeded = seed_from_backup(options); !seeded) return seeded.error();
@@ -31,22 +40,22 @@ Result<Node> Node::open(NodeOptions options) {
 #else
   remove_search_files(node.directory());
 #endif
-  if (Server& server = *node.server_; !server.options().redis.listen.empty()) {
-    server.set_access(server.options().access);
-    node.redis_ =
-        std::make_shared<redis::Listener>(server.node(), server.options(), server.tokens());
+  Server& server = *node.server_;
+  if (auto loaded = server.reload(server.options()); !loaded) return loaded.error();
+  if (!server.options().redis.listen.empty()) {
+    node.redis_ = std::make_shared<redis::Listener>(server);
     auto address = node.redis_->open(std::bind_front(&Runtime::log, node.runtime_));
     if (!address) return address.error();
     server.set_redis_address(*std::move(address));
   }
-  if (auto opened = node.server_->open(); !opened) return opened.error();
+  if (auto opened = server.open(); !opened) return opened.error();
   return node;
 }
 
 Node::Node(std::shared_ptr<Runtime> runtime)
     : NodeHandle(std::move(runtime)),
       server_(std::make_unique<Server>(NodeHandle(runtime_), runtime_->options(),
-                                       std::bind_front(&Runtime::log, runtime_))) {}
+                                       engine_for_server(runtime_))) {}
 
 Node::Node(Node&& other) noexcept = default;
 
@@ -71,10 +80,8 @@ void Node::stop() {
 }
 
 Status Node::reload(const Result<NodeOptions>& options) {
-  Status reloaded = runtime_->peers().reload(options, [this](const NodeOptions& wanted) {
-    const Status loaded = redis_ ? redis_->reload_certificate() : Status();
-    return loaded ? server_->reload(wanted) : loaded;
-  });
+  Status reloaded = runtime_->peers().reload(
+      options, [this](const NodeOptions& wanted) { return server_->reload(wanted); });
   if (reloaded && runtime_->backups()) runtime_->backups()->configure(options->backup);
   return reloaded;
 }

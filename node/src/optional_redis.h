@@ -11,13 +11,12 @@ namespace rejoin::node {
 
 class redis::Listener {
  public:
-  Listener(const NodeHandle&, const NodeOptions&, AccessTokens&) {}
+  explicit Listener(Server&) {}
   static Result<std::string> open(const std::function<void(LogEntry)>&) {
     return make_error(ErrorCode::unsupported_version,
                       "this node was built without the Redis listener (REJOIN_REDIS)",
                       "redis.listen");
   }
-  static Status reload_certificate() { return {}; }
   static bool drain() { return true; }
   static void close() {}
 };

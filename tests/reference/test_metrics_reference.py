@@ -9,6 +9,7 @@ from fnmatch import fnmatch
 
 from backed_up import BackedUp
 from fake_s3 import FakeS3
+from http_client import HTTP, make_certificate
 from hubs import Chain
 from real_nodes import PROGRAM, ROOT, Node, put, wait_until
 
@@ -34,7 +35,9 @@ def documented_labels(metric):
 
 
 def test_every_metric_has_the_documented_labels(tmp_path):
-    with Node(tmp_path, "a", CONFIG) as a, Node(tmp_path, "b", CONFIG) as b:
+    make_certificate(tmp_path)
+    tls = f'certificate_file = "{tmp_path}/certificate.pem"\nkey_file = "{tmp_path}/key.pem"\n'
+    with Node(tmp_path, "a", CONFIG + HTTP + tls) as a, Node(tmp_path, "b", CONFIG) as b:
         a.dial(b)
         wait_until(lambda: "rejoin_peer_silent_seconds" in exported_labels(a), "the peer")
         b.kill()  # rejoin_peer_behind_seconds has a sample only while a peer lags

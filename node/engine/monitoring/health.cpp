@@ -138,6 +138,7 @@ std::vector<std::string> flaws_of(Runtime& runtime) {
   find_peer_flaws(runtime, out);
   std::ranges::move(runtime.core().ask(&Core::peer_problems, time_now()), std::back_inserter(out));
   find_key_flaws(runtime, out);
+  std::ranges::move(runtime.listener_report().get().problems, std::back_inserter(out));
   if (const auto core = runtime.core().read(); !runtime.network().discovery().problem().empty()) {
     out.push_back("discovery finds no node: " + runtime.network().discovery().problem());
   }
@@ -172,6 +173,11 @@ std::vector<std::string> remarks_of(Runtime& runtime) {
   std::ranges::move(runtime.core().ask(&Core::repaired_clocks, time_now()),
                     std::back_inserter(out));
   find_lagging_devices(runtime, out);
+  std::ranges::move(runtime.listener_report().get().remarks, std::back_inserter(out));
+  if (const auto spaces = runtime.fills().filling(*runtime.core().read()); !spaces.empty()) {
+    out.push_back("HTTP and Redis requests are refused until a peer has filled these spaces: " +
+                  listed({spaces.begin(), spaces.end()}));
+  }
   if (const auto earlier = runtime.core().ask(&Core::earlier_peers); !earlier.empty()) {
     out.push_back("an earlier release is running on " + listed({earlier.begin(), earlier.end()}) +
                   ": until it is upgraded, entries do not expire there, and setting a counter adds "

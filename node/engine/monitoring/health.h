@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/listener_health.h"
 #include "rejoin/node/core.h"
 
 namespace rejoin::node {
@@ -31,6 +32,23 @@ class LagAges {
   };
   std::mutex mutex_;
   std::map<std::pair<std::string, std::string>, Behind> behind_;
+};
+
+// The listeners' latest report. Thread-safe.
+class ListenerReport {
+ public:
+  void set(ListenerHealth health) {
+    const std::lock_guard guard(mutex_);
+    health_ = std::move(health);
+  }
+  ListenerHealth get() const {
+    const std::lock_guard guard(mutex_);
+    return health_;
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  ListenerHealth health_;
 };
 
 // One sentence for each reason why the node is not healthy. Waits for its network thread, for a

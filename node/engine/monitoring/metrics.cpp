@@ -255,6 +255,9 @@ std::vector<MetricFamily> collect(Runtime& runtime) {
   add_storage(out, runtime);
   const std::vector<SpaceStatus> spaces = runtime.status();
   add_spaces(out, runtime, spaces);
+  out.add("rejoin_spaces_filling",
+          "Spaces that started empty and are being filled from a reachable peer.",
+          static_cast<double>(runtime.fills().filling(*runtime.core().read()).size()));
   add_peers(out, spaces);
   add_members(out, runtime);
   add_devices(out, runtime);

@@ -6,9 +6,8 @@
 #include <map>
 #include <mutex>
 #include <string>
-#include <utility>
 
-#include "engine/peers/discovery.h"
+#include "engine/monitoring/catch_up.h"
 #include "rejoin/node/core.h"
 
 namespace rejoin::node {
@@ -43,7 +42,7 @@ class Readiness {
   bool is_outdated_ = false;
   std::mutex mutex_;
   bool has_joined_;
-  std::map<std::pair<std::string, std::string>, Clock> goals_;  // by space and peer
+  std::map<std::string, CatchUpGoals> goals_;  // by space
 };
 
 }  // namespace rejoin::node

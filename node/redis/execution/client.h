@@ -76,6 +76,7 @@ struct Client : std::enable_shared_from_this<Client> {
   std::map<std::string, std::string> labels;  // name, lib-name and lib-ver
   bool is_resp3 = false;
   Database* database = nullptr;
+  bool is_loading = false;  // a peer was filling its database when this round of requests began
 
   // ---- Access ----
   bool is_authenticated = false;

@@ -25,10 +25,12 @@ Limits::Limits(std::uint64_t memory_max)
       reply_bytes_max(share_of(memory_max, 16, 256U << 20)),
       backlog_bytes_max(share_of(memory_max, 32, 64U << 20)) {}
 
-Instance::Instance(NodeHandle handle, const NodeOptions& node_options, AccessTokens& access_tokens)
+Instance::Instance(NodeHandle handle, const NodeOptions& node_options, AccessTokens& access_tokens,
+                   FillCheck fill_check)
     : node(std::move(handle)),
       options(node_options),
       tokens(access_tokens),
+      fill_state(std::move(fill_check)),
       limits(options.memory_max),
       channels(*this),
       executor(*this) {}

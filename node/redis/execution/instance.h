@@ -6,6 +6,7 @@
 #include <random>
 #include <set>
 
+#include "base/fill_state.h"
 #include "base/log_entry.h"
 #include "redis/channels/channels.h"
 #include "redis/execution/database.h"
@@ -29,7 +30,8 @@ struct Limits {
 
 // Only the event loop's thread uses it, except for `mailbox`.
 struct Instance {
-  Instance(NodeHandle handle, const NodeOptions& node_options, AccessTokens& access_tokens);
+  Instance(NodeHandle handle, const NodeOptions& node_options, AccessTokens& access_tokens,
+           FillCheck fill_check);
   Status open(const std::function<void(LogEntry)>& log);  // the spaces
 
   // These fail the command.
@@ -50,6 +52,7 @@ struct Instance {
   NodeHandle node;
   const NodeOptions& options;
   AccessTokens& tokens;
+  const FillCheck fill_state;
   const Limits limits;
   Mailbox mailbox;
   std::deque<Database> databases;

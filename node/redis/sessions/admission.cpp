@@ -26,6 +26,7 @@ class Admission {
   bool admit() {
     try {
       check_request();
+      check_loading();
       if (client_.multi && !has(controls_multi)) return enqueue();
     } catch (const CommandError& refusal) {
       return refuse(refusal.what());
@@ -72,6 +73,24 @@ class Admission {
     for (const Database& database : instance_.databases) {
       instance_.check_access(client_, database, command_->access);
     }
+  }
+
+  // As in Redis, PING fails too, so that health checks notice.
+  void check_loading() const {
+    if (client_.is_loading &&
+        (command_->access != Access::none || (client_.multi && command_->name == "exec") ||
+         (command_->name == "ping" && client_.subscription_count() == 0))) {
+      fail_loading(*client_.database);
+    }
+    if (!spans_databases()) return;
+    for (const Database& database : instance_.databases) {
+      if (instance_.fill_state(database.name) != FillState::serving) fail_loading(database);
+    }
+  }
+
+  // Some clients compare the beginning with Redis's message.
+  [[noreturn]] static void fail_loading(const Database& database) {
+    fail("LOADING Redis is loading the dataset in memory: " + filling_message(database.name));
   }
 
   bool refuse(const std::string& error) {

@@ -50,7 +50,7 @@ void server_info(Call& call) {
                        std::to_string(std::ranges::count_if(instance.clients, is_blocked))}});
   section("Memory", {{"maxmemory", std::to_string(instance.options.memory_max)},
                      {"maxmemory_policy", "noeviction"}});
-  section("Persistence", {{"loading", "0"}});
+  section("Persistence", {{"loading", call.client().is_loading ? "1" : "0"}});
   section("Stats", {{"total_connections_received", std::to_string(instance.connections_received)},
                     {"total_commands_processed", std::to_string(instance.commands_processed)},
                     {"pubsub_channels", topics(Topic::channel)},

@@ -57,6 +57,14 @@ class Session {
 
   Task<> serve() {
     while (!is_over()) {
+      if (!client_.has_jobs() && has_input()) {
+        const FillState state = instance_.fill_state(client_.database->name);
+        if (state == FillState::waiting && !instance_.is_draining) {
+          co_await connection_.next_event(steady_now() + fill_check_interval);
+          continue;
+        }
+        client_.is_loading = state != FillState::serving;
+      }
       client_.quits |= instance_.is_draining;
       admit_requests();
       if (client_.has_jobs()) {
@@ -81,6 +89,8 @@ class Session {
   bool is_over() const { return client_.is_dropped || connection_.is_closed(); }
 
   // ---- Requests ----
+
+  bool has_input() const { return parsed_ < client_.input.size() || !connection_.input().empty(); }
 
   // Further input is taken only when the requests before it are done, which bounds the buffer.
   void admit_requests() {

@@ -68,15 +68,16 @@ class AttachmentTransfer {
     if (session_.objection) refuse(ErrorCode::invalid_argument, session_.objection.value_or(""));
   }
 
-  Attachments attachments_in(const Fields& fields) {
+  Task<Attachments> attachments_in(const Fields& fields) {
     check_access();
-    return Attachments(require(session_.server.node().space(fields.text("space"))));
+    co_await session_.require_filled(fields.text("space"));
+    co_return Attachments(require(session_.server.node().space(fields.text("space"))));
   }
 
   Response upload() {
     static const Shape shape("space: text");
-    const Attachments attachments =
-        attachments_in(Fields(request_, shape, {"request"}, {"command"}));
+    const Fields fields(request_, shape, {"request"}, {"command"});
+    const Attachments attachments = co_await attachments_in(fields);
     if (exchange_.content_length().value_or(0) > attachment_bytes_max) {
       refuse(ErrorCode::limit_exceeded, "an attachment may have at most 64 GiB");
     }
@@ -109,7 +110,7 @@ class AttachmentTransfer {
   Response download() {
     static const Shape shape("space: text, reference: attachment, " + declared::timeout);
     const Fields fields(request_, shape, {"request"}, {"command"});
-    const Attachments attachments = attachments_in(fields);
+    const Attachments attachments = co_await attachments_in(fields);
     const AttachmentReference reference =
         require(AttachmentReference::parse(fields.text("reference")));
     const std::chrono::milliseconds timeout(

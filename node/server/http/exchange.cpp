@@ -14,7 +14,6 @@ namespace {
 namespace beast = boost::beast;
 
 constexpr std::uint32_t head_bytes_max = 48'000;  // a causal token grows with the writers
-constexpr int idle_patiences = 12;  // longer than common clients and proxies keep a connection
 
 std::string_view view_of(beast::string_view text) { return {text.data(), text.size()}; }
 
@@ -55,9 +54,10 @@ HttpExchange::HttpExchange(Connection& connection, std::chrono::milliseconds pat
 HttpExchange::~HttpExchange() = default;
 
 Task<> HttpExchange::serve(Connection& connection, std::chrono::milliseconds patience,
+                           std::chrono::milliseconds keep_alive,
                            std::function<Task<>(HttpExchange&)> answer) {
   HttpExchange exchange(connection, patience);
-  for (auto idle_max = patience; exchange.goes_on_; idle_max = idle_patiences * patience) {
+  for (auto idle_max = patience; exchange.goes_on_; idle_max = keep_alive) {
     const bool has_request = co_await exchange.read_head(idle_max);
     if (has_request) co_await answer(exchange);
     const bool is_sent = co_await exchange.flush();

@@ -18,8 +18,10 @@ namespace rejoin::node {
 class HttpExchange {
  public:
   // Calls `answer` for each request until the connection ends. A client has `patience` for a head,
-  // and for each Connection::piece_bytes of a body, in either direction.
+  // and for each Connection::piece_bytes of a body, in either direction. Between requests it has
+  // `keep_alive`.
   static Task<> serve(Connection& connection, std::chrono::milliseconds patience,
+                      std::chrono::milliseconds keep_alive,
                       std::function<Task<>(HttpExchange&)> answer);
   // The whole answer to one who is not read at all.
   static std::string busy_answer();

@@ -68,7 +68,7 @@ Task<> answer_scrape(Server& server, ScrapeCounts& counts, HttpExchange& exchang
 
 std::function<Task<>(Connection&)> metrics_service(Server& server) {
   return [&server, counts = std::make_shared<ScrapeCounts>()](Connection& connection) {
-    return HttpExchange::serve(connection, scrape_patience,
+    return HttpExchange::serve(connection, scrape_patience, scrape_patience,
                                std::bind_front(answer_scrape, std::ref(server), std::ref(*counts)));
   };
 }

@@ -70,7 +70,9 @@ class EventLoop::Listener {
     if (!socket_.is_open()) return;
     Descriptor socket = accept_connection(socket_.native_handle());
     if (socket.get() < 0 && errno != EAGAIN) {  // it would fail again at once
-      pause_.expires_after(std::chrono::milliseconds(100));
+      // The process can run out of descriptors before this listener reaches its own limit.
+      const bool has_room = errno == EMFILE && close_idlest();
+      pause_.expires_after(std::chrono::milliseconds(has_room ? 1 : 100));
       return pause_.async_wait([this](boost::system::error_code) { accept(); });
     }
     wait_for_client();
@@ -85,17 +87,20 @@ class EventLoop::Listener {
 
   bool make_room() {
     if (clients_.size() < load_.connections_max) return true;
-    std::size_t open = 0;
+    const auto is_open = [](const Client& client) { return !client.connection->is_closed(); };
+    return std::cmp_less(std::ranges::count_if(clients_, is_open), load_.connections_max) ||
+           close_idlest();
+  }
+
+  bool close_idlest() {
     Connection* idlest = nullptr;
     for (const Client& client : clients_) {
       if (client.connection->is_closed()) continue;
-      ++open;
       if (client.connection->idle_since() <
           (idlest != nullptr ? idlest->idle_since() : no_deadline)) {
         idlest = client.connection.get();
       }
     }
-    if (open < load_.connections_max) return true;
     if (idlest != nullptr) idlest->close();
     return idlest != nullptr;
   }

@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include <ctime>
 #include <system_error>
 
 #include "rejoin/node/certificate.h"
@@ -19,6 +20,12 @@ Error tls_error(const std::string& what, const std::string& file) {
                                  : std::string(words ? words : "no reason given");
   ERR_clear_error();
   return make_error(ErrorCode::invalid_argument, what + ": " + reason, file);
+}
+
+std::chrono::sys_seconds time_of_asn1(const ASN1_TIME* time) {
+  std::tm parts = {};
+  if (ASN1_TIME_to_tm(time, &parts) != 1) return {};
+  return std::chrono::sys_seconds(std::chrono::seconds(::timegm(&parts)));
 }
 
 }  // namespace
@@ -43,6 +50,16 @@ Result<TlsContext> load_certificate(const std::string& certificate_file,
                      key_file);
   }
   return tls;
+}
+
+Validity validity_of(const TlsContext& tls) {
+  const X509* certificate = SSL_CTX_get0_certificate(tls.get());
+  return {time_of_asn1(X509_get0_notBefore(certificate)),
+          time_of_asn1(X509_get0_notAfter(certificate))};
+}
+
+bool has_same_certificate(const TlsContext& a, const TlsContext& b) {
+  return X509_cmp(SSL_CTX_get0_certificate(a.get()), SSL_CTX_get0_certificate(b.get())) == 0;
 }
 
 Status check_certificate(const std::string& certificate_file, const std::string& key_file) {

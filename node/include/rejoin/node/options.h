@@ -51,6 +51,9 @@ struct HttpConfig {
   std::string key_file = {};
   std::int64_t connections_max = 16384;
   std::chrono::milliseconds client_timeout{10000};  // to say a request, or to read on
+  // An idle connection is closed after this time. It must outlast a load balancer's, such as the
+  // 600 s of Google Cloud.
+  std::chrono::milliseconds keep_alive{620'000};
 
   friend bool operator==(const HttpConfig&, const HttpConfig&) = default;
 };
@@ -79,6 +82,8 @@ struct AccessRule {
   std::vector<std::string> paths = {"/"};
   Permission may = Permission::read;
   std::optional<std::chrono::sys_seconds> expires = {};
+  // The file that contains the token, if any. The node updates `token_hash` when it changes.
+  std::string token_file = {};
 
   friend bool operator==(const AccessRule&, const AccessRule&) = default;
 };

@@ -334,7 +334,7 @@ void Exchange::agree(SpaceReplica& space, const Peer& peer, std::uint64_t their_
   const Clock& clock_here = space.document.clock();
   const Clock& durable = space.durable_part();
   Holding& holding = uses_.holdings.at(space, peer);
-  holding.note_agreement();
+  holding.set_known();
   holding.set_may_lack_retired(false);
   holding.learn(clock_here, space.document);
   holding.learn_durable(durable, space.document);

@@ -152,6 +152,7 @@ void Reports::on_report(const Peer& peer, const transport::ClockReport& message)
   holding.set_may_lack_retired(told->lacks_retired || !told->durable || message.puzzled);
   if (holding.may_lack_retired()) uses_.exchange.doubt(space, peer);
   holding.learn(told->applied, space.document);
+  holding.set_known();
   uses_.broadcast.spare_what_is_there(space, peer);
   if (told->durable) uses_.broadcast.note_durable_there(space, peer, *told->durable);
   if (!told->lacks_retired) {

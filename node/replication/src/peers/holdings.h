@@ -37,9 +37,9 @@ class Holding {
   // What its last report said; nil: none did.
   const ReplicaId& writes_as() const { return writes_as_; }
   void set_writes_as(const ReplicaId& id) { writes_as_ = id; }
-  // Whether `applied` has been complete once: the peer has reported, or had an equal state.
-  bool is_known() const { return has_agreed_ || !writes_as_.is_nil(); }
-  void note_agreement() { has_agreed_ = true; }
+  // Whether `applied` has been complete once: a report was understood, or the state was equal.
+  bool is_known() const { return is_known_; }
+  void set_known() { is_known_ = true; }
 
   template <class Visit>
   void for_each_clock(Visit visit) {
@@ -55,7 +55,7 @@ class Holding {
   KeptClock takeover_;
   bool may_lack_retired_ = false;
   bool lacks_ = false;
-  bool has_agreed_ = false;
+  bool is_known_ = false;
   ReplicaId writes_as_;
 };
 
