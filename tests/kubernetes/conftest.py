@@ -2,7 +2,8 @@ import os
 from contextlib import ExitStack
 
 import pytest
-from control_plane import ControlPlane, run
+from control_plane import ControlPlane
+from helm.chart import run
 from kubelet import Kubelet
 from network import route_between_regions
 from real_nodes import wait_until

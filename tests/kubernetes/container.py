@@ -7,36 +7,15 @@ root holds the program under test and its shared libraries, instead of the image
 import base64
 import contextlib
 import os
-import re
 import shlex
 import shutil
 import signal
 import subprocess
 from pathlib import Path
 
+from helm.chart import environment_of
 from network import resolver_config
 from real_nodes import PROGRAM
-
-
-def environment_of(container, pod_name, read_secret):
-    """Resolves the references in `env`. `read_secret` returns the entries of a Secret."""
-    variables = {}
-    for entry in container["env"]:
-        source = entry.get("valueFrom", {})
-        if "fieldRef" in source:
-            assert source["fieldRef"]["fieldPath"] == "metadata.name"
-            variables[entry["name"]] = pod_name
-        elif reference := source.get("secretKeyRef"):
-            entries = read_secret(reference["name"])
-            if reference["key"] in entries or not reference.get("optional"):
-                variables[entry["name"]] = base64.b64decode(entries[reference["key"]]).decode()
-        else:
-            variables[entry["name"]] = re.sub(
-                r"\$\$|\$\((\w+)\)",
-                lambda found: variables.get(found[1], found[0]) if found[1] else "$",
-                entry.get("value", ""),
-            )
-    return variables
 
 
 def write_secret(folder, source, entries, group):

@@ -10,29 +10,15 @@ import urllib.request
 from pathlib import Path
 from threading import Thread
 
-import yaml
-from real_nodes import ROOT, wait_until
+from helm.chart import run
+from real_nodes import wait_until
 
-CHART = ROOT / "packaging/helm/rejoin"
 SERVER = "https://127.0.0.1:6443"
 # Not the node lifecycle controller, which would evict the pods of nodes that send no heartbeats.
 CONTROLLERS = (
     "statefulset,endpointslice,disruption,garbagecollector,namespace,serviceaccount,"
     "persistentvolume-binder,pvc-protection,pv-protection"
 )
-
-
-def run(*command, given=None):
-    """Returns the output of a command that must succeed."""
-    done = subprocess.run(list(map(str, command)), input=given, capture_output=True, text=True)
-    assert done.returncode == 0, f"{command}: {done.stdout}{done.stderr}"
-    return done.stdout
-
-
-def render(values=None, namespace="default"):
-    """Returns the objects of the chart."""
-    command = ["helm", "template", "rejoin", CHART, "--namespace", namespace, "--values", "-"]
-    return list(filter(None, yaml.safe_load_all(run(*command, given=json.dumps(values or {})))))
 
 
 class ControlPlane:

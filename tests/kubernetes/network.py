@@ -9,8 +9,8 @@ import signal
 from pathlib import Path
 from threading import Lock, Thread
 
-from control_plane import run
 from forwarder import forward
+from helm.chart import run
 
 NAME_SERVER = "10.96.0.10"
 EXTERNAL_NAME = "external-dns.alpha.kubernetes.io/hostname"

@@ -5,7 +5,7 @@ import secrets
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from control_plane import CHART, run
+from helm.chart import CHART, run
 from real_nodes import wait_until
 
 import rejoin

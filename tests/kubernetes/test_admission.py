@@ -4,9 +4,8 @@ import copy
 import json
 
 import pytest
-from control_plane import render
+from helm.chart import ALL_FEATURES, render
 from release import Release
-from test_chart import ALL_FEATURES
 
 
 def test_every_object_is_valid_and_pods_are_restricted(kubelet):
@@ -17,7 +16,6 @@ def test_every_object_is_valid_and_pods_are_restricted(kubelet):
 
     release = Release(kubelet, "admission")
     release.kubectl("label namespace admission pod-security.kubernetes.io/warn=restricted")
-    release.kubectl("wait --for=create serviceaccount/default")
     # The Prometheus Operator's resource definitions are not installed.
     objects = [each for each in render(ALL_FEATURES) if "coreos" not in each["apiVersion"]]
     assert submit(*objects).count("created") == len(objects)
@@ -25,6 +23,7 @@ def test_every_object_is_valid_and_pods_are_restricted(kubelet):
     (template,) = [each["spec"]["template"] for each in objects if each["kind"] == "StatefulSet"]
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": template["spec"]}
     pod["spec"]["volumes"].append({"name": "data", "persistentVolumeClaim": {"claimName": "c"}})
+    release.kubectl("create serviceaccount rejoin")
     submit(pod)
 
     as_root, with_capabilities, misspelt = (copy.deepcopy(pod) for _ in range(3))

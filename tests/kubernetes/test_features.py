@@ -7,9 +7,9 @@ import urllib.request
 from threading import Thread
 
 import redis
-from control_plane import render, run
 from fake_s3 import ACCESS_KEY, BUCKET, SECRET_KEY, FakeS3
 from forwarder import forward
+from helm.chart import render, run
 from network import NAME_SERVER
 from release import SECRET, TOKEN, Release
 

@@ -1,7 +1,9 @@
 """Releases of the chart go through the events of a cluster's life while clients write to them."""
 
 import itertools
+import json
 
+import pytest
 from network import route_between_regions
 from release import Load, Release
 
@@ -78,6 +80,31 @@ def test_restart_scaling_drain_and_a_lost_volume(kubelet):
     assert_clean_exits(release)
     for number in range(3):
         assert release.rejoin(number, "health").startswith("healthy")
+
+
+@pytest.mark.parametrize(("policy", "spared"), [("Parallel", False), ("OrderedReady", True)])
+def test_the_policy_decides_whether_a_rollout_stops_a_second_pod(kubelet, policy, spared):
+    def get(name):
+        return json.loads(release.kubectl(f"get {name} --output json"))
+
+    release = Release(kubelet, policy.lower())
+    release.deploy(podManagementPolicy=policy, shutdown={"delaySeconds": 0}, minReadySeconds=0)
+    last = get("pod/rejoin-2")["metadata"]["uid"]
+    release.kubectl("cordon a b c")  # so that rejoin-0 cannot return
+    try:
+        release.kubectl("delete pod/rejoin-0")
+        release.kubectl("rollout restart statefulset/rejoin")
+        generation = get("statefulset/rejoin")["metadata"]["generation"]
+        seen = f"--for=jsonpath={{.status.observedGeneration}}={generation}"
+        release.kubectl(f"wait statefulset/rejoin {seen}")
+        pods = [pod["metadata"] for pod in get("pods")["items"]]
+        assert (last in [pod["uid"] for pod in pods if "deletionTimestamp" not in pod]) == spared
+    finally:
+        release.kubectl("uncordon a b c")
+    release.wait_for_rollout()
+    release.deploy(replicas=0)
+    release.deploy(replicas=3)  # the first pod must become ready without its peers
+    release.wait_for_members(release.names())
 
 
 def test_a_cluster_too_large_for_a_full_mesh_shrinks_and_returns_from_zero(kubelet):

@@ -1,24 +1,9 @@
-"""The commands and values of the manual's pages about Kubernetes work as written."""
-
-import base64
-import re
-import secrets
-from collections import defaultdict
+"""The commands of the manual's pages about Kubernetes work as written."""
 
 import pytest
-import yaml
-from container import environment_of, write_secret
-from control_plane import render, run
 from guide.test_tutorials import play
-from real_nodes import PROGRAM, ROOT
-
-HOW_TO = (ROOT / "docs/how-to/kubernetes.md").read_text()
-
-
-def blocks(language):
-    found = re.findall(rf"^```{language}\n(.*?)^```", HOW_TO, re.MULTILINE | re.DOTALL)
-    assert found
-    return found
+from helm.chart import blocks
+from real_nodes import ROOT
 
 
 @pytest.fixture
@@ -49,16 +34,3 @@ do sleep 1; done
 """
     install, *operate = blocks("bash")
     shell("".join(f"```sh\n{text}```\n" for text in [install, connect, *operate, replaced]))
-
-
-@pytest.mark.parametrize("values", blocks("yaml"), ids=lambda text: text.split(":")[0])
-def test_the_values_of_the_guide_give_a_valid_configuration(values, tmp_path):
-    objects = render(yaml.safe_load(values))
-    assert objects != render()
-    (pod,) = [each["spec"]["template"]["spec"] for each in objects if each["kind"] == "StatefulSet"]
-    for volume in pod["volumes"]:
-        entries = defaultdict(lambda: base64.b64encode(secrets.token_hex().encode() + b"\n"))
-        write_secret(tmp_path / volume["name"], volume["secret"], entries, 0)
-    variables = environment_of(pod["containers"][0], "rejoin-0", lambda _: {})
-    settings = [f"{k}={v.replace('/etc/rejoin', str(tmp_path))}" for k, v in variables.items()]
-    run("env", "-i", *settings, PROGRAM, "node", "--check")

@@ -58,11 +58,16 @@ backup:
   endpoint: ""  # such as https://s3.eu-central-1.amazonaws.com
   region: us-east-1
   virtualHosted: false
-  # An existing Secret with the entries access_key_id and secret_access_key, and optionally
-  # session_token. Default: the Secret above.
+  proxy: ""  # such as http://proxy.example.org:3128
+  # An existing Secret with the entries access_key_id and secret_access_key. Default: the Secret above.
   secretName: ""
-  encrypt: false    # use the Secret's entry encryption_secret
-  privateCa: false  # trust the Secret's entry ca.crt
+  sessionToken: false  # use the Secret's entry session_token, and follow its renewals
+  encrypt: false       # use the Secret's entry encryption_secret
+  privateCa: false     # trust the Secret's entry ca.crt
+  # Either of these two replaces the key pair with the identity of the pods' service account.
+  webIdentity: false  # assume the role that EKS injects for an annotated service account
+  roleArn: ""         # assume this role, with a token that the chart mounts
+  stsEndpoint: ""     # the service that exchanges the token for credentials, if not that of AWS
   scheduled: true
   every: 1h
   keep: 7d
@@ -70,6 +75,11 @@ backup:
   retryFor: 2m
   seedUrl: ""  # a pod with an empty volume first restores from this URL; usually the same as `url`
   seedAnyAge: false
+
+serviceAccount:
+  create: false
+  name: ""         # default: the StatefulSet's name with `create`, and otherwise the namespace's default
+  annotations: {}  # with `create`; for example eks.amazonaws.com/role-arn
 
 persistence:
   size: 10Gi        # twice the state, plus history and attachments
@@ -89,6 +99,10 @@ shutdown:
 
 startupTimeoutSeconds: 3600  # for opening the store, or restoring it from backup.seedUrl
 minReadySeconds: 5           # the pause between two pods of a rolling update
+
+# With Parallel, pods start independently, but a rollout can stop a pod while another is down. With
+# OrderedReady it cannot, but a pod starts only when all pods with lower numbers are ready.
+podManagementPolicy: Parallel
 
 podDisruptionBudget:
   enabled: true

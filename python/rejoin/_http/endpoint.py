@@ -9,6 +9,8 @@ import time
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from email.utils import parsedate_to_datetime
+from functools import cache
+from importlib import metadata
 from urllib.parse import quote, urlsplit
 
 from rejoin._http.connection import Connection, Headers
@@ -71,6 +73,7 @@ class Endpoint:
             (b"Host", authority.encode()),
             (b"Authorization", f"Bearer {token}".encode()),
             (b"Content-Type", b"application/json"),
+            (b"User-Agent", _user_agent()),
         ]
 
     @property
@@ -151,6 +154,15 @@ class Endpoint:
                 self._changed_at = time.monotonic()
             self.node = node
         return reply
+
+
+@cache
+def _user_agent() -> bytes:
+    """Common firewall rules block requests that have none."""
+    try:
+        return f"rejoin-python/{metadata.version('rejoin')}".encode()
+    except metadata.PackageNotFoundError:  # imported from a source tree
+        return b"rejoin-python"
 
 
 def _answer_in(body: bytes) -> Json:

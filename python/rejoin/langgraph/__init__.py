@@ -2,7 +2,7 @@
 
 from rejoin._adapters import needs
 
-with needs("langgraph"):
+with needs("langgraph", "langgraph-checkpoint", "orjson", "ormsgpack"):
     from rejoin.langgraph._auto_merge import auto_merge
     from rejoin.langgraph._copy import copy_threads
     from rejoin.langgraph._merge.branches import amerge, merge

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import json
 from collections import OrderedDict
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from datetime import timedelta
 from itertools import groupby, takewhile
 from typing import Any
@@ -29,6 +28,7 @@ with needs("openai-agents"):
         coerce_session_settings,
         resolve_session_limit,
     )
+    from agents.memory.session import _CompactionSnapshot
 
 _REMOVALS_MAX = 1024
 _COMPARED_CHARACTERS_MAX = 16_384  # a node with `memory_max` accepts only small requests
@@ -37,15 +37,6 @@ _COMPARED_CHARACTERS_MAX = 16_384  # a node with `memory_max` accepts only small
 _removals: OrderedDict[object, _tagging.Removal] = OrderedDict()
 
 _Selection = Callable[[list[Entry]], list[Entry] | None]
-
-
-@dataclass(frozen=True)
-class _Snapshot:
-    """What the SDK's automatic compaction expects from `_get_compaction_snapshot`."""
-
-    items: list[TResponseInputItem]
-    complete: bool
-    replace_suffix: Callable[[int, list[TResponseInputItem]], Awaitable[bool]]
 
 
 class RejoinSession(SessionABC):
@@ -116,7 +107,8 @@ class RejoinSession(SessionABC):
         else:
             window = resolve_session_limit(limit, self.session_settings)
             entries = await self._last(window)
-            self._being_compacted = {e.text for e in entries}, len(entries) == window
+            if limit is None:  # a read with a limit only verifies the input of the summary
+                self._being_compacted = {e.text for e in entries}, len(entries) == window
             items = [entry.item for entry in entries]
         return items, limit is not None and len(items) < limit
 
@@ -137,7 +129,7 @@ class RejoinSession(SessionABC):
 
     async def _get_compaction_snapshot(
         self, limit: int, *, prune_prefix: Callable[[TResponseInputItem], bool] | None = None
-    ) -> _Snapshot | None:
+    ) -> _CompactionSnapshot | None:
         if self._is_customised():
             return None
         entries = await self._last(limit + 1)
@@ -154,7 +146,8 @@ class RejoinSession(SessionABC):
 
             return bool(expected) and await self._replace(suffix, _texts(items), at_end=True)
 
-        return _Snapshot([entry.item for entry in window], len(entries) <= limit, replace_suffix)
+        items = [entry.item for entry in window]
+        return _CompactionSnapshot(items, len(entries) <= limit, replace_suffix)
 
     def _is_customised(self) -> bool:
         """Whether a subclass transforms items, so that no hook may bypass its methods."""

@@ -85,4 +85,5 @@ def test_the_sdks_own_session_tests_pass(
         capture_output=True,
         text=True,
     )
-    assert ran.returncode == 0 and "48 passed" in ran.stdout, ran.stdout + ran.stderr
+    assert ran.returncode == 0, ran.stdout + ran.stderr
+    assert int(re.findall(r"(\d+) passed", ran.stdout)[-1]) >= 48  # later versions add tests

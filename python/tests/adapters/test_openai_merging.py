@@ -299,6 +299,36 @@ async def test_a_window_under_the_compaction_wrapper_is_as_with_sqlite(space, li
     assert await run(RejoinSession("s", space, session_settings=settings)) == expected
 
 
+@pytest.mark.parametrize("encrypted", [False, True])
+async def test_automatic_compaction_replaces_the_history_after_each_run(space, encrypted):
+    session = RejoinSession("s", space)
+    if encrypted:
+        session = EncryptedSession("s", session, encryption_key="secret")
+    model = ScriptedModel([[assistant_message("ok", item_id=f"m{n}")] for n in range(2)])
+    wrapper = compacting(session, automatic=True)
+    for question in "12":
+        result = await Runner.run(Agent(name="a", model=model), question, session=wrapper)
+        assert result.final_output == "ok"
+    assert [label(item) for item in await session.get_items()] == ["1", "2", "summary"]
+
+
+async def test_an_item_that_arrives_once_a_compaction_has_its_input_is_kept(space):
+    def approve(_):
+        space["openai"].list("s").insert(0, json.dumps(reply("from another region")))
+        return True
+
+    session = RejoinSession("s", space)
+    await session.add_items([user("past"), reply("ok")])
+    wrapper = compacting(session)
+    wrapper.should_trigger_compaction = approve
+    await wrapper.run_compaction()
+    assert [label(i) for i in await session.get_items()] == [
+        "past",
+        "summary",
+        "from another region",
+    ]
+
+
 async def test_compaction_does_not_bypass_a_subclass(space):
     class Shouting(RejoinSession):
         async def add_items(self, items):

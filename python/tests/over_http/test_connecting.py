@@ -55,6 +55,19 @@ def test_open_refuses_a_url():
         rejoin.open("https://127.0.0.1")
 
 
+def test_every_request_has_a_user_agent(cluster, relay, connect):
+    proxy = relay(*cluster("a"))
+    space = connect(proxy).space("s")
+    space["seat"] = "aisle"
+    assert space.attachments.read(space.attachments.add(b"ticket")) == b"ticket"
+    proxy.faults.append((403, {}))  # the relay cannot forward a stream
+    with pytest.raises(rejoin.Forbidden):
+        space.watch()
+    assert {"hello", "apply", "watch"} < {command for command, _, _ in proxy.requests}
+    for _, headers, _ in proxy.requests:
+        assert headers["User-Agent"].partition("/")[0] == "rejoin-python"
+
+
 def test_a_token_has_the_rights_of_its_rule(cluster, connect):
     (a,) = cluster("a")
     with pytest.raises(rejoin.Unauthorized):

@@ -1,6 +1,7 @@
 // One attempt of a request at one URL, and what its result implies (docs/reference/failover.md).
 import { type ErrorResponse, errorOf, invalid, type RejoinError, Unavailable } from "../errors.js";
 import { parse } from "../json.js";
+import { wasNotSent } from "./runtime.js";
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
@@ -31,8 +32,6 @@ export interface Failure {
 
 const stableAfterMs = 60_000;
 const streamSilenceMs = 40_000;
-// Errors of Node's fetch that occur before it sends anything. A browser does not report the cause.
-const notConnected = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)$|CERT|^ERR_TLS|^UNABLE_TO_VERIFY/;
 
 /** A response body that is aborted if the node is silent for too long, or by the caller's signal. */
 export class Body {
@@ -111,8 +110,8 @@ export class Endpoint {
     let response: Response;
     let text = "";
     try {
-      // Without redirects and a window, fetch need not copy the request, which saves a third of its time in Node.
-      const init: RequestInit = { method: "POST", body, headers, redirect: "error", window: null };
+      // A redirect could pass the token to another server. Cloudflare Workers reject the mode "error".
+      const init: RequestInit = { method: "POST", body, headers, redirect: "manual" };
       response = await stream.open(this.#fetch, `${this.url}/v1/${command}`, init, silenceMs);
       this.wasAborted = false;
       this.#note(response.headers);
@@ -143,13 +142,13 @@ export class Endpoint {
   }
 
   #networkFailure(error: Error): Failure {
-    const cause = (error.cause ?? error) as { code?: string; syscall?: string; message?: string };
-    const ran = cause.syscall === "connect" || notConnected.test(cause.code ?? "") ? "no" : "possibly";
+    const cause = (error.cause ?? error) as { code?: string; message?: string };
+    const ran = wasNotSent(error) ? "no" : "possibly";
     const reason = cause.message || cause.code || error.message;
     return { ran, error: new Unavailable("unavailable", reason, this.url, { cause: error }) };
   }
 
-  #resultOf({ status, headers }: Response, text: string): Success | Failure {
+  #resultOf({ status, headers, type }: Response, text: string): Success | Failure {
     const fields = parseResponse(text);
     const after = headers.get("Rejoin-After");
     this.isResponding = fields !== undefined;
@@ -159,8 +158,12 @@ export class Endpoint {
       const error = errorOf(fields as ErrorResponse);
       return { ran: isRefused ? "no" : ranDespite(error), error, after };
     }
-    const message = `HTTP status ${status} without the response of a Rejoin node`;
-    if (isRefused || status >= 500 || status === 200) {
+    // A browser hides the status of a redirect.
+    const isRedirect = type === "opaqueredirect" || (status >= 300 && status < 400);
+    const message = isRedirect
+      ? "the server responded with a redirect, which the client does not follow"
+      : `HTTP status ${status} without the response of a Rejoin node`;
+    if (isRefused || isRedirect || status >= 500 || status === 200) {
       return { ran: isRefused ? "no" : "possibly", error: new Unavailable("unavailable", message, this.url) };
     }
     const code = { 401: "unauthorized", 403: "forbidden", 413: "limit_exceeded" }[status] ?? "invalid_argument";

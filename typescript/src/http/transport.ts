@@ -4,6 +4,7 @@ import { parse, randomId, stringify } from "../json.js";
 import { readCommands, type Requests } from "../protocol.js";
 import type { Endpoint, Failure, Success } from "./endpoint.js";
 import { attempts } from "./retry.js";
+import { hidesRefusedConnections, userAgentHeader } from "./runtime.js";
 import { type Sent, Tokens } from "./tokens.js";
 
 export interface CallOptions {
@@ -103,7 +104,7 @@ export class Transport {
     let mayHaveWritten = false;
     for await (const endpoint of attempts(this.#endpoints, this.#current, retryForMs, signal)) {
       // If this fails, the write has certainly not run, which its own failure may not reveal.
-      const greets = endpoint.wasAborted || !(isRead || endpoint.isResponding);
+      const greets = endpoint.wasAborted || (!isRead && (!endpoint.isResponding || hidesRefusedConnections()));
       const greeting = greets ? await this.#greet(endpoint, signal) : undefined;
       const { doubt } = call;
       const isInquiry = doubt !== undefined && !(doubt.node && doubt.node === endpoint.node);
@@ -155,7 +156,11 @@ export class Transport {
   }
 
   #headers(): Record<string, string> {
-    return { Authorization: `Bearer ${this.#settings.token}`, "Content-Type": "application/json" };
+    return {
+      Authorization: `Bearer ${this.#settings.token}`,
+      "Content-Type": "application/json",
+      ...userAgentHeader(),
+    };
   }
 
   async #greet(endpoint: Endpoint, signal: AbortSignal | undefined): Promise<Failure | undefined> {

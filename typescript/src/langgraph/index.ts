@@ -1,3 +1,7 @@
+import { checkLangGraph } from "./compatibility.js";
+
+checkLangGraph();
+
 export { autoMerge } from "./auto-merge.js";
 export { merge } from "./merge/merger.js";
 export type { Merged, Repeated, Unjoined } from "./merge/report.js";

@@ -83,3 +83,20 @@ test("in a browser, values survive and a client fails over with its causal token
   expect(await frankfurt.evaluate(() => globalThis.sample.value())).toEqual([2n ** 63n - 1n, Uint8Array.of(0, 255)]);
   expect((await request).headers()["rejoin-after"]).toMatch(/^rj1\./);
 });
+
+// Chromium ignores the header, but other browsers would ask for it in the CORS preflight, which a node refuses.
+test("in a browser, the client sets no User-Agent, and follows no redirect", async () => {
+  const read = async (url) => {
+    const { connect } = await globalThis.loadRejoin();
+    let headers;
+    const recording = (url, init) => ((headers = init.headers), fetch(url, init));
+    const client = connect(url, { token: "t", retryForMs: 0, fetch: recording });
+    const error = await client.call("hello", {}).catch((thrown) => thrown);
+    return [Object.keys(headers), error.message];
+  };
+  await virginia.evaluate('void (globalThis.loadRejoin = () => import("rejoin"))');
+  await virginia.route("**/moved/**", (route) => route.fulfill({ status: 307, headers: { Location: "/" } }));
+  const [names, message] = await virginia.evaluate(read, new URL("/moved", virginia.url()).href);
+  expect(names).toEqual(["Authorization", "Content-Type"]);
+  expect(message).toContain("redirect, which the client does not follow");
+});

@@ -53,13 +53,12 @@
 {{- end -}}
 
 {{- $backup := $values.backup -}}
+{{- $entries := include "rejoin.backupEntries" . | fromJsonArray -}}
 {{- if or $backup.url $backup.seedUrl -}}
   {{- $_ := merge $keys (dict
     "BACKUP_ENDPOINT" $backup.endpoint
     "BACKUP_REGION" $backup.region
     "BACKUP_VIRTUAL_HOSTED" (toJson $backup.virtualHosted)
-    "BACKUP_ACCESS_KEY_ID_FILE" "/etc/rejoin/backup/access_key_id"
-    "BACKUP_SECRET_ACCESS_KEY_FILE" "/etc/rejoin/backup/secret_access_key"
     "BACKUP_SCHEDULED" (toJson $backup.scheduled)
     "BACKUP_EVERY_MS" $backup.every
     "BACKUP_KEEP_MS" $backup.keep
@@ -69,11 +68,15 @@
   ) -}}
   {{- with $backup.url }}{{ $_ := set $keys "BACKUP_URL" . }}{{ end -}}
   {{- with $backup.seedUrl }}{{ $_ := set $keys "BACKUP_SEED_URL" . }}{{ end -}}
-  {{- if $backup.encrypt -}}
-    {{- $_ := set $keys "BACKUP_ENCRYPTION_SECRET_FILE" "/etc/rejoin/backup/encryption_secret" -}}
+  {{- with $backup.proxy }}{{ $_ := set $keys "BACKUP_PROXY" . }}{{ end -}}
+  {{- with $backup.stsEndpoint }}{{ $_ := set $keys "BACKUP_STS_ENDPOINT" . }}{{ end -}}
+  {{- if $backup.roleArn -}}
+    {{- $_ := set $keys "BACKUP_ROLE_ARN" $backup.roleArn -}}
+    {{- $_ := set $keys "BACKUP_WEB_IDENTITY_TOKEN_FILE" "/etc/rejoin/identity/token" -}}
   {{- end -}}
-  {{- if $backup.privateCa -}}
-    {{- $_ := set $keys "BACKUP_CA_FILE" "/etc/rejoin/backup/ca.crt" -}}
+  {{- if or $backup.webIdentity $backup.roleArn }}{{ $_ := set $keys "BACKUP_WEB_IDENTITY" "true" }}{{ end -}}
+  {{- range $entries -}}
+    {{- $_ := set $keys (printf "BACKUP_%s_FILE" (trimSuffix ".crt" . | upper)) (printf "/etc/rejoin/backup/%s" .) -}}
   {{- end -}}
 {{- end -}}
 
@@ -89,7 +92,8 @@
 - name: REJOIN_{{ $key }}
   value: {{ $value | quote }}
 {{- end }}
-{{- if or $backup.url $backup.seedUrl }}
+{{- /* A mounted entry cannot be optional. Without backup.sessionToken, it is read once at startup. */}}
+{{- if and (has "access_key_id" $entries) (not $backup.sessionToken) }}
 - name: REJOIN_BACKUP_SESSION_TOKEN
   valueFrom:
     secretKeyRef:

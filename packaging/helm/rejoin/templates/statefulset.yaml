@@ -1,4 +1,5 @@
-{{- $backups := or .Values.backup.url .Values.backup.seedUrl -}}
+{{- $backupEntries := include "rejoin.backupEntries" . | fromJsonArray -}}
+{{- $hasIdentityToken := and .Values.backup.roleArn (or .Values.backup.url .Values.backup.seedUrl) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -7,8 +8,7 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "rejoin.peersName" . }}
-  # No node depends on another to start. Updates still replace one pod at a time.
-  podManagementPolicy: Parallel
+  podManagementPolicy: {{ .Values.podManagementPolicy | default "Parallel" }}
   minReadySeconds: {{ .Values.minReadySeconds }}
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
@@ -23,6 +23,9 @@ spec:
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
+      {{- with include "rejoin.serviceAccountName" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false  # they would define variables named REJOIN_*
       terminationGracePeriodSeconds: {{ add .Values.shutdown.delaySeconds .Values.shutdown.timeoutSeconds 5 }}
@@ -82,14 +85,18 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           terminationMessagePolicy: FallbackToLogsOnError
+          # Without subPath, so that the kubelet updates the files when a Secret changes.
           volumeMounts:
             - {name: data, mountPath: /var/lib/rejoin}
             - {name: secrets, mountPath: /etc/rejoin/secrets, readOnly: true}
             {{- if .Values.tls.secretName }}
             - {name: tls, mountPath: /etc/rejoin/tls, readOnly: true}
             {{- end }}
-            {{- if $backups }}
+            {{- if $backupEntries }}
             - {name: backup, mountPath: /etc/rejoin/backup, readOnly: true}
+            {{- end }}
+            {{- if $hasIdentityToken }}
+            - {name: identity, mountPath: /etc/rejoin/identity, readOnly: true}
             {{- end }}
       # The entries are listed so that a pod reports a missing one by name. Mode 288 is 0440.
       volumes:
@@ -108,20 +115,22 @@ spec:
             secretName: {{ . }}
             defaultMode: 288
         {{- end }}
-        {{- if $backups }}
+        {{- if $backupEntries }}
         - name: backup
           secret:
             secretName: {{ include "rejoin.backupSecretName" . }}
             defaultMode: 288
             items:
-              - {key: access_key_id, path: access_key_id}
-              - {key: secret_access_key, path: secret_access_key}
-              {{- if .Values.backup.encrypt }}
-              - {key: encryption_secret, path: encryption_secret}
+              {{- range $backupEntries }}
+              - {key: {{ . }}, path: {{ . }}}
               {{- end }}
-              {{- if .Values.backup.privateCa }}
-              - {key: ca.crt, path: ca.crt}
-              {{- end }}
+        {{- end }}
+        {{- if $hasIdentityToken }}
+        - name: identity
+          projected:
+            defaultMode: 288
+            sources:
+              - serviceAccountToken: {path: token, audience: sts.amazonaws.com}
         {{- end }}
   volumeClaimTemplates:
     - apiVersion: v1
