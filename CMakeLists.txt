@@ -1,4 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
+# -O3 takes longer to compile. An enclosing project has already set this variable.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "Compiler flags of the Release build type")
 project(
   rejoin
   VERSION 0.3.0

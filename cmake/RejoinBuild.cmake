@@ -47,6 +47,11 @@ if(PROJECT_IS_TOP_LEVEL)
   endif()
 endif()
 
+# The flags of code that is on no request's or message's path. At -O1, GCC 12 reports the value of an
+# empty std::optional as used.
+set(rejoin_cold_options $<$<CONFIG:Release>:-O1> $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+cmake_host_system_information(RESULT rejoin_host_mib QUERY TOTAL_PHYSICAL_MEMORY)
+
 # Compiles our own code with warnings as errors, and under the sanitizers that were asked for.
 function(rejoin_compile_options target)
   # Fused multiply-add would round differently on some machines: the same seed must give the same
@@ -77,9 +82,8 @@ function(rejoin_compile_options target)
       target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
     endif()
   endif()
-  # GCC generates the same code faster if it collects no garbage below 1 GiB. Builds without the
-  # tests keep the default, because they may run on small devices.
-  if(REJOIN_BUILD_TESTS)
+  # GCC generates the same code faster if it collects no garbage below 1 GiB.
+  if(rejoin_host_mib GREATER 7000)
     target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>)
   endif()
   target_compile_definitions(${target} PRIVATE $<$<CONFIG:Debug>:_GLIBCXX_ASSERTIONS>)
@@ -109,23 +113,26 @@ function(rejoin_compile_options target)
   endif()
 endfunction()
 
-# rejoin_layer(engine USES base storage ... [LIBRARIES ...] [SOURCES ...]): this folder as the object
-# library rejoin_engine_layer. Its private headers are included as "engine/name.h", through a link
-# in the build tree, so only the layers that name it in USES can find them. tests/source checks
-# that these edges point down.
+# rejoin_layer(engine [COLD] USES base storage ... [LIBRARIES ...] [SOURCES ...]): this folder as the
+# object library rejoin_engine_layer. Its private headers are included as "engine/name.h", through a
+# link in the build tree, so only the layers that name it in USES can find them. tests/source checks
+# that these edges point down. A COLD layer is optimised less.
 function(rejoin_layer layer)
-  cmake_parse_arguments(PARSE_ARGV 1 its "" "" "USES;LIBRARIES;SOURCES")
+  cmake_parse_arguments(PARSE_ARGV 1 its "COLD" "" "USES;LIBRARIES;SOURCES")
   set(folder ${CMAKE_CURRENT_SOURCE_DIR}/${layer})
   set(root ${rejoin_BINARY_DIR}/layers/${layer})
   file(MAKE_DIRECTORY ${root})
   file(CREATE_LINK ${folder} ${root}/${layer} SYMBOLIC)
 
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.cpp)
-  rejoin_units(units 110000 ${sources})
+  rejoin_units(units ${sources})
   add_library(rejoin_${layer}_layer OBJECT EXCLUDE_FROM_ALL ${units} ${its_SOURCES})
   rejoin_use_layers(rejoin_${layer}_layer ${layer} ${its_USES})
   target_link_libraries(rejoin_${layer}_layer PRIVATE ${its_LIBRARIES})
   rejoin_compile_options(rejoin_${layer}_layer)
+  if(its_COLD)
+    target_compile_options(rejoin_${layer}_layer PRIVATE ${rejoin_cold_options})
+  endif()
 endfunction()
 
 # Lets a target include the private headers of these layers.
@@ -135,10 +142,21 @@ function(rejoin_use_layers target)
   endforeach()
 endfunction()
 
-# rejoin_library(crdt): the library of one component, from its src folder, as rejoin::crdt.
+# rejoin_library(crdt [COLD folder...]): the library of one component, from its src folder, as
+# rejoin::crdt. The COLD subfolders are optimised less.
 function(rejoin_library component)
+  cmake_parse_arguments(PARSE_ARGV 1 its "" "" "COLD")
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp)
-  rejoin_units(units 110000 ${sources})
+  set(cold_units)
+  if(its_COLD)
+    list(TRANSFORM its_COLD REPLACE ".+" "${CMAKE_CURRENT_SOURCE_DIR}/src/\\0/*.cpp")
+    file(GLOB_RECURSE cold_sources ${its_COLD})
+    list(REMOVE_ITEM sources ${cold_sources})
+    rejoin_units(cold_units ${cold_sources})
+    set_property(SOURCE ${cold_units} PROPERTY COMPILE_OPTIONS ${rejoin_cold_options})
+  endif()
+  rejoin_units(units ${sources})
+  list(APPEND units ${cold_units})
   if(REJOIN_SHARED)
     add_library(rejoin_${component} SHARED ${units})
     # Without DEFINE_SYMBOL the objects are those of the static library.
@@ -168,8 +186,7 @@ endfunction()
 # the root of the repository, with the path of the command line in REJOIN_PROGRAM.
 function(rejoin_tests folder)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cpp)
-  # Larger units than the libraries have: each one instantiates GoogleTest and RapidCheck again.
-  rejoin_units(units 240000 ${sources})
+  rejoin_units(units ${sources})
   set(target ${folder}_tests)
   add_executable(${target} ${units})
   set(targets ${target})

@@ -1,52 +1,47 @@
-# Most of the time that a file takes to compile goes into headers and templates that its neighbours
-# need as well. So the files of a folder are compiled together, some at a time, and small folders with
-# their neighbours: a unit is a file that includes them. What is local to a file therefore needs a name
-# that no other file of its component has.
-# (A precompiled header saves much less: every file instantiates the templates again.)
-set(REJOIN_UNITS ON CACHE STRING "Compile files of one folder together; SMALL: half as many at a time, \
-for changing them; OFF: each alone, as clang-tidy wants them")
+# Much of a file's compile time goes into templates that its neighbours instantiate as well. So sources
+# are compiled together: a unit is a generated file that includes several of them. A file-local name must
+# therefore be unique within its component. A precompiled header would save only the parsing.
+set(REJOIN_UNITS ON CACHE STRING "Compile several sources together; SMALL: fewer at a time, for quick \
+incremental builds; OFF: each alone")
 
-# rejoin_units(variable 100000 source...): the units of sources that lie below this folder, with up to
-# so many bytes of source each. Fewer units make a first build quicker, smaller ones every later one.
-function(rejoin_units variable unit_bytes_max)
+# rejoin_units(VARIABLE SOURCE...): divides sources below the current folder into units of similar size.
+# Larger units shorten the first build. Smaller ones shorten later builds and need less memory.
+function(rejoin_units variable)
   if(NOT REJOIN_UNITS)
     set(${variable} ${ARGN} PARENT_SCOPE)
     return()
-  elseif(REJOIN_UNITS STREQUAL "SMALL")
-    math(EXPR unit_bytes_max "${unit_bytes_max} / 2")
   endif()
-  set(units)
-  set(unit_folder)
+  set(unit_bytes_max 310000)
+  if(REJOIN_UNITS STREQUAL "SMALL")
+    set(unit_bytes_max 55000)
+  endif()
+  set(total 1)
   foreach(source IN LISTS ARGN)
-    cmake_path(GET source PARENT_PATH folder)
     file(SIZE ${source} size)
-    list(APPEND sizes_in_${folder} ${size})
+    math(EXPR total "${total} + ${size}")
   endforeach()
-  set(bytes 0)
-  # A path sorts beside those of its own folder when its last part is cut off by a blank.
+  math(EXPR count "${total} / ${unit_bytes_max} + 1")
+
+  # With a blank before the file name, the files of a folder sort before its subfolders.
   list(TRANSFORM ARGN REPLACE "/([^/]*)$" " \\1")
   list(SORT ARGN)
   list(TRANSFORM ARGN REPLACE " ([^ ]*)$" "/\\1")
+  set(units)
+  set(offset 0)
+  set(previous -1)
   foreach(source IN LISTS ARGN)
-    cmake_path(GET source PARENT_PATH folder)
-    cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} OUTPUT_VARIABLE name)
     file(SIZE ${source} size)
-    # A folder begins where there is room for all of it.
-    set(needed ${size})
-    if(NOT folder STREQUAL unit_folder)
-      list(JOIN sizes_in_${folder} " + " needed)
-      set(unit_folder ${folder})
-    endif()
-    math(EXPR needed "${bytes} + ${needed}")
-    math(EXPR bytes "${bytes} + ${size}")
-    if(NOT units OR needed GREATER unit_bytes_max)
+    math(EXPR index "(${offset} + ${size} / 2) * ${count} / ${total}")
+    math(EXPR offset "${offset} + ${size}")
+    if(NOT index EQUAL previous)
       # A unit has the name of its first file.
+      cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} OUTPUT_VARIABLE name)
       set(unit ${CMAKE_CURRENT_BINARY_DIR}/units/${name})
       list(APPEND units ${unit})
       set(text_of_${unit} "")
-      set(bytes ${size})
+      set(previous ${index})
     endif()
-    # By its path from the unit, which adds nothing to the include path.
+    # A relative path needs no entry in the include path, and is the same in every clone.
     cmake_path(GET unit PARENT_PATH unit_parent)
     cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${unit_parent} OUTPUT_VARIABLE from_unit)
     string(APPEND text_of_${unit} "#include \"${from_unit}\"\n")

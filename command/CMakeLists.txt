@@ -13,7 +13,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/demo/report/p
 configure_file(src/demo/report/page_html.cpp.in ${CMAKE_CURRENT_BINARY_DIR}/demo_page_html.cpp @ONLY)
 file(GLOB demo_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/demo/*.cpp
      ${CMAKE_CURRENT_SOURCE_DIR}/src/demo/report/*.cpp)
-rejoin_units(demo_units 100000 ${demo_sources})
+rejoin_units(demo_units ${demo_sources})
 add_library(rejoin_demo STATIC ${demo_units} ${CMAKE_CURRENT_BINARY_DIR}/demo_sample.cpp
                                ${CMAKE_CURRENT_BINARY_DIR}/demo_page_html.cpp)
 target_include_directories(rejoin_demo PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/src)
@@ -37,7 +37,7 @@ if(TARGET rejoin::simulation)
 else()
   list(FILTER command_sources EXCLUDE REGEX "/src/(sim/[a-z_]+|sim_command)\\.cpp$")
 endif()
-rejoin_units(command_units 100000 ${command_sources})
+rejoin_units(command_units ${command_sources})
 add_executable(rejoin_cli ${command_units})
 set_target_properties(rejoin_cli PROPERTIES OUTPUT_NAME rejoin)
 target_include_directories(rejoin_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src)

@@ -8,11 +8,11 @@ add_custom_command(
 
 # The layers, from the bottom up. Each may include only those that it uses.
 rejoin_layer(base USES platform LIBRARIES ZLIB::ZLIB PkgConfig::zstd)
-rejoin_layer(config USES platform text base LIBRARIES tomlplusplus::tomlplusplus)
+rejoin_layer(config COLD USES platform text base LIBRARIES tomlplusplus::tomlplusplus)
 rejoin_layer(storage USES platform base LIBRARIES SQLite::SQLite3 PkgConfig::xxhash)
 rejoin_layer(history USES base storage LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
 rejoin_layer(attachments USES platform base LIBRARIES OpenSSL::Crypto)
-rejoin_layer(backup USES platform base storage history attachments LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
+rejoin_layer(backup COLD USES platform base storage history attachments LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
 rejoin_layer(engine USES platform base config storage history attachments LIBRARIES SQLite::SQLite3 spdlog::spdlog PkgConfig::prometheus)
 rejoin_layer(server USES platform base config LIBRARIES OpenSSL::SSL PkgConfig::prometheus
              SOURCES ${CMAKE_CURRENT_BINARY_DIR}/console_page.cpp)
@@ -42,7 +42,7 @@ target_link_libraries(rejoin_node PUBLIC rejoin::crdt rejoin::transport
 
 if(REJOIN_S3)
   # libcurl is loaded at run time.
-  rejoin_layer(s3 USES platform text base config storage history attachments backup
+  rejoin_layer(s3 COLD USES platform text base config storage history attachments backup
                LIBRARIES rejoin::replication SQLite::SQLite3 PkgConfig::xxhash PkgConfig::sodium OpenSSL::Crypto)
   target_include_directories(rejoin_s3_layer SYSTEM PRIVATE ${REJOIN_CURL_HEADERS})
   target_compile_definitions(rejoin_s3_layer PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
@@ -56,6 +56,8 @@ if(REJOIN_SEARCH)
   find_path(REJOIN_HNSWLIB hnswlib/hnswlib.h DOC "The folder that contains hnswlib's headers" REQUIRED)
   rejoin_layer(search USES platform base storage LIBRARIES rejoin::replication SQLite::SQLite3 PkgConfig::utf8proc)
   target_include_directories(rejoin_search_layer SYSTEM PRIVATE ${REJOIN_HNSWLIB})
+  # The distance function relies on the unrolling and vectorization of loops.
+  target_compile_options(rejoin_search_layer PRIVATE $<$<AND:$<CONFIG:Release>,$<CXX_COMPILER_ID:GNU>>:-fpeel-loops -fvect-cost-model=dynamic>)
   target_sources(rejoin_node PRIVATE $<TARGET_OBJECTS:rejoin_search_layer>)
   rejoin_use_layers(rejoin_node search)
   target_compile_definitions(rejoin_node PRIVATE REJOIN_SEARCH)

@@ -1,4 +1,4 @@
-rejoin_library(simulation)
+rejoin_library(simulation COLD explore measure plan report runs scenario)
 target_link_libraries(rejoin_simulation PUBLIC rejoin::node
                       PRIVATE SQLite::SQLite3 tomlplusplus::tomlplusplus
                               nlohmann_json::nlohmann_json Threads::Threads)

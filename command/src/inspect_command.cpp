@@ -47,7 +47,7 @@ std::string time_of(HybridTime time) {
   return time == HybridTime{} ? "none" : node::time_text(time.millis());
 }
 
-std::uint64_t writes_of(const Clock& clock) {
+std::uint64_t total_writes(const Clock& clock) {
   std::uint64_t sum = 0;
   for (const auto& [replica, sequence] : clock) sum += sequence;
   return sum;
@@ -61,7 +61,7 @@ void print(const char* kind, const std::vector<node::InspectedSpace>& spaces, st
         << kind << " " << space.name << "\n"
         << "  replica  " << space.replica.to_string() << "\n"
         << "  hash     " << document.hash().to_string() << "\n"
-        << "  state    " << writes_of(document.clock()) << " writes from "
+        << "  state    " << total_writes(document.clock()) << " writes from "
         << document.clock().size() << " replicas, " << document.cell_count() << " cells, "
         << document.touch_count() << " tombstones; last local time " << time_of(space.last_time)
         << "\n"

@@ -58,7 +58,7 @@ bool is_same(const nlohmann::json& shown, const nlohmann::json& wanted) {
   return left.ok() && right.ok() && *left == *right;
 }
 
-std::size_t Numbering::operator()(const nlohmann::json& one) {
+std::size_t ValueNumbering::operator()(const nlohmann::json& one) {
   const std::uint64_t hash = hash_of_json(one);
   const auto [first, last] = known_.equal_range(hash);
   const auto same = std::find_if(

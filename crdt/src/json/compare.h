@@ -14,7 +14,7 @@ namespace rejoin {
 bool is_same(const nlohmann::json& shown, const nlohmann::json& wanted);
 
 // Numbers JSON: what is_same() has the same number.
-class Numbering {
+class ValueNumbering {
  public:
   std::size_t operator()(const nlohmann::json& one);
 

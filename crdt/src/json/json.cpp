@@ -134,7 +134,7 @@ Status write_list(ListRef list, const json& wanted, Manner manner) {
   }
   const std::size_t n = current.size() - front - back;
   const std::size_t m = wanted.size() - front - back;
-  Numbering number;
+  ValueNumbering number;
   std::vector<std::size_t> here, to_be;
   for (std::size_t i = 0; i < n; ++i) here.push_back(number(current[front + i]));
   for (std::size_t j = 0; j < m; ++j) to_be.push_back(number(wanted[front + j]));
@@ -214,7 +214,7 @@ Status write_text(TextRef text, std::string_view wanted) {
 }
 
 // True when `wanted` goes on where `log` ends: a log keeps what it has.
-bool goes_on(const LogView& log, const std::vector<Value>& wanted) {
+bool extends_log(const LogView& log, const std::vector<Value>& wanted) {
   const std::vector<Value> current = log.values();
   return current.size() <= wanted.size() &&
          std::equal(current.begin(), current.end(), wanted.begin());
@@ -362,7 +362,7 @@ Status write_child(MapRef map, const std::string& name, const std::vector<Type>&
   }
   if (type == Type::log) {
     const Result<std::vector<Value>> values = to_values(wanted);
-    if (!values.ok() || !goes_on(map.log(name), *values)) type = Type::list;
+    if (!values.ok() || !extends_log(map.log(name), *values)) type = Type::list;
   }
   if (type == Type::max_register || type == Type::min_register) {
     // Such a register moves in one direction only; where it may not follow, a plain one takes over.

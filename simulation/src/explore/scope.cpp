@@ -15,7 +15,7 @@ namespace rejoin::simulation {
 namespace {
 
 // More has no chance to be covered.
-constexpr std::size_t nodes_max = 4;
+constexpr std::size_t scope_nodes_max = 4;
 constexpr std::size_t steps_max = 16;  // of a client
 constexpr std::uint64_t budget_max = 16;
 constexpr std::uint64_t bytes_max = 100'000;
@@ -88,8 +88,8 @@ class ScopeReader {
     const bool good = std::ranges::all_of(names, [](const std::string& name) {
       return transport::is_valid_name(name) && name.find_first_of(",:>") == std::string::npos;
     });
-    if (names.size() != scope_.nodes.size() || names.size() < 2 || names.size() > nodes_max ||
-        !good) {
+    if (names.size() != scope_.nodes.size() || names.size() < 2 ||
+        names.size() > scope_nodes_max || !good) {
       top.problem("nodes", "nodes: expected 2 to 4 distinct names without ',', ':' or '>'");
     }
   }
