@@ -4,10 +4,12 @@ With REJOIN_CLIENT_ONLY=1, and on every system but Linux, the wheel is pure Pyth
 """
 
 import os
+import stat
 import subprocess
 import sys
 import sysconfig
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +17,23 @@ from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 from hatchling.metadata.plugin.interface import MetadataHookInterface
 
 CLIENT_ONLY = sys.platform != "linux" or os.environ.get("REJOIN_CLIENT_ONLY", "") not in ("", "0")
+COMPILING = """
+rejoin: compiling the node's program. This takes 3 to 10 minutes on two cores.
+rejoin: if you only connect to nodes that run elsewhere, stop and install the client alone:
+rejoin:     REJOIN_CLIENT_ONLY=1 pip install .
+"""
+
+
+def announce(text: str) -> None:
+    """Installers hide a build's output, so this writes to their own terminal or pipe."""
+    installer_output = Path(f"/proc/{os.getppid()}/fd/2")
+    with suppress(OSError):
+        mode = installer_output.stat().st_mode
+        if stat.S_ISCHR(mode) or stat.S_ISFIFO(mode):  # a file has the installer's own offset
+            with open(os.open(installer_output, os.O_WRONLY | os.O_NONBLOCK), "w") as output:
+                output.write(text)
+            return
+    print(text, end="", file=sys.stderr, flush=True)
 
 
 class AddCommand(MetadataHookInterface):
@@ -47,6 +66,7 @@ class AddProgram(BuildHookInterface):
         self._scratch.cleanup()
 
     def _build(self) -> str:
+        announce(COMPILING)
         if subprocess.run([f"{self.root}/scripts/build", "rejoin_cli"]).returncode:
             sys.exit(
                 "rejoin: the node's program could not be built (the reason is above). A wheel "

@@ -13,7 +13,7 @@ from real_nodes import wait_until
 
 def installed(name: str) -> str:
     program = shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin")
-    assert program, f"{name} is not installed; run packaging/install-packages"
+    assert program, f"{name} is not installed; scripts/test-python installs it"
     return program
 
 

@@ -1,7 +1,9 @@
 """The wheel, in a virtual environment that has nothing else."""
 
+import itertools
 import os
 import re
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -67,3 +69,21 @@ def test_the_pure_wheel_runs_the_first_remote_program(tmp_path: Path, remote_nod
         opening = [python, "-c", prelude + "import rejoin; rejoin.open('state')"]
         refusal = subprocess.run(opening, capture_output=True, text=True, **bare).stderr
         assert "rejoin.errors.Unavailable" in refusal and 'rejoin.connect("https://' in refusal
+
+
+def test_pip_shows_that_it_is_compiling_while_it_does(tmp_path: Path) -> None:
+    for name in ("pyproject.toml", "CMakeLists.txt", "README.md", "python/build_hook.py"):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        shutil.copy(ROOT / name, tmp_path / name)
+    build = tmp_path / "scripts/build"
+    build.parent.mkdir()
+    build.write_text("#!/bin/sh\ntimeout 60 sh -c 'until [ -e seen ]; do sleep 0.1; done'\nfalse\n")
+    build.chmod(0o755)
+    command = [sys.executable, "-m", "pip", "wheel", "--no-deps", "--no-build-isolation", "."]
+    with subprocess.Popen(command, cwd=tmp_path, stderr=subprocess.PIPE, text=True) as pip:
+        first_lines = "".join(itertools.islice(pip.stderr, 4))
+        was_building = pip.poll() is None
+        (tmp_path / "seen").touch()
+        assert "could not be built" in pip.stderr.read()
+    assert was_building
+    assert re.search(r"compiling.*minutes.*REJOIN_CLIENT_ONLY=1", first_lines, re.DOTALL)
