@@ -17,6 +17,13 @@ option(REJOIN_REDIS "Build the listener for Redis clients into the node" ON)
 option(REJOIN_S3 "Build backups to S3 into the node; it needs libsodium and the headers of libcurl" ON)
 option(REJOIN_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
 if(PROJECT_IS_TOP_LEVEL)
+  # Other compilers and library versions add warnings, which must not fail a user's build.
+  cmake_host_system_information(RESULT rejoin_system QUERY DISTRIB_VERSION_CODENAME)
+  set(rejoin_is_ci_toolchain OFF)
+  if("${rejoin_system} ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^bookworm (GNU 12|Clang 19)\\.")
+    set(rejoin_is_ci_toolchain ON)
+  endif()
+  option(REJOIN_WERROR "Treat compiler warnings as errors" ${rejoin_is_ci_toolchain})
   option(REJOIN_BUILD_BENCH "Build the benchmarks" OFF)
   option(REJOIN_BUILD_FUZZERS "Build the tests' fuzz targets for libFuzzer too, and all so that it sees them (clang)" OFF)
   option(REJOIN_MUTANTS "Build the bugs of simulation/mutants.toml in, for scripts/mutants alone" OFF)
@@ -52,14 +59,13 @@ endif()
 set(rejoin_cold_options $<$<CONFIG:Release>:-O1> $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 cmake_host_system_information(RESULT rejoin_host_mib QUERY TOTAL_PHYSICAL_MEMORY)
 
-# Compiles our own code with warnings as errors, and under the sanitizers that were asked for.
+# Compiles our own code with warnings, and under the sanitizers that were asked for.
 function(rejoin_compile_options target)
   # Fused multiply-add would round differently on some machines: the same seed must give the same
   # run everywhere.
-  # Others build us as a part of theirs, with compilers that we do not know.
   target_compile_options(
     ${target} PRIVATE -Wall -Wextra -Wpedantic -Wnon-virtual-dtor
-                      $<$<BOOL:${PROJECT_IS_TOP_LEVEL}>:-Werror> -ffp-contract=off)
+                      $<$<BOOL:${REJOIN_WERROR}>:-Werror> -ffp-contract=off)
   # In a unit, what is local to one file would count as shadowed in the next.
   if(NOT REJOIN_UNITS)
     target_compile_options(${target} PRIVATE -Wshadow)

@@ -1,5 +1,9 @@
 # The components, and what each stands on: for the build, and for find_package(rejoin).
 
+if(POLICY CMP0167)  # use Boost's own CMake package, not the deprecated FindBoost module
+  cmake_policy(SET CMP0167 NEW)
+endif()
+
 # Sets rejoin_components to those that are named and those below them, or to all where none is named;
 # rejoin_components_error where one does not exist.
 function(rejoin_choose_components)
@@ -58,6 +62,9 @@ macro(rejoin_find_what_libraries_need)
   if("node" IN_LIST rejoin_components)
     rejoin_find(OpenSSL::SSL OpenSSL COMPONENTS SSL)
     rejoin_find(SQLite::SQLite3 SQLite3)
+    if(TARGET SQLite::SQLite3)  # current CMake deprecates this name, but 3.25 has no other
+      set_property(TARGET SQLite::SQLite3 PROPERTY DEPRECATION)
+    endif()
     rejoin_find(spdlog::spdlog spdlog)
     rejoin_find(tomlplusplus::tomlplusplus tomlplusplus)
     rejoin_find(ZLIB::ZLIB ZLIB)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <exception>
 #include <iostream>
+#include <memory>
 #include <new>
 #include <string>
 #include <system_error>
@@ -26,11 +27,26 @@ std::string invocation(const CLI::App& app) {
   return chosen.empty() ? app.get_name() : app.get_name() + ' ' + invocation(*chosen.front());
 }
 
+// Prints descriptions and footers verbatim. CLI11 2.5 and later reflow them, which breaks the
+// alignment of the examples.
+class VerbatimHelp : public CLI::Formatter {
+ public:
+  std::string make_help(const CLI::App* app, std::string name,
+                        CLI::AppFormatMode mode) const override {
+    if (mode == CLI::AppFormatMode::Sub) return Formatter::make_help(app, name, mode);
+    const std::string footer = app->get_footer();
+    return make_description(app) + make_usage(app, name) + make_positionals(app) +
+           make_groups(app, mode) + make_subcommands(app, mode) + '\n' +
+           (footer.empty() ? "" : footer + '\n');
+  }
+};
+
 int run(int argc, char** argv) {
   CLI::App app(
       "Rejoin replicates the state of AI agents. Every node accepts writes during a network\n"
       "partition, and all nodes converge afterwards.",
       "rejoin");
+  app.formatter(std::make_shared<VerbatimHelp>());
   app.set_version_flag("--version", "rejoin " REJOIN_VERSION);
   app.require_subcommand(1);
   app.footer(

@@ -88,7 +88,8 @@ bool has_due_expiries(const Document& document) {
 }
 
 std::optional<WallTime> next_expiry(const Document& document) {
-  const Expiries& expiries = expiries_of(document.root());
+  const auto root = document.root();
+  const Expiries& expiries = expiries_of(root);
   const auto next = expiries.by_time().upper_bound({expiries.now(), no_node});
   return next == expiries.by_time().end() ? std::nullopt : std::optional(wall_time(next->first));
 }

@@ -125,7 +125,7 @@ void VectorGraph::clear() {
 
 // Makes room for `count` vectors, whether they become nodes or join groups.
 bool VectorGraph::reserve(std::size_t count) {
-  const std::size_t nodes = hnsw_ ? hnsw_->graph.cur_element_count : 0;
+  const std::size_t nodes = hnsw_ ? std::size_t{hnsw_->graph.cur_element_count} : 0;
   std::size_t capacity = hnsw_ ? hnsw_->graph.max_elements_ : 0;
   if (nodes + count > capacity) capacity = nodes + count + std::max<std::size_t>(1024, nodes / 8);
   const std::size_t entries = entries_.size() + count;
