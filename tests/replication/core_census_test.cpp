@@ -33,6 +33,39 @@ TEST_F(CoreCensus, what_is_collected_leaves_the_store_without_further_writes) {
   EXPECT_FALSE(w.machine("b").disk.load().at(0).document.remembers_removals());
 }
 
+TEST_F(CoreCensus, a_node_without_peers_collects_by_itself) {
+  start({{"a", {}}});
+  erase_middle();
+  EXPECT_TRUE(all_forget());
+}
+
+TEST_F(CoreCensus, one_is_taken_for_a_member_that_shook_hands_but_is_no_neighbour) {
+  w.check_gate = false;
+  forget_after = seconds(60);  // so that it needs a round after the others have finished
+  join("a", "a");
+  forget_after = seconds(5);
+  join("b", "a");
+  w.run_for(seconds(10));
+  bool has_shaken_hands = false;
+  w.tap = [&](const std::string& from, const Send& send) {
+    const bool asks_a = from == "leaf" && send.to == "a" && std::string(send.kind) == "neighbour";
+    has_shaken_hands |= asks_a;
+    return !asks_a;
+  };
+  const auto as_leaf = [&](CoreOptions& o) {
+    o.overlay.emplace().leaf = true;
+    o.overlay->neighbours = 1;
+    adjust(o);
+  };
+  w.add("leaf", {"a", "b"}, as_leaf, {{"s", true}, {members_space, true}});
+  write_text();
+  ASSERT_TRUE(has_shaken_hands);
+  ASSERT_EQ(w.core("a").neighbours(), std::vector<std::string>{"b"});
+
+  erase_middle();
+  EXPECT_TRUE(all_forget(hours(1)));
+}
+
 TEST_F(CoreCensus, none_is_taken_where_all_hear_each_other) {
   start({{"a", {"b", "c"}}, {"b", {"c"}}, {"c", {}}});
   erase_middle();

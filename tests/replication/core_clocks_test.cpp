@@ -161,6 +161,23 @@ TEST(CoreWrongClocks, timestamps_increase_when_two_tolerated_skews_add_up) {
   }
 }
 
+TEST(CoreWrongClocks, timestamps_increase_after_a_crash_before_the_first_write_of_a_new_id) {
+  World w(1);
+  w.add("a", {});
+  const EventPtr before = w.put("a", "title", "one").event;
+  w.run_for(seconds(1));
+  w.crash("a");
+  w.start("a");
+  w.write("a", [](Transaction&) { return Status(); });
+  w.run_for(seconds(1));
+  ASSERT_NE(w.machine("a").disk.load().at(0).replica, before->writer());
+
+  w.crash("a");
+  w.machine("a").clock_skew_millis = -10'000;
+  w.start("a");
+  EXPECT_GT(w.put("a", "title", "two").event->time(), before->time());
+}
+
 TEST(CoreWrongClocks, timestamps_are_reset_from_beyond_twice_the_tolerated_skew) {
   World w(1);
   w.machines["b"].clock_skew_millis = 130'000;

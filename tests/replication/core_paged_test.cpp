@@ -1,40 +1,15 @@
 // Copies and garbage collection of paged spaces, in races that seeds of the simulator seldom reach.
 #include <gtest/gtest.h>
 
-#include <map>
-#include <memory>
 #include <string>
 #include <string_view>
-#include <utility>
 
-#include "../crdt/paged_site.h"
 #include "core_world.h"
+#include "written_cells.h"
 
 namespace rejoin::node::worlds::core_paged_test {
 
 using std::chrono::seconds;
-
-// The cells of the batches that a machine has written.
-class WrittenCells : public CellStore {
- public:
-  std::shared_ptr<CellSource> cells_of(const std::string& space) override { return source(space); }
-
-  void write(const PersistBatch& batch) {
-    for (const std::string& space : batch.dropped) source(space)->cells.clear();
-    for (const MoveRecord& move : batch.moved) source(move.to) = std::move(source(move.from));
-    for (const auto& record : batch.checkpoints) source(record.space)->write(record.dirty_cells);
-    for (const auto& record : batch.cells) source(record.space)->write(record.cells);
-  }
-
- private:
-  std::shared_ptr<MapSource>& source(const std::string& space) {
-    std::shared_ptr<MapSource>& found = sources_[space];
-    if (!found) found = std::make_shared<MapSource>();
-    return found;
-  }
-
-  std::map<std::string, std::shared_ptr<MapSource>> sources_;
-};
 
 class CorePaged : public ::testing::Test {
  protected:
@@ -48,14 +23,7 @@ class CorePaged : public ::testing::Test {
       options.part_bytes = page_bytes;
     };
     w.add(name, {peer}, adjust, {});
-    open_paged_space(name);
-  }
-  void open_paged_space(const std::string& name) {
-    const auto cells = std::make_shared<WrittenCells>();
-    w.machine(name).on_write = [cells](const PersistBatch& batch) { cells->write(batch); };
-    w.core(name).use_paging({cells, std::make_shared<CellCache>()});
-    ASSERT_TRUE(w.core(name).open_space("s", {true}, w.now_of(name)).ok());
-    w.drain(name);
+    open_paged_space(w, name);
   }
 
   World w{1};
@@ -72,6 +40,34 @@ TEST_F(CorePaged, a_new_node_does_not_get_an_outdated_checkpoint) {
   add("b", "a", 1 << 20);
   ASSERT_TRUE(w.run_until([&] { return w.core("b").counters().copies_adopted > 0; }));
   EXPECT_EQ(w.document("b").clock(), w.document("a").clock());
+}
+
+TEST_F(CorePaged, a_copy_includes_the_ids_that_were_retired_after_the_last_checkpoint) {
+  const auto adjust = [](CoreOptions& options) {
+    options.members = {"a", "b"};
+    options.forget_after = seconds(5);
+    options.copy_from_bytes = 1;
+  };
+  w.add("a", {"b"}, adjust, {});
+  open_paged_space(w, "a");
+  w.add("b", {"a"}, adjust);
+  fill(w, "b", 100);
+  ASSERT_TRUE(w.converge());
+  const ReplicaId former = w.document("b").self();
+  w.crash("b");
+  w.start("b");
+  w.put("b", "under a new id", 1);
+  ASSERT_TRUE(w.converge());
+  w.core("a").checkpoint("s", false);
+  w.drain("a");
+  ASSERT_TRUE(w.document("a").retired().empty());
+  ASSERT_TRUE(w.run_until([&] { return w.document("a").retired().get(former) != 0; }));
+  w.run_for(seconds(1));
+
+  w.add("c", {"a"}, adjust, {});
+  open_paged_space(w, "c");
+  ASSERT_TRUE(w.run_until([&] { return w.core("c").counters().copies_adopted > 0; }));
+  EXPECT_EQ(w.document("c").retired(), w.document("a").retired());
 }
 
 TEST_F(CorePaged, a_late_offer_does_not_copy_the_space_again) {
@@ -101,10 +97,10 @@ TEST_F(CorePaged, a_copy_waits_for_a_sender_that_disconnected_while_the_last_pag
     options.checkpoint_log_bytes = 1000;
   };
   w.add("a", {}, adjust, {});
-  open_paged_space("a");
+  open_paged_space(w, "a");
   fill(w, "a", 100);
   w.add("b", {"a"}, adjust, {});
-  open_paged_space("b");
+  open_paged_space(w, "b");
   bool is_copying = false;
   w.tap = [&](const std::string& from, const Send& send) {
     is_copying |= from == "b" && std::string_view(send.kind) == "copy";
@@ -146,7 +142,7 @@ TEST_F(CorePaged, stored_garbage_is_collected_after_a_member_without_the_space_h
     options.forget_after = seconds(options.name == "a" ? 20 : 1);  // so that it finishes last
   };
   w.add("a", {}, adjust, {});
-  open_paged_space("a");
+  open_paged_space(w, "a");
   ASSERT_TRUE(w.core("a").open_space(members_space, {true}, w.now_of("a")).ok());
   w.add("b", {"a"}, adjust, {{members_space, true}, {"s", true}});
   w.run_for(seconds(30));
@@ -159,6 +155,48 @@ TEST_F(CorePaged, stored_garbage_is_collected_after_a_member_without_the_space_h
 
   w.add("c", {"a"}, adjust, {{members_space, true}});
   EXPECT_TRUE(w.run_until([&] { return !w.document("a").remembers_removals(); }));
+}
+
+TEST_F(CorePaged, stored_garbage_of_a_retired_id_stays_queued_until_writes_are_stable) {
+  const auto adjust = [](CoreOptions& options) {
+    options.members = {"a", "b"};
+    options.forget_after = seconds(options.name == "a" ? 120 : 5);  // a retires on b's word
+  };
+  const auto write_under_a_new_id = [&] {
+    w.crash("b");
+    w.start("b");
+    w.put("b", "start " + std::to_string(w.machine("b").starts), 1);
+    ASSERT_TRUE(w.converge());
+  };
+  const auto await_retired_ids = [&](std::size_t count) {
+    ASSERT_TRUE(w.run_until([&] { return w.document("a").retired().size() == count; }));
+    w.run_for(seconds(5));
+  };
+  const auto evict_everything = [&] {
+    ASSERT_TRUE(w.core("a").close_space("s").ok());
+    w.drain("a");
+    w.run_for(seconds(1));
+    ASSERT_TRUE(has_evicted(w.document("a")));
+  };
+  w.add("a", {"b"}, adjust, {});
+  open_paged_space(w, "a");
+  w.add("b", {"a"}, adjust);
+  w.write("b", [](Transaction& t) { return t.root().text("t").insert(0, "abcdef"); });
+  w.write("b", [](Transaction& t) { return t.root().text("t").remove(1, 4); });
+  ASSERT_TRUE(w.converge());
+  write_under_a_new_id();
+  await_retired_ids(1);
+  // This queues the text until the second id is stable or retired.
+  w.core("a").checkpoint("s", false);
+  w.drain("a");
+
+  write_under_a_new_id();
+  evict_everything();
+  await_retired_ids(2);
+  evict_everything();
+  ASSERT_EQ(w.core("a").counters().elements_forgotten, 0U);
+  const auto has_collected = [&] { return w.core("a").counters().elements_forgotten > 0; };
+  EXPECT_TRUE(w.run_until(has_collected, std::chrono::minutes(10)));
 }
 
 }  // namespace rejoin::node::worlds::core_paged_test

@@ -231,7 +231,11 @@ inline std::vector<StoredSpace> FakeDisk::load() const {
   std::map<std::string, Kept> spaces;
   for (const auto& batch : batches_) {
     for (const std::string& dropped : batch->dropped) spaces.erase(dropped);
-    for (const SpaceRecord& record : batch->spaces) spaces[record.space].replica = record.replica;
+    for (const SpaceRecord& record : batch->spaces) {
+      Kept& kept = spaces[record.space];
+      kept.replica = record.replica;
+      if (record.last_time != HybridTime{}) kept.last_time = record.last_time;
+    }
     for (const LogRecord& record : batch->log) spaces.at(record.space).log.push_back(record);
     for (const CheckpointRecord& record : batch->checkpoints) {
       Kept& kept = spaces.at(record.space);

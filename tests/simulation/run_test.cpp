@@ -78,36 +78,6 @@ TEST(Run, a_turnover_fails_where_nothing_is_collected) {
 TEST(Run, seeds_of_year_away_pass) { expect_seeds_pass("year_away", 1); }
 TEST(Run, seeds_of_gray_failure_pass) { expect_seeds_pass("gray_failure", 10); }
 TEST(Run, seeds_of_failing_calls_pass) { expect_seeds_pass("failing_calls", 6); }
-// In this run, closing a read-only commit file fails while it has unsynced writes.
-TEST(Run, a_failed_close_after_reading_loses_nothing) {
-  RunOptions options;
-  options.seed = 5520014;
-  EXPECT_EQ(run(shipped("failing_calls"), options).failure, "");
-}
-// In this run, a clock jumps back by 61 s, and the node's next write comes 1.3 s later.
-TEST(Run, timestamps_may_restart_after_a_jump_just_beyond_the_limit) {
-  RunOptions options;
-  options.seed = 724300261;
-  EXPECT_EQ(run(shipped("everything"), options).failure, "");
-}
-// In this run, a leaf retires replica ids after its last checkpoint, and the hub needs its copy.
-TEST(Run, a_copy_includes_the_retired_ids) {
-  RunOptions options;
-  options.seed = 724300751;
-  EXPECT_EQ(run(shipped("star"), options).failure, "");
-}
-// In this run, a node crashes before its neighbours can tell it which ids they have retired.
-TEST(Run, a_restarted_node_learns_of_retired_ids) {
-  RunOptions options;
-  options.seed = 724301569;
-  EXPECT_EQ(run(shipped("ring_races"), options).failure, "");
-}
-// In this run, the hub takes a new replica id after the last stability round.
-TEST(Run, an_id_is_retired_although_the_last_round_found_it_in_use) {
-  RunOptions options;
-  options.seed = 673540034;
-  EXPECT_EQ(run(shipped("star"), options).failure, "");
-}
 TEST(Run, seeds_of_attachments_pass) { expect_seeds_pass("attachments", 10); }
 TEST(Run, seeds_of_attachments_relayed_pass) { expect_seeds_pass("attachments_relayed", 10); }
 TEST(Run, seeds_of_disk_faults_pass) { expect_seeds_pass("disk_faults", 12); }

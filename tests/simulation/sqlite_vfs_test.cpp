@@ -26,12 +26,10 @@ class SqliteVfsTest : public testing::Test {
     file()->pMethods->xClose(file());
     sqlite3_free_filename(const_cast<char*>(name));
   }
-  void open() {
+  void open(int access = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE) {
     handle.assign(static_cast<std::size_t>(vfs->szOsFile), 0);
     int flags = 0;
-    ASSERT_EQ(vfs->xOpen(vfs, name, file(),
-                         SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_MAIN_DB, &flags),
-              SQLITE_OK);
+    ASSERT_EQ(vfs->xOpen(vfs, name, file(), access | SQLITE_OPEN_MAIN_DB, &flags), SQLITE_OK);
   }
   sqlite3_file* file() { return reinterpret_cast<sqlite3_file*>(handle.data()); }
   int write(std::size_t offset, const std::string& bytes) {
@@ -166,6 +164,22 @@ TEST_F(SqliteVfsTest, operations_fail_when_they_are_told_to) {
   std::string bytes;
   disk.read_errors = percent(100);
   EXPECT_EQ(read(1, bytes), SQLITE_IOERR_READ);
+}
+
+TEST_F(SqliteVfsTest, failed_close_drops_unsynced_writes_only_if_the_descriptor_is_writable) {
+  const auto after_failed_close = [&](int access) {
+    EXPECT_EQ(file()->pMethods->xClose(file()), SQLITE_OK);
+    open(access);
+    disk.failing = {SqliteVfs::Call::close};
+    EXPECT_NE(file()->pMethods->xClose(file()), SQLITE_OK);
+    open();
+    return disk.contents().at("/file");
+  };
+  ASSERT_EQ(write(0, "old"), SQLITE_OK);
+  ASSERT_EQ(sync(), SQLITE_OK);
+  ASSERT_EQ(write(0, "new"), SQLITE_OK);
+  EXPECT_EQ(after_failed_close(SQLITE_OPEN_READONLY), "new");
+  EXPECT_EQ(after_failed_close(SQLITE_OPEN_READWRITE), "old");
 }
 
 }  // namespace sqlite_vfs_test

@@ -41,8 +41,10 @@ constexpr const char* run_states[] = {
     "entries hidden by a wrong clock",
     "hub bytes at the peak",
     "hub cells at the peak",
+    "idle checks extended",
     "large values written",
     "leaves refused",
+    "losses after the heal",
     "members alive after all",
     "members dead",
     "members suspected",
@@ -73,6 +75,7 @@ constexpr const char* run_states[] = {
     "tokens given up",
     "transactions undone",
     "waits with a token",
+    "winners displaced",
     "writes lost in crashes",
 };
 

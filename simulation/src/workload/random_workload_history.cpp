@@ -57,7 +57,10 @@ void RandomWorkload::judge(const std::string& name, const Document& document,
   const auto displaced = [&](const auto& winner, const auto& loser) {
     const auto won = in_pairs(winner);
     const auto lost = in_pairs(loser);
-    return won && lost && space.oracle->is_displaced(document.clock_with_retired(), *won, *lost);
+    const bool is_displaced =
+        won && lost && space.oracle->is_displaced(document.clock_with_retired(), *won, *lost);
+    if (is_displaced) cluster_->count("winners displaced", 1);
+    return is_displaced;
   };
   const auto wrong = space.history->read(read, displaced);
   if (!wrong) return;

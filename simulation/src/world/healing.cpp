@@ -51,7 +51,11 @@ void Healing::note_late_damage() {
   const std::vector<Host*> hosts = world_.all_hosts();
   if (alive_at_heal_.empty() || !std::ranges::all_of(hosts, &Host::up)) return;
   for (const auto& space : world_.services_->spaces) {
-    alive_at_heal_[space.name].meet(joined_clock(space, hosts));
+    const Clock left = joined_clock(space, hosts);
+    if (phase_ == Phase::converging && !left.includes(alive_at_heal_[space.name])) {
+      world_.count("losses after the heal", 1);
+    }
+    alive_at_heal_[space.name].meet(left);
   }
 }
 
@@ -323,12 +327,14 @@ void Healing::listen(Phase phase, const std::vector<Host*>& hosts, Duration limi
     const bool was_disturbed =
         world_.network_->calm_now() &&
         world_.network_->last_straggler_at() >= world_.queue_.now() - listened;
+    const bool is_overdue = world_.queue_.now() >= limit_began_ + limit;
     if (noise.empty()) {
       then();
-    } else if (world_.queue_.now() >= limit_began_ + limit && !was_disturbed) {
+    } else if (is_overdue && !was_disturbed) {
       world_.fail(phase == Phase::idle ? Promise::silence : Promise::progress,
                   "converged peers are not idle" + who_is_alone() + ": " + noise);
     } else {
+      if (is_overdue) world_.count("idle checks extended", 1);
       listen(phase, hosts, limit, then);
     }
   });

@@ -98,7 +98,7 @@ bool Host::start() {
   keeps_unacknowledged_ = false;  // it is shown from now on, and was made safe before
   disk_->found_whole();
   for (auto& [space_name, space] : spaces_) space.clock = space.on_disk;
-  last_time_ = last_time_on_disk_;
+  times_.restart_from(last_time_on_disk_);
   ++life_;
   node::CoreOptions options = options_.core;
   if (services_.queue.now() < options_.upgraded_after) {
@@ -188,7 +188,7 @@ void Host::crash(bool keep_disk) {
   add(past_counters_, core_->counters());
   core_.reset();
   if (!keep_disk) lose_disk();
-  last_time_ = last_time_on_disk_;
+  times_.restart_from(last_time_on_disk_);
   for (auto& [name, space] : spaces_) {
     space.clock = space.on_disk;
     space.retired.reset();
@@ -362,9 +362,8 @@ Duration Host::pump_once() {
     if (recorder != nullptr && notice.kind == node::Notice::Kind::changed) {
       recorder->learned(index_, notice.space, core_->document(notice.space), notice.paths);
     }
-    // Internal writes can take the hybrid clock far ahead too. The node reports its reset.
     if (notice.kind == node::Notice::Kind::clock_right && notice.peer.empty()) {
-      was_ahead_ |= is_far_ahead(latest_wall_millis_);
+      times_.note_reset(wall());
     }
     services_.observer.notice(*this, notice);
     if (!notice.space.empty()) answers_.changed(notice.space);
@@ -385,7 +384,7 @@ void Host::begin_writing(std::shared_ptr<const node::PersistBatch> batch) {
     for (const auto& space : declared_) {
       if (space.durable) writing.clocks[space.name] = document(space.name).clock_with_retired();
     }
-    writing.last_time = last_time_;
+    writing.last_time = times_.last();
   }
   unacknowledged_ = writing;
   writing_ = std::move(writing);
@@ -479,15 +478,9 @@ void Host::look_for_changes() {
   }
 }
 
-bool Host::is_far_ahead(std::uint64_t millis) const {
-  const auto ahead_max = static_cast<std::uint64_t>(options_.core.clock_ahead_max.count());
-  return millis > local_now().wall_millis + ahead_max;
-}
-
-std::uint64_t Host::time_limit_millis() const {
-  const auto ahead_max = static_cast<std::uint64_t>(options_.core.clock_ahead_max.count());
-  const std::uint64_t wall = std::max(latest_wall_millis_, local_now().wall_millis);
-  return std::max(former_limit_millis_, wall + ahead_max);
+WriteTimes::Wall Host::wall() const {
+  return {local_now().wall_millis,
+          static_cast<std::uint64_t>(options_.core.clock_ahead_max.count())};
 }
 
 void Host::check_write(const std::string& space, const Event& event) {
@@ -495,27 +488,14 @@ void Host::check_write(const std::string& space, const Event& event) {
     services_.observer.writes_as(*this, space, event.writer());
   }
   const HybridTime time = event.time();
-  const auto broken = [&](const std::string& why) {
-    services_.observer.broken(Promise::times, name() + " writes " + event.id().to_string() +
-                                                  " in " + space + " at " + time.to_string() +
-                                                  ", " + why);
-  };
-  // Times of a clock that was far ahead, and is no more, may end with that.
-  // The node may have reset its clock back then, although the wall clock has come closer since.
-  const bool was_ahead = was_ahead_ || is_far_ahead(last_time_.millis());
-  if (time <= last_time_ && !was_ahead) {
-    return broken("but had already written at " + last_time_.to_string());
-  }
-  // The logical part may run over into a further millisecond.
-  if (const std::uint64_t limit = time_limit_millis(); time.millis() > limit + 1) {
-    return broken("although its wall clock allows at most " + std::to_string(limit) + " ms");
+  if (const auto why = times_.check(time, wall())) {
+    return services_.observer.broken(Promise::times, name() + " writes " + event.id().to_string() +
+                                                         " in " + space + " at " +
+                                                         time.to_string() + ", " + *why);
   }
   const auto declared = std::ranges::find_if(
       declared_, [&](const Workload::Space& one) { return one.name == space; });
-  if (declared != declared_.end() && declared->durable) {
-    last_time_ = time;
-    was_ahead_ = is_far_ahead(time.millis());
-  }
+  if (declared != declared_.end() && declared->durable) times_.note_write(time, wall());
 }
 
 void Host::set_timer(Duration deadline) {

@@ -13,6 +13,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "check/write_times.h"
 #include "disks/disk.h"
 #include "network/luck.h"
 #include "network/network.h"
@@ -102,8 +103,7 @@ class Host {
     std::map<std::string, Clock> on_disk;
     node::Badge badge;
     HybridTime last_time;
-    std::uint64_t latest_wall_millis;
-    std::uint64_t time_limit_millis;
+    WriteTimes::Bounds time_bounds;
     std::optional<node::ClockRecord> clock_record;
   };
 
@@ -165,9 +165,9 @@ class Host {
   void resume();
   Status answer_requests(const std::string& space, const node::AnswerRule& rule);
   void jump_wall_clock(Duration by) {
-    latest_wall_millis_ = std::max(latest_wall_millis_, local_now().wall_millis);
+    const WriteTimes::Wall before = wall();
     wall_skew_ += by;
-    was_ahead_ = was_ahead_ || is_far_ahead(last_time_.millis());
+    times_.note_jump(before, wall());
   }
   Disk& disk() { return *disk_; }
   // The disk of the crashed process holds a batch that was not acknowledged. Nobody has seen it,
@@ -216,8 +216,6 @@ class Host {
 
   void lose_disk();
   node::Badge complete(const node::Badge& badge);
-  // The latest time that the hybrid clock may have reached.
-  std::uint64_t time_limit_millis() const;
   void take_config(HostOptions options);
   template <class Input>
   void give_input(const Input& input) {
@@ -237,7 +235,7 @@ class Host {
   bool judge(Result<std::vector<node::StoredSpace>>& stored, bool lied);
   void find_document(const std::string& name, SpaceView& space);
   void look_for_changes();
-  bool is_far_ahead(std::uint64_t millis) const;  // of the wall clock
+  WriteTimes::Wall wall() const;
   void check_write(const std::string& space, const Event& event);
   void set_timer(Duration deadline);
   Duration virtual_time_of(Duration monotonic) const;
@@ -274,10 +272,7 @@ class Host {
   std::deque<Waiting> held_;  // while paused
   std::vector<node::Load> held_loads_;
   Duration wall_skew_{0};
-  std::uint64_t latest_wall_millis_ = 0;  // that the wall clock showed before it jumped
-  std::uint64_t former_limit_millis_ = 0;  // time_limit_millis() of the disk under other options
-  HybridTime last_time_;                  // of an own write in a durable space
-  bool was_ahead_ = false;                // of the wall clock, by too much, at some time since
+  WriteTimes times_;
   HybridTime last_time_on_disk_;
   Duration boot_{0};
   std::uint64_t disks_lost_ = 0;

@@ -23,8 +23,7 @@ Host::Image Host::image() const {
               {},
               options_.core.badge.value_or(node::Badge{}),
               last_time_on_disk_,
-              std::max(latest_wall_millis_, local_now().wall_millis),
-              time_limit_millis(),
+              times_.bounds(wall()),
               options_.core.clock_record};
   for (const auto& [name, space] : spaces_) image.on_disk[name] = space.on_disk;
   return image;
@@ -37,9 +36,9 @@ void Host::install(const Image& image) {
     space.ever_on_disk.join(space.on_disk);
   }
   has_new_image_ = true;
-  last_time_ = last_time_on_disk_ = image.last_time;
-  latest_wall_millis_ = std::max(latest_wall_millis_, image.latest_wall_millis);
-  former_limit_millis_ = image.time_limit_millis;
+  last_time_on_disk_ = image.last_time;
+  times_.restart_from(image.last_time);
+  times_.adopt(image.time_bounds);
   options_.core.badge = image.badge;
   options_.core.clock_record = image.clock_record;
 }
@@ -60,7 +59,7 @@ void Host::take_config(HostOptions options) {
   options.core.badge = options_.core.badge;
   options.core.clock_record = options_.core.clock_record;
   options.drift_ppm = options_.drift_ppm;
-  former_limit_millis_ = time_limit_millis();
+  times_.note_config_change(wall());
   options_ = std::move(options);
   services_.network.unplug(index_);
 }
