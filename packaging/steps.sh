@@ -20,7 +20,8 @@ begin() {
   trap 'rm -rf "$scratch"' EXIT
   version=$(sed -n 's/^  VERSION //p' CMakeLists.txt)
   export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
-  packaging/install-packages <(echo "dpkg-dev finds library dependencies and unpacks source packages")
+  packaging/install-packages <(printf '%s\n' "python3 generates the man pages" \
+    "dpkg-dev finds library dependencies and unpacks source packages")
 }
 
 # quietly COMMAND...: shows its words only where it fails.
