@@ -6,6 +6,7 @@ from pathlib import Path
 from real_nodes import Node, put
 from redis_servers import free_port
 
+LIMIT = "link_bytes_per_second = 8192\n"
 QUICK = "exchange_interval_ms = 100\npeer_timeout_ms = 2000\n"
 
 
@@ -15,7 +16,7 @@ class SlowPeer(Node):
     def __init__(self, folder: Path, tables: str, keys: str = "") -> None:
         self.address = f"127.0.0.1:{free_port()}"
         self.unlimited = f'listen = "tcp://{self.address}"\n{QUICK}{keys}{tables}'
-        super().__init__(folder, "source", "link_bytes_per_second = 8192\n" + self.unlimited)
+        super().__init__(folder, "source", LIMIT + self.unlimited)
 
     def __enter__(self) -> "SlowPeer":
         self.start()
@@ -34,6 +35,10 @@ class SlowPeer(Node):
         for number in range(4):
             ops = [put(f"/bulk/{number}", chance.randbytes(250_000).hex())]
             self.ask("apply", space=space, ops=ops, wait={"durable": True})
+
+    def use_overlay(self) -> None:
+        self.unlimited += "[overlay]\n"
+        self.configure(LIMIT + self.unlimited)
 
     def restart_without_limit(self) -> None:
         self.kill()

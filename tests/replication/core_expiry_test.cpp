@@ -18,7 +18,10 @@ constexpr std::int64_t a_year_ms = 365ll * 24 * 3600 * 1000;
 const std::vector<std::string> all = {"a", "b", "c"};
 
 struct Cluster : World {
-  explicit Cluster(std::uint64_t seed = 1) : World(seed) { add_mesh(all); }
+  // Only nodes that have an identity report their clocks to each other.
+  explicit Cluster(std::uint64_t seed = 1) : World(seed) {
+    add_mesh(all, [this](CoreOptions& o) { o.badge = Badge{.store = dice.next(), .cluster = 1}; });
+  }
 
   void push(const std::string& node, int turn, std::optional<seconds> life = {},
             const std::string& name = "x") {

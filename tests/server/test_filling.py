@@ -111,12 +111,15 @@ def test_a_space_that_a_client_opens_later_is_filled_first(folder, source):
 
 
 def test_a_peer_whose_clock_omits_retired_writers_is_not_taken_for_empty(folder):
-    with SlowPeer(folder, CONFIG + "[overlay]\n", "forget_after_ms = 100\n") as source:
+    with SlowPeer(folder, CONFIG, "forget_after_ms = 100\n") as source:
         source.ask("apply", space="s", ops=USER)
         source.add_bulk()
         source.stop()
         source.start().ask("apply", space="s", ops=[put("/later", 1)])
         wait_until(lambda: 'rejoin_space_replicas{space="s"} 1' in source.ask("metrics")["text"])
+        source.stop()
+        source.use_overlay()  # only now, because a lone member of an overlay retires nothing
+        source.start()
         with Node(folder, "empty", fixed_port() + QUICK + CONFIG + source.as_discovered) as node:
             client = Client(node)
             assert is_refused(read_user(client))
