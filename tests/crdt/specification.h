@@ -124,8 +124,10 @@ class Replica {
       if (is_map_element(*l.operation)) elements.insert(map_of(*l.operation));
     }
     std::erase_if(result, [&](const Live& l) {
-      for (Path at = l.operation->path; !at.is_root(); at = at.parent()) {
-        if (at.parent().type() == Type::list && !elements.contains(at)) return true;
+      const std::vector<Step>& steps = l.operation->path.steps();
+      for (std::size_t depth = 2; depth <= steps.size(); ++depth) {
+        if (steps[depth - 2].type != Type::list) continue;
+        if (!elements.contains(Path({steps.begin(), steps.begin() + depth}))) return true;
       }
       return false;
     });
@@ -890,11 +892,12 @@ class Replica {
   }
 
   bool is_taken_away(const Operation& operation, std::size_t event, std::size_t index) const {
-    for (const std::size_t e : known) {
-      const Event& other = (*history_)[e];
-      if (e != event && !other.seen.contains(event)) continue;
-      for (std::size_t i = e == event ? index + 1 : 0; i < other.operations.size(); ++i) {
-        if (other.operations[i].takes_away(operation)) return true;
+    // Only later events can have seen it.
+    for (auto e = known.lower_bound(event); e != known.end(); ++e) {
+      const Event& other = (*history_)[*e];
+      for (std::size_t i = *e == event ? index + 1 : 0; i < other.operations.size(); ++i) {
+        if (!other.operations[i].takes_away(operation)) continue;
+        if (*e == event || other.seen.contains(event)) return true;
       }
     }
     return std::any_of(pending.begin(), pending.end(),

@@ -59,7 +59,9 @@ TEST(Run, a_fleet_with_default_options_passes) {
 }
 TEST(Run, seeds_of_year_of_12_pass) { expect_seeds_pass("year_of_12", 10); }
 TEST(Run, seeds_of_year_of_a_star_pass) { expect_seeds_pass("year_of_a_star", 10); }
-TEST(Run, seeds_of_year_of_100_pass) { expect_seeds_pass("year_of_100", 1); }
+// These two run only on request: scripts/test --long.
+TEST(LongRun, seeds_of_year_of_100_pass) { expect_seeds_pass("year_of_100", 1); }
+TEST(LongRun, seeds_of_year_away_pass) { expect_seeds_pass("year_away", 1); }
 TEST(Run, a_turnover_is_written_as_it_was_read_and_refused_where_it_cannot_be) {
   Scenario scenario = shipped("year_of_12");
   EXPECT_TRUE(Scenario::from_toml(scenario.to_toml(), scenario.source).value() == scenario);
@@ -75,7 +77,6 @@ TEST(Run, a_turnover_fails_where_nothing_is_collected) {
   scenario.turnover->clock_entries_max = 15;
   EXPECT_NE(run(scenario, {.seed = 1}).failure.find("has grown to"), std::string::npos);
 }
-TEST(Run, seeds_of_year_away_pass) { expect_seeds_pass("year_away", 1); }
 TEST(Run, seeds_of_gray_failure_pass) { expect_seeds_pass("gray_failure", 10); }
 TEST(Run, seeds_of_failing_calls_pass) { expect_seeds_pass("failing_calls", 6); }
 TEST(Run, seeds_of_attachments_pass) { expect_seeds_pass("attachments", 10); }
