@@ -63,6 +63,7 @@ def write_redis_keys(node, tag):
 
 def check_redis_keys(node, tag):
     with redis_of(node) as redis:
+        wait_until(lambda: redis.call("EXISTS", "key").kind != "-", "the end of LOADING")
         for command, expected in [
             (["GET", f"{tag}:string"], b"\xff"),
             (["GET", b"\xfe" + tag.encode()], b"binary key"),

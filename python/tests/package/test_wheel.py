@@ -38,7 +38,7 @@ def test_the_wheel_runs_the_first_program_with_its_own_libraries(tmp_path: Path)
     assert {"c"} <= {name for name, path in libraries if str(venv) not in path} <= ON_EVERY_LINUX
 
     without = subprocess.run([python, "-c", "import rejoin.openai_agents"], capture_output=True)
-    assert b"pip install -U openai-agents" in without.stderr
+    assert b'pip install -U "openai-agents>=' in without.stderr
 
 
 # Removes what Windows lacks, before the package is imported.
@@ -72,8 +72,9 @@ def test_the_pure_wheel_runs_the_first_remote_program(tmp_path: Path, remote_nod
 
 
 def test_pip_shows_that_it_is_compiling_while_it_does(tmp_path: Path) -> None:
-    for name in ("pyproject.toml", "CMakeLists.txt", "README.md", "python/build_hook.py"):
-        (tmp_path / name).parent.mkdir(exist_ok=True)
+    inputs = ["pyproject.toml", "CMakeLists.txt", "docs/how-to/python.md", "python/build_hook.py"]
+    for name in inputs:
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)
     build = tmp_path / "scripts/build"
     build.parent.mkdir()
