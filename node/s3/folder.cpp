@@ -26,11 +26,11 @@ std::string object_name(const BackupId& id, std::uint64_t number) {
 
 Result<Repository> Repository::open(const BackupConfig& config, const std::string& url,
                                     const TransferHooks& hooks,
-                                    std::shared_ptr<CredentialSource> credentials) {
+                                    const std::shared_ptr<CredentialSource>& credentials) {
   auto parsed = S3Url::parse(url);
   if (!parsed) return std::move(parsed).error();
-  if (!credentials) credentials = CredentialSource::of(config);
-  auto bucket = Bucket::open(config, parsed->bucket, hooks, std::move(credentials));
+  auto bucket = Bucket::open(config, parsed->bucket, hooks,
+                             credentials ? credentials : CredentialSource::of(config));
   if (!bucket) return std::move(bucket).error();
   auto envelope = Envelope::with_secret(config.encryption_secret);
   if (!envelope) return std::move(envelope).error();

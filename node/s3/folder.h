@@ -27,7 +27,7 @@ struct Repository {
   // `credentials` carries renewed ones from one backup to the next. Null: those of `config`.
   static Result<Repository> open(const BackupConfig& config, const std::string& url,
                                  const TransferHooks& hooks,
-                                 std::shared_ptr<CredentialSource> credentials = nullptr);
+                                 const std::shared_ptr<CredentialSource>& credentials = nullptr);
   std::string prefix_of_node(const std::string& name) const;
 };
 

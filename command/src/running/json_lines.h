@@ -1,6 +1,7 @@
 // Recognizes JSON Lines, so that a command that expects one JSON value can name the mistake.
 #pragma once
 
+#include <nlohmann/json.hpp>
 #include <string_view>
 
 #include "rejoin/crdt/json.h"

@@ -56,8 +56,7 @@ std::size_t npy_row_length(std::string_view shape) {
   if (shape.ends_with(',')) shape.remove_suffix(1);
   while (shape.starts_with("1,")) shape.remove_prefix(shape.starts_with("1, ") ? 3 : 2);
   std::size_t length = 0;
-  const char* end = shape.data() + shape.size();
-  return std::from_chars(shape.data(), end, length).ptr == end ? length : 0;
+  return std::from_chars(shape.begin(), shape.end(), length).ptr == shape.end() ? length : 0;
 }
 
 // The format is described in the documentation of numpy.lib.format.

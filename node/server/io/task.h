@@ -19,7 +19,7 @@ class [[nodiscard]] Task {
  public:
   struct promise_type;  // NOLINT(readability-identifier-naming): the language prescribes the name
   using Handle = std::coroutine_handle<promise_type>;
-  struct promise_type {
+  struct promise_type {  // NOLINT(readability-identifier-naming)
     struct ResumeCaller : std::suspend_always {
       std::coroutine_handle<> await_suspend(Handle self) noexcept { return self.promise().caller; }
     };
