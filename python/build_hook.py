@@ -18,7 +18,7 @@ from hatchling.metadata.plugin.interface import MetadataHookInterface
 
 CLIENT_ONLY = sys.platform != "linux" or os.environ.get("REJOIN_CLIENT_ONLY", "") not in ("", "0")
 COMPILING = """
-rejoin: compiling the node's program. This takes 3 to 10 minutes on two cores.
+rejoin: compiling the node's program. This takes 5 to 12 minutes on two cores.
 rejoin: if you only connect to nodes that run elsewhere, stop and install the client alone:
 rejoin:     REJOIN_CLIENT_ONLY=1 pip install .
 """
