@@ -8,6 +8,7 @@ import sqlite3
 import subprocess
 import sys
 import time
+import unittest
 from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
@@ -59,6 +60,8 @@ class Node:
         self.kill()
 
     def configure(self, config: str) -> None:
+        if "memory_max" in config and "TSAN_OPTIONS" in os.environ:
+            raise unittest.SkipTest("ThreadSanitizer's shadow memory counts against memory_max")
         own = f'name = "{self.name}"\ndirectory = "{self.directory}"\n'
         self.config_file.write_text(own + config)
 
