@@ -29,7 +29,7 @@ def idle_connection(client):
         ("", 620_000),
         ("client_timeout_ms = 100", 620_000),
         ("client_timeout_ms = 100000", 1_200_000),
-        ('client_timeout_ms = 100000\nkeep_alive_ms = 5000', 5000),
+        ("client_timeout_ms = 100000\nkeep_alive_ms = 5000", 5000),
     ],
 )
 def test_the_default_outlasts_load_balancers(folder, keys, expected):
