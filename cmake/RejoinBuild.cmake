@@ -109,7 +109,7 @@ function(rejoin_compile_options target)
     target_link_options(${target} PUBLIC -fsanitize=${kinds})
     # Optimising instrumented code triples its compile time. That pays off only where the tests
     # spend their time.
-    if(NOT REJOIN_BUILD_FUZZERS AND NOT target MATCHES "^(rejoin_crdt|rejoin_agent_layer|rejoin_replication|crdt_history)$")
+    if(NOT REJOIN_BUILD_FUZZERS AND NOT target MATCHES "^(rejoin_(crdt|agent_layer|replication|search_layer)|crdt_history)$")
       target_compile_options(${target} PRIVATE -O0)
     endif()
   endif()
