@@ -46,7 +46,7 @@ def test_a_hub_that_starts_a_year_ahead_deletes_no_live_session(chain):
         shop.write(shop.name, *expiring("/session", "hello", 30 * DAY_MS))
         agree(shop.name, hub, shop)
     restart(hub, "+365d")
-    hub.wait_for_health("the clock of hub is 365 days ahead")
+    hub.wait_for_health("the clock of hub is 365 days ahead of the time that its peers confirm")
     assert not hub.ask("health")["healthy"]
     for shop in shops:
         wait_for_deletion(shop, hub, shop.name)
