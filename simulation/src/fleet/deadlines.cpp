@@ -48,7 +48,7 @@ void Deadlines::observe(const std::vector<Host*>& hosts, Duration interval) {
   for (const Host* host : hosts) {
     if (!host->up()) continue;
     const bool is_connected = has_connected_peer(*host);
-    if (is_connected && are_all_exact) informed_.insert(host->index());
+    if (is_connected && are_all_exact) informed_[host->index()] = host->life();
     Duration& alone_for = alone_for_[host->index()];
     alone_for =
         host->clock_error() > Duration(0) && !is_connected ? alone_for + interval : Duration(0);
@@ -57,10 +57,17 @@ void Deadlines::observe(const std::vector<Host*>& hosts, Duration interval) {
   }
 }
 
+// After a restart, a node knows only the time that it last stored. That lacks its downtime, and the
+// minutes before a crash.
+bool Deadlines::can_notice_slow_clock(const Host& host) const {
+  const auto found = informed_.find(host.index());
+  if (found == informed_.end()) return false;
+  return found->second == host.life() || -host.clock_error() > std::chrono::hours(1);
+}
+
 void Deadlines::add(const Host& host, const std::string& space, const Path& entry, const Dot& write,
                     Duration deadline) {
-  if (!is_active_ || (host.clock_error() < Duration(0) && !informed_.contains(host.index())))
-    return;
+  if (!is_active_ || (host.clock_error() < Duration(0) && !can_notice_slow_clock(host))) return;
   // Both the writer and the deleting node tolerate some skew.
   spaces_[space].push_back({entry, write, deadline - 2 * host.core_options().clock_ahead_max});
 }

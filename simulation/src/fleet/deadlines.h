@@ -3,7 +3,6 @@
 
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -36,10 +35,12 @@ class Deadlines {
     Duration deadline;
   };
 
+  bool can_notice_slow_clock(const Host& host) const;
+
   bool is_active_;
   std::map<std::string, std::vector<Entry>> spaces_;
-  std::set<NodeIndex> informed_;             // a correct peer has told them the time
-  std::map<NodeIndex, Duration> alone_for_;  // while their clock is ahead
+  std::map<NodeIndex, std::uint64_t> informed_;  // the last life in which a peer told them the time
+  std::map<NodeIndex, Duration> alone_for_;      // while their clock is ahead
   std::uint64_t checks_ = 0;
 };
 

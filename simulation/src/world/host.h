@@ -170,6 +170,7 @@ class Host {
     times_.note_jump(before, wall());
   }
   Disk& disk() { return *disk_; }
+  std::uint64_t life() const { return life_; }  // differs for each process
   // The disk of the crashed process holds a batch that was not acknowledged. Nobody has seen it,
   // and if damage takes it nobody need notice: so it is not to be damaged.
   bool keeps_unacknowledged() const { return keeps_unacknowledged_; }
