@@ -145,6 +145,32 @@ TEST_F(CoreReturn, a_hub_ignores_events_that_arrive_after_it_has_sent_its_state)
   expect_everywhere("abc");
 }
 
+// ---- Wrong clocks ----
+
+TEST_F(CoreReturn, a_rebase_completes_although_the_clock_of_the_hub_goes_back_meanwhile) {
+  const auto set_hub_clock = [&](milliseconds error) {
+    w.machine("hub").clock_skew_millis = error.count();
+    w.core("hub").tick(w.now_of("hub"));
+    w.drain("hub");
+    w.run_for(seconds(10));
+  };
+  start_hub_and_shop();
+  set_hub_clock(hours(24 * 400));
+  insert_offline_until_stale();
+  const std::uint64_t before = rebases();
+  w.tap = [](const std::string&, const Send& send) {
+    return std::string_view(send.kind) != "chunk";
+  };
+  w.heal();
+  w.run_for(seconds(5));
+  set_hub_clock(hours(0));
+  ASSERT_EQ(rebases(), before);
+
+  w.tap = {};
+  expect_everywhere("abc");
+  EXPECT_GT(rebases(), before);
+}
+
 // ---- Failed reads ----
 
 TEST_F(CoreReturn, a_failed_read_does_not_cost_a_rebase_another_transfer) {

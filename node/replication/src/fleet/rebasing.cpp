@@ -47,6 +47,7 @@ void Rebases::note_completeness(SpaceReplica& space, const Peer& hub, Millis unt
   } else if (until != 0) {
     const bool was_wanted = is_wanted(space, hub);
     if (!std::exchange(link.complete_until, until)) link.behind_since = time_at(hub);
+    link.behind_since = std::min(link.behind_since, time_at(hub));  // its clock may have gone back
     tell_siblings(space);  // their answers show whose turn it is
     if (!was_wanted && is_wanted(space, hub)) uses_.reports.send(space, hub, true);
   }
