@@ -40,6 +40,17 @@ class Member(Node):
         (result,) = self.ask("read", space="s", paths=[path])["results"]
         return result and result["value"]
 
+    def wait_until_it_serves(self, peer_count):
+        """A new node refuses requests while a connected peer has not reported its state."""
+
+        def is_connected():
+            (space,) = self.ask("status")["spaces"]
+            return sum(peer["alive"] for peer in space["peers"]) == peer_count
+
+        wait_until(is_connected, f"the connections of {self.name}")
+        with rejoin.connect(self.url, token=token_of("reader"), retry_for=120) as node:
+            node.space("s").value()
+
     def isolate(self, *others, up=False):
         for other in others:
             self.ask("link", peer=other.name, up=up)
@@ -61,6 +72,8 @@ def cluster(tmp_path_factory):
             for member in members:
                 member.link(members)
                 running.enter_context(member)
+            for member in members if spaces == SPACE else []:
+                member.wait_until_it_serves(len(members) - 1)
             return members
 
         yield start
