@@ -72,6 +72,8 @@ nav:
       - how-to/langgraph.md
       - how-to/testing-agents.md
       - how-to/typescript.md
+      - how-to/cpp.md
+      - how-to/c-api.md
       - how-to/http.md
       - how-to/redis.md
       - how-to/attachments.md

@@ -15,6 +15,7 @@ option(REJOIN_BUILD_TESTS "Build the tests" ${rejoin_is_whole})
 option(REJOIN_SEARCH "Build search into the node; it needs hnswlib and utf8proc" ON)
 option(REJOIN_REDIS "Build the listener for Redis clients into the node" ON)
 option(REJOIN_S3 "Build backups to S3 into the node; it needs libsodium and the headers of libcurl" ON)
+option(REJOIN_C_API "Build the C API, the shared library rejoin_c" ON)
 option(REJOIN_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
 if(PROJECT_IS_TOP_LEVEL)
   # Other compilers and library versions add warnings, which must not fail a user's build.

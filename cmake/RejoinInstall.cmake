@@ -31,6 +31,22 @@ function(rejoin_install_library component)
   endif()
 endfunction()
 
+# The target rejoin::c and rejoin-c.pc. Neither needs the development files of another library.
+function(rejoin_install_c_api)
+  set_target_properties(rejoin_c PROPERTIES EXPORT_NAME c)
+  install(TARGETS rejoin_c EXPORT rejoin-c LIBRARY COMPONENT development)
+  install(
+    EXPORT rejoin-c
+    NAMESPACE rejoin::
+    FILE rejoin-c.cmake
+    DESTINATION ${rejoin_package_folder}
+    COMPONENT development)
+  file(RELATIVE_PATH headers ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_FULL_INCLUDEDIR})
+  configure_file(${rejoin_SOURCE_DIR}/cmake/rejoin-c.pc.in ${rejoin_BINARY_DIR}/rejoin-c.pc @ONLY)
+  install(FILES ${rejoin_BINARY_DIR}/rejoin-c.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig
+          COMPONENT development)
+endfunction()
+
 # rejoin-crdt.pc and so on, and rejoin.pc for the node. They hold wherever the prefix is moved.
 function(rejoin_install_pkg_config)
   set(folder ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig)

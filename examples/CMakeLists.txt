@@ -3,12 +3,14 @@ function(rejoin_example name expected)
   add_executable(example_${name} ${name}.cpp)
   target_link_libraries(example_${name} PRIVATE rejoin::node)
   rejoin_compile_options(example_${name})
-  add_test(NAME examples.${name} COMMAND example_${name})
+  add_test(NAME examples.${name} COMMAND example_${name} ${ARGN})
   set_tests_properties(examples.${name} PROPERTIES PASS_REGULAR_EXPRESSION ${expected} TIMEOUT 60
                                                    LABELS examples)
 endfunction()
 
 rejoin_example(first_program "^ada made 1 call\n$")
+rejoin_example(service "^1 turn for the small model\nspending too much: out_of_range\n120 tokens spent\n$"
+               ${CMAKE_CURRENT_BINARY_DIR}/service-data)
 rejoin_example(agent_session "2 calls, 270 tokens in, 29 out\nboth nodes agree\n$")
 rejoin_example(agent_workflow "book by bob\nsearch is done: search by ada\n  done twice: search by bob\nboth nodes agree\n$")
 rejoin_example(agent_training "^at step 2000, best 0.93, which failed\nv1 is that of step 1000\nboth nodes agree\n$")

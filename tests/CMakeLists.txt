@@ -15,6 +15,8 @@ foreach(layer base config storage history engine server)
   target_include_directories(node_sources INTERFACE ${rejoin_BINARY_DIR}/layers/${layer})
 endforeach()
 rejoin_tests(node node_sources rejoin::node crdt_history nlohmann_json::nlohmann_json SQLite::SQLite3)
+# The application API, as a program that embeds a node uses and misuses it.
+rejoin_tests(library rejoin::node nlohmann_json::nlohmann_json)
 if(REJOIN_SEARCH)
   rejoin_tests(search rejoin::node nlohmann_json::nlohmann_json SQLite::SQLite3)
 endif()

@@ -114,6 +114,12 @@ Error no_such_grant(const MapView& map, std::string_view id) {
 
 Error belongs_to_another(const MapView& map, std::string_view id, const char* whose,
                          const ReplicaId& other) {
+  if (other.is_kin_of(map.self())) {
+    return refusal(map, id, ErrorCode::busy,
+                   std::string("this node was the grant's ") + whose +
+                       " before it restarted, and can use the grant again once its peers have "
+                       "confirmed that; retry later");
+  }
   return refusal(map, id, ErrorCode::invalid_argument,
                  std::string("only the grant's ") + whose + ", " + other.short_name() +
                      ", may do this; this replica is " + map.self().short_name());
@@ -187,9 +193,11 @@ Status BudgetRef::spend(std::string_view id, std::int64_t amount, std::int64_t n
   }
   if (found->closed) return refused(ErrorCode::closed, "the grant is closed");
   if (!found->is_usable(now_ms)) {
-    return refused(ErrorCode::timeout, "the grant expired at " + std::to_string(found->expires_ms) +
-                                           " ms; the current time is " + std::to_string(now_ms) +
-                                           " ms");
+    Error expired = refused(ErrorCode::timeout,
+                            "the grant expired at " + std::to_string(found->expires_ms) +
+                                " ms; the current time is " + std::to_string(now_ms) + " ms");
+    expired.retryable = false;
+    return expired;
   }
   if (amount > found->left()) {
     return refused(ErrorCode::out_of_range, std::to_string(found->left()) + " of the grant's " +

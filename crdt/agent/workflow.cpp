@@ -414,12 +414,17 @@ Result<std::int64_t> WorkflowRef::claim(std::string_view name, const Claim& clai
     return refused(ErrorCode::closed, "the step is " + std::string(to_string(status)));
   }
   if (const auto other = awaited(map_, step)) {
-    return refused(ErrorCode::busy, "the step depends on '" + *other + "', which is not done");
+    Error waits =
+        refused(ErrorCode::busy, "the step depends on '" + *other + "', which is not done");
+    if (read_status(map_.map(*other)) == StepStatus::failed) waits.retryable = false;
+    return waits;
   }
   const std::vector<Attempt> before = read_attempts(step);
   if (status == StepStatus::running && before.empty()) {
-    return refused(ErrorCode::busy,
-                   "the step was set to running without a claim, so it cannot be claimed");
+    Error unclaimable = refused(
+        ErrorCode::busy, "the step was set to running without a claim, so it cannot be claimed");
+    unclaimable.retryable = false;
+    return unclaimable;
   }
   const std::optional<Attempt> holder = first_live(before, claim.now_ms);
   if (holder && holder->worker != claim.worker) {

@@ -1,9 +1,10 @@
 // How causal tokens are written: "rj1." and base64 of the space's name, the clock, and a checksum
 // that catches a token that was cut or mistyped on its way through clients.
+#include "rejoin/api/causal_token.h"
+
 #include "rejoin/crdt/base64.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hash.h"
-#include "rejoin/node/space.h"
 #include "rejoin/transport/message.h"
 
 namespace rejoin::node {
@@ -21,6 +22,14 @@ std::string checksum(std::string_view body) {
 }
 
 }  // namespace
+
+void CausalToken::join(const CausalToken& other) {
+  if (space_.empty()) space_ = other.space_;
+  REJOIN_REQUIRE(
+      other.space_.empty() || other.space_ == space_,
+      "CausalToken::join() was given a token of another space; keep one token per space");
+  clock_.join(other.clock_);
+}
 
 std::string CausalToken::to_string() const {
   std::string body;

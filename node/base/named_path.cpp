@@ -10,6 +10,12 @@ bool is_below_maps(const Path& path) {
   return path.is_root() || std::all_of(path.steps().begin(), path.steps().end() - 1, is_a_map);
 }
 
+NamedPath NamedPath::of_any_type(const Path& path) {
+  NamedPath named(path);
+  named.typed_ = path.is_root() || path.type() != Type::map || path.parent().type() != Type::map;
+  return named;
+}
+
 Result<NamedPath> NamedPath::parse(std::string_view text) {
   auto as_map = Path::parse(text, Type::map);
   auto as_register = Path::parse(text, Type::reg);

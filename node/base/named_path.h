@@ -20,6 +20,8 @@ class NamedPath {
  public:
   NamedPath() = default;
   explicit NamedPath(Path typed) : text_(typed.to_string()), path_(std::move(typed)) {}
+  // If the path ends in an entry of a map whose type is map, it names that entry with any type.
+  static NamedPath of_any_type(const Path& path);
   static Result<NamedPath> parse(std::string_view text);
 
   const std::string& text() const { return text_; }  // as it was written

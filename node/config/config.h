@@ -8,6 +8,7 @@
 
 namespace rejoin::node {
 
+inline constexpr std::uint64_t cache_bytes_min = 1'000'000;
 inline constexpr std::uint64_t memory_max_min = 40'000'000;  // an empty node takes half of it
 inline constexpr std::chrono::milliseconds sync_every_max = std::chrono::hours(1);
 

@@ -277,6 +277,9 @@ Check check(const NodeOptions& options) {
     return Flaw{"memory_max", "must be 0 (no limit) or at least " +
                                   std::to_string(memory_max_min / 1'000'000) + " MB"};
   }
+  if (options.cache_bytes != 0 && options.cache_bytes < cache_bytes_min) {
+    return Flaw{"cache_bytes", "must be 0 (the default size) or at least 1 MB"};
+  }
   if (options.sync_every.count() < 0 || options.sync_every > sync_every_max) {
     return Flaw{"sync_every", "must be between 0 (sync immediately) and one hour"};
   }

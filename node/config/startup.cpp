@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "config/config.h"
 #include "rejoin/node/options.h"
 
 namespace rejoin::node {
@@ -45,6 +46,10 @@ CoreOptions core_options(const NodeOptions& options) {
   core.marks_replica_ids = true;
   core.sync_every = options.sync_every;
   fit_to_memory(options.memory_max, core);
+  if (options.cache_bytes != 0 &&
+      (options.memory_max == 0 || options.cache_bytes < core.cache.bytes_max)) {
+    core.cache.bytes_max = options.cache_bytes;
+  }
   return core;
 }
 
@@ -61,9 +66,8 @@ void fit_to_memory(std::size_t memory_max, CoreOptions& core) {
   bound(core.part_bytes, 256);
   // The program and its buffers take most of the smallest limit.
   constexpr std::size_t reserved_bytes = 40'000'000;
-  constexpr std::size_t cache_bytes_min = 1'000'000;
   const std::size_t spare = memory_max - std::min(memory_max, reserved_bytes);
-  core.cache.bytes_max = std::max(cache_bytes_min, spare / 4);
+  core.cache.bytes_max = std::max<std::size_t>(cache_bytes_min, spare / 4);
   bound(core.cache.load_bytes_max, 3);
   bound(core.delta_bytes_max, 16);
   core.outgoing_transfers_max = 1;

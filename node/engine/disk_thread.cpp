@@ -17,8 +17,8 @@ constexpr std::chrono::seconds last_attempt_wait{3};
 
 }  // namespace
 
-DiskThread::DiskThread(std::string directory, Watches& watches, Node node)
-    : directory_(std::move(directory)), watches_(watches), node_(std::move(node)) {}
+DiskThread::DiskThread(std::string directory, LogQueue& log, Node node)
+    : directory_(std::move(directory)), log_(log), node_(std::move(node)) {}
 
 void DiskThread::start(std::unique_ptr<SqliteStorage> storage) {
   storage_ = std::move(storage);
@@ -42,7 +42,7 @@ void DiskThread::close() {
   storage_.reset();
   if (closed) return;
   const std::string what = "cannot close the store cleanly: " + closed.error().to_string();
-  watches_.log({log_error, "store_close_failed", what + "; durable commits are kept"});
+  log_.write({log_error, "store_close_failed", what + "; durable commits are kept"});
   const std::lock_guard guard(mutex_);
   if (status_.error.empty()) status_.error = what;
 }
@@ -50,8 +50,8 @@ void DiskThread::close() {
 void DiskThread::log_maintenance_error() {
   const Status outcome = storage_->take_maintenance_error();
   if (outcome) return;
-  watches_.log({log_warn, "store_maintenance_failed",
-                "store maintenance failed; no commit is lost: " + outcome.error().to_string()});
+  log_.write({log_warn, "store_maintenance_failed",
+              "store maintenance failed; no commit is lost: " + outcome.error().to_string()});
 }
 
 void DiskThread::write(std::shared_ptr<const PersistBatch> batch) {
@@ -77,8 +77,8 @@ void DiskThread::run() {
     note_memory(*batch);
   }
   if (failed) {
-    watches_.log({log_error, "stopped_unwritten",
-                  "stopped before the last commits could be written to the store"});
+    log_.write({log_error, "stopped_unwritten",
+                "stopped before the last commits could be written to the store"});
   }
 }
 
@@ -90,8 +90,8 @@ Status DiskThread::write_now(const PersistBatch& batch) {
       Status cleared = archive->clear(space);
       if (cleared) continue;
       if (cleared.error().code != ErrorCode::corrupt) return cleared;
-      watches_.log({log_error, "history_not_deleted",
-                    "cannot delete the history: " + cleared.error().to_string(), space});
+      log_.write({log_error, "history_not_deleted",
+                  "cannot delete the history: " + cleared.error().to_string(), space});
     }
     const auto skipped = history::keep(*archive, batch);
     if (!skipped) return skipped.error();
@@ -165,12 +165,12 @@ void DiskThread::note_written(const PersistBatch& batch, const Status& outcome,
   const std::string before =
       std::exchange(status_.error, outcome ? "" : outcome.error().to_string());
   if (!outcome && status_.error != before) {
-    watches_.log(
+    log_.write(
         {log_error, "store_refuses",
          "writes to the store are failing; new commits are in memory only until it recovers: " +
              status_.error});
   } else if (outcome && !before.empty()) {
-    watches_.log({log_info, "store_takes_writes", "writes to the store are succeeding again"});
+    log_.write({log_info, "store_takes_writes", "writes to the store are succeeding again"});
   }
 }
 

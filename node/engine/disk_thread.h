@@ -12,7 +12,7 @@
 #include <string>
 #include <thread>
 
-#include "engine/watches.h"
+#include "engine/monitoring/log_queue.h"
 #include "history/archive/archive.h"
 #include "rejoin/node/node_handle.h"
 #include "rejoin/node/sqlite_storage.h"
@@ -27,7 +27,7 @@ class DiskThread {
     std::function<void()> events_missing;  // a batch brought writes without their events
     std::function<void(std::uint64_t ticket, const Status& outcome)> written;
   };
-  DiskThread(std::string directory, Watches& watches, Node node);
+  DiskThread(std::string directory, LogQueue& log, Node node);
   ~DiskThread() { end(); }
   DiskThread(const DiskThread&) = delete;
   DiskThread& operator=(const DiskThread&) = delete;
@@ -65,7 +65,7 @@ class DiskThread {
                     std::chrono::microseconds took);
 
   const std::string directory_;
-  Watches& watches_;
+  LogQueue& log_;
   const Node node_;
   std::unique_ptr<SqliteStorage> storage_;  // its thread
   // Its thread too: what large batches took, and when it is given back unless another one comes.

@@ -6,8 +6,12 @@ namespace rejoin::node {
 
 void FairSharedMutex::lock() {
   std::unique_lock guard(mutex_);
-  if (free_for(true) && !strict_) return take(true);
-  wait(guard, true);
+  if (!try_take(true)) wait(guard, true);
+}
+
+bool FairSharedMutex::try_lock() {
+  const std::lock_guard guard(mutex_);
+  return try_take(true);
 }
 
 void FairSharedMutex::unlock() {
@@ -19,14 +23,24 @@ void FairSharedMutex::unlock() {
 
 void FairSharedMutex::lock_shared() {
   std::unique_lock guard(mutex_);
-  if (free_for(false) && !strict_ && queued_writers_ == 0) return take(false);
-  wait(guard, false);
+  if (!try_take(false)) wait(guard, false);
+}
+
+bool FairSharedMutex::try_lock_shared() {
+  const std::lock_guard guard(mutex_);
+  return try_take(false);
 }
 
 void FairSharedMutex::unlock_shared() {
   std::lock_guard guard(mutex_);
   REJOIN_ASSERT(readers_ > 0);
   if (--readers_ == 0) wake_next();
+}
+
+bool FairSharedMutex::try_take(bool writer) {
+  if (!free_for(writer) || strict_ || (!writer && queued_writers_ > 0)) return false;
+  take(writer);
+  return true;
 }
 
 void FairSharedMutex::take(bool writer) {

@@ -19,8 +19,10 @@ namespace rejoin::node {
 class FairSharedMutex {
  public:
   void lock();
+  bool try_lock();
   void unlock();
   void lock_shared();
+  bool try_lock_shared();
   void unlock_shared();
 
  private:
@@ -32,6 +34,7 @@ class FairSharedMutex {
   static constexpr std::chrono::microseconds patience{500};
 
   bool free_for(bool writer) const { return !writing_ && (!writer || readers_ == 0); }
+  bool try_take(bool writer);
   void take(bool writer);
   void wait(std::unique_lock<std::mutex>& guard, bool writer);
   void wake_next();

@@ -42,6 +42,7 @@ Result<std::unique_ptr<HeldFiles>> NodeHandle::hold_files() const {
 }
 
 HeldFiles::~HeldFiles() {
+  if (runtime_.shared()->is_in_forked_child()) return;
   runtime_->attachments().release_files();
   (void)runtime_->disk().between_batches(
       [&](SqliteStorage& storage, history::Archive* archive) -> Status {

@@ -20,8 +20,8 @@ bool keeps_history(const Core& core, const std::string& space) {
 
 }  // namespace
 
-Histories::Histories(const NodeOptions& options, SharedCore& core, Watches& watches)
-    : options_(options), core_(core), watches_(watches) {}
+Histories::Histories(const NodeOptions& options, SharedCore& core, LogQueue& log)
+    : options_(options), core_(core), log_(log) {}
 
 // ---- The archive ----
 
@@ -69,10 +69,10 @@ Status Histories::take_up(std::vector<StoredSpace>& stored, bool in_doubt) {
                                           static_cast<std::uint64_t>(std::time(nullptr)));
   if (!moved) return moved.error();
   for (StoredSpace& space : stored) space.history = false;
-  watches_.log({log_error, "history_set_aside",
-                "the history files are inconsistent (" + damage.to_string() + "); moved to " +
-                    *moved +
-                    "; the state is intact, and the history will be fetched from other members"});
+  log_.write({log_error, "history_set_aside",
+              "the history files are inconsistent (" + damage.to_string() + "); moved to " +
+                  *moved +
+                  "; the state is intact, and the history will be fetched from other members"});
   return {};
 }
 
@@ -114,7 +114,7 @@ history::Upkeep::Node Histories::node() {
     core->checkpoint(space, whole);
     core.publish(false);
   };
-  node.log = [this](const LogEntry& entry) { watches_.log(entry); };
+  node.log = [this](const LogEntry& entry) { log_.write(entry); };
   return node;
 }
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "engine/monitoring/log_queue.h"
 #include "engine/shared_core.h"
-#include "engine/watches.h"
 #include "history/archive/archive.h"
 #include "history/upkeep/upkeep.h"
 #include "rejoin/node/options.h"
@@ -20,7 +20,7 @@ namespace rejoin::node {
 // Thread-safe.
 class Histories {
  public:
-  Histories(const NodeOptions& options, SharedCore& core, Watches& watches);
+  Histories(const NodeOptions& options, SharedCore& core, LogQueue& log);
 
   // The archive that is there goes on with what the storage gave back, and says in `stored` how
   // much is kept of each. `in_doubt`: they may not fit each other.
@@ -50,7 +50,7 @@ class Histories {
 
   const NodeOptions& options_;
   SharedCore& core_;
-  Watches& watches_;
+  LogQueue& log_;
 
   mutable std::mutex mutex_;
   std::shared_ptr<history::Archive> archive_;

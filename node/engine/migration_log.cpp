@@ -16,7 +16,7 @@ void MigrationLog::operator()(SqliteOptions::MigrationStep step, std::size_t cel
   std::string text = is_indexing ? "step 2 of 2, indexed " : "step 1 of 2, converted ";
   text += std::to_string(done);
   if (is_indexing && converted_ >= done) text += " of " + std::to_string(converted_);
-  watches_->log({log_info, "store_migrating", "migrating the store: " + text + " cells"});
+  log_->write({log_info, "store_migrating", "migrating the store: " + text + " cells"});
 }
 
 }  // namespace rejoin::node

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <cstddef>
 
-#include "engine/watches.h"
+#include "engine/monitoring/log_queue.h"
 #include "rejoin/node/sqlite_storage.h"
 
 namespace rejoin::node {
@@ -12,11 +12,11 @@ namespace rejoin::node {
 // For SqliteOptions::on_migration. Logs at the start of each step, and then every few seconds.
 class MigrationLog {
  public:
-  explicit MigrationLog(Watches& watches) : watches_(&watches) {}
+  explicit MigrationLog(LogQueue& log) : log_(&log) {}
   void operator()(SqliteOptions::MigrationStep step, std::size_t cells);
 
  private:
-  Watches* watches_;
+  LogQueue* log_;
   std::size_t converted_ = 0;
   std::size_t indexed_ = 0;
   std::chrono::steady_clock::time_point next_at_;

@@ -4,11 +4,11 @@
 #include <future>
 #include <utility>
 
+#include "engine/callbacks/waits.h"
 #include "engine/fleet/device_keys.h"
 #include "engine/fleet/enrolment.h"
 #include "engine/monitoring/log.h"
 #include "engine/node_stopped.h"
-#include "engine/waits.h"
 #include "platform/spare_memory.h"
 #include "rejoin/node/key_file.h"
 #include "rejoin/transport/blocked_signals.h"
@@ -69,8 +69,8 @@ Result<transport::ZmqOptions> keys_of(const NodeOptions& options) {
 }
 
 NetworkThread::NetworkThread(const NodeOptions& options, SharedCore& core, Contacts& contacts,
-                             Watches& watches, MemoryBound& memory)
-    : options_(options), core_(core), contacts_(contacts), watches_(watches), memory_(memory) {}
+                             LogQueue& log, MemoryBound& memory)
+    : options_(options), core_(core), contacts_(contacts), log_(log), memory_(memory) {}
 
 Status NetworkThread::open_transport() {
   auto zmq = keys_of(options_);
@@ -90,10 +90,10 @@ Status NetworkThread::open_transport() {
   transport_ = std::move(*transport);
   listen_endpoint_ = transport_->listen_endpoint();
   if (options_.key_file.empty() && is_open_to_others(listen_endpoint_)) {
-    watches_.log({log_warn, "unprotected",
-                  "anyone who can reach " + listen_endpoint_ +
-                      " can read and write all spaces because key_file is not set (see "
-                      "docs/reference/configuration.md)"});
+    log_.write({log_warn, "unprotected",
+                "anyone who can reach " + listen_endpoint_ +
+                    " can read and write all spaces because key_file is not set (see "
+                    "docs/reference/configuration.md)"});
   }
   return {};
 }
@@ -212,8 +212,8 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
   if (looks_around) look_around();
   keep_badge(badge);
   if (const Status set = has_other_keys ? update_keys() : Status(); !set) {
-    watches_.log({log_error, "keys_unchecked",
-                  "cannot update the keys of devices: " + set.error().to_string()});
+    log_.write({log_error, "keys_unchecked",
+                "cannot update the keys of devices: " + set.error().to_string()});
   }
   for (const Dial& wanted : dials) dial(wanted);
   for (const Send& send : std::exchange(enrolment_answers_, {}))
@@ -275,21 +275,21 @@ void NetworkThread::keep_badge(const std::optional<Badge>& badge) {
   kept_badge_ = badge;
   if (options_.directory.empty()) return;
   if (auto saved = save_badge(options_.directory, *badge); !saved) {
-    watches_.log({log_warn, "badge_not_kept", saved.error().to_string()});
+    log_.write({log_warn, "badge_not_kept", saved.error().to_string()});
   }
 }
 
 void NetworkThread::keep_clock_record(const std::optional<ClockRecord>& record) {
   if (!record || options_.directory.empty()) return;
   if (auto saved = save_clock_record(options_.directory, *record); !saved) {
-    watches_.log({log_warn, "clock_not_saved", saved.error().to_string()});
+    log_.write({log_warn, "clock_not_saved", saved.error().to_string()});
   }
 }
 
 void NetworkThread::keep_known_peers(const std::optional<std::string>& text) {
   if (!text || options_.directory.empty()) return;
   if (auto saved = KnownPeers::save(options_.directory, *text); !saved) {
-    watches_.log({log_warn, "peers_not_kept", saved.error().to_string()});
+    log_.write({log_warn, "peers_not_kept", saved.error().to_string()});
   }
 }
 
@@ -305,9 +305,9 @@ void NetworkThread::dial(const Dial& dial) {
   if (endpoint.empty()) endpoint = configured->second;
   if (siblings_.contains(dial.peer)) endpoint = endpoint_of_contact(dial.endpoint);
   if (auto dialled = transport_->dial(dial.peer, endpoint); !dialled) {
-    watches_.log({log_warn, "dial_failed",
-                  "cannot connect to " + dial.peer + ": " + dialled.error().to_string(), "",
-                  dial.peer});
+    log_.write({log_warn, "dial_failed",
+                "cannot connect to " + dial.peer + ": " + dialled.error().to_string(), "",
+                dial.peer});
   }
 }
 

@@ -18,10 +18,10 @@
 #include <vector>
 
 #include "engine/device/memory_bound.h"
+#include "engine/monitoring/log_queue.h"
 #include "engine/peers/contacts.h"
 #include "engine/peers/discovery.h"
 #include "engine/shared_core.h"
-#include "engine/watches.h"
 #include "platform/spare_memory.h"
 #include "rejoin/node/core.h"
 #include "rejoin/node/options.h"
@@ -45,7 +45,7 @@ class NetworkThread {
   using TakeHistory = std::function<void(Core&, std::vector<HistoryMessage>)>;
 
   // `options` are those of the node; who its peers are may change on this thread.
-  NetworkThread(const NodeOptions& options, SharedCore& core, Contacts& contacts, Watches& watches,
+  NetworkThread(const NodeOptions& options, SharedCore& core, Contacts& contacts, LogQueue& log,
                 MemoryBound& memory);
   ~NetworkThread() { end(); }
   NetworkThread(const NetworkThread&) = delete;
@@ -102,7 +102,7 @@ class NetworkThread {
   const NodeOptions& options_;
   SharedCore& core_;
   Contacts& contacts_;
-  Watches& watches_;
+  LogQueue& log_;
   MemoryBound& memory_;
   TakeHistory take_history_;
   std::string listen_endpoint_;
@@ -137,7 +137,7 @@ class NetworkThread {
   std::deque<std::function<void()>> requests_;
   bool requests_closed_ = false;
 
-  Discovery discovery_{options_, watches_, [this] { wake(); }};  // ends before what wake() uses
+  Discovery discovery_{options_, log_, [this] { wake(); }};  // ends before what wake() uses
   std::thread thread_;
 };
 

@@ -42,7 +42,9 @@ Status NodeHandle::repair_space(const std::string& name, const std::string& peer
   return runtime_->repair_space(name, peer, timeout);
 }
 
-std::string NodeHandle::listen_endpoint() const { return runtime_->network().listen_endpoint(); }
+std::string NodeHandle::listen_endpoint() const {
+  return runtime_.without_lock().network().listen_endpoint();
+}
 
 std::vector<MemberStatus> NodeHandle::all_members() const {
   return runtime_->core().ask(&Core::members);
@@ -87,14 +89,22 @@ Status NodeHandle::revoke_device(const std::string& name, const std::string& aut
 void NodeHandle::set_link(const std::string& peer, bool up) {
   runtime_->network().set_link(peer, up);
 }
-const std::string& NodeHandle::name() const { return runtime_->options().name; }
-const std::string& NodeHandle::directory() const { return runtime_->options().directory; }
-const std::string& NodeHandle::admin_socket() const { return runtime_->options().admin_socket; }
+const std::string& NodeHandle::name() const { return runtime_.without_lock().options().name; }
+const std::string& NodeHandle::directory() const {
+  return runtime_.without_lock().options().directory;
+}
+const std::string& NodeHandle::admin_socket() const {
+  return runtime_.without_lock().options().admin_socket;
+}
 std::vector<SpaceStatus> NodeHandle::status() const { return runtime_->status(); }
 CoreCounters NodeHandle::counters() const { return runtime_->core().ask(&Core::counters); }
-transport::TrafficCounters NodeHandle::traffic() const { return runtime_->network().traffic(); }
-std::string NodeHandle::set_aside_store() const { return runtime_->set_aside_store(); }
-std::string NodeHandle::storage_error() const { return runtime_->disk().error(); }
+transport::TrafficCounters NodeHandle::traffic() const {
+  return runtime_.without_lock().network().traffic();
+}
+std::string NodeHandle::set_aside_store() const {
+  return runtime_.without_lock().set_aside_store();
+}
+std::string NodeHandle::storage_error() const { return runtime_.without_lock().disk().error(); }
 std::string NodeHandle::metrics() const { return metrics_text(*runtime_); }
 std::vector<std::string> NodeHandle::health() const { return flaws_of(*runtime_); }
 bool NodeHandle::responds(std::chrono::milliseconds within) const {
@@ -114,7 +124,7 @@ bool NodeHandle::is_ready() const {
          !runtime_->fills().delays_readiness(*core);
 }
 
-StorageStatus NodeHandle::storage_status() const { return runtime_->disk().status(); }
+StorageStatus NodeHandle::storage_status() const { return runtime_.without_lock().disk().status(); }
 
 NetworkStatus NodeHandle::network_status() const {
   const SharedCore& core = runtime_->core();
@@ -132,7 +142,7 @@ NetworkStatus NodeHandle::network_status() const {
 }
 
 std::vector<MemberChange> NodeHandle::member_changes() const {
-  return runtime_->member_changes().last();
+  return runtime_.without_lock().member_changes().last();
 }
 
 }  // namespace rejoin::node

@@ -10,6 +10,7 @@
 #include "engine/node_stopped.h"
 #include "rejoin/crdt/defaults.h"
 #include "rejoin/crdt/expiry.h"
+#include "rejoin/crdt/hosting.h"
 
 namespace rejoin::node {
 namespace {
@@ -78,7 +79,6 @@ Result<Committed> Runtime::transact(const std::string& space, const std::string&
   if (core.is_closing()) return node_stopped();
   const std::optional<SpaceOptions> options = core->space_options(space);
   if (!options) return space_not_open(*core, space);
-  const SharedCore::CallersCode inside(core_);
   auto committed = commit_for_caller(core, space, author, note, write);
   if (!committed || !committed->event) return committed;
   // A durable commit leaves when it has been written; the disk thread wakes the network then.
@@ -180,13 +180,18 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
 }
 
 Status Runtime::read(const std::string& space, const std::function<void(const Document&)>& look) {
+  const auto show = [&](const Core& core, const Document& document) {
+    const Holding lock(&core_);
+    const ViewScope views(document.root());
+    const CacheLookups::Lookup lookup(cache_lookups_, core);
+    look(document);
+  };
   {
     const auto core = core_.read();
     if (!core->has_space(space)) return space_not_open(*core, space);
     const Document& document = core->document(space);
     if (!has_evicted(document) && !is_behind_time(document)) {
-      const SharedCore::CallersCode inside(core_);
-      look(document);
+      show(*core, document);
       return {};
     }
   }
@@ -197,10 +202,7 @@ Status Runtime::read(const std::string& space, const std::function<void(const Do
     core.publish(true);
   }
   if (!core->has_space(space)) return space_not_open(*core, space);
-  Status loaded = catch_load_error([&] {
-    const SharedCore::CallersCode inside(core_);
-    look(core->document(space));
-  });
+  Status loaded = catch_load_error([&] { show(*core, core->document(space)); });
   core->trim_cache();
   return loaded;
 }
@@ -244,30 +246,13 @@ Status Runtime::wait(const std::string& space, const WaitCondition& condition,
       [&] { return how_far(*core_.read(), space, condition, time_now(), disk_.error()); });
 }
 
-std::function<void()> Runtime::async_wait(const std::string& space, WaitCondition condition,
-                                          Waits::Done done) {
-  end_sync_window_for(space, condition);
-  auto test = [space, condition = std::move(condition)](const Core& core) {
-    return holds(core, space, condition);
-  };
-  const std::uint64_t id = waits_.add(*core_.read(), space, std::move(test), std::move(done));
-  return [self = shared_from_this(), space, id] { self->waits_.remove(space, id); };
-}
-
-std::uint64_t Runtime::watch(const std::string& space, NamedPath path,
-                             Watches::Callback on_change) {
-  const auto core = core_.move();
-  core->track_changes(space, true);
-  return watches_.add(space, std::move(path), std::move(on_change));
-}
-
-void Runtime::unwatch(std::uint64_t id) {
-  const std::string space = watches_.remove(id);
-  if (space.empty()) return;
-  const auto core = core_.move();
-  if (observed_.contains(space)) return;
-  if (!watches_.is_watched(space) && !attachments_.follows(space))
-    core->track_changes(space, false);
+Status Runtime::check(const std::string& space, const WaitCondition& condition) {
+  const auto core = core_.read();
+  if (holds(*core, space, condition)) return {};
+  if (core.is_closing()) return node_stopped(space);
+  if (!core->has_space(space)) return space_not_open(*core, space);
+  return make_error(ErrorCode::timeout, how_far(*core, space, condition, time_now(), disk_.error()),
+                    space);
 }
 
 // ---- After every move of the core ----
@@ -342,7 +327,7 @@ void Runtime::take_notices(const SharedCore::Mover& core) {
       default:
         break;
     }
-    watches_.log(log_entry(notice));
+    log_.write(log_entry(notice));
   }
 }
 
@@ -361,7 +346,7 @@ void Runtime::tell_observer(const SharedCore::Mover& core, const std::string& sp
 
 void Runtime::log_load_failure(const std::string& space, const Status& loaded) {
   if (loaded) return;
-  watches_.log(
+  log_.write(
       {log_error, "load_failed", "cannot load stored data: " + loaded.error().message, space});
 }
 
@@ -371,8 +356,8 @@ void Runtime::note_opened(const std::string& space) {
       options_.carried, [&](const SpacePattern& one) { return matches(one.pattern, space); });
   if (wanted == options_.carried.end() || !wanted->history.is_kept()) return;
   if (auto kept = histories_.keep(space, wanted->history, Clock()); !kept) {
-    watches_.log({log_error, "history_refused",
-                  "cannot keep the history of " + space + ": " + kept.error().to_string(), space});
+    log_.write({log_error, "history_refused",
+                "cannot keep the history of " + space + ": " + kept.error().to_string(), space});
   } else {
     histories_.look_again();
   }
@@ -391,15 +376,15 @@ bool Runtime::answer_requests(const SharedCore::Mover& core) {
   for (const RightsAnswers::Answer& answer : answers) {
     const std::string where = answer.counter.to_string() + " in " + answer.space;
     if (answer.committed) {
-      watches_.log({log_debug, "rights_given",
-                    "transferred " + std::to_string(answer.given) + " rights of " + where,
-                    answer.space});
+      log_.write({log_debug, "rights_given",
+                  "transferred " + std::to_string(answer.given) + " rights of " + where,
+                  answer.space});
       any = true;
     } else {
-      watches_.log({log_warn, "rights_wait",
-                    "requests for rights of " + where +
-                        " are pending: " + answer.committed.error().to_string(),
-                    answer.space});
+      log_.write({log_warn, "rights_wait",
+                  "requests for rights of " + where +
+                      " are pending: " + answer.committed.error().to_string(),
+                  answer.space});
     }
   }
   return any;

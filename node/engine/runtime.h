@@ -2,6 +2,7 @@
 //
 //   runtime_start.cpp   how a node starts and stops
 //   runtime.cpp         what callers ask of a space, and what follows each move of the core
+//   runtime_callbacks.cpp  watches and asynchronous waits
 //   runtime_erasing.cpp erasure requests
 //   runtime_paging.cpp  loading ahead of reads and transactions
 //   runtime_spaces.cpp  closing, repairing, dropping and deleting a space
@@ -10,11 +11,12 @@
 //   disk_thread.h       writes one batch after the other, with no lock held
 //   load_thread.h       reads the cells that peers' events need, with no lock held
 //   attachments/        the attachment protocol on this node
+//   callbacks/          the threads that run the application's callbacks, and what triggers them
 //   device/             little memory, a clock that is not set, a sync window
 //   fleet/              enrolment, and the keys of devices
 //   peers/              whom the node ought to hear, and changing that
 //
-// Other threads: one calls watchers and writes the log (watches.h), and two maintain histories and
+// Other threads: one writes the log (monitoring/log_queue.h), and two maintain histories and
 // erasures. Callers run transactions and reads themselves, under the core's lock.
 #pragma once
 
@@ -32,22 +34,27 @@
 #include "base/backup_schedule.h"
 #include "base/space_observer.h"
 #include "engine/attachments/node_attachments.h"
+#include "engine/callbacks/callback_threads.h"
+#include "engine/callbacks/waits.h"
+#include "engine/callbacks/watches.h"
 #include "engine/device/memory_bound.h"
 #include "engine/disk_thread.h"
 #include "engine/histories.h"
 #include "engine/load_thread.h"
+#include "engine/monitoring/cache_lookups.h"
 #include "engine/monitoring/fills.h"
 #include "engine/monitoring/health.h"
+#include "engine/monitoring/log_queue.h"
 #include "engine/monitoring/member_changes.h"
 #include "engine/monitoring/readiness.h"
 #include "engine/network_thread.h"
 #include "engine/peers/contacts.h"
 #include "engine/peers/peer_changes.h"
 #include "engine/shared_core.h"
-#include "engine/waits.h"
-#include "engine/watches.h"
 #include "history/erasing/erasing.h"
+#include "platform/forks.h"
 #include "rejoin/node/core.h"
+#include "rejoin/node/node_handle.h"
 #include "rejoin/node/options.h"
 #include "rejoin/node/rights.h"
 
@@ -73,8 +80,9 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // Writes what is not durable yet, ends all threads and waits. Again: nothing. `stop_clients` is
   // called when all waits have ended, while the directory is still locked.
   void stop(const std::function<void()>& stop_clients = [] {});
+  bool is_in_forked_child() const { return platform::fork_depth() != fork_depth_; }
   StopProgress hand_over();  // Core::hand_over
-  void log(LogEntry entry) { watches_.log(std::move(entry)); }
+  void log(LogEntry entry) { log_.write(std::move(entry)); }
 
   // ---- Spaces, as Space has it ----
   Status open_space(const std::string& name, SpaceOptions options);
@@ -98,11 +106,13 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Status load(const std::string& space, std::span<const Path> paths, bool may_wait);
   Status wait(const std::string& space, const WaitCondition& condition,
               std::chrono::milliseconds timeout);
-  // Returns the function that cancels the wait.
-  std::function<void()> async_wait(const std::string& space, WaitCondition condition,
-                                   Waits::Done done);
-  std::uint64_t watch(const std::string& space, NamedPath path, Watches::Callback on_change);
-  void unwatch(std::uint64_t id);
+  Status check(const std::string& space, const WaitCondition& condition);
+
+  using Cancel = std::function<void()>;  // keeps the runtime alive
+  Cancel async_wait(const std::string& space, WaitCondition condition, Waits::Done done);
+  Cancel wait_then(const std::string& space, const WaitCondition& condition,
+                   std::chrono::milliseconds timeout, std::function<void(Status)> done);
+  Cancel watch(const std::string& space, NamedPath path, Watches::OnChange on_change);
 
   struct EraseCommit {
     Committed committed;
@@ -131,6 +141,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // ---- The node ----
   const NodeOptions& options() const { return options_; }
   const SharedCore& core() const { return core_; }
+  CallbackThreads& callbacks() { return callbacks_; }
+  const CacheLookups& cache_lookups() const { return cache_lookups_; }
   NetworkThread& network() { return network_; }
   Readiness& readiness() { return readiness_; }
   Fills& fills() { return fills_; }
@@ -163,6 +175,12 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
  private:
   Runtime(NodeOptions options, DecrementCheck check_decrement);
   Status start();
+  void stop_step(bool& is_done, const std::function<void()>& step);
+  void stop_engine(const std::function<void()>& stop_clients);
+  void close_files();
+  Cancel cancellation(std::function<void(Runtime&)> cancel);
+  std::uint64_t add_wait(const std::string& space, WaitCondition condition, Waits::Done done);
+  void log_exception(const CallbackThreads::Label& callback, const std::string& what);
   Result<std::unique_ptr<SqliteStorage>> open_store();
   // Writes to a system space, and returns when that is durable and the transport has its keys.
   Status record(const std::string& space, const std::function<Status(Core&)>& write);
@@ -197,21 +215,25 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
 
   NodeOptions options_;  // who the peers are may change (PeerChanges)
   std::string set_aside_store_;
+  const std::uint64_t fork_depth_ = platform::fork_depth();
+  LogQueue log_;
+  CallbackThreads callbacks_;
   Waits waits_;
-  Watches watches_;
+  Watches watches_{callbacks_};
+  CacheLookups cache_lookups_;
   LagAges lag_ages_;
   Readiness readiness_{options_};
   MemberChanges member_changes_;
-  MemoryBound memory_{options_.memory_max, watches_};
+  MemoryBound memory_{options_.memory_max, log_};
   SharedCore core_;
   Contacts contacts_;
   Histories histories_;
-  NodeAttachments attachments_{options_, core_, histories_, watches_};
+  NodeAttachments attachments_{options_, core_, histories_, log_};
   DiskThread disk_;
   LoadThread loads_{core_};
   NetworkThread network_;
   PeerChanges peer_changes_;
-  Fills fills_{options_, core_, network_.discovery(), watches_};
+  Fills fills_{options_, core_, network_.discovery(), log_};
   ListenerReport listener_report_;
   const DecrementCheck check_decrement_;
   std::shared_ptr<SpaceObserver> observer_;  // may be null
@@ -232,8 +254,9 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   std::atomic<bool> just_started_{false};
   bool has_unsent_commits_ = false;  // of spaces that are not durable; under the core's lock
 
-  std::mutex stop_mutex_;  // one stop() at a time
-  bool stopped_ = false;
+  std::mutex stop_mutex_;
+  bool is_engine_stopped_ = false;
+  bool are_files_closed_ = false;
 };
 
 }  // namespace rejoin::node

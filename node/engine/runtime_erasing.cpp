@@ -76,7 +76,7 @@ void Runtime::begin_erasing() {
         });
     return committed ? Status() : Status(committed.error());
   };
-  node.log = [this](const LogEntry& entry) { watches_.log(entry); };
+  node.log = [this](const LogEntry& entry) { log_.write(entry); };
   node.done_before = std::move(erased_before_);
   erasing_ = std::make_unique<Erasing>(options_.name, options_.directory, std::move(node));
 }

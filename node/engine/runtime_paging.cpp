@@ -11,6 +11,7 @@ Status Runtime::load(const std::string& space, std::span<const Path> paths, bool
       if (core.is_closing() || !core->has_space(space)) return {};
       const Document& document = core->document(space);
       core->trim_cache();
+      const CacheLookups::Lookup lookup(cache_lookups_, *core, CacheLookups::Count::misses_only);
       do {
         if (round > 0) {
           const Result<bool> needs_more = prefetch.install(document);

@@ -71,10 +71,10 @@ void Runtime::take_removed(const SharedCore::Mover& core) {
   for (const RemovedSpace& space : core->take_removed()) {
     if (space.was_durable) still_stored_.insert(space.name);
     if (space.is_deleted) {
-      watches_.log({log_info, "space_deleted", "deleted the space " + space.name, space.name});
+      log_.write({log_info, "space_deleted", "deleted the space " + space.name, space.name});
     } else {
-      watches_.log({log_info, "space_dropped", "dropped the local copy of the space " + space.name,
-                    space.name});
+      log_.write({log_info, "space_dropped", "dropped the local copy of the space " + space.name,
+                  space.name});
     }
     memory_.note_removal(space.name);
     fills_.removed(space.name);

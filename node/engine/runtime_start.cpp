@@ -20,6 +20,8 @@
 namespace rejoin::node {
 namespace {
 
+constexpr std::size_t callback_threads_max = 256;
+
 std::uint64_t random_word(std::random_device& device) {
   return std::uint64_t{device()} << 32 | device();
 }
@@ -63,12 +65,13 @@ Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options, DecrementChe
 
 Runtime::Runtime(NodeOptions options, DecrementCheck check_decrement)
     : options_(std::move(options)),
-      watches_(OperatorLog(options_.name, options_.log_level, options_.log_format)),
+      log_(options_),
+      callbacks_(callback_threads_max, "callbacks", std::bind_front(&Runtime::log_exception, this)),
       core_(options_of_process(options_),
             [this](const SharedCore::Mover& core, bool send_soon) { publish(core, send_soon); }),
-      contacts_(options_, watches_),
-      histories_(options_, core_, watches_),
-      disk_(options_.directory, watches_,
+      contacts_(options_, log_),
+      histories_(options_, core_, log_),
+      disk_(options_.directory, log_,
             {.archive = [this] { return histories_.archive(); },
              .events_missing = [this] { histories_.look_again(); },
              .written =
@@ -78,25 +81,26 @@ Runtime::Runtime(NodeOptions options, DecrementCheck check_decrement)
                    if (outcome) note_written(core);
                    core.publish(true);
                  }}),
-      network_(options_, core_, contacts_, watches_, memory_),
-      peer_changes_(options_, core_, contacts_, network_, watches_),
-      check_decrement_(check_decrement) {}
+      network_(options_, core_, contacts_, log_, memory_),
+      peer_changes_(options_, core_, contacts_, network_, log_),
+      check_decrement_(check_decrement) {
+  options_.on_log = nullptr;  // it may hold a handle, so only the log keeps it, until stop()
+}
 
 Runtime::~Runtime() { stop(); }
 
 Status Runtime::start() {
-  watches_.start();  // a migration logs its progress
   for (const std::string& warning : options_.warnings) {
-    watches_.log({log_warn, "config_adjusted", warning});
+    log_.write({log_warn, "config_adjusted", warning});
   }
   // The store comes first: its lock keeps a second process from this directory.
   auto store = open_store();
   if (!store) return store.error();
   for (const SpaceConfig& space : options_.spaces) {
     if (core_.ask(&Core::is_deleted, space.name)) {
-      watches_.log({log_warn, "space_deleted",
-                    "the space " + space.name + " was deleted; remove it from the configuration",
-                    space.name});
+      log_.write({log_warn, "space_deleted",
+                  "the space " + space.name + " was deleted; remove it from the configuration",
+                  space.name});
       continue;
     }
     if (auto opened = open_space(space.name, SpaceOptions{space.durable, space.history}); !opened) {
@@ -119,7 +123,7 @@ Status Runtime::start() {
   if (auto opened = network_.open_transport(); !opened) return opened;
 
   if (const Now now = time_now(); is_clock_unset(now)) {
-    watches_.log({log_warn, "clock_unset", unset_clock_text(now)});
+    log_.write({log_warn, "clock_unset", unset_clock_text(now)});
   }
   if (*store) disk_.start(*std::move(store));
   {
@@ -150,7 +154,7 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
   sqlite.directory = options_.directory;
   sqlite.without_spoiled_commits = options_.set_aside_damaged_store;
   sqlite.has_sync_window = options_.sync_every.count() > 0;
-  sqlite.on_migration = MigrationLog(watches_);
+  sqlite.on_migration = MigrationLog(log_);
   fit_to_memory(options_.memory_max, sqlite);
 
   const CellCache limits = core_.ask(&Core::options).cache;
@@ -173,32 +177,31 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
     auto moved = set_aside(options_.directory, static_cast<std::uint64_t>(std::time(nullptr)));
     if (!moved) return moved.error();
     set_aside_store_ = *moved;
-    watches_.log({log_error, "store_set_aside",
-                  "the store is damaged (" + damage.to_string() + "); moved to " + *moved +
-                      "; starting empty with new replica ids and resynchronizing from peers"});
+    log_.write({log_error, "store_set_aside",
+                "the store is damaged (" + damage.to_string() + "); moved to " + *moved +
+                    "; starting empty with new replica ids and resynchronizing from peers"});
     outcome = open_and_load();
   }
   if (!outcome) return outcome.error();
   if (store->migrated_from() != 0) {
-    watches_.log({log_info, "store_migrated",
-                  "migrated the store from format " + std::to_string(store->migrated_from()) +
-                      "; to return to the previous release, first run `rejoin node --downgrade "
-                      "--store-format " +
-                      std::to_string(std::clamp<std::int64_t>(store->migrated_from(), 2, 3)) +
-                      "`"});
+    log_.write({log_info, "store_migrated",
+                "migrated the store from format " + std::to_string(store->migrated_from()) +
+                    "; to return to the previous release, first run `rejoin node --downgrade "
+                    "--store-format " +
+                    std::to_string(std::clamp<std::int64_t>(store->migrated_from(), 2, 3)) + "`"});
   }
   const std::string doubt = store->doubt();
   if (!doubt.empty()) {
-    watches_.log({log_warn, "store_in_doubt",
-                  "the last writes before this start may be missing from " + options_.directory +
-                      ": " + doubt +
-                      ". Continuing with the stored data under new replica ids; writes that "
-                      "reached other nodes will be recovered from them"});
+    log_.write({log_warn, "store_in_doubt",
+                "the last writes before this start may be missing from " + options_.directory +
+                    ": " + doubt +
+                    ". Continuing with the stored data under new replica ids; writes that "
+                    "reached other nodes will be recovered from them"});
   }
   if (others_can_enter(options_.directory)) {
-    watches_.log({log_warn, "directory_open",
-                  "other users can read " + options_.directory +
-                      ", which this user does not own; its owner should run chmod 700 on it"});
+    log_.write({log_warn, "directory_open",
+                "other users can read " + options_.directory +
+                    ", which this user does not own; its owner should run chmod 700 on it"});
   }
 
   if (auto taken = histories_.take_up(stored, !doubt.empty()); !taken) return taken.error();
@@ -231,9 +234,22 @@ StopProgress Runtime::hand_over() {
   return progress;
 }
 
+// A callback may call this while another thread does, so no lock is held while callbacks are
+// awaited.
 void Runtime::stop(const std::function<void()>& stop_clients) {
+  stop_step(is_engine_stopped_, [&] { stop_engine(stop_clients); });
+  callbacks_.stop();
+  watches_.close();
+  stop_step(are_files_closed_, [&] { close_files(); });
+  log_.stop();
+}
+
+void Runtime::stop_step(bool& is_done, const std::function<void()>& step) {
   const std::lock_guard only_one(stop_mutex_);
-  if (std::exchange(stopped_, true)) return;
+  if (!std::exchange(is_done, true)) step();
+}
+
+void Runtime::stop_engine(const std::function<void()>& stop_clients) {
   if (backups_) backups_->stop();
   {
     const auto core = core_.move();
@@ -251,10 +267,11 @@ void Runtime::stop(const std::function<void()>& stop_clients) {
   waits_.close();
   histories_.end_waits();
   stop_clients();
-  watches_.stop();
+}
+
+void Runtime::close_files() {
   network_.close_transport();
   disk_.close();
-  watches_.stop();  // writes what closing the store has logged
   histories_.close();
 }
 

@@ -1,25 +1,21 @@
 #include "engine/shared_core.h"
 
-#include <algorithm>
-#include <cstdint>
-#include <cstdio>
-#include <cstdlib>
 #include <utility>
 
 namespace rejoin::node {
 namespace {
 
-// The node whose lock this thread holds while it runs a caller's code.
-thread_local const SharedCore* inside = nullptr;
-
-void end_if_inside(const SharedCore* core) {
-  if (inside != core) return;
-  std::fputs(
-      "rejoin: the callback passed to transact() or read() called the same node, which would "
-      "deadlock. Use the Transaction or Document passed to the callback, and call the node before "
-      "or after it.\n",
-      stderr);
-  std::abort();
+// Takes the lock of `core`, or aborts if the application's callbacks have formed a deadlock.
+template <class Lock>
+void acquire(Lock& lock, const SharedCore& core) {
+  if (!Holding::is_any_held()) return lock.lock();
+  core.require_not_held();
+  if (lock.try_lock()) return;
+  const Blocking blocking(&core);
+  REJOIN_REQUIRE(!blocking.is_deadlock(),
+                 "callbacks of two nodes wait for each other; do not use another node inside a "
+                 "callback of transact() or read()");
+  lock.lock();
 }
 
 }  // namespace
@@ -27,19 +23,25 @@ void end_if_inside(const SharedCore* core) {
 SharedCore::SharedCore(CoreOptions options, Publish publish)
     : core_(std::move(options), time_now()), publish_(std::move(publish)) {}
 
-SharedCore::Reader SharedCore::read() const {
-  end_if_inside(this);
-  return Reader(*this);
+SharedCore::Reader::Reader(const SharedCore& shared)
+    : lock_(shared.mutex_, std::defer_lock), shared_(shared) {
+  acquire(lock_, shared);
 }
 
-SharedCore::Mover SharedCore::move() {
-  end_if_inside(this);
-  return Mover(*this);
+SharedCore::Mover::Mover(SharedCore& shared)
+    : lock_(shared.mutex_, std::defer_lock), shared_(shared) {
+  acquire(lock_, shared);
 }
 
-SharedCore::CallersCode::CallersCode(const SharedCore& core)
-    : before_(std::exchange(inside, &core)) {}
+SharedCore::Reader SharedCore::read() const { return Reader(*this); }
 
-SharedCore::CallersCode::~CallersCode() { inside = before_; }
+SharedCore::Mover SharedCore::move() { return Mover(*this); }
+
+void SharedCore::require_not_held() const {
+  REJOIN_REQUIRE(!Holding::is_held(this),
+                 "the callback passed to transact(), read() or async_wait() called the same node, "
+                 "which would deadlock. Use the callback's argument, and call the node before or "
+                 "after it.");
+}
 
 }  // namespace rejoin::node

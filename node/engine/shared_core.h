@@ -7,6 +7,7 @@
 #include <shared_mutex>
 
 #include "base/time_now.h"
+#include "engine/callbacks/deadlock_detection.h"
 #include "engine/fair_mutex.h"
 #include "rejoin/node/core.h"
 
@@ -33,7 +34,7 @@ class SharedCore {
 
    private:
     friend SharedCore;
-    explicit Reader(const SharedCore& shared) : lock_(shared.mutex_), shared_(shared) {}
+    explicit Reader(const SharedCore& shared);
 
     std::shared_lock<FairSharedMutex> lock_;
     const SharedCore& shared_;
@@ -52,7 +53,7 @@ class SharedCore {
 
    private:
     friend SharedCore;
-    explicit Mover(SharedCore& shared) : lock_(shared.mutex_), shared_(shared) {}
+    explicit Mover(SharedCore& shared);
 
     std::unique_lock<FairSharedMutex> lock_;
     SharedCore& shared_;
@@ -66,21 +67,12 @@ class SharedCore {
     const Reader core = read();
     return std::invoke(question, *core, arguments...);
   }
-  // For code that runs while its thread has the lock (CallersCode).
+  // For code that runs while its thread has the lock.
   const Core& locked() const { return core_; }
 
-  // While this lives, its thread runs a caller's code with the lock held. A call back into the same
-  // node from there would wait for itself for ever: it ends the process and says why.
-  class CallersCode {
-   public:
-    explicit CallersCode(const SharedCore& core);
-    ~CallersCode();
-    CallersCode(const CallersCode&) = delete;
-    CallersCode& operator=(const CallersCode&) = delete;
-
-   private:
-    const SharedCore* before_;
-  };
+  // The application's code runs under the lock only inside a `Holding` of this object. This aborts
+  // with a message if the calling thread is in such code, where taking the lock would deadlock.
+  void require_not_held() const;
 
  private:
   mutable FairSharedMutex mutex_;

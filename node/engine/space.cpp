@@ -22,8 +22,29 @@ Clock Receipt::writes() const {
   return only;
 }
 
+// A moved-from receipt keeps its dot, and must not report that commit as safe.
+bool Receipt::is_empty() const { return !runtime_ && dot_.sequence == 0; }
+
+AsyncWait Receipt::when(WaitCondition condition, std::chrono::milliseconds timeout) const {
+  if (is_empty()) return AsyncWait(Status());
+  condition.clock = writes();
+  return {runtime_, token_.space(), std::move(condition), timeout};
+}
+
+AsyncWait Receipt::when_durable(std::chrono::milliseconds timeout) const {
+  return when({WaitCondition::Kind::durable}, timeout);
+}
+
+AsyncWait Receipt::when_on_peers(std::size_t count, std::chrono::milliseconds timeout) const {
+  return when({.kind = WaitCondition::Kind::on_peers, .count = count}, timeout);
+}
+
+AsyncWait Receipt::when_on_peer(const std::string& peer, std::chrono::milliseconds timeout) const {
+  return when({.kind = WaitCondition::Kind::on_peer, .peer = peer}, timeout);
+}
+
 Status Receipt::wait_until(WaitCondition condition, std::chrono::milliseconds timeout) const {
-  if (!runtime_) return {};
+  if (is_empty()) return {};
   condition.clock = writes();
   return runtime_->wait(token_.space(), condition, timeout);
 }
@@ -57,6 +78,12 @@ Subscription::~Subscription() { cancel(); }
 void Subscription::cancel() {
   if (cancel_) std::exchange(cancel_, nullptr)();
 }
+
+// ---- Snapshot ----
+
+MapView Snapshot::root() const { return document_.root(); }
+
+CausalToken Snapshot::token() const { return {space_, document_.clock()}; }
 
 // ---- Space ----
 
@@ -101,6 +128,10 @@ void Space::read(const std::function<void(const Document&)>& look) const {
   if (Status read = runtime_->read(name_, look); !read) throw LoadError(read.error());
 }
 
+Status Space::read_or_fail(const std::function<void(const Document&)>& look) const {
+  return runtime_->read(name_, look);
+}
+
 void Space::read(std::span<const Path> paths,
                  const std::function<void(const Document&)>& look) const {
   if (Status loaded = load(paths); !loaded) throw LoadError(loaded.error());
@@ -127,13 +158,25 @@ CausalToken Space::token() const {
   return CausalToken(name_, runtime_->core().read()->document(name_).clock());
 }
 
+Status Space::check_token(const CausalToken& token) const {
+  if (token.space() == name_ || (token.space().empty() && token.clock().empty())) return {};
+  return make_error(
+      ErrorCode::invalid_argument,
+      "the token belongs to space \"" + token.space() + "\"; wait for it in that space", name_);
+}
+
 Status Space::wait_for(const CausalToken& token, std::chrono::milliseconds timeout) const {
-  if (token.space() != name_) {
-    return make_error(
-        ErrorCode::invalid_argument,
-        "the token belongs to space \"" + token.space() + "\"; wait for it in that space", name_);
-  }
+  REJOIN_TRY(check_token(token));
   return wait({.clock = token.clock()}, timeout);
+}
+
+AsyncWait Space::when_reached(const CausalToken& token, std::chrono::milliseconds timeout) const {
+  if (Status own = check_token(token); !own) return AsyncWait(std::move(own));
+  return when({.clock = token.clock()}, timeout);
+}
+
+AsyncWait Space::when(WaitCondition condition, std::chrono::milliseconds timeout) const {
+  return {runtime_, name_, std::move(condition), timeout};
 }
 
 Status Space::wait(const WaitCondition& condition, std::chrono::milliseconds timeout) const {
@@ -141,29 +184,23 @@ Status Space::wait(const WaitCondition& condition, std::chrono::milliseconds tim
 }
 
 Status Space::check(const WaitCondition& condition) const {
-  const auto core = runtime_->core().read();
-  if (holds(*core, name_, condition)) return {};
-  if (core.is_closing()) return node_stopped(name_);
-  if (!core->has_space(name_)) return space_not_open(*core, name_);
-  return make_error(ErrorCode::timeout,
-                    how_far(*core, name_, condition, time_now(), runtime_->disk().error()), name_);
+  return runtime_->check(name_, condition);
 }
 
 Subscription Space::async_wait(WaitCondition condition, std::function<void(bool)> done) const {
+  REJOIN_REQUIRE(done, "async_wait() requires a callback");
   return Subscription(runtime_->async_wait(name_, std::move(condition), std::move(done)));
 }
 
 Subscription Space::watch(const Path& path, std::function<void(const ChangeNotice&)> on_change) {
-  const std::uint64_t id = runtime_->watch(name_, NamedPath(path), std::move(on_change));
-  return Subscription([runtime = runtime_, id] { runtime->unwatch(id); });
+  return Subscription(runtime_->watch(name_, NamedPath::of_any_type(path), std::move(on_change)));
 }
 
 Result<Subscription> Space::watch_text(std::string_view text,
                                        std::function<void(const ChangeNotice&)> on_change) {
   auto path = NamedPath::parse(text);
   if (!path) return path.error();
-  const std::uint64_t id = runtime_->watch(name_, *std::move(path), std::move(on_change));
-  return Subscription([runtime = runtime_, id] { runtime->unwatch(id); });
+  return Subscription(runtime_->watch(name_, *std::move(path), std::move(on_change)));
 }
 
 Result<Space::Erase> Space::erase(const Path& path, CommitOptions options) {

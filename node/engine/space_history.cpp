@@ -113,7 +113,7 @@ bool SpaceHistory::is_backfilling() const { return archive_->is_backfilling(spac
 
 bool SpaceHistory::request_missing(const Error& error) const {
   if (!history::is_due_to_gap(error) || space_.status().peers.empty()) return false;
-  runtime_->histories().ask_again();
+  runtime_.without_lock().histories().ask_again();
   return true;
 }
 
@@ -220,7 +220,7 @@ Result<SpaceHistory::Preview> SpaceHistory::preview_revert(const Dot& event,
   Preview preview;
   for (const Path& path : paths) preview.changes.push_back({path});
   const auto copy_to = [&](std::optional<Excerpt> Preview::Change::*side) {
-    const Document& document = runtime_->core().locked().document(space_.name());
+    const Document& document = runtime_.without_lock().core().locked().document(space_.name());
     for (Preview::Change& change : preview.changes) {
       if (auto excerpt = Excerpt::of(document, change.path)) change.*side = *std::move(excerpt);
     }
@@ -260,6 +260,8 @@ Result<Feed> Space::feed(const Clock& cursor, std::size_t limit,
 Result<std::vector<PastEvent>> Space::history(const Path& path, const HistoryQuery& query) const {
   return run_patiently(*this, *runtime_, [&](auto& past) { return past.history(path, query); });
 }
+
+Result<std::vector<PastEvent>> Space::history(const Path& path) const { return history(path, {}); }
 
 Result<std::vector<Reason>> Space::why(const Path& path) const {
   return run_patiently(*this, *runtime_, [&](auto& past) { return past.why(path); });

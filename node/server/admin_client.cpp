@@ -1,17 +1,14 @@
 #include "rejoin/node/admin_client.h"
 
-#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "platform/unix_socket.h"
 #include "rejoin/crdt/json.h"
+#include "server/io/socket_lines.h"
 #include "server/requests/request_limits.h"
 #include "server/requests/request_texts.h"
 
@@ -88,34 +85,7 @@ Result<nlohmann::json> AdminClient::next() {
 }
 
 Result<std::string> AdminClient::read_line(std::chrono::steady_clock::time_point deadline) {
-  std::size_t searched = 0;
-  char buffer[64 << 10];
-  for (;;) {
-    const std::size_t end = received_.find('\n', searched);
-    if (end != std::string::npos) {
-      std::string line = received_.substr(0, end);
-      received_.erase(0, end + 1);
-      return line;
-    }
-    searched = received_.size();
-
-    const auto left =
-        std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
-    pollfd readable{descriptor_, POLLIN, 0};
-    const int ready = ::poll(
-        &readable, 1,
-        static_cast<int>(std::max<std::int64_t>(0, std::min<std::int64_t>(left.count(), 1 << 30))));
-    if (ready < 0 && errno == EINTR) continue;
-    if (ready == 0 && std::chrono::steady_clock::now() < deadline) continue;
-    if (ready == 0) return make_error(ErrorCode::timeout, "the node did not answer in time");
-    const ssize_t count = ::recv(descriptor_, buffer, sizeof buffer, 0);
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0 && errno != ECONNRESET) {
-      return make_error(ErrorCode::io, std::strerror(errno));
-    }
-    if (count <= 0) return make_error(ErrorCode::closed, "the node closed the admin connection");
-    received_.append(buffer, static_cast<std::size_t>(count));
-  }
+  return read_socket_line(descriptor_, received_, deadline);
 }
 
 }  // namespace rejoin::node

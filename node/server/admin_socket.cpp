@@ -9,21 +9,25 @@ namespace rejoin::node {
 namespace {
 
 constexpr std::chrono::seconds half_request_max{5};
-constexpr std::chrono::seconds send_timeout{10};
+constexpr std::chrono::seconds socket_send_timeout{10};
+constexpr std::chrono::years local_send_timeout{10};
 // Responses to pipelined requests are sent together, and then other connections get their turn.
 constexpr std::chrono::milliseconds turn_max{10};
 
 class AdminConnection {
  public:
-  AdminConnection(Server& server, Connection& connection)
-      : session_{server, connection}, connection_(connection), input_(connection.input()) {}
+  AdminConnection(Server& server, Connection& connection, AdminPeer peer)
+      : session_{server, connection},
+        connection_(connection),
+        input_(connection.input()),
+        peer_(peer) {}
 
   Task<> serve() {
     for (bool goes_on = true; goes_on && !session_.watch;) {
       goes_on = co_await read_line();
       if (goes_on) goes_on = co_await answer_lines();
     }
-    co_await connection_.flush(send_timeout);
+    co_await connection_.flush(send_timeout());
     if (session_.watch) co_await stream_changes();
     if (session_.held_files)
       co_await connection_.run_on_pool([this] { session_.held_files.reset(); });
@@ -73,7 +77,7 @@ class AdminConnection {
              connection_.output().size() < large_json_bytes);
     input_.erase(0, begin);
     const bool was_huge = begin + connection_.output().size() > (1U << 20);
-    const bool is_sent = co_await connection_.flush(send_timeout);
+    const bool is_sent = co_await connection_.flush(send_timeout());
     if (was_huge) {
       input_.shrink_to_fit();
       co_await connection_.run_on_pool(give_back_spare_memory);
@@ -93,10 +97,29 @@ class AdminConnection {
     nlohmann::json response =
         co_await connection_.on_pool_if(session_.is_large, [&] { return parse(text); });
     if (response.is_null()) response = co_await run_request(session_, request_);
+    if (peer_ == AdminPeer::local_commands && (session_.watch || session_.held_files)) {
+      co_await refuse_state(response);
+    }
     if (!copy.empty()) co_await connection_.run_on_pool([this] { request_ = nullptr; });
     const std::string answered = co_await response_line(session_, std::move(response));
     connection_.output() += answered;
     co_return {};
+  }
+
+  // The next command on this connection may be another caller's.
+  Task<> refuse_state(nlohmann::json& response) {
+    session_.watch.reset();
+    co_await connection_.run_on_pool([this] { session_.held_files.reset(); });
+    response = {{"ok", false},
+                {"error", error_json(make_error(ErrorCode::invalid_argument,
+                                                "this command needs a connection of its own; use "
+                                                "rejoin_watch_open()"))}};
+    co_return {};
+  }
+
+  std::chrono::milliseconds send_timeout() const {
+    if (peer_ == AdminPeer::socket) return socket_send_timeout;
+    return local_send_timeout;
   }
 
   // Returns null, or the response to a request that cannot be read.
@@ -120,7 +143,7 @@ class AdminConnection {
       }
       const std::string lines = co_await session_.watch->take_lines();
       connection_.output() += lines;
-      is_sent = co_await connection_.flush(send_timeout);
+      is_sent = co_await connection_.flush(send_timeout());
     }
     co_return {};
   }
@@ -128,13 +151,14 @@ class AdminConnection {
   ClientSession session_;
   Connection& connection_;
   std::string& input_;
+  const AdminPeer peer_;
   nlohmann::json request_;  // the next request reuses its memory
 };
 
 }  // namespace
 
-Task<> serve_admin(Server& server, Connection& connection) {
-  AdminConnection admin(server, connection);
+Task<> serve_admin(Server& server, Connection& connection, AdminPeer peer) {
+  AdminConnection admin(server, connection, peer);
   co_return co_await admin.serve();
 }
 

@@ -5,6 +5,9 @@
 
 namespace rejoin::node {
 
-Task<> serve_admin(Server& server, Connection& connection);
+// The last two are clients in the node's own process (Server::connect_local).
+enum class AdminPeer : std::uint8_t { socket, local_commands, local_watch };
+
+Task<> serve_admin(Server& server, Connection& connection, AdminPeer peer = AdminPeer::socket);
 
 }  // namespace rejoin::node

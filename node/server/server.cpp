@@ -71,11 +71,8 @@ Status Server::open() try {
     loop->listen(std::move(http), {fitted_connections(wanted, options_.memory_max),
                                    has_tls ? "" : HttpExchange::busy_answer(), serve, true});
   }
-  loop->repeat([this] { return uploads_.abandon_idle(); });
-  loop->repeat([this] { return refresh_credentials(); });
   const std::lock_guard guard(mutex_);
-  loop_ = std::move(loop);
-  loop_->start();
+  start_loop(std::move(loop));
   return {};
 } catch (const RequestError& refusal) {
   return refusal.error;
@@ -83,8 +80,27 @@ Status Server::open() try {
   return make_error(ErrorCode::io, std::string("cannot start the server: ") + failure.what());
 }
 
+void Server::start_loop(std::unique_ptr<EventLoop> loop) {
+  loop->repeat([this] { return uploads_.abandon_idle(); });
+  loop->repeat([this] { return refresh_credentials(); });
+  loop_ = std::move(loop);
+  loop_->start();
+}
+
+Result<Descriptor> Server::connect_local(bool may_watch) {
+  const std::lock_guard guard(mutex_);
+  if (is_closed_) return make_error(ErrorCode::closed, "the node has stopped");
+  REJOIN_TRY_ASSIGN(SocketPair sockets, make_socket_pair());
+  if (!loop_) start_loop(std::make_unique<EventLoop>());
+  const AdminPeer peer = may_watch ? AdminPeer::local_watch : AdminPeer::local_commands;
+  loop_->adopt(std::move(sockets.nonblocking),
+               [this, peer](Connection& client) { return serve_admin(*this, client, peer); });
+  return std::move(sockets.blocking);
+}
+
 void Server::close() {
   std::unique_lock guard(mutex_);
+  is_closed_ = true;
   std::unique_ptr<EventLoop> loop = std::move(loop_);
   guard.unlock();
   loop.reset();
@@ -170,7 +186,7 @@ void Server::flush_after_turn(Connection& connection, const Space& space) {
 
 void Server::on_stop_request(std::function<void()> handler) {
   const std::lock_guard guard(mutex_);
-  stop_handler_ = std::move(handler);
+  stop_handler_.swap(handler);  // the previous one is destroyed after the lock is released
 }
 
 bool Server::request_stop() {

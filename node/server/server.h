@@ -34,6 +34,10 @@ class Server {
 
   Status open();  // listens where the options say; after a first reload()
   void close();
+  // Returns a socket that speaks the protocol of the admin socket, even if the node has none. The
+  // node waits for its reader without a time limit. Unless `may_watch`, it refuses the commands
+  // that leave state on a connection.
+  Result<Descriptor> connect_local(bool may_watch);
   // Takes over these access rules and the present content of the certificate's files; or neither.
   Status reload(const NodeOptions& options);
   void set_search(std::shared_ptr<Search> search) { search_ = std::move(search); }  // before open()
@@ -74,6 +78,7 @@ class Server {
   bool request_stop();  // false if there is no handler
 
  private:
+  void start_loop(std::unique_ptr<EventLoop> loop);
   Deadline refresh_credentials();
   void wake_connections();
 
@@ -98,6 +103,7 @@ class Server {
   mutable std::mutex mutex_;
   std::function<void()> stop_handler_;
   std::unique_ptr<EventLoop> loop_;
+  bool is_closed_ = false;
 };
 
 }  // namespace rejoin::node

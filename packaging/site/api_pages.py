@@ -1,5 +1,6 @@
 """MkDocs hook: adds the C++ and Python API references, which have no files in docs/."""
 
+import re
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -9,8 +10,16 @@ from mkdocs.structure.files import File, Files
 
 ROOT = Path(__file__).parents[2]
 DOXYGEN = ROOT / "build/doxygen"
+HEADER_FOLDERS = [ROOT / "crdt/include/rejoin", ROOT / "node/include/rejoin"]
+APPLICATION_API = "## Application API\n\nEverything that `<rejoin/api.h>` includes."
+OTHER_HEADERS = """## Other headers
+
+These are for further features, and for programs that host the kernel, the protocol or the simulator.
+`<rejoin/rejoin.h>` includes the application API, history, attachments and `Document`."""
 CPP_SECTIONS = {
-    "node/": "Nodes",
+    "api": "Nodes, spaces and transactions",
+    "rejoin_c": "C API",
+    "node/": "Node features and settings",
     "crdt/types/": "Data types",
     "crdt/agent/": "Agent state",
     "crdt/": "Kernel",
@@ -19,9 +28,9 @@ CPP_SECTIONS = {
 }
 CPP_INTRODUCTION = """# C++ API
 
-Applications include `<rejoin/rejoin.h>`. This page lists the public headers and the types that they
-declare. Each link opens the [Doxygen reference](cpp/index.html), which has its own search for
-functions and members.
+This page lists the public headers and the types that they declare. Each link opens the
+[Doxygen reference](cpp/index.html), which has its own search for functions and members. For an
+introduction, see the [C++ guide](../how-to/cpp.md).
 """
 PYTHON_MODULES = ["aio", "testing", "langgraph", "openai_agents", "claude_agent", "google_adk"]
 PYTHON_INTRODUCTION = """# Python API
@@ -34,23 +43,40 @@ write. Inside a transaction, writes return `None`.
 """
 
 
-def cpp_index() -> str:
-    """Lists the headers and their types, so that the site's search finds them."""
+def application_headers() -> set[str]:
+    found, unread = set(), ["api.h"]
+    while unread:
+        found.add(name := unread.pop())
+        path = next(folder / name for folder in HEADER_FOLDERS if (folder / name).exists())
+        unread += set(re.findall(r'#include "rejoin/(.+)"', path.read_text())) - found
+    return found
+
+
+def cpp_tables(headers: dict[str, ElementTree.Element]) -> list[str]:
     rows: dict[str, list[str]] = {prefix: [] for prefix in CPP_SECTIONS}
-    for path in sorted(DOXYGEN.glob("xml/*_8h.xml")):
-        header = ElementTree.parse(path).getroot()[0]
-        name = header.findall("location")[0].attrib["file"].removeprefix("rejoin/")
+    for name, header in headers.items():
         prefix = next((prefix for prefix in CPP_SECTIONS if name.startswith(prefix)), "node/")
         types = [
             f"[`{(inner.text or '').rpartition('::')[2]}`](cpp/{inner.get('refid')}.html)"
             for inner in header.findall("innerclass[@prot='public']")
         ]
         rows[prefix].append(f"| [`{name}`](cpp/{header.get('id')}.html) | {', '.join(types)} |")
-    sections = [
-        f"## {title}\n\n| Header | Types |\n| --- | --- |\n" + "\n".join(sorted(rows[prefix]))
+    return [
+        f"### {title}\n\n| Header | Types |\n| --- | --- |\n" + "\n".join(sorted(rows[prefix]))
         for prefix, title in CPP_SECTIONS.items()
+        if rows[prefix]
     ]
-    return "\n\n".join([CPP_INTRODUCTION, *sections])
+
+
+def cpp_index() -> str:
+    """Lists the headers and their types, so that the site's search finds them."""
+    others = {}
+    for path in DOXYGEN.glob("xml/*_8h.xml"):
+        header = ElementTree.parse(path).getroot()[0]
+        others[header.findall("location")[0].attrib["file"].removeprefix("rejoin/")] = header
+    application = {name: others.pop(name) for name in application_headers()}
+    parts = [APPLICATION_API, *cpp_tables(application), OTHER_HEADERS, *cpp_tables(others)]
+    return "\n\n".join([CPP_INTRODUCTION, *parts])
 
 
 def python_bases() -> list[str]:

@@ -1,5 +1,6 @@
 #include "platform/unix_socket.h"
 
+#include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -90,6 +91,16 @@ Result<Descriptor> listen_unix(const std::string& path) {
     return system_error("cannot create the admin socket", path);
   }
   return socket;
+}
+
+Result<SocketPair> make_socket_pair() {
+  int ends[2];
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
+    return system_error("cannot create a socket", "");
+  }
+  SocketPair pair{Descriptor(ends[0]), Descriptor(ends[1])};
+  if (::fcntl(ends[1], F_SETFL, O_NONBLOCK) != 0) return system_error("cannot create a socket", "");
+  return pair;
 }
 
 Descriptor accept_connection(int listening) {

@@ -41,4 +41,11 @@ Descriptor accept_connection(int listening);
 // Writes all of it. False when the other side went away or did not take it in time.
 bool write_all(int descriptor, std::string_view bytes);
 
+// Two connected sockets.
+struct SocketPair {
+  Descriptor blocking;
+  Descriptor nonblocking;
+};
+Result<SocketPair> make_socket_pair();
+
 }  // namespace rejoin

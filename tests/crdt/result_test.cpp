@@ -25,10 +25,10 @@ TEST(result, holds_a_value_or_an_error) {
 TEST(result, asking_for_the_side_that_is_not_there_aborts) {
   const Result<int> good = 1;
   const Result<int> bad = make_error(ErrorCode::io, "x");
-  EXPECT_DEATH((void)good.error(), "assertion");
-  EXPECT_DEATH((void)bad.value(), "assertion");
-  EXPECT_DEATH((void)*bad, "assertion");
-  EXPECT_DEATH((void)Status().error(), "assertion");
+  EXPECT_DEATH((void)good.error(), "error\\(\\) was called on a Result that has succeeded");
+  EXPECT_DEATH((void)bad.value(), bad.error().message);
+  EXPECT_DEATH((void)*bad, bad.error().message);
+  EXPECT_DEATH((void)Status().error(), "has succeeded");
 }
 
 TEST(result, an_error_without_a_place_says_so_little) {

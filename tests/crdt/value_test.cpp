@@ -62,11 +62,11 @@ TEST(value, copies_and_moves_own_their_contents_at_every_length) {
 }
 
 TEST(value, asking_for_another_kind_aborts) {
-  EXPECT_DEATH((void)Value(1).as_string(), "assertion");
-  EXPECT_DEATH((void)Value("x").as_bytes(), "assertion");
-  EXPECT_DEATH((void)Value().as_bool(), "assertion");
-  EXPECT_DEATH((void)Value(1.0).as_integer(), "assertion");
-  EXPECT_DEATH((void)Value(1).as_real(), "assertion");
+  EXPECT_DEATH((void)Value(1).as_string(), "expected a string, but the value is an integer");
+  EXPECT_DEATH((void)Value("x").as_bytes(), "expected bytes, but the value is a string");
+  EXPECT_DEATH((void)Value().as_bool(), "expected a boolean, but the value is null");
+  EXPECT_DEATH((void)Value(1.0).as_integer(), "expected an integer");
+  EXPECT_DEATH((void)Value("1").as_real(), "expected a number");
 }
 
 RC_GTEST_PROP(value, equality_is_that_of_the_encoding_and_order_agrees, ()) {

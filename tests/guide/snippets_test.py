@@ -8,6 +8,7 @@ A fenced block is taken by its language:
   toml    is a right config, or a scenario that runs. A first line `# x.toml` names its file
   admin   requests on an admin socket (->), and answers that have the same fields (<-)
   cpp     compiles, as a file where it includes anything, otherwise as the body of a function
+  c       is examples/c/counter.c, which tests/library/test_c_api.py runs
   bash, ts, nginx, haproxy   are run by tests/server/test_page.py
   bash    in how-to/redis.md is run by tests/redis/test_redis_page.py
   bash, yaml   in how-to/kubernetes.md are run by tests/kubernetes/test_pages.py
@@ -34,7 +35,7 @@ ROOT = pathlib.Path(__file__).parents[2]
 PATIENCE = 60  # seconds
 LEFT_OUT_MAX = 8  # blocks
 SCENARIO_PAGES = {"simulation.md", "scenario-keys.md"}
-LANGUAGES = {"", "sh", "toml", "admin", "cpp", "cmake", "python", "text", "bash", "ts", "nginx", "haproxy",
+LANGUAGES = {"", "sh", "toml", "admin", "c", "cpp", "cmake", "python", "text", "bash", "ts", "nginx", "haproxy",
              "yaml"}
 FENCE = re.compile(r"^(?:<!-- (not run: .+) -->\n)?```(.*)\n((?s:.*?))^```$", re.MULTILINE)
 # What another node wrote may still be on its way.

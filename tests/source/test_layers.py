@@ -21,11 +21,15 @@ LEVELS = [
     ["node/backup", "node/engine", "node/search", "node/server"],
     ["node/redis", "node/s3"],
     ["node/src"],
+    ["node/c_api"],
 ]
 LEVEL = {layer: level for level, layers in enumerate(LEVELS) for layer in layers}
 # Public headers that only some layers may include.
 PUBLIC = {
     "rejoin/crdt/agent/": {"crdt/agent", "node/server", "node/src"},
+    "rejoin/api/session.h": {"crdt/agent", "node/server", "node/src"},
+    "rejoin/api/node.h": {"node/src", "node/c_api"},
+    "rejoin/api.h": set(),
     "rejoin/node/node.h": {"node/src"},
     "rejoin/rejoin.h": set(),
 }

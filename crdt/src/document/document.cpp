@@ -26,7 +26,9 @@ void Document::become(ReplicaId self) {
 void Document::inherit() { store_->writers.inherit(); }
 bool Document::has_inherited() const { return store_->writers.has_inherited(); }
 bool Document::owns(const ReplicaId& id) const { return store_->writers.owns(id); }
-MapView Document::root() const { return {store_.get(), store_->tree.ref(NodeTree::root)}; }
+MapView Document::root() const {
+  return {StorePointer::in_current_scope(store_.get()), store_->tree.ref(NodeTree::root)};
+}
 const Clock& Document::clock() const { return store_->writers.clock(); }
 StateHash Document::hash() const {
   store_->writes.settle();
@@ -56,8 +58,11 @@ std::string Document::canonical_state() const {
 }
 
 Transaction Document::begin(TransactionOptions options) {
-  REJOIN_ASSERT(options.author.size() <= limits::author_bytes_max && is_valid_utf8(options.author));
-  REJOIN_ASSERT(options.note.size() <= limits::note_bytes_max && is_valid_utf8(options.note));
+  REJOIN_REQUIRE(options.author.size() <= limits::author_bytes_max && is_valid_utf8(options.author),
+                 "a transaction's author is too long or is not valid UTF-8");
+  REJOIN_REQUIRE(options.note.size() <= limits::note_bytes_max && is_valid_utf8(options.note),
+                 "a transaction's note is too long or is not valid UTF-8");
+  REJOIN_REQUIRE(!store_->writes.is_open(), "begin() was called while a transaction is open");
   store_->writes.begin(std::move(options));
   return Transaction(*store_);
 }

@@ -3,22 +3,33 @@
 #include <utility>
 
 #include "rejoin/crdt/assert.h"
+#include "rejoin/crdt/hosting.h"
 #include "store/store.h"
 
 namespace rejoin {
 
 Transaction::Transaction(Transaction&& other) noexcept
-    : store_(std::exchange(other.store_, nullptr)) {}
+    : store_(std::exchange(other.store_, nullptr)) {
+  REJOIN_REQUIRE(other.loan_ == Loan::none, "a callback moved the Transaction that it was lent");
+}
 
 Transaction::~Transaction() { abort(); }
 
-MapRef Transaction::root() { return {store_, store_->tree.ref(NodeTree::root)}; }
+Store& Transaction::open_store() const {
+  REJOIN_REQUIRE(store_ != nullptr, "a Transaction was used after it ended or was moved from");
+  return *store_;
+}
+
+MapRef Transaction::root() {
+  return {StorePointer::in_current_scope(store_), open_store().tree.ref(NodeTree::root)};
+}
 
 NodeRef Transaction::place(CellHandle& handle) {
-  if (store_->tree.resolve(handle.node_) == no_node) {
+  if (open_store().tree.resolve(handle.node_) == no_node) {
     Type parent = Type::map;
     for (const Step& step : handle.path_.steps()) {
-      REJOIN_ASSERT(may_contain(parent, step.type, step.key));
+      REJOIN_REQUIRE(may_contain(parent, step.type, step.key),
+                     "a handle's path is not valid: " + handle.path_.to_string());
       parent = step.type;
     }
     handle.node_ = store_->tree.ref(store_->tree.find_or_create(handle.path_));
@@ -27,23 +38,51 @@ NodeRef Transaction::place(CellHandle& handle) {
 }
 
 CounterRef Transaction::counter(CounterHandle& handle) {
-  REJOIN_ASSERT(handle.path().type() == Type::counter);
-  return {store_, place(handle)};
+  REJOIN_REQUIRE(handle.path().type() == Type::counter, "counter() requires a counter's handle");
+  return {StorePointer::in_current_scope(store_), place(handle)};
 }
 
 RegisterRef Transaction::reg(CellHandle& handle) {
-  REJOIN_ASSERT(is_register(handle.path().type()));
-  return {store_, place(handle)};
+  REJOIN_REQUIRE(is_register(handle.path().type()), "reg() requires a register's handle");
+  return {StorePointer::in_current_scope(store_), place(handle)};
 }
 
-std::size_t Transaction::size() const { return store_->writes.size(); }
-std::size_t Transaction::savepoint() { return store_->writes.savepoint(); }
-void Transaction::rollback_to(std::size_t savepoint) { store_->writes.rollback_to(savepoint); }
+std::size_t Transaction::size() const { return open_store().writes.size(); }
+std::size_t Transaction::savepoint() { return open_store().writes.savepoint(); }
+void Transaction::rollback_to(std::size_t savepoint) { open_store().writes.rollback_to(savepoint); }
 
-EventPtr Transaction::commit() { return std::exchange(store_, nullptr)->writes.commit(); }
+EventPtr Transaction::commit() {
+  if (loan_ != Loan::none) {
+    loan_ = Loan::ended_by_callback;
+    return nullptr;
+  }
+  Store& store = open_store();
+  store_ = nullptr;
+  return store.writes.commit();
+}
 
 void Transaction::abort() {
-  if (store_ != nullptr) std::exchange(store_, nullptr)->writes.end();
+  if (loan_ != Loan::none) {
+    loan_ = Loan::ended_by_callback;
+  } else if (store_ != nullptr) {
+    std::exchange(store_, nullptr)->writes.end();
+  }
+}
+
+Status lend_transaction(Transaction& transaction,
+                        const std::function<Status(Transaction&)>& write) {
+  using Loan = Transaction::Loan;
+  struct Lending {
+    Loan& loan;
+    ~Lending() { loan = Loan::none; }
+  };
+  const Lending lending{transaction.loan_ = Loan::running};
+  const ViewScope scope(transaction.root());
+  Status outcome = write(transaction);
+  if (!outcome || lending.loan == Loan::running) return outcome;
+  return make_error(ErrorCode::invalid_argument,
+                    "the callback called commit() or abort(), so nothing was written; return "
+                    "success to commit, or an error to roll back");
 }
 
 }  // namespace rejoin

@@ -5,6 +5,7 @@
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/hash.h"
 #include "rejoin/crdt/history.h"
+#include "rejoin/crdt/hosting.h"
 
 namespace rejoin {
 namespace {
@@ -12,7 +13,7 @@ namespace {
 Result<EventPtr> written_by(const ReplicaId& id, const std::function<Status(Transaction&)>& write) {
   Document document(id);
   Transaction transaction = document.begin({HybridTime{1}, "", "defaults"});
-  if (Status status = write(transaction); !status.ok()) {
+  if (Status status = lend_transaction(transaction, write); !status.ok()) {
     transaction.abort();
     return status.error();
   }

@@ -147,7 +147,7 @@ Result<Excerpt> Excerpt::of(const Document& document, const Path& path) {
 
 Excerpt Excerpt::of_view(const View& view) {
   const NodeIndex index = ViewAccess::node(view);
-  REJOIN_ASSERT(index != no_node);
+  REJOIN_REQUIRE(index != no_node, "a view of nothing was copied; check exists() first");
   Excerpting excerpting(*ViewAccess::store(view), true);
   excerpting.add(index, Value());
   return std::move(excerpting).take();

@@ -183,7 +183,18 @@ Status BoundedCounterRef::check_rights(std::int64_t amount, std::uint32_t at) co
     if (++named == named_max) break;
   }
   if (named == 0) message += "; no other replica is known to hold any";
-  return error_at(*store_, at, ErrorCode::out_of_range, std::move(message));
+  std::int64_t missing = amount - here;
+  for (const RightsHolder& holder : holders()) {
+    const bool is_awaited = holder.replica.is_kin_of(self()) && !owns(holder.replica);
+    if (is_awaited && missing > 0) missing -= holder.rights;
+  }
+  Error error = error_at(*store_, at, ErrorCode::out_of_range, std::move(message));
+  if (missing > 0) return error;
+  error.message +=
+      "; the rights that this node held before it restarted return once its peers have confirmed "
+      "them";
+  error.retryable = true;
+  return error;
 }
 
 // Before `amount` of this replica's rights is used up: takes over those of its former ids if its

@@ -68,14 +68,14 @@ Result<ListView> ListView::list(std::size_t at) const {
 }
 
 Result<ListRef> ListRef::list(std::size_t at) {
-  REJOIN_ASSERT(store_ != nullptr && store_->writes.is_open());
+  require_transaction();
   const Result<std::uint32_t> found = list_index(at);
   if (!found.ok()) return found.error();
   return ListRef(store_, store_->tree.ref(*found));
 }
 
 Result<MapRef> ListRef::map(std::size_t at) {
-  REJOIN_ASSERT(store_ != nullptr && store_->writes.is_open());
+  require_transaction();
   const Result<std::uint32_t> found = map_index(at);
   if (!found.ok()) return found.error();
   return MapRef(store_, store_->tree.ref(*found));

@@ -38,15 +38,16 @@ BoundedCounterView MapView::bounded_counter(std::string_view name) const {
   return {store_, find(Type::bounded_counter, name)};
 }
 RegisterView MapView::reg(std::string_view name, Type type) const {
-  REJOIN_ASSERT(is_register(type));
+  REJOIN_REQUIRE(is_register(type), "reg() requires a register type");
   return {store_, find(type, name)};
 }
 FlagView MapView::flag(std::string_view name, Type type) const {
-  REJOIN_ASSERT(type == Type::enable_flag || type == Type::disable_flag);
+  REJOIN_REQUIRE(type == Type::enable_flag || type == Type::disable_flag,
+                 "flag() requires a flag type");
   return {store_, find(type, name)};
 }
 SetView MapView::set(std::string_view name, Type type) const {
-  REJOIN_ASSERT(type == Type::set || type == Type::remove_wins_set);
+  REJOIN_REQUIRE(type == Type::set || type == Type::remove_wins_set, "set() requires a set type");
   return {store_, find(type, name)};
 }
 SortedSetView MapView::sorted_set(std::string_view name) const {
@@ -58,15 +59,17 @@ namespace {
 // Calls step_down(step) along a path to a map.
 template <class StepDown>
 void walk_to_map(const Path& path, StepDown step_down) {
+  const auto mistake = [&] { return "at() requires the path of a map, got " + path.to_string(); };
   Type above = Type::map;
   for (const Step& step : path.steps()) {
-    REJOIN_ASSERT(step.type == Type::map
-                      ? above != Type::list || may_contain(above, step.type, step.key)
-                      : above == Type::map && (step.type == Type::tree || step.type == Type::list));
+    REJOIN_REQUIRE(step.type == Type::map
+                       ? above != Type::list || may_contain(above, step.type, step.key)
+                       : above == Type::map && (step.type == Type::tree || step.type == Type::list),
+                   mistake());
     step_down(step);
     above = step.type;
   }
-  REJOIN_ASSERT(above == Type::map);
+  REJOIN_REQUIRE(above == Type::map, mistake());
 }
 
 }  // namespace
@@ -80,9 +83,9 @@ MapView MapView::at(const Path& path) const {
 }
 
 NodeRef MapRef::child(Type type, std::string_view name) {
-  REJOIN_ASSERT(store_ != nullptr && store_->writes.is_open());
+  require_transaction();
   const NodeIndex i = ViewAccess::held_node(*this);
-  REJOIN_ASSERT(i != no_node);
+  REJOIN_REQUIRE(i != no_node, stale_reference);
   return store_->tree.ref(store_->tree.find_or_create_child(i, type, Value(name)));
 }
 
@@ -96,15 +99,16 @@ BoundedCounterRef MapRef::bounded_counter(std::string_view name) {
   return {store_, child(Type::bounded_counter, name)};
 }
 RegisterRef MapRef::reg(std::string_view name, Type type) {
-  REJOIN_ASSERT(is_register(type));
+  REJOIN_REQUIRE(is_register(type), "reg() requires a register type");
   return {store_, child(type, name)};
 }
 FlagRef MapRef::flag(std::string_view name, Type type) {
-  REJOIN_ASSERT(type == Type::enable_flag || type == Type::disable_flag);
+  REJOIN_REQUIRE(type == Type::enable_flag || type == Type::disable_flag,
+                 "flag() requires a flag type");
   return {store_, child(type, name)};
 }
 SetRef MapRef::set(std::string_view name, Type type) {
-  REJOIN_ASSERT(type == Type::set || type == Type::remove_wins_set);
+  REJOIN_REQUIRE(type == Type::set || type == Type::remove_wins_set, "set() requires a set type");
   return {store_, child(type, name)};
 }
 SortedSetRef MapRef::sorted_set(std::string_view name) {
@@ -112,9 +116,9 @@ SortedSetRef MapRef::sorted_set(std::string_view name) {
 }
 
 MapRef MapRef::at(const Path& path) {
-  REJOIN_ASSERT(store_ != nullptr && store_->writes.is_open());
+  require_transaction();
   NodeIndex i = ViewAccess::held_node(*this);
-  REJOIN_ASSERT(i != no_node);
+  REJOIN_REQUIRE(i != no_node, stale_reference);
   walk_to_map(path, [&](const Step& step) {
     i = store_->tree.find_or_create_child(i, step.type, step.key);
   });
@@ -122,7 +126,7 @@ MapRef MapRef::at(const Path& path) {
 }
 
 Dot MapRef::next_dot() const {
-  REJOIN_ASSERT(store_ != nullptr && store_->writes.is_open());
+  require_transaction();
   return store_->writes.next_dot();
 }
 
@@ -130,7 +134,7 @@ Status MapRef::create() { return create_container(); }
 
 // Removals take what has expired, too: nothing is to bring it back.
 Status MapRef::remove(std::string_view name, Type type) {
-  REJOIN_ASSERT(store_ != nullptr);
+  require_transaction();
   Timetable timetable(*store_);
   Result<std::uint32_t> i = writable();
   if (!i.ok()) return i.error();
@@ -141,7 +145,7 @@ Status MapRef::remove(std::string_view name, Type type) {
 }
 
 Status MapRef::clear() {
-  REJOIN_ASSERT(store_ != nullptr);
+  require_transaction();
   Timetable timetable(*store_);
   Result<std::uint32_t> i = writable();
   if (!i.ok()) return i.error();

@@ -4,6 +4,7 @@
 #include "rejoin/crdt/types/cell.h"
 #include "store/store.h"
 #include "types/check.h"
+#include "types/view_access.h"
 
 namespace rejoin {
 
@@ -21,15 +22,21 @@ bool View::exists() const {
 
 Path View::path() const {
   const NodeIndex i = store_ == nullptr ? no_node : store_->tree.resolve(node_);
-  REJOIN_ASSERT(i != no_node);
+  REJOIN_REQUIRE(i != no_node, "path() was called on a view of nothing; check exists() first");
   return store_->tree.path_of(i);
 }
 
 ReplicaId View::self() const { return store_ == nullptr ? ReplicaId() : store_->writers.self(); }
 bool View::owns(const ReplicaId& id) const { return store_ != nullptr && store_->writers.owns(id); }
 
+void View::require_transaction() const {
+  const Store* const store = store_;
+  REJOIN_REQUIRE(store != nullptr, "a default-constructed reference was written to");
+  REJOIN_REQUIRE(store->writes.is_open(), stale_reference);
+}
+
 Result<std::uint32_t> View::writable() const {
-  REJOIN_ASSERT(store_ != nullptr);
+  require_transaction();
   store_->writes.settle();
   return writable_sequence();
 }
@@ -47,10 +54,10 @@ std::size_t View::sequence_size() const {
 }
 
 Result<std::uint32_t> View::writable_sequence() const {
+  require_transaction();
   if (store_->writes.edits_wait_at(node_)) return node_.index;
-  REJOIN_ASSERT(store_ != nullptr && store_->writes.is_open());
   const NodeIndex i = store_->tree.resolve(node_);
-  REJOIN_ASSERT(i != no_node);  // a reference outlived its transaction
+  REJOIN_REQUIRE(i != no_node, stale_reference);
   if (Status made = make_way(*store_, i); !made.ok()) return std::move(made).error();
   Status status = store_->writes.check_writable(i);
   if (!status.ok()) return std::move(status).error();

@@ -5,6 +5,9 @@
 
 namespace rejoin {
 
+inline constexpr const char* stale_reference =
+    "a reference was used after its transaction ended or was rolled back";
+
 struct ViewAccess : View {
   static Store* store(const View& view) { return view.*&ViewAccess::store_; }
   // no_node where nothing is there.

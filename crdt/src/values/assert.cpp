@@ -12,4 +12,10 @@ void assertion_failed(const char* expression, const char* file, int line) {
   std::abort();
 }
 
+void abort_for_misuse(std::string_view mistake) {
+  std::fprintf(stderr, "rejoin: %.*s\n", static_cast<int>(mistake.size()), mistake.data());
+  std::fflush(stderr);
+  std::abort();
+}
+
 }  // namespace rejoin

@@ -40,6 +40,19 @@ std::string_view to_string(ErrorCode code) {
   assertion_failed("known error code", __FILE__, __LINE__);
 }
 
+bool Error::is_retryable() const {
+  return retryable.value_or(code == ErrorCode::busy || code == ErrorCode::timeout ||
+                            code == ErrorCode::disk_full);
+}
+
+void abort_for_missing_value(const Error& error) {
+  abort_for_misuse("the value of a failed Result was used; the error is " + error.to_string());
+}
+
+void abort_for_missing_error() {
+  abort_for_misuse("error() was called on a Result that has succeeded; check ok() first");
+}
+
 std::string Error::to_string() const {
   std::string text(rejoin::to_string(code));
   if (!where.empty()) text.append(" at ").append(where);

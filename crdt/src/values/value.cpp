@@ -70,28 +70,73 @@ bool Value::equal_on_heap(const Value& a, const Value& b) {
   return a.kind_ == b.kind_ && a.heap_block()->view() == b.heap_block()->view();
 }
 
+namespace {
+
+std::string kind_mismatch(const char* expected, const Value& found) {
+  constexpr const char* kinds[] = {"null",          "a boolean", "an integer",
+                                   "a real number", "a string",  "bytes"};
+  return std::string("expected ") + expected + ", but the value is " +
+         kinds[static_cast<std::size_t>(found.kind())];
+}
+
+[[noreturn]] void abort_for_kind(const char* getter, const char* expected, const Value& found) {
+  abort_for_misuse(std::string(getter) + "() " + kind_mismatch(expected, found) +
+                   "; use get_as<T>() for a value that may have another type");
+}
+
+}  // namespace
+
+template <ScalarType T>
+Result<T> Value::get_as() const {
+  const char* expected = nullptr;
+  if constexpr (std::same_as<T, bool>) {
+    if (is_bool()) return as_bool();
+    expected = "a boolean";
+  } else if constexpr (std::same_as<T, std::int64_t>) {
+    if (is_integer()) return as_integer();
+    if (is_real() && as_real() >= -0x1p63 && as_real() < 0x1p63) {
+      const auto whole = static_cast<std::int64_t>(as_real());
+      if (static_cast<double>(whole) == as_real()) return whole;
+    }
+    expected = "an integer";
+  } else if constexpr (std::same_as<T, double>) {
+    if (is_real() || is_integer()) return as_real();
+    expected = "a number";
+  } else {
+    if (is_string()) return std::string(as_string());
+    expected = "a string";
+  }
+  return make_error(ErrorCode::wrong_type, kind_mismatch(expected, *this));
+}
+
+template Result<bool> Value::get_as() const;
+template Result<std::int64_t> Value::get_as() const;
+template Result<double> Value::get_as() const;
+template Result<std::string> Value::get_as() const;
+
 bool Value::as_bool() const {
-  REJOIN_ASSERT(is_bool());
+  if (!is_bool()) abort_for_kind("as_bool", "a boolean", *this);
   return word() != 0;
 }
 
 std::int64_t Value::as_integer() const {
-  REJOIN_ASSERT(is_integer());
+  if (!is_integer()) abort_for_kind("as_integer", "an integer", *this);
   return static_cast<std::int64_t>(word());
 }
 
 double Value::as_real() const {
-  REJOIN_ASSERT(is_real());
+  if (is_integer()) return static_cast<double>(as_integer());
+  if (!is_real()) abort_for_kind("as_real", "a number", *this);
   return std::bit_cast<double>(word());
 }
 
 std::string_view Value::as_string() const {
-  REJOIN_ASSERT(is_string());
+  if (!is_string()) abort_for_kind("as_string", "a string", *this);
   return contents();
 }
 
 std::string_view Value::as_bytes() const {
-  REJOIN_ASSERT(is_bytes());
+  if (!is_bytes()) abort_for_kind("as_bytes", "bytes", *this);
   return contents();
 }
 

@@ -41,7 +41,8 @@ HybridTime LocalWrites::time() const { return event_->options.time; }
 
 void LocalWrites::rollback_to(std::size_t savepoint) {
   OpenEvent& t = *event_;
-  REJOIN_ASSERT(savepoint < t.savepoints.size());
+  REJOIN_REQUIRE(savepoint < t.savepoints.size(),
+                 "rollback_to() requires a savepoint of this transaction that was not rolled back");
   waiting_at_ = {};
   t.texts.clear();
   t.values.clear();

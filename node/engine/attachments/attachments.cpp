@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <tuple>
 #include <utility>
 
 #include "attachments/content.h"
@@ -67,10 +68,10 @@ Error absence_of(const AttachmentReference& reference, const AttachmentStatus& s
 // ---- AttachmentWriter ----
 
 struct AttachmentWriter::Impl {
-  Impl(std::shared_ptr<Runtime> node, const std::string& name, std::uint64_t number)
+  Impl(RuntimePointer node, const std::string& name, std::uint64_t number)
       : runtime(std::move(node)), space(name), upload(runtime->attachments().files(name), number) {}
 
-  std::shared_ptr<Runtime> runtime;
+  RuntimePointer runtime;
   std::string space;
   attachments::Upload upload;
 };
@@ -78,13 +79,23 @@ struct AttachmentWriter::Impl {
 AttachmentWriter::AttachmentWriter(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 AttachmentWriter::AttachmentWriter(AttachmentWriter&&) noexcept = default;
 AttachmentWriter& AttachmentWriter::operator=(AttachmentWriter&&) noexcept = default;
-AttachmentWriter::~AttachmentWriter() = default;
 
-Status AttachmentWriter::write(std::string_view bytes) { return impl_->upload.write(bytes); }
-std::uint64_t AttachmentWriter::size() const { return impl_->upload.size(); }
+// A child process must not remove its parent's unfinished file.
+AttachmentWriter::~AttachmentWriter() {
+  if (impl_ && impl_->runtime.shared()->is_in_forked_child()) std::ignore = impl_.release();
+}
+
+AttachmentWriter::Impl& AttachmentWriter::impl() const {
+  REJOIN_REQUIRE(impl_, "an AttachmentWriter was used after it was moved from");
+  impl_->runtime.without_lock();
+  return *impl_;
+}
+
+Status AttachmentWriter::write(std::string_view bytes) { return impl().upload.write(bytes); }
+std::uint64_t AttachmentWriter::size() const { return impl().upload.size(); }
 
 Result<AttachmentReference> AttachmentWriter::finish() {
-  Result<AttachmentReference> reference = impl_->upload.finish();
+  Result<AttachmentReference> reference = impl().upload.finish();
   if (!reference) return reference;
   const Status added = with_attachments(*impl_->runtime, impl_->space, [&](auto& sync) {
     return sync.add(*reference, impl_->upload.name());

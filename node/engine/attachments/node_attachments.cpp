@@ -25,18 +25,18 @@ bool can_have_attachments(const Core& core, const std::string& space) {
   return options && options->durable && !is_system_space(space);
 }
 
-void log_failure(Watches& watches, const Status& removal, const std::string& space) {
-  if (!removal) watches.log({log_warn, "attachment_waits", removal.error().to_string(), space});
+void log_failure(LogQueue& log, const Status& removal, const std::string& space) {
+  if (!removal) log.write({log_warn, "attachment_waits", removal.error().to_string(), space});
 }
 
 }  // namespace
 
 NodeAttachments::NodeAttachments(const NodeOptions& options, SharedCore& core, Histories& histories,
-                                 Watches& watches)
+                                 LogQueue& log)
     : directory_(options.directory),
       core_(core),
       histories_(histories),
-      watches_(watches),
+      log_(log),
       service_(*this, core.locked().options(), attachment_rules(options)) {}
 
 // ---- The host ----
@@ -77,7 +77,7 @@ Status NodeAttachments::check_space(const std::string& space) const {
 
 void NodeAttachments::start(Core& core) {
   const bool has_files = attachments::has_any_files(directory_);
-  if (has_files) log_failure(watches_, attachments::finish_removals(directory_, core.spaces()), "");
+  if (has_files) log_failure(log_, attachments::finish_removals(directory_, core.spaces()), "");
   for (const std::string& space : core.spaces()) {
     if (has_files && attachments::DiskFiles(directory_, space).exist()) follow(core, space);
     changed(core, space, {});
@@ -120,10 +120,10 @@ void NodeAttachments::removed(const std::string& space) {
   if (followed_.erase(space) == 0) return;
   // The marker must be on disk before the store forgets the space. It remains until the next start,
   // because an unfinished upload can create the folder again.
-  log_failure(watches_, attachments::DiskFiles(directory_, space).mark_removed(), space);
+  log_failure(log_, attachments::DiskFiles(directory_, space).mark_removed(), space);
   service_.post([this, space](Sync& sync) {
     sync.close(space);
-    log_failure(watches_, attachments::DiskFiles(directory_, space).remove_all(), space);
+    log_failure(log_, attachments::DiskFiles(directory_, space).remove_all(), space);
   });
 }
 

@@ -9,8 +9,8 @@
 
 #include "attachments/service.h"
 #include "engine/histories.h"
+#include "engine/monitoring/log_queue.h"
 #include "engine/shared_core.h"
-#include "engine/watches.h"
 #include "rejoin/node/options.h"
 
 namespace rejoin::node {
@@ -18,7 +18,7 @@ namespace rejoin::node {
 class NodeAttachments final : attachments::Host {
  public:
   NodeAttachments(const NodeOptions& options, SharedCore& core, Histories& histories,
-                  Watches& watches);
+                  LogQueue& log);
 
   attachments::Service& service() { return service_; }
   std::shared_ptr<attachments::Files> files(const std::string& space) override;
@@ -51,13 +51,13 @@ class NodeAttachments final : attachments::Host {
   attachments::Micros now() override { return time_now().monotonic; }
   Status with_core(const std::function<void(Core&, Now)>& work) override;
   bool has_history_before(const std::string& space, const Clock& clock) override;
-  void log(LogEntry entry) override { watches_.log(std::move(entry)); }
+  void log(LogEntry entry) override { log_.write(std::move(entry)); }
   bool is_followed(const std::string& space) const;
 
   const std::string directory_;
   SharedCore& core_;
   Histories& histories_;
-  Watches& watches_;
+  LogQueue& log_;
   std::set<std::string> followed_;  // under the core's lock
   attachments::Service service_;
 };

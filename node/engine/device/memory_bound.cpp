@@ -121,10 +121,10 @@ void MemoryBound::tell(const std::string& refusal) {
   const auto now = std::chrono::steady_clock::now();
   if (!refusal.empty()) {
     warned_at_ = now;
-    if (!std::exchange(has_warned_, true)) watches_.log({log_error, "memory_full", refusal});
+    if (!std::exchange(has_warned_, true)) log_.write({log_error, "memory_full", refusal});
   } else if (has_warned_ && now - warned_at_ >= warning_stands_for) {
     has_warned_ = false;
-    watches_.log({log_info, "memory_free", "memory is available; accepting writes again"});
+    log_.write({log_info, "memory_free", "memory is available; accepting writes again"});
   }
 }
 

@@ -7,7 +7,7 @@
 #include <map>
 #include <string>
 
-#include "engine/watches.h"
+#include "engine/monitoring/log_queue.h"
 #include "rejoin/node/core.h"
 #include "rejoin/node/sqlite_storage.h"
 
@@ -22,7 +22,7 @@ void fit_to_memory(std::size_t memory_max, SqliteOptions& store);
 // Whoever passes the core holds its lock, exclusively but for flaw().
 class MemoryBound {
  public:
-  MemoryBound(std::size_t memory_max, Watches& watches) : max_(memory_max), watches_(watches) {}
+  MemoryBound(std::size_t memory_max, LogQueue& log) : max_(memory_max), log_(log) {}
 
   // Whether callers may add anything now; `limit_exceeded` says why not.
   Status check_room(const Core& core);
@@ -42,7 +42,7 @@ class MemoryBound {
   void tell(const std::string& refusal);  // the log, where that is news
 
   const std::size_t max_;
-  Watches& watches_;
+  LogQueue& log_;
   std::size_t used_ = 0;
   std::size_t latent_ = 0;    // to unpack all cells, and to write the next checkpoints
   std::size_t reusable_ = 0;  // resident, but free

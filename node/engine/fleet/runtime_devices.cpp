@@ -51,7 +51,7 @@ Status Runtime::revoke_device(const std::string& name, const std::string& author
     if (is_known || options_.devices.empty()) return core.revoke_device(name, author, time_now());
     return make_error(ErrorCode::not_found, "this hub knows no such device", name);
   });
-  if (revoked) watches_.log({log_info, "device_revoked", "revoked the device " + name, "", name});
+  if (revoked) log_.write({log_info, "device_revoked", "revoked the device " + name, "", name});
   return revoked;
 }
 

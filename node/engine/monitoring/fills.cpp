@@ -162,7 +162,7 @@ void Fills::save(const Core& core) {
   }
   guard.unlock();
   if (const Status saved = write_fill_record(options_.directory, spaces); !saved) {
-    watches_.log({log_warn, "filling_not_kept", saved.error().to_string()});
+    log_.write({log_warn, "filling_not_kept", saved.error().to_string()});
   }
 }
 

@@ -11,8 +11,8 @@
 
 #include "base/fill_state.h"
 #include "engine/monitoring/catch_up.h"
+#include "engine/monitoring/log_queue.h"
 #include "engine/shared_core.h"
-#include "engine/watches.h"
 #include "rejoin/node/options.h"
 
 namespace rejoin::node {
@@ -21,8 +21,8 @@ namespace rejoin::node {
 class Fills {
  public:
   Fills(const NodeOptions& options, const SharedCore& core, const Discovery& discovery,
-        Watches& watches)
-      : options_(options), core_(core), discovery_(discovery), watches_(watches) {}
+        LogQueue& log)
+      : options_(options), core_(core), discovery_(discovery), log_(log) {}
 
   void start(const Core& core);  // with the stored and configured spaces
   // A space that is new here. `is_elsewhere`: a peer has listed it.
@@ -63,7 +63,7 @@ class Fills {
   const NodeOptions& options_;
   const SharedCore& core_;
   const Discovery& discovery_;
-  Watches& watches_;
+  LogQueue& log_;
 
   std::mutex mutex_;  // taken after the core's lock
   Time started_at_{0};

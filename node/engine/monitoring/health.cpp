@@ -12,6 +12,7 @@ namespace rejoin::node {
 namespace {
 
 constexpr std::chrono::seconds answer_wait{2};
+constexpr std::chrono::seconds callback_time_max{2};
 constexpr std::size_t names_max = 5;
 // Who belongs here and is refused tries again within ten seconds.
 constexpr std::chrono::seconds refusal_counts_for{20};
@@ -89,6 +90,16 @@ void find_key_flaws(Runtime& runtime, std::vector<std::string>& out) {
   }
 }
 
+void find_slow_callbacks(Runtime& runtime, std::vector<std::string>& out) {
+  std::set<std::string> slow;
+  for (const CallbackThreads::Running& call : runtime.callbacks().running()) {
+    if (call.time > callback_time_max) slow.insert(describe(call.label));
+  }
+  if (slow.empty()) return;
+  out.push_back("callbacks have been running for more than " + seconds_text(callback_time_max) +
+                ", and delay later ones: " + listed(slow));
+}
+
 void find_lagging_devices(Runtime& runtime, std::vector<std::string>& out) {
   const Now now = time_now();
   const auto patience = static_cast<std::uint64_t>(runtime.options().acknowledge_within.count());
@@ -130,6 +141,7 @@ std::vector<std::string> flaws_of(Runtime& runtime) {
     out.push_back("the network thread has not responded for " + seconds_text(answer_wait));
   }
   find_storage_flaws(runtime, out);
+  find_slow_callbacks(runtime, out);
   if (const std::uint64_t divergences = runtime.core().ask(&Core::counters).divergences;
       divergences > 0) {
     out.push_back("the state diverged from a peer with an equal clock " +

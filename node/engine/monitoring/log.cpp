@@ -101,6 +101,10 @@ void OperatorLog::operator()(const LogEntry& entry) const {
                plain_text(as_json_ ? json_line(logger_->name(), entry) : entry.message));
 }
 
+bool OperatorLog::is_enabled(int level) const {
+  return logger_->should_log(static_cast<spdlog::level::level_enum>(level));
+}
+
 void OperatorLog::set_level(const std::string& level_name) {
   logger_->set_level(spdlog::level::from_str(level_name));
 }

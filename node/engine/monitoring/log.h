@@ -21,6 +21,7 @@ class OperatorLog {
   OperatorLog(const std::string& node_name, const std::string& level_name,
               const std::string& format);
   void operator()(const LogEntry& entry) const;
+  bool is_enabled(int level) const;
   void set_level(const std::string& level_name);
 
  private:

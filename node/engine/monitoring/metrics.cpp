@@ -87,6 +87,22 @@ void add_storage(Families& out, Runtime& runtime) {
           static_cast<double>(storage.file_bytes));
 }
 
+void add_cache(Families& out, Runtime& runtime) {
+  const CellCache cache = runtime.core().ask([](const Core& core) {
+    return core.cache() != nullptr ? *core.cache() : CellCache{.bytes_max = 0};
+  });
+  out.add("rejoin_cache_bytes", "Estimated memory of the cached cells of durable spaces.",
+          static_cast<double>(cache.bytes));
+  out.add("rejoin_cache_limit_bytes", "The size above which cells are evicted; 0 without a store.",
+          static_cast<double>(cache.bytes_max));
+  out.add("rejoin_cache_hits_total", "Reads and transactions that found all their cells in memory.",
+          static_cast<double>(runtime.cache_lookups().hits));
+  out.add("rejoin_cache_misses_total", "Reads, transactions and prefetches that loaded cells.",
+          static_cast<double>(runtime.cache_lookups().misses));
+  out.add("rejoin_cache_evictions_total", "Subtrees that were evicted from the cache.",
+          static_cast<double>(cache.evictions));
+}
+
 std::uint64_t writes_of(const Clock& clock) {
   std::uint64_t sum = 0;
   for (const auto& [replica, sequence] : clock) sum += sequence;
@@ -253,6 +269,7 @@ std::vector<MetricFamily> collect(Runtime& runtime) {
           static_cast<double>(runtime.network().links_down().size()));
 
   add_storage(out, runtime);
+  add_cache(out, runtime);
   const std::vector<SpaceStatus> spaces = runtime.status();
   add_spaces(out, runtime, spaces);
   out.add("rejoin_spaces_filling",

@@ -23,18 +23,18 @@ std::vector<std::string> shown_spaces(const Core& core) {
   return names;
 }
 
-Contacts::Contacts(const NodeOptions& options, Watches& watches)
-    : options_(options), watches_(watches), known_(options.directory, options.sync_every) {}
+Contacts::Contacts(const NodeOptions& options, LogQueue& log)
+    : options_(options), log_(log), known_(options.directory, options.sync_every) {}
 
 void Contacts::note(const std::map<std::string, std::string>& not_found,
                     const transport::KeyTroubles& keys) {
   for (const auto& [peer, reason] : not_found) {
     if (not_found_.contains(peer)) continue;
-    watches_.log({log_warn, "peer_not_found",
-                  "cannot connect to peer " + peer + ", will keep retrying: " + reason, "", peer});
+    log_.write({log_warn, "peer_not_found",
+                "cannot connect to peer " + peer + ", will keep retrying: " + reason, "", peer});
   }
   if (keys.check != keys_.check) {
-    watches_.log(
+    log_.write(
         keys.check.empty()
             ? LogEntry{log_info, "keys_checked", "key verification is working again"}
             : LogEntry{log_error, "keys_unchecked",
@@ -42,18 +42,18 @@ void Contacts::note(const std::map<std::string, std::string>& not_found,
   }
   for (const auto& [peer, trouble] : keys.peers) {
     if (keys_.peers.contains(peer)) continue;
-    watches_.log({log_warn, "wrong_key",
-                  "no connection to peer " + peer + ": " + trouble +
-                      "; correct [keys] on the misconfigured node and reload",
-                  "", peer});
+    log_.write({log_warn, "wrong_key",
+                "no connection to peer " + peer + ": " + trouble +
+                    "; correct [keys] on the misconfigured node and reload",
+                "", peer});
   }
   for (const auto& [reason, last] : keys.refused) {
     if (keys_.refused.contains(reason)) continue;
     if (keys.refused.size() > refusals_logged_max) break;
-    watches_.log({log_warn, "refused",
-                  "refused a connection: " + reason +
-                      "; if that node belongs to this cluster, correct [keys] on the misconfigured "
-                      "node and reload"});
+    log_.write({log_warn, "refused",
+                "refused a connection: " + reason +
+                    "; if that node belongs to this cluster, correct [keys] on the misconfigured "
+                    "node and reload"});
   }
   not_found_ = not_found;
   keys_ = keys;

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "engine/monitoring/log_queue.h"
 #include "engine/peers/known_peers.h"
-#include "engine/watches.h"
 #include "rejoin/node/core.h"
 #include "rejoin/node/options.h"
 #include "rejoin/transport/zmq_transport.h"
@@ -27,7 +27,7 @@ std::vector<std::string> shown_spaces(const Core& core);
 // Under the core's lock.
 class Contacts {
  public:
-  Contacts(const NodeOptions& options, Watches& watches);
+  Contacts(const NodeOptions& options, LogQueue& log);
 
   KnownPeers& known() { return known_; }
   // What the transport says now. The log tells what is new of it.
@@ -45,7 +45,7 @@ class Contacts {
                           const std::vector<PeerStatus>& absent) const;
 
   const NodeOptions& options_;
-  Watches& watches_;
+  LogQueue& log_;
   KnownPeers known_;
   std::map<std::string, std::string> not_found_;  // peers whose host has no address, and why
   transport::KeyTroubles keys_;

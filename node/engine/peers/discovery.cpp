@@ -57,8 +57,8 @@ struct Discovery::Mailbox {
   std::function<void()> wake;  // empty once the node has stopped
 };
 
-Discovery::Discovery(const NodeOptions& options, Watches& watches, std::function<void()> wake)
-    : options_(options), watches_(watches), mailbox_(std::make_shared<Mailbox>()) {
+Discovery::Discovery(const NodeOptions& options, LogQueue& log, std::function<void()> wake)
+    : options_(options), log_(log), mailbox_(std::make_shared<Mailbox>()) {
   mailbox_->wake = std::move(wake);
 }
 
@@ -126,7 +126,7 @@ std::vector<Dial> Discovery::take_up(Round round, Core& core, Now now) {
   for (const auto& [where, failure] : round.failures) {
     if (const auto told = last_.failures.find(where);
         told == last_.failures.end() || told->second != failure) {
-      watches_.log({log_warn, "discovery_failed", failure + "; will keep trying"});
+      log_.write({log_warn, "discovery_failed", failure + "; will keep trying"});
     }
   }
   const auto was_asked = [](const auto& entry) { return entry.second.asked_at.count() != 0; };
@@ -147,7 +147,7 @@ std::vector<Dial> Discovery::take_up(Round round, Core& core, Now now) {
     nodes.push_back(node);
     const auto before = found_.find(node);
     if (before != found_.end() && before->second == endpoint) continue;
-    watches_.log(
+    log_.write(
         {log_info, "peer_discovered", ("found " + node).append(" at ").append(endpoint), "", node});
     if (before != found_.end() && std::ranges::count(neighbours, node) > 0) {
       moved.push_back({node, endpoint});
@@ -181,7 +181,7 @@ std::vector<Dial> Discovery::advance(Core& core, const transport::ZmqOptions& ke
   try {
     start_round(core, keys);
   } catch (const std::system_error& failure) {
-    watches_.log(
+    log_.write(
         {log_warn, "discovery_failed", std::string("cannot start a thread: ") + failure.what()});
   }
   return {};

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/watches.h"
+#include "engine/monitoring/log_queue.h"
 #include "rejoin/node/core.h"
 #include "rejoin/node/options.h"
 #include "rejoin/transport/zmq_transport.h"
@@ -31,7 +31,7 @@ std::uint64_t founding_cluster_number(const NodeOptions& options);
 class Discovery {
  public:
   // `wake` makes the network thread call advance(), and is called from other threads.
-  Discovery(const NodeOptions& options, Watches& watches, std::function<void()> wake);
+  Discovery(const NodeOptions& options, LogQueue& log, std::function<void()> wake);
   ~Discovery();
   Discovery(const Discovery&) = delete;
   Discovery& operator=(const Discovery&) = delete;
@@ -65,7 +65,7 @@ class Discovery {
   std::vector<Dial> take_up(Round round, Core& core, Now now);
 
   const NodeOptions& options_;
-  Watches& watches_;
+  LogQueue& log_;
   const std::shared_ptr<Mailbox> mailbox_;
   Round last_;
   std::map<std::string, std::string> found_;

@@ -30,6 +30,7 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"peer_timeout_ms", now.peer_timeout == wanted.peer_timeout},
       {"idle_interval_ms", now.idle_interval == wanted.idle_interval},
       {"memory_max", now.memory_max == wanted.memory_max},
+      {"cache_bytes", now.cache_bytes == wanted.cache_bytes},
       {"sync_every", now.sync_every == wanted.sync_every},
       {"metered", now.metered == wanted.metered && now.metered_peers == wanted.metered_peers},
       {"member_away_after_ms", now.member_away_after == wanted.member_away_after},
@@ -54,8 +55,8 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
 }  // namespace
 
 PeerChanges::PeerChanges(NodeOptions& options, SharedCore& core, Contacts& contacts,
-                         NetworkThread& network, Watches& watches)
-    : options_(options), core_(core), contacts_(contacts), network_(network), watches_(watches) {}
+                         NetworkThread& network, LogQueue& log)
+    : options_(options), core_(core), contacts_(contacts), network_(network), log_(log) {}
 
 Status PeerChanges::connect(const std::string& peer, const std::string& address) {
   const std::string endpoint = canonical_endpoint(address);
@@ -100,7 +101,7 @@ Status PeerChanges::reload(const Result<NodeOptions>& options, const TakeUp& ser
   const std::lock_guard only_one(reload_mutex_);
   Status outcome = options ? take_up(*options, servers) : Status(options.error());
   if (!outcome) {
-    watches_.log(
+    log_.write(
         {log_error, "config_refused",
          "reload failed; keeping the previous configuration: " + outcome.error().to_string()});
   }
@@ -127,17 +128,17 @@ Status PeerChanges::take_up(NodeOptions wanted, const TakeUp& servers) {
       options_.keys = wanted.keys;
       options_.further_keys = wanted.further_keys;
     }
-    watches_.set_log_level(wanted.log_level);  // first, or a new peer may be up unreported
+    log_.set_level(wanted.log_level);  // first, or a new peer may be up unreported
     take_up_peers(transport, wanted);
     return {};
   });
   if (!taken) return taken;
   for (const std::string& warning : wanted.warnings) {
-    watches_.log({log_warn, "config_adjusted", warning});
+    log_.write({log_warn, "config_adjusted", warning});
   }
-  watches_.log({log_info, "config_read",
-                "reloaded peers, keys, access and log_level from the configuration" +
-                    (later.empty() ? "" : "; these changes require a restart: " + later)});
+  log_.write({log_info, "config_read",
+              "reloaded peers, keys, access and log_level from the configuration" +
+                  (later.empty() ? "" : "; these changes require a restart: " + later)});
   return {};
 }
 

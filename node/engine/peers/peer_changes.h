@@ -14,7 +14,7 @@ class PeerChanges {
  public:
   // `options`, those of the node, are changed on the network thread, with the core's lock held.
   PeerChanges(NodeOptions& options, SharedCore& core, Contacts& contacts, NetworkThread& network,
-              Watches& watches);
+              LogQueue& log);
 
   Status connect(const std::string& peer, const std::string& endpoint);
   // Node::reload. `servers` takes up their part of options that are valid, or nothing.
@@ -31,7 +31,7 @@ class PeerChanges {
   SharedCore& core_;
   Contacts& contacts_;
   NetworkThread& network_;
-  Watches& watches_;
+  LogQueue& log_;
   std::mutex reload_mutex_;  // one reload() at a time
 };
 

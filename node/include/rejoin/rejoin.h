@@ -1,6 +1,8 @@
-// The one header that an application includes.
+// The application API (rejoin/api.h), with Document, JSON, history, attachments and all agent
+// types.
 #pragma once
 
+#include "rejoin/api.h"
 #include "rejoin/crdt/agent/budget.h"
 #include "rejoin/crdt/agent/forecast.h"
 #include "rejoin/crdt/agent/session.h"

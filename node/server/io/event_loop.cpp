@@ -26,13 +26,26 @@ class EventLoop::Listener {
  public:
   Listener(IoContexts& io, Descriptor socket, Service service)
       : io_(io),
-        socket_(io.loop.get_executor(), socket.release()),
+        socket_(io.loop.get_executor()),
         pause_(io.loop.get_executor()),
         service_(std::move(service)),
         // The store and the peers need descriptors too.
         load_{0, std::min(service_.connections_max, platform::descriptor_limit() / 4 * 3)} {
+    if (socket.get() < 0) {
+      keep_loop_running();
+      return;
+    }
+    socket_.assign(socket.release());
     socket_.non_blocking(true);
     wait_for_client();
+  }
+
+  void admit(Descriptor socket, const std::function<Task<>(Connection&)>& protocol) {
+    try {
+      clients_.push_front({std::make_shared<Connection>(io_, std::move(socket), load_)});
+      clients_.front().task.emplace(serve(clients_.begin(), protocol));
+    } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch): only this client is affected
+    }
   }
 
   void close() {
@@ -48,8 +61,7 @@ class EventLoop::Listener {
   bool drain() {
     if (!service_.outlasts_drain && !std::exchange(load_.is_draining, true)) {
       socket_.close();
-      pause_.expires_at(no_deadline);  // keeps the loop running
-      pause_.async_wait([](boost::system::error_code) {});
+      keep_loop_running();
       wake_all();
     }
     return std::ranges::none_of(clients_,
@@ -61,6 +73,11 @@ class EventLoop::Listener {
     std::shared_ptr<Connection> connection;
     std::optional<Task<>> task = {};
   };
+
+  void keep_loop_running() {
+    pause_.expires_at(no_deadline);
+    pause_.async_wait([](boost::system::error_code) {});
+  }
 
   void wait_for_client() {
     socket_.async_wait(WatchedSocket::wait_read, [this](boost::system::error_code) { accept(); });
@@ -78,11 +95,7 @@ class EventLoop::Listener {
     wait_for_client();
     if (socket.get() < 0) return;
     if (!make_room()) return (void)write_all(socket.get(), service_.when_full);
-    try {
-      clients_.push_front({std::make_shared<Connection>(io_, std::move(socket), load_)});
-      clients_.front().task.emplace(serve(clients_.begin()));
-    } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch): only this client is affected
-    }
+    admit(std::move(socket), service_.serve);
   }
 
   bool make_room() {
@@ -105,10 +118,10 @@ class EventLoop::Listener {
     return idlest != nullptr;
   }
 
-  Task<> serve(std::list<Client>::iterator client) {
+  Task<> serve(std::list<Client>::iterator client, std::function<Task<>(Connection&)> protocol) {
     Connection& connection = *client->connection;
     try {
-      co_await service_.serve(connection);
+      co_await protocol(connection);
     } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch): only this client is affected
     }
     connection.close();
@@ -124,7 +137,10 @@ class EventLoop::Listener {
   std::list<Client> clients_;
 };
 
-EventLoop::EventLoop() : io_(std::make_unique<IoContexts>()) {}
+EventLoop::EventLoop() : io_(std::make_unique<IoContexts>()) {
+  listen(Descriptor(-1), {SIZE_MAX, "", nullptr, true});
+  adopted_ = listeners_.back().get();
+}
 
 // NOLINTNEXTLINE(bugprone-exception-escape): nothing could be done without memory for one handler
 EventLoop::~EventLoop() {
@@ -142,6 +158,12 @@ void EventLoop::post(std::function<void()> work) { asio::post(io_->loop, std::mo
 
 void EventLoop::listen(Descriptor socket, Service service) {
   listeners_.push_back(std::make_unique<Listener>(*io_, std::move(socket), std::move(service)));
+}
+
+void EventLoop::adopt(Descriptor socket, std::function<Task<>(Connection&)> serve) {
+  asio::post(io_->loop, [this, socket = std::move(socket), serve = std::move(serve)]() mutable {
+    adopted_->admit(std::move(socket), serve);
+  });
 }
 
 void EventLoop::repeat(std::function<Deadline()> work) {

@@ -26,6 +26,8 @@ class EventLoop {
   void post(std::function<void()> work);  // from any thread; it runs on the loop
 
   void listen(Descriptor socket, Service service);  // before start()
+  // Serves a connected, non-blocking socket. From any thread. It outlasts drain().
+  void adopt(Descriptor socket, std::function<Task<>(Connection&)> serve);
   // Runs `work` on the pool after start(), and again at each time that it returns.
   void repeat(std::function<Deadline()> work);
   void start();
@@ -39,6 +41,7 @@ class EventLoop {
 
   const std::unique_ptr<IoContexts> io_;
   std::vector<std::unique_ptr<Listener>> listeners_;
+  Listener* adopted_;  // one of them, without a socket
   std::thread loop_thread_;
   std::vector<std::thread> pool_threads_;
 };

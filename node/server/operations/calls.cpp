@@ -13,7 +13,6 @@
 namespace rejoin::node {
 namespace {
 
-constexpr std::size_t client_bytes_max = 64;
 constexpr std::size_t calls_forgotten_at_once = 10'000;
 
 void recall_results(const MapView& mirror, OperationResults& results) {

@@ -20,6 +20,7 @@ namespace rejoin::node {
 // A client is forgotten when it has not written for so long, and so many others have since.
 inline constexpr std::chrono::milliseconds calls_kept_for = std::chrono::hours(1);
 inline constexpr std::size_t calls_kept_min = 256;
+inline constexpr std::size_t client_bytes_max = 64;
 
 struct Call {
   std::string client;

@@ -1,15 +1,8 @@
-// Expiry: what is under a name is gone at a time (docs/concepts/data-types.md, "Expiry").
+// Expiry (rejoin/api/expiry.h) for programs that host documents without a node.
 //
-// The time is state like any other. A document that is told a later one (set_time) shows nothing
-// there, and still holds it: clock and hash do not change. It is removed when all members have said
-// that the time has passed (collect_expired). A node does both by itself.
-//
-// Example: "s1" expires at 10. A, cut off, renews it until 20. From 10 on B shows no "s1"; when
-// they meet at 15 both show all of it, until 20.
-//
-// A write at or below what has expired begins anew, with nothing there and no expiry. What was
-// there is set aside, and comes back if it had not expired after all: the writer's clock was ahead,
-// or somebody renewed it concurrently. Threads: as for the document.
+// A document that is given a later time (set_time) hides what has expired, and still holds it:
+// clock and hash do not change. It is removed when all members have said that the time has passed
+// (collect_expired). A node does both by itself. Threads: as for the document.
 #pragma once
 
 #include <chrono>
@@ -17,27 +10,10 @@
 #include <string>
 #include <vector>
 
+#include "rejoin/api/expiry.h"
 #include "rejoin/crdt/transaction.h"
 
 namespace rejoin {
-
-using WallTime = std::chrono::sys_time<std::chrono::milliseconds>;
-
-// Lets all that has the path's last name, of whatever type, expire. Replaces the expiries that it
-// saw; of concurrent ones the latest counts. Other writes leave it, MapRef::remove() ends it. Does
-// nothing where nothing is shown. `invalid_argument` unless the path names a child of a map below
-// maps, `out_of_range` for a time before 1970 or after 9999. O(depth + log expiries).
-Status expire_at(Transaction& transaction, const Path& path, WallTime time);
-// The same, counted from the document's time; `invalid_argument` where it was told none. If that
-// time is behind, the TTL is corrected or refused as `busy` (rejoin/crdt/clock_doubt.h).
-Status expire_after(Transaction& transaction, const Path& path, std::chrono::milliseconds span);
-// Ends the path's own expiry, and wins over concurrent ones.
-Status persist(Transaction& transaction, const Path& path);
-
-// When it is gone: the earliest expiry at or above it. Nothing: never, or nothing is there.
-std::optional<WallTime> expiry_of(const View& view);
-
-// ---- For whoever hosts documents without a node ----
 
 // What the wall clock shows; it may go back. Until the first call nothing expires. True when that
 // passed an expiry: Document::take_changes() has the paths. No transaction may be open.

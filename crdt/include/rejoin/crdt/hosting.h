@@ -12,6 +12,24 @@
 
 namespace rejoin {
 
+// While it exists, the views that this thread takes of a document are tied to it: using one after
+// its end aborts with a message. A host opens one around the application's callbacks, because the
+// document changes once they return. Other threads may use the views while it exists.
+class ViewScope {
+ public:
+  explicit ViewScope(const MapView& root);
+  ~ViewScope();
+  ViewScope(const ViewScope&) = delete;
+  ViewScope& operator=(const ViewScope&) = delete;
+
+ private:
+  const Store* outer_store_;
+};
+
+// Calls the application's `write` in a ViewScope, and returns its outcome. `write` cannot end the
+// transaction: if it tries, the result is an error. The caller commits after success only.
+Status lend_transaction(Transaction& transaction, const std::function<Status(Transaction&)>& write);
+
 // What the open transaction would commit. O(its bytes).
 std::vector<Written> writes_so_far(Transaction& transaction);
 

@@ -39,12 +39,22 @@ struct Error {
   ErrorCode code = ErrorCode::invalid_argument;
   std::string message;
   std::string where;
+  // Set where this error is an exception to its code's rule. Use is_retryable() to read it.
+  std::optional<bool> retryable = {};
 
+  // Whether the same call on the same node may succeed later, and is safe to repeat. That is so for
+  // most `busy`, `timeout` and `disk_full` errors, but not, for example, for an expired grant.
+  // After a wait has timed out, repeat the wait and not the write, which has been committed.
+  bool is_retryable() const;
   // "wrong_type at /sessions/s1: ...": one line, for people.
   std::string to_string() const;
 };
 
-// Either a T or an Error. Accessing the side that is not there is a programmer error and aborts.
+[[noreturn]] void abort_for_missing_value(const Error& error);
+[[noreturn]] void abort_for_missing_error();
+
+// Either a T or an Error. value(), `*` and `->` on an error print it and abort; so does error() on
+// a value.
 template <class T>
 class [[nodiscard]] Result {
  public:
@@ -55,14 +65,16 @@ class [[nodiscard]] Result {
   explicit operator bool() const { return ok(); }
 
   T& value() & {
-    REJOIN_ASSERT(ok());
+    if (!ok()) abort_for_missing_value(error());
     return *std::get_if<0>(&state_);
   }
   const T& value() const& {
-    REJOIN_ASSERT(ok());
+    if (!ok()) abort_for_missing_value(error());
     return *std::get_if<0>(&state_);
   }
   T&& value() && { return std::move(value()); }
+  T value_or(T fallback) const& { return ok() ? value() : std::move(fallback); }
+  T value_or(T fallback) && { return ok() ? std::move(value()) : std::move(fallback); }
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
   T&& operator*() && { return std::move(*this).value(); }
@@ -70,11 +82,11 @@ class [[nodiscard]] Result {
   const T* operator->() const { return &value(); }
 
   Error& error() & {
-    REJOIN_ASSERT(!ok());
+    if (ok()) abort_for_missing_error();
     return *std::get_if<1>(&state_);
   }
   const Error& error() const& {
-    REJOIN_ASSERT(!ok());
+    if (ok()) abort_for_missing_error();
     return *std::get_if<1>(&state_);
   }
   Error&& error() && { return std::move(error()); }
@@ -96,12 +108,16 @@ class [[nodiscard]] Result<void> {
 
   bool ok() const { return !error_.has_value(); }
   explicit operator bool() const { return ok(); }
+  // Prints the error and aborts, if there is one.
+  void value() const {
+    if (error_) abort_for_missing_value(*error_);
+  }
   Error& error() & {
-    REJOIN_ASSERT(!ok());
+    if (ok()) abort_for_missing_error();
     return *error_;
   }
   const Error& error() const& {
-    REJOIN_ASSERT(!ok());
+    if (ok()) abort_for_missing_error();
     return *error_;
   }
   Error&& error() && { return std::move(error()); }
@@ -117,3 +133,22 @@ inline Error make_error(ErrorCode code, std::string message, std::string where =
 }
 
 }  // namespace rejoin
+
+// Evaluates a Status or Result, and returns its error from the enclosing function.
+#define REJOIN_TRY(...) REJOIN_TRY_AS(REJOIN_UNIQUE_NAME(__COUNTER__), __VA_ARGS__)
+// The same for a Result, whose value it assigns: `REJOIN_TRY_ASSIGN(auto space, node.space("s"));`.
+// It is several statements, so it needs braces as the body of an `if`.
+#define REJOIN_TRY_ASSIGN(target, ...) \
+  REJOIN_TRY_ASSIGN_AS(REJOIN_UNIQUE_NAME(__COUNTER__), target, __VA_ARGS__)
+
+#define REJOIN_JOIN_NAME(prefix, number) prefix##number
+#define REJOIN_UNIQUE_NAME(number) REJOIN_JOIN_NAME(rejoin_result_, number)
+#define REJOIN_TRY_AS(name, ...)                    \
+  do {                                              \
+    auto name = (__VA_ARGS__);                      \
+    if (!name.ok()) return std::move(name).error(); \
+  } while (false)
+#define REJOIN_TRY_ASSIGN_AS(name, target, ...)   \
+  auto name = (__VA_ARGS__);                      \
+  if (!name.ok()) return std::move(name).error(); \
+  target = std::move(name).value()

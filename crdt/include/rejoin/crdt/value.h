@@ -3,6 +3,7 @@
 
 #include <bit>
 #include <compare>
+#include <concepts>
 #include <cstdint>
 #include <cstring>
 #include <string>
@@ -14,6 +15,11 @@ namespace rejoin {
 
 class Reader;
 class Writer;
+
+// The types that get_as() can return.
+template <class T>
+concept ScalarType = std::same_as<T, bool> || std::same_as<T, std::int64_t> ||
+    std::same_as<T, double> || std::same_as<T, std::string>;
 
 // null, bool, int64, double, string (valid UTF-8) or bytes. Sixteen bytes in memory: contents of up
 // to 14 bytes are stored in place, longer ones on the heap, where they never change and copies
@@ -86,7 +92,12 @@ class alignas(8) Value {
   bool is_string() const { return kind_ == Kind::string; }
   bool is_bytes() const { return kind_ == Kind::bytes; }
 
-  // Each asserts the kind.
+  // Returns a copy of the value, or `wrong_type`. An integer converts to double, and a double
+  // converts to std::int64_t if that is exact. Use it for data that a peer may have written.
+  template <ScalarType T>
+  Result<T> get_as() const;
+
+  // These abort if the value is of another kind; as_real() also accepts an integer.
   bool as_bool() const;
   std::int64_t as_integer() const;
   double as_real() const;

@@ -210,9 +210,10 @@ MapView TreeView::properties(std::string_view name) const {
 // ---- Writing ----
 
 MapRef TreeRef::properties(std::string_view name) {
-  REJOIN_ASSERT(store_ != nullptr && store_->writes.is_open() && !name.empty());
+  require_transaction();
+  REJOIN_REQUIRE(!name.empty(), "TreeRef::properties() requires the name of a node");
   const NodeIndex tree = ViewAccess::held_node(*this);
-  REJOIN_ASSERT(tree != no_node);
+  REJOIN_REQUIRE(tree != no_node, stale_reference);
   return {store_,
           store_->tree.ref(store_->tree.find_or_create_child(tree, Type::map, Value(name)))};
 }

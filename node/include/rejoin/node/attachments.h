@@ -58,6 +58,7 @@ class AttachmentWriter {
   friend class Attachments;
   struct Impl;
   explicit AttachmentWriter(std::unique_ptr<Impl> impl);
+  Impl& impl() const;
   std::unique_ptr<Impl> impl_;
 };
 
@@ -82,7 +83,7 @@ class Attachments {
                        std::chrono::milliseconds timeout) const;
 
  private:
-  std::shared_ptr<Runtime> runtime_;
+  RuntimePointer runtime_;
   std::string space_;
 };
 

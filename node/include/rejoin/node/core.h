@@ -19,6 +19,8 @@
 #include <variant>
 #include <vector>
 
+#include "rejoin/api/space_options.h"
+#include "rejoin/api/space_status.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/transaction.h"
 #include "rejoin/node/affinity.h"
@@ -39,20 +41,6 @@ struct Now {
 
 // A wall clock that shows less, a day in 2001, has not been set since the machine started.
 inline constexpr std::uint64_t set_clock_millis_min = 1'000'000'000'000;
-
-// How long things take where nobody says otherwise.
-namespace defaults {
-inline constexpr std::chrono::seconds exchange_interval{1};
-inline constexpr std::chrono::seconds peer_timeout{5};
-// Less than the two minutes for which a NAT box may keep a connection that is not used.
-inline constexpr std::chrono::seconds idle_interval{100};
-inline constexpr std::chrono::hours metered_idle_interval{1};
-inline constexpr std::chrono::seconds refute_within{3};
-inline constexpr std::chrono::hours member_away_after{7 * 24};
-inline constexpr std::chrono::hours forget_after{24};
-inline constexpr std::chrono::seconds clock_ahead_max{60};
-inline constexpr std::chrono::hours clock_doubt{24};
-}  // namespace defaults
 
 // Least and greatest budget of a link: enough for chunks that are not all envelope, and a terabyte.
 inline constexpr std::uint64_t link_bytes_per_second_min = 8192;
@@ -107,14 +95,6 @@ struct Badge {
   friend bool operator==(const Badge&, const Badge&) = default;
 };
 
-// Spaces that are opened here when a peer is found to have them.
-struct SpacePattern {
-  std::string pattern = {};  // of their names: `*` stands for any characters, or none
-  bool durable = true;
-  HistoryPolicy history = false;
-
-  friend bool operator==(const SpacePattern&, const SpacePattern&) = default;
-};
 bool matches(std::string_view pattern, std::string_view name);
 
 struct CoreOptions {
@@ -224,13 +204,6 @@ struct CoreOptions {
   std::optional<ClockRecord> clock_record = {};
 };
 
-struct SpaceOptions {
-  bool durable = true;
-  // Which events are kept, for looking back: batches then mark what they bring
-  // (LogRecord::archived). Opening a space again may change it; nothing: as it is, at first none.
-  std::optional<HistoryPolicy> history = std::nullopt;
-};
-
 struct Send {
   std::string to;
   std::string bytes;
@@ -305,35 +278,6 @@ struct CoreCounters {
   std::uint64_t leaves_given_up = 0;
   std::uint64_t rebases = 0;
   std::uint64_t writes_held = 0;
-};
-
-struct PeerStatus {
-  std::string name;
-  bool alive = false;
-  std::uint64_t silent_millis = 0;  // since it was last heard, or idle; meaningless when never
-  Clock applied;                    // as far as it is known, for the space asked about
-  Clock durable;
-  std::uint64_t lag = 0;  // writes here that it is not known to have
-  bool carries = true;    // false: it said that it does not have this space
-  std::string trouble;    // why it is not heard, where that is known, or what is wrong with it
-  bool idle = false;      // nothing changes, and it said that it would be silent
-  // Under which it writes there; nil until it has said so.
-  ReplicaId replica = {};
-
-  bool was_heard() const { return alive || silent_millis > 0; }  // ever
-};
-
-struct SpaceStatus {
-  std::string name;
-  bool durable = true;
-  ReplicaId replica;
-  Clock clock;
-  Clock durable_clock;
-  StateHash hash;
-  std::size_t cells = 0;
-  std::size_t touches = 0;
-  std::size_t waiting_events = 0;
-  std::vector<PeerStatus> peers;
 };
 
 // How a member is to be reached, for the transport.

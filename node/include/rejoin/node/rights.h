@@ -21,14 +21,6 @@
 
 namespace rejoin::node {
 
-// A bounded counter for which a node answers requests, and how many rights it keeps for itself.
-struct AnswerRule {
-  Path counter = {};
-  std::int64_t keep = 0;
-
-  friend bool operator==(const AnswerRule&, const AnswerRule&) = default;
-};
-
 // `wrong_type` unless the path is that of a bounded counter below maps.
 Status check_counter_path(const Path& counter);
 

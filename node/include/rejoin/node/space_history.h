@@ -68,15 +68,14 @@ class SpaceHistory {
 
  private:
   friend class Space;
-  SpaceHistory(Space space, std::shared_ptr<Runtime> runtime,
-               std::shared_ptr<const history::Archive> archive)
+  SpaceHistory(Space space, RuntimePointer runtime, std::shared_ptr<const history::Archive> archive)
       : space_(std::move(space)), runtime_(std::move(runtime)), archive_(std::move(archive)) {}
   Result<EventPtr> known_event(const Dot& dot) const;
   Result<Revert> commit(const EventPtr& event, bool redo, CommitOptions options,
                         const EventCheck& check);
 
   Space space_;
-  std::shared_ptr<Runtime> runtime_;
+  RuntimePointer runtime_;
   std::shared_ptr<const history::Archive> archive_;
 };
 

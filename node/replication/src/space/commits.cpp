@@ -72,7 +72,7 @@ Result<Committed> Commits::transact(SpaceReplica& space, const std::string& auth
   if (Status writable = check_writable(space); !writable.ok()) return writable.error();
   return commit(space, author, note, [&](Transaction& transaction) {
     guard_sorted_sets(transaction, [this] { return check_sorted_set_support(); });
-    return write(transaction);
+    return lend_transaction(transaction, write);
   });
 }
 

@@ -27,7 +27,8 @@
 // reclaims 180. Had it been capacity, A would have had 300 back soon after noon.
 //
 // A replica that takes a new id has its grants again, those that it made and those that it holds,
-// with its share of the pool, once it has inherited them (Document::inherit). What a lost disk
+// with its share of the pool, once it has inherited them (Document::inherit). Until then spend(),
+// close() and extend() return `busy`, and grant() a retryable `out_of_range`. What a lost disk
 // granted or held is lost to the budget. Let nodes that keep their disks grant, and remove what is
 // lost with the budget.
 #pragma once

@@ -10,6 +10,29 @@ namespace rejoin {
 
 class Store;
 
+// The ViewScope (rejoin/crdt/hosting.h) that is open on this thread, or 0.
+extern thread_local constinit std::uint64_t current_view_scope;
+
+// A view's pointer to its document's state. If the view was made in a ViewScope, using the pointer
+// after the scope has ended aborts.
+class StorePointer {
+ public:
+  StorePointer(Store* store = nullptr) : store_(store) {}
+  static StorePointer in_current_scope(Store* store);
+
+  operator Store*() const {
+    if (scope_ != 0 && scope_ != current_view_scope) require_open_scope(scope_);
+    return store_;
+  }
+  Store* operator->() const { return *this; }
+
+ private:
+  static void require_open_scope(std::uint64_t scope);
+
+  Store* store_;
+  std::uint64_t scope_ = 0;
+};
+
 // A place in a document's tree: an index into its node pool, with the node's generation so that a
 // reused slot is noticed. `none` where nothing exists.
 struct NodeRef {
@@ -42,7 +65,7 @@ class CounterHandle : public CellHandle {
 class View {
  public:
   View() = default;
-  View(Store* store, NodeRef node) : store_(store), node_(node) {}
+  View(StorePointer store, NodeRef node) : store_(store), node_(node) {}
   // True when the cell holds something: a register that was written, a set that has a member, a map
   // with anything below it.
   bool exists() const;
@@ -63,8 +86,10 @@ class View {
   Status create_container();
   // The number of elements, with those of writes that wait.
   std::size_t sequence_size() const;
+  // Aborts unless this is a reference of an open transaction.
+  void require_transaction() const;
 
-  Store* store_ = nullptr;
+  StorePointer store_;
   NodeRef node_;
 };
 

@@ -35,6 +35,16 @@ class RegisterView : public View {
   using View::View;
   // By the type's rule; for a multi_register, as a register would. Empty when nothing is there.
   std::optional<Value> get() const;
+  // The same as a bool, std::int64_t, double or std::string (Value::get_as). Returns `not_found` if
+  // nothing is there, and `wrong_type` if the value has another type.
+  template <ScalarType T>
+  Result<T> get_as() const {
+    const std::optional<Value> value = get();
+    if (!value) return make_error(ErrorCode::not_found, "the register has no value");
+    Result<T> typed = value->get_as<T>();
+    if (!typed) typed.error().where = path().to_string();
+    return typed;
+  }
   std::vector<Sibling> siblings() const;  // ordered by dot
 };
 

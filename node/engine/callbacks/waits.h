@@ -35,7 +35,8 @@ class Waits {
   std::uint64_t add(const Core& core, const std::string& space, Test test, Done done);
   void check(const Core& core, const std::string& space);
 
-  // After it returns, `done` is not running and will not be called.
+  // After it returns, `done` will not be called, and is not running on another thread. Any `done`
+  // may call it.
   void remove(const std::string& space, std::uint64_t id);
   void close();  // ends all waits, and those that are added later
 
@@ -44,8 +45,9 @@ class Waits {
     Test test;
     Done done;
   };
+  void finish(const std::string& space, std::uint64_t id, bool holds);
 
-  std::mutex mutex_;
+  std::recursive_mutex mutex_;
   std::map<std::string, std::map<std::uint64_t, Waiter>> waiters_;
   std::uint64_t last_id_ = 0;
   bool closed_ = false;

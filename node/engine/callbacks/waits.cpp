@@ -1,4 +1,4 @@
-#include "engine/waits.h"
+#include "engine/callbacks/waits.h"
 
 #include <algorithm>
 #include <utility>
@@ -119,24 +119,31 @@ void Waits::check(const Core& core, const std::string& space) {
   const std::lock_guard guard(mutex_);
   const auto found = waiters_.find(space);
   if (found == waiters_.end()) return;
-  std::erase_if(found->second, [&](const auto& entry) {
-    const bool holds = entry.second.test(core);
-    if (!holds && core.has_space(space)) return false;
-    entry.second.done(holds);
-    return true;
-  });
+  std::vector<std::pair<std::uint64_t, bool>> over;
+  for (const auto& [id, waiter] : found->second) {
+    const bool holds = waiter.test(core);
+    if (holds || !core.has_space(space)) over.emplace_back(id, holds);
+  }
+  for (const auto& [id, holds] : over) finish(space, id, holds);
+}
+
+void Waits::finish(const std::string& space, std::uint64_t id, bool holds) {
+  if (const auto waiter = waiters_.at(space).extract(id)) waiter.mapped().done(holds);
 }
 
 void Waits::remove(const std::string& space, std::uint64_t id) {
+  std::map<std::uint64_t, Waiter>::node_type removed;  // destroyed after the lock is released
   const std::lock_guard guard(mutex_);
-  if (const auto found = waiters_.find(space); found != waiters_.end()) found->second.erase(id);
+  if (const auto found = waiters_.find(space); found != waiters_.end()) {
+    removed = found->second.extract(id);
+  }
 }
 
 void Waits::close() {
   const std::lock_guard guard(mutex_);
   closed_ = true;
-  for (const auto& [space, waiters] : std::exchange(waiters_, {})) {
-    for (const auto& [id, waiter] : waiters) waiter.done(false);
+  for (const auto& [space, waiters] : waiters_) {
+    while (!waiters.empty()) finish(space, waiters.begin()->first, false);
   }
 }
 

@@ -1,0 +1,3 @@
+module example.com/rejoin-counter
+
+go 1.19

@@ -1,0 +1,43 @@
+// A process-wide wait-for graph, for the waits that the application's callbacks can cause.
+//
+// A resource is any address: a node's lock, or a callback thread whose return others may await.
+#pragma once
+
+namespace rejoin::node {
+
+// Declares that this thread runs the application's code while it holds `resource`.
+class Holding {
+ public:
+  explicit Holding(const void* resource);
+  ~Holding();
+  Holding(const Holding&) = delete;
+  Holding& operator=(const Holding&) = delete;
+
+  // Both are about the calling thread.
+  static bool is_held(const void* resource);
+  static bool is_any_held();
+
+ private:
+  friend class Blocking;
+  const void* resource_;
+  const Holding* outer_;
+};
+
+// Declares that this thread is about to block until `resource` is released.
+class Blocking {
+ public:
+  explicit Blocking(const void* resource);
+  ~Blocking();
+  Blocking(const Blocking&) = delete;
+  Blocking& operator=(const Blocking&) = delete;
+
+  // Whether the resource's holder waits for this thread, directly or through others. Only the last
+  // thread of a cycle sees that, and it must then not block.
+  bool is_deadlock() const { return is_deadlock_; }
+
+ private:
+  const void* resource_;
+  bool is_deadlock_ = false;
+};
+
+}  // namespace rejoin::node

@@ -1,0 +1,53 @@
+// The settings of spaces, and the defaults that a node shares with the protocol core.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "rejoin/crdt/path.h"
+#include "rejoin/node/history_policy.h"
+
+namespace rejoin::node {
+
+// The defaults of NodeOptions and CoreOptions.
+namespace defaults {
+inline constexpr std::chrono::seconds exchange_interval{1};
+inline constexpr std::chrono::seconds peer_timeout{5};
+// Less than the two minutes for which a NAT gateway may keep an unused connection.
+inline constexpr std::chrono::seconds idle_interval{100};
+inline constexpr std::chrono::hours metered_idle_interval{1};
+inline constexpr std::chrono::seconds refute_within{3};
+inline constexpr std::chrono::hours member_away_after{7 * 24};
+inline constexpr std::chrono::hours forget_after{24};
+inline constexpr std::chrono::seconds clock_ahead_max{60};
+inline constexpr std::chrono::hours clock_doubt{24};
+}  // namespace defaults
+
+// How a node stores a space.
+struct SpaceOptions {
+  bool durable = true;  // otherwise it is kept in memory only
+  // Which events are kept for history queries. Opening the space again may change it. Unset: as
+  // before, or none for a new space.
+  std::optional<HistoryPolicy> history = std::nullopt;
+};
+
+// Spaces that a node opens when a peer has them.
+struct SpacePattern {
+  std::string pattern = {};  // of their names; `*` matches any characters, or none
+  bool durable = true;
+  HistoryPolicy history = false;
+
+  friend bool operator==(const SpacePattern&, const SpacePattern&) = default;
+};
+
+// A bounded counter for which a node answers requests for escrow rights.
+struct AnswerRule {
+  Path counter = {};
+  std::int64_t keep = 0;  // rights that it does not give away
+
+  friend bool operator==(const AnswerRule&, const AnswerRule&) = default;
+};
+
+}  // namespace rejoin::node
