@@ -68,6 +68,11 @@ class _Offloading(Transport):
     def once(self, request: Json) -> Steps[Json]:
         return self.inner.once(request)
 
+    def scoped(self, key: str) -> Transport:
+        view = _Offloading(self.inner.scoped(key), self._above)
+        view._stored_forms = self._stored_forms
+        return view
+
     def reset_tokens(self, space: str | None) -> None:
         self.inner.reset_tokens(space)
 
@@ -82,7 +87,7 @@ class _Offloading(Transport):
                 stored = holder[key]
                 holder[key] = yield from _load(request["space"], stored, key == "$bytes")
                 if len(self._stored_forms) >= _STORED_FORMS_MAX:
-                    self._stored_forms = {}
+                    self._stored_forms.clear()
                 self._stored_forms[_digest(holder[key])] = stored
         return answer
 

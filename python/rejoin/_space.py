@@ -16,7 +16,7 @@ from rejoin._data.search import Index
 from rejoin._data.values import unpack
 from rejoin._link.modes import Async, Batch, M, Mode, Sync, calls
 from rejoin._link.wire import Json, Steps, given, milliseconds
-from rejoin.errors import Closed, InvalidArgument
+from rejoin.errors import Closed, InvalidArgument, WrongType
 
 if TYPE_CHECKING:
     from rejoin._node import Node
@@ -106,6 +106,17 @@ class Space(Root[M]):
     def attachments(self) -> Attachments[M]:
         """Large content that values refer to."""
         return Attachments(self._mode, self.name)
+
+    def scoped(self, key: str) -> Space[M]:
+        """Return a view of the space with the causal tokens of `key`, such as a conversation's ID.
+
+        A write that is stranded on an unreachable node then delays only the calls of its own key
+        (docs/reference/failover.md). This sends no request. With a local node, it changes nothing.
+        """
+        if not isinstance(key, str):
+            raise WrongType(f"expected a string, got a {type(key).__name__}", "key")
+        mode: Any = type(self._mode)
+        return Space(type(self.node)(mode(self._mode.pool.scoped(key))), self._fields)
 
     def transaction(
         self,

@@ -20,8 +20,13 @@ export interface ClientOptions {
 /** A client of one cluster. It reads its own writes on whichever node serves it, and needs no closing. */
 export class Client {
   readonly #transport: Transport;
+  #scope: string | undefined;
 
-  constructor(urls: string | string[] | undefined = environment("REJOIN_URL"), options: ClientOptions = {}) {
+  constructor(urls: string | string[] | Client | undefined = environment("REJOIN_URL"), options: ClientOptions = {}) {
+    if (urls instanceof Client) {
+      this.#transport = urls.#transport;
+      return;
+    }
     const token = (options.token ?? environment("REJOIN_TOKEN"))?.trim();
     const list = [urls ?? []].flat().flatMap((text) => text.split(/[\s,]+/).filter(Boolean));
     if (!list.length) throw invalid("no URL; pass one to connect, or set REJOIN_URL");
@@ -39,6 +44,14 @@ export class Client {
     return new Space(this, name, options);
   }
 
+  /** Returns a view of this client that has the causal tokens of `key` in every space. See `Space.scoped`. */
+  scoped(key: string): Client {
+    if (typeof key !== "string") throw invalid("expected a string", "key");
+    const view = new Client(this);
+    view.#scope = key;
+    return view;
+  }
+
   /** Opens a space at each URL. Unless it is open already, that requires `may = "operate"`. */
   async open(name: string, { wait, note, ...settings }: SpaceOptions & OpenSettings = {}): Promise<Space> {
     const space = this.space(name, { wait, note });
@@ -54,20 +67,24 @@ export class Client {
   /** Sends any command of docs/reference/commands.md, with failover. */
   async call<C extends keyof Responses>(command: C, fields: Requests[C], options?: CallOptions): Promise<Responses[C]> {
     const { signal, retryForMs, idempotent } = options ?? {};
-    return (await this.#transport.send({ command, fields, signal, retryForMs, idempotent })).fields as Responses[C];
+    const call = { command, fields, signal, retryForMs, idempotent, scope: this.#scope };
+    return (await this.#transport.send(call)).fields as Responses[C];
   }
 
   /** Asks again for the result of a write whose outcome was unknown. It never applies the write twice. */
   async repeat({ write }: OutcomeUnknown, options?: StreamOptions): Promise<Receipt> {
     if (!write) throw invalid("only an apply with a once ID can be repeated safely");
-    const { fields, node } = write;
-    const response = await this.#transport.send({ ...options, command: "apply", fields, doubt: { node } });
-    return new Receipt(this.space(fields.space), response.fields as Responses["apply"]);
+    const { fields, node, scope } = write;
+    const response = await this.#transport.send({ ...options, command: "apply", fields, doubt: { node }, scope });
+    return new Receipt(
+      (scope === undefined ? this : this.scoped(scope)).space(fields.space),
+      response.fields as Responses["apply"],
+    );
   }
 
   /** Drops the causal tokens, so that any node can serve the client. It may then miss its earlier writes. */
   resetTokens(): void {
-    this.#transport.tokens.clear();
+    this.#transport.scopes.reset(this.#scope);
   }
 
   /** The basis of `watch` and `feed`. `request` returns the fields and the `Last-Event-ID` of a connection. */
@@ -84,9 +101,10 @@ export class Client {
         // The node itself limits how long a resumed watch waits for its position.
         const sent = command === "watch" && lastId !== undefined ? { current: [], kept: [] } : undefined;
         const call = { command, fields: { ...fields }, streamHeaders, signal: closed, retryForMs, idempotent: true };
-        const body = (await this.#transport.send({ ...call, sent })).stream!;
+        const body = (await this.#transport.send({ ...call, sent, scope: this.#scope })).stream!;
         // The ID of a change is a causal token, so a read that follows the change sees it on any node.
-        return { body, onId: command === "watch" ? this.#transport.tokenFollower(fields.space) : undefined };
+        const onId = command === "watch" ? this.#transport.tokenFollower(fields.space, this.#scope) : undefined;
+        return { body, onId };
       },
       convert,
       signal,

@@ -59,8 +59,8 @@ export class ConnectionLost extends RejoinError {
 /** A write is applied once or not at all, and no reachable node knows which. See `Client.repeat`. */
 export class OutcomeUnknown extends RejoinError {
   override name = "OutcomeUnknown";
-  /** The write, if it was an `apply`, and the node process that may have run it. */
-  write?: { fields: Requests["apply"]; node: string | undefined };
+  /** The write, if it was an `apply`, the node process that may have run it, and the key of its view. */
+  write?: { fields: Requests["apply"]; node: string | undefined; scope?: string };
 }
 
 const classes: Record<string, typeof RejoinError> = {

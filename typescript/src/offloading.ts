@@ -32,6 +32,10 @@ export class OffloadingSpace extends Space {
     this.#above = offloadAbove;
   }
 
+  override scoped(key: string): OffloadingSpace {
+    return new OffloadingSpace(super.scoped(key), { offloadAbove: this.#above });
+  }
+
   override async apply(operations: Operation[], options: WriteOptions = {}): Promise<Receipt> {
     const lengths = largeValuesIn(operations, inlineLengthMax).map((value) => value.length);
     if (!lengths.length) return super.apply(operations, options);

@@ -50,6 +50,14 @@ export class Space extends MapRef<Promise<Receipt>> {
     safetyOf(options.wait ?? "durable");
   }
 
+  /**
+   * Returns a view of the space with the causal tokens of `key`, such as a conversation's ID. A write that is stranded
+   * on an unreachable node then delays only the calls of its own key (docs/reference/failover.md). It sends no request.
+   */
+  scoped(key: string): Space {
+    return new Space(this.client.scoped(key), this.name, this.options);
+  }
+
   index(name: string): Index {
     return new Index(this, name);
   }

@@ -39,6 +39,7 @@ class InDoubt(dict[str, Any]):
     """A write that may have run. `pin` is the only process that can have run it, if known."""
 
     pin = ""
+    key: str | None = None  # of the scoped view that sent it
 
 
 class Call:
@@ -51,6 +52,7 @@ class Call:
         resume_at: bytes = b"",
     ) -> None:
         self._transport = transport
+        self._route = transport.route
         self._request = request
         self._command: str = request["command"]
         self._body = line_of(request)
@@ -58,7 +60,6 @@ class Call:
         self._resume_at = resume_at
         space = request.get("space")
         self._space = space if isinstance(space, str) else ""
-        self._tokens = transport.tokens_of(self._space)
         self._sent: tokens.Entries = {}
         self._is_write = self._command == "apply" and "once" in request
         self._doubt = request if isinstance(request, InDoubt) else None
@@ -68,21 +69,25 @@ class Call:
         timeout = timeout if type(timeout) is int and 0 <= timeout <= 60_000 else _NODE_TIMEOUT_MS
         self._patience = timeout / 1000 + _SILENCE_SECONDS
 
+    @property
+    def _tokens(self) -> tokens.Tokens:  # those of a view can be evicted during a long call
+        return self._transport.tokens_of(self._space)
+
     def run(self) -> Waits[Reply]:
         """Return a successful reply, or raise."""
         deadline, pause = None, _PAUSE_SECONDS_MIN
         while True:
-            for endpoint in self._transport.in_turn():
+            for endpoint in self._route.in_turn():
                 if self._doubt is not None and self._transport.closed:
                     raise self._give_up()
                 self._check_open()
                 if endpoint.not_before > time.monotonic():
                     continue
                 if reply := (yield from self._try(endpoint)):
-                    self._transport.current = endpoint
+                    self._route.current = endpoint
                     return self._result(endpoint, reply)
                 if endpoint in self._failures:
-                    self._transport.move_past(endpoint)
+                    self._route.move_past(endpoint)
                 if deadline is None:
                     deadline = time.monotonic() + self._transport.retry_for
             now = time.monotonic()
@@ -117,7 +122,7 @@ class Call:
             if not self._is_write:
                 raise self._outcome_unknown("check its effect before you repeat it")
             self._doubt = InDoubt(self._request)
-            self._doubt.pin = pin
+            self._doubt.pin, self._doubt.key = pin, self._transport.key
         return self._unless_transient(endpoint, reply)
 
     def _greet(self, endpoint: Endpoint) -> Waits[Reply]:
@@ -127,7 +132,7 @@ class Call:
             return (yield from endpoint.attempt("hello", b"", (), _SILENCE_SECONDS))
         except BaseException:
             if was_cancelled:
-                self._transport.move_past(endpoint)
+                self._route.move_past(endpoint)
             raise
 
     def _resolve(self, endpoint: Endpoint, pin: str) -> Waits[Reply | None]:

@@ -7,14 +7,17 @@ import ssl
 import time
 from collections.abc import Sequence
 from copy import copy
+from typing import Any
 
-from rejoin._http.call import Call
+from rejoin._http.call import Call, InDoubt
 from rejoin._http.connection import CONNECT_SECONDS
 from rejoin._http.endpoint import Endpoint
+from rejoin._http.route import Route
+from rejoin._http.scopes import Scopes
 from rejoin._http.stream import EventStream
 from rejoin._http.tokens import Tokens
 from rejoin._http.waits import Waits, arun, run
-from rejoin._link.transport import Stream, Transport
+from rejoin._link.transport import HANDOVER_SECONDS, Stream, Transport
 from rejoin._link.wire import Json, Steps, line_of
 from rejoin.errors import (
     Error,
@@ -32,13 +35,16 @@ _RECENT_FAILURE_SECONDS = 10.0
 
 
 class HttpTransport(Transport):
+    key: str | None = None  # of a scoped view
+
     def __init__(
         self, urls: Sequence[str], token: str, tls: ssl.SSLContext | None, retry_for: float
     ) -> None:
         self.endpoints = [Endpoint(url, token, tls) for url in urls]
-        self.current = self.endpoints[0]
+        self.route = Route(self.endpoints)
         self.retry_for = retry_for
         self._tokens: dict[str, Tokens] = {}
+        self._scopes = Scopes()
         super().__init__(",".join(urls))
         self.client_id = secrets.token_hex(4)
 
@@ -56,7 +62,11 @@ class HttpTransport(Transport):
     def once(self, request: Json) -> Steps[Json]:
         return (yield request)  # `_call` numbers every write
 
+    def scoped(self, key: str | None) -> HttpTransport:
+        return self if key is None else _Scoped(self, key)
+
     def reset_tokens(self, space: str | None) -> None:
+        self._scopes.reset(space, None)
         if space is None:
             self._tokens.clear()
         else:
@@ -64,15 +74,6 @@ class HttpTransport(Transport):
 
     def tokens_of(self, space: str) -> Tokens:
         return self._tokens.get(space) or self._tokens.setdefault(space, Tokens())
-
-    def in_turn(self) -> list[Endpoint]:
-        first = self.endpoints.index(self.current)
-        return self.endpoints[first:] + self.endpoints[:first]
-
-    def move_past(self, failed: Endpoint) -> None:
-        """Spare other calls the same failure."""
-        if self.current is failed:
-            self.current = self.endpoints[(self.endpoints.index(failed) + 1) % len(self.endpoints)]
 
     def _forget_connections(self) -> None:
         for endpoint in self.endpoints:
@@ -84,6 +85,8 @@ class HttpTransport(Transport):
         command = request["command"]
         if not isinstance(command, str) or command == "watch":
             raise InvalidArgument(f"cannot call {command!r}; for changes, use space.watch()")
+        if isinstance(request, InDoubt):  # its token belongs to the view that first sent it
+            return (yield from self.scoped(request.key)._wait_in_slices(request))
         if command == "open":
             return (yield from self._open(request))
         if command != "apply" or "once" in request or request.get("defaults") is True:
@@ -109,7 +112,7 @@ class HttpTransport(Transport):
                 refusal.message += "; or add the space to the node's config"
                 raise refusal from None
             return {"ok": True}
-        for other in self.in_turn()[1:]:
+        for other in self.route.in_turn()[1:]:
             now = time.monotonic()
             if now >= max(other.not_before, other.failed_at + _RECENT_FAILURE_SECONDS):
                 yield from other.attempt("open", line_of(request), (), CONNECT_SECONDS)
@@ -155,3 +158,28 @@ class HttpTransport(Transport):
                     f'unknown command "{request["command"]}"; `commands` lists them'
                 ) from None
             raise
+
+
+class _Scoped(HttpTransport):
+    """Shares everything with a transport, except for its causal tokens."""
+
+    key: str
+
+    def __init__(self, plain: HttpTransport, key: str) -> None:
+        self._plain = plain
+        self.key = key
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._plain, name)
+
+    def scoped(self, key: str | None) -> HttpTransport:
+        return self._plain.scoped(key)
+
+    def reset_tokens(self, space: str | None) -> None:
+        self._scopes.reset(space, self.key)
+
+    def tokens_of(self, space: str) -> Tokens:
+        return self._scopes.tokens_of(space, self.key)
+
+    def close(self, timeout: float = HANDOVER_SECONDS) -> None:
+        self._plain.close(timeout)

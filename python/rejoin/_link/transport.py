@@ -79,6 +79,10 @@ class Transport(ABC):
         self._writers.append(this)
         return answer
 
+    def scoped(self, key: str) -> Transport:
+        """Return a view with its own causal tokens, if this transport keeps any."""
+        return self
+
     def reset_tokens(self, space: str | None) -> None:  # noqa: B027
         """Only HTTP keeps causal tokens."""
 

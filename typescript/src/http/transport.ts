@@ -5,7 +5,8 @@ import { readCommands, type Requests } from "../protocol.js";
 import type { Endpoint, Failure, Success } from "./endpoint.js";
 import { attempts } from "./retry.js";
 import { hidesRefusedConnections, userAgentHeader } from "./runtime.js";
-import { type Sent, Tokens } from "./tokens.js";
+import { Scopes } from "./scopes.js";
+import type { Sent, Tokens } from "./tokens.js";
 
 export interface CallOptions {
   /** Ends the call with the signal's reason. An aborted write may still be committed. */
@@ -25,6 +26,8 @@ export interface Call extends CallOptions {
   doubt?: { node: string | undefined };
   /** Sent instead of the space's tokens. */
   sent?: Sent;
+  /** The key of the scoped view whose tokens the call uses. */
+  scope?: string;
 }
 
 export interface Settings {
@@ -43,7 +46,7 @@ const uploadBytesPerMs = 100; // fetch does not report the progress of an upload
 export class Transport {
   /** The `open` requests that have succeeded, for nodes that do not have the space open yet. */
   readonly #opened = new Map<unknown, string>();
-  readonly tokens: Map<string, Tokens> = new Map();
+  readonly scopes: Scopes = new Scopes();
   readonly #endpoints: Endpoint[];
   readonly #settings: Settings;
   /** Each `once` ID has at most one write in flight. */
@@ -78,10 +81,10 @@ export class Transport {
   }
 
   /** Returns a function that adds a token to those of the space, in place of the last one that it added. */
-  tokenFollower(space: string): (token: string) => void {
+  tokenFollower(space: string, scope: string | undefined): (token: string) => void {
     let current: string[] = [];
     return (token) => {
-      this.#tokensOf(space)!.advance({ current, kept: [] }, token);
+      this.scopes.tokensOf(space, scope).advance({ current, kept: [] }, token);
       current = [token];
     };
   }
@@ -97,9 +100,8 @@ export class Transport {
     }
     const isRead = readCommands.includes(command);
     const isIdempotent = !fields.once && (call.idempotent || fields.defaults || idempotentCommands.includes(command));
-    const tokens = this.#tokensOf(fields.space);
     const retryForMs = call.retryForMs ?? this.#settings.retryForMs;
-    const sent = call.sent ?? (await this.#tokensToSend(tokens, call));
+    const sent = call.sent ?? (await this.#tokensToSend(call));
     let failure: RejoinError | undefined;
     let mayHaveWritten = false;
     for await (const endpoint of attempts(this.#endpoints, this.#current, retryForMs, signal)) {
@@ -114,6 +116,7 @@ export class Transport {
       const opening = result.error && isMissingSpace(result.error) && this.#opened.get(fields.space);
       if (result.ran === "yes" && !opening && (!doubt || settlesDoubt(result, isInquiry))) {
         this.#current = endpoint;
+        const tokens = this.#tokensOf(call);
         if (tokens && result.after) advance(tokens, sent, call, result, result.after);
         if (result.error) throw result.error;
         return result;
@@ -130,7 +133,7 @@ export class Transport {
       if (call.doubt && !fields.once) break;
       if (opening) await this.#openAt(endpoint, opening, signal);
     }
-    if (failure instanceof CausalTimeout) tokens?.fallBack(sent);
+    if (failure instanceof CausalTimeout) this.#tokensOf(call)?.fallBack(sent);
     throw call.doubt || mayHaveWritten ? outcomeUnknown(call, body, failure) : (failure ?? this.#allDeferred());
   }
 
@@ -181,19 +184,25 @@ export class Transport {
     return endpoint.attempt({ command: "open", body, headers: this.#headers(), silenceMs: greetingMs, signal });
   }
 
-  #tokensOf(space: unknown): Tokens | undefined {
-    if (typeof space !== "string") return undefined;
-    if (!this.tokens.has(space)) this.tokens.set(space, new Tokens());
-    return this.tokens.get(space);
+  #tokensOf({ fields: { space }, scope }: Call): Tokens | undefined {
+    return typeof space === "string" ? this.scopes.tokensOf(space, scope) : undefined;
   }
 
   /** Has a node merge the tokens if they do not fit into a header. */
-  async #tokensToSend(tokens: Tokens | undefined, { command, fields, retryForMs }: Call): Promise<Sent> {
+  async #tokensToSend(call: Call): Promise<Sent> {
+    const { command, fields, retryForMs, scope } = call;
+    const tokens = this.#tokensOf(call);
     if (!tokens || command === "open") return { current: [], kept: [] };
     for (;;) {
       const [sent, fits] = tokens.take();
       if (fits) return sent;
-      await (tokens.merging ??= this.#run({ command: "token", fields: { space: fields.space }, sent, retryForMs })
+      await (tokens.merging ??= this.#run({
+        command: "token",
+        fields: { space: fields.space },
+        sent,
+        retryForMs,
+        scope,
+      })
         .then((merged) => merged.after ?? tokens.advance(sent, merged.fields.token as string))
         .finally(() => (tokens.merging = undefined)));
     }
@@ -229,10 +238,14 @@ function advance(tokens: Tokens, sent: Sent, call: Call, result: Success | Failu
   tokens.keep(sent, result.fields.repeated ? (result.fields.token as string) : after);
 }
 
-function outcomeUnknown({ command, fields, doubt }: Call, body: string, cause: RejoinError | undefined): RejoinError {
+function outcomeUnknown(
+  { command, fields, doubt, scope }: Call,
+  body: string,
+  cause: RejoinError | undefined,
+): RejoinError {
   const advice = fields.once ? "client.repeat(error) asks again" : "read the state before you repeat it";
   const message = `the outcome of ${command} is unknown: it may have run on a node that did not respond; ${advice}`;
   const error = new OutcomeUnknown("outcome_unknown", message, "", { cause });
-  if (fields.once) error.write = { fields: parse(body) as Requests["apply"], node: doubt?.node };
+  if (fields.once) error.write = { fields: parse(body) as Requests["apply"], node: doubt?.node, scope };
   return error;
 }
