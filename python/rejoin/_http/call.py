@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 import ssl
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from rejoin._http import tokens
@@ -31,6 +31,8 @@ _SILENCE_SECONDS = 5.0
 _PAUSE_SECONDS_MIN = 0.05
 _PAUSE_SECONDS_MAX = 1.0
 _AFTER_BYTES_MAX = 4096  # nginx accepts 8 kB in one header
+_UPLOAD_IDLE_SECONDS = 600.0  # after which a node discards an upload
+_DETOUR_SECONDS = 60.0
 
 _jitter = random.SystemRandom()  # leaves the application's seeded sequence alone
 
@@ -60,6 +62,12 @@ class Call:
         self._resume_at = resume_at
         space = request.get("space")
         self._space = space if isinstance(space, str) else ""
+        self._began = time.monotonic()
+        self._subject: Hashable = None  # of a detour
+        if self._command == "upload" and "upload" in request:
+            self._subject = str(request["upload"])
+        elif transport.key is not None:
+            self._subject = self._space, transport.key
         self._sent: tokens.Entries = {}
         self._is_write = self._command == "apply" and "once" in request
         self._doubt = request if isinstance(request, InDoubt) else None
@@ -77,17 +85,18 @@ class Call:
         """Return a successful reply, or raise."""
         deadline, pause = None, _PAUSE_SECONDS_MIN
         while True:
-            for endpoint in self._route.in_turn():
+            for endpoint in self._route.in_turn(self._subject):
                 if self._doubt is not None and self._transport.closed:
                     raise self._give_up()
                 self._check_open()
                 if endpoint.not_before > time.monotonic():
                     continue
                 if reply := (yield from self._try(endpoint)):
-                    self._route.current = endpoint
+                    self._note_served(endpoint, reply)
                     return self._result(endpoint, reply)
-                if endpoint in self._failures:
-                    self._route.move_past(endpoint)
+                failure = self._failures.get(endpoint)
+                if failure and "behind" not in failure.answer:  # it can serve other tokens
+                    self._route.move_past(endpoint, self._subject)
                 if deadline is None:
                     deadline = time.monotonic() + self._transport.retry_for
             now = time.monotonic()
@@ -98,6 +107,16 @@ class Call:
             backoff = min(_jitter.uniform(pause / 2, pause), deadline - now)
             yield Sleep(max(backoff, allowed_at - now))
             pause = min(2 * pause, _PAUSE_SECONDS_MAX)
+
+    def _note_served(self, endpoint: Endpoint, reply: Reply) -> None:
+        if self._subject and self._was_behind:
+            self._route.divert(self._subject, endpoint, _DETOUR_SECONDS)
+        self._route.follow(endpoint, self._began, self._subject)
+        if self._subject and self._command == "upload" and self._request.get("more"):
+            self._route.divert(self._subject, endpoint, _UPLOAD_IDLE_SECONDS)
+        self._transport.failback.note_response(self._space)
+        if reply.stream:
+            self._transport.failback.adopt(reply.stream, endpoint, self._space, self._began)
 
     def _try(self, endpoint: Endpoint) -> Waits[Reply | None]:
         """Return the reply that ends the call, or None to retry."""
@@ -110,6 +129,9 @@ class Call:
                 return self._unless_transient(endpoint, greeting)
         pin = endpoint.pin if self._is_write else ""
         reply = yield from self._send(endpoint, pin)
+        if pin and reply.status == 421:  # the node restarted, or is one of several
+            pin = ""
+            reply = yield from self._send(endpoint, pin)
         if self._lacks_space(reply):
             opening = line_of(self._transport.spaces.get(self._space, {}))
             opened = yield from endpoint.attempt("open", opening, (), self._patience)
@@ -132,7 +154,7 @@ class Call:
             return (yield from endpoint.attempt("hello", b"", (), _SILENCE_SECONDS))
         except BaseException:
             if was_cancelled:
-                self._route.move_past(endpoint)
+                self._route.move_past(endpoint, self._subject)
             raise
 
     def _resolve(self, endpoint: Endpoint, pin: str) -> Waits[Reply | None]:

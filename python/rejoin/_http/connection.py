@@ -5,6 +5,7 @@ from __future__ import annotations
 import socket
 import ssl
 import time
+from collections.abc import Callable
 from contextlib import suppress
 
 import h11
@@ -26,6 +27,8 @@ Headers = list[tuple[bytes, bytes]]
 
 class Connection:
     """For one user at a time. Fails with `OSError`, or `TimeoutError` after `patience` seconds."""
+
+    on_data: Callable[[Connection], None] | None = None  # called for each part of a body
 
     def __init__(self, host: str, port: int, tls: ssl.SSLContext | None) -> None:
         self._socket = socket.create_connection((host, port), CONNECT_SECONDS)
@@ -57,6 +60,8 @@ class Connection:
     def receive_chunk(self, patience: float) -> Waits[bytes | None]:
         """Return the next part of the body, or None at its end."""
         event = yield from self._next_event(patience)
+        if self.on_data:
+            self.on_data(self)
         return event.data if isinstance(event, h11.Data) else None
 
     def finish(self) -> bool:

@@ -82,6 +82,11 @@ class Endpoint:
         is_stable = time.monotonic() - self._changed_at > _BALANCED_SECONDS
         return self.node if self.node and is_stable else ""
 
+    def trust_if_unchanged(self, since: float) -> None:
+        """One process has responded since then, so an earlier change was a restart."""
+        if self._changed_at <= since:
+            self._changed_at = -math.inf
+
     def attempt(
         self, command: str, body: bytes, headers: Sequence[tuple[bytes, bytes]], patience: float
     ) -> Waits[Reply]:

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import asyncio
 import secrets
 import ssl
 import time
 from collections.abc import Sequence
+from contextlib import ExitStack
 from copy import copy
 from typing import Any
 
 from rejoin._http.call import Call, InDoubt
 from rejoin._http.connection import CONNECT_SECONDS
 from rejoin._http.endpoint import Endpoint
+from rejoin._http.failback import Failback
 from rejoin._http.route import Route
 from rejoin._http.scopes import Scopes
 from rejoin._http.stream import EventStream
@@ -32,6 +35,7 @@ from rejoin.errors import (
 _SLICE_MS = 50_000  # a node waits at most 60 s over HTTP, and so does nginx
 _DAY_MS = 86_400_000
 _RECENT_FAILURE_SECONDS = 10.0
+_TURN_SECONDS_MAX = 1.0
 
 
 class HttpTransport(Transport):
@@ -47,6 +51,7 @@ class HttpTransport(Transport):
         self._scopes = Scopes()
         super().__init__(",".join(urls))
         self.client_id = secrets.token_hex(4)
+        self.failback = Failback(self.route, self.spaces)
 
     def call(self, request: Json) -> Json:
         return run(self._call(request))
@@ -171,6 +176,17 @@ class _Scoped(HttpTransport):
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._plain, name)
+
+    async def acall(self, request: Json) -> Json:
+        """A slow call gives up its turn, so that blocked keys cannot take all turns."""
+        turn = self._turn(request)
+        with ExitStack() as held:
+            if isinstance(turn, asyncio.Semaphore):
+                await turn.acquire()
+                held.callback(turn.release)
+                timer = asyncio.get_running_loop().call_later(_TURN_SECONDS_MAX, held.close)
+                held.callback(timer.cancel)
+            return await arun(self._call(request))
 
     def scoped(self, key: str | None) -> HttpTransport:
         return self._plain.scoped(key)

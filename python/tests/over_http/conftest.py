@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 import pytest
 from http_client import HTTP, SPACE, rule, token_of
-from real_nodes import Node, wait_until
+from real_nodes import Node, put, wait_until
 
 import rejoin
 
@@ -61,6 +61,12 @@ def cluster(tmp_path_factory):
             for member in members:
                 member.link(members)
                 running.enter_context(member)
+            if spaces and len(members) > 1:
+                # A node refuses requests for an empty space until its peers have reported.
+                everywhere = {"wait": {"peers": len(members) - 1}, "timeout_ms": 60_000}
+                for member in members:
+                    for operation in (put("/linked", True), {"op": "delete", "path": "/linked"}):
+                        member.ask("apply", space="s", ops=[operation], **everywhere)
             return members
 
         yield start

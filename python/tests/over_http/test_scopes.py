@@ -19,7 +19,6 @@ def stranded(cluster, connect):
     """A space whose key "lost" has a write that only a dead node has."""
     a, b = cluster("ab")
     space = connect(a, b, retry_for=0).space("s")
-    connect(a).space("s", wait=1)["linked"] = True
     with space.scoped("safe").transaction(wait=1) as t:
         t["safe"] = 1
     b.isolate(a)

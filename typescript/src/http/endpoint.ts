@@ -28,6 +28,8 @@ export interface Failure {
   ran: "yes" | "no" | "possibly";
   error: RejoinError;
   after?: string | null;
+  /** Whether the request was pinned to another process. */
+  isMisdirected?: boolean;
 }
 
 const stableAfterMs = 60_000;
@@ -35,6 +37,8 @@ const streamSilenceMs = 40_000;
 
 /** A response body that is aborted if the node is silent for too long, or by the caller's signal. */
 export class Body {
+  /** Called for each part of the text. */
+  onData?: () => void;
   readonly #controller = new AbortController();
   readonly #decoder = new TextDecoder();
   readonly #outer: AbortSignal | undefined;
@@ -54,6 +58,7 @@ export class Body {
   /** Returns the next part of the text, or `undefined` at its end. */
   async next(silenceMs: number = streamSilenceMs): Promise<string | undefined> {
     const chunk = this.#reader && (await this.#within(silenceMs, this.#reader.read()));
+    this.onData?.();
     return chunk?.value && this.#decoder.decode(chunk.value, { stream: true });
   }
 
@@ -102,6 +107,11 @@ export class Endpoint {
   /** The process to which a write can be pinned. A URL with changing processes may be a load balancer. */
   get stableNode(): string | undefined {
     return performance.now() - this.#changedAt > stableAfterMs ? this.node : undefined;
+  }
+
+  /** If one process has responded since then, an earlier change was a restart. */
+  trustIfUnchanged(since: number): void {
+    if (this.#changedAt <= since) this.#changedAt = -Infinity;
   }
 
   async attempt({ command, body, headers, silenceMs, signal, isStream }: Attempt): Promise<Success | Failure> {
@@ -156,7 +166,7 @@ export class Endpoint {
     const isRefused = status === 408 || status === 421 || status === 429;
     if (fields) {
       const error = errorOf(fields as ErrorResponse);
-      return { ran: isRefused ? "no" : ranDespite(error), error, after };
+      return { ran: isRefused ? "no" : ranDespite(error), error, after, isMisdirected: status === 421 };
     }
     // A browser hides the status of a redirect.
     const isRedirect = type === "opaqueredirect" || (status >= 300 && status < 400);

@@ -3,7 +3,9 @@ import { CausalTimeout, Forbidden, OutcomeUnknown, RejoinError, Unauthorized, Un
 import { parse, randomId, stringify } from "../json.js";
 import { readCommands, type Requests } from "../protocol.js";
 import type { Endpoint, Failure, Success } from "./endpoint.js";
+import { Failback } from "./failback.js";
 import { attempts } from "./retry.js";
+import { Route } from "./route.js";
 import { hidesRefusedConnections, userAgentHeader } from "./runtime.js";
 import { Scopes } from "./scopes.js";
 import type { Sent, Tokens } from "./tokens.js";
@@ -41,6 +43,8 @@ const defaultTimeoutMs = 10_000;
 const requestBytesMax = 16 << 20;
 const graceMs = 5000;
 const greetingMs = 3000;
+const detourMs = 60_000;
+const uploadIdleMs = 600_000; // after which a node discards an upload
 const uploadBytesPerMs = 100; // fetch does not report the progress of an upload
 
 export class Transport {
@@ -51,11 +55,13 @@ export class Transport {
   readonly #settings: Settings;
   /** Each `once` ID has at most one write in flight. */
   readonly #idleIds: { client: string; number: number }[] = [];
-  #current: Endpoint;
+  readonly #route: Route;
+  readonly #failback: Failback;
 
   constructor(endpoints: Endpoint[], settings: Settings) {
     this.#endpoints = endpoints;
-    this.#current = endpoints[0]!;
+    this.#route = new Route(endpoints);
+    this.#failback = new Failback(this.#route, this.#opened, (...request) => this.#ask(...request));
     this.#settings = settings;
   }
 
@@ -76,8 +82,10 @@ export class Transport {
     await this.#run({ command: "open", fields });
     const body = stringify(fields);
     this.#opened.set(fields.space, body);
-    const others = this.#endpoints.filter((each) => each !== this.#current && each.notBefore <= performance.now());
-    await Promise.all(others.map((endpoint) => this.#openAt(endpoint, body)));
+    const others = this.#endpoints.filter(
+      (each) => each !== this.#route.current && each.notBefore <= performance.now(),
+    );
+    await Promise.all(others.map((endpoint) => this.#ask(endpoint, "open", body)));
   }
 
   /** Returns a function that adds a token to those of the space, in place of the last one that it added. */
@@ -104,24 +112,34 @@ export class Transport {
     const sent = call.sent ?? (await this.#tokensToSend(call));
     let failure: RejoinError | undefined;
     let mayHaveWritten = false;
-    for await (const endpoint of attempts(this.#endpoints, this.#current, retryForMs, signal)) {
+    let wasBehind = false;
+    const subject = subjectOf(call);
+    const { returns } = this.#route;
+    for await (const endpoint of attempts(this.#endpoints, this.#route.first(subject), retryForMs, signal)) {
       // If this fails, the write has certainly not run, which its own failure may not reveal.
       const greets = endpoint.wasAborted || (!isRead && (!endpoint.isResponding || hidesRefusedConnections()));
-      const greeting = greets ? await this.#greet(endpoint, signal) : undefined;
+      const greeting = greets ? await this.#greet(endpoint, call) : undefined;
       const { doubt } = call;
       const isInquiry = doubt !== undefined && !(doubt.node && doubt.node === endpoint.node);
-      const pin = fields.once && !isInquiry ? (doubt?.node ?? endpoint.stableNode) : undefined;
-      const result =
+      let pin = fields.once && !isInquiry ? (doubt?.node ?? endpoint.stableNode) : undefined;
+      let result =
         greeting ?? (await this.#attempt(endpoint, call, fields, isInquiry ? inquiry(fields) : body, sent, pin));
+      // The URL has another process, because its node has restarted or it is balanced.
+      if (pin && !doubt && !greeting && result.error && result.isMisdirected) {
+        pin = undefined;
+        result = await this.#attempt(endpoint, call, fields, body, sent, pin);
+      }
       const opening = result.error && isMissingSpace(result.error) && this.#opened.get(fields.space);
       if (result.ran === "yes" && !opening && (!doubt || settlesDoubt(result, isInquiry))) {
-        this.#current = endpoint;
+        this.#noteServed(call, endpoint, result, returns, wasBehind);
         const tokens = this.#tokensOf(call);
         if (tokens && result.after) advance(tokens, sent, call, result, result.after);
         if (result.error) throw result.error;
         return result;
       }
-      if (result.ran !== "yes") this.#movePast(endpoint);
+      // A node that is behind can serve other tokens.
+      if (result.error instanceof CausalTimeout) wasBehind = true;
+      else if (result.ran !== "yes") this.#route.movePast(endpoint, subject);
       if (result.ran === "possibly" && !greeting) {
         mayHaveWritten ||= !isRead;
         if (!isIdempotent) call.doubt ??= { node: pin };
@@ -131,16 +149,19 @@ export class Transport {
         failure = result.error;
       }
       if (call.doubt && !fields.once) break;
-      if (opening) await this.#openAt(endpoint, opening, signal);
+      if (opening) await this.#ask(endpoint, "open", opening, signal);
     }
     if (failure instanceof CausalTimeout) this.#tokensOf(call)?.fallBack(sent);
     throw call.doubt || mayHaveWritten ? outcomeUnknown(call, body, failure) : (failure ?? this.#allDeferred());
   }
 
-  /** Spares other calls the same failure. */
-  #movePast(failed: Endpoint): void {
-    if (this.#current !== failed) return;
-    this.#current = this.#endpoints[this.#endpoints.indexOf(failed) + 1] ?? this.#endpoints[0]!;
+  #noteServed(call: Call, endpoint: Endpoint, result: Success | Failure, returns: number, wasBehind: boolean): void {
+    const subject = subjectOf(call);
+    if (subject && wasBehind) this.#route.divert(subject, endpoint, detourMs);
+    this.#route.follow(endpoint, returns, subject);
+    if (subject && call.command === "upload" && call.fields.more) this.#route.divert(subject, endpoint, uploadIdleMs);
+    this.#failback.noteResponse(call.fields.space);
+    if (!result.error && result.stream) this.#failback.adopt(result.stream, endpoint, call.fields.space, returns);
   }
 
   #attempt(
@@ -166,22 +187,22 @@ export class Transport {
     };
   }
 
-  async #greet(endpoint: Endpoint, signal: AbortSignal | undefined): Promise<Failure | undefined> {
+  async #greet(endpoint: Endpoint, call: Call): Promise<Failure | undefined> {
+    const { signal } = call;
     signal?.throwIfAborted();
-    const headers = this.#headers();
     const { wasAborted } = endpoint;
     try {
-      const result = await endpoint.attempt({ command: "hello", body: "{}", headers, silenceMs: greetingMs, signal });
+      const result = await this.#ask(endpoint, "hello", "{}", signal);
       return result.error ? result : undefined;
     } catch (reason) {
       // A caller whose timeout is shorter than ours must not stay with a silent node.
-      if (wasAborted) this.#movePast(endpoint);
+      if (wasAborted) this.#route.movePast(endpoint, subjectOf(call));
       throw reason;
     }
   }
 
-  #openAt(endpoint: Endpoint, body: string, signal?: AbortSignal): Promise<unknown> {
-    return endpoint.attempt({ command: "open", body, headers: this.#headers(), silenceMs: greetingMs, signal });
+  #ask(endpoint: Endpoint, command: string, body: string, signal?: AbortSignal): Promise<Success | Failure> {
+    return endpoint.attempt({ command, body, headers: this.#headers(), silenceMs: greetingMs, signal });
   }
 
   #tokensOf({ fields: { space }, scope }: Call): Tokens | undefined {
@@ -212,6 +233,12 @@ export class Transport {
     const urls = this.#endpoints.map((endpoint) => endpoint.url).join();
     return new Unavailable("unavailable", "Retry-After extends beyond the retry period", urls);
   }
+}
+
+/** Identifies the calls that share a detour: the parts of an upload, or the calls of a view. */
+function subjectOf({ command, fields, scope }: Call): string | undefined {
+  if (command === "upload" && fields.upload) return JSON.stringify([fields.upload]);
+  return scope === undefined ? undefined : JSON.stringify([fields.space, scope]);
 }
 
 /** A request that returns the result of the write if the node has it, and writes nothing. */
