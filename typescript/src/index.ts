@@ -22,3 +22,4 @@ export type { CallOptions } from "./http/transport.js";
 export type { Scalar, Value } from "./json.js";
 export type { Requests, Responses, Schemas } from "./protocol.js";
 export type { Space, SpaceOptions, Transaction, WriteOptions } from "./space.js";
+export type { Storable } from "./storable.js";

@@ -8,6 +8,7 @@ import { invalid } from "./errors.js";
 import type { CallOptions } from "./http/transport.js";
 import { parse, stringify, type Value } from "./json.js";
 import type { Requests, Responses, Schemas } from "./protocol.js";
+import type { Operations } from "./storable.js";
 
 export interface SpaceOptions {
   /** When a write returns. The default is `"durable"`. */
@@ -31,6 +32,8 @@ type SpaceCommand = { [C in keyof Responses]: Requests[C] extends { space: strin
 /** Collects the writes of one commit. It is the root map of its space. */
 export class Transaction extends MapRef<void> {
   /** Adds any operations, such as those on sessions and budgets. */
+  apply<T extends unknown[]>(...operations: Operations<T>): void;
+  apply(...operations: Operation[]): void;
   apply(...operations: Operation[]): void {
     for (const operation of operations) this.target.write(operation);
   }
@@ -82,6 +85,8 @@ export class Space extends MapRef<Promise<Receipt>> {
   }
 
   /** Commits operations atomically. */
+  apply<T extends unknown[]>(ops: [...Operations<T>], options?: WriteOptions): Promise<Receipt>;
+  apply(ops: Operation[], options?: WriteOptions): Promise<Receipt>;
   async apply(ops: Operation[], options: WriteOptions = {}): Promise<Receipt> {
     const { after, defaults, timeoutMs } = options;
     const conditions = options.if?.length ? options.if : undefined;

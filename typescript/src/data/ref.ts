@@ -4,6 +4,7 @@ import type { StreamOptions, Subscription } from "../http/subscription.js";
 import type { Value } from "../json.js";
 import type { Requests, Responses, Schemas } from "../protocol.js";
 import type { Space } from "../space.js";
+import type { Storable } from "../storable.js";
 import { namesOf } from "./paths.js";
 import type { Receipt } from "./receipt.js";
 
@@ -75,7 +76,9 @@ export class Ref<W, V = Value | undefined> {
   }
 
   /** Makes the transaction fail with `Conflict` unless the node has this value, or none for `undefined`. */
-  expect(this: [W] extends [void] ? Ref<W, V> : never, value: Value | undefined): void {
+  expect<T>(this: [W] extends [void] ? Ref<W, V> : never, value: Storable<T> | undefined): void;
+  expect(this: [W] extends [void] ? Ref<W, V> : never, value: Value | undefined): void;
+  expect(value: Value | undefined): void {
     if (!this.target.expect) throw invalid("expect needs a transaction, and a path through maps", this.path);
     const test = value === undefined ? { exists: false } : { equals: this.stored(value) };
     this.target.expect({ path: this.path, ...test });

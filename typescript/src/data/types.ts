@@ -2,6 +2,7 @@
 import { invalid } from "../errors.js";
 import type { Scalar, Value } from "../json.js";
 import type { Schemas } from "../protocol.js";
+import type { Storable, StorableAs, Storables } from "../storable.js";
 import { escape } from "./paths.js";
 import { type Operation, Ref, type Target } from "./ref.js";
 
@@ -9,7 +10,9 @@ export type Integer = number | bigint;
 
 /** A value that can be replaced as a whole. Only the difference is written, so concurrent edits survive. */
 export class ValueRef<W, V = Value | undefined> extends Ref<W, V> {
-  put(value: Exclude<V, undefined>): W {
+  put<T>(value: StorableAs<T, V>): W;
+  put(value: Exclude<V, undefined>): W;
+  put(value: unknown): W {
     if (value === undefined) throw invalid("cannot store undefined; use null or delete()", this.path);
     return this.target.write({ op: "put", path: this.path, value: value as Value });
   }
@@ -228,10 +231,20 @@ export class Log<W, E extends Value = Scalar> extends Collection<W, E> {
 
 /** Negative indexes count from the end. */
 export class List<W> extends Log<W, Value> {
+  put<T>(value: Storable<T> & readonly unknown[]): W;
+  put(value: Value[]): W;
   put(value: Value[]): W {
     return this.target.write({ op: "put", path: this.path, value });
   }
 
+  override push<T extends unknown[]>(...values: Storables<T>): W;
+  override push(...values: Value[]): W;
+  override push(...values: Value[]): W {
+    return super.push(...values);
+  }
+
+  insert<T extends unknown[]>(index: number, ...values: Storables<T>): W;
+  insert(index: number, ...values: Value[]): W;
   insert(index: number, ...values: Value[]): W {
     return this.target.write({ op: "insert", path: this.path, index, values, from_end: true });
   }
