@@ -10,6 +10,7 @@ with needs("langgraph", "langgraph-checkpoint", "orjson", "ormsgpack"):
     from rejoin.langgraph._resume import ResumeRefused
     from rejoin.langgraph._saver import RejoinSaver
     from rejoin.langgraph._store.store import RejoinStore
+    from rejoin.langgraph._threads.summaries import ThreadPage, ThreadSummary
 
 __all__ = [
     "Merged",
@@ -17,6 +18,8 @@ __all__ = [
     "RejoinStore",
     "Repeated",
     "ResumeRefused",
+    "ThreadPage",
+    "ThreadSummary",
     "Unjoined",
     "amerge",
     "auto_merge",

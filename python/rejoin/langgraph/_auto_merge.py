@@ -6,8 +6,7 @@ import asyncio
 import inspect
 import math
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import aclosing, asynccontextmanager, contextmanager
-from copy import copy
+from contextlib import aclosing
 from typing import Any, ClassVar, TypeVar
 
 from langchain_core.runnables import RunnableConfig
@@ -15,13 +14,14 @@ from langgraph._internal._config import ensure_config
 from langgraph._internal._constants import CONFIG_KEY_TASK_ID
 
 import rejoin
+from rejoin._http import waits
 from rejoin.langgraph._merge.ancestry import Graph
 from rejoin.langgraph._merge.branches import saver_of
 from rejoin.langgraph._merge.report import Merged
 from rejoin.langgraph._run import Options, Run
+from rejoin.langgraph._waits import uncancelled
 
 G = TypeVar("G", bound=Graph)
-_Begin = Callable[[Run], dict[str, Any]]
 
 
 def auto_merge(
@@ -37,16 +37,14 @@ def auto_merge(
     async runs it is called in a worker thread.
 
     With `resume_once`, an interrupt is resumed at most once in the whole cluster, even during a
-    partition. A node that does not hold the right to resume waits up to `resume_timeout` seconds
-    for it, and then raises `ResumeRefused`.
+    partition. An answer waits up to `resume_timeout` seconds for its interrupt and for the right to
+    resume it, and then raises `ResumeRefused`.
     """
-    saver = copy(saver_of(graph))
+    saver_of(graph)
     if on_merge is not None and (not callable(on_merge) or inspect.iscoroutinefunction(on_merge)):
         raise rejoin.WrongType("expected a synchronous function that takes a Merged", "on_merge")
     if not isinstance(resume_timeout, (int, float)) or not 0 <= resume_timeout < math.inf:
         raise rejoin.InvalidArgument("expected a number of seconds, 0 or more", "resume_timeout")
-    saver._creates_rights = resume_once
-    graph.checkpointer = saver
     # The options belong to the class, because `with_config` and `copy` keep only the class and
     # the constructor's arguments.
     kind = type(graph)
@@ -62,66 +60,108 @@ class _AutoMerging(Graph):
     _options: ClassVar[Options]
 
     def stream(self, input: Any, config: Any = None, **options: Any) -> Iterator[Any]:
-        with self._running(config, lambda run: run.begin(input)) as config:
+        if not (run := self._new_run(config, input)):
             yield from super().stream(input, config, **options)
+            return
+        while True:
+            waits.run(run.begin())
+            try:
+                yield from _plain(run).stream(run.input, _extended(config, run), **options)
+            except BaseException as error:
+                if not waits.run(run.end(error)):
+                    raise
+            else:
+                if not waits.run(run.end(None)):
+                    return
 
     async def astream(self, input: Any, config: Any = None, **options: Any) -> AsyncIterator[Any]:
-        async with self._arunning(config, lambda run: run.begin(input)) as config:
+        if not (run := self._new_run(config, input)):
             chunks: Any = super().astream(input, config, **options)
             async with aclosing(chunks):
                 async for chunk in chunks:
                     yield chunk
+            return
+        while True:
+            await waits.arun(run.begin())
+            try:
+                chunks = _plain(run).astream(run.input, _extended(config, run), **options)
+                async with aclosing(chunks):
+                    async for chunk in chunks:
+                        yield chunk
+            except BaseException as error:
+                if not await _aend(run, error):
+                    raise
+            else:
+                if not await _aend(run, None):
+                    return
 
     def bulk_update_state(self, config: RunnableConfig, supersteps: Any) -> RunnableConfig:
-        with self._running(config, Run.begin_update) as config:
+        if not (run := self._new_run(config, is_update=True)):
             return super().bulk_update_state(config, supersteps)
+        while True:
+            waits.run(run.begin())
+            try:
+                updated: RunnableConfig = _plain(run).bulk_update_state(
+                    _extended(config, run), supersteps
+                )
+            except BaseException as error:
+                if not waits.run(run.end(error)):
+                    raise
+            else:
+                waits.run(run.end(None))
+                return updated
 
     async def abulk_update_state(self, config: RunnableConfig, supersteps: Any) -> RunnableConfig:
-        async with self._arunning(config, Run.begin_update) as config:
+        if not (run := self._new_run(config, is_update=True)):
             return await super().abulk_update_state(config, supersteps)
 
-    def _new_run(self, config: RunnableConfig | None) -> Run | None:
+        async def update() -> RunnableConfig | None:
+            try:
+                updated: RunnableConfig = await _plain(run).abulk_update_state(
+                    _extended(config, run), supersteps
+                )
+            except BaseException as error:
+                if not await _aend(run, error):
+                    raise
+                return None
+            await _aend(run, None)
+            return updated
+
+        while True:
+            await waits.arun(run.begin())
+            # Between spending the right and writing the checkpoint, the thread is locked.
+            if updated := await (uncancelled(update()) if run.gate else update()):
+                return updated
+
+    def _new_run(
+        self, config: RunnableConfig | None, given: Any = None, *, is_update: bool = False
+    ) -> Run | None:
         """Returns None if this graph runs as a subgraph: the root graph has merged."""
         config = ensure_config(self.config, config)
         if CONFIG_KEY_TASK_ID in config["configurable"]:
             return None
-        return Run(self, self._options, config)
-
-    @contextmanager
-    def _running(self, config: Any, begin: _Begin) -> Iterator[Any]:
-        if not (run := self._new_run(config)):
-            yield config
-            return
-        additions = begin(run)
-        try:
-            yield _extended(config, additions)
-        except BaseException as error:
-            run.end(error)
-            raise
-        run.end(None)
-
-    @asynccontextmanager
-    async def _arunning(self, config: Any, begin: _Begin) -> AsyncIterator[Any]:
-        if not (run := self._new_run(config)):
-            yield config
-            return
-        beginning = asyncio.ensure_future(asyncio.to_thread(begin, run))
-        try:
-            additions = await asyncio.shield(beginning)
-        except asyncio.CancelledError:  # the thread may still take a right that nothing will use
-            await asyncio.gather(beginning, return_exceptions=True)
-            await asyncio.to_thread(run.end, None)
-            raise
-        try:
-            yield _extended(config, additions)
-        except BaseException as error:
-            await asyncio.to_thread(run.end, error)
-            raise
-        await asyncio.to_thread(run.end, None)
+        return Run(self, self._options, config, given, is_update=is_update)
 
 
-def _extended(config: RunnableConfig | None, additions: dict[str, Any]) -> RunnableConfig | None:
-    if not additions:
-        return config
+def _plain(run: Run) -> Any:
+    """The run's graph with LangGraph's own methods."""
+    graph: Any = run.graph
+    return super(_AutoMerging, graph)
+
+
+def _extended(config: RunnableConfig | None, run: Run) -> RunnableConfig:
     config = config or {}
-    return {**config, "configurable": {**config.get("configurable", {}), **additions}}
+    return {**config, "configurable": {**config.get("configurable", {}), **run.additions}}
+
+
+async def _aend(run: Run, error: BaseException | None) -> bool:
+    if not (gate := run.gate):
+        return False
+    gate.close()
+
+    async def end() -> bool:
+        if gate.task:
+            await asyncio.wait([gate.task])
+        return await waits.arun(run.end(error))
+
+    return await uncancelled(end())

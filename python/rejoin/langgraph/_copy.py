@@ -49,7 +49,13 @@ def _copy(writer: Writer, thread: str, checkpoints: Iterable[CheckpointTuple]) -
             namespace = place_of(saved.config)[1]
             versions = saved.checkpoint["channel_versions"]
             yield from writer.put(
-                thread, namespace, parents, saved.checkpoint, saved.metadata, versions
+                thread,
+                namespace,
+                parents,
+                saved.checkpoint,
+                saved.metadata,
+                versions,
+                needs_parent=False,
             )
     # The source does not know which branches were left on purpose. They all stay history.
     newest = {place_of(saved.config)[1]: key for key, saved in ordered.items()}

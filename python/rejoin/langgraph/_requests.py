@@ -28,7 +28,7 @@ class Requests:
         answer = yield {"command": "read", "space": self.space, "paths": queries}
         return [result and result.get("value") for result in answer["results"]]
 
-    def read_many(self, paths: Sequence[str]) -> Steps[list[Any]]:
+    def read_many(self, paths: Sequence[str | Json]) -> Steps[list[Any]]:
         """Like `read`, but in several requests if there are many paths."""
         found = []
         for batch in small_batches(paths):
@@ -51,9 +51,12 @@ class Requests:
         except rejoin.ConnectionLost:  # the next request starts a node that has died
             yield request
 
-    def apply_durably(self, operations: Sequence[Json]) -> Steps[None]:
+    def apply_durably(
+        self, operations: Sequence[Json], conditions: Sequence[Json] = ()
+    ) -> Steps[None]:
         """Waits for the local disk and for no peer, whatever the space's `wait` is."""
-        yield {"command": "apply", **self._fields, "ops": operations, "wait": {"durable": True}}
+        request = {"command": "apply", **self._fields, "ops": operations, "if": conditions}
+        yield {**request, "wait": {"durable": True}}
 
     def node_name(self) -> Steps[str]:
         """The name of the node that serves the requests now. A failover changes it."""
@@ -120,6 +123,12 @@ def remove(path: str) -> Json:
 
 def when(condition: Json, *operations: Json) -> Json:
     return {"op": "when", "if": [condition], "ops": operations}
+
+
+def still(query: str | Json, found: object) -> Json:
+    """The condition that a query finds the same again."""
+    query = {"path": query} if isinstance(query, str) else query
+    return {**query, "exists": False} if found is None else {**query, "equals": found}
 
 
 def unless_there(path: str, *operations: Json) -> Json:

@@ -3,29 +3,31 @@
 from __future__ import annotations
 
 import logging
-import re
 from collections.abc import Callable, Mapping
+from copy import copy
 from dataclasses import dataclass
 from typing import Any
 
 from langchain_core.runnables import RunnableConfig
-from langgraph import errors
 from langgraph.checkpoint.serde.types import ERROR
 from langgraph.types import Command
 
 import rejoin
+from rejoin._http.waits import Waits
+from rejoin.langgraph._continuation import Continuation, Pause
+from rejoin.langgraph._gate import Gate, gated
 from rejoin.langgraph._merge.ancestry import Graph
 from rejoin.langgraph._merge.branches import Merger, saver_of
 from rejoin.langgraph._merge.pending import may_have_tasks, open_interrupts
 from rejoin.langgraph._merge.report import Merged
 from rejoin.langgraph._merge.tool_calls import field
 from rejoin.langgraph._merge.updates import listed
-from rejoin.langgraph._resume import Claim, Pause, not_pending
-from rejoin.langgraph._saver import PINNED
+from rejoin.langgraph._resume import ResumeRefused
+from rejoin.langgraph._threads import run_state
 from rejoin.langgraph._threads.layout import config_of, place_of, root_checkpoint
+from rejoin.langgraph._waits import InThread
 
 _log = logging.getLogger("rejoin.langgraph")
-_INTERRUPT_ID = re.compile(r"[0-9a-f]{32}")
 
 
 @dataclass(frozen=True)
@@ -36,67 +38,96 @@ class Options:
 
 
 class Run:
-    """All methods block."""
+    """After `begin`, the caller passes `input` and `additions` to `graph`, and then calls `end`.
 
-    def __init__(self, graph: Graph, options: Options, config: RunnableConfig) -> None:
-        self._graph = graph
-        self._saver = saver_of(graph)
+    It repeats all three if `end` returns True. A state update has no input.
+    """
+
+    def __init__(
+        self,
+        graph: Graph,
+        options: Options,
+        config: RunnableConfig,
+        given: Any = None,
+        *,
+        is_update: bool = False,
+    ) -> None:
+        self._saver = copy(saver_of(graph))
+        self._saver._creates_rights = options.resume_once
+        self._graph = self.graph = copy(graph)
+        self._graph.checkpointer = self._saver
         self._options = options
         self._config = config
+        self._is_update = is_update
         self._thread = place_of(config)[0]
         self._addressed = root_checkpoint(config)  # time travel neither needs nor causes a merge
-        self._claim: Claim | None = None
-        self._is_update = False
+        self._continuation: Continuation | None = None
+        self.input = given
+        self.additions: dict[str, Any] = {}
+        """To the run's `configurable`."""
+        self.gate: Gate | None = None
 
-    def begin(self, given: Any) -> dict[str, Any]:
-        """Prepares the thread for this input, and returns additions to the run's `configurable`."""
-        resume = given.resume if isinstance(given, Command) else None
-        ids = _interrupt_ids(resume)
-        merger = self._merge(ids or frozenset())
-        if not (given is None or isinstance(given, Command) or self._is_reentry()):
-            # A checkpoint that is replicated from now on may have open calls.
-            return {} if self._addressed else {PINNED: (self._thread, self._close_calls(given))}
-        pause = self._pause()
-        if resume is not None and ids is None:
-            ids = pause.interrupts.union(*(end.interrupts for end in merger.waiting))
-            if len(ids) > len(pause.interrupts) or (len(ids) > 1 and self._options.resume_once):
-                raise rejoin.InvalidArgument(
-                    f"several interrupts are pending ({', '.join(sorted(ids))}); specify one with"
-                    " Command(resume={interrupt_id: value})",
-                    f"thread {self._thread}",
-                )
-        if self._options.resume_once:
-            if resume is not None and not (ids and ids <= pause.interrupts):
-                raise not_pending(self._thread)
-            pause = self._take_right(pause, ids or frozenset())
-        # A branch that is replicated from now on must not receive this run's answer.
-        return {PINNED: (self._thread, pause.id)} if pause.id and not self._addressed else {}
-
-    def begin_update(self) -> dict[str, Any]:
-        """An update creates a checkpoint with a new right, so it has to use up the old one."""
-        self._is_update = True
-        self._merge(frozenset())
-        if not self._options.resume_once or place_of(self._config)[1]:
-            return {}
-        pause = self._take_right(self._pause(), frozenset())
-        return {PINNED: (self._thread, pause.id)} if pause.id and not self._addressed else {}
-
-    def end(self, error: BaseException | None) -> None:
-        """Restores the right if the thread is still paused and no answer can be applied twice."""
-        claim = self._claim
-        if claim and (error is None or self._is_update or self._is_settled(claim, error)):
-            claim.give_back()
-
-    def _is_settled(self, claim: Claim, error: BaseException) -> bool:
-        if isinstance(error, GeneratorExit):  # the caller stopped reading at the next interrupt
-            now = self._pause()
-            return bool(
-                claim.interrupts and now.interrupts and now.interrupts.isdisjoint(claim.interrupts)
+    def begin(self) -> Waits[None]:
+        options, given = self._options, self.input
+        if not self._continuation:
+            if self._is_update and (not options.resume_once or place_of(self._config)[1]):
+                yield InThread(lambda: self._merge(frozenset()))
+                return self._pin(None)
+            is_new_input = not (given is None or isinstance(given, Command))
+            if is_new_input and (yield InThread(self._begin_turn)):
+                return
+            # An update creates a checkpoint with a new right, so it has to spend the old one too.
+            self._continuation = Continuation(
+                self._saver,
+                self._thread,
+                given,
+                self._look,
+                once=options.resume_once,
+                timeout=options.resume_timeout,
+                uses_recorded=given is None and not self._is_update and not self._addressed,
             )
-        if claim.pause.has_failed and not claim.interrupts:  # a failed step may be retried again
+        continuation = self._continuation
+        yield from continuation.prepare()
+        # A branch that is replicated from now on must not receive this run's answer.
+        self._pin(continuation.pause.id or None)
+        self.input, self.graph = continuation.input, self._graph
+        self.gate = continuation.claim.gate if continuation.claim else None
+        if self.gate:
+            saver = copy(self._saver)
+            saver._gate = self.gate
+            self.graph = gated(self._graph, self.gate)
+            self.graph.checkpointer = saver
+
+    def end(self, error: BaseException | None) -> Waits[bool]:
+        """Returns True if the run has done nothing, because another one changed the thread."""
+        if not (self.gate and self._continuation):
+            return False
+        self.gate.close()
+        failure = self.gate.failure
+        is_rejected = isinstance(failure, (rejoin.Conflict, ResumeRefused))
+        if not is_rejected:
+            # An update runs no step, so it can be repeated unless its checkpoint may still appear.
+            is_failed_update = self._is_update and isinstance(error, Exception)
+            is_harmless = is_failed_update and not isinstance(error, rejoin.ConnectionLost)
+            yield from self._continuation.finish(None if is_harmless else error, self._pause)
+        if not failure or not (error is None or isinstance(error, Exception)):
+            return False
+        if isinstance(failure, rejoin.Conflict):
             return True
-        is_invalid_resume = getattr(errors, "is_invalid_resume", lambda _: False)
-        return len(claim.interrupts) == 1 and is_invalid_resume(error)
+        raise failure from failure.__cause__
+
+    def _pin(self, checkpoint_id: str | None) -> None:
+        state = run_state.RunState(self._thread, None if self._addressed else checkpoint_id)
+        self.additions = {run_state.KEY: state}
+
+    def _begin_turn(self) -> bool:
+        """Returns False if the input does not begin a turn."""
+        self._merge(frozenset())
+        if self._is_reentry():
+            return False
+        # A checkpoint that is replicated from now on may have open calls.
+        self._pin(None if self._addressed else self._close_calls(self.input))
+        return True
 
     def _merge(self, interrupts: frozenset[str]) -> Merger:
         merger = Merger(self._graph, self._thread, interrupts)
@@ -110,38 +141,24 @@ class Run:
                     )
         return merger
 
+    def _look(self, interrupts: frozenset[str]) -> Pause:
+        waiting = self._merge(interrupts).waiting
+        elsewhere = frozenset[str]().union(*(end.interrupts for end in waiting))
+        return self._pause()._replace(elsewhere=elsewhere)
+
     def _pause(self) -> Pause:
         reader = self._saver._reader
         saved = self._saver._run(reader.load(self._thread, "", self._addressed))
         if not saved:
-            return Pause("", False, frozenset())
+            return Pause("")
         interrupts = open_interrupts(saved.pending_writes or [])
         has_failed = any(channel == ERROR for _, channel, _ in saved.pending_writes or ())
-        # Only `resume_once` depends on the exact answer, which takes a second load.
+        # The exact answer takes a second load, and only an answer or `resume_once` depends on it.
         has_tasks = bool(interrupts) or (
-            self._options.resume_once and bool(self._graph.get_state(saved.config).tasks)
+            (self._options.resume_once or isinstance(self.input, Command))
+            and bool(self._graph.get_state(saved.config).tasks)
         )
         return Pause(saved.checkpoint["id"], has_tasks, interrupts, has_failed)
-
-    def _take_right(self, pause: Pause, interrupts: frozenset[str]) -> Pause:
-        if not pause.has_tasks:
-            return pause
-        claim = Claim(self._saver, self._thread, pause, interrupts)
-        is_taken = claim.take(self._options.resume_timeout)
-        try:
-            # The right arrives together with everything that its previous holder has written.
-            self._merge(interrupts or pause.interrupts)
-            now = self._pause()
-            if not now.is_waiting_at(pause, interrupts):
-                raise not_pending(self._thread)
-        except BaseException:
-            if is_taken:
-                claim.give_back()
-            raise
-        if not is_taken:
-            raise claim.refusal()
-        self._claim = claim
-        return now
 
     def _is_reentry(self) -> bool:
         """LangGraph ignores the input and resumes if the checkpoint has the run's `run_id`."""
@@ -174,12 +191,3 @@ class Run:
             Merger(self._graph, self._thread).close_calls(answered)
             closed = newest
         return ""
-
-
-def _interrupt_ids(resume: Any) -> frozenset[str] | None:
-    """The keys of a resume value that maps interrupt ids to answers; otherwise None."""
-    if isinstance(resume, dict) and all(
-        isinstance(k, str) and _INTERRUPT_ID.fullmatch(k) for k in resume
-    ):
-        return frozenset(resume)
-    return None

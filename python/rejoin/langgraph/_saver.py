@@ -5,7 +5,7 @@ from __future__ import annotations
 import builtins
 import logging
 import os
-from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
 from datetime import timedelta
 from secrets import token_hex
@@ -22,14 +22,18 @@ from langgraph.checkpoint.base import (
     get_serializable_checkpoint_metadata,
 )
 from langgraph.checkpoint.serde.base import SerializerProtocol
+from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
 
 import rejoin
 from rejoin import Steps
 from rejoin._adapters import checked_space, checked_ttl
 from rejoin._data.ref import duration_ms
-from rejoin.langgraph._requests import Requests, remove
-from rejoin.langgraph._threads import rights, upkeep
+from rejoin.langgraph._gate import Gate
+from rejoin.langgraph._requests import Requests
+from rejoin.langgraph._threads import run_state, summaries, upkeep
 from rejoin.langgraph._threads.cache import Cache
+from rejoin.langgraph._threads.catalog import Catalog
+from rejoin.langgraph._threads.labels import Labels
 from rejoin.langgraph._threads.layout import (
     MERGE_TASK,
     Paths,
@@ -42,6 +46,9 @@ from rejoin.langgraph._threads.layout import (
 )
 from rejoin.langgraph._threads.listing import Listing
 from rejoin.langgraph._threads.reading import Reader
+from rejoin.langgraph._threads.rights import Right
+from rejoin.langgraph._threads.scopes import ByThread
+from rejoin.langgraph._threads.summaries import ThreadPage
 from rejoin.langgraph._threads.values import Codec
 from rejoin.langgraph._threads.writing import Writer
 
@@ -52,7 +59,6 @@ _log = logging.getLogger("rejoin.langgraph")
 # LangGraph calls `put` in a copy of the context in which it did.
 _travel: ContextVar[tuple[object, list[str]]] = ContextVar("travel")  # the place, the end it leaves
 _REPLAYING = "__pregel_replay_state"  # in the config of a subgraph whose parent has travelled
-PINNED = "__rejoin_pinned"  # in a run's config: the thread and the root checkpoint that it follows
 
 
 class RejoinSaver(BaseCheckpointSaver[str]):
@@ -61,6 +67,9 @@ class RejoinSaver(BaseCheckpointSaver[str]):
     A write is as durable as the space's `wait` specifies: by default, on the local disk. Concurrent
     runs of one thread leave it with several `ends`, which `merge` joins. With `ttl`, in seconds or
     as a timedelta, a thread expires that long after its last write.
+
+    `indexed_metadata` names the metadata keys that are also stored as plain text, for listings. The
+    default is all of them, or none with a custom `serde`, which may encrypt.
     """
 
     def __init__(
@@ -69,14 +78,20 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         *,
         serde: SerializerProtocol | None = None,
         ttl: float | timedelta | None = None,
+        indexed_metadata: Iterable[str] | None = None,
     ) -> None:
         super().__init__(serde=serde)
         self._ttl_ms = duration_ms(checked_ttl(ttl))
+        is_plain = type(self.serde) is JsonPlusSerializer
+        self._labels = Labels(() if indexed_metadata is None and not is_plain else indexed_metadata)
+        # `auto_merge` sets these two in the copy that it makes for each run.
         self._creates_rights = False
+        self._gate: Gate | None = None
         self._requests = Requests(space)
-        node = checked_space(space).node
-        self._run = node.sync.run
-        self._arun = node.aio.run
+        self._transport = checked_space(space)._mode.pool
+        by_thread = ByThread(self._transport)
+        self._run = by_thread.run
+        self._arun = by_thread.arun
         self._name = token_hex(4)
         self._cache = Cache()
 
@@ -86,9 +101,12 @@ class RejoinSaver(BaseCheckpointSaver[str]):
 
     @property
     def _writer(self) -> Writer:
-        return Writer(
-            self._reader, f"{self._name}{os.getpid():x}", self._ttl_ms, self._creates_rights
-        )
+        name = f"{self._name}{os.getpid():x}"
+        return Writer(self._reader, name, self._labels, self._ttl_ms, self._creates_rights)
+
+    @property
+    def _catalog(self) -> Catalog:
+        return Catalog(self._reader, self._labels)
 
     def get_tuple(self, config: RunnableConfig) -> CheckpointTuple | None:
         """The checkpoint that the config names, or else the newest end of its thread."""
@@ -104,6 +122,8 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         metadata: CheckpointMetadata,
         new_versions: ChannelVersions,
     ) -> RunnableConfig:
+        if self._gate:
+            self._gate.open()
         return self._run(self._put(config, checkpoint, metadata, new_versions))
 
     async def aput(
@@ -113,6 +133,8 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         metadata: CheckpointMetadata,
         new_versions: ChannelVersions,
     ) -> RunnableConfig:
+        if self._gate:
+            await self._gate.aopen()
         return await self._arun(self._put(config, checkpoint, metadata, new_versions))
 
     def put_writes(
@@ -153,8 +175,8 @@ class RejoinSaver(BaseCheckpointSaver[str]):
     def take_over(self, config: RunnableConfig) -> None:
         """Gives this node a new right to resume the thread, overriding `resume_once`.
 
-        Use it when the holder is lost or a resumed run has failed. If another node has resumed the
-        thread, or does so before it receives this write, the interrupt is resumed twice.
+        Use it when the holder is lost or an approved step may have started. If another node has
+        resumed the thread, or does so before it receives this write, it is resumed twice.
         """
         self._run(self._take_over(config))
 
@@ -168,6 +190,25 @@ class RejoinSaver(BaseCheckpointSaver[str]):
     async def athreads(self) -> builtins.list[str]:
         return await self._arun(upkeep.thread_ids(self._reader))
 
+    def list_threads(
+        self, filter: Mapping[str, Any] | None = None, *, limit: int = 20, cursor: str | None = None
+    ) -> ThreadPage:
+        """A page of the threads with this metadata, the most recently written first."""
+        return self._transport.run(summaries.list_threads(self._catalog, filter, limit, cursor))
+
+    async def alist_threads(
+        self, filter: Mapping[str, Any] | None = None, *, limit: int = 20, cursor: str | None = None
+    ) -> ThreadPage:
+        steps = summaries.list_threads(self._catalog, filter, limit, cursor)
+        return await self._transport.arun(steps)
+
+    def reindex(self) -> None:
+        """Updates the listings after writes by release 0.2.0, or a change of `indexed_metadata`."""
+        self._run(self._catalog.repair_all())
+
+    async def areindex(self) -> None:
+        await self._arun(self._catalog.repair_all())
+
     def copy_thread(self, source_thread_id: str, target_thread_id: str) -> None:
         self._run(upkeep.copy_thread(self._writer, str(source_thread_id), str(target_thread_id)))
 
@@ -177,7 +218,7 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         )
 
     def delete_thread(self, thread_id: str) -> None:
-        """Checkpoints that others write meanwhile go too, where they need a deleted value."""
+        """A run of the thread that is still active stores nothing more."""
         self._run(upkeep.delete_thread(self._reader, str(thread_id)))
 
     async def adelete_thread(self, thread_id: str) -> None:
@@ -206,8 +247,9 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         limit: int | None = None,
     ) -> Iterator[CheckpointTuple]:
         """The newest first, and each before its parent whatever the clocks said."""
-        listing = Listing(self._reader, config, filter, before, limit)
-        while page := self._run(listing.page()):
+        listing = Listing(self._catalog, config, filter, before, limit)
+        run = self._transport.run if listing.spans_threads else self._run
+        while page := run(listing.page()):
             yield from page
 
     async def alist(
@@ -218,8 +260,9 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         before: RunnableConfig | None = None,
         limit: int | None = None,
     ) -> AsyncIterator[CheckpointTuple]:
-        listing = Listing(self._reader, config, filter, before, limit)
-        while page := await self._arun(listing.page()):
+        listing = Listing(self._catalog, config, filter, before, limit)
+        run = self._transport.arun if listing.spans_threads else self._arun
+        while page := await run(listing.page()):
             for found in page:
                 yield found
 
@@ -230,15 +273,16 @@ class RejoinSaver(BaseCheckpointSaver[str]):
     def _get(self, config: RunnableConfig) -> Steps[CheckpointTuple | None]:
         thread, namespace, checkpoint_id = place = place_of(config)
         reader = self._reader
-        pinned_thread, pinned = config["configurable"].get(PINNED, (None, None))
-        if pinned_thread != thread or namespace:
-            pinned = None
+        run = None if namespace else run_state.attach(config, thread)
+        pinned = run.pinned if run else None
         if pinned == "" and not checkpoint_id:  # the thread was empty when the run began
             return None
         found = yield from reader.find(thread, namespace, checkpoint_id or pinned)
         if not found:
             return None
         record, entries, ends, known = found
+        if run and not run.last:
+            run.note(known, record.id)
         if checkpoint_id:
             was_merged = any(entry.task == MERGE_TASK for entry in entries)
             leaves = len(ends) == 1 and ends != [record.key] and not was_merged
@@ -262,12 +306,15 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         new_versions: ChannelVersions,
     ) -> Steps[RunnableConfig]:
         thread, namespace, parent = place = place_of(config)
+        if gate := self._gate:
+            gate.enter()
+            gate.has_checkpoint |= not namespace
         travelled_to, abandoned = _travel.get((None, []))
         if namespace and config["configurable"].get(_REPLAYING):
             abandoned = (yield from self._end_keys(thread, namespace))[:1]
         elif travelled_to != (self._name, place):
             abandoned = []
-        yield from self._writer.put(
+        write = self._writer.put(
             thread,
             namespace,
             [parent] if parent and parent != checkpoint["id"] else [],
@@ -275,7 +322,10 @@ class RejoinSaver(BaseCheckpointSaver[str]):
             get_serializable_checkpoint_metadata(config, metadata),
             new_versions,
             abandoned,
+            needs_parent=False,
+            run=run_state.run_of(config, thread),
         )
+        yield from gate.after_held(write) if gate else write
         return config_of(config["configurable"]["thread_id"], namespace, checkpoint["id"])
 
     def _put_writes(
@@ -285,7 +335,9 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         if not checkpoint_id:
             raise rejoin.InvalidArgument("put_writes requires a config with a checkpoint_id")
         key = key_of(namespace, checkpoint_id)
-        return self._writer.put_writes(thread, key, writes, task, task_path)
+        run = run_state.run_of(config, thread)
+        write = self._writer.put_writes(thread, key, writes, task, task_path, run)
+        return self._gate.after_held(write) if self._gate else write
 
     def _end_keys(self, thread: str, namespace: str) -> Steps[builtins.list[str]]:
         query = {"path": Paths(thread).ends, "prefix": key_of(namespace)}
@@ -309,6 +361,5 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         found = yield from self._reader.find(thread, "", root_checkpoint(config))
         if not found:
             raise rejoin.NotFound("cannot take over: no such thread or checkpoint", thread)
-        paths, at = found.known.paths, found.record.id
-        renewal = [remove(paths.resume(at)), rights.creation(paths, at)]
+        renewal = Right(self._requests, thread, found.record.id).renewal()
         yield from self._requests.apply_durably(renewal + self._writer.expiry(found.known))

@@ -21,6 +21,8 @@ from rejoin.langgraph._requests import Json
 from rejoin.langgraph._threads.layout import Paths, Record
 from rejoin.langgraph._threads.values import Cell, Plain, Ref
 
+LABELLED = "~"  # begins `born` if the thread has labels, and sorts after any other beginning
+
 _BYTES_MAX = 64 << 20
 _THREADS_MAX = 1024
 _PARENTS_MAX = 16  # of a thread
@@ -42,7 +44,7 @@ class Known:
     def __init__(self, thread: str, stamp: Json) -> None:
         self.paths = Paths(thread)
         self.is_born = "born" in stamp
-        self.stamp = stamp if self.is_born else {**stamp, "born": [token_urlsafe(9)]}
+        self.stamp = stamp if self.is_born else {**stamp, "born": [LABELLED + token_urlsafe(9)]}
         self.values: dict[str, Plain] = {}
         self.names: dict[Plain, str] = {}
         self.under_way: dict[Plain, Cell] = {}

@@ -1,15 +1,8 @@
 """Where the parts of a thread are, and what they hold. This is a format: it only ever grows.
 
-    /checkpoints/THREAD/KEY   register   a `Record`
-    /writes/THREAD/KEY        log        an `Entry` for each call of `put_writes`
-    /ends/THREAD/KEY          register   the rank of a checkpoint that nobody has continued
-    /values/THREAD/NAME       register   a value, under the hash of its bytes (`values`)
-    /stamps/THREAD            map        changes whenever values may go (`cache`)
-    /reruns/THREAD/KEY        register   a task finished here on a later attempt; `merge` checks it
-    /resumes/THREAD/ORIGIN    map        the right to continue a root checkpoint (`rights`)
-
-KEY is made of a checkpoint's namespace and id. Two nodes never write different things under one
-name, so none overwrites another's.
+docs/internals/formats.md lists the parts. A checkpoint is a `Record`, and each call of `put_writes`
+adds an `Entry`. A value is stored under the hash of its bytes (`values`). Two nodes never write
+different checkpoints or values under one name, so none overwrites another's.
 
 LangGraph derives the ids of tasks, interrupts and subgraph namespaces from the checkpoint id
 without its hyphens: its ORIGIN. A merge that continues a paused checkpoint gets an alias of that
@@ -78,6 +71,7 @@ class Paths:
 
     def __init__(self, thread: str) -> None:
         step = "/map:" + rejoin.escape(thread)
+        self.thread = thread
         self.checkpoints = "/checkpoints" + step
         self.writes = "/writes" + step
         self.ends = "/ends" + step
@@ -85,12 +79,14 @@ class Paths:
         self.stamp = "/stamps" + step
         self.reruns = "/reruns" + step
         self.resumes = "/resumes" + step
+        self.labels = "/labels" + step
+        self.summary = "/summaries" + step
 
     @property
     def parts(self) -> tuple[str, ...]:
         """All maps that make up the thread."""
         data = self.checkpoints, self.writes, self.ends, self.values
-        return *data, self.stamp, self.reruns, self.resumes
+        return *data, self.stamp, self.reruns, self.resumes, self.labels, self.summary
 
     def checkpoint(self, key: str) -> str:
         return f"{self.checkpoints}/register:{rejoin.escape(key)}"
@@ -106,6 +102,9 @@ class Paths:
 
     def resume(self, checkpoint_id: str) -> str:
         return f"{self.resumes}/map:{rejoin.escape(origin_of(checkpoint_id))}"
+
+    def label(self, key: str) -> str:
+        return f"{self.labels}/register:{rejoin.escape(key)}"
 
     def value(self, name: str) -> str:
         return f"{self.values}/register:{name}"

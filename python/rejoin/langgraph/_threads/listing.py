@@ -9,10 +9,13 @@ from typing import Any
 from langchain_core.runnables import RunnableConfig
 from langgraph.checkpoint.base import CheckpointTuple
 
+import rejoin
 from rejoin import Steps
+from rejoin._data.paths import names_of
 from rejoin.langgraph._requests import Json
+from rejoin.langgraph._threads.catalog import Catalog, conditions, must_scan
 from rejoin.langgraph._threads.layout import Paths, Record, key_of
-from rejoin.langgraph._threads.reading import Reader, refs_in
+from rejoin.langgraph._threads.reading import refs_in
 from rejoin.langgraph._threads.values import Plain, Ref
 
 _VALUES_PER_READ = 10_000
@@ -25,33 +28,106 @@ _Parts = tuple[Json, dict[str, Plain]]  # of a thread: entries by key, values by
 class Listing:
     def __init__(
         self,
-        reader: Reader,
+        catalog: Catalog,
         config: RunnableConfig | None,
         metadata: dict[str, Any] | None,
         before: RunnableConfig | None,
         limit: int | None,
     ) -> None:
-        self._reader = reader
+        self._catalog = catalog
+        self._reader = catalog.reader
         self._given = (config or {}).get("configurable", {})
         self._metadata = metadata or {}
         self._before = before["configurable"].get("checkpoint_id") if before else None
         self._left = float("inf") if limit is None else limit
         self._rows: list[_Row] | None = None
         self._sizes: dict[str, int] = {}  # how many checkpoints each thread has
+        self.spans_threads = self._given.get("thread_id") is None
+        is_narrow = catalog.labels.indexed(self._metadata) or (self.spans_threads and limit)
+        self._uses_index = bool(is_narrow) and not self._given.get("checkpoint_id")
+        self._query: Json | None = None  # of the next page of labels
+        self._has_begun = False
 
     def page(self) -> Steps[Iterator[CheckpointTuple] | None]:
         """None at the end. A page is to be used up before the next is asked for."""
-        if self._rows is None:
-            self._rows = self._select((yield from self._cells()))
-        count = int(min(self._left, _CHECKPOINTS_PER_PAGE, len(self._rows)))
+        count = int(min(self._left, _CHECKPOINTS_PER_PAGE))
         if count <= 0:
             return None
-        rows = [self._rows.pop() for _ in range(count)]
+        rows = yield from (self._search(count) if self._uses_index else self._scan(count))
+        if rows is None:
+            return None
         counts = Counter(thread for _, _, thread, _ in rows)
         whole = {thread for thread in counts if counts[thread] == self._sizes.get(thread)}
         parts = yield from self._all_of(whole)
         parts |= yield from self._needed_by([row for row in rows if row[2] not in whole])
         return self._tuples(rows, parts)
+
+    def _scan(self, count: int) -> Steps[list[_Row] | None]:
+        if self._rows is None:
+            self._rows = self._select((yield from self._cells()))
+        return [self._rows.pop() for _ in range(min(count, len(self._rows)))] or None
+
+    def _search(self, count: int) -> Steps[list[_Row] | None]:
+        if self._has_begun:
+            return (yield from self._next_hits(self._query, count)) if self._query else None
+        self._has_begun = True
+        try:
+            return (yield from self._next_hits((yield from self._first_query()), count))
+        except rejoin.Error as error:
+            if not must_scan(error):
+                raise
+        self._uses_index = False
+        return (yield from self._scan(count))
+
+    def _first_query(self) -> Steps[Json]:
+        catalog, thread = self._catalog, self._given.get("thread_id")
+        query: Json = {}
+        if thread is None:
+            yield from catalog.label_old_threads()
+        else:
+            yield from catalog.repair((yield from self._mislabelled([str(thread)])))
+            query["path"] = Paths(str(thread)).labels
+            if (namespace := self._given.get("checkpoint_ns")) is not None:
+                query["prefix"] = key_of(namespace)
+        wanted = conditions(catalog.labels.indexed(self._metadata))
+        if self._before:
+            same_id = {"filter": {"id": self._before}, "select": "/rank", "limit": 1}
+            hits = (yield from catalog.search("labels", query | same_id))["hits"]
+            wanted["rank"] = {"$lt": hits[0]["value"] if hits else self._before}
+        return query | {"filter": wanted, "order": "-rank", "values": False}
+
+    def _next_hits(self, query: Json, count: int) -> Steps[list[_Row]]:
+        """The node applies what it can of the filter, and all of it is checked here."""
+        namespace = self._given.get("checkpoint_ns")
+        prefix = "" if namespace is None else key_of(namespace)
+        for may_repair in True, False:
+            page = yield from self._catalog.search("labels", query | {"limit": count})
+            hits = [names_of(hit["path"])[1:] for hit in page["hits"]]
+            hits = [hit for hit in hits if hit[1].startswith(prefix)]
+            places = [Paths(thread).checkpoint(key) for thread, key in hits]
+            cells = yield from self._reader.requests.read_many(places)
+            stale = {hit[0] for hit, cell in zip(hits, cells, strict=True) if not cell}
+            stale.update((yield from self._mislabelled([*{thread for thread, _ in hits}])))
+            if not (stale and may_repair):
+                break
+            yield from self._catalog.repair(stale)
+        self._query = query | {"cursor": page["next"]} if page["next"] else None
+        rows = []
+        for (thread, key), cell in zip(hits, cells, strict=True):
+            plain = cell and self._reader.codec.unseal(cell)
+            if plain and self._matches(record := self._record(plain)):
+                rows.append((record.rank, key, thread, plain))
+        return rows
+
+    def _mislabelled(self, threads: list[str]) -> Steps[list[str]]:
+        """An earlier release adds and removes checkpoints without their labels."""
+        parts = [part for each in map(Paths, threads) for part in (each.checkpoints, each.labels)]
+        queries = [{"path": part, "as": "size"} for part in parts]
+        sizes = yield from self._reader.requests.read_many(queries)
+        return [t for t, a, b in zip(threads, sizes[::2], sizes[1::2], strict=True) if a != b]
+
+    def _matches(self, record: Record) -> bool:
+        return all(record.metadata.get(name) == value for name, value in self._metadata.items())
 
     def _all_of(self, threads: set[str]) -> Steps[dict[str, _Parts]]:
         if not threads:
@@ -110,7 +186,6 @@ class Listing:
         """Records are decoded again later: keeping them costs the garbage collector more."""
         rows = []
         bound, only = self._before, self._given.get("checkpoint_id")
-        wanted = self._metadata.items()
         for thread, cells in threads.items():
             if self._given.get("checkpoint_ns") is None:
                 self._sizes[thread] = len(cells)
@@ -121,7 +196,7 @@ class Listing:
                     bound = record.rank
                 if only and record.id != only:
                     continue
-                if not wanted or all(record.metadata.get(name) == value for name, value in wanted):
+                if self._matches(record):
                     rows.append((record.rank, key, thread, plain))
         return sorted(row for row in rows if not bound or row[0] < bound)
 

@@ -1,108 +1,135 @@
-"""The escrow right to continue a root checkpoint: a bounded counter with the value 1.
+"""The right to continue a root checkpoint. docs/internals/formats.md specifies its states.
 
-    /resumes/THREAD/ORIGIN/rejoin.handover   bounded counter
-    /resumes/THREAD/ORIGIN/used_by           register   the node that has taken the right
-    /rejoin.requests/ORIGIN                  register   the counter's path, while a node waits
-
-The right is created in the same commit as its checkpoint and removed in the same commit as the
-checkpoint's child. A missing right permits nothing, so removing one is always safe. A node
-transfers the rights of a counter named `rejoin.handover` if `/rejoin.requests` lists it.
+The right is one unit of a bounded counter, so only the node that holds it can commit a transition.
+It is created in the same commit as its checkpoint, and removed in the same commit as the child. A
+missing right permits nothing, so removing one is always safe.
 """
 
 from __future__ import annotations
 
-import time
+from collections.abc import Sequence
 from contextlib import suppress
 from math import ceil
 from typing import NamedTuple
 
 import rejoin
 from rejoin import Steps
-from rejoin.langgraph._requests import Json, Requests, assign, remove, when
-from rejoin.langgraph._threads.layout import Paths, origin_of
+from rejoin.langgraph._requests import Json, Requests, assign, remove, still, when
+from rejoin.langgraph._threads.layout import Paths, alias_prefix, key_of, origin_of
+from rejoin.langgraph._threads.values import Cell
 
 _COUNTER = "/bounded_counter:rejoin.handover"
-_USED_BY = "/register:used_by"
-_POLL_SECONDS = 0.01
-_ASK_AGAIN_SECONDS = 0.5
 
 
 def creation(paths: Paths, checkpoint_id: str) -> Json:
-    return {"op": "add", "path": paths.resume(checkpoint_id) + _COUNTER, "amount": 1}
+    return _add(paths.resume(checkpoint_id) + _COUNTER, 1)
 
 
-class Whereabouts(NamedTuple):
-    """The state of a right, as this node sees it."""
+class Recorded(NamedTuple):
+    """An answer as it is stored."""
 
-    is_here: bool
-    holder: str | None  # a replica id
-    used_by: str | None  # a node name
+    answer: Cell | None = None
+    command: Cell | None = None
+
+
+class Observed(NamedTuple):
+    """A right and its checkpoint at one moment."""
+
+    amount: int
+    used_by: str | None
+    recorded: Recorded
+    lengths: Json | None  # of the logs of the checkpoint and its aliases
+    ends: Json
 
 
 class Right:
-    def __init__(self, requests: Requests, node: str, thread: str, checkpoint_id: str) -> None:
+    """`record` and `spend` raise `OutOfRange` on a node that does not hold the right.
+
+    They raise `Conflict` if the right was spent or a task has written since `seen`.
+    """
+
+    def __init__(self, requests: Requests, thread: str, checkpoint_id: str) -> None:
+        paths = Paths(thread)
         self._requests = requests
-        self._node = node
-        self._path = Paths(thread).resume(checkpoint_id)
+        self._path = paths.resume(checkpoint_id)
         self._counter = self._path + _COUNTER
-        self._listing = f"/rejoin.requests/register:{rejoin.escape(origin_of(checkpoint_id))}"
-
-    def take(self, timeout: float, *, may_return: bool) -> Steps[bool]:
-        """Uses the right, requesting it from its holder if necessary. Blocks the calling thread.
-
-        With `may_return`, it also waits for a right that another run is using.
-        """
-        deadline, ask_at = time.monotonic() + timeout, 0.0
-        try:
-            while True:
-                right, now = (yield from self.find()), time.monotonic()
-                if right.is_here and (yield from self._use()):
-                    return True
-                if now >= deadline or not (right.holder or (right.used_by and may_return)):
-                    return False
-                if right.holder and not right.is_here and now >= ask_at:
-                    ask_at = now + _ASK_AGAIN_SECONDS
-                    yield from self._ask(deadline - now)
-                time.sleep(_POLL_SECONDS)
-        finally:
-            if ask_at:
-                yield from self._requests.apply([remove(self._listing)], wait=False)
-
-    def give_back(self) -> Steps[None]:
-        """Restores the right that this node has used, unless it has been removed since."""
-        used_here = {"path": self._path + _USED_BY, "equals": self._node}
-        restore = {"op": "add", "path": self._counter, "amount": 1}
-        yield from self._requests.apply_durably(
-            [when(used_here, restore, remove(self._path + _USED_BY))]
+        self._used_by, self._run, self._answer, self._command = (
+            f"{self._path}/register:{name}" for name in ("used_by", "run", "answer", "command")
         )
+        self._lengths = {
+            "path": paths.writes,
+            "prefix": key_of("", alias_prefix(checkpoint_id)),
+            "each": {"path": "/", "as": "size"},
+        }
+        self._ends = {"path": paths.ends, "prefix": key_of("")}
+        self._request = f"/rejoin.requests/register:{rejoin.escape(origin_of(checkpoint_id))}"
+        self._has_asked = False
 
-    def find(self) -> Steps[Whereabouts]:
-        rights, used_by = yield from self._requests.read(
-            {"path": self._counter, "as": "rights"}, self._path + _USED_BY
+    def observe(self) -> Steps[Observed]:
+        amount, used_by, answer, command, lengths, ends = yield from self._requests.read(
+            self._counter, self._used_by, self._answer, self._command, self._lengths, self._ends
         )
-        rights = rights or {"here": 0, "holders": {}}
-        return Whereabouts(rights["here"] > 0, next(iter(rights["holders"]), None), used_by)
+        return Observed(amount or 0, used_by, Recorded(answer, command), lengths, ends or {})
 
-    def node_of(self, replica: str) -> Steps[str]:
+    def record(self, seen: Observed, answer: Recorded) -> Steps[None]:
+        """Enters the state "answered", in which any run can still spend the right."""
+        return self._transition(seen, answer, [_add(self._counter, 1)])
+
+    def spend(self, seen: Observed, answer: Recorded, node: str, run: str) -> Steps[None]:
+        """Enters the state "may have started"."""
+        return self._transition(seen, answer, [assign(self._used_by, node), assign(self._run, run)])
+
+    def give_back(self, run: str, *, keep_answer: bool) -> Steps[None]:
+        """Does nothing unless this run has spent the right, and the checkpoint has no child."""
+        restore = [_add(self._counter, 1), remove(self._used_by), remove(self._run)]
+        restore += [] if keep_answer else self._store(Recorded())
+        return self._requests.apply_durably([when({"path": self._run, "equals": run}, *restore)])
+
+    def renewal(self) -> list[Json]:
+        """An update that came with the answer may have been stored, so it is not replayed."""
+        return [
+            *map(remove, (self._counter, self._used_by, self._run)),
+            when({"path": self._command, "as": "type", "exists": True}, *self._store(Recorded())),
+            _add(self._counter, 1),
+        ]
+
+    def ask(self, seconds: float) -> Steps[None]:
+        """Makes the holder transfer the right to the node that serves this request."""
+        self._has_asked = True
+        operations = [
+            {"op": "ask", "path": self._counter, "amount": 1},
+            assign(self._request, self._counter),
+            # The request must not outlive a run that stops while it waits.
+            {"op": "expire", "path": self._request, "in_ms": ceil(seconds + 60) * 1000},
+        ]
+        with suppress(rejoin.NotFound):  # no other node holds it
+            yield from self._requests.apply(operations, wait=False)
+
+    def withdraw(self) -> Steps[None]:
+        if self._has_asked:
+            yield from self._requests.apply([remove(self._request)], wait=False)
+
+    def holder(self) -> Steps[str | None]:
+        """The name of the node that holds the right."""
+        (rights,) = yield from self._requests.read({"path": self._counter, "as": "rights"})
+        if not (replica := next(iter(rights["holders"] if rights else ()), None)):
+            return None
         answer = yield {"command": "writers", "space": self._requests.space}
         return str(answer["nodes"].get(replica, f"replica {replica}"))
 
-    def _use(self) -> Steps[bool]:
-        use = {"op": "add", "path": self._counter, "amount": -1}
-        try:
-            yield from self._requests.apply_durably(
-                [use, assign(self._path + _USED_BY, self._node)]
-            )
-        except rejoin.OutOfRange:  # another run was faster
-            return False
-        return True
-
-    def _ask(self, seconds: float) -> Steps[None]:
-        operations = [
-            {"op": "ask", "path": self._counter, "amount": 1},
-            assign(self._listing, self._counter),
-            # The listing must not outlive a process that dies while it waits.
-            {"op": "expire", "path": self._listing, "in_ms": ceil(seconds + 60) * 1000},
+    def _transition(self, seen: Observed, answer: Recorded, rest: Sequence[Json]) -> Steps[None]:
+        operations = [_add(self._counter, -1), *rest, *self._store(answer)]
+        operations += [remove(self._request)] if self._has_asked else []
+        conditions = [
+            {"path": self._counter, "equals": seen.amount},
+            still(self._lengths, seen.lengths),
         ]
-        with suppress(rejoin.NotFound):  # the right has just arrived or been used
-            yield from self._requests.apply(operations, wait=False)
+        return self._requests.apply_durably(operations, conditions)
+
+    def _store(self, answer: Recorded) -> list[Json]:
+        cells = zip((self._answer, self._command), answer, strict=True)
+        return [assign(path, cell) if cell else remove(path) for path, cell in cells]
+
+
+def _add(counter: str, amount: int) -> Json:
+    return {"op": "add", "path": counter, "amount": amount}

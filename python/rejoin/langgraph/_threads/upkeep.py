@@ -13,7 +13,8 @@ from secrets import token_urlsafe
 
 import rejoin
 from rejoin import Steps
-from rejoin.langgraph._requests import Json, assign, remove, small_batches
+from rejoin.langgraph._requests import Json, assign, remove, small_batches, still
+from rejoin.langgraph._threads.catalog import Catalog
 from rejoin.langgraph._threads.layout import (
     Paths,
     Record,
@@ -56,7 +57,8 @@ def copy_thread(writer: Writer, source: str, target: str) -> Steps[None]:
             elif key not in old:
                 ends += assign(to.checkpoint(key), cell), assign(to.end(key), whole.ends[key])
         with suppress(rejoin.Conflict):
-            return (yield from writer.apply(known, cells, ends))
+            yield from writer.apply(known, cells, ends)
+            return (yield from Catalog(writer.reader, writer.labels).repair([target]))
 
 
 def delete_thread(reader: Reader, thread: str) -> Steps[None]:
@@ -193,8 +195,11 @@ def _drop(
                 wait=False,
             )
     places = [paths.end(key) for key in lost if records[key].namespace not in inherited]
-    places += (place for key in keys for place in (paths.entries(key), paths.checkpoint(key)))
+    for key in keys:
+        places += paths.entries(key), paths.checkpoint(key), paths.label(key)
     kept = records.keys() - keys
+    if not kept:
+        places.append(paths.summary)
     origins = {origin_of(records[key].id) for key in kept}
     places += (paths.rerun(key) for key in whole.reruns if key not in kept)
     places += (paths.resume(origin) for origin in whole.resumes if origin not in origins)
@@ -216,17 +221,13 @@ def _sweep(reader: Reader, threads: Sequence[str]) -> Steps[None]:
         whole, paths = (yield from reader.whole(thread)), Paths(thread)
         lengths = {key: len(log) for key, log in whole.writes.items()}
         unchanged = [
-            _still({"path": paths.checkpoints, "as": "names"}, sorted(whole.checkpoints)),
-            _still({"path": paths.writes, "each": {"path": "/", "as": "size"}}, lengths),
+            still({"path": paths.checkpoints, "as": "names"}, sorted(whole.checkpoints) or None),
+            still({"path": paths.writes, "each": {"path": "/", "as": "size"}}, lengths or None),
         ]
         places = [paths.value(name) for name in names & _unused(reader, whole)]
         # The conditions for a long thread can exceed a small node's request size limit.
         with suppress(rejoin.Conflict, rejoin.LimitExceeded, rejoin.ConnectionLost):
             yield from _remove(reader, paths, places, unchanged)
-
-
-def _still(query: Json, found: object) -> Json:
-    return {**query, "equals": found} if found else {**query, "exists": False}
 
 
 def _unused(reader: Reader, whole: Whole) -> set[str]:

@@ -14,6 +14,7 @@ from rejoin import Steps
 from rejoin.langgraph._requests import Json, assign, remove, unless_there, when
 from rejoin.langgraph._threads import rights
 from rejoin.langgraph._threads.cache import Known, Parent
+from rejoin.langgraph._threads.labels import Labels
 from rejoin.langgraph._threads.layout import (
     COMMAND_TASK,
     MERGE_TASK,
@@ -25,6 +26,7 @@ from rejoin.langgraph._threads.layout import (
     rank_after,
 )
 from rejoin.langgraph._threads.reading import Reader
+from rejoin.langgraph._threads.run_state import RunState
 from rejoin.langgraph._threads.values import Splitter
 
 _BATCH_BYTES = 1 << 20  # others wait while the node works on a request
@@ -36,6 +38,7 @@ _NO_PARENT = Parent("", {}, {}, [])
 class Writer:
     reader: Reader
     name: str
+    labels: Labels
     ttl_ms: int | None = None
     creates_rights: bool = False
     wait: bool = True
@@ -49,18 +52,26 @@ class Writer:
         metadata: Mapping[str, Any],
         new_versions: ChannelVersions,
         abandoned: Sequence[str] = (),
+        *,
+        needs_parent: bool = True,
+        run: RunState | None = None,
     ) -> Steps[None]:
         """The checkpoint becomes an end, in place of its parents and the keys in `abandoned`.
 
-        The first of the parents is the newest.
+        The first of the parents is the newest. With `needs_parent`, nothing is written if it has
+        been deleted.
         """
         keys = [key_of(namespace, parent) for parent in parents]
         while True:
             known = self.reader.cache.get(thread)
             if keys and not (known and keys[0] in known.parents):
                 found = yield from self.reader.find(thread, namespace, parents[0])
+                if not found and needs_parent:
+                    return
                 known = found.known if found else None
             known = known or (yield from self.refresh(thread))
+            if run and (yield from run.was_deleted(self.reader, known)):
+                return
             if (yield from self._restamp(thread, known)):
                 continue
             parent = known.parents.get(keys[0], _NO_PARENT) if keys else _NO_PARENT
@@ -78,6 +89,8 @@ class Writer:
             operations = self._operations(known.paths, record, keys, abandoned)
             if (yield from self._commit(thread, known, splitter, operations)):
                 known.note(record, [])
+                if run and not namespace:
+                    run.note(known, record.id)
                 return
 
     def _operations(
@@ -99,13 +112,27 @@ class Writer:
         elif self.creates_rights and not record.namespace:
             ends += (remove(paths.resume(parts_of(each)[1])) for each in (*parents, *abandoned))
             ends.append(rights.creation(paths, record.id))
-        return [unless_there(place, *ends), assign(place, cell)]
+        if not record.namespace:
+            ends.append(self.labels.summarizing(paths, record))
+        return [
+            unless_there(place, *ends),
+            assign(place, cell),
+            self.labels.labelling(paths, record),
+        ]
 
     def put_writes(
-        self, thread: str, key: str, writes: Sequence[tuple[str, Any]], task: str, task_path: str
+        self,
+        thread: str,
+        key: str,
+        writes: Sequence[tuple[str, Any]],
+        task: str,
+        task_path: str,
+        run: RunState | None = None,
     ) -> Steps[None]:
         while True:
             known = self.reader.cache.get(thread) or (yield from self.refresh(thread))
+            if run and (yield from run.was_deleted(self.reader, known)):
+                return
             if (yield from self._restamp(thread, known)):
                 continue
             splitter = Splitter(self.reader.codec, known.names, known.under_way)
