@@ -1,9 +1,11 @@
 import type { RunnableConfig } from "@langchain/core/runnables";
 import type { StateSnapshot } from "@langchain/langgraph";
 import { checkedMs, invalid } from "../errors.js";
+import type { Ending } from "./continuation.js";
+import { type Gate, gated } from "./gate.js";
 import { type Graph, graphOf, type GraphOrAgent, saverOf } from "./merge/graph.js";
-import { type AutoMergeOptions, type Ending, Run } from "./run.js";
-import { runKey } from "./saver.js";
+import { type AutoMergeOptions, Run } from "./run.js";
+import { runKey } from "./threads/run-state.js";
 
 /** All ways to run or update a graph, such as `invoke`, `streamEvents` and `updateState`, call these methods. */
 interface Runnable extends Graph {
@@ -28,7 +30,8 @@ export function autoMerge<G extends GraphOrAgent>(graph: G, options: AutoMergeOp
   function newRun(self: Graph, given: RunnableConfig | undefined): Run | undefined {
     const configurable = { ...self.config?.configurable, ...given?.configurable };
     if ("__pregel_task_id" in configurable) return undefined;
-    return new Run(self, options, { configurable, metadata: { ...self.config?.metadata, ...given?.metadata } });
+    const metadata = { ...self.config?.metadata, ...given?.metadata };
+    return new Run(self, options, { configurable, metadata, signal: given?.signal });
   }
 
   function within(run: Run, config: RunnableConfig | undefined): RunnableConfig {
@@ -39,16 +42,13 @@ export function autoMerge<G extends GraphOrAgent>(graph: G, options: AutoMergeOp
   class AutoMerging extends Original {
     override async *_streamIterator(input: unknown, config?: RunnableConfig): AsyncGenerator<unknown> {
       const run = newRun(this, config);
-      await run?.begin(input);
-      let ending: Ending = "abandoned";
-      try {
-        yield* super._streamIterator(input, run ? within(run, config) : config);
-        ending = "done";
-      } catch (error) {
-        ending = { error };
-        throw error;
-      } finally {
-        await run?.end(ending);
+      if (!run) return yield* super._streamIterator(input, config);
+      for (let isStale = true; isStale;) {
+        await run.begin(input);
+        const { gate } = run.state;
+        const chunks = super._streamIterator.call(gate ? gated(this, gate) : this, run.input, within(run, config));
+        if (!gate) return yield* chunks;
+        isStale = yield* guarded(run, gate, chunks, config?.signal);
       }
     }
 
@@ -60,11 +60,18 @@ export function autoMerge<G extends GraphOrAgent>(graph: G, options: AutoMergeOp
 
     override async bulkUpdateState(config: RunnableConfig, supersteps: unknown): Promise<RunnableConfig> {
       const run = newRun(this, config);
-      await run?.beginUpdate();
-      try {
-        return await super.bulkUpdateState(run ? within(run, config) : config, supersteps);
-      } finally {
-        await run?.end("done");
+      if (!run) return super.bulkUpdateState(config, supersteps);
+      for (;;) {
+        await run.beginUpdate();
+        let updated: RunnableConfig;
+        try {
+          updated = await super.bulkUpdateState(within(run, config), supersteps);
+        } catch (error) {
+          if (await run.end({ error })) continue;
+          throw error;
+        }
+        await run.end("done");
+        return updated;
       }
     }
   }
@@ -79,4 +86,37 @@ export function autoMerge<G extends GraphOrAgent>(graph: G, options: AutoMergeOp
     agent.withConfig = (config) => autoMerge(withConfig.call(agent, config), options);
   }
   return graph;
+}
+
+/** Ends the run however its stream ends, and returns the result of `end`. */
+async function* guarded(
+  run: Run,
+  gate: Gate,
+  chunks: AsyncGenerator<unknown>,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<unknown, boolean> {
+  signal?.throwIfAborted();
+  let ended: Promise<boolean> | undefined;
+  const end = (ending: Ending): Promise<boolean> => (ended ??= run.end(signal?.aborted ? "abandoned" : ending));
+  // After an abort, LangChain may never resume this generator. The caller has its error already.
+  const abandon = (): void => {
+    gate.isClosed = true;
+    const finish = () => end("abandoned");
+    chunks.return(undefined).then(finish, finish).catch(warnOfLock);
+  };
+  signal?.addEventListener("abort", abandon);
+  try {
+    yield* chunks;
+    return await end("done");
+  } catch (error) {
+    if (await end({ error })) return true;
+    throw error;
+  } finally {
+    signal?.removeEventListener("abort", abandon);
+    await end("abandoned");
+  }
+}
+
+function warnOfLock(error: unknown): void {
+  console.warn(`rejoin: an aborted run could not give back its right to resume: ${String(error)}`);
 }

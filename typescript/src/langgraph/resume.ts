@@ -1,47 +1,69 @@
-// At-most-once resumption: a run that continues a paused checkpoint first takes its right.
+// The reasons for which a run may not continue a paused thread.
 import { RejoinError } from "../errors.js";
-import type { Right } from "./threads/rights.js";
+
+export type RefusalReason = "not_arrived" | "held_elsewhere" | "started" | "resumed" | "no_right";
 
 const override = "call saver.takeOver(config) and retry";
 
-/** With `resumeOnce`, the client's node may not resume the thread. No graph node has run. */
+/** This run may not resume the thread. It has run no graph node. */
 export class ResumeRefused extends RejoinError {
   override name = "ResumeRefused";
+  /** True if the same call can succeed later without `takeOver`. */
+  readonly retryable: boolean;
 
   constructor(
     message: string,
     thread: string,
-    /** True if the interrupt is no longer pending. If false, a later attempt may succeed. */
+    /** True if another run has resumed the interrupt, or it was cancelled. */
     readonly resumed: boolean,
     /** The name of the node that holds or has used the right to resume, if it is known. */
     readonly holder?: string | undefined,
+    readonly reason: RefusalReason = resumed ? "resumed" : "held_elsewhere",
   ) {
     super("resume_refused", message, `thread ${thread}`);
+    this.retryable = reason === "not_arrived" || reason === "held_elsewhere";
   }
 }
 
-export function notPending(thread: string): ResumeRefused {
-  const reasons = "it has been resumed or cancelled, or has not been replicated to this node yet";
-  return new ResumeRefused(`the interrupt is not pending: ${reasons}`, thread, true);
+export function notArrived(thread: string): ResumeRefused {
+  const message =
+    "this node does not have the interrupt: it has not been replicated here yet, or it was deleted; the answer was " +
+    "not applied, so retry";
+  return new ResumeRefused(message, thread, false, undefined, "not_arrived");
 }
 
-/** Explains why a right could not be taken. */
-export async function refusal(right: Right, thread: string): Promise<ResumeRefused> {
-  const { holder: replica, usedBy } = await right.find();
-  const holder = replica && (await right.nodeOf(replica));
-  let message =
-    "this checkpoint has no right to resume: it was continued before, or written without resumeOnce; " +
-    `if it is safe to continue, ${override}`;
-  if (holder === right.node) {
+export function heldElsewhere(thread: string, holder: string | undefined, node: string): ResumeRefused {
+  let message = "the right to resume did not reach this node in time; retry";
+  if (holder === node) {
     message =
-      `this node (${holder}) holds the right to resume, but has restarted and cannot use it until all members are ` +
-      `reachable; retry then or, if no other node can have resumed, ${override}`;
+      `node ${holder} holds the right to resume but could not use it; if it has restarted, it must first reach all ` +
+      `members; retry then or, if no other node can have resumed, ${override}`;
   } else if (holder) {
     message =
       `node ${holder} holds the right to resume and did not hand it over in time; resume on ${holder}, or retry ` +
       `when it is reachable; if it is lost, ${override}`;
-  } else if (usedBy) {
-    message = `node ${usedBy} has already resumed this checkpoint; if that run failed and is safe to repeat, ${override}`;
   }
-  return new ResumeRefused(message, thread, !!usedBy && !holder, holder || usedBy);
+  return new ResumeRefused(message, thread, false, holder, "held_elsewhere");
+}
+
+export function started(thread: string, node: string): ResumeRefused {
+  const message =
+    `a run connected to node ${node} has already resumed this checkpoint, so the approved step may have started; if ` +
+    `that run has stopped and the step is safe to repeat, ${override}`;
+  return new ResumeRefused(message, thread, true, node, "started");
+}
+
+export function resumed(thread: string, hasId = true): ResumeRefused {
+  const message = hasId
+    ? "the interrupt is not pending: it has been resumed or cancelled"
+    : "the last interrupt that this node has is no longer pending; to wait for a newer one, specify it with " +
+      "new Command({ resume: { [interruptId]: value } })";
+  return new ResumeRefused(message, thread, true, undefined, "resumed");
+}
+
+export function noRight(thread: string): ResumeRefused {
+  const message =
+    "this checkpoint has no right to resume: it was written without resumeOnce; " +
+    `if it is safe to continue, ${override}`;
+  return new ResumeRefused(message, thread, false, undefined, "no_right");
 }

@@ -1,47 +1,39 @@
 // The steps that `autoMerge` takes before and after one run of a root graph.
 import type { RunnableConfig } from "@langchain/core/runnables";
-import { isCommand, isInvalidResume } from "@langchain/langgraph";
+import { isCommand } from "@langchain/langgraph";
 import { ERROR, INTERRUPT } from "@langchain/langgraph-checkpoint";
-import { invalid } from "../errors.js";
+import { Conflict, OutcomeUnknown } from "../errors.js";
 import { isPlainObject } from "../json.js";
+import { Continuation, type Ending, type Pause } from "./continuation.js";
 import { type Graph, saverOf } from "./merge/graph.js";
 import { Merger } from "./merge/merger.js";
 import { mayHaveTasks, openInterrupts } from "./merge/pending.js";
 import type { Merged } from "./merge/report.js";
 import { answeredBy } from "./merge/tool-calls.js";
 import { listed } from "./merge/updates.js";
-import { notPending, refusal } from "./resume.js";
-import { RunState } from "./saver.js";
-import { configOf, originOf, pendingWrites, placeOf, rootCheckpoint } from "./threads/layout.js";
+import { ResumeRefused } from "./resume.js";
+import { configOf, pendingWrites, placeOf, rootCheckpoint } from "./threads/layout.js";
 import type { Found, Reader } from "./threads/reader.js";
-import { Right } from "./threads/rights.js";
+import { RunState } from "./threads/run-state.js";
 
 export interface AutoMergeOptions {
   /** Receives each non-empty report. Without it, the `unjoined` entries are logged. */
   onMerge?: (merged: Merged) => unknown;
   /** Resume an interrupt at most once in the whole cluster, even during a partition. */
   resumeOnce?: boolean;
-  /** How long a node waits for the right to resume before it throws `ResumeRefused`. The default is 5 s. */
+  /** How long an answer waits for its interrupt and for the right to resume it. The default is 5 s. */
   resumeTimeoutMs?: number;
 }
 
-/** How a run ended: normally, with an error, or because the caller stopped reading its stream. */
-export type Ending = "done" | "abandoned" | { error: unknown };
-
-/** A root checkpoint, as the run that is about to continue it finds it. */
-interface Pause {
-  found: Found | undefined;
-  interrupts: string[];
-  hasFailed: boolean;
-}
-
+/** After `begin`, the caller runs the graph with `input` and `state`, and then calls `end`. */
 export class Run {
-  readonly state: RunState;
+  state!: RunState;
+  input: unknown;
   readonly #reader: Reader;
   readonly #thread: string;
   /** Time travel neither needs nor causes a merge. */
   readonly #addressed: string | undefined;
-  #claim: { right: Right; pause: Pause; interrupts: string[] } | undefined;
+  #continuation: Continuation | undefined;
   #isUpdate = false;
 
   constructor(
@@ -52,7 +44,6 @@ export class Run {
     this.#reader = saverOf(graph).writer.reader;
     [this.#thread] = placeOf(config);
     this.#addressed = rootCheckpoint(config);
-    this.state = new RunState(this.#thread, !!options.resumeOnce);
   }
 
   /** Merges, unless the config addresses a checkpoint or a subgraph. */
@@ -62,52 +53,54 @@ export class Run {
 
   /** Prepares the thread for this input. */
   async begin(input: unknown): Promise<void> {
-    const resume: unknown = (isCommand(input) ? input.resume : undefined) ?? undefined;
-    let ids = interruptIds(resume);
-    const { newest, waiting } = await this.#merge(ids ?? []);
-    if (!(input === null || input === undefined || isCommand(input) || (await this.#isReentry(newest)))) {
-      if (!this.#addressed) this.#pin(await this.#closeCalls(input, newest));
-      return;
-    }
-    let pause = await this.#pauseAt(newest);
-    if (resume !== undefined && !ids) {
-      ids = [...new Set([...pause.interrupts, ...waiting.flatMap((end) => end.interrupts)])];
-      if (ids.length > pause.interrupts.length || (ids.length > 1 && this.options.resumeOnce)) {
-        const advice = "specify one with new Command({ resume: { [interruptId]: value } })";
-        throw invalid(`several interrupts are pending (${ids.sort().join(", ")}); ${advice}`, `thread ${this.#thread}`);
+    this.state = new RunState(this.#thread, !!this.options.resumeOnce);
+    this.input = input;
+    const isEmpty = input === null || input === undefined;
+    if (!isEmpty && !isCommand(input) && !this.#continuation) {
+      const { newest } = await this.#merge([]);
+      if (!(await this.#isReentry(newest))) {
+        if (!this.#addressed) this.#pin(await this.#closeCalls(input, newest));
+        return;
       }
     }
-    if (this.options.resumeOnce) {
-      if (ids && !(ids.length && ids.every((id) => pause.interrupts.includes(id)))) throw notPending(this.#thread);
-      pause = await this.#takeRight(pause, ids ?? []);
-    }
+    const continuation = (this.#continuation ??= new Continuation(this.#reader, input, {
+      thread: this.#thread,
+      timeoutMs: this.options.resumeTimeoutMs ?? 5000,
+      signal: this.config.signal,
+      once: !!this.options.resumeOnce,
+      usesRecorded: isEmpty && !this.#isUpdate && !this.#addressed,
+      look: (interrupts) => this.#look(interrupts),
+    }));
+    await continuation.prepare();
+    [this.input, this.state.gate] = [continuation.input, continuation.claim?.gate];
     // A branch that is replicated from now on must not receive this run's answer.
-    if (pause.found) this.#pin(pause.found);
+    if (continuation.pause.found) this.#pin(continuation.pause.found);
   }
 
-  /** An update creates a checkpoint with a new right, so it has to use up the old one. */
+  /** An update creates a checkpoint with a new right, so it has to spend the old one too. */
   async beginUpdate(): Promise<void> {
     this.#isUpdate = true;
-    const { newest } = await this.#merge([]);
-    if (!this.options.resumeOnce || placeOf(this.config)[1]) return;
-    const { found } = await this.#takeRight(await this.#pauseAt(newest), []);
-    if (found) this.#pin(found);
+    if (this.options.resumeOnce && !placeOf(this.config)[1]) return this.begin(null);
+    this.state = new RunState(this.#thread, !!this.options.resumeOnce);
+    await this.#merge([]);
   }
 
-  /** Restores the right if the thread is still paused and no answer can be applied twice. */
-  async end(ending: Ending): Promise<void> {
-    if (!this.#claim) return;
-    const { right, pause, interrupts } = this.#claim;
-    let isSettled = ending === "done" || this.#isUpdate;
-    if (ending === "abandoned") {
-      // The caller stopped reading at the next interrupt.
-      const now = (await this.#pauseAt(await this.#reader.find(this.#thread, "", this.#addressed))).interrupts;
-      isSettled ||= interrupts.length > 0 && now.length > 0 && !now.some((id) => interrupts.includes(id));
-    } else if (ending !== "done") {
-      // A failed step may be retried again.
-      isSettled ||= interrupts.length ? interrupts.length === 1 && isInvalidResume(ending.error) : pause.hasFailed;
+  /** Returns true if the run has done nothing because another one changed the thread, and is to begin again. */
+  async end(ending: Ending): Promise<boolean> {
+    const { gate } = this.state;
+    if (!gate) return false;
+    gate.isClosed = true;
+    await gate.opening;
+    const { failure } = gate;
+    if (!(failure instanceof Conflict || failure instanceof ResumeRefused)) {
+      // An update runs no step, so it can be repeated unless its checkpoint may still appear.
+      const isHarmless = this.#isUpdate && !(typeof ending === "object" && ending.error instanceof OutcomeUnknown);
+      const read = async () => this.#pauseAt(await this.#reader.find(this.#thread, "", this.#addressed));
+      await this.#continuation!.finish(isHarmless ? "done" : ending, read);
     }
-    if (isSettled) await right.giveBack();
+    if (!failure || ending === "abandoned") return false;
+    if (failure instanceof Conflict) return true;
+    throw failure;
   }
 
   #pin(found: Found | undefined): void {
@@ -129,40 +122,25 @@ export class Run {
     return merger;
   }
 
+  async #look(interrupts: string[]): Promise<Pause> {
+    const { newest, waiting } = await this.#merge(interrupts);
+    return { ...(await this.#pauseAt(newest)), elsewhere: waiting.flatMap((end) => end.interrupts) };
+  }
+
   async #pauseAt(found: Found | undefined): Promise<Pause> {
     const writes = await Promise.all(
       pendingWrites(found?.entries ?? []).map(async ({ task, channel, value }): Promise<[string, string, unknown]> => {
         return [task, channel, channel === INTERRUPT && (await this.#reader.codec.join(value, found!.known.cells))];
       }),
     );
-    return { found, interrupts: openInterrupts(writes), hasFailed: writes.some(([, channel]) => channel === ERROR) };
+    const interrupts = openInterrupts(writes);
+    const hasTasks = interrupts.length > 0 || (!!found && (await this.#hasTasks(found)));
+    return { found, hasTasks, interrupts, hasFailed: writes.some(([, channel]) => channel === ERROR), elsewhere: [] };
   }
 
   async #hasTasks({ record }: Found): Promise<boolean> {
     if (!mayHaveTasks(this.graph, record)) return false;
     return (await this.graph.getState(configOf(this.#thread, "", record.id))).tasks.length > 0;
-  }
-
-  async #takeRight(pause: Pause, interrupts: string[]): Promise<Pause> {
-    if (!pause.found || !(pause.interrupts.length || (await this.#hasTasks(pause.found)))) return pause;
-    const { space } = this.#reader;
-    const { id } = pause.found.record;
-    const right = new Right(space, (await space.client.call("hello", {})).name, this.#thread, id);
-    // Parallel interrupts share one right, which returns when the run pauses again.
-    const isTaken = await right.take(this.options.resumeTimeoutMs ?? 5000, pause.interrupts.length > 1);
-    let now: Pause;
-    try {
-      // The right arrives together with everything that its previous holder has written.
-      now = await this.#pauseAt((await this.#merge(interrupts.length ? interrupts : pause.interrupts)).newest);
-      const isSame = originOf(now.found?.record.id ?? "") === originOf(id);
-      if (!isSame || !interrupts.every((each) => now.interrupts.includes(each))) throw notPending(this.#thread);
-    } catch (error) {
-      if (isTaken) await right.giveBack();
-      throw error;
-    }
-    if (!isTaken) throw await refusal(right, this.#thread);
-    this.#claim = { right, pause, interrupts };
-    return now;
   }
 
   /** LangGraph ignores the input and resumes if the checkpoint has the run's `run_id`. */
@@ -183,10 +161,4 @@ export class Run {
     }
     return newest;
   }
-}
-
-/** The keys of a resume value that maps interrupt IDs to answers. */
-function interruptIds(resume: unknown): string[] | undefined {
-  const keys = isPlainObject(resume) ? Object.keys(resume) : [];
-  return keys.length && keys.every((key) => /^[0-9a-f]{32}$/.test(key)) ? keys : undefined;
 }

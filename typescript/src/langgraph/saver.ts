@@ -15,8 +15,10 @@ import { OffloadingSpace, type OffloadOptions } from "../offloading.js";
 import { remove } from "../operations.js";
 import type { Space } from "../space.js";
 import { Cache } from "./threads/cache.js";
+import { Catalog } from "./threads/catalog.js";
 import { Commits } from "./threads/commits.js";
 import { repairedEnds } from "./threads/ends.js";
+import { Labels } from "./threads/labels.js";
 import {
   configOf,
   configurableOf,
@@ -29,8 +31,11 @@ import {
 } from "./threads/layout.js";
 import { listCheckpoints, threadIds } from "./threads/listing.js";
 import { prune } from "./threads/pruning.js";
-import { type DeltaHistories, type Found, Reader } from "./threads/reader.js";
-import { rightCreation } from "./threads/rights.js";
+import { type DeltaHistories, Reader } from "./threads/reader.js";
+import { Right } from "./threads/rights.js";
+import { attachRun, runOf } from "./threads/run-state.js";
+import { ByThread } from "./threads/scopes.js";
+import { listThreads, type ListThreadsOptions, type ThreadPage } from "./threads/summaries.js";
 import { Codec } from "./threads/values.js";
 import { Writer } from "./threads/writer.js";
 
@@ -38,22 +43,13 @@ export interface SaverOptions extends OffloadOptions {
   serde?: SerializerProtocol;
   /** A thread expires this long after its last write. */
   ttlMs?: number;
+  /**
+   * The metadata keys that are also stored as plain text, for listings. The default is all of them, or none with a
+   * custom `serde`, which may encrypt.
+   */
+  indexedMetadata?: string[];
 }
 
-/** `autoMerge` adds this to the `configurable` of a run, under the key `runKey`. */
-export class RunState {
-  /** The root checkpoint that the run follows, whatever is replicated later. Empty if the thread had none. */
-  pinned: string | undefined;
-  /** The pinned checkpoint, until LangGraph has asked for it. */
-  found: Found | undefined;
-
-  constructor(
-    readonly thread: string,
-    readonly createsRights: boolean,
-  ) {}
-}
-
-export const runKey = "__rejoin_run";
 const replayKey = "__pregel_replay_state"; // in the config of a subgraph whose parent has travelled in time
 
 /**
@@ -64,27 +60,34 @@ export class RejoinSaver extends BaseCheckpointSaver {
   /** For the merge. It is not part of the public interface. */
   readonly writer: Writer;
   readonly #reader: Reader;
+  /** For the calls that span threads. They use the space's own causal tokens, and so need their own cache. */
+  readonly #catalog: Catalog;
   // Time travel leaves a branch on purpose; a run that another has overtaken does not. `put` gets the same arguments
   // in both cases, but only the traveller has asked for an old checkpoint by its ID. A run is identified by its signal.
   readonly #travels = new WeakMap<object, { thread: string; key: string; leaves: string[] }>();
 
-  constructor(space: Space, { serde, ttlMs, ...options }: SaverOptions = {}) {
+  constructor(space: Space, { serde, ttlMs, indexedMetadata, ...options }: SaverOptions = {}) {
     super(serde);
-    this.#reader = new Reader(new OffloadingSpace(space, options), new Codec(this.serde, !serde), new Cache());
+    const codec = new Codec(this.serde, !serde);
+    const labels = new Labels(indexedMetadata ?? (serde ? [] : undefined));
+    this.#reader = new Reader(new ByThread(space, options), codec, new Cache());
+    this.#catalog = new Catalog(new Reader(new OffloadingSpace(space, options), codec, new Cache()), labels);
     const commits = new Commits(ttlMs === undefined ? undefined : checkedMs(ttlMs, "ttlMs", 1));
-    this.writer = new Writer(this.#reader, commits, randomId().slice(0, 8));
+    this.writer = new Writer(this.#reader, commits, randomId().slice(0, 8), labels);
   }
 
   /** Returns the checkpoint that the config names, or else the newest end of its thread. */
   async getTuple(config: RunnableConfig): Promise<CheckpointTuple | undefined> {
     if (configurableOf(config).thread_id === undefined) return undefined;
     const [thread, namespace, id] = placeOf(config);
-    const run = id || namespace ? undefined : runOf(config, thread);
+    const state = namespace ? undefined : attachRun(config, thread);
+    const run = id ? undefined : state;
     if (run?.pinned === "") return undefined;
     const found = run?.found ?? (await this.#reader.find(thread, namespace, id ?? run?.pinned));
     if (run) run.found = undefined;
     if (!found) return undefined;
     const { entries, ends, known } = found;
+    if (state && !state.last) state.note(known, found.record.id);
     if (id) {
       const key = keyOf(namespace, id);
       const isLeft = ends.length === 1 && ends[0] !== key && !entries.some((entry) => entry.task === mergeTask);
@@ -98,7 +101,11 @@ export class RejoinSaver extends BaseCheckpointSaver {
 
   /** Lists the newest first, and each checkpoint before its parent whatever the clocks were. */
   list(config: RunnableConfig, options: CheckpointListOptions = {}): AsyncGenerator<CheckpointTuple> {
-    return listCheckpoints(this.#reader, config, options);
+    const { thread_id } = configurableOf(config);
+    if (thread_id === undefined || thread_id === null) return listCheckpoints(this.#catalog, config, options);
+    const { space, codec, cache } = this.#reader;
+    const reader = new Reader(space.scoped(String(thread_id)), codec, cache);
+    return listCheckpoints(new Catalog(reader, this.#catalog.labels), config, options);
   }
 
   async put(
@@ -113,25 +120,35 @@ export class RejoinSaver extends BaseCheckpointSaver {
     if (namespace && configurableOf(config)[replayKey]) {
       abandoned = (await this.#reader.endKeys(thread, keyOf(namespace))).slice(0, 1);
     }
-    await this.writer.put(thread, {
-      namespace,
-      parents: parent && parent !== checkpoint.id ? [parent] : [],
-      checkpoint,
-      metadata,
-      changed: Object.keys(newVersions),
-      abandoned,
-      createsRight: runOf(config, thread)?.createsRights ?? false,
-    });
+    const run = runOf(config, thread);
+    const write = () =>
+      this.writer.put(thread, {
+        namespace,
+        parents: parent && parent !== checkpoint.id ? [parent] : [],
+        checkpoint,
+        metadata,
+        changed: Object.keys(newVersions),
+        abandoned,
+        createsRight: run?.createsRights ?? false,
+        runMetadata: config.metadata,
+        run,
+        needsParent: false,
+      });
+    const gate = run?.gate;
+    if (gate) gate.hasCheckpoint ||= !namespace;
+    await (gate ? gate.pass(() => gate.afterHeld(write)) : write());
     return configOf(configurableOf(config).thread_id, namespace, checkpoint.id);
   }
 
   async putWrites(config: RunnableConfig, writes: PendingWrite[], taskId: string, taskPath = ""): Promise<void> {
     const [thread, namespace, id] = placeOf(config);
     if (!id) throw invalid("putWrites requires a config with a checkpoint_id");
-    await this.writer.putWrites(thread, keyOf(namespace, id), [...writes], taskId, taskPath);
+    const [run, copies] = [runOf(config, thread), [...writes]];
+    const write = () => this.writer.putWrites(thread, keyOf(namespace, id), copies, taskId, taskPath, run);
+    await (run?.gate ? run.gate.afterHeld(write) : write());
   }
 
-  /** Concurrent checkpoints that need a deleted value are hidden, until the next call removes them. */
+  /** A run of the thread that is still active stores nothing more. */
   async deleteThread(threadId: string): Promise<void> {
     const thread = String(threadId);
     await this.#reader.space.apply([remove(new Paths(thread).thread)], { idempotent: true });
@@ -156,6 +173,16 @@ export class RejoinSaver extends BaseCheckpointSaver {
     return threadIds(this.#reader);
   }
 
+  /** Returns a page of the threads with this metadata, the most recently written first. */
+  listThreads(options: ListThreadsOptions = {}): Promise<ThreadPage> {
+    return listThreads(this.#catalog, options);
+  }
+
+  /** Updates the listings after writes by release 0.2.0, or a change of `indexedMetadata`. */
+  async reindex(): Promise<void> {
+    await new Catalog(this.#reader, this.#catalog.labels).repair(await this.threads());
+  }
+
   /**
    * Keeps only the latest checkpoint, paused subgraph calls and unmerged branches. Requires `may = "operate"`, and
    * throws `Timeout` while a peer is unreachable.
@@ -174,7 +201,7 @@ export class RejoinSaver extends BaseCheckpointSaver {
     const found = await this.#reader.find(thread, "", rootCheckpoint(config));
     if (!found) throw new NotFound("not_found", "cannot take over: no such thread or checkpoint", thread);
     const { known, record } = found;
-    const renewal = [remove(known.paths.resume(record.id)), rightCreation(known.paths, record.id)];
+    const renewal = new Right(this.#reader.space, thread, record.id).renewal();
     await this.#reader.space.apply([...renewal, ...this.writer.commits.expiry(known)], { wait: "durable" });
   }
 
@@ -185,9 +212,4 @@ export class RejoinSaver extends BaseCheckpointSaver {
     console.warn(`rejoin: thread ${JSON.stringify(thread)} ${problem}; join them with autoMerge or merge`);
     return true;
   }
-}
-
-function runOf(config: RunnableConfig, thread: string): RunState | undefined {
-  const run = configurableOf(config)[runKey];
-  return run instanceof RunState && run.thread === thread ? run : undefined;
 }

@@ -14,6 +14,7 @@ from rejoin.langgraph._threads.layout import Paths, key_of
 
 _LIMIT_MAX = 1000
 _CURSOR_BYTES_MAX = 256
+_AFTER_ALL = "~"  # a time begins with a digit
 
 
 class ThreadSummary(NamedTuple):
@@ -64,7 +65,7 @@ def _search(
     catalog: Catalog, wanted: Json, limit: int, cursor: str | None
 ) -> Steps[list[tuple[str, Json]]]:
     yield from catalog.label_old_threads()
-    before = {"updated": {"$lt": cursor} if cursor else {"$exists": True}}
+    before = {"updated": {"$lt": cursor or _AFTER_ALL}}
     query = {"filter": conditions(wanted) | before, "order": "-updated", "limit": limit}
     while True:
         page = yield from catalog.search("summaries", query)

@@ -7,6 +7,8 @@ import { randomId } from "../../json.js";
 import { keyOf, Paths, type Step } from "./layout.js";
 import type { Cell, Ref } from "./values.js";
 
+/** Begins `born` if the thread has labels, and sorts after any other beginning. */
+export const labelled = "~";
 const charactersMax = 32 << 20;
 const threadsMax = 1024;
 const parentsMax = 16;
@@ -41,7 +43,7 @@ export class Known {
   constructor(thread: string, stamp: Stamp = {}) {
     this.paths = new Paths(thread);
     this.isBorn = stamp.born !== undefined;
-    this.stamp = { born: stamp.born ?? [randomId()], trimmed: stamp.trimmed };
+    this.stamp = { born: stamp.born ?? [labelled + randomId()], trimmed: stamp.trimmed };
   }
 
   add(name: string, cell: Cell): string {

@@ -78,6 +78,7 @@ export class Commits {
     };
     const changes: Change[] = [];
     for (const build of builds) changes.push(await build(known, nameOf));
+    if (!changes.some((change) => change.operations.length)) return true;
     const groups = unsent.size ? batches(unsent, batchBytes, ([, cell]) => cell.length + 200) : [[]];
     for (const group of groups) {
       const last = group === groups.at(-1) ? changes : undefined;

@@ -1,14 +1,7 @@
 // The stored form of a thread. This is a format: it only ever grows.
 //
-//   /langgraph.js/THREAD/checkpoints/KEY   register   a `Stored`, as JSON text
-//   /langgraph.js/THREAD/writes/KEY        log        an `Entry` for each call of `putWrites`, as JSON text
-//   /langgraph.js/THREAD/ends/KEY          register   the rank of a checkpoint that has no child
-//   /langgraph.js/THREAD/values/NAME       register   a value, under a random name (values.ts)
-//   /langgraph.js/THREAD/stamp             map        changes whenever values may be removed (cache.ts)
-//   /langgraph.js/THREAD/reruns/KEY        register   a task finished here on a later attempt
-//   /langgraph.js/THREAD/resumes/ORIGIN    map        the right to continue a root checkpoint (rights.ts)
-//
-// KEY consists of a checkpoint's namespace and ID. Two nodes never write different content under one name.
+// docs/internals/formats.md lists the parts. A checkpoint is a `Stored`, and each call of `putWrites` adds an `Entry`.
+// A value has a random name (values.ts). Two nodes never write different checkpoints or values under one name.
 //
 // LangGraph derives the IDs of tasks, interrupts and subgraph namespaces from the checkpoint ID without its hyphens:
 // its ORIGIN. A merge that continues a paused checkpoint gets an alias of that checkpoint's ID, which differs only in
@@ -16,7 +9,9 @@
 import type { RunnableConfig } from "@langchain/core/runnables";
 import { type Checkpoint, compareWritesSortKeys } from "@langchain/langgraph-checkpoint";
 import { escape } from "../../data/paths.js";
+import type { Condition, Query } from "../../data/ref.js";
 import { invalid } from "../../errors.js";
+import type { Value } from "../../json.js";
 import type { Cell, Ref } from "./values.js";
 
 export const root = "/langgraph.js";
@@ -72,6 +67,8 @@ export class Paths {
   readonly stamp: string;
   readonly reruns: string;
   readonly resumes: string;
+  readonly labels: string;
+  readonly summary: string;
 
   constructor(thread: string) {
     this.thread = `${root}/map:${escape(thread)}`;
@@ -82,6 +79,8 @@ export class Paths {
     this.stamp = `${this.thread}/stamp`;
     this.reruns = `${this.thread}/reruns`;
     this.resumes = `${this.thread}/resumes`;
+    this.labels = `${this.thread}/labels`;
+    this.summary = `${this.thread}/summary`;
   }
 
   checkpoint(key: string): string {
@@ -104,9 +103,18 @@ export class Paths {
     return `${this.resumes}/map:${escape(originOf(id))}`;
   }
 
+  label(key: string): string {
+    return `${this.labels}/register:${escape(key)}`;
+  }
+
   value(name: string): string {
     return `${this.values}/register:${name}`;
   }
+}
+
+/** The condition that a query finds the same again. */
+export function still(query: Query, found: Value | undefined): Condition {
+  return found === undefined ? { ...query, exists: false } : { ...query, equals: found };
 }
 
 export function parseRecord(text: string): Stored {

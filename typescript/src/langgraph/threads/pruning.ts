@@ -82,7 +82,9 @@ async function dropCheckpoints(reader: Reader, thread: string): Promise<void> {
   const origins = new Set([...kept].map((key) => originOf(partsOf(key)[1])));
   const places = [
     ...ends.filter((key) => !kept.has(key)).map((key) => paths.end(key)),
-    ...[...records.keys()].flatMap((key) => (kept.has(key) ? [] : [paths.entries(key), paths.checkpoint(key)])),
+    ...[...records.keys()].flatMap((key) =>
+      kept.has(key) ? [] : [paths.entries(key), paths.checkpoint(key), paths.label(key)],
+    ),
     ...reruns.filter((key) => !kept.has(key)).map((key) => paths.rerun(key)),
     ...resumes.filter((origin) => !origins.has(origin)).map((origin) => paths.resume(origin)),
   ];

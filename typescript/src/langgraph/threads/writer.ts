@@ -4,9 +4,11 @@ import type { Operation } from "../../data/ref.js";
 import { assign, remove, unlessExists } from "../../operations.js";
 import type { Parent } from "./cache.js";
 import type { Build, Commits } from "./commits.js";
+import type { Labels } from "./labels.js";
 import { commandTask, type Entry, keyOf, mergeTask, partsOf, type Paths, rankAfter, type Stored } from "./layout.js";
 import type { Reader } from "./reader.js";
 import { rightCreation } from "./rights.js";
+import type { RunState } from "./run-state.js";
 import { named, type Ref } from "./values.js";
 
 const noParent: Parent = { rank: "", versions: {}, values: {}, entries: [] };
@@ -22,6 +24,11 @@ export interface NewCheckpoint {
   /** The keys of ends that the checkpoint replaces in addition to its parents. */
   abandoned?: string[];
   createsRight: boolean;
+  /** The metadata of the run, which only the thread's summary keeps. */
+  runMetadata?: object | undefined;
+  run?: RunState | undefined;
+  /** By default, nothing is written if the first parent has been deleted. */
+  needsParent?: boolean;
 }
 
 export class Writer {
@@ -29,17 +36,26 @@ export class Writer {
     readonly reader: Reader,
     readonly commits: Commits,
     private readonly name: string,
+    private readonly labels: Labels,
   ) {}
 
   /** The checkpoint becomes an end in place of its parents. */
   put(thread: string, checkpoint: NewCheckpoint): Promise<void> {
-    return this.commits.add(this.reader, thread, this.#preparePut(checkpoint));
+    return this.commits.add(this.reader, thread, this.#preparePut(thread, checkpoint));
   }
 
-  putWrites(thread: string, key: string, writes: PendingWrite[], task: string, taskPath: string): Promise<void> {
+  putWrites(
+    thread: string,
+    key: string,
+    writes: PendingWrite[],
+    task: string,
+    taskPath: string,
+    run?: RunState,
+  ): Promise<void> {
     const prepared = Promise.all(writes.map(([, value]) => this.reader.codec.split(value))).then(
       (parts): Build =>
-        (known, nameOf) => {
+        async (known, nameOf) => {
+          if (await run?.wasDeleted(this.reader, known)) return { operations: [] };
           const entry: Entry = { writer: this.name, task, taskPath, writes: [] };
           writes.forEach(([channel], index) => {
             const position = Object.hasOwn(WRITES_IDX_MAP, channel) ? WRITES_IDX_MAP[channel]! : index;
@@ -53,8 +69,8 @@ export class Writer {
     return this.commits.add(this.reader, thread, prepared);
   }
 
-  async #preparePut(given: NewCheckpoint): Promise<Build> {
-    const { namespace, parents, changed } = given;
+  async #preparePut(thread: string, given: NewCheckpoint): Promise<Build> {
+    const { namespace, parents, changed, run, needsParent = true } = given;
     const { id, channel_values: values, ...checkpoint } = given.checkpoint;
     const { codec } = this.reader;
     const split = async (name: string) => [name, await codec.split(values[name])] as const;
@@ -63,8 +79,10 @@ export class Writer {
       Promise.all(changed.filter((name) => Object.hasOwn(values, name)).map(split)),
     ]);
     return async (known, nameOf) => {
+      if (await run?.wasDeleted(this.reader, known)) return { operations: [] };
       const parentKey = parents.length ? keyOf(namespace, parents[0]) : "";
       if (parentKey && !known.parents.has(parentKey)) await this.reader.load(known, parentKey);
+      if (parentKey && needsParent && !known.parents.has(parentKey)) return { operations: [] };
       const parent = known.parents.get(parentKey) ?? noParent;
       const refs = new Map<string, Ref>();
       // Branches give different values the same version, so a version identifies a value only along one branch.
@@ -89,14 +107,18 @@ export class Writer {
         values: Object.fromEntries(refs),
       };
       return {
-        operations: this.#operations(known.paths, record, given),
+        operations: this.#operations(thread, known.paths, record, given),
         isOnce: given.createsRight,
-        committed: () => known.note({ record, entries: [] }),
+        committed: () => {
+          known.note({ record, entries: [] });
+          if (!namespace) run?.note(known, id);
+        },
       };
     };
   }
 
-  #operations(paths: Paths, record: Stored, { abandoned = [], createsRight }: NewCheckpoint): Operation[] {
+  #operations(thread: string, paths: Paths, record: Stored, given: NewCheckpoint): Operation[] {
+    const { abandoned = [], createsRight, metadata, runMetadata } = given;
     const key = keyOf(record.namespace, record.id);
     const parents = record.parents.map((parent) => keyOf(record.namespace, parent));
     const former = [...parents, ...abandoned];
@@ -107,7 +129,15 @@ export class Writer {
     } else if (createsRight && !record.namespace) {
       first.push(...former.map((end) => remove(paths.resume(partsOf(end)[1]))), rightCreation(paths, record.id));
     }
-    return [unlessExists(paths.checkpoint(key), ...first), assign(paths.checkpoint(key), JSON.stringify(record))];
+    if (!record.namespace) {
+      const summary = this.labels.summary(thread, record, { ...runMetadata, ...metadata });
+      first.push({ op: "import", path: paths.summary, json: summary, remove_missing: false });
+    }
+    return [
+      unlessExists(paths.checkpoint(key), ...first),
+      assign(paths.checkpoint(key), JSON.stringify(record)),
+      this.labels.labelling(paths, record, metadata),
+    ];
   }
 }
 

@@ -1,0 +1,60 @@
+// Delays the spending of a right until a run is about to do something, and tells if it has.
+import { GraphBubbleUp } from "@langchain/langgraph";
+
+interface Invocable {
+  invoke(...parameters: unknown[]): Promise<unknown>;
+  lg_is_pregel?: boolean;
+  nodes?: object;
+}
+
+/** LangGraph neither retries nor stores this kind of error, nor passes it to a handler. */
+export class Stopped extends GraphBubbleUp {}
+
+/**
+ * Every node and every checkpoint of a run passes the gate. `spend` runs once, for the first. Until one has passed, the
+ * run has had no effect, because the saver holds back its writes.
+ */
+export class Gate {
+  /** Never rejects. */
+  opening: Promise<void> | undefined;
+  failure: Error | undefined;
+  /** Once this is set, `wasEntered` does not change. */
+  isClosed = false;
+  wasEntered = false;
+  /** Whether the run has begun to write a root checkpoint. */
+  hasCheckpoint = false;
+  readonly #held: (() => Promise<void>)[] = [];
+
+  constructor(private readonly spend: () => Promise<void>) {}
+
+  async pass<T>(work: () => Promise<T>): Promise<T> {
+    if (!this.wasEntered) {
+      if (!this.isClosed) await (this.opening ??= this.spend().catch((error: Error) => void (this.failure = error)));
+      if (!this.wasEntered && (this.isClosed || this.failure)) throw new Stopped();
+      this.wasEntered = true;
+    }
+    return work();
+  }
+
+  /** Holds the write back, or sends it after those that were held back. */
+  async afterHeld(write: () => Promise<void>): Promise<void> {
+    this.#held.push(write);
+    if (this.wasEntered) await Promise.all(this.#held.splice(0).map((each) => each()));
+  }
+}
+
+/** Returns a view of the graph with the gate directly before each node's own code. */
+export function gated<G extends { nodes: object }>(graph: G, gate: Gate): G {
+  const nodes = Object.entries(graph.nodes as Record<string, { bound: Invocable }>).map(([name, node]) => {
+    const { bound } = node;
+    const invoke = (...parameters: unknown[]) => gate.pass(() => bound.invoke(...parameters));
+    const isSubgraph = bound.lg_is_pregel && bound.nodes;
+    const guarded = isSubgraph ? gated(bound as Required<Invocable>, gate) : overlay(bound, { invoke });
+    return [name, overlay(node, { bound: guarded })] as const;
+  });
+  return overlay(graph, { nodes: Object.fromEntries(nodes) });
+}
+
+function overlay<T extends object>(original: T, properties: object): T {
+  return Object.assign(Object.create(original) as T, properties);
+}
