@@ -147,7 +147,8 @@ class Continuation:
             return bool(
                 (yield Send(self._saver, interrupts.of_turn(reader, thread, self.pause.id)))
             )
-        return self._ids <= (yield Send(self._saver, interrupts.of_thread(reader, thread)))
+        raised: set[str] = yield Send(self._saver, interrupts.of_thread(reader, thread))
+        return self._ids <= raised
 
     def _await_right(self, right: Right, seen: Observed) -> Waits[None]:
         if not seen.used_by:
@@ -180,7 +181,7 @@ class Continuation:
         claim = Claim(self._saver, self._thread, right, seen, answer, self._timeout)
         yield from claim.record(self._began + self._timeout)
         self.claim, self.input = claim, command or self._given
-        self._answered = frozenset(command.resume if command else self._ids or ())
+        self._answered = (command and _interrupt_ids(command.resume)) or self._ids or frozenset()
 
     def _command(self, recorded: Recorded) -> Command[Any] | None:
         """The answer by id. LangGraph would store any other, and give it to the next interrupt."""

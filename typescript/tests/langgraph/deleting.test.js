@@ -63,7 +63,7 @@ test("a deletion that arrives from another region ends the storing", async () =>
 
 test("a run continues if only the stamp is removed, as a full node does when it prunes", async () => {
   const [space] = await regions.spaces();
-  const graph = chat(space, [() => space.map("langgraph.js").map(id).delete("stamp")]);
+  const graph = chat(space, [() => space.map("langgraph.js").map(id).map("stamp").delete()]);
   await say(graph, "one", { durability: "sync" });
   expect(await chat(space).getState(thread)).toMatchObject({ next: [], metadata: { step: 3 } });
 });

@@ -67,14 +67,18 @@ def _search(
     yield from catalog.label_old_threads()
     before = {"updated": {"$lt": cursor or _AFTER_ALL}}
     query = {"filter": conditions(wanted) | before, "order": "-updated", "limit": limit}
+    repaired: set[str] = set()
     while True:
         page = yield from catalog.search("summaries", query)
         found = {names_of(hit["path"])[1]: hit["value"] for hit in page["hits"]}
-        queries = [{"path": Paths(thread).checkpoints, "as": "type"} for thread in found]
-        exist = yield from catalog.reader.requests.read_many(queries)
-        if all(exist):
+        # An earlier release deletes a thread without its summary.
+        queries = [{"path": Paths(thread).ends, "as": "type"} for thread in found]
+        ends = yield from catalog.reader.requests.read_many(queries)
+        gone = {thread for thread, kind in zip(found, ends, strict=True) if not kind} - repaired
+        if not gone:
             return list(found.items())
-        yield from catalog.repair(t for t, exists in zip(found, exist, strict=True) if not exists)
+        yield from catalog.repair(gone)
+        repaired |= gone
 
 
 def _scan(catalog: Catalog, wanted: Json, cursor: str | None) -> Steps[list[tuple[str, Json]]]:
