@@ -1,8 +1,8 @@
 """Lists 20 LangGraph threads on two nodes of different sizes, in turns, over the admin socket.
 
-Each thread has one checkpoint with one message, and each user has 50 threads. A round lists a random
-user's threads twice. The larger space exceeds the node's cache, so there the first listing usually
-reads from the store. The benchmark fails if the second takes more than twice as long on that node.
+Each thread has one checkpoint with one message, and each user has 50 threads. A round lists the
+threads of a random user twice. The larger space exceeds the node's cache, so there the first
+listing usually reads from the store. The benchmark fails if the second takes over twice as long.
 """
 
 import argparse
