@@ -83,6 +83,8 @@ class Gate:
     def _open(self) -> waits.Waits[None]:
         try:
             yield from self._spend()
+        except Stopped:  # the run has ended for another reason
+            pass
         except Exception as error:
             self.failure = error
         else:

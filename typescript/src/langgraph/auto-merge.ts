@@ -42,12 +42,12 @@ export function autoMerge<G extends GraphOrAgent>(graph: G, options: AutoMergeOp
   class AutoMerging extends Original {
     override async *_streamIterator(input: unknown, config?: RunnableConfig): AsyncGenerator<unknown> {
       const run = newRun(this, config);
-      if (!run) return yield* super._streamIterator(input, config);
+      if (!run) return void (yield* super._streamIterator(input, config));
       for (let isStale = true; isStale;) {
         await run.begin(input);
         const { gate } = run.state;
         const chunks = super._streamIterator.call(gate ? gated(this, gate) : this, run.input, within(run, config));
-        if (!gate) return yield* chunks;
+        if (!gate) return void (yield* chunks);
         isStale = yield* guarded(run, gate, chunks, config?.signal);
       }
     }

@@ -53,7 +53,7 @@ export class Continuation {
   ) {
     this.input = given;
     const hasAnswer = isCommand(given) && given.resume !== undefined && given.resume !== null;
-    this.#command = hasAnswer ? new Command(given as Fields) : undefined;
+    this.#command = hasAnswer ? new Command(given) : undefined;
     this.#ids = interruptIds(this.#command?.resume);
   }
 

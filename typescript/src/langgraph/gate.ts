@@ -29,7 +29,7 @@ export class Gate {
 
   async pass<T>(work: () => Promise<T>): Promise<T> {
     if (!this.wasEntered) {
-      if (!this.isClosed) await (this.opening ??= this.spend().catch((error: Error) => void (this.failure = error)));
+      if (!this.isClosed) await (this.opening ??= this.#open());
       if (!this.wasEntered && (this.isClosed || this.failure)) throw new Stopped();
       this.wasEntered = true;
     }
@@ -40,6 +40,14 @@ export class Gate {
   async afterHeld(write: () => Promise<void>): Promise<void> {
     this.#held.push(write);
     if (this.wasEntered) await Promise.all(this.#held.splice(0).map((each) => each()));
+  }
+
+  async #open(): Promise<void> {
+    try {
+      await this.spend();
+    } catch (error) {
+      if (!(error instanceof Stopped)) this.failure = error as Error; // otherwise the run has ended for another reason
+    }
   }
 }
 
