@@ -7,7 +7,9 @@ import logging
 import math
 from binascii import a2b_base64
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import NamedTuple
+from weakref import WeakSet
 
 from langgraph.store.base import SearchOp
 
@@ -24,6 +26,9 @@ _PAGE_MAX = 1000
 _OFFSET_MAX = 100_000
 _OFFLOADED_BYTES = pack({"$gte": _PREFIX.encode(), "$lt": _PREFIX.encode() + b"\xff"}, "")
 
+# Of the stores whose token may not read all items. A node logs and counts each refusal.
+_limited: WeakSet[Requests] = WeakSet()
+
 
 @functools.lru_cache
 def _warn_once(reason: str) -> None:
@@ -37,30 +42,79 @@ class Found(NamedTuple):
     score: float | None
 
 
+def _page(found: list[Found], op: SearchOp) -> list[Found]:
+    found.sort(key=lambda f: (math.inf if f.score is None else -f.score, -f.item["updated"]))
+    return found[op.offset : op.offset + op.limit]
+
+
+def search(
+    requests: Requests, op: SearchOp, query: Sequence[float] | None, dims: int
+) -> Steps[list[Found]]:
+    """The best first, then the newest. `dims` is 0 for a store without embeddings.
+
+    With a token that is limited to some namespaces, it searches those that have the prefix.
+    """
+
+    def within(only: str | None, wanted: SearchOp = op) -> Steps[list[Found]]:
+        return StoreSearch(requests, wanted, query, dims, only).steps()
+
+    if requests not in _limited:
+        with suppress(rejoin.Forbidden):
+            return (yield from within(None))
+        _limited.add(requests)
+    names = yield from _permitted_namespaces(items.name_of(op.namespace_prefix))
+    if len(names) <= 1:  # without any, the node decides: the rule may have been widened
+        return (yield from within(names[0] if names else None))
+    found = []
+    for name in names:
+        found += yield from within(name, op._replace(offset=0, limit=op.offset + op.limit))
+    return _page(found, op)
+
+
+def _permitted_namespaces(prefix: str) -> Steps[list[str]]:
+    """Those with the prefix that the token's rule lists. Empty if it covers all items."""
+    root = names_of(items.ROOT)
+    paths = {names_of(path) for path in (yield {"command": "whoami"})["paths"]}
+    if paths & {(), root}:
+        return []
+    return sorted(p[-1] for p in paths if p[:-1] == root and p[-1].startswith(prefix))
+
+
 class StoreSearch:
-    """The best first, then the newest. `dims` is 0 for a store without embeddings."""
+    """Searches the namespace with the stored name `only`, or else all that have the prefix."""
 
     def __init__(
-        self, requests: Requests, op: SearchOp, query: Sequence[float] | None, dims: int
+        self,
+        requests: Requests,
+        op: SearchOp,
+        query: Sequence[float] | None,
+        dims: int,
+        only: str | None,
     ) -> None:
         self._requests = requests
+        self._only = only
         self._op = op
         self._query = query
         self._dims = len(query) if query else dims
         self._index = f"langgraph_store_{self._dims}" if self._dims else "langgraph_store"
         self._below = {"path": items.ROOT, "prefix": items.name_of(op.namespace_prefix)}
+        if only is not None:
+            self._below = {"path": items.ROOT + rejoin.path(only)}
         self._matches = matching.predicate(op.filter) if op.filter else None
 
     def steps(self) -> Steps[list[Found]]:
-        if self._op.limit > 0 and self._op.offset >= 0:
-            try:
-                return (yield from self._use_index())
-            except rejoin.Error as error:
-                # The node may be older, full or still indexing, or we may not be allowed to write.
-                if not error.answer or error.code == "causal_timeout":
-                    raise
-                _warn_once(error.message)
-        return (yield from self._scan())
+        if self._op.limit <= 0 or self._op.offset < 0:
+            return (yield from self._scan())
+        try:
+            return (yield from self._use_index())
+        except rejoin.Error as error:
+            # The node may be older, full or still indexing, or we may not be allowed to write.
+            if not error.answer or error.code == "causal_timeout":
+                raise
+            reason = error.message
+        found = yield from self._scan()
+        _warn_once(reason)
+        return found
 
     def _passes(self, item: Json) -> bool:
         return not self._matches or self._matches(items.value_of(item))
@@ -105,7 +159,10 @@ class StoreSearch:
         index = {"space": self._requests.space, "index": self._index}
         try:
             return (yield {"command": "search", **index, **fields})
-        except rejoin.NotFound:
+        except rejoin.NotFound as missing:
+            if self._only is not None:
+                missing.message += "; a search with a token for all paths creates it"
+                raise
             yield {"command": "create_index", **index, "definition": self._definition()}
             return (yield {"command": "search", **index, **fields})
 
@@ -121,8 +178,13 @@ class StoreSearch:
         return definition
 
     def _scan(self) -> Steps[list[Found]]:
-        parts = {} if self._query else {"each": {"path": "/", "each": "/item"}}
-        (namespaces,) = yield from self._requests.read(self._below | parts)
+        parts = {} if self._query else {"each": "/item"}
+        if self._only is None:
+            each = {"each": {"path": "/", **parts}}
+            (namespaces,) = yield from self._requests.read(self._below | each)
+        else:
+            (by_key,) = yield from self._requests.read(self._below | parts)
+            namespaces = {self._only: by_key or {}}
         found = []
         for namespace, by_key in (namespaces or {}).items():
             for key, stored in by_key.items():
@@ -134,5 +196,4 @@ class StoreSearch:
                     packed = a2b_base64(stored["vectors"]["$bytes"])
                     score = vectors.best_cosine(self._query, packed)
                 found.append(Found(namespace, key, item, score))
-        found.sort(key=lambda f: (math.inf if f.score is None else -f.score, -f.item["updated"]))
-        return found[self._op.offset : self._op.offset + self._op.limit]
+        return _page(found, self._op)

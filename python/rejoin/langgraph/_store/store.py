@@ -27,8 +27,7 @@ import rejoin
 from rejoin import Steps
 from rejoin._adapters import checked_space
 from rejoin.langgraph._requests import Json, Requests, small_batches
-from rejoin.langgraph._store import items, matching, vectors
-from rejoin.langgraph._store.searching import StoreSearch
+from rejoin.langgraph._store import items, matching, searching, vectors
 
 
 class RejoinStore(BaseStore):
@@ -138,9 +137,9 @@ class _Batch:
         return Item(namespace=op.namespace, key=op.key, **items.fields_of(item))
 
     def _search(self, requests: Requests, op: SearchOp) -> Steps[list[SearchItem]]:
-        search = StoreSearch(requests, op, self._of_query.get(op.query), self._index.get("dims", 0))
+        query, dims = self._of_query.get(op.query), self._index.get("dims", 0)
         found = []
-        for name, key, item, score in (yield from search.steps()):
+        for name, key, item, score in (yield from searching.search(requests, op, query, dims)):
             namespace = items.namespace_of(name)
             found.append(SearchItem(namespace, key, score=score, **items.fields_of(item)))
             if op.refresh_ttl:

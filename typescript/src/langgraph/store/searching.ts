@@ -1,8 +1,8 @@
 // Finds the items of a search: through an index if the node has or can make one, and otherwise by a scan.
 import type { SearchOperation } from "@langchain/langgraph-checkpoint";
-import { namesOf } from "../../data/paths.js";
+import { escape, namesOf } from "../../data/paths.js";
 import type { IndexDefinition, SearchPage, SearchQuery } from "../../data/search.js";
-import { CausalTimeout, NotFound, RejoinError } from "../../errors.js";
+import { CausalTimeout, Forbidden, NotFound, RejoinError } from "../../errors.js";
 import { type OffloadingSpace, prefix } from "../../offloading.js";
 import { nameOf, root, type StoredItem } from "./items.js";
 import { indexFilter, predicate } from "./matching.js";
@@ -21,9 +21,63 @@ export interface Found {
   score: number | undefined;
 }
 
-/** The best first, then the newest. `dims` is 0 for a store without embeddings. */
+/** The spaces of the stores whose token may not read all items. A node logs and counts each refusal. */
+const limited = new WeakSet<OffloadingSpace>();
+
+const offsetOf = ({ offset }: SearchOperation): number => Math.max(offset ?? 0, 0);
+const limitOf = ({ limit }: SearchOperation): number => Math.max(limit ?? 10, 0);
+
+function pageOf(found: Found[], operation: SearchOperation): Found[] {
+  return found
+    .sort((a, b) => (b.score ?? -2) - (a.score ?? -2) || b.item.updated - a.item.updated)
+    .slice(offsetOf(operation), offsetOf(operation) + limitOf(operation));
+}
+
+/**
+ * The best first, then the newest. `dims` is 0 for a store without embeddings.
+ *
+ * With a token that is limited to some namespaces, it searches those that have the prefix.
+ */
 export class StoreSearch {
-  readonly #below: { path: string; prefix: string };
+  constructor(
+    private readonly space: OffloadingSpace,
+    private readonly operation: SearchOperation,
+    private readonly vector: number[] | undefined,
+    private readonly dims: number,
+  ) {}
+
+  async run(): Promise<Found[]> {
+    const { space, operation } = this;
+    const search = (wanted: SearchOperation, only?: string): Promise<Found[]> =>
+      new Search(space, wanted, this.vector, this.dims, only).run();
+    try {
+      if (!limited.has(space)) return await search(operation);
+    } catch (error) {
+      if (!(error instanceof Forbidden)) throw error;
+      limited.add(space);
+    }
+    const names = await this.#permittedNamespaces();
+    // Without any, the node decides: the rule may have been widened.
+    if (names.length <= 1) return search(operation, names[0]);
+    const firstPages = { ...operation, offset: 0, limit: offsetOf(operation) + limitOf(operation) };
+    const found: Found[][] = [];
+    for (const name of names) found.push(await search(firstPages, name));
+    return pageOf(found.flat(), operation);
+  }
+
+  /** Those with the prefix that the token's rule lists. Empty if it covers all items. */
+  async #permittedNamespaces(): Promise<string[]> {
+    const paths = (await this.space.client.call("whoami", {})).paths.map(namesOf);
+    const belowRoot = paths.filter(([first]) => first === undefined || first === namesOf(root)[0]);
+    if (belowRoot.some((names) => names.length < 2)) return [];
+    const names = belowRoot.flatMap(([, ...rest]) => (rest.length === 1 ? rest : []));
+    return [...new Set(names)].filter((name) => name.startsWith(nameOf(this.operation.namespacePrefix)));
+  }
+}
+
+/** Searches the namespace with the stored name `only`, or else all that have the prefix. */
+class Search {
+  readonly #below: { path: string; prefix?: string };
   readonly #passes: (item: StoredItem) => boolean;
   readonly #offset: number;
   readonly #limit: number;
@@ -33,12 +87,16 @@ export class StoreSearch {
     private readonly operation: SearchOperation,
     private readonly vector: number[] | undefined,
     private readonly dims: number,
+    private readonly only: string | undefined,
   ) {
     const matches = operation.filter && predicate(operation.filter);
     this.#passes = (item) => !matches || matches(JSON.parse(item.json));
-    this.#below = { path: root, prefix: nameOf(operation.namespacePrefix) };
-    this.#offset = Math.max(operation.offset ?? 0, 0);
-    this.#limit = Math.max(operation.limit ?? 10, 0);
+    this.#below =
+      only === undefined
+        ? { path: root, prefix: nameOf(operation.namespacePrefix) }
+        : { path: `${root}/map:${escape(only)}` };
+    this.#offset = offsetOf(operation);
+    this.#limit = limitOf(operation);
   }
 
   async run(): Promise<Found[]> {
@@ -99,27 +157,25 @@ export class StoreSearch {
     try {
       return await index.search(query);
     } catch (error) {
-      if (!(error instanceof NotFound)) throw error;
+      if (!(error instanceof NotFound) || this.only !== undefined) throw error; // a limited token cannot create it
       await index.create(definition);
       return index.search(query);
     }
   }
 
   async #scan(): Promise<Found[]> {
-    const { vector } = this;
+    const { vector, only } = this;
     type Stored = StoredItem & { item: StoredItem; vectors: Uint8Array };
-    const [all = {}] = await this.space.read({
-      ...this.#below,
-      each: vector ? undefined : { path: "/", each: "/item" },
-    });
-    return Object.entries(all as unknown as Record<string, Record<string, Stored>>)
-      .flatMap(([name, items]) =>
-        Object.entries(items).flatMap(([key, stored]): Found[] => {
-          const item = vector ? stored.item : stored;
-          return this.#passes(item) ? [{ name, key, item, score: vector && bestCosine(vector, stored.vectors) }] : [];
-        }),
-      )
-      .sort((a, b) => (b.score ?? -2) - (a.score ?? -2) || b.item.updated - a.item.updated)
-      .slice(this.#offset, this.#offset + this.#limit);
+    const parts = vector ? undefined : "/item";
+    const each = only === undefined ? { path: "/", each: parts } : parts;
+    const [read = {}] = await this.space.read({ ...this.#below, each });
+    const all = only === undefined ? read : { [only]: read };
+    const found = Object.entries(all as unknown as Record<string, Record<string, Stored>>).flatMap(([name, items]) =>
+      Object.entries(items).flatMap(([key, stored]): Found[] => {
+        const item = vector ? stored.item : stored;
+        return this.#passes(item) ? [{ name, key, item, score: vector && bestCosine(vector, stored.vectors) }] : [];
+      }),
+    );
+    return pageOf(found, this.operation);
   }
 }
