@@ -121,6 +121,7 @@ class AdminConnection {
       const std::string lines = co_await session_.watch->take_lines();
       connection_.output() += lines;
       is_sent = co_await connection_.flush(send_timeout);
+      if (session_.watch->has_failed()) break;
     }
     co_return {};
   }

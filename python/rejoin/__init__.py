@@ -14,7 +14,7 @@ from rejoin._data.sequences import List, Log
 from rejoin._data.sorted_set import SortedSet
 from rejoin._data.text import Span, Text
 from rejoin._data.tree import Tree, TreeNode
-from rejoin._data.watch import Change, Watch
+from rejoin._data.watch import Appended, Change, Follower, Watch
 from rejoin._link.modes import Async, Batch, Sync
 from rejoin._link.wire import Steps
 from rejoin._node import AsyncNode, Node, connect, open
@@ -44,6 +44,7 @@ from rejoin.errors import (
 __all__ = [
     "MISSING",
     "AnySpace",
+    "Appended",
     "Async",
     "AsyncNode",
     "AsyncSpace",
@@ -65,6 +66,7 @@ __all__ = [
     "Event",
     "Expired",
     "Flag",
+    "Follower",
     "Forbidden",
     "Hit",
     "Hits",

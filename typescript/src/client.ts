@@ -103,7 +103,8 @@ export class Client {
         const call = { command, fields: { ...fields }, streamHeaders, signal: closed, retryForMs, idempotent: true };
         const body = (await this.#transport.send({ ...call, sent, scope: this.#scope })).stream!;
         // The ID of a change is a causal token, so a read that follows the change sees it on any node.
-        const onId = command === "watch" ? this.#transport.tokenFollower(fields.space, this.#scope) : undefined;
+        const hasTokens = command === "watch" && !("position" in fields);
+        const onId = hasTokens ? this.#transport.tokenFollower(fields.space, this.#scope) : undefined;
         return { body, onId };
       },
       convert,

@@ -1,5 +1,6 @@
 export { Client, type ClientOptions, connect, type OpenSettings } from "./client.js";
 export type { Attachments, Content, ReadOptions, TransferOptions } from "./data/attachments.js";
+export type { Appended, FollowOptions } from "./data/follow.js";
 export { escape, namesOf, path } from "./data/paths.js";
 export type { Receipt, Wait } from "./data/receipt.js";
 export type { Change, Condition, FeedStep, Operation, Query, Ref, Version, WatchOptions } from "./data/ref.js";

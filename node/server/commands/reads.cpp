@@ -112,7 +112,27 @@ Response wait_for_token(Request& request) {
   co_return json();
 }
 
+Response begin_tail(Request& request) {
+  constexpr std::chrono::milliseconds poll_interval{10};
+  ClientSession& session = request.session;
+  if (!request.fields.boolean("values"))
+    request.fields.fail("values", "cannot be false in a watch from a position");
+  const NamedPath path = request.fields.named_path();
+  Tail tail(path, request.fields.text("position"));
+  // Content that is shorter here was either trimmed, or has not arrived yet.
+  for (const Deadline deadline = steady_now() + catch_up_within;;) {
+    bool is_behind = false;
+    request.space().read([&](const Document& now) { is_behind = tail.is_ahead_of(now); });
+    if (!is_behind || steady_now() >= deadline || session.is_abandoned()) break;
+    co_await session.sleep_until(steady_now() + poll_interval);
+  }
+  session.watch =
+      std::make_unique<Watch>(session.connection, request.space(), path, std::move(tail));
+  co_return json();
+}
+
 Response begin_watch(Request& request) {
+  if (request.fields.has("position")) return begin_tail(request);
   ClientSession& session = request.session;
   session.watch =
       std::make_unique<Watch>(session.connection, request.space(), request.fields.named_path(),
@@ -139,8 +159,8 @@ std::vector<Command> read_commands() {
        "token: token", current_token},
       {"wait_token", Needs::token, "Wait until the node has applied all writes in a causal token",
        "token: token, " + timeout, "", wait_for_token},
-      {"watch", Needs::read, "Stream changes at or below a path", path + "values: boolean = true",
-       "", begin_watch},
+      {"watch", Needs::read, "Stream changes at or below a path",
+       path + "values: boolean = true, position?: text", "", begin_watch},
   };
 }
 

@@ -36,6 +36,12 @@ Watch::Watch(Connection& connection, Space space, NamedPath path, bool values,
     space_.read([&](const Document& now) { reported_.emplace(now, path_.places()); });
 }
 
+Watch::Watch(Connection& connection, Space space, NamedPath path, Tail tail)
+    : Watch(connection, std::move(space), std::move(path), true, false) {
+  tail_ = std::move(tail);
+  tell_all();
+}
+
 void Watch::note(const ChangeNotice& notice) {
   const Path enclosing = path_.enclosing();
   const std::lock_guard guard(mutex_);
@@ -53,11 +59,22 @@ void Watch::tell_all() {
   has_changes_ = true;
 }
 
+Task<std::string> Watch::take_appended(Tail& tail) {
+  std::optional<Appended> appended;
+  const auto look = [&](const Document& document) { appended = tail.advance(document); };
+  has_failed_ = !catch_load_error([&] { space_.read(look); });
+  if (!appended) return std::string();
+  const bool is_large = appended->bytes() > large_json_bytes;
+  return connection_.on_pool_if(
+      is_large, [line = *std::move(appended)] { return json_text(line.to_json()) + '\n'; });
+}
+
 Task<std::string> Watch::take_lines() {
   std::unique_lock guard(mutex_);
   Changes changes = std::exchange(changes_, {});
   has_changes_ = false;
   guard.unlock();
+  if (tail_) return take_appended(*tail_);
 
   struct Told {
     Path path;

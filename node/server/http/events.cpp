@@ -8,11 +8,11 @@ namespace rejoin::node {
 namespace {
 
 constexpr std::chrono::seconds heartbeat_every{15};  // proxies close silent connections
-// What a client has seen may be lost with another node, which must not shut the client out.
-constexpr std::chrono::seconds catch_up_within{2};
 
 // The id returns in a request header, which proxies limit. Any id makes the stream resend its path.
-std::string position_line(const Space& space) {
+std::string position_line(const Watch& watch) {
+  if (const Tail* tail = watch.tail()) return "id: " + tail->position() + '\n';
+  const Space& space = watch.space();
   const std::string token = space.token().to_string();
   const bool fits = token.size() <= AfterHeader::bytes_max;
   return "id: " + (fits ? token : CausalToken(space.name(), {}).to_string()) + '\n';
@@ -60,7 +60,7 @@ Task<bool> EventStream::send(const std::string& events) {
 
 Task<> EventStream::send_changes() {
   Watch& watch = *session_.watch;
-  if (const std::string last = exchange_.header("Last-Event-ID"); !last.empty()) {
+  if (const std::string last = exchange_.header("Last-Event-ID"); !last.empty() && !watch.tail()) {
     WaitCondition seen;
     if (const auto token = CausalToken::parse(last);
         token && token->space() == watch.space().name())
@@ -71,14 +71,14 @@ Task<> EventStream::send_changes() {
   if (!begin()) co_return {};
   // Some EventSource clients keep an id only from an event that has data. This one is empty, has
   // its own type and has no "data:" prefix, so that other clients do not take it for a change.
-  session_.connection.output() += "event: position\n" + position_line(watch.space()) + "data\n\n";
+  session_.connection.output() += "event: position\n" + position_line(watch) + "data\n\n";
   bool is_open = co_await exchange_.flush();
-  while (is_open) {
+  while (is_open && !watch.has_failed()) {
     if (!watch.has_changes() && !session_.is_abandoned())
       co_await session_.connection.next_event(next_check());
     std::string lines;
     if (watch.has_changes()) lines = co_await watch.take_lines();
-    std::string events = lines.empty() ? "" : position_line(watch.space());
+    std::string events = lines.empty() ? "" : position_line(watch);
     for (std::size_t at = 0, end = 0; at < lines.size(); at = end) {
       end = lines.find('\n', at) + 1;
       events.append("data: ").append(lines, at, end - at).append("\n");

@@ -66,6 +66,13 @@ bool make_feed_stream(const HttpExchange& exchange, json& request) {
   return true;
 }
 
+// A client that reconnects repeats its first request, and adds the position that it has reached.
+void resume_tail(const HttpExchange& exchange, json& request) {
+  if (request["command"] != "watch" || member_of(request, "position").is_null()) return;
+  if (const std::string last = exchange.header("Last-Event-ID"); !last.empty())
+    request["position"] = last;
+}
+
 // A node applies an event only after everything that its writer had seen. So the dot of a new event
 // is a complete token, however many writers the space has.
 std::optional<CausalToken> token_of_new_event(const std::string& space, const json& answer) {
@@ -237,6 +244,7 @@ Task<> answer_command(HttpExchange& exchange, ClientSession& session, const Comm
   AfterHeader after = require(AfterHeader::parse(exchange.header(AfterHeader::name)));
   const json& space = member_of(request, "space");
   session.after = after.of(space.is_string() ? space.get<std::string>() : "");
+  resume_tail(exchange, request);
   const bool is_feed_stream = make_feed_stream(exchange, request);
   if (is_feed_stream && !session.connection.may_wait_long()) {
     exchange.refuse(503, "busy", "too many requests are waiting or watching on this node; end one");

@@ -159,8 +159,6 @@ class Ref(Handle[M], Generic[T_co, M], hints.Refusals):
 
     def watch(self, *names: str, values: bool = True, timeout: float | None = None) -> Watch[M]:
         """Iterate over changes at or below `names`. Raises `Timeout` if idle for `timeout`."""
-        if isinstance(self._mode, Batch):
-            raise WrongType("a transaction only writes; watch through its space", self.path)
         request = self._request("watch", values=values)
         request["path"] = self._path + path(*names) or "/"
         return Watch(self._mode, request, timeout)

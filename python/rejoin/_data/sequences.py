@@ -10,6 +10,7 @@ from rejoin._data import hints
 from rejoin._data.history import MISSING
 from rejoin._data.ref import Inside, Ref, Sized, takes, writes
 from rejoin._data.values import Scalar, pack, pack_scalar
+from rejoin._data.watch import Follower
 from rejoin._link.modes import Batch, M, Sync, calls
 from rejoin._link.wire import Json, Steps, given
 from rejoin.errors import InvalidArgument, OutOfRange, WrongType
@@ -86,6 +87,12 @@ class Log(_Sequence[M]):
     def extend(self, entries: Iterable[Scalar]) -> list[Json]:
         """Add several entries at the end."""
         return self._extension(entries)
+
+    def follow(
+        self, position: str | None = None, *, timeout: float | None = None
+    ) -> Follower[list[Any], M]:
+        """Iterate over the entries after `position`, or from the start, as they are appended."""
+        return Follower(self._mode, self._request("watch", position=position or "0"), timeout)
 
     def _extension(self, elements: Iterable[Any]) -> list[Json]:
         return self._op("push", values=[pack_scalar(entry, self.path) for entry in elements])

@@ -8,6 +8,7 @@ from typing import Any, Literal
 from rejoin._data.history import MISSING
 from rejoin._data.ref import Sized, writes
 from rejoin._data.values import Scalar, pack, pack_scalar, unpack
+from rejoin._data.watch import Follower
 from rejoin._link.modes import Batch, M, Sync, calls
 from rejoin._link.wire import Json, Steps
 
@@ -67,6 +68,12 @@ class Text(Sized[str, M]):
         """Mark a range. The value None removes the mark."""
         packed = pack_scalar(value, self.path)
         return self._op("mark", begin=begin, end=end, name=name, value=packed, grow=grow)
+
+    def follow(
+        self, position: str | None = None, *, timeout: float | None = None
+    ) -> Follower[str, M]:
+        """Iterate over the text after `position`, or from the start, as it is appended."""
+        return Follower(self._mode, self._request("watch", position=position or "0"), timeout)
 
     @calls
     def spans(self) -> Steps[list[Span]]:

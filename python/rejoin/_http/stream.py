@@ -26,7 +26,8 @@ class EventStream:
         self._transport = transport
         self._request = request
         self._is_interrupted = False
-        self._position = b"start"  # with any ID, a node first reports the whole path
+        # With any ID, a watch that has no position first reports the whole path.
+        self._position: bytes = str(request.get("position", "start")).encode(errors="replace")
         self._changes: deque[bytes] = deque()
         self._connection: Connection | None = None
         run(self._connect(b""))
@@ -105,6 +106,8 @@ class EventStream:
                 self._changes.append(value)
             elif name == b"id" and 0 < len(value) <= _TOKEN_BYTES_MAX:
                 self._position = value
+                if "position" in self._request:
+                    continue
                 # The ID is a causal token, so a read that follows a change sees it on any node.
                 seen = self._transport.tokens_of(self._request["space"]).seen
                 self._token = tokens.replace(seen, self._token, value.decode("latin-1"))

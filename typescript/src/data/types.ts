@@ -1,8 +1,10 @@
 // The data types. docs/concepts/data-types.md describes how each merges concurrent writes.
 import { invalid } from "../errors.js";
+import type { Subscription } from "../http/subscription.js";
 import type { Scalar, Value } from "../json.js";
 import type { Schemas } from "../protocol.js";
 import type { Storable, StorableAs, Storables } from "../storable.js";
+import { type Appended, follow, type FollowOptions } from "./follow.js";
 import { escape } from "./paths.js";
 import { type Operation, Ref, type Target } from "./ref.js";
 
@@ -227,6 +229,11 @@ export class Log<W, E extends Value = Scalar> extends Collection<W, E> {
   slice(from: number, to?: number): Promise<E[]> {
     return this.view({ from, to }, []);
   }
+
+  /** Reports the entries after a position, as they are appended. A list has no positions; use `watch`. */
+  async follow(options: FollowOptions = {}): Promise<Subscription<Appended<E[]>>> {
+    return follow(this.space, this.path, options);
+  }
 }
 
 /** Negative indexes count from the end. */
@@ -291,6 +298,11 @@ export class Text<W> extends ValueRef<W, string> {
   /** Formats a range. A `value` of null removes the mark. */
   mark(begin: number, end: number, name: string, value: Scalar, grow?: Schemas["mark_operation"]["grow"]): W {
     return this.target.write({ op: "mark", path: this.path, begin, end, name, value, grow });
+  }
+
+  /** Reports the text after a position, as it is appended. */
+  async follow(options: FollowOptions = {}): Promise<Subscription<Appended<string>>> {
+    return follow(this.space, this.path, options);
   }
 
   spans(): Promise<Span[]> {
