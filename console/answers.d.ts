@@ -102,6 +102,33 @@ interface Device {
   reason: string;
 }
 
+interface ThreadLine {
+  path: string;
+  thread: string;
+  adapter: string;
+  scope: string[];
+  time_ms: number;
+  preview: string;
+  branches: number;
+  approvals: number;
+}
+interface ThreadCall {
+  id: string;
+  name: string;
+  arguments: string;
+  approval: boolean;
+}
+interface ThreadMessage {
+  role: string;
+  text: string;
+  id?: string;
+  name?: string;
+  time_ms?: number;
+  calls?: ThreadCall[];
+  answers?: string;
+  follows?: string;
+}
+
 interface Answers {
   apply: object;
   at: { json: unknown };
@@ -147,6 +174,16 @@ interface Answers {
     }[];
     traffic: { bytes_sent: number; bytes_received: number };
   };
+  thread: Pick<ThreadLine, "thread" | "adapter" | "scope"> & {
+    messages: ThreadMessage[];
+    next: string | null;
+    pending: ThreadCall[];
+    branch: string;
+    branches: { id: string; time_ms: number; abandoned: boolean }[];
+    state: { name: string; text: string }[];
+    notes: string[];
+  };
+  threads: { threads: ThreadLine[]; next: string | null };
   download: { data: string; size: number };
   whoami: { name: string; may: string; spaces: string[]; paths: string[] };
   why: { reasons: Reason[] };

@@ -70,9 +70,9 @@ int run(int argc, char** argv) {
             {add_status_command, add_health_command, add_top_command, add_metrics_command,
              add_console_command});
   add_group(app, exit_code, "read and write data",
-            {add_get_command, add_ls_command, add_set_command, add_import_command,
-             add_import_redis_command, add_remove_command, add_expire_command, add_watch_command,
-             add_attachment_command});
+            {add_get_command, add_ls_command, add_threads_command, add_set_command,
+             add_import_command, add_import_redis_command, add_remove_command, add_expire_command,
+             add_watch_command, add_attachment_command});
   add_group(app, exit_code, "search", {add_search_command, add_index_command});
   add_group(app, exit_code, "query and change history",
             {add_history_commands, add_feed_command, add_revert_command, add_undo_commands,

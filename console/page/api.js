@@ -108,6 +108,15 @@ function paced(refresh, signal) {
   };
 }
 
+/** For what cannot be watched. @param {AbortSignal} signal @param {() => Promise<unknown>} refresh */
+export async function poll(signal, refresh) {
+  const due = paced(refresh, signal);
+  while (!signal.aborted) {
+    await pause(2 * RETRY_MS);
+    if (!document.hidden) due();
+  }
+}
+
 /** @param {Scope} scope @param {() => void} changed */
 async function listen({ space, path, signal }, changed) {
   const query = `space=${encodeURIComponent(space)}&path=${encodeURIComponent(path)}&values=false`;

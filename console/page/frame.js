@@ -118,7 +118,7 @@ export function frame(node, spaces) {
     space.value = params.space ?? "";
     for (const { name, tab } of tabs) {
       tab.href = tabLink(name.toLowerCase());
-      tab.ariaCurrent = name.toLowerCase() === view ? "page" : null;
+      tab.ariaCurrent = name.toLowerCase() === (view === "threads" ? "sessions" : view) ? "page" : null;
       if (tab.ariaCurrent) document.title = spelledOut(`${params.id ?? name} · ${node} · Rejoin`);
     }
   }

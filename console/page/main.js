@@ -11,6 +11,7 @@ import { empty } from "./widgets.js";
 const VIEWS = new Map(
   Object.entries({
     sessions: () => import("./sessions.js"),
+    threads: () => import("./threads.js"),
     time: () => import("./time.js"),
     branches: () => import("./branches.js"),
     state: () => import("./state.js"),

@@ -177,7 +177,7 @@ export function sessionList(space, signal) {
     if (search.cursor !== null) return button("Show more", () => run(search.found.size + PAGE), "more");
     if (search.found.size > 0) return null;
     if (search.narrows) return empty("No session matches", "Try fewer words: the search matches them as one phrase.");
-    return empty("No sessions yet", "Sessions appear here when an agent writes under /sessions.");
+    return empty("No sessions yet", "Conversations appear here when an agent or a framework adapter stores them.");
   }
 
   async function createIndex() {

@@ -10,7 +10,7 @@ import pytest
 from http_client import HTTP, SPACE, Client, rule
 from real_nodes import Node, put, wait_until
 
-RULE = rule("ann", "write", "s", "/t/a /sessions/mine /t/threads")
+RULE = rule("ann", "write", "s", "/t/a /sessions/mine /t/threads /openai/mine /adk/app/users/ann")
 CONFIG = "exchange_interval_ms = 50\n" + SPACE + '[[spaces]]\nname = "other"\n' + RULE + HTTP
 PATHS = ["/t/a", "/t/a/x", "/t/a/register:gone", "/t/a/list", "/t/a/never", "/sessions/mine"]
 FORBIDDEN_PATHS = ["/", "/t", "/t/b", "/t/b/x", "/t/never", "/sessions"]
@@ -116,9 +116,12 @@ class World:
         self.events["mixed"] = self.write(self.a, mixed, author="ann")
         self.events["erased"] = self.write(self.a, [put("/t/erased/x", 1)])
         self.events["outside"] = self.write(self.a, [put("/t/b/last", 1)])
+        self.write(self.a, [op("push", "/openai/mine", value='{"role":"user","content":"hi"}')])
         self.events["unknown"] = "1" * 32 + ":1"
         if has_more_outside:
             self.write(self.c, [put("/t/b/of-c", 1)])
+            others = ["/openai/a", "/openai/mine2", "/adk/app/users/secret/sessions/s/items"]
+            self.write(self.c, [op("push", path, value='"secret"') for path in others])
             self.write(self.a, [op("create", "/t")], author="ann", note="secret")
             self.a.ask("erase", space="s", path="/t/erased")
             wait_until(lambda: not self.a.ask("erasures", space="s")["erasures"][0]["open"])
@@ -158,6 +161,10 @@ class World:
                 yield "search", space | {"index": "all", "path": path, "text": text, "limit": 2}
         for recent in [False, True]:
             yield "sessions", space | {"path": "/t/threads", "recent": recent}
+        for limit in [1, 100]:
+            yield "threads", space | {"limit": limit}
+        for path in ["/openai/mine", "/openai/a", "/adk/app/users/ann/sessions/s"]:
+            yield "thread", space | {"path": path}
         for path in PATHS + FORBIDDEN_PATHS:
             at = space | {"path": path}
             for command in ["export", "children", "why", "writers"]:
@@ -219,7 +226,7 @@ def test_no_answer_depends_on_data_outside_the_rule(tmp_path_factory, seed):
                 succeeded.add(command)
         assert asked == {one["command"] for one in worlds[0].a.ask("commands")["commands"]}
         assert {"branches", "feed", "writers", "revert", "undo", "redo", "erase"} <= succeeded
-        assert "search" in succeeded
+        assert {"search", "thread", "threads"} <= succeeded
 
 
 @pytest.mark.parametrize("command", ["watch", "feed"])

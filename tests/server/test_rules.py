@@ -43,7 +43,7 @@ def rows_of_path(path: str, readers: set[str], writers: set[str]) -> Iterator[Ro
     at = {"space": "s", "path": path}
     for command in ["export", "children", "watch", "history", "why", "feed"]:
         yield command, at, readers
-    for command in ["sessions", "branches", "writers"]:
+    for command in ["sessions", "branches", "writers", "thread"]:
         yield command, at, readers
     yield "search", at | {"index": "all"}, readers
     yield "at", at | {"version": "now"}, readers
@@ -90,6 +90,7 @@ def rows(events: dict[str, str], token: str) -> Iterator[Row]:
     yield "apply", space | {"ops": [put("/shared", 1)], "defaults": True}, {"root", "keeper"}
     yield "apply", space | {"ops": [], "author": "writer"}, {"writer"}
     yield "token", space, READ_S1
+    yield "threads", space, READ_S1
     yield "upload", space | {"data": "eA=="}, WRITE_S1
     for command in ["download", "attachment"]:
         yield command, space | {"reference": "none"}, READ_S1

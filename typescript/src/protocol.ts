@@ -35,6 +35,8 @@ export const readCommands: readonly string[] = [
   "sessions",
   "spaces",
   "status",
+  "thread",
+  "threads",
   "token",
   "traffic",
   "wait_receipt",
@@ -959,6 +961,30 @@ export interface components {
       status: Record<string, never>;
       /** Shut down the process cleanly */
       stop: Record<string, never>;
+      /** Return the messages, branches and pending approvals of a thread */
+      thread: {
+        /** Default: "" */
+        branch?: string;
+        cursor?: string;
+        /** Default: 100 */
+        limit?: number;
+        path: string;
+        space: string;
+        /** Default: 4000 */
+        text_bytes?: number;
+      };
+      /** List the threads of the framework adapters, one page at a time */
+      threads: {
+        cursor?: string;
+        /** Default: 100 */
+        limit?: number;
+        /** Default: false */
+        pending?: boolean;
+        /** Default: "" */
+        prefix?: string;
+        space: string;
+        thread?: string;
+      };
       /** Return a causal token for the node's current state */
       token: {
         space: string;
@@ -1006,6 +1032,7 @@ export interface components {
       watch: {
         /** Default: "/" */
         path?: string;
+        position?: string;
         space: string;
         /** Default: true */
         values?: boolean;
@@ -1540,6 +1567,65 @@ export interface components {
         /** The id of the request, if it had one. */
         id?: unknown;
         ok: boolean;
+      };
+      thread: {
+        adapter: string;
+        branch: string;
+        branches: {
+          abandoned: boolean;
+          id: string;
+          time_ms: number;
+        }[];
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        messages: {
+          answers?: string;
+          calls?: {
+            approval: boolean;
+            arguments: string;
+            id: string;
+            name: string;
+          }[];
+          follows?: string;
+          id?: string;
+          name?: string;
+          role: string;
+          text: string;
+          time_ms?: number;
+        }[];
+        next: string | null;
+        notes: string[];
+        ok: boolean;
+        path: string;
+        pending: {
+          approval: boolean;
+          arguments: string;
+          id: string;
+          name: string;
+        }[];
+        scope: string[];
+        state: {
+          name: string;
+          text: string;
+        }[];
+        thread: string;
+        time_ms: number;
+      };
+      threads: {
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        next: string | null;
+        ok: boolean;
+        threads: {
+          adapter: string;
+          approvals: number;
+          branches: number;
+          path: string;
+          preview: string;
+          scope: string[];
+          thread: string;
+          time_ms: number;
+        }[];
       };
       token: {
         /** The id of the request, if it had one. */

@@ -61,6 +61,7 @@ std::vector<Command> write_commands();
 std::vector<Command> history_commands();
 std::vector<Command> undo_commands();
 std::vector<Command> search_commands();
+std::vector<Command> thread_commands();
 Command feed_command();
 Command sessions_command();
 Command branches_command();

@@ -30,6 +30,8 @@ READS = frozenset(
         "sessions",
         "spaces",
         "status",
+        "thread",
+        "threads",
         "token",
         "traffic",
         "wait_receipt",
