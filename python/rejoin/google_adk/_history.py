@@ -1,4 +1,4 @@
-"""The conversation that a session's stored events represent.
+"""The order of a session's stored events.
 
 Each event is stored with its parents: the latest events that its writer had seen. A session that
 was never written concurrently is a chain, and reads as it was appended.
@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import heapq
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Iterator
+from functools import reduce
+from operator import or_
 
 from google.adk.events import Event
 from pydantic import BaseModel, ConfigDict
@@ -27,36 +29,48 @@ def heads(entries: Collection[Entry]) -> list[str]:
     return sorted(entry.event.id for entry in entries if entry.event.id not in parents)
 
 
-def conversation(entries: Collection[Entry]) -> list[Event]:
-    """Return the events to show, in order."""
-    ordered = _by_invocation(entries)
-    events = [entry.event for entry in ordered]
-    if not any(_hides_events(event) for event in events):
-        return events
-    past = _Past(ordered)
-    events = [event for event in events if not _hides_concurrent_event(event, events, past)]
-    for rewind in [event for event in events if event.actions.rewind_before_invocation_id]:
-        events = _outside_rewind(events, rewind, past)
-    return events
+def complete_suffixes(tail: Iterable[tuple[str, int]], total: int) -> Iterator[list[str]]:
+    """Yield the sets of events that follow all other events of the session, smallest first.
+
+    `tail` has the IDs of some of the `total` events, each with its number of ancestors. An event
+    that has more ancestors than there are events outside the set has one inside it. If that holds
+    for all but the first, whose ancestors are exactly those outside, then all descend from it.
+    """
+    counts = dict(tail)
+    ids = sorted(counts, key=counts.__getitem__, reverse=True)
+    for size, first in enumerate(ids, 1):
+        is_only_first = size == 1 or counts[ids[size - 2]] > counts[first]
+        if is_only_first and counts[first] == total - size:
+            yield ids[:size]
 
 
-class _Past:
-    """The ancestors of each event, as a bit set."""
+class History:
+    """The events in the order in which they are shown, and which of them are concurrent."""
 
-    def __init__(self, ordered: list[Entry]) -> None:
-        self._index = {entry.event.id: index for index, entry in enumerate(ordered)}
-        self._ancestors: dict[str, int] = {}
+    def __init__(self, entries: Collection[Entry]) -> None:
+        ordered = _by_invocation(entries)
+        self.events = [entry.event for entry in ordered]
+        self._index = {event.id: index for index, event in enumerate(self.events)}
+        self._unseen: list[int] = []  # of each event, a bit set of the earlier non-ancestors
         for index, entry in enumerate(ordered):
-            bits = 1 << index
-            for parent in entry.parents:
-                bits |= self._ancestors.get(parent, 0)
-            self._ancestors[entry.event.id] = bits
-
-    def has_seen(self, event: Event, other: Event) -> bool:
-        return bool(self._ancestors[event.id] >> self._index[other.id] & 1)
+            unseen = (1 << index) - 1
+            for parent in (self._index.get(parent, index) for parent in entry.parents):
+                if parent < index:
+                    unseen &= self._unseen[parent] | (1 << index) - (2 << parent)
+            self._unseen.append(unseen)
+        missed = reduce(or_, self._unseen, 0)
+        self.contested = [
+            e for i, e in enumerate(self.events) if self._unseen[i] or missed >> i & 1
+        ]
+        """The events that are concurrent with any other."""
 
     def are_concurrent(self, event: Event, other: Event) -> bool:
-        return not self.has_seen(event, other) and not self.has_seen(other, event)
+        earlier, later = sorted((self._index[event.id], self._index[other.id]))
+        return bool(self._unseen[later] >> earlier & 1)
+
+    def has_seen(self, event: Event, other: Event) -> bool:
+        is_later = self._index[event.id] >= self._index[other.id]
+        return is_later and not self.are_concurrent(event, other)
 
 
 def _by_invocation(entries: Collection[Entry]) -> list[Entry]:
@@ -87,28 +101,3 @@ def _by_invocation(entries: Collection[Entry]) -> list[Entry]:
     # Events are left only if two regions appended the same events in opposite orders.
     left = [entry for key, entry in by_id.items() if key not in ordered]
     return [*ordered.values(), *sorted(left, key=lambda entry: entry.event.timestamp)]
-
-
-def _hides_events(event: Event) -> bool:
-    return bool(event.actions.compaction or event.actions.rewind_before_invocation_id)
-
-
-def _hides_concurrent_event(event: Event, events: list[Event], past: _Past) -> bool:
-    """A summary replaces every event in its time range, even those that it does not summarize."""
-    if not (span := event.actions.compaction):
-        return False
-    return any(
-        span.start_timestamp <= other.timestamp <= span.end_timestamp
-        and not other.actions.compaction
-        and past.are_concurrent(event, other)
-        for other in events
-    )
-
-
-def _outside_rewind(events: list[Event], rewind: Event, past: _Past) -> list[Event]:
-    """A rewind annuls a range of positions, so move the events that it has not seen behind it."""
-    end = next(index for index, event in enumerate(events) if event is rewind)
-    target = rewind.actions.rewind_before_invocation_id
-    begin = next((i for i, event in enumerate(events[:end]) if event.invocation_id == target), end)
-    annulled = sorted(events[begin : end + 1], key=lambda event: not past.has_seen(rewind, event))
-    return events[:begin] + annulled + events[end + 1 :]

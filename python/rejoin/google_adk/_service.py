@@ -6,15 +6,19 @@
                        /sessions/<id>          a session
 <session>/state/<key>                          register   JSON text
          /events/<event id>                    register   JSON text: `parents` and `event`
+         /order                                log        JSON text: `[event id, ancestor count]`
          /updated                              register   seconds since the Unix epoch
 ```
+
+`order` only finds the latest events. It lacks those that release 0.2.0 has written.
 """
 
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
 from datetime import timedelta
-from typing import Any
+from typing import Any, NamedTuple
 
 from google.adk.errors.already_exists_error import AlreadyExistsError
 from google.adk.errors.session_not_found_error import SessionNotFoundError
@@ -28,7 +32,18 @@ import rejoin
 from rejoin._adapters import checked_space, checked_ttl
 from rejoin._data.ref import duration_ms
 from rejoin._link.wire import Json
-from rejoin.google_adk._history import Entry, conversation, heads
+from rejoin.google_adk._history import Entry, History, complete_suffixes, heads
+from rejoin.google_adk._merge import conversation, needs_earlier_events
+
+_WINDOW_MAX = 100_000  # below the limit of paths in one request
+
+
+class _Stored(NamedTuple):
+    updated: float
+    state: dict[str, Any]
+    events: list[Event]
+    heads: list[str]
+    total: int  # the number of stored events, including those that were not read
 
 
 class _Paths:
@@ -37,6 +52,7 @@ class _Paths:
         self.sessions = self.users + rejoin.path(user, "sessions")
         self.session = self.sessions + rejoin.path(session)
         self.events = self.session + "/events"
+        self.order = self.session + "/log:order"
         self.updated = self.session + "/register:updated"
         self.states = {  # by the prefix of their keys
             State.APP_PREFIX: rejoin.path("adk", app, "state"),
@@ -74,7 +90,7 @@ class RejoinSessionService(BaseSessionService):
             raise AlreadyExistsError(f"Session with id {session_id} already exists.") from None
         session = Session(id=session_id, app_name=app_name, user_id=user_id, last_update_time=now)
         session.state = _state(*stored) | state
-        _remember_heads(session, [])
+        _remember_position(session, [], 0)
         return session
 
     async def get_session(
@@ -87,26 +103,24 @@ class RejoinSessionService(BaseSessionService):
     ) -> Session | None:
         session_id = session_id.strip()
         paths = _Paths(app_name, user_id, session_id)
-        updated, texts, *stored = await self._read(
-            paths.updated, paths.events, *paths.states.values()
-        )
-        if updated is None:
+        config = config or GetSessionConfig()
+        found = await self._load(paths, config.num_recent_events)
+        if not found:
             return None
-        entries = _entries(texts)
-        events = conversation(entries)
-        if config and config.after_timestamp is not None:
+        events = found.events
+        if config.after_timestamp is not None:
             events = [event for event in events if event.timestamp >= config.after_timestamp]
-        if config and config.num_recent_events is not None:
+        if config.num_recent_events is not None:
             events = events[max(0, len(events) - config.num_recent_events) :]
         session = Session(
             id=session_id,
             app_name=app_name,
             user_id=user_id,
-            state=_state(*stored),
+            state=found.state,
             events=events,
-            last_update_time=updated,
+            last_update_time=found.updated,
         )
-        _remember_heads(session, heads(entries))
+        _remember_position(session, found.heads, found.total)
         return session
 
     async def list_sessions(
@@ -158,14 +172,54 @@ class RejoinSessionService(BaseSessionService):
         await self._store(session, events)
         return [await BaseSessionService.append_event(self, session, event) for event in events]
 
+    async def _load(self, paths: _Paths, recent: int | None) -> _Stored | None:
+        """Read all events, or at least the `recent` last ones."""
+        if recent is not None and (found := await self._load_recent(paths, recent)):
+            return found
+        updated, texts, *states = await self._read(
+            paths.updated, paths.events, *paths.states.values()
+        )
+        if updated is None:
+            return None
+        entries = _entries((texts or {}).values())
+        events = conversation(History(entries))
+        return _Stored(updated, _state(*states), events, heads(entries), len(entries))
+
+    async def _load_recent(self, paths: _Paths, recent: int) -> _Stored | None:
+        """Return None if all events have to be read."""
+        wanted = window = max(recent, 1)  # an appended event needs its parents
+        while window <= _WINDOW_MAX:
+            updated, total, tail, *states = await self._read(
+                paths.updated,
+                {"path": paths.events, "as": "size"},
+                {"path": paths.order, "from": -window},
+                *paths.states.values(),
+            )
+            if updated is None or len(tail or ()) < window:
+                return None
+            suffixes = complete_suffixes(map(json.loads, tail), total or 0)
+            if ids := next((each for each in suffixes if len(each) >= wanted), None):
+                texts = await self._read(*(_register(paths.events, each) for each in ids))
+                if None in texts:  # the session was deleted meanwhile
+                    return None
+                history = History(entries := _entries(texts))
+                if needs_earlier_events(history):
+                    return None
+                if len(events := conversation(history)) >= recent:
+                    return _Stored(updated, _state(*states), events, heads(entries), total)
+                wanted = len(ids) + recent - len(events)  # some summaries are omitted
+            window *= 2
+        return None
+
     async def _store(self, session: Session, events: list[Event]) -> None:
         if not (events := [event for event in events if not event.partial]):
             return
         paths = _Paths(session.app_name, session.user_id, session.id)
         if marker := getattr(session, "_storage_update_marker", None):
-            parents = json.loads(marker)
+            parents, seen = json.loads(marker)
         else:  # the object comes from a listing, or from JSON
-            parents = heads(_entries(*await self._read(paths.events)))
+            found = await self._load(paths, 0)
+            parents, seen = (found.heads, found.total) if found else ([], 0)
         operations = []
         for event in events:
             delta = _lasting(event.actions.state_delta)
@@ -173,15 +227,18 @@ class RejoinSessionService(BaseSessionService):
             entry = Entry(parents=parents, event=event.model_copy(update={"actions": actions}))
             place = _register(paths.events, event.id)
             writes = [_set(place, entry.model_dump_json(exclude_none=True))]
+            writes.append(
+                {"op": "push", "path": paths.order, "value": json.dumps([event.id, seen])}
+            )
             writes += [*_assignments(paths, _as_json(delta)), _set(paths.updated, event.timestamp)]
             operations.append({"op": "when", "if": [_exists(place, False)], "ops": writes})
-            parents = [event.id]
+            parents, seen = [event.id], seen + 1
         try:
             await self._write(paths, operations, True)
         except rejoin.Conflict:
             raise SessionNotFoundError(f"Session {session.id} not found.") from None
         session.last_update_time = events[-1].timestamp
-        _remember_heads(session, parents)
+        _remember_position(session, parents, seen)
 
     async def _write(self, paths: _Paths, operations: list[Json], must_exist: bool) -> None:
         if self._ttl_ms:
@@ -194,13 +251,14 @@ class RejoinSessionService(BaseSessionService):
         return [result and result["value"] for result in answer["results"]]
 
 
-def _remember_heads(session: Session, event_ids: list[str]) -> None:
+def _remember_position(session: Session, parents: list[str], seen: int) -> None:
+    """Note the parents of the next event, and the number of its ancestors."""
     # The ADK reserves this attribute for session services, and copies it with the session.
-    session._storage_update_marker = json.dumps(event_ids)
+    session._storage_update_marker = json.dumps([parents, seen])
 
 
-def _entries(texts: dict[str, str] | None) -> list[Entry]:
-    return [Entry.model_validate_json(text) for text in (texts or {}).values()]
+def _entries(texts: Iterable[str]) -> list[Entry]:
+    return [Entry.model_validate_json(text) for text in texts]
 
 
 def _lasting(state: dict[str, Any]) -> dict[str, Any]:

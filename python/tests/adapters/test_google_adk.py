@@ -1,7 +1,9 @@
 """The Google ADK's session service: through its Runner, and compared with its SQLite service."""
 
 import asyncio
+import os
 import random
+import re
 from datetime import datetime
 
 import pytest
@@ -17,7 +19,8 @@ from google.adk.runners import Runner
 from google.adk.sessions import Session
 from google.adk.sessions.base_session_service import GetSessionConfig
 from google.adk.sessions.sqlite_session_service import SqliteSessionService
-from google.genai.types import Content, Part
+from google.adk.tools import FunctionTool
+from google.genai.types import Content, FunctionResponse, Part
 
 from rejoin.google_adk import RejoinSessionService
 
@@ -81,10 +84,17 @@ class Agent:
         message = said("user", city)
         return self.runner.run_async(user_id="ada", session_id="trip", new_message=message)
 
+    async def rewind(self, city):
+        events = (await self.service.get_session(**TRIP)).events
+        (turn,) = (event for event in events if event.content == said("user", city))
+        await self.runner.rewind_async(
+            user_id="ada", session_id="trip", rewind_before_invocation_id=turn.invocation_id
+        )
+
     async def say(self, cities):
         """Returns the cities that the model was last shown, with summaries in brackets."""
         for city in cities:
-            self.invocation = [event async for event in self.run(city)][-1].invocation_id
+            assert [event async for event in self.run(city)]
         texts = [part.text for content in self.model.shown for part in content.parts if part.text]
         shown = [text for text in texts if not text.startswith("done")]
         return "".join(f"[{text[8:]}]" if text.startswith("summary") else text for text in shown)
@@ -141,7 +151,7 @@ async def test_a_summary_stays_if_the_other_turns_are_later(regions):
 
 
 @pytest.mark.slow_over_http
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(int(os.environ.get("REJOIN_SEEDS", "3"))))
 async def test_random_partitions_show_each_turn_once(regions, seed):
     chance = random.Random(seed)
     agents = [Agent(space, chance.randint(2, 4)) for space in regions.spaces("s")]
@@ -155,6 +165,19 @@ async def test_random_partitions_show_each_turn_once(regions, seed):
     regions.heal()
     shown = await agents[0].say(cities[-1])
     assert sorted(shown.replace("[", "").replace("]", "")) == list(cities)
+    shown = await agents[0].say("1234")
+    assert not set(re.sub(r"\[.*?]", "", shown)) & set(cities), "a turn was never summarized"
+
+
+async def test_the_next_summary_covers_the_turns_of_a_partition(regions):
+    a, b = (Agent(space, compact_every=2) for space in regions.spaces("s"))
+    await a.say("01")
+    regions.settle()
+    regions.cut()
+    for agent, cities in (a, "2"), (b, "3"), (a, "456"):  # the summary of 5 and 6 hides no turn
+        await agent.say(cities)
+    regions.heal()
+    assert await a.say("78") == "[01][234567]8"
 
 
 async def test_a_rewind_annuls_only_what_its_region_had_seen(regions):
@@ -164,11 +187,110 @@ async def test_a_rewind_annuls_only_what_its_region_had_seen(regions):
     regions.cut()
     await a.say("1")
     await b.say("2")
-    await a.runner.rewind_async(
-        user_id="ada", session_id="trip", rewind_before_invocation_id=a.invocation
-    )
+    await a.rewind("1")
     regions.heal()
     assert await b.say("3") == "023"
+
+
+async def test_a_concurrent_summary_does_not_restore_a_rewound_turn(regions):
+    a, b = (Agent(space, every) for space, every in zip(regions.spaces("s"), (9, 3), strict=True))
+    await a.say("01")
+    regions.settle()
+    regions.cut()
+    assert await b.say("23") == "[012]3"
+    await a.rewind("1")
+    regions.heal()
+    assert await a.say("4") == "0234"
+
+
+async def test_a_rewind_annuls_the_rest_of_a_running_invocation(space):
+    agent = Agent(space)
+    await agent.say("0")
+    run = Agent(space).run("1")
+    await anext(run)
+    await agent.rewind("1")
+    assert [event async for event in run]
+    await agent.say("2")
+    assert len(agent.model.shown) == 7
+
+
+@pytest.mark.slow_over_http
+@pytest.mark.parametrize("seed", range(int(os.environ.get("REJOIN_SEEDS", "3"))))
+async def test_random_rewinds_annul_exactly_the_turns_that_they_saw(regions, seed):
+    chance = random.Random(seed)
+    agents = [Agent(space) for space in regions.spaces("s")]
+    cities, rewound = "abcdefghijklmnop", ""
+    regions.cut()
+    for city in cities:
+        agent = chance.choice(agents)
+        shown = await agent.say(city)
+        if chance.random() < 0.35:
+            tail = shown[-chance.randint(1, 3) :]
+            await agent.rewind(tail[0])
+            rewound += tail
+        if chance.random() < 0.2:
+            regions.heal()
+            regions.cut()
+    regions.heal()
+    assert sorted(await agents[0].say("z")) == sorted({*cities, "z"} - {*rewound})
+
+
+class Cashier(BaseLlm):
+    model: str = "scripted"
+    results: list[dict] = []  # noqa: RUF012
+
+    async def generate_content_async(self, llm_request, stream=False):
+        parts = [part for content in llm_request.contents for part in content.parts]
+        self.results = [part.function_response.response for part in parts if part.function_response]
+        call = Part.from_function_call(name="pay", args={})
+        part = call if parts[-1].text == "pay" else Part(text="ok")
+        yield LlmResponse(content=Content(role="model", parts=[part]))
+
+
+@pytest.mark.parametrize("outcome", [{"status": "paid"}, {"error": "the card was declined"}])
+@pytest.mark.parametrize("answers", [(True, False), (False, True)])
+async def test_a_call_that_ran_outranks_a_concurrent_rejection(regions, answers, outcome):
+    runs = []
+
+    def pay() -> dict:
+        """Pay the bill."""
+        runs.append("pay")
+        return outcome
+
+    async def send(runner, part):
+        message = Content(role="user", parts=[part])
+        run = runner.run_async(user_id="ada", session_id="trip", new_message=message)
+        return [call async for event in run for call in event.get_function_calls()]
+
+    tools = [FunctionTool(pay, require_confirmation=True)]
+    app = App(name="travel", root_agent=LlmAgent(name="agent", model=Cashier(), tools=tools))
+    services = map(RejoinSessionService, regions.spaces("s"))
+    runners = [Runner(app=app, session_service=s, auto_create_session=True) for s in services]
+    *_, asked = await send(runners[0], Part(text="pay"))
+    regions.settle()
+    regions.cut()
+    for runner, confirmed in zip(runners, answers, strict=True):
+        answer = FunctionResponse(id=asked.id, name=asked.name, response={"confirmed": confirmed})
+        await send(runner, Part(function_response=answer))
+    regions.heal()
+    await send(runners[0], Part(text="Is it paid?"))
+    assert (runs, app.root_agent.model.results) == (["pay"], [outcome])
+    events = (await runners[0].session_service.get_session(**TRIP)).events
+    shown = [each.response for event in events for each in event.get_function_responses()]
+    assert shown[1:] == [{"confirmed": True}, outcome]  # after the request for confirmation
+
+
+async def test_concurrent_calls_with_the_same_id_keep_their_own_responses(space):
+    service = RejoinSessionService(space)
+    await service.create_session(**TRIP)
+    results = [{"error": "This tool call is rejected."}, {"status": "paid"}]
+    for session, result in [(await service.get_session(**TRIP), each) for each in results]:
+        call = Part(function_call={"id": "call_0", "name": "pay"})
+        response = Part(function_response={"id": "call_0", "name": "pay", "response": result})
+        events = [Event(author="agent", content=Content(parts=[p])) for p in (call, response)]
+        await service.append_events(session, events)
+    events = (await service.get_session(**TRIP)).events
+    assert [each.response for event in events for each in event.get_function_responses()] == results
 
 
 async def test_state_merges_by_key_and_a_deletion_keeps_concurrent_events(regions):
