@@ -1,4 +1,4 @@
-import { Agent, MemorySession, Runner, tool } from "@openai/agents-core";
+import { Agent, MemorySession, Runner, RunState, tool } from "@openai/agents-core";
 import { assistantMessage, functionCall, modelResponder, ScriptedModel } from "@openai/agents-core/testing";
 import { RejoinSession } from "rejoin/openai-agents";
 import { expect, test } from "vitest";
@@ -107,6 +107,33 @@ test("a call that both sides answered has one result, directly after it", async 
     ["a", "b"],
   ]);
   expect(await textsOf(both[0], 3)).toEqual(texts.slice(-3));
+});
+
+test.each(["a", "b"])("a call that ran on side %s outranks the other side's rejection", async (approving) => {
+  const both = await sessions();
+  const parameters = z.object({});
+  const book = tool({ name: "book", description: "", parameters, needsApproval: true, execute: () => "booked" });
+  const steps = [[functionCall("book", {}, { callId: "1" })], [assistantMessage("re")], [assistantMessage("re")]];
+  const agent = new Agent({ name: "travel", model: new ScriptedModel(steps), tools: [book] });
+  const paused = (await runner.run(agent, "0", { session: both[0] })).state.toString();
+  const texts = await afterPartition(both, async (session, side) => {
+    const state = await RunState.fromString(agent, paused);
+    state[side === approving ? "approve" : "reject"](state.getInterruptions()[0]);
+    await runner.run(agent, state, { session });
+  });
+  expect(texts).toEqual(["0", "call 1", "result 1", "re", "re"]);
+  expect((await both[0].getItems())[2].output.text).toBe("booked");
+});
+
+test("an edited message does not return from a concurrent compaction", async () => {
+  const both = await sessions();
+  await both[0].addItems([user("0"), user("send 900")]);
+  const texts = await afterPartition(both, (session, side) =>
+    side === "a"
+      ? session.popItem().then(() => session.addItems([user("send 90")]))
+      : session.replaceHistoryWithCompaction([compaction("summary"), user("send 900")]),
+  );
+  expect(texts).toEqual(["summary", "send 90"]);
 });
 
 test("a result follows its call although the other side continued, and goes if the other side removed it", async () => {

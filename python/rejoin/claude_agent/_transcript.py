@@ -2,7 +2,8 @@
 
 Entries name their parent, and the SDK reads one chain of parents. If two nodes continued from the
 same entry concurrently, one branch would never be read again, so it is attached to the end of the
-other. A fork made by a node that already had the other branch is a rewind and is left alone.
+other. A fork made by a node that already had the other branch is a rewind: it replaces the turns
+that it has seen, and only the concurrent turns of that branch are attached.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ import json
 from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
+from itertools import permutations
 from typing import Any
 
 
@@ -50,24 +52,43 @@ class _Line:
     def results(self) -> set[str]:
         return self.blocks("tool_result", "tool_use_id")
 
+    def has_error(self) -> bool:
+        return str(True) in self.blocks("tool_result", "is_error")
+
     def is_prompt(self) -> bool:
         return self.field("type") == "user" and not self.results()
 
     def is_boundary(self) -> bool:
         return bool(self.field("logicalParentUuid")) and not self.field("parentUuid")
 
+    def begins_turn(self) -> bool:
+        return self.is_prompt() or self.is_boundary()
+
+    def rewinds(self, sibling: _Line) -> bool:
+        """A prompt next to the rest of a running turn is a second message, and replaces nothing."""
+        overlaps = sibling.results() if self.begins_turn() else sibling.is_prompt()
+        return self.batch.saw(sibling.batch) and not overlaps
+
 
 def entries_of(texts: list[str]) -> list[Any]:
     batches = _longest_copy_first([_batch_of(json.loads(text)) for text in texts])
     lines = _without_results_of_deleted_calls(_without_repeats(batches), batches)
+    if len({batch.node for batch in batches}) > 1:
+        for fork in _forks(lines):
+            for one, other in permutations(fork, 2):
+                lines = _without_rewound_turns(lines, one, other)
+        for fork in reversed(_forks(lines)):  # inner forks first
+            if len(sides := _concurrent_sides(fork)) > 1:
+                lines = _join(lines, sides)
+    return [line.entry for line in lines]
+
+
+def _forks(lines: list[_Line]) -> list[list[_Line]]:
     siblings: dict[object, list[_Line]] = defaultdict(list)
     for line in lines:
         if line.field("uuid") and "parentUuid" in line.entry:
             siblings[line.parent(), bool(line.entry.get("isSidechain"))].append(line)
-    for fork in reversed(siblings.values()):  # inner forks first
-        if len(sides := _concurrent_sides(fork)) > 1:
-            lines = _join(lines, sides)
-    return [line.entry for line in lines]
+    return [fork for fork in siblings.values() if len(fork) > 1]
 
 
 def _batch_of(stored: dict[str, Any]) -> _Batch:
@@ -108,6 +129,23 @@ def _without_results_of_deleted_calls(lines: list[_Line], batches: list[_Batch])
     return _splice_out(lines, is_orphan)
 
 
+def _without_rewound_turns(lines: list[_Line], rewind: _Line, sibling: _Line) -> list[_Line]:
+    """If another node has continued a branch during its rewind, keep only that node's new turns."""
+    is_edit = rewind.is_prompt() and sibling.is_prompt()
+    is_retry = rewind.field("type") == sibling.field("type") == "assistant"
+    if not (is_edit or is_retry) or not rewind.rewinds(sibling) or sibling.rewinds(rewind):
+        return lines
+    branch = _with_descendants(lines, [sibling])
+    unseen = [line for line in branch if not rewind.batch.saw(line.batch)]
+    concurrent = [line for line in unseen if not line.batch.saw(rewind.batch)]
+    summaries = {e for e in concurrent if e.is_boundary() or e.entry.get("isCompactSummary")}
+    prompts = [line for line in concurrent if line.is_prompt() and line not in summaries]
+    kept = set(_with_descendants(lines, prompts) if prompts else ()) - summaries
+    replaced = set(branch) - kept
+    has_returned = any(line.is_prompt() and line.batch.saw(rewind.batch) for line in replaced)
+    return _splice_out(lines, replaced.__contains__) if concurrent and not has_returned else lines
+
+
 def _concurrent_sides(fork: list[_Line]) -> list[list[_Line]]:
     """The siblings that are not rewound by another node, grouped by node."""
     by_node: dict[str, list[_Line]] = defaultdict(list)
@@ -116,7 +154,7 @@ def _concurrent_sides(fork: list[_Line]) -> list[list[_Line]]:
     return [
         side
         for node, side in by_node.items()
-        if not any(other.batch.node != node and other.batch.saw(side[-1].batch) for other in fork)
+        if not any(other.batch.node != node and other.rewinds(side[-1]) for other in fork)
     ]
 
 
@@ -130,7 +168,7 @@ def _join(lines: list[_Line], sides: list[list[_Line]]) -> list[_Line]:
         compacts = any(
             line.is_boundary() and not all(map(line.batch.saw, others)) for line in branch
         )
-        return branch[0].is_prompt() or branch[0].is_boundary(), not compacts
+        return branch[0].begins_turn(), not compacts
 
     if not all(branches):
         return lines
@@ -157,6 +195,7 @@ def _attach(
     cut = lines.index(end) + 1
     lines = sorted(lines[:cut], key=moved.__contains__) + lines[cut:]
 
+    _prefer_successes(first, second)
     answered = {call for line in first for call in line.results()}
     skipped = {
         line.field("uuid")
@@ -174,6 +213,14 @@ def _attach(
     lines = _splice_out(lines, is_redundant)
     joined = {*first, *second}
     return lines, [line for line in lines if line in joined]
+
+
+def _prefer_successes(first: list[_Line], second: list[_Line]) -> None:
+    """A result in `first` that is an error or a rejection takes the content of one that is not."""
+    successes = {frozenset(e.results()): e for e in second if e.results() and not e.has_error()}
+    for line in first:
+        if line.has_error() and (success := successes.get(frozenset(line.results()))):
+            line.entry = success.entry | {key: line.field(key) for key in ("uuid", "parentUuid")}
 
 
 def _splice_out(lines: list[_Line], is_unwanted: Callable[[_Line], bool]) -> list[_Line]:

@@ -14,6 +14,7 @@ item. Because the tag is part of the element, it is removed and expires with it.
 | `rewrite` | names the replacement that wrote the entry |
 | `summary` | the replacement produced this item, rather than keeping it |
 | `covers` | on the first summary item: the ids of the items that the replacement dropped |
+| `drops` | on an edited message: the ids of the removed items, so that no copy of them is shown |
 | `call`, `after` | on a tool output added later than its call: the ids of the call and of the |
 | | item that preceded the output |
 """
@@ -31,6 +32,7 @@ from typing import Any
 
 _ID_BYTES = 9
 _FIRST_KEY = re.compile(r'\{("(?:[^"\\]|\\.)*":)(?=\{"id":)')
+_REJECTION = "Tool execution was not approved."
 _decode = json.JSONDecoder().raw_decode
 
 
@@ -118,6 +120,12 @@ def call_answered(item: object) -> str | None:
     if str(field(item, "type")).endswith("_output"):
         return _text(field(item, "call_id") or field(item, "id"))
     return _text(field(item, "approval_request_id"))
+
+
+def is_rejection(entry: Entry) -> bool:
+    """An output with a custom rejection message is indistinguishable from a tool's own."""
+    is_refusal = _REJECTION in entry.text or field(entry.item, "approve") is False
+    return is_refusal and bool(call_answered(entry.item))
 
 
 def _text(value: object) -> str | None:

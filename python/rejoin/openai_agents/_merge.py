@@ -8,14 +8,23 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from rejoin.openai_agents._entries import Entry, call_answered, call_made
+from rejoin.openai_agents._entries import Entry, call_answered, call_made, is_rejection
 
 
 def conversation(entries: list[Entry]) -> list[Entry]:
     """The entries to show, in order."""
     if all(entry.is_plain for entry in entries):
         return entries
-    return _pair_outputs(_without_copies(_without_redundant_summaries(entries)))
+    entries = _without_redundant_summaries(_without_outdated(entries))
+    return _pair_outputs(_without_copies(entries))
+
+
+def _without_outdated(entries: list[Entry]) -> list[Entry]:
+    """Drop the copies of items that an edit has replaced, and rejections of calls that ran."""
+    dropped = {identity for entry in entries for identity in entry.tag.get("drops", ())}
+    ran = {entry.id for entry in entries if not is_rejection(entry)}
+    entries = [e for e in entries if not ("rewrite" in e.tag and e.id in dropped)]
+    return [e for e in entries if not (e.id in ran and is_rejection(e))]
 
 
 def _without_redundant_summaries(entries: list[Entry]) -> list[Entry]:

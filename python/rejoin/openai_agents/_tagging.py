@@ -82,13 +82,17 @@ def tags_for_rewrite(
     removal.was_added_to = True
     _mark_summary(tags, [identity for _, identity in removal.items], taken)
     _link_outputs(items, tags, shown, taken)
-    if in_new_turn or any("summary" in tag for tag in tags):
+    has_summary = any("summary" in tag for tag in tags)
+    if in_new_turn and not has_summary and removal.items:
+        tags[-1]["drops"] = [identity for _, identity in removal.items]
+    if in_new_turn or has_summary:
         removal.items = []
     return tags
 
 
 def _ids_in_use(shown: list[Entry]) -> set[str]:
-    return {identity for entry in shown for identity in (entry.id, *entry.tag.get("covers", ()))}
+    gone = (each for e in shown for name in ("covers", "drops") for each in e.tag.get(name, ()))
+    return {*(entry.id for entry in shown), *gone}
 
 
 def _derive(taken: set[str], *parts: object) -> str:

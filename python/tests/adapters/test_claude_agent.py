@@ -186,3 +186,46 @@ async def test_a_call_has_one_result_and_a_result_has_its_call(regions, split, d
     regions.heal()
     shown = [name.split("-")[0] for name in await conversation(a)]
     assert shown == (["done"] if deletes else ["q", "a", "call", "result", "done"])
+
+
+async def test_a_call_that_ran_outranks_a_concurrent_rejection(regions, split):
+    a, b = split
+    await a.append(KEY, [tool("call", "a")])
+    regions.heal()
+    regions.cut()
+    paid = {"type": "tool_result", "tool_use_id": "t", "content": "paid"}
+    await a.append(KEY, [entry("ran", "call", content=[paid])])
+    await b.append(KEY, [entry("rejected", "call", content=[paid | {"is_error": True}])])
+    regions.heal()
+    _, _, _, result = await sdk.get_session_messages_from_store(a, SESSION, "/project")
+    assert result.message["content"] == [paid]
+
+
+@pytest.mark.parametrize("compacts", [False, True])
+@pytest.mark.parametrize("turns", [[], ["b1"]])
+async def test_an_edited_message_does_not_return_from_another_branch(
+    regions, split, turns, compacts
+):
+    a, b = split
+    await b.append(KEY, [entry("900", "a")])
+    regions.heal()
+    regions.cut()
+    await a.append(KEY, [entry("90", "a")])
+    rest = [entry("sent 900", "900", "assistant"), *compaction("b", "sent 900") * compacts]
+    await b.append(KEY, rest + [entry(turn, rest[-1]["uuid"]) for turn in turns])
+    regions.heal()
+    shown = await conversation(a)
+    assert sorted(shown) == sorted(["q", "a", "90", *turns])
+    await b.append(KEY, [entry("next", shown[-1])])
+    assert await conversation(b) == [*shown, "next"]
+
+
+@pytest.mark.parametrize("order", [1, -1])
+async def test_a_message_during_a_tool_call_follows_that_turn(regions, order):
+    a, b = (Store(space) for space in regions.spaces("s"))
+    await a.append(KEY, [entry("q", None), tool("call", "q")])
+    appends = [(a, tool("result", "call")), (b, entry("second", "call"))][::order]
+    for store, line in (*appends, (a, entry("done", "result", "assistant"))):
+        regions.settle()
+        await store.append(KEY, [line])
+    assert await conversation(a) == ["q", "call", "result", "done", "second"]

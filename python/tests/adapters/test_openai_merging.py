@@ -10,6 +10,7 @@ from agents import Agent, Runner, SQLiteSession
 from agents.extensions.memory.encrypt_session import EncryptedSession
 from agents.memory import OpenAIResponsesCompactionSession
 from agents.testing import ScriptedModel, assistant_message
+from agents.tool import DEFAULT_APPROVAL_REJECTION_MESSAGE
 
 from rejoin.openai_agents import RejoinSession
 
@@ -220,6 +221,24 @@ async def test_a_call_that_both_regions_answer_has_one_output(regions, split):
     await a.add_items([output("c", "here"), reply("done")])
     await b.add_items([output("c", "there"), reply("done")])
     assert await merged(regions, a, b) == ["pay", "call:c", "out:c", "done", "done"]
+
+
+async def test_a_call_that_ran_outranks_a_concurrent_rejection(regions, split):
+    a, b = await split(user("pay"), call("c"))
+    await a.add_items([output("c"), reply("done")])
+    await b.add_items([output("c", DEFAULT_APPROVAL_REJECTION_MESSAGE), reply("done")])
+    assert await merged(regions, a, b) == ["pay", "call:c", "out:c", "done", "done"]
+    assert (await a.get_items())[2] == output("c")
+
+
+async def test_an_edited_message_does_not_return_from_a_concurrent_compaction(regions, split):
+    a, b = await split(user("hello"), reply("hi"), user("send 900"))
+    await a.pop_item()
+    await a.add_items([user("send 90")])
+    await compact(b)
+    assert await merged(regions, a, b) == ["hello", "summary", "send 90"]
+    await a.pop_item()
+    assert await merged(regions, a, b) == ["hello", "summary"]
 
 
 async def test_outputs_follow_their_calls_despite_a_concurrent_turn(regions, split):

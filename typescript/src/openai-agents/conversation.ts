@@ -2,12 +2,21 @@
 //
 // The list keeps every insertion of every node. Reading it removes what concurrent replacements and tool outputs would
 // repeat. A session that was never written concurrently reads as it is stored.
-import { callAnswered, callMade, type Entry, isCompaction, isPlain } from "./entries.js";
+import { callAnswered, callMade, type Entry, isCompaction, isPlain, isRejection } from "./entries.js";
 
 /** Returns the entries to show, in order. */
 export function conversation(entries: Entry[]): Entry[] {
   if (entries.every(isPlain)) return entries;
-  return withOutputsPaired(withCompactionsFirst(withoutCopies(withoutRedundantSummaries(entries))));
+  return withOutputsPaired(withCompactionsFirst(withoutCopies(withoutRedundantSummaries(withoutOutdated(entries)))));
+}
+
+/** Drops the copies of items that an edit has replaced, and rejections of calls that ran. */
+function withoutOutdated(entries: Entry[]): Entry[] {
+  const dropped = new Set(entries.flatMap(({ tag }) => tag.drops ?? []));
+  const ran = new Set(entries.filter((entry) => !isRejection(entry)).map(({ tag }) => tag.id));
+  return entries
+    .filter(({ tag }) => !(tag.rewrite && dropped.has(tag.id)))
+    .filter((entry) => !(ran.has(entry.tag.id) && isRejection(entry)));
 }
 
 /** Drops a summary if another one covers it, or covers all that it covers. */

@@ -4,6 +4,8 @@
 //   /openai.js/SESSION/operations/NAME   register   the digest of a history transaction, under the digest of its ID
 import { isPlainObject, parse, stringify, toBase64 } from "../json.js";
 
+const rejectionText = "Tool execution was not approved.";
+
 export interface Tag {
   /** The item's identity. An item that is removed and added again keeps it. */
   id: string;
@@ -15,6 +17,8 @@ export interface Tag {
   summary?: true;
   /** On the first summary item: the IDs of the items that the replacement dropped. */
   covers?: string[];
+  /** On an edited message: the IDs of the removed items, so that no copy of them is shown. */
+  drops?: string[];
   /** On a tool output that was added later than its call: the IDs of the call, and of the item before the output. */
   call?: string;
   after?: string;
@@ -84,6 +88,12 @@ export function callMade(item: unknown): unknown {
 export function callAnswered(item: unknown): unknown {
   if (kindOf(item) === "mcp_approval_response") return field(field(item, "providerData"), "approval_request_id");
   return /_(result|output)$/.test(String(field(item, "type"))) ? callIdOf(item) : undefined;
+}
+
+/** An output with a custom rejection message is indistinguishable from a tool's own. */
+export function isRejection({ item, text }: Entry): boolean {
+  const isRefusal = text.includes(rejectionText) || field(field(item, "providerData"), "approve") === false;
+  return isRefusal && callAnswered(item) !== undefined;
 }
 
 function callIdOf(item: unknown): unknown {

@@ -74,13 +74,14 @@ export async function tagsForRewrite(
   const dropped = removal.items.filter(({ id }) => !taken.has(id));
   if (dropped.length) await markSummary(summary, dropped, taken);
   await linkOutputs(items, tags, shown, taken);
+  if (isInNewTurn && !summary.length && dropped.length) tags.at(-1)!.drops = dropped.map(({ id }) => id);
   removal.items = isInNewTurn || summary.length ? [] : dropped;
   removal.wasAddedTo = true;
   return tags;
 }
 
 function idsInUse(shown: Entry[]): Set<string> {
-  return new Set(shown.flatMap(({ tag }) => [tag.id, ...(tag.covers ?? [])]));
+  return new Set(shown.flatMap(({ tag }) => [tag.id, ...(tag.covers ?? []), ...(tag.drops ?? [])]));
 }
 
 /** Reserves an ID that another node derives too, and that the session does not use. */
