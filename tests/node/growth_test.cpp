@@ -293,6 +293,7 @@ class FullNode {
         requested.push_back(set(i));
         requested.push_back(push_map(i));
         requested.push_back({{"op", "turn"}, {"session", "s"}, {"turn", turn(i)}});
+        requested.push_back({{"op", "push"}, {"path", "/openai/t"}, {"value", turn(i).dump()}});
       }
       last_ = ask({{"command", "apply"},
                    {"space", "s"},
@@ -482,6 +483,8 @@ const Command commands[] = {
        return json{{"space", "s"}, {"cursor", node.token()}};
      }},
     {"sessions", of_space},
+    {"threads", of_space},
+    {"thread", [](const FullNode&) { return at("/openai/t"); }},
     {"writers", of_space},
     {"branches", [](const FullNode&) { return at("/m/register:k3"); }},
     {"preview_revert",
