@@ -93,6 +93,16 @@ export function parse(text: string): unknown {
   return marked.includes('{"$') ? revive(value) : value;
 }
 
+/** Parses JSON that has no tagged objects. `convert` gets the integers that a number cannot represent safely. */
+export function parseWithIntegers(text: string, convert: (digits: string) => unknown): unknown {
+  const marked = /\d{16}/.test(text) ? markIntegers(text) : text;
+  if (marked === text) return JSON.parse(text);
+  return JSON.parse(marked, (_, value: Record<string, string> | null) => {
+    const digits = value?.[integerTag];
+    return digits ? convert(digits) : value;
+  });
+}
+
 // Node 20 does not give a reviver the source text of a number.
 function markIntegers(text: string): string {
   const token = /"|-?\d[\d.eE+-]*/g;

@@ -11,6 +11,7 @@ import type { Item, PutOperation } from "@langchain/langgraph-checkpoint";
 import { path } from "../../data/paths.js";
 import type { Operation } from "../../data/ref.js";
 import { assign, remove, unlessExists, when } from "../../operations.js";
+import { textOf, valueOf } from "./values.js";
 
 export const root = "/items";
 
@@ -35,7 +36,7 @@ export function pathOf(namespace: string[], key: string): string {
 }
 
 export function itemOf(namespace: string[], key: string, { json, created, updated }: StoredItem): Item {
-  const value = JSON.parse(json) as Item["value"];
+  const value = valueOf(json) as Item["value"];
   return {
     namespace,
     key,
@@ -53,7 +54,7 @@ export function writing({ namespace, key, value }: PutOperation, vectors: Uint8A
   lastMicros = Math.max(Date.now() * 1000, lastMicros + 1); // a search lists the newest first
   const created = `${at}/item/min_register:created`;
   return [
-    assign(`${at}/item/json`, JSON.stringify(value)),
+    assign(`${at}/item/json`, textOf(value)),
     unlessExists(created, assign(created, lastMicros)),
     assign(`${at}/item/updated`, lastMicros),
     assign(`${at}/item/ttl_ms`, ttlMs),

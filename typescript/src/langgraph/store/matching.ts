@@ -1,26 +1,44 @@
 // Selects items by filter, namespaces by condition, and the texts to embed by field path.
 import type { MatchCondition } from "@langchain/langgraph-checkpoint";
-import { same } from "../../equality.js";
 import { invalid } from "../../errors.js";
 import { isPlainObject, type Scalar } from "../../json.js";
+import { textOf } from "./values.js";
 
 type Test = (value: unknown) => boolean;
 
+const isNumeric = (value: unknown): value is number | bigint => typeof value === "number" || typeof value === "bigint";
+
 /** NaN, for which every comparison is false, unless both are numbers or both are strings. */
 function order(value: unknown, operand: unknown): number {
-  if (typeof value === "number" && typeof operand === "number") return value - operand;
+  if (typeof value === "bigint" && Number(value) === operand) {
+    // Release 0.2.0 stored a large number as an integer with its shortest digits.
+    if (value === BigInt(operand) || String(value) === String(operand)) return 0;
+    throw invalid(`the number ${operand} may have been rounded from an item's ${value}; pass a bigint`, "filter");
+  }
+  if (isNumeric(value) && isNumeric(operand))
+    return Number.isNaN(operand) ? NaN : +(value > operand) - +(value < operand);
   return typeof value === "string" && typeof operand === "string" ? +(value > operand) - +(value < operand) : NaN;
 }
 
+/** A number equals a `bigint` of the same value. */
+function equal(value: unknown, operand: unknown): boolean {
+  if (isNumeric(value)) return order(value, operand) === 0;
+  if (Array.isArray(value) && Array.isArray(operand)) {
+    return value.length === operand.length && value.every((each, index) => equal(each, operand[index]));
+  }
+  if (!isPlainObject(value) || !isPlainObject(operand)) return value === operand;
+  return Object.keys({ ...value, ...operand }).every((key) => equal(child(value, key), child(operand, key)));
+}
+
 const operators: Record<string, (value: unknown, operand: unknown) => boolean> = {
-  $eq: (value, operand) => same(value ?? null, operand),
-  $ne: (value, operand) => !same(value ?? null, operand),
+  $eq: (value, operand) => equal(value ?? null, operand),
+  $ne: (value, operand) => !equal(value ?? null, operand),
   $gt: (value, operand) => order(value, operand) > 0,
   $gte: (value, operand) => order(value, operand) >= 0,
   $lt: (value, operand) => order(value, operand) < 0,
   $lte: (value, operand) => order(value, operand) <= 0,
-  $in: (value, operand) => (operand as unknown[]).some((each) => same(value ?? null, each)),
-  $nin: (value, operand) => !(operand as unknown[]).some((each) => same(value ?? null, each)),
+  $in: (value, operand) => (operand as unknown[]).some((each) => equal(value ?? null, each)),
+  $nin: (value, operand) => !(operand as unknown[]).some((each) => equal(value ?? null, each)),
 };
 
 /** An object tests fields, also as "a.b", or compares by operators. Any other value tests for equality. */
@@ -65,6 +83,7 @@ function isShort(text: string): boolean {
 
 function isIndexed(operand: unknown): operand is Scalar {
   if (typeof operand === "string") return isShort(operand);
+  if (typeof operand === "bigint") return Math.abs(Number(operand)) < 2 ** 62;
   return typeof operand === "boolean" || (typeof operand === "number" && Math.abs(operand) < 2 ** 53);
 }
 
@@ -87,5 +106,5 @@ export function textsAt(value: unknown, path: string): string[] {
     });
   }
   const present = found.filter((each) => each !== undefined && each !== null);
-  return present.map((each) => (typeof each === "string" ? each : JSON.stringify(each, null, 2)));
+  return present.map((each) => (typeof each === "string" ? each : textOf(each, 2)));
 }

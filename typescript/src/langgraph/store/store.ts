@@ -18,6 +18,7 @@ import { compareText } from "../threads/layout.js";
 import { itemOf, namespaceOf, pathOf, renewing, root, type StoredItem, writing } from "./items.js";
 import { fits, textsAt } from "./matching.js";
 import { type Found, StoreSearch } from "./searching.js";
+import { textOf, valueOf } from "./values.js";
 import { packed, unit } from "./vectors.js";
 
 export interface StoreOptions extends OffloadOptions {
@@ -85,7 +86,7 @@ export class RejoinStore extends BaseStore {
     const texts = puts.map(({ key, value, index: fields }) => {
       if (typeof value !== "object") throw invalid("a value must be an object, or null to delete the item", key);
       if (!index || !value || fields === false) return [];
-      const stored: unknown = JSON.parse(JSON.stringify(value));
+      const stored = valueOf(textOf(value));
       return (fields ?? index.fields ?? ["$"]).flatMap((field) => textsAt(stored, field));
     });
     const distinct = [...new Set(texts.flat())];
