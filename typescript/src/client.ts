@@ -21,10 +21,12 @@ export interface ClientOptions {
 export class Client {
   readonly #transport: Transport;
   #scope: string | undefined;
+  #plain: Client = this;
 
   constructor(urls: string | string[] | Client | undefined = environment("REJOIN_URL"), options: ClientOptions = {}) {
     if (urls instanceof Client) {
       this.#transport = urls.#transport;
+      this.#plain = urls.#plain;
       return;
     }
     const token = (options.token ?? environment("REJOIN_TOKEN"))?.trim();
@@ -37,6 +39,11 @@ export class Client {
     const timeoutMs = options.timeoutMs === undefined ? undefined : checkedMs(options.timeoutMs, "timeoutMs");
     const endpoints = list.map((url) => new Endpoint(url, send));
     this.#transport = new Transport(endpoints, { token, retryForMs, timeoutMs });
+  }
+
+  /** The client of which this is a scoped view, or else itself. */
+  get plain(): Client {
+    return this.#plain;
   }
 
   /** Refers to a space that the nodes have open. It sends no request. */

@@ -45,8 +45,8 @@ export class RejoinSession implements Session {
       ttlMs === undefined ? ttlMs : checkedMs(ttlMs, "ttlMs", 1),
     );
     this.#key = JSON.stringify([space.name, sessionId]);
-    this.#removals = allRemovals.get(space.client) ?? new Map<string, Removal>();
-    allRemovals.set(space.client, this.#removals);
+    this.#removals = allRemovals.get(space.client.plain) ?? new Map<string, Removal>();
+    allRemovals.set(space.client.plain, this.#removals);
   }
 
   getSessionId(): Promise<string> {
