@@ -15,8 +15,9 @@ function order(value: unknown, operand: unknown): number {
     if (value === BigInt(operand) || String(value) === String(operand)) return 0;
     throw invalid(`the number ${operand} may have been rounded from an item's ${value}; pass a bigint`, "filter");
   }
-  if (isNumeric(value) && isNumeric(operand))
-    return Number.isNaN(operand) ? NaN : +(value > operand) - +(value < operand);
+  if (isNumeric(value) && isNumeric(operand) && !Number.isNaN(operand)) {
+    return +(value > operand) - +(value < operand);
+  }
   return typeof value === "string" && typeof operand === "string" ? +(value > operand) - +(value < operand) : NaN;
 }
 
