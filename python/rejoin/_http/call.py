@@ -65,9 +65,9 @@ class Call:
         self._began = time.monotonic()
         self._subject: Hashable = None  # of a detour
         if self._command == "upload" and "upload" in request:
-            self._subject = str(request["upload"])
+            self._subject = "upload", str(request["upload"])
         elif transport.key is not None:
-            self._subject = self._space, transport.key
+            self._subject = "view", transport.key
         self._sent: tokens.Entries = {}
         self._is_write = self._command == "apply" and "once" in request
         self._doubt = request if isinstance(request, InDoubt) else None

@@ -221,7 +221,7 @@ def test_a_key_goes_to_the_node_that_has_its_writes(cluster, relay, connect):
     assert serving(space) == "b"
     far.requests.clear()
     assert space.scoped("near").call("read", **read)["results"][0]
-    assert not far.requests
+    assert serving(space.scoped("near")) == "a" and not far.requests
 
 
 async def test_blocked_keys_do_not_take_all_turns(cluster, connect, monkeypatch):

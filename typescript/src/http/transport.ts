@@ -237,8 +237,8 @@ export class Transport {
 
 /** Identifies the calls that share a detour: the parts of an upload, or the calls of a view. */
 function subjectOf({ command, fields, scope }: Call): string | undefined {
-  if (command === "upload" && fields.upload) return JSON.stringify([fields.upload]);
-  return scope === undefined ? undefined : JSON.stringify([fields.space, scope]);
+  if (command === "upload" && fields.upload) return `upload ${fields.upload as string}`;
+  return scope === undefined ? undefined : `view ${scope}`;
 }
 
 /** A request that returns the result of the write if the node has it, and writes nothing. */

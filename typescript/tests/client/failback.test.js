@@ -178,4 +178,5 @@ test("a key goes to the node that has its writes", async () => {
     expect((await space.scoped(key).call("read", { paths: [`/${key}`], timeout_ms: 50 })).results[0].value).toBe(1);
   }
   expect(requests).toEqual(["b read", "a read", "b read", "a read"]);
+  expect((await space.scoped("near").client.call("hello", {})).name).toBe("a");
 });
