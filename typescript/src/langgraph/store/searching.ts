@@ -6,6 +6,7 @@ import { CausalTimeout, Forbidden, NotFound, RejoinError } from "../../errors.js
 import { type OffloadingSpace, prefix } from "../../offloading.js";
 import { nameOf, root, type StoredItem } from "./items.js";
 import { indexFilter, predicate } from "./matching.js";
+import { valueOf } from "./values.js";
 import { bestCosine } from "./vectors.js";
 
 const pageMax = 1000;
@@ -90,7 +91,7 @@ class Search {
     private readonly only: string | undefined,
   ) {
     const matches = operation.filter && predicate(operation.filter);
-    this.#passes = (item) => !matches || matches(JSON.parse(item.json));
+    this.#passes = (item) => !matches || matches(valueOf(item.json));
     this.#below =
       only === undefined
         ? { path: root, prefix: nameOf(operation.namespacePrefix) }
