@@ -1,7 +1,10 @@
 // The data types. docs/concepts/data-types.md describes how each merges concurrent writes.
 import { invalid } from "../errors.js";
+import type { Subscription } from "../http/subscription.js";
 import type { Scalar, Value } from "../json.js";
 import type { Schemas } from "../protocol.js";
+import type { Storable, StorableAs, Storables } from "../storable.js";
+import { type Appended, follow, type FollowOptions } from "./follow.js";
 import { escape } from "./paths.js";
 import { type Operation, Ref, type Target } from "./ref.js";
 
@@ -9,7 +12,9 @@ export type Integer = number | bigint;
 
 /** A value that can be replaced as a whole. Only the difference is written, so concurrent edits survive. */
 export class ValueRef<W, V = Value | undefined> extends Ref<W, V> {
-  put(value: Exclude<V, undefined>): W {
+  put<T>(value: StorableAs<T, V>): W;
+  put(value: Exclude<V, undefined>): W;
+  put(value: unknown): W {
     if (value === undefined) throw invalid("cannot store undefined; use null or delete()", this.path);
     return this.target.write({ op: "put", path: this.path, value: value as Value });
   }
@@ -224,14 +229,29 @@ export class Log<W, E extends Value = Scalar> extends Collection<W, E> {
   slice(from: number, to?: number): Promise<E[]> {
     return this.view({ from, to }, []);
   }
+
+  /** Reports the entries after a position, as they are appended. A list has no positions; use `watch`. */
+  async follow(options: FollowOptions = {}): Promise<Subscription<Appended<E[]>>> {
+    return follow(this.space, this.path, options);
+  }
 }
 
 /** Negative indexes count from the end. */
 export class List<W> extends Log<W, Value> {
+  put<T>(value: Storable<T> & readonly unknown[]): W;
+  put(value: Value[]): W;
   put(value: Value[]): W {
     return this.target.write({ op: "put", path: this.path, value });
   }
 
+  override push<T extends unknown[]>(...values: Storables<T>): W;
+  override push(...values: Value[]): W;
+  override push(...values: Value[]): W {
+    return super.push(...values);
+  }
+
+  insert<T extends unknown[]>(index: number, ...values: Storables<T>): W;
+  insert(index: number, ...values: Value[]): W;
   insert(index: number, ...values: Value[]): W {
     return this.target.write({ op: "insert", path: this.path, index, values, from_end: true });
   }
@@ -278,6 +298,11 @@ export class Text<W> extends ValueRef<W, string> {
   /** Formats a range. A `value` of null removes the mark. */
   mark(begin: number, end: number, name: string, value: Scalar, grow?: Schemas["mark_operation"]["grow"]): W {
     return this.target.write({ op: "mark", path: this.path, begin, end, name, value, grow });
+  }
+
+  /** Reports the text after a position, as it is appended. */
+  async follow(options: FollowOptions = {}): Promise<Subscription<Appended<string>>> {
+    return follow(this.space, this.path, options);
   }
 
   spans(): Promise<Span[]> {
