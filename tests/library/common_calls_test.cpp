@@ -87,6 +87,7 @@ TEST_F(CommonCalls, tokens_join_from_an_empty_one_and_come_from_snapshots) {
 
 TEST_F(CommonCalls, errors_tell_retry_from_give_up) {
   std::string grant;
+  std::string endpoint_of_b;
   const auto spend = [&](Node& node, std::int64_t now_ms) {
     return node.space("main")->transact([&](Transaction& t) {
       return agent::BudgetRef(t.root().map("budget")).spend(grant, 1, now_ms);
@@ -108,6 +109,7 @@ TEST_F(CommonCalls, errors_tell_retry_from_give_up) {
           return budget.grant({.holder = t.root().self(), .amount = 10, .expires_ms = 2000});
         });
     grant = granted->value;
+    endpoint_of_b = b.listen_endpoint();
     must(granted->wait_on_peers(1, patience));
     const Error expired = spend(a, 3000).error();
     EXPECT_EQ(expired.code, ErrorCode::timeout);
@@ -115,7 +117,7 @@ TEST_F(CommonCalls, errors_tell_retry_from_give_up) {
     EXPECT_EQ(spend(b, 1000).error().code, ErrorCode::invalid_argument);
   }
   NodeOptions options = stored_options(directory.path(), "a");
-  options.peers = {{"b", "ipc://" + directory.file("nobody")}};
+  options.peers = {{"b", endpoint_of_b}};
   Node a = Node::open(options).value();
   EXPECT_EQ(spend(a, 1000).error().code, ErrorCode::busy);
   EXPECT_TRUE(take(a, 10).error().is_retryable());
@@ -160,6 +162,10 @@ TEST_F(CommonCalls, the_cache_has_a_size_and_metrics) {
   Space space = node.space("main").value();
   const auto metric = [&](const char* name) { return samples(node).at(name); };
   EXPECT_EQ(metric("rejoin_cache_limit_bytes"), 1'000'000);
+  must(set(space, "small", 1));
+  for (int i = 0; i < 100; ++i) EXPECT_TRUE(get(space, "small"));
+  EXPECT_GE(metric("rejoin_cache_hits_total"), 101);
+  EXPECT_EQ(metric("rejoin_cache_misses_total"), 0);
 
   for (int i = 0; i < entries; ++i) must(set(space, std::to_string(i), std::string(1000, 'x')));
   EXPECT_TRUE(eventually([&] { return metric("rejoin_cache_evictions_total") > 0; }));
@@ -167,10 +173,6 @@ TEST_F(CommonCalls, the_cache_has_a_size_and_metrics) {
   const double misses = metric("rejoin_cache_misses_total");
   for (int i = 0; i < entries; i += 10) EXPECT_TRUE(get(space, std::to_string(i)));
   EXPECT_GT(metric("rejoin_cache_misses_total"), misses);
-
-  const double hits = metric("rejoin_cache_hits_total");
-  for (int i = 0; i < 100; ++i) get(space, "0");
-  EXPECT_GT(metric("rejoin_cache_hits_total"), hits + 50);
 }
 
 }  // namespace
