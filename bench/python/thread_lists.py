@@ -2,7 +2,7 @@
 
 Each thread has one checkpoint with one message, and each user has 50 threads. A round lists the
 threads of a random user twice. The larger space exceeds the node's cache, so there the first
-listing usually reads from the store. The benchmark fails if the second takes over twice as long.
+listing may read from the store. The benchmark fails if the second takes more than twice as long.
 """
 
 import argparse

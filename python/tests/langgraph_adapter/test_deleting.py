@@ -68,7 +68,7 @@ def test_a_deletion_that_arrives_from_another_region_ends_the_storing(regions):
     RejoinSaver(here).delete_thread("t")
     actions += lambda: None, regions.heal
     say(graph, "more", durability="sync")
-    assert list(graph.checkpointer.list(None)) == []
+    assert list(graph.checkpointer.list(None)) == graph.checkpointer.list_threads().threads == []
 
 
 def test_a_run_continues_if_only_the_stamp_is_removed(space):

@@ -59,6 +59,7 @@ test("a deletion that arrives from another region ends the storing", async () =>
   actions.push(nothing, () => regions.heal());
   await say(graph, "more", { durability: "sync" });
   expect((await graph.checkpointer.list({}).next()).done).toBe(true);
+  expect((await graph.checkpointer.listThreads()).threads).toEqual([]);
 });
 
 test("a run continues if only the stamp is removed, as a full node does when it prunes", async () => {

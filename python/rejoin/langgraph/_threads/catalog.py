@@ -85,7 +85,9 @@ class Catalog:
             if labels.get(key) != self.labels.label(record):
                 operations.append(self.labels.labelling(paths, record))
         last = [remove(paths.summary)] if former else []
-        if roots := [record for record in records.values() if not record.namespace]:
+        roots = [record for record in records.values() if not record.namespace]
+        # A deletion removes the stamp, and hides the checkpoints that were written concurrently.
+        if roots and (stamp or (yield from self.reader.find(paths.thread, "", None))):
             # An earlier release deletes a thread without its summary, and can then reuse the id.
             is_same_thread = not records.keys().isdisjoint(labels)
             summary = self.labels.summary(paths.thread, roots, former if is_same_thread else None)

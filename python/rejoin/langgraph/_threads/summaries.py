@@ -71,10 +71,10 @@ def _search(
     while True:
         page = yield from catalog.search("summaries", query)
         found = {names_of(hit["path"])[1]: hit["value"] for hit in page["hits"]}
-        # An earlier release deletes a thread without its summary.
-        queries = [{"path": Paths(thread).ends, "as": "type"} for thread in found]
-        ends = yield from catalog.reader.requests.read_many(queries)
-        gone = {thread for thread, kind in zip(found, ends, strict=True) if not kind} - repaired
+        # A summary can outlive its thread: after a concurrent write, or with an earlier release.
+        queries = [{"path": Paths(thread).stamp, "as": "type"} for thread in found]
+        stamps = yield from catalog.reader.requests.read_many(queries)
+        gone = {thread for thread, kind in zip(found, stamps, strict=True) if not kind} - repaired
         if not gone:
             return list(found.items())
         yield from catalog.repair(gone)

@@ -87,7 +87,10 @@ export class Catalog {
         operations.push(this.labels.labelling(paths, record, metadata));
       }
     }
-    const summary = await this.summaryOf(thread, [...records.values()], former);
+    // A deletion removes the stamp, and hides the checkpoints that were written concurrently.
+    const isVisible = stamp ?? (await this.reader.find(thread, ""));
+    const summary = isVisible && (await this.summaryOf(thread, [...records.values()], former));
+    if (former && !summary) operations.push(remove(paths.summary));
     if (summary && !same(summary, former)) operations.push({ op: "import", path: paths.summary, json: summary });
     const born = stamp?.born?.find((each) => each < labelled);
     if (born) operations.push(assign(`${paths.stamp}/multi_register:born`, labelled + born));

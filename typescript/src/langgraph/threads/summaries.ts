@@ -1,6 +1,7 @@
 // Lists threads, the most recently written first.
 import { namesOf } from "../../data/paths.js";
 import { invalid } from "../../errors.js";
+import { readMany } from "../../operations.js";
 import { type Catalog, conditions, mustScan } from "./catalog.js";
 import type { Indexed, Summary } from "./labels.js";
 import { compareText, keyOf, parseRecord, Paths, root } from "./layout.js";
@@ -62,8 +63,19 @@ export async function listThreads(catalog: Catalog, options: ListThreadsOptions)
 async function search(catalog: Catalog, wanted: Indexed, limit: number, cursor: string | undefined): Promise<Row[]> {
   await catalog.labelOldThreads();
   const filter = { ...conditions(wanted), updated: { $lt: cursor || afterAll } };
-  const { hits } = await catalog.search("summaries", { filter, order: "-updated", limit });
-  return hits.map((hit) => [namesOf(hit.path)[1]!, hit.value as Summary]);
+  for (const repaired = new Set<string>(); ;) {
+    const { hits } = await catalog.search("summaries", { filter, order: "-updated", limit });
+    const rows = hits.map((hit): Row => [namesOf(hit.path)[1]!, hit.value as Summary]);
+    // A summary that was written concurrently outlives the deletion of its thread.
+    const stamps = await readMany(
+      catalog.reader.space,
+      rows.map(([thread]) => new Paths(thread).stamp),
+    );
+    const gone = rows.map(([thread]) => thread).filter((thread, index) => !stamps[index] && !repaired.has(thread));
+    if (!gone.length) return rows;
+    await catalog.repair(gone);
+    for (const thread of gone) repaired.add(thread);
+  }
 }
 
 async function scan(catalog: Catalog, wanted: Indexed, cursor: string | undefined): Promise<Row[]> {
