@@ -35,7 +35,6 @@ from rejoin.langgraph._threads.cache import Cache
 from rejoin.langgraph._threads.catalog import Catalog
 from rejoin.langgraph._threads.labels import Labels
 from rejoin.langgraph._threads.layout import (
-    MERGE_TASK,
     Paths,
     config_of,
     key_of,
@@ -49,6 +48,7 @@ from rejoin.langgraph._threads.reading import Reader
 from rejoin.langgraph._threads.rights import Right
 from rejoin.langgraph._threads.scopes import ByThread
 from rejoin.langgraph._threads.summaries import ThreadPage
+from rejoin.langgraph._threads.travel import Travel, leaving
 from rejoin.langgraph._threads.values import Codec
 from rejoin.langgraph._threads.writing import Writer
 
@@ -57,7 +57,7 @@ _log = logging.getLogger("rejoin.langgraph")
 # Time travel leaves a branch on purpose; a run that another has overtaken does not. `put` is told
 # the same in both cases, but only the traveller has asked for an old checkpoint by its id, and
 # LangGraph calls `put` in a copy of the context in which it did.
-_travel: ContextVar[tuple[object, list[str]]] = ContextVar("travel")  # the place, the end it leaves
+_travel: ContextVar[tuple[object, Travel] | None] = ContextVar("travel", default=None)  # by place
 _REPLAYING = "__pregel_replay_state"  # in the config of a subgraph whose parent has travelled
 
 
@@ -271,7 +271,7 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         return f"{int(str(current or 0).partition('.')[0]) + 1:010}.{token_hex(6)}"
 
     def _get(self, config: RunnableConfig) -> Steps[CheckpointTuple | None]:
-        thread, namespace, checkpoint_id = place = place_of(config)
+        thread, namespace, checkpoint_id = place_of(config)
         reader = self._reader
         run = None if namespace else run_state.attach(config, thread)
         pinned = run.pinned if run else None
@@ -283,11 +283,12 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         record, entries, ends, known = found
         if run and not run.last:
             run.note(known, record.id)
-        if checkpoint_id:
-            was_merged = any(entry.task == MERGE_TASK for entry in entries)
-            leaves = len(ends) == 1 and ends != [record.key] and not was_merged
-            _travel.set(((self._name, place), ends if leaves else []))
-        elif len(ends) > 1 and not namespace and not known.was_warned_of:
+        here = self._name, (thread, namespace, record.id)
+        if checkpoint_id and record.key not in ends:
+            _travel.set((here, Travel(record.rank, ends)))
+        elif (noted := _travel.get()) and noted[0] == here:  # an earlier read was not a run's
+            _travel.set(None)
+        if len(ends) > 1 and not checkpoint_id and not namespace and not known.was_warned_of:
             _log.warning(
                 "thread %r has %d branches, and only the newest is visible; join them with"
                 " rejoin.langgraph.auto_merge or merge",
@@ -309,16 +310,17 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         if gate := self._gate:
             gate.enter()
             gate.has_checkpoint |= not namespace
-        travelled_to, abandoned = _travel.get((None, []))
+        left: builtins.list[str] = []
+        abandoned = left
         if namespace and config["configurable"].get(_REPLAYING):
-            abandoned = (yield from self._end_keys(thread, namespace))[:1]
-        elif travelled_to != (self._name, place):
-            abandoned = []
+            left = abandoned = (yield from self._end_keys(thread, namespace))[:1]
+        elif (noted := _travel.get()) and noted[0] == (self._name, place):
+            left, abandoned = noted[1].ends, (yield from noted[1].abandoned(self._reader, thread))
         write = self._writer.put(
             thread,
             namespace,
             [parent] if parent and parent != checkpoint["id"] else [],
-            checkpoint,
+            leaving(checkpoint, left, parent),
             get_serializable_checkpoint_metadata(config, metadata),
             new_versions,
             abandoned,

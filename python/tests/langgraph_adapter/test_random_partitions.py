@@ -1,4 +1,4 @@
-"""Properties of an agent's thread under random turns, approvals, partitions and merges.
+"""Properties of an agent's thread under random turns, edits, approvals, partitions and merges.
 
 REJOIN_SEEDS=300 runs more seeds than the default.
 """
@@ -7,15 +7,107 @@ import os
 import random
 from collections import Counter
 from contextlib import suppress
+from itertools import islice
 
 import pytest
+from langchain_core.messages import HumanMessage
 
 from rejoin.langgraph import ResumeRefused, auto_merge
 
 PLANS = ["", "look", "pay", "pay", "pay pay look", "look then pay", "pay then pay", "delegate look"]
 
+SEEDS = int(os.environ.get("REJOIN_SEEDS", "8"))
 
-@pytest.mark.parametrize("seed", range(int(os.environ.get("REJOIN_SEEDS", "8"))))
+
+class Turns:
+    """Says, edits and regenerates turns, and tracks which of them a merge has to keep."""
+
+    def __init__(self, chance, both, texts):
+        self.chance, self.both, self.texts = chance, both, texts
+        self.said, self.edited, self.optional = [], set(), set()
+        self.authors = {}
+        self.known = {each: set() for each in both}
+
+    def replicate(self):
+        self.known = {each: set(self.said) for each in self.both}
+
+    def start(self, side, durability, at=None, text=None):
+        """Returns the steps of a new turn."""
+        text = text or f"turn{len(self.said)} {self.chance.choice(self.texts)}".strip()
+        print(self.both.index(side), "says", text)
+        self.said.append(text)
+        self.authors[text] = side
+        self.known[side].add(text)
+        turn = {"messages": [HumanMessage(text, id=text)]}
+        config = {**(at or side.config), "metadata": {"turn": text}}
+        return side.graph.stream(turn, config, durability=durability, subgraphs=True)
+
+    def say(self, side, durability, at=None):
+        list(self.start(side, durability, at))
+
+    def shown(self, side, at=None):
+        messages = side.graph.get_state(at or side.config).values.get("messages", ())
+        return [each.content for each in messages if each.id in self.said]
+
+    def first_checkpoint(self, side, text):
+        return list(side.saver.list(side.config, filter={"turn": text}))[-1]
+
+    def replace(self, side, durability):
+        """Edits a recent message, or regenerates its answer."""
+        if not (recent := self.shown(side)[-3:]):
+            return
+        first = self.first_checkpoint(side, text := self.chance.choice(recent))
+        if not first.parent_config:
+            return
+        earlier = set(self.shown(side, first.parent_config))
+        for other in self.known[side] - earlier:  # they may descend from the same checkpoint
+            parent = self.first_checkpoint(side, other).parent_config
+            if other != text and parent and earlier - self.optional <= {*self.shown(side, parent)}:
+                self.optional.add(other)
+        can_regenerate = first.metadata["source"] == "input" and self.authors[text] is side
+        if can_regenerate and self.chance.random() < 0.4:
+            print(self.both.index(side), "regenerates", text)
+            side.graph.invoke(None, first.config, durability=durability)
+        else:
+            print(self.both.index(side), "edits", text)
+            self.edited.add(text)
+            self.optional.add(text)
+            self.say(side, durability, first.parent_config)
+
+    def check(self, shown, is_complete=True):
+        assert len(shown) == len(set(shown))
+        assert not self.edited & set(shown)
+        assert not is_complete or set(self.said) - self.optional <= set(shown)
+
+
+@pytest.mark.parametrize("seed", range(SEEDS // 2))
+@pytest.mark.slow_over_http
+def test_all_channels_agree_after_edits_and_overlapping_runs(regions, a, b, seed):
+    chance = random.Random(seed)
+    turns = Turns(chance, [a, b], [""])
+    for _ in range(4):
+        regions.cut()
+        for chat in chance.choices([a, b], k=4):
+            durability, draw = chance.choice(["sync", "async", "exit"]), chance.random()
+            if chance.random() < 0.5:
+                assert chat.merge().unjoined == []
+            if draw < 0.3:
+                turns.replace(chat, durability)
+            elif draw < 0.45:
+                running = turns.start(chat, "exit")
+                next(running)
+                turns.say(chat, durability)
+                list(running)
+            else:
+                turns.say(chat, durability)
+        regions.heal()
+        turns.replicate()
+    a.merge()
+    turns.check(turns.shown(a))
+    assert a.words() == turns.shown(a)
+
+
+@pytest.mark.parametrize("seed", range(SEEDS))
 @pytest.mark.slow_over_http
 def test_the_conversation_stays_valid_and_repeats_are_reported(regions, agents, seed):
     chance = random.Random(seed)
@@ -27,7 +119,9 @@ def test_the_conversation_stays_valid_and_repeats_are_reported(regions, agents, 
         "durability": chance.choice(["sync", "sync", "async", "exit"]),
     }
     print(options)
-    both, reports, said = agents(**options), [], []
+    both, reports = agents(**options), []
+    turns = Turns(chance, both, PLANS)
+    said, overlapped = turns.said, []
     for agent in both if is_automatic else ():
         auto_merge(
             agent.graph, on_merge=reports.append, resume_once=resume_once, resume_timeout=0.1
@@ -38,14 +132,21 @@ def test_the_conversation_stays_valid_and_repeats_are_reported(regions, agents, 
         assert len(agent.saver.ends(agent.config)) <= 1
         # The summaries of a subgraph accumulate in its parent, with any checkpointer.
         assert agent.transcript().count("summary") <= 1 or options["nested"]
-        turns = Counter(line for line in agent.transcript() if line in said)
-        assert set(turns.values()) <= {1}
+        assert set(Counter(line for line in agent.transcript() if line in said).values()) <= {1}
 
     def act(agent):
         if not is_automatic and chance.random() < 0.5:
             merge(agent)
         pending = agent.state.interrupts
-        if pending and (not is_automatic or chance.random() < 0.8):
+        if seed % 3 and chance.random() < 0.2:
+            turns.replace(agent, agent.durability)
+        elif is_automatic and chance.random() < 0.2:
+            overlapped.append(f"turn{len(said)} look then look")
+            steps = turns.start(agent, agent.durability, text=overlapped[-1])
+            next(islice(steps, chance.randrange(4), None))
+            turns.say(agent, agent.durability)
+            list(steps)
+        elif pending and (not is_automatic or chance.random() < 0.8):
             some = chance.sample(pending, chance.randint(1, len(pending)))
             print(both.index(agent), "answers", len(some), "of", len(pending))
             with suppress(ResumeRefused):
@@ -53,13 +154,12 @@ def test_the_conversation_stays_valid_and_repeats_are_reported(regions, agents, 
         elif agent.state.next and not is_automatic:
             agent.graph.invoke(None, agent.config)
         else:
-            said.append(f"turn{len(said)} {chance.choice(PLANS)}".strip())
-            print(both.index(agent), "says", said[-1])
-            agent.say(said[-1])
+            turns.say(agent, agent.durability)
 
     for _ in range(3):
         act(chance.choice(both))
         regions.settle()
+        turns.replicate()
         print("partition")
         regions.cut()
         for agent in both + chance.choices(both, k=2):
@@ -73,6 +173,7 @@ def test_the_conversation_stays_valid_and_repeats_are_reported(regions, agents, 
         elif chance.random() < 0.7:
             merge(chance.choice(both))
             regions.settle()
+        turns.replicate()
         print("healed")
 
     last = both[0]
@@ -87,8 +188,10 @@ def test_the_conversation_stays_valid_and_repeats_are_reported(regions, agents, 
     last.say("finally")
     transcript = last.transcript()
     assert "finally" in transcript
-    if not options["summarize"]:
-        assert sorted(line for line in transcript if line in said) == sorted(said)
+    turns.check(turns.shown(last), is_complete=not options["summarize"])
+    for text in overlapped if not (options["summarize"] or seed % 3) else ():
+        answer = transcript[transcript.index(text) + 1 :]
+        assert answer[:5] == ["call look", "seen", "call look", "seen", "ok"]
     runs = Counter(call for agent in both for _, call in agent.runs)
     repeated = {call for call, count in runs.items() if count > 1}
     reported = {each.tool_call_id for report in reports for each in report.repeated}

@@ -51,8 +51,11 @@ class Ancestry:
         self._find = lru_cache(maxsize=None)(self._read)
         self.channels = lru_cache(maxsize=32)(self._channels)
 
-    def up_to(self, ends: Iterable[str]) -> dict[str, None]:
-        """The ids of the ends and their ancestors: parents first, a branch in one piece."""
+    def up_to(self, ends: Iterable[str], rank: str = "") -> dict[str, None]:
+        """The ids of the ends and their ancestors: parents first, a branch in one piece.
+
+        It does not go back from a checkpoint whose rank is `rank` or lower.
+        """
         order: dict[str, None] = {}
         seen: set[str] = set()
         rest = [(end, False) for end in ends]
@@ -63,11 +66,20 @@ class Ancestry:
             elif at not in seen:
                 seen.add(at)
                 rest.append((at, True))
-                if at in self.records:
+                if at in self.records and self.records[at].rank > rank:
                     parents = self.records[at].parents  # the one that it continues comes last
                     own = [each for each in parents if origin_of(each) == origin_of(at)]
                     rest += ((parent, False) for parent in own + parents)
         return order
+
+    def descendants(self, ids: Iterable[str], history: Iterable[str]) -> list[str]:
+        """Those of `history`, which lists parents first, that descend from one of `ids`."""
+        reached, found = set(ids), []
+        for at in history:
+            if at in self.records and not reached.isdisjoint(self.records[at].parents):
+                reached.add(at)
+                found.append(at)
+        return found
 
     def tips(self, ids: Iterable[str]) -> list[str]:
         """Those of the checkpoints that are not a parent of any of the others."""
@@ -102,6 +114,10 @@ class Ancestry:
         """Whether the step is one superstep or `update_state`, and involves no run's input."""
         before = self.records[step.parents[0]].metadata.get("step", -1) if step.parents else -2
         return bool(step.metadata.get("step", -1) <= before + 1 and not self.changes(step, START))
+
+    def starts_run(self, step: Record) -> bool:
+        """Whether the step has new input. With `durability="exit"`, a whole run is one step."""
+        return step.metadata.get("source") == "input" or self._is_whole_run(step)
 
     def steps(self, ids: Iterable[str]) -> list[Record] | None:
         """Without merges, which add nothing of their own. None where a checkpoint was deleted."""
@@ -157,7 +173,10 @@ class Ancestry:
         """With `durability="exit"` and a new input, which drops the tasks of the parent."""
         if isinstance(self._specs[channel], DeltaChannel):
             return False  # it consists of what is stored at the parent
-        before = self.records[step.parents[0]].metadata.get("step", -1)
+        return self._is_whole_run(step)
+
+    def _is_whole_run(self, step: Record) -> bool:
+        before = self.records[step.parents[0]].metadata.get("step", -1) if step.parents else -2
         return step.metadata.get("step", -1) > before + 1 and self.changes(step, START)
 
     def _channels(self, at: str | None) -> Mapping[str, Channel]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple
 
@@ -10,7 +10,12 @@ from langgraph.channels import AnyValue, BinaryOperatorAggregate, LastValue
 from langgraph.channels.delta import DeltaChannel
 
 from rejoin.langgraph._merge.ancestry import Ancestry
-from rejoin.langgraph._merge.messages import Branch, has_unique_ids, join_messages
+from rejoin.langgraph._merge.messages import (
+    Branch,
+    has_unique_ids,
+    join_messages,
+    replayed_messages,
+)
 from rejoin.langgraph._merge.updates import (
     Channel,
     NotRepeatable,
@@ -36,7 +41,13 @@ def has_reducer(channel: Channel) -> bool:
 
 
 def join_channel(
-    ancestry: Ancestry, name: str, winner: Side, other: Side, *, winner_last: bool
+    ancestry: Ancestry,
+    name: str,
+    winner: Side,
+    other: Side,
+    state_at: Callable[[str], Mapping[str, Channel]],
+    *,
+    winner_last: bool,
 ) -> tuple[Channel, list[Any]]:
     """Returns the joined channel, and the messages of `other` that lost a conflict.
 
@@ -50,10 +61,15 @@ def join_channel(
         if same(*values):
             return winner.channel, []
         raise NotRepeatable("both branches set it, and it has no reducer")
-    winner_first = not winner_last and _beginning(winner.steps[0]) <= _beginning(other.steps[0])
-    is_aggregate = isinstance(winner.channel, (BinaryOperatorAggregate, DeltaChannel))
-    if is_aggregate and all(map(has_unique_ids, values)) and any(values):
-        return _join_by_id(ancestry, name, winner, other, winner_first)
+    winner_first = not winner_last and _beginning(ancestry, winner) <= _beginning(ancestry, other)
+    if _are_messages(winner, other):
+        shared = (at for at in winner.ancestors if at in other.ancestors)
+        bases = [value_of(state_at(at)[name]) for at in ancestry.tips(shared)]
+        branches = (Branch(ancestry, name, value_of(s.channel), s.steps) for s in (winner, other))
+        messages, lost = join_messages(
+            bases, *branches, winner_first=winner_first, is_waiting=winner_last
+        )
+        return _with_messages(winner.channel, messages), lost
     first, second = (winner, other) if winner_first else (other, winner)
     try:
         return _repeat(ancestry, name, second, first), []
@@ -61,22 +77,36 @@ def join_channel(
         return _repeat(ancestry, name, first, second), []
 
 
-def _beginning(step: Record) -> tuple[bool, str]:
-    """The rest of a run comes before a new run."""
-    return step.metadata.get("source") == "input", step.rank
+def replayed(ancestry: Ancestry, name: str, side: Side, onto: Side) -> Channel:
+    """Applies only the steps of `side`, whose own value also includes others."""
+    steps = [step for step in side.steps if ancestry.changes(step, name)]
+    if not steps:
+        return onto.channel
+    if not has_reducer(side.channel):
+        return ancestry.channels(max(steps, key=lambda step: step.rank).id)[name]
+    if not _are_messages(side, onto):
+        return _repeat(ancestry, name, side, onto)
+    values = value_of(onto.channel), value_of(side.channel)
+    return _with_messages(onto.channel, replayed_messages(ancestry, name, steps, *values))
 
 
-def _join_by_id(
-    ancestry: Ancestry, name: str, winner: Side, other: Side, winner_first: bool
-) -> tuple[Channel, list[Any]]:
-    shared = (at for at in winner.ancestors if at in other.ancestors)
-    bases = [ancestry.values(at)[name] for at in ancestry.tips(shared)]
-    branches = (Branch(ancestry, name, value_of(s.channel), s.steps) for s in (winner, other))
-    messages, lost = join_messages(bases, *branches, winner_first=winner_first)
-    channel = winner.channel.from_checkpoint(messages)
+def _beginning(ancestry: Ancestry, side: Side) -> tuple[bool, str]:
+    """The rest of a run comes before a new run, even if that first closes the open tool calls."""
+    runs = (step for step in side.steps if step.metadata.get("source") != "update")
+    return ancestry.starts_run(next(runs, side.steps[0])), side.steps[0].rank
+
+
+def _are_messages(one: Side, other: Side) -> bool:
+    values = value_of(one.channel), value_of(other.channel)
+    is_aggregate = isinstance(one.channel, (BinaryOperatorAggregate, DeltaChannel))
+    return is_aggregate and all(map(has_unique_ids, values)) and any(values)
+
+
+def _with_messages(channel: Channel, messages: list[Any]) -> Channel:
+    channel = channel.from_checkpoint(messages)
     with suppress(NotRepeatable):  # a reducer that bounds the list trims it now
         channel = updated(channel, [[]])
-    return channel, lost
+    return channel
 
 
 def _repeat(ancestry: Ancestry, name: str, side: Side, onto: Side) -> Channel:

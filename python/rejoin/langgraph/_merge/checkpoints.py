@@ -60,10 +60,11 @@ def write_state(
             changed[name] = _DeltaSnapshot(channel.get())
         elif not same(channel.checkpoint(), values.get(name, ...)):
             changed[name] = channel.checkpoint()
-    triggers = values.keys() - state.keys() if head.nodes and not keep_tasks else set()
-    checkpoint["channel_values"] = {k: v for k, v in values.items() if k not in triggers} | changed
+    cleared = values.keys() - state.keys() if head.nodes and not keep_tasks else set()  # triggers
+    cleared |= {name for name in values.keys() & state.keys() if not state[name].is_available()}
+    checkpoint["channel_values"] = {k: v for k, v in values.items() if k not in cleared} | changed
     version = saver.get_next_version(max(checkpoint["channel_versions"].values(), default=None))
-    versions: dict[str, Any] = dict.fromkeys((*changed, *triggers), version)
+    versions: dict[str, Any] = dict.fromkeys((*changed, *cleared), version)
     checkpoint["channel_versions"].update(versions)
     metadata = {"source": "update", "step": step, "parents": saved.metadata.get("parents", {})}
     if len(parents) > 1:

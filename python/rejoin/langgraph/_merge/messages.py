@@ -6,7 +6,7 @@ returns the whole list, so either would insert the shared history again.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import takewhile
 from typing import Any
 
@@ -37,10 +37,7 @@ class Branch:
         self.substitutes: ById = {}  # summaries and copies of removed messages
         self.inserted: set[str] = set()  # their place is inside the history, not at its end
         self.steps_order: list[str] = []
-        for step in (each for each in steps if ancestry.changes(each, name)):
-            before = by_id(ancestry.values(step.parents[0] if step.parents else None)[name])
-            after = by_id(ancestry.values(step.id)[name])
-            substitutes = _substitutes(before, after, ancestry.is_single_step(step))
+        for before, after, substitutes in _changes(ancestry, name, steps):
             self.substitutes |= substitutes
             self.steps_order += (key for key in after if key not in before)
             self.inserted.update(_inserted(before, after)[0])
@@ -66,12 +63,13 @@ class Branch:
 
 
 def join_messages(
-    bases: Sequence[Any], winner: Branch, other: Branch, *, winner_first: bool
+    bases: Sequence[Any], winner: Branch, other: Branch, *, winner_first: bool, is_waiting: bool
 ) -> tuple[list[BaseMessage], list[BaseMessage]]:
     """Returns the merged list, and the messages of `other` that lost a conflict.
 
     A message stays unless a branch that has seen it removed it. If both branches have summarized
     shared messages, only the winner's summary stays, and the other's own messages are restored.
+    If the winner `is_waiting`, its last turn stays where it is.
     """
     versions = [by_id(each) for each in bases]
     base = {key: each for version in versions for key, each in version.items()}
@@ -101,7 +99,30 @@ def join_messages(
     ours, theirs = survivors(winner, other), survivors(other, winner)
     sides = [(winner, ours), (other, theirs)]
     order = _ordered(*(sides if winner_first else reversed(sides)))
+    inserted = (
+        winner.inserted | other.inserted | winner.substitutes.keys() | other.substitutes.keys()
+    )
+    prompts = {key for key, each in chosen.items() if each.type in ("human", "system")} - inserted
+    running = takewhile(lambda key: key not in prompts, reversed(ours)) if is_waiting else ()
+    order = _in_turns(order, [winner.messages, other.messages], prompts, set(running))
     return [chosen[key] for key in order], lost
+
+
+def replayed_messages(
+    ancestry: Ancestry, name: str, steps: Iterable[Record], base: Any, current: Any
+) -> list[BaseMessage]:
+    """Applies the steps to `base`, except for summaries, which may contain replaced messages."""
+    messages = by_id(base)
+    for before, after, substitutes in _changes(ancestry, name, steps):
+        for key, each in after.items():
+            is_edited = key in messages and each is not before.get(key) and each != before.get(key)
+            if is_edited or not (key in before or key in substitutes):
+                messages[key] = each
+        for key in () if substitutes else before.keys() - after.keys():
+            messages.pop(key, None)
+    shown = by_id(current)
+    order = shown if messages.keys() <= shown.keys() else messages
+    return [messages[key] for key in order if key in messages]
 
 
 def rebased(own: ById, inherited: Collection[str], current: ById) -> list[BaseMessage]:
@@ -110,6 +131,32 @@ def rebased(own: ById, inherited: Collection[str], current: ById) -> list[BaseMe
     shared = [key for key in current if key in own or key not in inherited]
     added = [key for key in own if key not in inherited]
     return [own.get(key) or current[key] for key in dict.fromkeys(leading + shared + added)]
+
+
+def _changes(
+    ancestry: Ancestry, name: str, steps: Iterable[Record]
+) -> Iterator[tuple[ById, ById, ById]]:
+    """The messages before and after each step, and the substitutes that it has added."""
+    for step in (each for each in steps if ancestry.changes(each, name)):
+        before = by_id(ancestry.values(step.parents[0] if step.parents else None)[name])
+        after = by_id(ancestry.values(step.id)[name])
+        yield before, after, _substitutes(before, after, ancestry.is_single_step(step))
+
+
+def _in_turns(
+    order: list[str], branches: list[ById], prompts: Collection[str], fixed: Collection[str]
+) -> list[str]:
+    """Moves each message to the earliest turn that it belongs to on any branch."""
+    positions = {key: index for index, key in enumerate(order)}
+    turns: dict[str, int] = {}
+    for keys in order, *branches:
+        turn = -1 if keys is order else len(order)
+        for key in keys:
+            if key in prompts:
+                turn = positions.get(key, len(order))
+            if keys is order or key not in fixed:
+                turns[key] = min(turns.get(key, turn), turn)
+    return sorted(order, key=turns.__getitem__)
 
 
 def _ordered(first: tuple[Branch, list[str]], second: tuple[Branch, list[str]]) -> list[str]:

@@ -8,13 +8,14 @@ from typing import Any
 from langchain_core.runnables import RunnableConfig
 
 from rejoin.langgraph._merge.ancestry import Ancestry, Graph
-from rejoin.langgraph._merge.channels import Side, has_reducer, join_channel
-from rejoin.langgraph._merge.checkpoints import state_channels, write_state
+from rejoin.langgraph._merge.checkpoints import write_state
+from rejoin.langgraph._merge.edits import Edits
 from rejoin.langgraph._merge.messages import by_id, has_unique_ids, rebased
 from rejoin.langgraph._merge.pending import Pending, open_interrupts, pending_at
 from rejoin.langgraph._merge.report import Merged, Repeated, Unjoined
+from rejoin.langgraph._merge.states import States, state_at
 from rejoin.langgraph._merge.tool_calls import Results, field, is_conversation
-from rejoin.langgraph._merge.updates import Channel, NotRepeatable, same, value_of
+from rejoin.langgraph._merge.updates import Channel, same, value_of
 from rejoin.langgraph._saver import RejoinSaver
 from rejoin.langgraph._threads.layout import config_of, origin_of
 
@@ -51,16 +52,18 @@ class Namespace:
         results = self.results_of_branches(ids)
         continued = ancestry.continued(ancestry.up_to(ids))
         ends = [pending_at(self._root, ancestry, at) for at in ids]
+        states = States(self._graph, ancestry, ids, self._lose)
         current: dict[str, Pending] = {}
         for end in ends:
-            if origin_of(end.id) not in continued:
+            if origin_of(end.id) not in continued and end.id not in states.replaced:
                 current.setdefault(origin_of(end.id), end)
         self.waiting = sorted(
             (end for end in current.values() if end.can_continue(results) and may_wait(end)),
             key=lambda end: (not is_preferred(end), not end.interrupts, not end.nodes),
         )
         head = (self.waiting or [*current.values()] or ends)[0]
-        state = self._joined([head.id, *(at for at in ids if at != head.id)])
+        others = (at for at in ids if at != head.id)
+        state = states.joined([head.id, *others], is_waiting=bool(self.waiting))
         self._pair(state, results, ancestry.values(head.id) if self.waiting else {})
         keep_tasks = bool(self.waiting and head.nodes)
         merged = write_state(self._saver, ancestry, ids, state, head, keep_tasks=keep_tasks)
@@ -81,7 +84,7 @@ class Namespace:
         """Gives each open tool call of a paused checkpoint a result, unless one is `answered`."""
         end = pending_at(self._root, self.ancestry, at)
         if end.nodes and not any(call.id in answered for call in end.calls):
-            state = self._state(at)
+            state = state_at(self._graph, self.ancestry, at)
             if self._pair(state, Results(self.ancestry, [at], []), {}):
                 write_state(self._saver, self.ancestry, [at], state, end, keep_tasks=False)
 
@@ -93,7 +96,7 @@ class Namespace:
         family = [
             k for k in caller.ancestry.records if origin_of(k) == origin_of(head) and k != head
         ]
-        state, has_changed = self._state(at), False
+        state, has_changed = state_at(self._graph, self.ancestry, at), False
         for name, channel in state.items():
             value, current = value_of(channel), caller.ancestry.values(head).get(name)
             inherited = {
@@ -118,7 +121,9 @@ class Namespace:
             if at in self.ancestry.records and origin_of(at) not in continued:
                 waits = open_interrupts(self.ancestry.load(at).pending_writes or [])
                 if not waits.isdisjoint(interrupts):
-                    return at
+                    return (
+                        None if at in Edits(self._graph, self.ancestry).replaced(ends).ids else at
+                    )
         return None
 
     def results_of_branches(self, ids: list[str]) -> Results:
@@ -153,44 +158,6 @@ class Namespace:
 
     def _stored(self, ids: Iterable[str]) -> dict[str, None]:
         return {at: None for at in ids if at in self.ancestry.records}
-
-    def _state(self, at: str) -> dict[str, Channel]:
-        names = state_channels(self._graph) if self._graph else []
-        return {name: self.ancestry.channels(at)[name] for name in names}
-
-    def _joined(self, ids: list[str]) -> dict[str, Channel]:
-        """The first checkpoint wins conflicts."""
-        ancestry, state = self.ancestry, self._state(ids[0])
-        for count, end in enumerate(ids[1:], 1):
-            ours, theirs = ancestry.up_to(ids[:count]), ancestry.up_to([end])
-            our_steps = ancestry.steps(at for at in ours if at not in theirs)
-            their_steps = ancestry.steps(at for at in theirs if at not in ours)
-            for name, other in self._state(end).items():
-                channel = state[name]
-                lost: list[Any] = []
-                try:
-                    if same(value_of(channel), value_of(other)) and not has_reducer(channel):
-                        continue
-                    if our_steps is None or their_steps is None:
-                        if not same(value_of(channel), value_of(other)):
-                            raise NotRepeatable("checkpoints since the fork have been deleted")
-                    elif (
-                        self.waiting
-                        and ids[0] in theirs
-                        and not has_reducer(channel)
-                        and channel.is_available()
-                    ):
-                        raise NotRepeatable("a resumed branch keeps the value that it paused with")
-                    else:
-                        sides = Side(channel, ours, our_steps), Side(other, theirs, their_steps)
-                        state[name], lost = join_channel(
-                            ancestry, name, *sides, winner_last=bool(self.waiting)
-                        )
-                except NotRepeatable as error:
-                    self._lose(name, value_of(other), str(error), end)
-                if lost:
-                    self._lose(name, lost, "both branches summarized or edited these messages", end)
-        return state
 
     def _pair(self, state: dict[str, Channel], results: Results, paused: dict[str, Any]) -> bool:
         """Repairs the conversations in `state`, and returns whether any has changed."""

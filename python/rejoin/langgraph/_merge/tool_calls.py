@@ -155,9 +155,9 @@ class Results:
                 continue
             paired.append(message)
             for call in sorted(calls, key=lambda call: order.get(call, len(order))):
-                candidates = answers.pop(call, []) + [each.message for each in self.of(call)]
-                best = [min(candidates, key=_rank)] if candidates else _placeholder(message, call)
-                paired += best
+                shown = sorted(answers.pop(call, []), key=_identity)
+                found = sorted((each.message for each in self.of(call)), key=_identity)
+                paired += sorted(shown + found, key=_rank)[:1] or _placeholder(message, call)
         if pending:
             start = max(i for i, each in enumerate(paused) if not field(each, "tool_call_id"))
             paired += paused[start:]
@@ -168,9 +168,14 @@ class Results:
         return paired, orphans
 
 
-def _rank(result: Any) -> tuple[bool, bool, str]:
-    """Prefers a success to an error, and both to a placeholder. All merges choose the same one."""
-    return is_placeholder(result), field(result, "status") == "error", str(field(result, "id"))
+def _rank(result: Any) -> tuple[bool, bool]:
+    """Prefers a success to an error, and both to a placeholder."""
+    return is_placeholder(result), field(result, "status") == "error"
+
+
+def _identity(result: Any) -> str:
+    """Breaks ties, so that concurrent merges choose the same result."""
+    return str(field(result, "id"))
 
 
 def _placeholder(message: Any, call: Call) -> list[Any]:

@@ -22,6 +22,7 @@ from rejoin.langgraph._threads.values import Ref
 
 COMMAND_TASK = "00000000-0000-0000-0000-000000000000"  # LangGraph's id for what a Command writes
 MERGE_TASK = "rejoin:merge"  # an entry without writes: a merge has taken this checkpoint in
+LEFT_ENDS = "rejoin:left"  # in a stored checkpoint: the ids of the ends that time travel has left
 _ALIAS_PREFIX = 18  # the timestamp of a UUID, so that an alias sorts next to the original
 
 

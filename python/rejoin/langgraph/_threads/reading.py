@@ -17,6 +17,7 @@ from rejoin import Steps
 from rejoin.langgraph._requests import Requests, assign, remove
 from rejoin.langgraph._threads.cache import Cache, Known
 from rejoin.langgraph._threads.layout import (
+    LEFT_ENDS,
     Entry,
     Paths,
     Record,
@@ -143,6 +144,7 @@ class Reader:
         """Takes the record's dicts as its own."""
         join = self.codec.join
         checkpoint: Any = record.checkpoint
+        checkpoint.pop(LEFT_ENDS, None)
         metadata: Any = record.metadata
         checkpoint["channel_values"] = {k: join(ref, values) for k, ref in record.values.items()}
         return CheckpointTuple(
