@@ -110,6 +110,19 @@ def test_a_regenerated_answer_replaces_the_old_one_on_all_branches(regions, a, b
     assert old.id not in [each.id for each in a.state.values["messages"]]
 
 
+@pytest.mark.parametrize("durability", DURABILITIES)
+def test_a_concurrent_replay_does_not_restore_an_edited_message(regions, a, b, durability):
+    a.say("hello")
+    start = before(a, "send 900")
+    partition(regions)
+    given = next(b.saver.list(b.config, filter={"source": "input"}))
+    b.graph.invoke(None, given.config, durability=durability)
+    a.say("send 90", at=start)
+    regions.heal()
+    a.merge()
+    assert a.words() == ["hello", "send 90"]
+
+
 def test_a_replaced_interrupt_cannot_be_resumed(regions, a, b):
     auto_merge(a.graph)
     a.say("hello")

@@ -19,16 +19,7 @@ import { Catalog } from "./threads/catalog.js";
 import { Commits } from "./threads/commits.js";
 import { repairedEnds } from "./threads/ends.js";
 import { Labels } from "./threads/labels.js";
-import {
-  configOf,
-  configurableOf,
-  keyOf,
-  mergeTask,
-  partsOf,
-  Paths,
-  placeOf,
-  rootCheckpoint,
-} from "./threads/layout.js";
+import { configOf, configurableOf, keyOf, partsOf, Paths, placeOf, rootCheckpoint } from "./threads/layout.js";
 import { listCheckpoints, threadIds } from "./threads/listing.js";
 import { prune } from "./threads/pruning.js";
 import { type DeltaHistories, Reader } from "./threads/reader.js";
@@ -36,6 +27,7 @@ import { Right } from "./threads/rights.js";
 import { attachRun, runOf } from "./threads/run-state.js";
 import { ByThread } from "./threads/scopes.js";
 import { listThreads, type ListThreadsOptions, type ThreadPage } from "./threads/summaries.js";
+import { abandonedBy, type Travel } from "./threads/travel.js";
 import { Codec } from "./threads/values.js";
 import { Writer } from "./threads/writer.js";
 
@@ -64,7 +56,7 @@ export class RejoinSaver extends BaseCheckpointSaver {
   readonly #catalog: Catalog;
   // Time travel leaves a branch on purpose; a run that another has overtaken does not. `put` gets the same arguments
   // in both cases, but only the traveller has asked for an old checkpoint by its ID. A run is identified by its signal.
-  readonly #travels = new WeakMap<object, { thread: string; key: string; leaves: string[] }>();
+  readonly #travels = new WeakMap<object, Travel>();
 
   constructor(space: Space, { serde, ttlMs, indexedMetadata, ...options }: SaverOptions = {}) {
     super(serde);
@@ -86,12 +78,11 @@ export class RejoinSaver extends BaseCheckpointSaver {
     const found = run?.found ?? (await this.#reader.find(thread, namespace, id ?? run?.pinned));
     if (run) run.found = undefined;
     if (!found) return undefined;
-    const { entries, ends, known } = found;
-    if (state && !state.last) state.note(known, found.record.id);
+    const { record, ends, known } = found;
+    if (state && !state.last) state.note(known, record.id);
     if (id) {
       const key = keyOf(namespace, id);
-      const isLeft = ends.length === 1 && ends[0] !== key && !entries.some((entry) => entry.task === mergeTask);
-      if (isLeft) this.#travels.set(config.signal ?? known, { thread, key, leaves: ends });
+      if (!ends.includes(key)) this.#travels.set(config.signal ?? known, { thread, key, rank: record.rank, ends });
     } else if (!namespace) {
       if (ends.length < 2) known.wasWarnedAbout = false;
       else if (!known.wasWarnedAbout) known.wasWarnedAbout = await this.#warnOfBranches(thread);
@@ -116,9 +107,11 @@ export class RejoinSaver extends BaseCheckpointSaver {
   ): Promise<RunnableConfig> {
     const [thread, namespace, parent] = placeOf(config);
     const travel = this.#travels.get(config.signal ?? this.#reader.cache.get(thread) ?? this);
-    let abandoned = travel?.thread === thread && travel.key === keyOf(namespace, parent) ? travel.leaves : [];
+    let [left, abandoned]: string[][] = [[], []];
     if (namespace && configurableOf(config)[replayKey]) {
-      abandoned = (await this.#reader.endKeys(thread, keyOf(namespace))).slice(0, 1);
+      left = abandoned = (await this.#reader.endKeys(thread, keyOf(namespace))).slice(0, 1);
+    } else if (travel?.thread === thread && travel.key === keyOf(namespace, parent)) {
+      [left, abandoned] = [travel.ends, await abandonedBy(this.#reader, travel)];
     }
     const run = runOf(config, thread);
     const write = () =>
@@ -128,6 +121,7 @@ export class RejoinSaver extends BaseCheckpointSaver {
         checkpoint,
         metadata,
         changed: Object.keys(newVersions),
+        left,
         abandoned,
         createsRight: run?.createsRights ?? false,
         runMetadata: config.metadata,

@@ -90,10 +90,11 @@ def replayed(ancestry: Ancestry, name: str, side: Side, onto: Side) -> Channel:
     return _with_messages(onto.channel, replayed_messages(ancestry, name, steps, *values))
 
 
-def _beginning(ancestry: Ancestry, side: Side) -> tuple[bool, str]:
+def _beginning(ancestry: Ancestry, side: Side) -> tuple[bool, bool, str]:
     """The rest of a run comes before a new run, even if that first closes the open tool calls."""
     runs = (step for step in side.steps if step.metadata.get("source") != "update")
-    return ancestry.starts_run(next(runs, side.steps[0])), side.steps[0].rank
+    first = side.steps[0]
+    return ancestry.starts_run(next(runs, first)), ancestry.starts_run(first), first.rank
 
 
 def _are_messages(one: Side, other: Side) -> bool:

@@ -75,4 +75,6 @@ class Edits:
         parent = self._ancestry.records.get(step.parents[0])
         if not (self._graph and parent):
             return False
+        if ends_left_by(step) and parent.metadata.get("source") == "input":
+            return step.metadata.get("source") != "input"  # a replay consumes the old input
         return may_have_tasks(self._graph, parent) and not self._ancestry.starts_run(step)

@@ -68,8 +68,11 @@ export class Ancestry {
     return this.#metadata.get(at ?? "") ?? {};
   }
 
-  /** The ends and their ancestors: parents first, and each branch in one piece. */
-  upTo(ends: string[]): Set<string> {
+  /**
+   * The ends and their ancestors: parents first, and each branch in one piece. It does not go back from a checkpoint
+   * whose rank is `rank` or lower.
+   */
+  upTo(ends: string[], rank = ""): Set<string> {
     const order = new Set<string>();
     const seen = new Set<string>();
     const rest = ends.map((end): [string, boolean] => [end, false]);
@@ -79,11 +82,24 @@ export class Ancestry {
       if (seen.has(at)) continue;
       seen.add(at);
       rest.push([at, true]);
-      const parents = this.records.get(at)?.parents ?? [];
+      const record = this.records.get(at);
+      const parents = record && record.rank > rank ? record.parents : [];
       const own = parents.filter((parent) => originOf(parent) === originOf(at)); // the branch that it continues is last
       for (const parent of [...own, ...parents]) rest.push([parent, false]);
     }
     return order;
+  }
+
+  /** Selects from `history`, which lists parents first, those that descend from one of `ids`. */
+  descendants(ids: string[], history: Set<string>): string[] {
+    const reached = new Set(ids);
+    const found: string[] = [];
+    for (const at of history) {
+      if (!this.records.get(at)?.parents.some((parent) => reached.has(parent))) continue;
+      reached.add(at);
+      found.push(at);
+    }
+    return found;
   }
 
   /** Selects the checkpoints that are not a parent of any of the others. */
@@ -113,6 +129,11 @@ export class Ancestry {
   /** Whether the step is one superstep or `updateState`, and involves no run's input. */
   isSingleStep(step: Stored): boolean {
     return this.#stepsTaken(step) <= 1 && !this.changes(step, START);
+  }
+
+  /** Whether the step has new input. With `durability: "exit"`, a whole run is one step. */
+  startsRun(step: Stored): boolean {
+    return this.metadata(step.id).source === "input" || this.#isWholeRun(step);
   }
 
   /** The `channel_values` of a checkpoint. */
@@ -173,6 +194,10 @@ export class Ancestry {
   /** With `durability: "exit"` and a new input, which drops the tasks of the parent. */
   #restarts(step: Stored, channel: string): boolean {
     if (isKind(this.#specs.get(channel), "DeltaChannel")) return false; // it consists of the writes at the parent
+    return this.#isWholeRun(step);
+  }
+
+  #isWholeRun(step: Stored): boolean {
     return this.#stepsTaken(step) > 1 && this.changes(step, START);
   }
 

@@ -3,7 +3,7 @@ import { same } from "../../equality.js";
 import { originOf, type Stored } from "../threads/layout.js";
 import type { Ancestry, Update } from "./ancestry.js";
 import { type Channel, isKind, valueOf } from "./graph.js";
-import { Branch, hasUniqueIds, joinMessages } from "./messages.js";
+import { Branch, hasUniqueIds, joinMessages, replayedMessages } from "./messages.js";
 import { derivedUpdates, explains, NotReplayable, updated } from "./updates.js";
 
 /** A channel on a branch. */
@@ -27,6 +27,7 @@ export function joinChannel(
   name: string,
   winner: Side,
   other: Side,
+  stateAt: (at: string) => Map<string, Channel>,
   isWinnerLast: boolean,
 ): [Channel, unknown[]] {
   if (!other.steps.some((step) => ancestry.changes(step, name))) return [winner.channel, []];
@@ -36,13 +37,13 @@ export function joinChannel(
     if (same(values[0], values[1])) return [winner.channel, []];
     throw new NotReplayable("both branches set it, and it has no reducer");
   }
-  // The rest of a run comes before a new run.
-  const start = ({ steps: [step] }: Side): string =>
-    `${+(ancestry.metadata(step!.id).source === "input")}${step!.rank}`;
-  const isWinnerFirst = !isWinnerLast && start(winner) <= start(other);
-  const isAggregate = isKind(winner.channel, "BinaryOperatorAggregate", "DeltaChannel");
-  if (isAggregate && values.every(hasUniqueIds) && values.some((messages) => messages.length)) {
-    return joinById(ancestry, name, winner, other, isWinnerFirst);
+  const isWinnerFirst = !isWinnerLast && beginning(ancestry, winner) <= beginning(ancestry, other);
+  if (areMessages(winner, other)) {
+    const shared = [...winner.ancestors].filter((at) => other.ancestors.has(at));
+    const bases = ancestry.tips(shared).map((at) => valueOf(stateAt(at).get(name)!));
+    const branchOf = (side: Side): Branch => new Branch(ancestry, name, valueOf(side.channel), side.steps);
+    const [messages, lost] = joinMessages(bases, branchOf(winner), branchOf(other), isWinnerFirst, isWinnerLast);
+    return [withMessages(winner.channel, messages), lost];
   }
   const [first, second] = isWinnerFirst ? [winner, other] : [other, winner];
   try {
@@ -53,23 +54,36 @@ export function joinChannel(
   }
 }
 
-function joinById(
-  ancestry: Ancestry,
-  name: string,
-  winner: Side,
-  other: Side,
-  isWinnerFirst: boolean,
-): [Channel, unknown[]] {
-  const shared = [...winner.ancestors].filter((at) => other.ancestors.has(at));
-  const bases = ancestry.tips(shared).map((at) => ancestry.values(at)[name]);
-  const branchOf = (side: Side): Branch => new Branch(ancestry, name, valueOf(side.channel), side.steps);
-  const [messages, lost] = joinMessages(bases, branchOf(winner), branchOf(other), isWinnerFirst);
-  const channel = winner.channel.fromCheckpoint(messages);
+/** Applies only the steps of `side`, whose own value also includes others. */
+export function replayed(ancestry: Ancestry, name: string, side: Side, onto: Side): Channel {
+  const steps = side.steps.filter((step) => ancestry.changes(step, name));
+  if (!steps.length) return onto.channel;
+  if (!hasReducer(side.channel)) return ancestry.channels(steps.reduce((a, b) => (a.rank > b.rank ? a : b)).id)[name]!;
+  if (!areMessages(side, onto)) return replay(ancestry, name, side, onto);
+  const messages = replayedMessages(ancestry, name, steps, valueOf(onto.channel), valueOf(side.channel));
+  return withMessages(onto.channel, messages);
+}
+
+/** The rest of a run comes before a new run, even if that first closes the open tool calls. */
+function beginning(ancestry: Ancestry, { steps }: Side): string {
+  const first = steps[0]!;
+  const run = steps.find((step) => ancestry.metadata(step.id).source !== "update") ?? first;
+  return `${+ancestry.startsRun(run)}${+ancestry.startsRun(first)}${first.rank}`;
+}
+
+function areMessages(one: Side, other: Side): boolean {
+  const values = [valueOf(one.channel), valueOf(other.channel)];
+  const isAggregate = isKind(one.channel, "BinaryOperatorAggregate", "DeltaChannel");
+  return isAggregate && values.every(hasUniqueIds) && values.some((messages) => messages.length);
+}
+
+function withMessages(original: Channel, messages: unknown[]): Channel {
+  const channel = original.fromCheckpoint(messages);
   try {
-    return [updated(channel, [[]]), lost]; // a reducer that bounds the list trims it now
+    return updated(channel, [[]]); // a reducer that bounds the list trims it now
   } catch (error) {
     if (!(error instanceof NotReplayable)) throw error;
-    return [channel, lost];
+    return channel;
   }
 }
 

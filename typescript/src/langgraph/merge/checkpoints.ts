@@ -32,7 +32,8 @@ export async function writeState(saver: RejoinSaver, ancestry: Ancestry, given: 
   const values = ancestry.stored(head.id);
   const written = new Set(parents.flatMap((at) => Object.keys(ancestry.records.get(at)!.checkpoint.channel_versions)));
   const changed = head.nodes.length && !keepsTasks ? Object.keys(values).filter((name) => !state.has(name)) : [];
-  for (const trigger of changed) delete values[trigger];
+  changed.push(...Object.keys(values).filter((name) => state.get(name)?.isAvailable() === false));
+  for (const cleared of changed) delete values[cleared];
   for (const [name, channel] of state) {
     if (!written.has(name) || !channel.isAvailable()) continue;
     // The history of a delta channel follows only one parent.

@@ -34,10 +34,7 @@ export class Branch {
 
   constructor(ancestry: Ancestry, channel: string, value: unknown, steps: Stored[]) {
     this.messages = byId(value);
-    for (const step of steps.filter((each) => ancestry.changes(each, channel))) {
-      const before = byId(ancestry.values(step.parents[0])[channel]);
-      const after = byId(ancestry.values(step.id)[channel]);
-      const substitutes = substitutesOf(before, after, ancestry.isSingleStep(step));
+    for (const [before, after, substitutes] of changes(ancestry, channel, steps)) {
       const areInserted = substitutes.some((id) => isSummaryOrCopy(after.get(id)!, [...before.values()]));
       for (const id of substitutes) this.substitutes.add(id);
       for (const id of [...newIds(before, after)[0], ...(areInserted ? substitutes : [])]) this.inserted.add(id);
@@ -64,13 +61,14 @@ export class Branch {
 /**
  * Returns the merged list, and the messages of `other` that lost a conflict. A message stays unless a branch that has
  * seen it removed it. If both branches have summarized shared messages, only the winner's summary stays, and the
- * other's own messages are restored.
+ * other's own messages are restored. If the winner `isWaiting`, its last turn stays where it is.
  */
 export function joinMessages(
   bases: unknown[],
   winner: Branch,
   other: Branch,
   isWinnerFirst: boolean,
+  isWaiting: boolean,
 ): [BaseMessage[], BaseMessage[]] {
   const versions = bases.map(byId);
   const base = new Map(versions.flatMap((version) => [...version]));
@@ -92,7 +90,33 @@ export function joinMessages(
     [...branch.messages.keys()].filter((id) => rival.messages.has(id) || !(base.has(id) || rival.added.has(id))),
   ];
   const [ours, theirs] = [survivors(winner, other), survivors(other, winner)];
-  return [(isWinnerFirst ? ordered(ours, theirs) : ordered(theirs, ours)).map((id) => chosen.get(id)!), lost];
+  const isPrompt = (id: string): boolean =>
+    ["human", "system"].includes(chosen.get(id)!.type) &&
+    ![winner, other].some(({ inserted, substitutes }) => inserted.has(id) || substitutes.has(id));
+  const running = new Set(isWaiting ? ours[1].slice(ours[1].findLastIndex(isPrompt) + 1) : []);
+  const order = isWinnerFirst ? ordered(ours, theirs) : ordered(theirs, ours);
+  return [inTurns(order, [winner.messages, other.messages], isPrompt, running).map((id) => chosen.get(id)!), lost];
+}
+
+/** Applies the steps to `base`, except for summaries, which may contain replaced messages. */
+export function replayedMessages(
+  ancestry: Ancestry,
+  channel: string,
+  steps: Stored[],
+  base: unknown,
+  current: unknown,
+): BaseMessage[] {
+  const messages = byId(base);
+  for (const [before, after, substitutes] of changes(ancestry, channel, steps)) {
+    for (const [id, message] of after) {
+      const isEdited = messages.has(id) && !same(message, before.get(id));
+      if (isEdited || !(before.has(id) || substitutes.includes(id))) messages.set(id, message);
+    }
+    if (!substitutes.length) for (const id of before.keys()) if (!after.has(id)) messages.delete(id);
+  }
+  const shown = byId(current);
+  const order = [...messages.keys()].every((id) => shown.has(id)) ? shown : messages;
+  return [...order.keys()].flatMap((id) => messages.get(id) ?? []);
 }
 
 /** Applies a subgraph's additions and removals to the `current` messages of its caller. */
@@ -102,6 +126,29 @@ export function rebased(own: ById, inherited: Set<string>, current: ById): BaseM
   const shared = [...current.keys()].filter((id) => own.has(id) || !inherited.has(id));
   const added = ids.filter((id) => !inherited.has(id));
   return [...new Set([...leading, ...shared, ...added])].map((id) => own.get(id) ?? current.get(id)!);
+}
+
+/** Yields the messages before and after each step, and the substitutes that it has added. */
+function* changes(ancestry: Ancestry, channel: string, steps: Stored[]): Generator<[ById, ById, string[]]> {
+  for (const step of steps.filter((each) => ancestry.changes(each, channel))) {
+    const before = byId(ancestry.values(step.parents[0])[channel]);
+    const after = byId(ancestry.values(step.id)[channel]);
+    yield [before, after, substitutesOf(before, after, ancestry.isSingleStep(step))];
+  }
+}
+
+/** Moves each message to the earliest turn that it belongs to on any branch. */
+function inTurns(order: string[], branches: ById[], isPrompt: (id: string) => boolean, fixed: Set<string>): string[] {
+  const positions = new Map(order.map((id, index) => [id, index]));
+  const turns = new Map<string, number>();
+  for (const ids of [order, ...branches.map((messages) => [...messages.keys()])]) {
+    let turn = ids === order ? -1 : order.length;
+    for (const id of ids) {
+      if (isPrompt(id)) turn = positions.get(id) ?? order.length;
+      if (ids === order || !fixed.has(id)) turns.set(id, Math.min(turns.get(id) ?? turn, turn));
+    }
+  }
+  return order.toSorted((a, b) => turns.get(a)! - turns.get(b)!);
 }
 
 type Side = [Branch, string[]];

@@ -3,14 +3,14 @@ import type { RunnableConfig } from "@langchain/core/runnables";
 import { same } from "../../equality.js";
 import { configOf, originOf } from "../threads/layout.js";
 import type { Ancestry } from "./ancestry.js";
-import { hasReducer, joinChannel } from "./channels.js";
 import { type State, writeState } from "./checkpoints.js";
-import { type Graph, saverOf, stateChannels, valueOf } from "./graph.js";
+import { Edits } from "./edits.js";
+import { type Graph, saverOf, valueOf } from "./graph.js";
 import { byId, hasUniqueIds, rebased } from "./messages.js";
 import { openInterrupts, type Pending, pendingAt } from "./pending.js";
 import type { Merged } from "./report.js";
+import { stateAt, States } from "./states.js";
 import { answeredBy, isConversation, Results, textField } from "./tool-calls.js";
-import { NotReplayable } from "./updates.js";
 
 /** Adds its findings to `report`. `graph` is undefined if LangGraph cannot discover the subgraph. */
 export class Namespace {
@@ -36,7 +36,10 @@ export class Namespace {
     const continued = ancestry.continued(ancestry.upTo(ids));
     const ends = await Promise.all(ids.map((at) => pendingAt(this.root, ancestry, at)));
     const origins = ids.map(originOf);
-    const current = ends.filter(({ id }, at) => !continued.has(originOf(id)) && origins.indexOf(originOf(id)) === at);
+    const states = new States(this.graph, ancestry, ids, this.lose.bind(this));
+    const current = ends
+      .filter(({ id }, at) => !continued.has(originOf(id)) && origins.indexOf(originOf(id)) === at)
+      .filter(({ id }) => !states.replaced.ids.has(id));
     // A branch cannot continue if another branch has answered one of its calls.
     const canContinue = ({ nodes, calls }: Pending): boolean =>
       nodes.length + calls.length > 0 && !calls.some((call) => results.of(call).length);
@@ -44,7 +47,7 @@ export class Namespace {
       4 * +isPreferred(end) + 2 * +!!end.interrupts.length + +!!end.nodes.length;
     this.waiting = current.filter((end) => canContinue(end) && mayWait(end)).sort((a, b) => priority(b) - priority(a));
     const head = this.waiting[0] ?? current[0] ?? ends[0]!;
-    const state = this.#joined([head.id, ...ids.filter((at) => at !== head.id)]);
+    const state = states.joined([head.id, ...ids.filter((at) => at !== head.id)], this.waiting.length > 0);
     this.#pair(state, results, this.waiting.length ? ancestry.values(head.id) : {});
     const keepsTasks = this.waiting.length > 0 && head.nodes.length > 0;
     const merged = await writeState(saverOf(this.root), ancestry, { parents: ids, state, head, keepsTasks });
@@ -61,7 +64,7 @@ export class Namespace {
   async closeCalls(at: string, answered: Set<unknown>, createsRight: boolean): Promise<void> {
     const head = await pendingAt(this.root, this.ancestry, at);
     if (!head.nodes.length || head.calls.some((call) => answered.has(call.id))) return;
-    const state = this.#state(at);
+    const state = stateAt(this.graph, this.ancestry, at);
     if (!this.#pair(state, new Results(this.ancestry, [at], []), {})) return;
     await writeState(saverOf(this.root), this.ancestry, {
       parents: [at],
@@ -80,7 +83,7 @@ export class Namespace {
     const family = [...caller.records.keys()].filter(
       (id) => originOf(id) === originOf(callerHead) && id !== callerHead,
     );
-    const state = this.#state(at);
+    const state = stateAt(this.graph, this.ancestry, at);
     let hasChanged = false;
     for (const [name, channel] of state) {
       const value = valueOf(channel);
@@ -103,11 +106,12 @@ export class Namespace {
     const { ancestry } = this;
     const history = ancestry.upTo(ends);
     const continued = ancestry.continued(history);
+    const replaced = new Edits(this.graph, ancestry).replaced(ends).ids;
     return [...history]
       .reverse()
       .map((at) => ancestry.records.get(at)?.parents ?? [])
       .flatMap((parents) => (parents.length > 1 ? parents : []))
-      .filter((at) => ancestry.records.has(at) && !continued.has(originOf(at)))
+      .filter((at) => ancestry.records.has(at) && !continued.has(originOf(at)) && !replaced.has(at))
       .find((at) => openInterrupts(ancestry.pendingWrites(at)).some((id) => interrupts.includes(id)));
   }
 
@@ -147,46 +151,6 @@ export class Namespace {
 
   config(at: string): RunnableConfig {
     return configOf(this.ancestry.thread, this.ancestry.namespace, at);
-  }
-
-  #state(at: string): State {
-    return new Map(
-      (this.graph ? stateChannels(this.graph) : []).map((name) => [name, this.ancestry.channels(at)[name]!]),
-    );
-  }
-
-  /** The first checkpoint wins conflicts. */
-  #joined(ids: string[]): State {
-    const state = this.#state(ids[0]!);
-    for (let count = 1; count < ids.length; count++) this.#joinBranch(state, ids.slice(0, count), ids[count]!);
-    return state;
-  }
-
-  #joinBranch(state: State, joined: string[], end: string): void {
-    const { ancestry } = this;
-    const [ours, theirs] = [ancestry.upTo(joined), ancestry.upTo([end])];
-    const ourSteps = ancestry.steps([...ours].filter((at) => !theirs.has(at)));
-    const theirSteps = ancestry.steps([...theirs].filter((at) => !ours.has(at)));
-    const isWaiting = this.waiting.length > 0;
-    for (const [name, other] of this.#state(end)) {
-      const channel = state.get(name)!;
-      const isEqual = same(valueOf(channel), valueOf(other));
-      if (isEqual && (!hasReducer(channel) || !ourSteps || !theirSteps)) continue;
-      try {
-        if (!ourSteps || !theirSteps) throw new NotReplayable("checkpoints since the fork have been deleted");
-        if (isWaiting && theirs.has(joined[0]!) && !hasReducer(channel) && channel.isAvailable()) {
-          throw new NotReplayable("a resumed branch keeps the value that it paused with");
-        }
-        const winner = { channel, ancestors: ours, steps: ourSteps };
-        const loser = { channel: other, ancestors: theirs, steps: theirSteps };
-        const [merged, lost] = joinChannel(ancestry, name, winner, loser, isWaiting);
-        state.set(name, merged);
-        if (lost.length) this.lose(name, lost, "both branches summarized or edited these messages", end);
-      } catch (error) {
-        if (!(error instanceof NotReplayable)) throw error;
-        this.lose(name, valueOf(other), error.message, end);
-      }
-    }
   }
 
   /** Repairs the conversations in `state`, and returns whether any has changed. */

@@ -152,9 +152,10 @@ export class Results {
       if (calls.some((call) => call.key === pending?.key)) continue;
       paired.push(message);
       for (const call of calls.sort((a, b) => position(a) - position(b))) {
-        const candidates = [...(answers.get(call.key)?.messages ?? []), ...this.of(call).map((each) => each.message)];
+        const shown = answers.get(call.key)?.messages ?? [];
+        const candidates = [...shown, ...this.of(call).map((each) => each.message)];
         answers.delete(call.key);
-        candidates.sort((a, b) => compareText(rankOf(a), rankOf(b)));
+        candidates.sort((a, b) => compareText(rankOf(a, shown), rankOf(b, shown)));
         paired.push(...(candidates.length ? candidates.slice(0, 1) : placeholders(message, call)));
       }
     }
@@ -196,9 +197,10 @@ function ownerKey(channel: string, message: unknown): string {
   return JSON.stringify([channel, textField(message, "id")]);
 }
 
-/** Prefers a success to an error, and both to a placeholder. All merges choose the same result. */
-function rankOf(result: unknown): string {
-  return `${+isPlaceholder(result)}${+(field(result, "status") === "error")}${textField(result, "id") ?? "\uffff"}`;
+/** Prefers a success to an error, and both to a placeholder. The ID breaks ties alike in concurrent merges. */
+function rankOf(result: unknown, shown: unknown[]): string {
+  const flaws = [isPlaceholder(result), field(result, "status") === "error", !shown.includes(result)];
+  return `${flaws.map(Number).join("")}${textField(result, "id") ?? "\uffff"}`;
 }
 
 /** The ID is deterministic, so concurrent merges produce the same message. */

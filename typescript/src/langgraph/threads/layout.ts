@@ -29,6 +29,8 @@ export interface Stored {
   rank: string;
   /** A merge has several. */
   parents: string[];
+  /** The IDs of the ends that time travel has left, if the checkpoint is its first. */
+  left?: string[];
   /** Identifies one saver object. */
   writer: string;
   /** The writer and task of other savers' entries that the parent had when this checkpoint was written. */

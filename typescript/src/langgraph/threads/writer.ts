@@ -21,6 +21,8 @@ export interface NewCheckpoint {
   metadata: object;
   /** The channels that have a new version. */
   changed: string[];
+  /** The keys of the ends that time travel leaves. */
+  left?: string[];
   /** The keys of ends that the checkpoint replaces in addition to its parents. */
   abandoned?: string[];
   createsRight: boolean;
@@ -95,11 +97,13 @@ export class Writer {
       for (const [name, parts] of [...newParts, ...(await Promise.all(lacking.map(split)))]) {
         refs.set(name, named(parts, nameOf));
       }
+      const left = (given.left ?? []).filter((key) => key !== parentKey).map((key) => partsOf(key)[1]);
       const record: Stored = {
         namespace,
         id,
         rank: rankAfter(parent.rank, id),
         parents,
+        ...(left.length > 0 && { left }),
         writer: this.name,
         saw: parent.entries.filter(([writer]) => writer !== this.name),
         checkpoint,
