@@ -70,6 +70,7 @@ nav:
       - how-to/python.md
       - how-to/python-remote.md
       - how-to/langgraph.md
+      - how-to/production.md
       - how-to/testing-agents.md
       - how-to/typescript.md
       - how-to/http.md
