@@ -9,6 +9,7 @@ from langgraph.checkpoint.base import Checkpoint
 from rejoin import Steps
 from rejoin.langgraph._threads.layout import LEFT_ENDS, Paths, Record, key_of, parts_of
 from rejoin.langgraph._threads.reading import Reader
+from rejoin.langgraph._threads.values import Cell
 
 _CHECKPOINTS_PER_READ = 32
 
@@ -21,7 +22,8 @@ class Travel(NamedTuple):
         """The end, if it has nothing that the travel keeps. A merge sorts out all other cases."""
         if len(self.ends) != 1:
             return []
-        (key,), cells = self.ends, {}
+        (key,) = self.ends
+        cells: dict[str, Cell] = {}
         namespace = parts_of(key)[0]
         while True:
             if key not in cells:  # its ancestors are mostly those with the ids before
