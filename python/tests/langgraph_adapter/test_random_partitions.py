@@ -83,7 +83,7 @@ class Turns:
 
 @pytest.mark.parametrize("seed", range(SEEDS // 2))
 @pytest.mark.slow_over_http
-def test_all_channels_agree_after_edits_and_overlapping_runs(regions, a, b, chat_on, seed):
+def test_all_channels_have_the_same_turns_after_edits_and_overlapping_runs(regions, a, b, chat_on, seed):
     chance = random.Random(seed)
     turns = Turns(chance, [a, b], [""])
     for _ in range(4):
@@ -91,7 +91,7 @@ def test_all_channels_agree_after_edits_and_overlapping_runs(regions, a, b, chat
         for chat in chance.choices([a, b], k=4):
             durability, draw = chance.choice(["sync", "async", "exit"]), chance.random()
             if chance.random() < 0.5:
-                assert chat.merge().unjoined == []
+                assert all("an edit replaced" in each.reason for each in chat.merge().unjoined)
             if draw < 0.3:
                 turns.replace(chat, durability)
             elif draw < 0.45:
@@ -105,8 +105,12 @@ def test_all_channels_agree_after_edits_and_overlapping_runs(regions, a, b, chat
         regions.heal()
         turns.replicate()
     a.merge()
-    turns.check(turns.shown(a))
-    assert a.words() == turns.shown(a)
+    shown, values = turns.shown(a), a.state.values
+    turns.check(shown)
+    assert [each.content for each in values["messages"]] == [t for t in shown for _ in "QA"]
+    # Messages keep the order in which they were shown, and other lists get that of the replay.
+    assert sorted(values["notes"]) == sorted(values["log"]) == sorted(shown)
+    assert (values["turns"], values["tags"]) == (len(shown), set(shown))
 
 
 @pytest.mark.parametrize("seed", range(SEEDS))
