@@ -197,3 +197,22 @@ def test_messages_that_are_sent_during_a_turn_follow_it(agents, nested, sent_aft
     agent.say("last")
     first = ["first look then look", "call look", "seen", "call look", "seen", "ok"]
     assert agent.transcript() == [*first, *later, "last", "ok"]
+
+
+def test_overlapping_turns_stay_whole_when_an_earlier_message_is_edited(regions, agents):
+    a, b = agents()
+    auto_merge(b.graph)
+    a.say("1")
+    start = before(a, "900")
+    partition(regions)
+    a.graph.invoke({"messages": ["90"]}, start)
+    steps = b.graph.stream({"messages": ["2 look"]}, b.config, durability="sync")
+    next(steps)
+    next(steps)  # the model has made its call, and its checkpoint is stored
+    b.say("3")
+    assert list(steps)
+    b.say("4")
+    regions.heal()
+    a.merge()
+    turns = ["2 look", "call look", "seen", "ok", "3", "ok", "4", "ok"]
+    assert a.transcript() == ["1", "ok", "90", "ok", *turns]

@@ -111,7 +111,10 @@ def join_messages(
 def replayed_messages(
     ancestry: Ancestry, name: str, steps: Iterable[Record], base: Any, current: Any
 ) -> list[BaseMessage]:
-    """Applies the steps to `base`, except for summaries, which may contain replaced messages."""
+    """Applies the steps to `base`, except for summaries, which may contain replaced messages.
+
+    The messages that are in `current` keep their order.
+    """
     messages = by_id(base)
     for before, after, substitutes in _changes(ancestry, name, steps):
         for key, each in after.items():
@@ -121,8 +124,9 @@ def replayed_messages(
         for key in () if substitutes else before.keys() - after.keys():
             messages.pop(key, None)
     shown = by_id(current)
-    order = shown if messages.keys() <= shown.keys() else messages
-    return [messages[key] for key in order if key in messages]
+    order = [key for key in shown if key in messages]
+    _insert(order, list(messages), messages.keys() - shown.keys())
+    return [messages[key] for key in order]
 
 
 def rebased(own: ById, inherited: Collection[str], current: ById) -> list[BaseMessage]:
@@ -165,11 +169,17 @@ def _ordered(first: tuple[Branch, list[str]], second: tuple[Branch, list[str]]) 
     appended = sorted(second[1], key=lambda key: steps.get(key, -1))
     order = list(dict.fromkeys(first[1] + appended))
     for branch, keys in first, second:
-        for index, key in enumerate(keys):
-            if key in branch.inserted:
-                order.remove(key)
-                order.insert(order.index(keys[index - 1]) + 1 if index else 0, key)
+        _insert(order, keys, branch.inserted)
     return order
+
+
+def _insert(order: list[str], keys: list[str], selected: Collection[str]) -> None:
+    """Places each selected key after the one that precedes it in `keys`."""
+    for index, key in enumerate(keys):
+        if key in selected:
+            if key in order:
+                order.remove(key)
+            order.insert(order.index(keys[index - 1]) + 1 if index else 0, key)
 
 
 def _inserted(before: ById, after: ById) -> tuple[list[str], list[str]]:

@@ -98,7 +98,10 @@ export function joinMessages(
   return [inTurns(order, [winner.messages, other.messages], isPrompt, running).map((id) => chosen.get(id)!), lost];
 }
 
-/** Applies the steps to `base`, except for summaries, which may contain replaced messages. */
+/**
+ * Applies the steps to `base`, except for summaries, which may contain replaced messages. The messages that are in
+ * `current` keep their order.
+ */
 export function replayedMessages(
   ancestry: Ancestry,
   channel: string,
@@ -115,8 +118,9 @@ export function replayedMessages(
     if (!substitutes.length) for (const id of before.keys()) if (!after.has(id)) messages.delete(id);
   }
   const shown = byId(current);
-  const order = [...messages.keys()].every((id) => shown.has(id)) ? shown : messages;
-  return [...order.keys()].flatMap((id) => messages.get(id) ?? []);
+  const order = [...shown.keys()].filter((id) => messages.has(id));
+  insert(order, [...messages.keys()], (id) => !shown.has(id));
+  return order.map((id) => messages.get(id)!);
 }
 
 /** Applies a subgraph's additions and removals to the `current` messages of its caller. */
@@ -157,14 +161,17 @@ type Side = [Branch, string[]];
 function ordered(first: Side, second: Side): string[] {
   const position = (id: string): number => second[0].positions.get(id) ?? -1;
   const order = [...new Set([...first[1], ...second[1].toSorted((a, b) => position(a) - position(b))])];
-  for (const [branch, ids] of [first, second]) {
-    ids.forEach((id, index) => {
-      if (!branch.inserted.has(id)) return;
-      order.splice(order.indexOf(id), 1);
-      order.splice(index ? order.indexOf(ids[index - 1]!) + 1 : 0, 0, id);
-    });
-  }
+  for (const [branch, ids] of [first, second]) insert(order, ids, (id) => branch.inserted.has(id));
   return order;
+}
+
+/** Places each selected ID after the one that precedes it in `ids`. */
+function insert(order: string[], ids: string[], isSelected: (id: string) => boolean): void {
+  ids.forEach((id, index) => {
+    if (!isSelected(id)) return;
+    if (order.includes(id)) order.splice(order.indexOf(id), 1);
+    order.splice(index ? order.indexOf(ids[index - 1]!) + 1 : 0, 0, id);
+  });
 }
 
 /** The new messages before and after the last message that a step has kept. */
