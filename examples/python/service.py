@@ -76,7 +76,7 @@ async def run_turn(graph: Any, config: Any, message: HumanMessage) -> None:
     prompts = [m.id for m in state.values.get("messages", []) if m.type == "human"]
     if message.id not in prompts:  # the turn has not begun
         await graph.ainvoke({"messages": [message]}, config, durability="sync")
-    elif message.id == prompts[-1] and state.next and not state.interrupts:  # it stopped midway
+    elif message.id == prompts[-1] and state.tasks and not state.interrupts:  # it stopped midway
         if set(state.next) <= REPEATABLE:
             await graph.checkpointer.atake_over(config)
         await graph.ainvoke(None, config, durability="sync")

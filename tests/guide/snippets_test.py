@@ -11,7 +11,7 @@ A fenced block is taken by its language:
   bash, ts, nginx, haproxy   are run by tests/server/test_page.py
   bash    in how-to/redis.md is run by tests/redis/test_redis_page.py
   bash, yaml   in how-to/kubernetes.md are run by tests/kubernetes/test_pages.py
-  nginx   in how-to/production.md is run by test_production.py
+  bash, nginx   in how-to/production.md are run by test_production.py
 The tutorials in docs/getting-started are played by test_tutorials.py instead.
 A line `<!-- not run: REASON -->` before a block leaves it out.
 """

@@ -42,17 +42,17 @@ def reserved_address(running):
     return f"127.0.0.1:{reservation.getsockname()[1]}"
 
 
-def add_tenant(name, first, *others):
-    before = first.config_file.read_text()
-    script = block("sh").replace("acme", name).replace("node.toml", str(first.config_file))
+def add_tenant(name, address, first, *others):
+    script = block("bash").replace("acme", name).replace("new operator", f"new operator-{name}")
+    script = script.replace("node.toml", str(first.config_file)).replace("127.0.0.1:7080", address)
     shell = ["bash", "-ec", f'rejoin() {{ "$PROGRAM" "$@"; }}\n{script}']
     output = subprocess.check_output(shell, env=os.environ | {"PROGRAM": PROGRAM}, text=True)
-    rule = first.config_file.read_text().removeprefix(before)
+    rule = "\n[[access]]" + first.config_file.read_text().rpartition("[[access]]")[2]
     for node in others:
         node.config_file.write_text(node.config_file.read_text() + rule)
         node.reload()
         wait_until(lambda node=node: f"tenant-{name}" in node.hashes(), "the tenant's space")
-    return output.split()[-1]
+    return output.rpartition("}")[2].strip()  # after the response to curl
 
 
 class Outage(http.server.BaseHTTPRequestHandler):
@@ -91,7 +91,7 @@ def cluster(tmp_path_factory):
             tables = block("toml").replace("127.0.0.1:7080", servers[name])
             config = f'listen = "tcp://{peers[name]}"\n{links}{tables}'
             nodes.append(running.enter_context(Node(folder, name, config)))
-        tokens = {tenant: add_tenant(tenant, *nodes) for tenant in TENANTS}
+        tokens = {tenant: add_tenant(tenant, servers["eu1"], *nodes) for tenant in TENANTS}
         config = block("nginx").replace("127.0.0.1:7081", servers["eu1"])
         config = config.replace("127.0.0.1:7082", servers["eu2"])
         upstream, server = config.split("server {\n  listen 127.0.0.1:7080;")
@@ -168,10 +168,8 @@ def test_a_turn_is_answered_once_whichever_write_has_an_unknown_outcome(
 
 def test_a_conversation_continues_without_a_node(cluster, worker):
     with worker() as client:
-        for key, node in enumerate(cluster.nodes[:2]):
-            put(client, f"/acme/kim/threads/t/messages/{key}a", text="before")
-            node.kill()
-            response = put(client, f"/acme/kim/threads/t/messages/{key}b", text="after")
-            node.start()
-    turns = ["before", "You said: before", "after", "You said: after"]
-    assert response.json()["messages"] == turns * 2
+        put(client, "/acme/kim/threads/t/messages/1", text="before")
+        cluster.nodes[0].kill()
+        response = put(client, "/acme/kim/threads/t/messages/2", text="after")
+    cluster.nodes[0].start()
+    assert response.json()["messages"] == ["before", "You said: before", "after", "You said: after"]

@@ -83,7 +83,9 @@ class Turns:
 
 @pytest.mark.parametrize("seed", range(SEEDS // 2))
 @pytest.mark.slow_over_http
-def test_all_channels_have_the_same_turns_after_edits_and_overlapping_runs(regions, a, b, chat_on, seed):
+def test_all_channels_have_the_same_turns_after_edits_and_overlapping_runs(
+    regions, a, b, chat_on, seed
+):
     chance = random.Random(seed)
     turns = Turns(chance, [a, b], [""])
     for _ in range(4):
