@@ -129,12 +129,12 @@ def test_a_tenant_has_only_its_own_threads(cluster, worker):
         for thread in "first", "second":
             response = put(client, f"/acme/ada/threads/{thread}/messages/1", text="Hi")
             assert response.json()["messages"] == ["Hi", "You said: Hi"]
-        assert client.get("/acme/ada/threads").json()["threads"] == ["second", "first"]
+        wait_until(lambda: client.get("/acme/ada/threads").json()["threads"] == ["second", "first"])
         for other in "/globex/ada/threads", "/acme/bob/threads":
             assert client.get(other).json()["threads"] == []
-    with rejoin.connect(cluster.us, token=cluster.tokens["globex"]) as node:  # noqa: SIM117
-        with pytest.raises(rejoin.Forbidden):
-            node.space("tenant-acme")["tenant"].value()
+    other = rejoin.connect(cluster.us, token=cluster.tokens["globex"])
+    with other, pytest.raises(rejoin.Forbidden):
+        other.space("tenant-acme").value()
 
 
 def test_an_approval_takes_effect_once_in_any_region(cluster, worker, caplog):
