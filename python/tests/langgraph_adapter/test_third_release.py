@@ -179,3 +179,13 @@ def test_threads_of_the_old_release_are_listed(old, new):
     assert threads("bob") == ["two"]
     old("saver.prune(['one'])")
     assert checkpoints(topic="tea") == 1
+
+
+def test_the_old_release_continues_an_edited_thread(old, new):
+    new.say("edit", "hello")
+    (start,) = new.saver.ends(new.thread("edit"))
+    new.say("edit", "900")
+    new.graph.invoke({"messages": ["90"]}, start)
+    old("say('edit', 'thanks')")
+    messages = new.graph.get_state(new.thread("edit")).values["messages"]
+    assert [each.content for each in messages[::2]] == ["hello", "90", "thanks"]
