@@ -88,7 +88,8 @@ def cluster(tmp_path_factory):
         nodes = []
         for name in names:
             links = "".join(f'peers.{n} = "tcp://{at}"\n' for n, at in peers.items() if n != name)
-            tables = block("toml").replace("127.0.0.1:7080", servers[name])
+            tables = block("toml").removeprefix('directory = "data"')
+            tables = tables.replace("127.0.0.1:7080", servers[name])
             config = f'listen = "tcp://{peers[name]}"\n{links}{tables}'
             nodes.append(running.enter_context(Node(folder, name, config)))
         tokens = {tenant: add_tenant(tenant, servers["eu1"], *nodes) for tenant in TENANTS}
