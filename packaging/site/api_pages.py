@@ -14,8 +14,8 @@ HEADER_FOLDERS = [ROOT / "crdt/include/rejoin", ROOT / "node/include/rejoin"]
 APPLICATION_API = "## Application API\n\nEverything that `<rejoin/api.h>` includes."
 OTHER_HEADERS = """## Other headers
 
-These are for further features, and for programs that host the kernel, the protocol or the simulator.
-`<rejoin/rejoin.h>` includes the application API, history, attachments and `Document`."""
+These are for further features, and for programs that host the kernel, the protocol or the
+simulator. `<rejoin/rejoin.h>` includes the application API, history, attachments and `Document`."""
 CPP_SECTIONS = {
     "api": "Nodes, spaces and transactions",
     "rejoin_c": "C API",

@@ -74,7 +74,9 @@ def test_it_exports_the_functions_of_its_header_and_nothing_else(installed):
 
 def test_an_embedded_node_replicates_and_restarts(library, tmp_path):
     with Node(tmp_path, "peer", SPACE) as peer:
-        config = f'directory = "{tmp_path}/embedded"\n[peers]\npeer = "{peer.ask("status")["listen"]}"\n'
+        config = (
+            f'directory = "{tmp_path}/embedded"\n[peers]\npeer = "{peer.ask("status")["listen"]}"\n'
+        )
         node = library.open(config + SPACE)
         watch = library.watch(node, path="/remote")
         peer.ask("apply", space="s", ops=[put("/remote", "é")])
