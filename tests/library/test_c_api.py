@@ -4,6 +4,7 @@ import ctypes
 import json
 import os
 import shutil
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -74,9 +75,8 @@ def test_it_exports_the_functions_of_its_header_and_nothing_else(installed):
 
 def test_an_embedded_node_replicates_and_restarts(library, tmp_path):
     with Node(tmp_path, "peer", SPACE) as peer:
-        config = (
-            f'directory = "{tmp_path}/embedded"\n[peers]\npeer = "{peer.ask("status")["listen"]}"\n'
-        )
+        endpoint = peer.ask("status")["listen"]
+        config = f'directory = "{tmp_path}/embedded"\n[peers]\npeer = "{endpoint}"\n'
         node = library.open(config + SPACE)
         watch = library.watch(node, path="/remote")
         peer.ask("apply", space="s", ops=[put("/remote", "é")])
@@ -165,16 +165,21 @@ def test_the_c_example_builds_with_cmake(installed, tmp_path):
     assert installed.run("build/counter 2>/dev/null", cwd=tmp_path) == CHANGE
 
 
-@pytest.mark.skipif(not shutil.which("go"), reason="Go is not installed")
+def require_toolchain(command):
+    if subprocess.run(command, shell=True, capture_output=True).returncode:
+        pytest.skip(f"the toolchain is missing: `{command}` fails")
+
+
 def test_the_go_example(installed, tmp_path):
-    # Go's cache does not notice that pkg-config's answer has changed, but it does notice a new path.
+    require_toolchain("go version && gofmt </dev/null")
+    # Go's cache notices a new source path, but not a new answer from pkg-config.
     source = shutil.copytree(ROOT / "examples/go", tmp_path / "go")
     assert installed.run("gofmt -l . && go vet . && go build -o counter .", cwd=source) == ""
     assert installed.run("./counter 2>/dev/null", cwd=source) == "/counter:calls is 1\n"
 
 
-@pytest.mark.skipif(not shutil.which("cargo"), reason="Rust is not installed")
 def test_the_rust_example(installed, tmp_path):
+    require_toolchain("cargo --version")
     build = f"RUSTFLAGS='-D warnings' cargo build --offline --locked --target-dir {tmp_path}"
     installed.run(build, cwd=ROOT / "examples/rust")
     assert installed.run("debug/rejoin-counter 2>/dev/null", cwd=tmp_path) == CHANGE
