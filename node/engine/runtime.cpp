@@ -181,7 +181,7 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
 
 Status Runtime::read(const std::string& space, const std::function<void(const Document&)>& look) {
   const auto show = [&](const Core& core, const Document& document) {
-    const Holding lock(&core_);
+    const HeldResource lock(&core_);
     const ViewScope views(document.root());
     const CacheLookups::Lookup lookup(cache_lookups_, core);
     look(document);

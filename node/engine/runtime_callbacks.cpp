@@ -37,7 +37,7 @@ std::uint64_t Runtime::add_wait(const std::string& space, WaitCondition conditio
 Runtime::Cancel Runtime::async_wait(const std::string& space, WaitCondition condition,
                                     Waits::Done done) {
   auto guarded = [this, space, done = std::move(done)](bool holds) mutable {
-    const Holding lock(&core_);
+    const HeldResource lock(&core_);
     // The function is destroyed in here, because its destructor is the application's code too.
     if (const auto what = exception_from([&] { std::exchange(done, nullptr)(holds); })) {
       log_exception({CallbackThreads::Kind::wait, space}, *what);
@@ -55,7 +55,7 @@ Runtime::Cancel Runtime::wait_then(const std::string& space, const WaitCondition
     std::atomic<bool> holds = false;
   };
   const auto progress = std::make_shared<Progress>();
-  auto finish = [self = shared_from_this(), progress, space, condition, timeout,
+  auto finish = [self = shared_from_this(), progress, space = space, condition = condition, timeout,
                  done = std::move(done)] {
     self->waits_.remove(space, progress->id);
     Status outcome = progress->holds ? Status() : self->check(space, condition);

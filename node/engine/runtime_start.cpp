@@ -33,7 +33,7 @@ CoreOptions options_of_process(const NodeOptions& options) {
   if (options.overlay && !options.overlay->discover.empty() && !core.badge->settled) {
     core.badge->cluster = std::min(core.badge->cluster, founding_cluster_number(options));
   }
-  if (options.overlay && options.overlay->leaf) core.overlay->site_contact = site_contact(options);
+  if (core.overlay && core.overlay->leaf) core.overlay->site_contact = site_contact(options);
   std::random_device device;
   core.random_seed[0] = random_word(device);
   core.random_seed[1] = random_word(device);

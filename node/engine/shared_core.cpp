@@ -8,10 +8,10 @@ namespace {
 // Takes the lock of `core`, or aborts if the application's callbacks have formed a deadlock.
 template <class Lock>
 void acquire(Lock& lock, const SharedCore& core) {
-  if (!Holding::is_any_held()) return lock.lock();
+  if (!HeldResource::is_any_held()) return lock.lock();
   core.require_not_held();
   if (lock.try_lock()) return;
-  const Blocking blocking(&core);
+  const BlockedWait blocking(&core);
   REJOIN_REQUIRE(!blocking.is_deadlock(),
                  "callbacks of two nodes wait for each other; do not use another node inside a "
                  "callback of transact() or read()");
@@ -38,7 +38,7 @@ SharedCore::Reader SharedCore::read() const { return Reader(*this); }
 SharedCore::Mover SharedCore::move() { return Mover(*this); }
 
 void SharedCore::require_not_held() const {
-  REJOIN_REQUIRE(!Holding::is_held(this),
+  REJOIN_REQUIRE(!HeldResource::is_held(this),
                  "the callback passed to transact(), read() or async_wait() called the same node, "
                  "which would deadlock. Use the callback's argument, and call the node before or "
                  "after it.");

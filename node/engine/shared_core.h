@@ -70,8 +70,9 @@ class SharedCore {
   // For code that runs while its thread has the lock.
   const Core& locked() const { return core_; }
 
-  // The application's code runs under the lock only inside a `Holding` of this object. This aborts
-  // with a message if the calling thread is in such code, where taking the lock would deadlock.
+  // The application's code runs under the lock only inside a `HeldResource` of this object. This
+  // aborts with a message if the calling thread is in such code, where taking the lock would
+  // deadlock.
   void require_not_held() const;
 
  private:

@@ -31,10 +31,9 @@ class Upload {
   Upload(const Upload&) = delete;
   Upload& operator=(const Upload&) = delete;
 
-  Result<Uploaded> run(std::shared_ptr<CredentialSource> credentials,
+  Result<Uploaded> run(const std::shared_ptr<CredentialSource>& credentials,
                        const std::function<Result<PinnedFiles>()>& pin_files, bool full) {
-    auto repository =
-        Repository::open(options_.backup, options_.backup.url, hooks_, std::move(credentials));
+    auto repository = Repository::open(options_.backup, options_.backup.url, hooks_, credentials);
     if (!repository) return std::move(repository).error();
     const Folder folder(*repository, repository->prefix_of_node(options_.name));
     const auto listing = folder.list();
@@ -183,7 +182,7 @@ class Upload {
 
 }  // namespace
 
-Result<Uploaded> upload_with(std::shared_ptr<CredentialSource> credentials,
+Result<Uploaded> upload_with(const std::shared_ptr<CredentialSource>& credentials,
                              const NodeOptions& options,
                              const std::function<Result<PinnedFiles>()>& pin_files, bool full,
                              const TransferHooks& hooks) {
@@ -195,7 +194,7 @@ Result<Uploaded> upload_with(std::shared_ptr<CredentialSource> credentials,
     return make_error(ErrorCode::busy, "another backup is in progress; wait for it to finish");
   }
   if (!lock) return std::move(lock).error();
-  return Upload(options, hooks).run(std::move(credentials), pin_files, full);
+  return Upload(options, hooks).run(credentials, pin_files, full);
 }
 
 }  // namespace s3

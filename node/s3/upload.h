@@ -10,7 +10,7 @@
 namespace rejoin::node::s3 {
 
 // upload_backup() with credentials that outlast the upload.
-Result<Uploaded> upload_with(std::shared_ptr<CredentialSource> credentials,
+Result<Uploaded> upload_with(const std::shared_ptr<CredentialSource>& credentials,
                              const NodeOptions& options,
                              const std::function<Result<PinnedFiles>()>& pin_files, bool full,
                              const TransferHooks& hooks);

@@ -20,7 +20,7 @@ constexpr std::chrono::milliseconds linger_max{1000};
 }  // namespace
 
 void Node::drain(const std::function<bool()>& is_cancelled) {
-  const Holding in_use(this);
+  const HeldResource in_use(this);
   bool was_cancelled = false;
   const auto wait_until = [&](Deadline deadline, const std::function<bool()>& is_done) {
     while (!is_done()) {

@@ -100,7 +100,7 @@ Node::~Node() { release(); }
 
 void Node::release() {
   if (!runtime_) return;
-  REJOIN_REQUIRE(!Holding::is_held(this), "the callback of drain() destroyed the same node");
+  REJOIN_REQUIRE(!HeldResource::is_held(this), "the callback of drain() destroyed the same node");
   if (!runtime_.shared()->is_in_forked_child()) return stop();
   // The threads are the parent's, and so are the files and sockets. Leaking the servers also keeps
   // the runtime, which they share, from being destroyed.

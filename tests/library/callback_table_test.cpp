@@ -29,7 +29,7 @@ struct Stage {
     };
     options.spaces[0].history = true;
     node = std::make_unique<Node>(Node::open(options).value());
-    space = node->space("main").value();
+    space = std::make_unique<Space>(node->space("main").value());
     receipt = space
                   ->transact([](Transaction& transaction) -> Status {
                     REJOIN_TRY(transaction.root().bounded_counter("stock").increment(100));
@@ -53,7 +53,7 @@ struct Stage {
   Body on_reload;
   NodeOptions options;
   std::unique_ptr<Node> node;
-  std::optional<Space> space;
+  std::unique_ptr<Space> space;
   Receipt receipt;
   Subscription own, other_watch, other_wait, other_then;
   const Path stock = Path().child(Type::bounded_counter, "stock");

@@ -118,13 +118,13 @@ TEST_F(MisuseAborts, for_a_view_after_its_callback) {
                message);
 
   MapView root;
-  std::optional<agent::SessionView> session;
+  agent::SessionView session(root);
   space.read([&](const Snapshot& snapshot) {
     root = snapshot.root();
-    session.emplace(snapshot, "s1");
+    session = agent::SessionView(snapshot, "s1");
   });
   EXPECT_DEATH(root.children(), message);
-  EXPECT_DEATH(session->turns(), message);
+  EXPECT_DEATH(session.turns(), message);
   EXPECT_DEATH(std::thread([&] { root.exists(); }).join(), message);
 }
 

@@ -69,7 +69,7 @@ class CallbackThreads::State : public std::enable_shared_from_this<State> {
     if (callback->is_cancelled || callback->is_due) return true;
     if (time == Time()) {
       make_due(callback);
-    } else if (!callback->timer || time < (*callback->timer)->first) {
+    } else if (const auto timer = callback->timer; !timer || time < (*timer)->first) {
       clear_timer(*callback);
       callback->timer = timers_.emplace(time, callback);
     }
@@ -94,7 +94,7 @@ class CallbackThreads::State : public std::enable_shared_from_this<State> {
     clear_timer(callback);
     destroyed.swap(callback.run);
     if (callback.worker == nullptr) return;
-    const Blocking blocking(callback.worker);
+    const BlockedWait blocking(callback.worker);
     if (blocking.is_deadlock()) return;
     call_ended_.wait(lock, [&] { return callback.worker == nullptr; });
   }
@@ -108,7 +108,7 @@ class CallbackThreads::State : public std::enable_shared_from_this<State> {
     // NOLINTNEXTLINE(modernize-loop-convert): threads may start meanwhile
     for (std::size_t i = 0; i < workers_.size(); ++i) {
       CallbackWorker& worker = workers_[i];
-      const Blocking blocking(&worker);
+      const BlockedWait blocking(&worker);
       if (blocking.is_deadlock()) continue;
       call_ended_.wait(lock, [&] { return worker.has_exited; });
       std::thread thread = std::move(worker.thread);
@@ -232,7 +232,7 @@ class CallbackThreads::State : public std::enable_shared_from_this<State> {
     ensure_progress();
     lock.unlock();
 
-    const Holding holding(&worker);
+    const HeldResource holding(&worker);
     const std::optional<std::string> exception = run_with_signal_mask(worker, *callback, run);
 
     lock.lock();

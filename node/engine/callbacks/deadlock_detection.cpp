@@ -8,7 +8,7 @@
 namespace rejoin::node {
 namespace {
 
-thread_local constinit const Holding* innermost_holding = nullptr;
+thread_local constinit const HeldResource* innermost_holding = nullptr;
 
 // An edge leads from a resource to one that its holder waits for.
 struct WaitGraph {
@@ -27,7 +27,7 @@ bool leads_to_this_thread(const WaitGraph& graph, const void* resource) {
   for (std::vector<const void*> open{resource}; !open.empty();) {
     const void* const next = open.back();
     open.pop_back();
-    if (Holding::is_held(next)) return true;
+    if (HeldResource::is_held(next)) return true;
     for (auto edge = graph.edges.lower_bound({next, nullptr});
          edge != graph.edges.end() && edge->first == next; ++edge) {
       if (seen.insert(edge->second).second) open.push_back(edge->second);
@@ -38,36 +38,36 @@ bool leads_to_this_thread(const WaitGraph& graph, const void* resource) {
 
 }  // namespace
 
-Holding::Holding(const void* resource)
+HeldResource::HeldResource(const void* resource)
     : resource_(resource), outer_(std::exchange(innermost_holding, this)) {}
 
-Holding::~Holding() { innermost_holding = outer_; }
+HeldResource::~HeldResource() { innermost_holding = outer_; }
 
-bool Holding::is_held(const void* resource) {
-  for (const Holding* held = innermost_holding; held != nullptr; held = held->outer_) {
+bool HeldResource::is_held(const void* resource) {
+  for (const HeldResource* held = innermost_holding; held != nullptr; held = held->outer_) {
     if (held->resource_ == resource) return true;
   }
   return false;
 }
 
-bool Holding::is_any_held() { return innermost_holding != nullptr; }
+bool HeldResource::is_any_held() { return innermost_holding != nullptr; }
 
-Blocking::Blocking(const void* resource) : resource_(resource) {
+BlockedWait::BlockedWait(const void* resource) : resource_(resource) {
   if (innermost_holding == nullptr) return;
   WaitGraph& graph = wait_graph();
   const std::lock_guard guard(graph.mutex);
   is_deadlock_ = leads_to_this_thread(graph, resource);
   if (is_deadlock_) return;
-  for (const Holding* held = innermost_holding; held != nullptr; held = held->outer_) {
+  for (const HeldResource* held = innermost_holding; held != nullptr; held = held->outer_) {
     graph.edges.emplace(held->resource_, resource);
   }
 }
 
-Blocking::~Blocking() {
+BlockedWait::~BlockedWait() {
   if (innermost_holding == nullptr || is_deadlock_) return;
   WaitGraph& graph = wait_graph();
   const std::lock_guard guard(graph.mutex);
-  for (const Holding* held = innermost_holding; held != nullptr; held = held->outer_) {
+  for (const HeldResource* held = innermost_holding; held != nullptr; held = held->outer_) {
     graph.edges.erase(graph.edges.find({held->resource_, resource_}));
   }
 }

@@ -6,30 +6,30 @@
 namespace rejoin::node {
 
 // Declares that this thread runs the application's code while it holds `resource`.
-class Holding {
+class HeldResource {
  public:
-  explicit Holding(const void* resource);
-  ~Holding();
-  Holding(const Holding&) = delete;
-  Holding& operator=(const Holding&) = delete;
+  explicit HeldResource(const void* resource);
+  ~HeldResource();
+  HeldResource(const HeldResource&) = delete;
+  HeldResource& operator=(const HeldResource&) = delete;
 
   // Both are about the calling thread.
   static bool is_held(const void* resource);
   static bool is_any_held();
 
  private:
-  friend class Blocking;
+  friend class BlockedWait;
   const void* resource_;
-  const Holding* outer_;
+  const HeldResource* outer_;
 };
 
 // Declares that this thread is about to block until `resource` is released.
-class Blocking {
+class BlockedWait {
  public:
-  explicit Blocking(const void* resource);
-  ~Blocking();
-  Blocking(const Blocking&) = delete;
-  Blocking& operator=(const Blocking&) = delete;
+  explicit BlockedWait(const void* resource);
+  ~BlockedWait();
+  BlockedWait(const BlockedWait&) = delete;
+  BlockedWait& operator=(const BlockedWait&) = delete;
 
   // Whether the resource's holder waits for this thread, directly or through others. Only the last
   // thread of a cycle sees that, and it must then not block.

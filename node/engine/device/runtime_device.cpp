@@ -15,7 +15,7 @@ Result<Committed> Runtime::commit_for_caller(const SharedCore::Mover& core,
                       "once it has caught up; retry, or use another node",
                       space);
   }
-  const Holding lock(&core_);
+  const HeldResource lock(&core_);
   const CacheLookups::Lookup lookup(cache_lookups_, *core);
   Status room = memory_.check_room(*core);
   const auto commit = [&](const std::function<Status(Transaction&)>& change) {

@@ -76,7 +76,7 @@ void find_key_flaws(Runtime& runtime, std::vector<std::string>& out) {
   }
   for (const auto& [peer, trouble] : troubles.keys.peers) {
     if (troubles.missing.contains(peer)) {
-      out.push_back("no connection to " + peer + ": " + trouble);
+      out.emplace_back("no connection to ").append(peer).append(": ").append(trouble);
     }
   }
   const std::string missing =
@@ -86,7 +86,7 @@ void find_key_flaws(Runtime& runtime, std::vector<std::string>& out) {
     // A revoked device keeps trying, and must not make a hub unhealthy.
     const bool may_pass = refusal.may_pass || !runtime.options().devices.empty();
     if (refusal.last < long_ago || (may_pass && missing.empty())) continue;
-    out.push_back("refused a connection: " + reason + missing);
+    out.emplace_back("refused a connection: ").append(reason).append(missing);
   }
 }
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdint>
-#include <cstring>
+#include <system_error>
 
 namespace rejoin::node {
 
@@ -35,7 +35,7 @@ Result<std::string> read_socket_line(int socket, std::string& received,
     const ssize_t count = ::recv(socket, buffer, sizeof buffer, 0);
     if (count < 0 && errno == EINTR) continue;
     if (count < 0 && errno != ECONNRESET) {
-      return make_error(ErrorCode::io, std::strerror(errno));
+      return make_error(ErrorCode::io, std::generic_category().message(errno));
     }
     if (count <= 0) return make_error(ErrorCode::closed, "the node closed the admin connection");
     received.append(buffer, static_cast<std::size_t>(count));
