@@ -56,7 +56,7 @@ _log = logging.getLogger("rejoin.langgraph")
 
 # Time travel leaves a branch on purpose; a run that another has overtaken does not. `put` is told
 # the same in both cases, but only the traveller has asked for an old checkpoint by its id, and
-# LangGraph calls `put` in a copy of the context in which it did.
+# LangGraph calls `put` in a copy of the context in which it did. Runs use their `RunState` instead.
 _travel: ContextVar[tuple[object, Travel] | None] = ContextVar("travel", default=None)  # by place
 _REPLAYING = "__pregel_replay_state"  # in the config of a subgraph whose parent has travelled
 
@@ -283,10 +283,16 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         record, entries, ends, known = found
         if run and not run.last:
             run.note(known, record.id)
+        travel = Travel(record.rank, ends) if checkpoint_id and record.key not in ends else None
         here = self._name, (thread, namespace, record.id)
-        if checkpoint_id and record.key not in ends:
-            _travel.set((here, Travel(record.rank, ends)))
-        elif (noted := _travel.get()) and noted[0] == here:  # an earlier read was not a run's
+        if run := run_state.run_of(config, thread):
+            # A run loads its root checkpoint once, and that of a subgraph for each attempt.
+            if namespace or record.key not in run.loaded:
+                run.loaded[record.key] = [[entry.writer, entry.task] for entry in entries]
+                run.travels[record.key] = travel
+        elif travel:
+            _travel.set((here, travel))
+        elif (noted := _travel.get()) and noted[0] == here:  # an earlier read wrote nothing
             _travel.set(None)
         if len(ends) > 1 and not checkpoint_id and not namespace and not known.was_warned_of:
             _log.warning(
@@ -310,12 +316,17 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         if gate := self._gate:
             gate.enter()
             gate.has_checkpoint |= not namespace
+        if run := run_state.run_of(config, thread):
+            travel = run.travels.get(key_of(namespace, parent or ""))
+        else:
+            noted = _travel.get()
+            travel = noted[1] if noted and noted[0] == (self._name, place) else None
         left: builtins.list[str] = []
         abandoned = left
         if namespace and config["configurable"].get(_REPLAYING):
             left = abandoned = (yield from self._end_keys(thread, namespace))[:1]
-        elif (noted := _travel.get()) and noted[0] == (self._name, place):
-            left, abandoned = noted[1].ends, (yield from noted[1].abandoned(self._reader, thread))
+        elif travel:
+            left, abandoned = travel.ends, (yield from travel.abandoned(self._reader, thread))
         write = self._writer.put(
             thread,
             namespace,
@@ -325,7 +336,7 @@ class RejoinSaver(BaseCheckpointSaver[str]):
             new_versions,
             abandoned,
             needs_parent=False,
-            run=run_state.run_of(config, thread),
+            run=run,
         )
         yield from gate.after_held(write) if gate else write
         return config_of(config["configurable"]["thread_id"], namespace, checkpoint["id"])

@@ -12,7 +12,7 @@ from itertools import islice
 import pytest
 from langchain_core.messages import HumanMessage
 
-from rejoin.langgraph import RejoinSaver, ResumeRefused, auto_merge
+from rejoin.langgraph import ResumeRefused, auto_merge
 
 PLANS = ["", "look", "pay", "pay", "pay pay look", "look then pay", "pay then pay", "delegate look"]
 
@@ -31,7 +31,7 @@ class Turns:
     def replicate(self):
         self.known = {each: set(self.said) for each in self.both}
 
-    def start(self, side, durability, at=None, text=None, graph=None):
+    def start(self, side, durability, at=None, text=None):
         """Returns the steps of a new turn."""
         text = text or f"turn{len(self.said)} {self.chance.choice(self.texts)}".strip()
         print(self.both.index(side), "says", text)
@@ -40,7 +40,7 @@ class Turns:
         self.known[side].add(text)
         turn = {"messages": [HumanMessage(text, id=text)]}
         config = {**(at or side.config), "metadata": {"turn": text}}
-        return (graph or side.graph).stream(turn, config, durability=durability, subgraphs=True)
+        return side.graph.stream(turn, config, durability=durability, subgraphs=True)
 
     def say(self, side, durability, at=None):
         list(self.start(side, durability, at))
@@ -83,9 +83,7 @@ class Turns:
 
 @pytest.mark.parametrize("seed", range(SEEDS // 2))
 @pytest.mark.slow_over_http
-def test_all_channels_have_the_same_turns_after_edits_and_overlapping_runs(
-    regions, a, b, chat_on, seed
-):
+def test_all_channels_have_the_same_turns_after_edits_and_overlapping_runs(regions, a, b, seed):
     chance = random.Random(seed)
     turns = Turns(chance, [a, b], [""])
     for _ in range(4):
@@ -97,8 +95,7 @@ def test_all_channels_have_the_same_turns_after_edits_and_overlapping_runs(
             if draw < 0.3:
                 turns.replace(chat, durability)
             elif draw < 0.45:
-                worker = chat_on(RejoinSaver(regions.spaces("threads")[chat is b]))
-                running = turns.start(chat, "exit", graph=worker.graph)
+                running = turns.start(chat, "exit")
                 next(running)
                 turns.say(chat, durability)
                 list(running)

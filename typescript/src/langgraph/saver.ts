@@ -80,8 +80,11 @@ export class RejoinSaver extends BaseCheckpointSaver {
     if (!found) return undefined;
     const { record, ends, known } = found;
     if (state && !state.last) state.note(known, record.id);
+    // A run loads its root checkpoint once, and that of a subgraph for each attempt.
+    const [key, loaded] = [keyOf(namespace, record.id), runOf(config, thread)?.loaded];
+    const seen = found.entries.map(({ writer, task }): [string, string] => [writer, task]);
+    if (namespace || !loaded?.has(key)) loaded?.set(key, seen);
     if (id) {
-      const key = keyOf(namespace, id);
       if (!ends.includes(key)) this.#travels.set(config.signal ?? known, { thread, key, rank: record.rank, ends });
     } else if (!namespace) {
       if (ends.length < 2) known.wasWarnedAbout = false;

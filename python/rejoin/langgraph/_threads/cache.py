@@ -30,12 +30,15 @@ _BYTES_BESIDE_VALUE = 300
 
 
 class Parent(NamedTuple):
-    """What a child needs of a checkpoint."""
+    """What a child or a copy needs of a checkpoint."""
 
     rank: str
     versions: dict[str, Any]
     values: dict[str, Ref]
     entries: list[list[str]]  # writer and task
+    parents: list[str]
+    writer: str
+    saw: list[list[str]]
 
 
 class Known:
@@ -57,10 +60,18 @@ class Known:
     def note(self, record: Record, entries: list[list[str]]) -> None:
         key = self.last_key = record.key
         versions = dict(record.checkpoint["channel_versions"])
-        self.parents[key] = Parent(record.rank, versions, record.values, entries)
+        self.parents[key] = Parent(
+            record.rank, versions, record.values, entries, record.parents, record.writer, record.saw
+        )
         if len(self.parents) > _PARENTS_MAX:
             with suppress(KeyError):
                 self.parents.popitem(last=False)
+
+    def original_of(self, copy: Record) -> Parent | None:
+        """The checkpoint with the same parents and channel versions."""
+        wanted = copy.parents, copy.checkpoint["channel_versions"]
+        known = self.parents.copy().values()
+        return next((each for each in known if (each.parents, each.versions) == wanted), None)
 
 
 class Cache:

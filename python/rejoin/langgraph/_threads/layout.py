@@ -32,8 +32,8 @@ class Record(NamedTuple):
     namespace: str
     rank: str
     parents: list[str]  # several of a merge
-    writer: str  # one saver in one process
-    saw: list[list[str]]  # writer and task of others' entries that the parent had by then
+    writer: str  # one run, or outside of runs one saver in one process
+    saw: list[list[str]]  # writer and task of others' entries that it had loaded from the parent
     checkpoint: dict[str, Any]  # without its values
     metadata: dict[str, Any]
     values: dict[str, Ref]

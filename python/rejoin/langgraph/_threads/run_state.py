@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import logging
+from secrets import token_hex
 
 from langchain_core.runnables import RunnableConfig
 
 from rejoin import Steps
 from rejoin.langgraph._threads.cache import Known
 from rejoin.langgraph._threads.reading import Reader
+from rejoin.langgraph._threads.travel import Travel
 
 KEY = "__pregel_rejoin_run"  # LangGraph omits keys with this prefix from its debug output
 _RUNTIME = "__pregel_runtime"  # in the config of a run, and not in that of `get_state`
@@ -23,6 +25,12 @@ class RunState:
         """The root checkpoint that the run follows, or "" if the thread had none."""
         self.last: str | None = None
         """The root checkpoint that the run has loaded or written last."""
+        self.name = token_hex(6)
+        """The writer of the run's checkpoints and entries. Overlapping runs may share a saver."""
+        self.loaded: dict[str, list[list[str]]] = {}
+        """By checkpoint key, the writer and task of the entries that the run has received."""
+        self.travels: dict[str, Travel | None] = {}
+        """By checkpoint key, whether the run has loaded the checkpoint by time travel."""
         self._born: list[str] | None = None
         self._was_deleted = False
 

@@ -31,7 +31,7 @@ from rejoin.langgraph._threads.values import Splitter
 
 _BATCH_BYTES = 1 << 20  # others wait while the node works on a request
 _BYTES_BESIDE_VALUE = 200
-_NO_PARENT = Parent("", {}, {}, [])
+_NO_PARENT = Parent("", {}, {}, [], [], "", [])
 
 
 @dataclass
@@ -62,6 +62,8 @@ class Writer:
         been deleted.
         """
         keys = [key_of(namespace, parent) for parent in parents]
+        name = run.name if run else self.name
+        loaded = run.loaded if run else {}
         while True:
             known = self.reader.cache.get(thread)
             if keys and not (known and keys[0] in known.parents):
@@ -75,20 +77,28 @@ class Writer:
             if (yield from self._restamp(thread, known)):
                 continue
             parent = known.parents.get(keys[0], _NO_PARENT) if keys else _NO_PARENT
+            seen = loaded.get(keys[0], parent.entries) if keys else []
             splitter = Splitter(self.reader.codec, known.names, known.under_way)
             record = Record(
                 namespace,
                 rank_after(parent.rank, checkpoint["id"]),
                 parents,
-                self.name,
-                [entry for entry in parent.entries if entry[0] != self.name],
+                name,
+                [entry for entry in seen if entry[0] != name],
                 {field: value for field, value in checkpoint.items() if field != "channel_values"},
                 dict(metadata),
                 _refs(checkpoint, new_versions, parent, splitter.split),
             )
+            # `update_state` stores a copy beside its original, so both result from the same writes.
+            is_copy = not run and metadata.get("source") == "fork"
+            if is_copy and (original := known.original_of(record)):
+                record = record._replace(writer=original.writer, saw=original.saw)
             operations = self._operations(known.paths, record, keys, abandoned)
             if (yield from self._commit(thread, known, splitter, operations)):
                 known.note(record, [])
+                for key in keys:
+                    loaded.pop(key, None)
+                loaded[record.key] = []
                 if run and not namespace:
                     run.note(known, record.id)
                 return
@@ -140,7 +150,7 @@ class Writer:
                 (WRITES_IDX_MAP.get(channel, index), channel, splitter.split(value, channel))
                 for index, (channel, value) in enumerate(writes)
             ]
-            entry = Entry(self.name, task, task_path, written)
+            entry = Entry(run.name if run else self.name, task, task_path, written)
             operations = [self._push(known.paths, key, entry)]
             if _is_rerun(entry, known.parents.get(key, _NO_PARENT)):
                 operations.append(assign(known.paths.rerun(key), True))

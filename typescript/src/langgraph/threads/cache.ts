@@ -4,7 +4,7 @@
 // it as a condition. A stamp has two parts: `born`, which is removed with the thread, and `trimmed`, which changes when
 // checkpoints or values are removed. A node at its memory limit accepts only removals, so it removes the stamp instead.
 import { randomId } from "../../json.js";
-import { keyOf, Paths, type Step } from "./layout.js";
+import { keyOf, Paths, type Step, type Stored } from "./layout.js";
 import type { Cell, Ref } from "./values.js";
 
 /** Begins `born` if the thread has labels, and sorts after any other beginning. */
@@ -16,8 +16,8 @@ const overheadPerCell = 150;
 
 export type Stamp = { born?: string[]; trimmed?: string[] };
 
-/** The parts of a checkpoint that its child needs. */
-export interface Parent {
+/** The parts of a checkpoint that its child or its copy needs. */
+export interface Parent extends Pick<Stored, "parents" | "writer" | "saw"> {
   rank: string;
   versions: Record<string, number | string>;
   values: Record<string, Ref>;
@@ -62,8 +62,19 @@ export class Known {
       versions: { ...record.checkpoint.channel_versions },
       values: this.isBorn ? record.values : {},
       entries: entries.map((entry) => [entry.writer, entry.task]),
+      parents: record.parents,
+      writer: record.writer,
+      saw: record.saw,
     });
     if (this.parents.size > parentsMax) this.parents.delete(this.parents.keys().next().value!);
+  }
+
+  /** The most recently read checkpoint with the same parents and channel versions. */
+  originalOf(copy: Stored): Parent | undefined {
+    const wanted = JSON.stringify([copy.parents, copy.checkpoint.channel_versions]);
+    return [...this.parents.values()]
+      .reverse()
+      .find((each) => JSON.stringify([each.parents, each.versions]) === wanted);
   }
 }
 

@@ -31,9 +31,9 @@ export interface Stored {
   parents: string[];
   /** The IDs of the ends that time travel has left, if the checkpoint is its first. */
   left?: string[];
-  /** Identifies one saver object. */
+  /** Identifies one run, or outside of runs one saver object. */
   writer: string;
-  /** The writer and task of other savers' entries that the parent had when this checkpoint was written. */
+  /** The writer and task of others' entries that this writer had loaded from the parent. */
   saw: [string, string][];
   checkpoint: Omit<Checkpoint, "channel_values" | "id">;
   metadata: Cell;
@@ -209,7 +209,7 @@ export function newestFirst(ranks: Record<string, string> = {}): string[] {
 /** Returns the first result of each task, and its last error, interrupt and resume, in LangGraph's order. */
 export function pendingWrites(entries: Entry[]): Write[] {
   const writes = new Map<string, Write>();
-  const writers = new Map<string, string>(); // the results of two savers that ran one task are not mixed
+  const writers = new Map<string, string>(); // the results of two writers that ran one task are not mixed
   for (const { writes: written, ...entry } of entries) {
     for (const [index, channel, value] of written) {
       const key = `${index} ${entry.task}`;

@@ -1,5 +1,6 @@
 // What the saver remembers of one run. It travels in the run's config.
 import type { RunnableConfig } from "@langchain/core/runnables";
+import { randomId } from "../../json.js";
 import type { Gate } from "../gate.js";
 import type { Known } from "./cache.js";
 import { configurableOf } from "./layout.js";
@@ -15,6 +16,10 @@ export class RunState {
   gate: Gate | undefined;
   /** The root checkpoint that the run has loaded or written last. */
   last: string | undefined;
+  /** The writer of the run's checkpoints and entries. Overlapping runs may share a saver. */
+  readonly name = randomId().slice(0, 8);
+  /** By checkpoint key, the writer and task of the entries that the run has received. */
+  readonly loaded = new Map<string, [string, string][]>();
   #born: string | undefined;
   #wasDeleted = false;
 

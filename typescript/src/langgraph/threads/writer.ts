@@ -11,7 +11,7 @@ import { rightCreation } from "./rights.js";
 import type { RunState } from "./run-state.js";
 import { named, type Ref } from "./values.js";
 
-const noParent: Parent = { rank: "", versions: {}, values: {}, entries: [] };
+const noParent: Parent = { rank: "", versions: {}, values: {}, entries: [], parents: [], writer: "", saw: [] };
 
 export interface NewCheckpoint {
   namespace: string;
@@ -58,7 +58,7 @@ export class Writer {
       (parts): Build =>
         async (known, nameOf) => {
           if (await run?.wasDeleted(this.reader, known)) return { operations: [] };
-          const entry: Entry = { writer: this.name, task, taskPath, writes: [] };
+          const entry: Entry = { writer: run?.name ?? this.name, task, taskPath, writes: [] };
           writes.forEach(([channel], index) => {
             const position = Object.hasOwn(WRITES_IDX_MAP, channel) ? WRITES_IDX_MAP[channel]! : index;
             entry.writes.push([position, channel, named(parts[index]!, nameOf)]);
@@ -98,23 +98,30 @@ export class Writer {
         refs.set(name, named(parts, nameOf));
       }
       const left = (given.left ?? []).filter((key) => key !== parentKey).map((key) => partsOf(key)[1]);
+      const writer = run?.name ?? this.name;
       const record: Stored = {
         namespace,
         id,
         rank: rankAfter(parent.rank, id),
         parents,
         ...(left.length > 0 && { left }),
-        writer: this.name,
-        saw: parent.entries.filter(([writer]) => writer !== this.name),
+        writer,
+        saw: (run?.loaded.get(parentKey) ?? parent.entries).filter(([other]) => other !== writer),
         checkpoint,
         metadata,
         values: Object.fromEntries(refs),
       };
+      // `updateState` stores a copy beside its original, so both result from the same writes.
+      const isCopy = !run && "source" in given.metadata && given.metadata.source === "fork";
+      const original = isCopy ? known.originalOf(record) : undefined;
+      if (original) [record.writer, record.saw] = [original.writer, original.saw];
       return {
         operations: this.#operations(thread, known.paths, record, given),
         isOnce: given.createsRight,
         committed: () => {
           known.note({ record, entries: [] });
+          run?.loaded.delete(parentKey);
+          run?.loaded.set(keyOf(namespace, id), []);
           if (!namespace) run?.note(known, id);
         },
       };
