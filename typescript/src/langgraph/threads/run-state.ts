@@ -17,9 +17,9 @@ export class RunState {
   /** The root checkpoint that the run has loaded or written last. */
   last: string | undefined;
   /** The writer of the run's checkpoints and entries. Overlapping runs may share a saver. */
-  readonly name = randomId().slice(0, 8);
+  readonly name: string = randomId().slice(0, 8);
   /** By checkpoint key, the writer and task of the entries that the run has received. */
-  readonly loaded = new Map<string, [string, string][]>();
+  readonly loaded: Map<string, [string, string][]> = new Map();
   #born: string | undefined;
   #wasDeleted = false;
 
