@@ -29,5 +29,5 @@ def test_no_two_classes_have_one_name() -> None:
             text = re.sub(r"namespace [\w:]+ \{\n(.*;\n)\}\n", "", file.read_text())  # declarations
             for name in classes_in(text):
                 files[name].append(str(file.relative_to(ROOT)))
-    assert files["rejoin::node::Node"] == ["node/include/rejoin/node/node.h"]
+    assert files["rejoin::node::Node"] == ["node/include/rejoin/api/node.h"]
     assert {name: places for name, places in files.items() if len(places) > 1} == {}
