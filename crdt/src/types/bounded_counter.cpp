@@ -174,9 +174,10 @@ Status BoundedCounterRef::check_rights(std::int64_t amount, std::uint32_t at) co
   std::string message = "this replica holds only " + std::to_string(here) +
                         (here == 1 ? " right" : " rights") + " above the bound " +
                         std::to_string(bound()) + " but needs " + std::to_string(amount);
+  const std::vector<RightsHolder> all = holders();
   constexpr std::size_t named_max = 3;
   std::size_t named = 0;
-  for (const RightsHolder& holder : holders()) {
+  for (const RightsHolder& holder : all) {
     if (store_->writers.owns(holder.replica)) continue;
     message += (named == 0 ? "; " : ", ") + holder.replica.short_name() + " holds " +
                std::to_string(holder.rights);
@@ -184,7 +185,7 @@ Status BoundedCounterRef::check_rights(std::int64_t amount, std::uint32_t at) co
   }
   if (named == 0) message += "; no other replica is known to hold any";
   std::int64_t missing = amount - here;
-  for (const RightsHolder& holder : holders()) {
+  for (const RightsHolder& holder : all) {
     const bool is_awaited = holder.replica.is_kin_of(self()) && !owns(holder.replica);
     if (is_awaited && missing > 0) missing -= holder.rights;
   }
