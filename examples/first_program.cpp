@@ -20,7 +20,7 @@ int main() {
   });
   there.wait_for(receipt->token(), std::chrono::seconds(10)).value();  // read your writes
   there.read([](const Snapshot& snapshot) {
-    std::cout << snapshot.root().reg("user").get_as<std::string>().value_or("nobody") << " made "
+    std::cout << snapshot.root().reg("user").get_as<std::string>().value_or("?") << " made "
               << snapshot.root().counter("calls").value() << " call\n";
   });
 }
