@@ -208,3 +208,15 @@ def test_a_new_cluster_and_new_spaces_refuse_no_request(folder):
             for client in Client(a), Client(b):
                 assert client.post("open", space=space).status == 200
                 assert client.post("apply", space=space, ops=USER).status == 200
+
+
+def test_requests_wait_for_the_report_of_a_connected_peer(folder):
+    rare_rounds = "exchange_interval_ms = 4000\n"
+    with (
+        Node(folder, "a", fixed_port() + rare_rounds + CONFIG) as a,
+        Node(folder, "b", rare_rounds + '[[carry]]\nspaces = "*"\n' + SERVER) as b,
+    ):
+        b.dial(a)
+        wait_until(lambda: "s" in b.hashes())
+        assert Client(a).post("open", space="new").status == 200
+        assert Client(a).get("export", space="new")["json"] == {}

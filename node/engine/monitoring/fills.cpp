@@ -125,9 +125,9 @@ Fills::Phase Fills::advance(const Core& core, const std::string& space) {
   if (progress.is_behind && !std::exchange(fill.was_behind, true)) {
     fill.hold_until = now.monotonic + fill_hold_time;
   }
-  const bool is_searching =
-      expects_peer(progress, now.monotonic) || (progress.lacks_report && fill.awaits_reports &&
-                                                now.monotonic - fill.began < peer_search_time_max);
+  const bool awaits_report = progress.lacks_report && fill.awaits_reports &&
+                             now.monotonic - fill.began < peer_search_time_max;
+  const bool is_searching = awaits_report || expects_peer(progress, now.monotonic);
   const bool is_empty = has_no_writes(document);
   if (progress.has_source && !progress.is_behind && !is_searching && !is_empty) {
     if (fill.is_recorded) completed_[space] = document.clock();
@@ -137,7 +137,8 @@ Fills::Phase Fills::advance(const Core& core, const std::string& space) {
   record_if_partial(core, space, fill);
   fill.may_block = progress.is_behind || progress.lacks_report || is_searching;
   if (progress.is_behind) return Phase::behind;
-  return is_searching && (is_empty || fill.was_behind) ? Phase::searching : Phase::serving;
+  if (!is_searching || !(is_empty || fill.was_behind)) return Phase::serving;
+  return awaits_report ? Phase::awaiting_report : Phase::searching;
 }
 
 // ---- The record ----
@@ -190,8 +191,11 @@ FillState Fills::state(const std::string& space) {
   if (!core->has_space(space)) {
     return may_arrive(space, now) ? FillState::waiting : FillState::serving;
   }
-  if (advance(*core, space) == Phase::serving) return FillState::serving;
-  return now < fills_.at(space).hold_until ? FillState::waiting : FillState::filling;
+  const Phase phase = advance(*core, space);
+  if (phase == Phase::serving) return FillState::serving;
+  // A report follows within a few anti-entropy rounds, and usually shows that nothing is missing.
+  const bool holds = phase == Phase::awaiting_report || now < fills_.at(space).hold_until;
+  return holds ? FillState::waiting : FillState::filling;
 }
 
 std::vector<std::string> Fills::behind(const Core& core, Time began_before) {

@@ -51,7 +51,7 @@ class Fills {
     bool may_block = true;  // otherwise it serves until the next notice
     CatchUpGoals goals = {};
   };
-  enum class Phase : std::uint8_t { serving, searching, behind };
+  enum class Phase : std::uint8_t { serving, searching, awaiting_report, behind };
 
   Fill& add(const std::string& space, bool awaits_reports);
   Phase advance(const Core& core, const std::string& space);
