@@ -66,26 +66,10 @@ TEST_F(CoreCensus, one_is_taken_for_a_member_that_shook_hands_but_is_no_neighbou
   EXPECT_TRUE(all_forget(hours(1)));
 }
 
-TEST_F(CoreCensus, none_is_taken_where_all_hear_each_other) {
+TEST_F(CoreCensus, a_full_mesh_collects_garbage) {
   start({{"a", {"b", "c"}}, {"b", {"c"}}, {"c", {}}});
   erase_middle();
   EXPECT_TRUE(all_forget());
-  EXPECT_EQ(of_kind(w, "census"), 0u);
-}
-
-TEST_F(CoreCensus, none_is_taken_while_a_restarted_member_meets_the_others) {
-  forget_after = defaults::forget_after;
-  start({{"a", {"b", "c"}}, {"b", {"a", "c"}}, {"c", {"a", "b"}}});
-  erase_middle();
-  w.run_for(hours(1));
-  insert("a", 0, "X");
-  w.cut("b", "c");
-  w.crash("c");
-  w.start("c");
-  w.run_for(seconds(20));
-  w.heal();
-  w.run_for(hours(1));
-  EXPECT_EQ(of_kind(w, "census"), 0u);
 }
 
 TEST_F(CoreCensus, waits_for_what_a_member_writes_that_is_cut_off) {

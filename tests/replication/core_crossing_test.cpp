@@ -78,7 +78,7 @@ TEST(CoreCrossing, a_large_event_goes_on_where_the_link_was_cut) {
 }
 
 // Nodes of release 0.1.0 know no pieces.
-TEST(CoreCrossing, old_and_new_nodes_converge_with_each_other) {
+TEST(CoreCrossing, the_released_options_for_pieces_and_rounds_do_not_keep_nodes_apart) {
   for (const char* old : {"a", "b"}) {
     World w(2);
     w.check_gate = false;
@@ -87,7 +87,7 @@ TEST(CoreCrossing, old_and_new_nodes_converge_with_each_other) {
           name, {name == "a" ? "b" : "a"},
           [&](CoreOptions& o) {
             o.members = {"a", "b"};
-            o.takes_pieces = name != old;
+            o.takes_pieces = o.takes_census = name != old;
           },
           spaces_that_share_links);
     }
@@ -98,7 +98,6 @@ TEST(CoreCrossing, old_and_new_nodes_converge_with_each_other) {
     }
     ASSERT_TRUE(w.run_until([&] { return w.converged("large") && w.converged(); }, seconds(10)))
         << w.describe();
-    for (const char* kind : {"piece", "piece_ack"}) EXPECT_EQ(of_kind(w, kind), 0u);
     w.check_everything();
   }
 }

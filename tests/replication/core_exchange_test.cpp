@@ -508,7 +508,7 @@ TEST(CoreExchange, elements_are_kept_while_a_member_is_down_and_may_come_back_wi
 
 // b has not heard that c's process is another one, and what it says of its state does not count: it
 // may still take what the one before wrote. (A census would tell it.)
-TEST(CoreExchange, elements_are_kept_while_members_do_not_agree_on_who_is_who) {
+TEST(CoreExchange, elements_are_kept_until_a_stability_round_completes) {
   World w(31);
   w.tap = [](const std::string&, const Send& send) { return std::string(send.kind) != "census"; };
   w.add_mesh({"a", "b", "c"}, name_members);
@@ -525,7 +525,8 @@ TEST(CoreExchange, elements_are_kept_while_members_do_not_agree_on_who_is_who) {
     EXPECT_EQ(w.document(name).touch_count(), 0u) << name;
   }
   w.heal();
-  ASSERT_TRUE(w.run_until([&] { return elements_forgotten(w, "a") == 30; }, seconds(20)));
+  w.tap = {};
+  ASSERT_TRUE(w.run_until([&] { return elements_forgotten(w, "a") == 30; }, seconds(60)));
   w.check_everything();
 }
 

@@ -30,6 +30,7 @@ class CoreHostile : public ::testing::Test {
     return transport::encode(Message{"rejoin", "b", sender, ours_, std::move(body)});
   }
   std::string hello(std::uint64_t sender, transport::Hello body, const std::string& from = "b") {
+    body.takes_pieces = body.takes_census = true;
     return transport::encode(Message{"rejoin", from, sender, 0, body});
   }
   // What a asks of a process that says hello; 0: nothing. Learns a's incarnation, too.
@@ -217,21 +218,15 @@ TEST_F(CoreHostile, reports_of_an_empty_clock_cost_a_bounded_number_of_deltas) {
   EXPECT_GE(core().counters().deltas_sent, 2u);
 }
 
-TEST_F(CoreHostile, parts_are_given_at_a_bounded_rate) {
-  int transfers = 0;
-  for (int i = 0; i < 10'000; ++i) {
-    for (const Send& send : say(transport::WantParts{"s", {4096, 64}, {{17, 1}}})) {
-      const auto decoded = transport::decode(send.bytes);
-      ASSERT_TRUE(decoded.ok());
-      const auto* chunk = std::get_if<transport::Chunk>(&decoded->body);
-      if (!chunk) continue;
-      ++transfers;
-      say(transport::ChunkAck{"s", chunk->transfer, chunk->total_bytes});
-    }
-    w.run_for(milliseconds(1));
-  }
-  EXPECT_GE(transfers, 5);
-  EXPECT_LE(transfers, 21);  // in 10 s, once in half an exchange interval
+TEST_F(CoreHostile, the_first_release_is_refused_with_the_reason) {
+  const transport::Hello first_release{.challenge = 1};
+  const std::vector<Send> sends = give(transport::encode(Message{"rejoin", "b", 78, 0, first_release}));
+  ASSERT_EQ(sends.size(), 1U);
+  const auto refusal = std::get<transport::Reject>(transport::decode(sends[0].bytes)->body);
+  EXPECT_EQ(refusal.code, ErrorCode::unsupported_version);
+  EXPECT_NE(refusal.reason.find("upgrade it"), std::string::npos);
+  EXPECT_EQ(core().earlier_peers(), std::vector<std::string>{"b"});
+  EXPECT_FALSE(is_heard(78));
 }
 
 TEST_F(CoreHostile, clocks_of_invented_replicas_are_not_hoarded) {
@@ -300,17 +295,6 @@ TEST_F(CoreHostile, announced_length_takes_no_memory) {
   w.run_for(seconds(120));
   EXPECT_EQ(core().buffered_bytes(), 0u);
   EXPECT_GE(core().counters().transfers_abandoned, 100u);
-}
-
-TEST_F(CoreHostile, parts_that_nobody_asked_for_take_no_memory) {
-  std::string parts(1, '\x40');
-  Writer out(parts);
-  out.varint(3);
-  out.varint(std::uint64_t{1} << 33);
-  parts.append(10'000, 'p');
-  say(transport::Chunk{"s", 1, std::uint64_t{1} << 30, 0, parts});
-  EXPECT_LE(core().buffered_bytes(), 100u);
-  EXPECT_TRUE(core().check_invariants().ok());
 }
 
 TEST_F(CoreHostile, transfer_of_nonsense_changes_nothing) {

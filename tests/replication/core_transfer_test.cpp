@@ -6,7 +6,6 @@
 
 #include "core_world.h"
 #include "sending/pace.h"
-#include "transfers/gathering.h"
 
 namespace rejoin::node::worlds {
 namespace core_transfer_test {
@@ -81,12 +80,12 @@ microseconds slowest_event_during_transfer(World& w, microseconds settling) {
   return slowest;
 }
 
-void expect_urgent_events_to_overtake(const Adjust& adjust) {
+TEST(CoreTransferPace, urgent_events_overtake_a_transfer_on_a_thin_link) {
   for (const std::uint64_t bandwidth : {16'000, 64'000, 1'000'000}) {
     World w(bandwidth);
     w.network.in_order = true;  // what is sent later cannot come earlier
     const SpaceList spaces = {{"s", true}, {"urgent", true}};
-    diverge(w, static_cast<int>(bandwidth / 50), 1'000, adjust, spaces);
+    diverge(w, static_cast<int>(bandwidth / 50), 1'000, {}, spaces);
     w.network.latency_min = w.network.latency_max = milliseconds(20);
     w.network.bytes_per_second = bandwidth;
     w.heal();
@@ -102,17 +101,9 @@ void expect_urgent_events_to_overtake(const Adjust& adjust) {
   }
 }
 
-TEST(CoreTransferPace, urgent_events_overtake_a_transfer_on_a_thin_link) {
-  expect_urgent_events_to_overtake({});
-}
-
-TEST(CoreTransferPace, urgent_events_overtake_a_transfer_to_a_peer_that_takes_no_pieces) {
-  expect_urgent_events_to_overtake([](CoreOptions& o) { o.takes_pieces = false; });
-}
-
 TEST(CoreTransferPace, a_chunk_that_is_never_answered_is_sent_ever_more_seldom) {
   World w(1);
-  diverge(w, 300, 1'000, [](CoreOptions& o) { o.takes_pieces = false; });
+  diverge(w, 300, 1'000, [](CoreOptions& o) { o.chunk_bytes = 512; });  // not cut into pieces
   w.tap = [](const std::string&, const Send& send) { return std::string(send.kind) != "chunk"; };
   w.heal();
   w.run_for(seconds(10));
@@ -135,12 +126,11 @@ TEST(CoreTransferPace, fast_link_is_used_whole) {
   EXPECT_LT(w.now - begun, 2 * microseconds(size / 20) + seconds(2));
 }
 
-// ---- Several sources ----
+// ---- Filling a new node ----
 
 // A node that has nothing joins those who have it all; how long it takes until it has.
 struct Bootstrap {
   microseconds took{0};
-  std::uint64_t parts_from_others = 0;
   std::uint64_t chunk_bytes = 0;
   std::uint64_t state_bytes = 0;
 };
@@ -176,27 +166,19 @@ Bootstrap bootstrap(int sources, std::uint64_t seed, microseconds write_every = 
   EXPECT_TRUE(w.run_until(done)) << w.describe();
   outcome.took = w.now - begun;
   EXPECT_TRUE(w.converge()) << w.describe();
-  outcome.parts_from_others = w.core("new").counters().parts_from_others;
   outcome.chunk_bytes = of_kind(w, "chunk");
   w.check_everything();
   return outcome;
 }
 
-TEST(CoreTransferSources, a_new_node_takes_parts_of_one_state_from_all) {
-  const Bootstrap one = bootstrap(1, 1);
+TEST(CoreTransferSources, a_new_node_gets_the_state_from_one_of_its_peers) {
   const Bootstrap three = bootstrap(3, 1);
-  EXPECT_EQ(one.parts_from_others, 0u);
-  EXPECT_GT(three.parts_from_others, 20u);
-  EXPECT_LT(three.took * 2, one.took) << three.took.count() << " of " << one.took.count() << " us";
-  // Hardly anything comes twice.
   EXPECT_LT(three.chunk_bytes, three.state_bytes + three.state_bytes / 8);
 }
 
-TEST(CoreTransferSources, parts_that_were_written_to_come_from_the_one_that_sends_the_state) {
-  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
-    const Bootstrap busy = bootstrap(3, seed, milliseconds(20));
-    EXPECT_GT(busy.parts_from_others, 10u);
-  }
+TEST(CoreTransferSources, a_new_node_is_filled_while_its_peers_write) {
+  const Bootstrap busy = bootstrap(3, 1, milliseconds(20));
+  EXPECT_LT(busy.chunk_bytes, busy.state_bytes * 2);
 }
 
 TEST(CoreTransferSources, equal_texts_give_equal_parts_wherever_their_runs_are_cut) {
@@ -212,37 +194,13 @@ TEST(CoreTransferSources, equal_texts_give_equal_parts_wherever_their_runs_are_c
   EXPECT_EQ(w.document("a").parts({1, 1}, {0}), w.document("b").parts({1, 1}, {0}));
 }
 
-TEST(CoreTransferSources, a_source_that_dies_costs_what_it_alone_had) {
+TEST(CoreTransferSources, another_peer_takes_over_from_a_source_that_dies) {
   for (const std::string lost : {"s0", "s1", "s2"}) {
     const Bootstrap cut = bootstrap(3, 2, {}, [&](World& w, microseconds since) {
       if (since > milliseconds(900) && w.machine(lost).core) w.crash(lost);
     });
-    EXPECT_GT(cut.parts_from_others, 10u);
     EXPECT_LT(cut.chunk_bytes, cut.state_bytes * 2) << lost;
   }
-}
-
-// Bytes are taken only where they have the hash that the sender of the state named.
-TEST(CoreTransferSources, parts_that_are_not_what_was_asked_for_come_from_elsewhere) {
-  std::set<std::pair<std::string, std::uint64_t>> of_parts;
-  const Bootstrap lied_to = bootstrap(3, 4, {}, [&](World& w, microseconds) {
-    if (w.tap) return;
-    w.tap = [&](const std::string& from, const Send& send) {
-      if (std::string(send.kind) != "chunk") return true;
-      auto message = *transport::decode(send.bytes);
-      auto& chunk = std::get<transport::Chunk>(message.body);
-      if (chunk.offset == 0 && chunk.bytes[0] == parts_format)
-        of_parts.insert({from, chunk.transfer});
-      // A fifth of the parts, in however many chunks they come.
-      const double wrong = 0.2 * static_cast<double>(chunk.bytes.size()) / (32u << 10);
-      if (!of_parts.contains({from, chunk.transfer}) || !w.dice.chance(wrong)) return true;
-      chunk.bytes[w.dice.below(chunk.bytes.size())] ^= 1;
-      w.deliver(from, send.to, transport::encode(message));
-      return false;
-    };
-  });
-  EXPECT_FALSE(of_parts.empty());
-  EXPECT_GT(lied_to.parts_from_others, 0u);
 }
 
 // ---- The budget ----

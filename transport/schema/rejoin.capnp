@@ -55,6 +55,7 @@ struct Hello {
   takesCensus @3 :Bool;       # and Census
   takesCopies @4 :Bool;       # and Copy
   takesAttachments @5 :Bool;  # and Attachment
+  level @6 :UInt8;            # its protocol level; 0 before release 0.3.0
 }
 
 struct Introduction {
@@ -73,6 +74,7 @@ struct Introduction {
   takesCopies @11 :Bool;      # as in Hello
   terms @12 :Terms;           # only on a link of a leaf
   takesAttachments @13 :Bool; # as in Hello
+  level @14 :UInt8;           # as in Hello
 }
 
 struct Terms {

@@ -31,7 +31,8 @@ Result<Body> read(wire::Hello::Reader in) {
                     .takes_pieces = in.getTakesPieces(),
                     .takes_census = in.getTakesCensus(),
                     .takes_copies = in.getTakesCopies(),
-                    .takes_attachments = in.getTakesAttachments()});
+                    .takes_attachments = in.getTakesAttachments(),
+                    .level = in.getLevel()});
 }
 
 Result<Body> read(wire::Introduction::Reader in) {
@@ -51,7 +52,8 @@ Result<Body> read(wire::Introduction::Reader in) {
       .takes_pieces = in.getTakesPieces(),
       .takes_census = in.getTakesCensus(),
       .takes_copies = in.getTakesCopies(),
-      .takes_attachments = in.getTakesAttachments()});
+      .takes_attachments = in.getTakesAttachments(),
+      .level = in.getLevel()});
 }
 
 Result<Body> read(wire::Summary::Reader in) {

@@ -30,6 +30,7 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
     introduction.setTakesCensus(body.takes_census);
     introduction.setTakesCopies(body.takes_copies);
     introduction.setTakesAttachments(body.takes_attachments);
+    introduction.setLevel(body.level);
     introduction.setClock(body.self->clock);
     introduction.setNameInUse(body.self->name_in_use);
     if (const Terms& from = body.self->terms; from != Terms()) {
@@ -48,6 +49,7 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
   hello.setTakesCensus(body.takes_census);
   hello.setTakesCopies(body.takes_copies);
   hello.setTakesAttachments(body.takes_attachments);
+  hello.setLevel(body.level);
 }
 
 void write(const Summary& body, wire::Envelope::Body::Builder out) {

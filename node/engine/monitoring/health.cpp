@@ -192,8 +192,7 @@ std::vector<std::string> remarks_of(Runtime& runtime) {
   }
   if (const auto earlier = runtime.core().ask(&Core::earlier_peers); !earlier.empty()) {
     out.push_back("an earlier release is running on " + listed({earlier.begin(), earlier.end()}) +
-                  ": until it is upgraded, entries do not expire there, and setting a counter adds "
-                  "the difference");
+                  ", and cannot replicate with this one; upgrade it");
   }
   if (const auto stalled = runtime.core().ask(&Core::members_stalled_by_sorted_sets);
       !stalled.empty()) {

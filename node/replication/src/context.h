@@ -86,7 +86,6 @@ class Retirement;
 class Room;
 class Scheduler;
 class Sender;
-class Sources;
 class Spaces;
 class Succession;
 class SyncWindow;

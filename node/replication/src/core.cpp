@@ -16,7 +16,6 @@ Core::Impl::Impl(CoreOptions options, Now now) : context(std::move(options), now
   for (const std::string& name : names) {
     if (name != context.options.name && !peers.find(name)) peers.add(name, true);
   }
-  peers.refresh_view();
 }
 
 Status Core::Impl::open(StoredSpace& stored) {

@@ -59,7 +59,6 @@
 #include "time/timekeeper.h"
 #include "timers.h"
 #include "transfers/copies.h"
-#include "transfers/sources.h"
 #include "transfers/transfers.h"
 
 namespace rejoin::node {
@@ -127,13 +126,12 @@ struct Core::Impl {
                            scheduler, sender, timers, transfers, visibility}};
   Transfers transfers{context, {broadcast, changes,    comparisons, copies,    devices, exchange,
                                 holdings,  interest,   log,         own_ids,   peers,   rebases,
-                                reports,   retirement, room,        scheduler, sender,  sources,
+                                reports,   retirement, room,        scheduler, sender,
                                 spaces,    timers,     visibility,  window}};
   Copies copies{
       context,
       {exchange, holdings, log, own_ids, peers, rebases, reports, sender, timers, transfers,
        visibility}};
-  Sources sources{context, {interest, peers, sender, transfers, visibility}};
   Census census{context,
                 {collection, holdings, log, membership, peers, retirement, sender, spaces, timers,
                  visibility}};
@@ -153,7 +151,7 @@ struct Core::Impl {
                    peers, rebases, retirement, scheduler, sender, visibility}};
   Inbox inbox{context,
               {broadcast, census, comparisons, copies, devices, exchange, identities, idle, loads,
-               membership, neighbours, peers, removals, report_queue, reports, sender, sources,
+               membership, neighbours, peers, removals, report_queue, reports, sender,
                transfers, visibility}};
   Scheduler scheduler{
       context, {broadcast,  census, clocks,     collection, copies, exchange,  expiry,     holdings,

@@ -18,7 +18,6 @@
 #include "space/loads.h"
 #include "space/removals.h"
 #include "transfers/copies.h"
-#include "transfers/sources.h"
 #include "transfers/transfers.h"
 
 namespace rejoin::node {
@@ -36,9 +35,7 @@ template <class... F>
 Overloaded(F...) -> Overloaded<F...>;
 
 bool knows(const CoreOptions& options, const transport::Body& body) {
-  if (std::holds_alternative<transport::Census>(body)) return options.takes_census;
-  if (std::holds_alternative<transport::Attachment>(body)) return options.takes_attachments;
-  return options.takes_pieces || !std::holds_alternative<transport::Piece>(body);
+  return options.takes_attachments || !std::holds_alternative<transport::Attachment>(body);
 }
 
 bool brings_writes(const transport::Body& body) {
@@ -143,7 +140,7 @@ void Inbox::dispatch(const Peer& peer, transport::Message& message) {
           [&](const transport::SketchAnswer& m) { uses_.comparisons.on_sketch_answer(peer, m); },
           [&](const transport::Rumours& m) { uses_.membership.on_rumours(peer, m); },
           [&](transport::WantHistory& m) { on_history(peer, m); },
-          [&](transport::WantParts& m) { uses_.sources.on_want_parts(peer, m); },
+          [](const transport::WantParts&) {},
           [&](transport::History& m) { on_history(peer, m); },
           [&](transport::Census& m) { uses_.census.on_census(peer, m); },
           [&](const transport::Copy& m) { on_copy(peer, m); },

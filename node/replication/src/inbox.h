@@ -29,7 +29,6 @@ class Inbox : Part {
     ReportQueue& report_queue;
     Reports& reports;
     Sender& sender;
-    Sources& sources;
     Transfers& transfers;
     Visibility& visibility;
   };

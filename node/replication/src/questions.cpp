@@ -279,7 +279,7 @@ std::vector<std::string> Core::peer_problems(Now now) const {
 std::vector<std::string> Core::earlier_peers() const {
   std::vector<std::string> names;
   for (const Peer& peer : impl_->peers.all()) {
-    if (impl_->peers.is_earlier(peer)) names.push_back(peer.name);
+    if (peer.is_of_first_release) names.push_back(peer.name);
   }
   return names;
 }

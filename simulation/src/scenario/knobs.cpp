@@ -278,7 +278,8 @@ bool is_paging(const CoreOptions& options) {
 
 void leave_out_capabilities(CoreOptions& options) {
   options.cache = {};
-  options.takes_pieces = options.takes_census = options.metered = false;
+  options.metered = false;
+  options.protocol_level = transport::ProtocolLevel::base;
   options.takes_rebases = !options.devices.empty();
   options.takes_attachments = false;
   options.idle_interval = options.sync_every = Duration(0);

@@ -130,7 +130,7 @@ struct CoreOptions {
   // One that comes back from further ago and writes beside such an element before it has caught up
   // puts that elsewhere than the others do, and `divergence` tells; what it adds to such a set or
   // counter counts, although it was removed. Nothing of the kind is forgotten where `members` stays
-  // empty. Where some of them are no peers, a census brings their word.
+  // empty.
   std::chrono::microseconds forget_after = defaults::forget_after;
   // Nodes that have heard each other for so long belong together for good (Badge::settled).
   std::chrono::microseconds settle_after = std::chrono::hours(1);
@@ -146,8 +146,8 @@ struct CoreOptions {
   // or small does not: it goes first, and leaves the transfers less. At least
   // link_bytes_per_second_min.
   std::uint64_t link_bytes_per_second = 0;
-  // Whole states of four times this, or more, are sent in parts of about so many bytes, before they
-  // are packed: so other peers can give some of them.
+  // The size of a page of a disk-to-disk copy. Whole states of four times this size, or more, are
+  // compressed and decoded in parts of this size.
   std::size_t part_bytes = 1u << 20;
   std::size_t outgoing_transfers_max = 4;  // at a time; each holds an encoded delta
   std::size_t incoming_transfer_bytes_max = std::size_t{4} << 30;  // all incoming ones together
@@ -165,9 +165,7 @@ struct CoreOptions {
   // once, which saves a clock entry per restart, but then such a store loses writes and diverges.
   bool confirm_replica_ids = true;
   std::uint64_t random_seed[2] = {0, 0};  // for replica ids and the incarnation
-  // Long messages cross in pieces where the peer takes them as well, and what is short overtakes
-  // them. Off: this node says that it knows no pieces.
-  bool takes_pieces = true;
+  bool takes_pieces = true;               // has no effect
   // While nothing changes, exchanges stretch up to this where the peer agrees, and the link is
   // idle. 0: never. A host that allows it calls Core::doubt when it loses a connection.
   std::chrono::microseconds idle_interval{0};
@@ -176,8 +174,7 @@ struct CoreOptions {
   bool metered = false;
   std::vector<std::string> metered_peers = {};
   std::chrono::microseconds metered_idle_interval = defaults::metered_idle_interval;
-  // Off: this node says that it knows no census, and is taken for one of the first release.
-  bool takes_census = true;
+  bool takes_census = true;  // has no effect
   // What is written, here or by peers, waits for up to so long, and goes to the disk as one batch;
   // own writes leave only then. 0: at once. See Core::sync_now.
   std::chrono::microseconds sync_every{0};
@@ -202,6 +199,9 @@ struct CoreOptions {
   std::chrono::microseconds clock_doubt = defaults::clock_doubt;
   // The last one from Core::take_clock_record(), of an earlier process on this store.
   std::optional<ClockRecord> clock_record = {};
+
+  // The level that this node announces. A lower one simulates an earlier release.
+  transport::ProtocolLevel protocol_level = transport::ProtocolLevel::latest;
 };
 
 struct Send {
@@ -254,7 +254,7 @@ struct CoreCounters {
   std::uint64_t deltas_sent = 0;
   std::uint64_t deltas_joined = 0;
   std::uint64_t comparisons = 0;  // begun, of states with peers that cannot be told what they lack
-  std::uint64_t parts_from_others = 0;    // of whole states: not from the peer that sent the rest
+  std::uint64_t parts_from_others = 0;    // always 0
   std::uint64_t transfers_abandoned = 0;  // of either direction
   std::uint64_t event_catchups_sent = 0;
   std::uint64_t certificate_checks = 0;
@@ -556,7 +556,7 @@ class Core {
   // Describes the duplicate node names, refused clusters, limits, missing permissions and absent
   // members that currently affect this node.
   std::vector<std::string> peer_problems(Now now) const;
-  // Peers whose last hello was that of the first release.
+  // The peers that are refused because they run release 9b326ed.
   std::vector<std::string> earlier_peers() const;
   // Members that cannot replicate one of this node's spaces, because it has had a sorted set.
   std::vector<std::string> members_stalled_by_sorted_sets() const;

@@ -173,7 +173,7 @@ transport::Summary Exchange::summary_for(const Peer& peer) {
     return shared;
   }
   const std::vector<std::uint32_t>& lacking = peers_[peer].lacking;
-  transport::Summary summary{{}, 0, uses_.peers.view(), uses_.membership.beliefs()};
+  transport::Summary summary{{}, 0, 0, uses_.membership.beliefs()};
   if (uses_.membership.is_member(peer)) {
     summary.of_all = summary_of_all_;
     for (const std::uint32_t index : lacking) summary.of_all -= spaces_[spaces.at(index)].part;
@@ -202,7 +202,6 @@ void Exchange::send_summary(const Peer& peer) {
 void Exchange::on_summary(const Peer& peer, const transport::Summary& message) {
   const transport::Summary ours = summary_for(peer);
   if (message.life != ours.life) uses_.membership.tell_beliefs(peer);
-  if (!peer.is_device && !is_device()) uses_.census.note_view(peer, message.view);
   State& state = peers_[peer];
   if (ours.of_all != message.of_all || ours.spaces != message.spaces) {
     uses_.idle.stir(peer);
@@ -212,13 +211,9 @@ void Exchange::on_summary(const Peer& peer, const transport::Summary& message) {
   // Equal in every space: also in those of which we did not know it yet.
   state.differing_summaries = 0;
   const auto agree_in = [&](SpaceReplica& space) {
-    if (uses_.visibility.hears(peer, space)) agree(space, peer, message.view);
+    if (uses_.visibility.hears(peer, space)) agree(space, peer);
   };
-  const bool same_view = uses_.peers.shares_view(message.view);
-  const std::uint64_t view = uses_.peers.view();
-  const bool first_in_view = same_view && std::exchange(state.agreed_view, view) != view;
-  if (same_view) state.agreed_at = now();
-  if (std::exchange(state.all_unagreed, false) || first_in_view) {
+  if (std::exchange(state.all_unagreed, false)) {
     for (SpaceReplica* space : uses_.peers.spaces_of(peer)) agree_in(*space);
   } else {
     // A copy, because an agreement may open a space.
@@ -273,9 +268,8 @@ void Exchange::send_digests(const Peer& peer) {
   const std::vector<std::uint32_t> listed = list_unagreed(peer);
   if (listed.empty()) return;
   state.digests_sent_at = now();
-  const std::uint64_t view = uses_.peers.view_for(peer);
   const Position gate = uses_.log.last_gate();
-  transport::Digests page{{}, view};
+  transport::Digests page;
   for (const std::uint32_t index : listed) {
     SpaceReplica& space = uses_.spaces.at(index);
     if (!uses_.visibility.hears(peer, space)) continue;
@@ -284,7 +278,7 @@ void Exchange::send_digests(const Peer& peer) {
     page.digests.push_back(
         transport::SpaceDigest{space.name, spaces_[space].clock, space.document.hash()});
     if (page.digests.size() < options().digests_per_message) continue;
-    uses_.sender.send(peer, std::exchange(page, {{}, view}), gate);
+    uses_.sender.send(peer, std::exchange(page, {}), gate);
   }
   if (!page.digests.empty()) uses_.sender.send(peer, std::move(page), gate);
 }
@@ -316,7 +310,7 @@ void Exchange::on_digests(const Peer& peer, const transport::Digests& message) {
       uses_.reports.note_divergence(*space, peer, digest.state);
     } else {
       ++counters().certificate_checks;
-      agree(*space, peer, message.view);
+      agree(*space, peer);
     }
   }
   if (!absent.digests.empty()) uses_.sender.send(peer, std::move(absent), 0);
@@ -324,7 +318,7 @@ void Exchange::on_digests(const Peer& peer, const transport::Digests& message) {
 
 // ---- What is the same ----
 
-void Exchange::agree(SpaceReplica& space, const Peer& peer, std::uint64_t their_view) {
+void Exchange::agree(SpaceReplica& space, const Peer& peer) {
   refresh(space);
   links_.at(space, peer).agreed = true;
   uses_.reports.note_agreement(space, peer);
@@ -339,10 +333,7 @@ void Exchange::agree(SpaceReplica& space, const Peer& peer, std::uint64_t their_
   holding.learn(clock_here, space.document);
   holding.learn_durable(durable, space.document);
   uses_.collection.note_kept(space, peer, durable);
-  uses_.collection.note_kept_in_view(space, peer, clock_here, durable, their_view);
   uses_.holdings.share_clocks(space, peer);
-  // It is to be said again when they do.
-  if (!uses_.peers.shares_view(their_view)) peers_[peer].agreed_view = 0;
   if (!holding.writes_as().is_kin_of(space.document.self())) {
     uses_.own_ids.confirm(space, peer, durable);
   }
@@ -375,14 +366,6 @@ void Exchange::set_lacks(SpaceReplica& space, const Peer& peer, bool lacks) {
     std::erase(state.lacking, space.index);
     state.unagreed.push_back(space.index);
   }
-}
-
-std::optional<Micros> Exchange::agreed_in_view_at(const SpaceReplica& space,
-                                                  const Peer& peer) const {
-  const Link* link = links_.find(space, peer);
-  const State& state = peers_[peer];
-  if (!link || !link->agreed || state.agreed_view != uses_.peers.view()) return std::nullopt;
-  return state.agreed_at;
 }
 
 }  // namespace rejoin::node

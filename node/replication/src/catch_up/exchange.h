@@ -71,9 +71,6 @@ class Exchange : Part {
   void begin_anew(const Peer& peer);
   // Whether the peer has the space at all.
   void set_lacks(SpaceReplica& space, const Peer& peer, bool lacks);
-  // Since when the peer is known to have the same, under our present view of the members; nothing
-  // where it is not.
-  std::optional<Micros> agreed_in_view_at(const SpaceReplica& space, const Peer& peer) const;
 
  private:
   const Uses uses_;
@@ -98,9 +95,6 @@ class Exchange : Part {
     std::vector<std::uint32_t> lacking;  // spaces that it said it does not have
     int differing_summaries = 0;         // in a row
     Micros digests_sent_at{-1};          // answering a Summary; negative: never
-    // Our view when all spaces were last known to agree under the same one, and when that was.
-    std::uint64_t agreed_view = 0;
-    Micros agreed_at{-1};
   };
   struct Link {
     bool agreed = false;  // its digest was ours when last compared, and ours has not changed since
@@ -110,7 +104,7 @@ class Exchange : Part {
   transport::Summary summary_for(const Peer& peer);
   void send_digests(const Peer& peer);
   std::vector<std::uint32_t> list_unagreed(const Peer& peer);
-  void agree(SpaceReplica& space, const Peer& peer, std::uint64_t their_view);
+  void agree(SpaceReplica& space, const Peer& peer);
 
   PerSpace<Digest> spaces_{context_};
   PerPeer<State, true> peers_;

@@ -82,7 +82,7 @@ void Reports::send(SpaceReplica& space, const Peer& peer, bool want_reply, bool 
   uses_.sender.send(
       peer,
       transport::ClockReport{space.name, document.clock(), space.durable_part(), document.hash(),
-                             want_reply, gap, uses_.peers.view_for(peer), document.retired_hash(),
+                             want_reply, gap, 0, document.retired_hash(),
                              links_.at(space, peer).puzzling, document.self(),
                              uses_.rebases.currency_for(space, peer)},
       space.gate());
@@ -161,7 +161,6 @@ void Reports::on_report(const Peer& peer, const transport::ClockReport& message)
     }
     if (told->durable) {
       uses_.collection.note_kept(space, peer, *told->durable);
-      uses_.collection.note_kept_in_view(space, peer, told->applied, *told->durable, message.view);
     }
   }
   uses_.changes.progressed(space);

@@ -74,6 +74,7 @@ void Rebases::note_report(SpaceReplica& space, const Peer& peer,
   if (is_system_space(space.name)) return;
   const transport::Currency& theirs = report.currency;
   if (!is_rebasing_leaf()) {
+    if (applied && space.document.includes(*applied) && !std::ranges::count(options().members, options().name)) uses_.collection.note_stable(space, theirs.stable);
     if (applied && space.document.includes(*applied)) uses_.hubs.note_caught_up(space, peer);
     return note_leaf_report(space, peer, theirs);
   }
@@ -232,7 +233,7 @@ Rebases::Order Rebases::compare(const SpaceReplica& space, const Peer& peer) con
 
 transport::Currency Rebases::currency_for(const SpaceReplica& space, const Peer& peer) {
   transport::Currency currency;
-  if (peer.is_device) currency.stable = uses_.collection.stable(space);
+  if (peer.is_device || !std::ranges::count(options().members, peer.name)) currency.stable = uses_.collection.stable(space);
   if (!is_rebasing_leaf()) {
     const Link* link = links_.find(space, peer);
     if (link != nullptr && link->is_stale) currency.synced_at = uses_.hubs.complete_until(space);

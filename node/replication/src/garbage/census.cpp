@@ -22,7 +22,6 @@ constexpr int census_intervals = 4;
 constexpr int censuses_max = 4;
 constexpr int failed_censuses_max = 64;
 // A peer that was just started has one part in so many of it to hear all members.
-constexpr int grace_parts = 1000;
 constexpr int pace_parts = 16;  // of the time that a round has taken so far
 // A round has stalled if its tally does not change for this many peer timeouts.
 constexpr int stall_timeouts = 6;
@@ -68,16 +67,6 @@ std::optional<std::size_t> Census::place_of(const std::string& member) const {
   return static_cast<std::size_t>(found - members_.begin());
 }
 
-void Census::note_view(const Peer& peer, std::uint64_t view) {
-  const bool misses = view == 0 && place_of(peer.name);
-  if (misses && !some_hear_not_all()) needed_since_ = now();
-  if (std::exchange(peers_[peer].misses_members, misses) == misses) return;
-  for (const auto& space : uses_.spaces.all()) {
-    uses_.collection.look_soon(*space);
-    uses_.retirement.look_soon(*space);
-  }
-}
-
 void Census::note_lacks(SpaceReplica& space, const Peer& peer) {
   spaces_[space].was_lacked = true;
   links_.at(space, peer).lacks_since = now();
@@ -85,8 +74,8 @@ void Census::note_lacks(SpaceReplica& space, const Peer& peer) {
   uses_.collection.look_soon(space);
 }
 
-bool Census::is_needed(const SpaceReplica& space) const {
-  return some_hear_not_all() || (self_ && is_lacked(space));
+bool Census::is_needed(const SpaceReplica&) const {
+  return self_.has_value();
 }
 
 bool Census::is_lacked(const SpaceReplica& space) const {
@@ -96,19 +85,8 @@ bool Census::is_lacked(const SpaceReplica& space) const {
   return was_lacked(space) && std::ranges::any_of(uses_.peers.all(), lacks);
 }
 
-bool Census::some_hear_not_all() const {
-  const auto lacks_links = [&](const Peer& peer) {
-    if (peer.incarnation == 0) return false;
-    // In an overlay, a member that completed a handshake sends reports only if it is a neighbour.
-    const bool is_unlinked = uses_.membership.has_overlay() && !peer.alive && !peer.is_twin;
-    return peers_[peer].misses_members || (is_unlinked && place_of(peer.name));
-  };
-  return self_ && (uses_.peers.view() == 0 || !uses_.membership.has_full_mesh() ||
-                   std::ranges::any_of(uses_.peers.all(), lacks_links));
-}
-
 bool Census::takes_part(const SpaceReplica& space, const Peer& peer) const {
-  return self_ && peer.alive && peers_[peer].takes_part && uses_.visibility.hears(peer, space) &&
+  return self_ && peer.alive && uses_.visibility.hears(peer, space) &&
          place_of(peer.name);
 }
 
@@ -144,9 +122,7 @@ void Census::want(SpaceReplica& space, Micros when) {
   // Where all hear each other, that shows before.
   const Micros after_start =
       context_.started_at + pause(options().forget_after / failed_censuses_max);
-  const Micros grace =
-      std::chrono::floor<std::chrono::seconds>(options().forget_after / grace_parts);
-  state.wanted_at = std::max({when, state.allowed_at, after_start, needed_since_ + grace});
+  state.wanted_at = std::max({when, state.allowed_at, after_start});
   if (state.tally.is_over()) look_by(space, std::max(state.wanted_at, now() + Micros{1}));
 }
 
@@ -374,7 +350,18 @@ std::optional<StableClock::Kept> Census::take_kept(const SpaceReplica& space) {
 }
 
 bool Census::is_written_under(const SpaceReplica& space, const ReplicaId& id) const {
-  return std::ranges::binary_search(spaces_[space].writers, writer_of(id));
+  const State& state = spaces_[space];
+  const Writer writer = writer_of(id);
+  if (!std::ranges::binary_search(state.writers, writer)) return false;
+  if (!state.tally.is_complete()) return true;
+  const auto has_left = [&](const std::string& member, const ReplicaId& current) {
+    const auto place = place_of(member);
+    return place && state.tally.entries()[*place].writer == writer && !current.is_nil() && current != id;
+  };
+  return !has_left(options().name, space.document.self()) && std::ranges::none_of(uses_.peers.all(), [&](const Peer& peer) {
+    const Holding* holding = uses_.holdings.find(space, peer);
+    return holding && !peer.is_twin && has_left(peer.name, holding->writes_as());
+  });
 }
 
 Micros Census::vouches_until(const SpaceReplica& space) const {

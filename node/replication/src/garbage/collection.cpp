@@ -37,23 +37,8 @@ void Collection::note_kept(SpaceReplica& space, const Peer& peer, const Clock& d
   Link& link = links_.at(space, peer);
   link.kept.join(durable);
   link.has_kept = true;
-  look_soon(space);
-}
-
-// Everything that a former incarnation of a member wrote and that can still come is in what the
-// first member that took it had applied, before it knew that member's present one: hence `applied`,
-// and equal views. A view never comes again, because incarnations do not.
-void Collection::note_kept_in_view(SpaceReplica& space, const Peer& peer, const Clock& applied,
-                                   const Clock& durable, std::uint64_t their_view) {
-  const bool caught_up = space.document.clock().includes(applied);
-  if (peer.is_device || !uses_.peers.shares_view(their_view)) return;
-  if (!caught_up) return;
-  Link& link = links_.at(space, peer);
-  const std::uint64_t view = uses_.peers.view();
-  if (std::exchange(link.view, view) != view) link.kept_in_view = Clock{};
-  link.kept_in_view.join(durable);
-  link.kept_in_view_at = now();
   uses_.retirement.look_soon(space);
+  look_soon(space);
 }
 
 void Collection::note_stable(SpaceReplica& space, const Clock& stable) {
@@ -123,7 +108,7 @@ void Collection::ask_hub(SpaceReplica& space) {
     }
   }
   if (state.ask_at <= now() || state.ask_at == never) {
-    state.ask_at = now() + std::max<Micros>(own_grant().patience / questions_per_patience,
+    state.ask_at = now() + std::max<Micros>((is_device() ? Micros(own_grant().patience) : options().forget_after) / questions_per_patience,
                                             options().exchange_interval);
   }
   state.ripe_at = state.ask_at;
@@ -132,20 +117,11 @@ void Collection::ask_hub(SpaceReplica& space) {
 
 void Collection::run(SpaceReplica& space) {
   if (deadline(space) > now()) return;
-  const bool waited_for_word = spaces_[space].ripe_at <= now();
   collect(space);
-  // On an idle link it may not come for an hour.
-  if (waited_for_word && spaces_[space].ripe_at != never && !uses_.census.is_needed(space) &&
-      !is_device()) {
-    uses_.idle.stir_members(space);
-  }
   Micros census_at = never;
   if (waits_for_all(space) && uses_.census.is_needed(space)) {
     census_at = spaces_[space].stable.wants_word_at(space.durable_part(),
                                                     space.document.retired_hash(), patience(space));
-    // Reports made these writes stable, but only a round speaks for the members that send none.
-    const StableClock::Kept* counted = uses_.census.kept(space);
-    if (!counted || !counted->clock.includes(stable(space))) census_at = Micros{0};
   }
   uses_.census.want(space, census_at);
 }
@@ -169,8 +145,9 @@ void Collection::collect(SpaceReplica& space) {
     const Peer* peer = uses_.peers.find(member);
     const Link* link = peer ? links_.find(space, *peer) : nullptr;
     const bool has_kept = link && link->has_kept;
-    const bool away = vouched_until <= now() && uses_.peers.is_away(peer);
-    if ((!peer || !peer->alive) && vouched_until <= now() && waits) {
+    const bool is_vouched = vouched_until > now() && !has_kept;
+    const bool away = !is_vouched && uses_.peers.is_away(peer);
+    if ((!peer || !peer->alive) && !is_vouched && waits) {
       state.away_at =
           now() + std::max(options().exchange_interval, options().member_away_after / away_looks);
     }
@@ -182,19 +159,18 @@ void Collection::collect(SpaceReplica& space) {
     const Clock& kept = has_kept ? *link->kept : none;
     seen_by_all.meet(kept);
     if (!away) seen_by_present.meet(kept);
-    if (vouched_until > now() && !has_kept) break;  // the census alone tells
+    if (is_vouched) break;  // the census alone tells
   }
   if (counted) seen_by_present.join(counted->clock);
   bool is_ripe = false;
-  if (is_device() && has_devices(space)) {
+  if ((is_device() && has_devices(space)) || (uses_.membership.is_listed() && !std::ranges::count(options().members, options().name))) {
     is_ripe = state.retired != space.document.retired_hash();
     if (waits) ask_hub(space);
   } else if (waits) {
     std::optional<StableClock::Kept> kept = census.take_kept(space);
-    // The last report of a member that is now unreachable must not hide a later stability round.
-    auto reported = kept_by_all(space);
-    const bool is_outdated = reported && counted && reported->confirmed_at < counted->confirmed_at;
-    if (reported && !is_outdated) kept = std::move(reported);
+    if (uses_.membership.is_alone()) {
+      kept = StableClock::Kept{space.durable_part(), space.document.retired_hash(), now(), now()};
+    }
     const Micros complete_from = uses_.membership.complete_from();
     if (complete_from > now()) kept.reset();
     is_ripe = state.stable.advance(kept, patience(space));
@@ -284,31 +260,6 @@ void Collection::tell_of_absence(const SpaceReplica& space, const std::string& m
          "permanently gone, remove it with `rejoin members --remove`");
 }
 
-// Nothing while one has not said so.
-std::optional<StableClock::Kept> Collection::kept_by_all(const SpaceReplica& space) const {
-  // Who finds the others has not found them yet.
-  const bool knows_nobody =
-      options().members.size() < 2 && !uses_.membership.is_listed() && !uses_.membership.is_alone();
-  if (knows_nobody) return std::nullopt;
-  StableClock::Kept kept{space.durable_part(), space.document.retired_hash(), Micros{0}, now()};
-  if (uses_.membership.is_alone()) kept.at = now();
-  for (const std::string& member : options().members) {
-    if (member == options().name) continue;
-    const Peer* peer = uses_.peers.find(member);
-    const Link* link = peer ? links_.find(space, *peer) : nullptr;
-    if (!link || !uses_.peers.shares_view(link->view)) return std::nullopt;
-    Micros at = link->kept_in_view_at;
-    // Equal summaries say the same of each space that agreed already.
-    if (const auto agreed = uses_.exchange.agreed_in_view_at(space, *peer)) {
-      at = std::max(at, *agreed);
-    }
-    kept.clock.meet(link->kept_in_view);
-    kept.at = std::max(kept.at, at);
-    kept.confirmed_at = std::min(kept.confirmed_at, at);
-  }
-  return kept;
-}
-
 void Collection::leave_out(SpaceReplica& space, const std::function<void(Clock&)>& drop) {
   State& state = spaces_[space];
   drop(state.seen_by_all);
@@ -322,8 +273,7 @@ void Collection::doubt(const SpaceReplica& space, const Peer& peer) {
   Link* link = links_.find(space, peer);
   if (!link) return;
   link->has_kept = false;
-  link->kept = link->kept_in_view = Clock{};
-  link->view = 0;
+  link->kept = Clock{};
 }
 
 }  // namespace rejoin::node

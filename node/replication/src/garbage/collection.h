@@ -32,9 +32,6 @@ class Collection : Part {
 
   // The peer keeps all of this, as a complete report of it says, or as it was found to agree.
   void note_kept(SpaceReplica& space, const Peer& peer, const Clock& durable);
-  // The same under the sender's view of who the members are.
-  void note_kept_in_view(SpaceReplica& space, const Peer& peer, const Clock& applied,
-                         const Clock& durable, std::uint64_t their_view);
   // On a device, which collects only within what its hub has found stable.
   void note_stable(SpaceReplica& space, const Clock& stable);
   // A rebase adopts sequences whole, with tombstones that may have been collected here before.
@@ -64,7 +61,6 @@ class Collection : Part {
     Link* link = links_.find(space, peer);
     if (!link) return;
     visit(link->kept);
-    visit(link->kept_in_view);
   }
 
  private:
@@ -88,11 +84,6 @@ class Collection : Part {
     // of what it wrote is news to us.
     KeptClock kept;
     bool has_kept = false;
-    // The same of reports whose sender and we meant the same processes by the members' names, and
-    // of which everything applied there is here, too. Void in another view.
-    KeptClock kept_in_view;
-    std::uint64_t view = 0;
-    Micros kept_in_view_at{-1};
   };
 
   void collect(SpaceReplica& space);
@@ -106,7 +97,6 @@ class Collection : Part {
   Micros patience(const SpaceReplica& space) const;
   bool is_held_up_by(const SpaceReplica& space, const std::string& member) const;
   void tell_of_absence(const SpaceReplica& space, const std::string& member);
-  std::optional<StableClock::Kept> kept_by_all(const SpaceReplica& space) const;
 
   PerSpace<State> spaces_{context_};
   PerLink<Link> links_{context_};

@@ -169,7 +169,7 @@ void Retirement::look_soon(SpaceReplica& space) {
   State& state = spaces_[space];
   if (state.due != never || space.document.clock().empty()) return;
   if (is_device() && space.name != members_space) return;  // it follows its hub
-  if (uses_.peers.view() == 0 && !uses_.census.is_needed(space)) return;
+  if (options().members.empty()) return;
   state.due = state.looked_at < Micros{0}
                   ? now()
                   : std::max(now(), state.looked_at + options().exchange_interval);
@@ -183,59 +183,21 @@ void Retirement::retire(SpaceReplica& space) {
   state.due = never;
   state.looked_at = now();
   if (is_device() && space.name != members_space) return;
-  if (uses_.census.is_needed(space)) return retire_by_census(space);
-  if (uses_.peers.view() == 0) return;
-  const std::set<ReplicaId> present = present_ids(space);
-  const Clock& clock_here = space.document.clock();
-  const auto is_strange = [&](const auto& entry) { return !present.contains(entry.first); };
-  const auto may_go = [&](const auto& entry) {
-    return is_strange(entry) && (space.document.is_depended_on(entry.first));
-  };
-  state.has_strangers = std::ranges::any_of(clock_here, may_go);
-  const auto strange = std::ranges::count_if(clock_here, is_strange);
-  std::vector<const Peer*> unknown;  // under which id they write
-  for (const std::string& member : options().members) {
-    if (member == options().name) continue;
-    const Peer* peer = uses_.peers.find(member);
-    if (!peer) return;
-    if (uses_.holdings.at(space, *peer).writes_as().is_nil()) {
-      unknown.push_back(peer);
-    }
-  }
-  // All of them may be theirs: asking costs more than naming them.
-  if (strange <= std::ssize(unknown)) return;
-  uses_.collection.look_soon(space);
-  // What is missing comes with a report. Or somebody may be away for long.
-  state.due = now() + pause_intervals * options().exchange_interval;
-  if (!unknown.empty()) {
-    if (unknown.front()->alive) uses_.reports.ask(space, *unknown.front());
-    return;
-  }
-  // Of others nothing is to be found out here.
-  // Devices always write under such ids, and Collection calls again when more is stable.
-  const bool has_devices = uses_.membership.device_patience() > Micros{0};
-  if (!state.has_strangers || has_devices) state.due = never;
-  const bool is_lone = !has_devices && uses_.peers.all().empty() && uses_.membership.is_alone() &&
-                       clock_here.size() > lone_clock_entries_max;
-  Clock gone;
-  for (const auto& entry : clock_here) {
-    const auto& [id, last] = entry;
-    if (may_go(entry) && (uses_.collection.stable(space).get(id) == last)) {
-      gone.set(id, last);
-    }
-    const bool is_own = id.is_kin_of(space.document.self()) && space.durable_part().get(id) == last;
-    if (is_lone && is_own && may_go(entry)) gone.set(id, last);
-  }
-  retire(space, gone);
+  if (!options().members.empty()) retire_by_census(space);
 }
 
 // The same where the last census says who writes under which id.
 void Retirement::retire_by_census(SpaceReplica& space) {
   const Document& document = space.document;
-  const bool is_counted = uses_.census.kept(space) != nullptr;
+  const bool is_alone = uses_.membership.is_alone();
+  const bool is_counted = is_alone || uses_.census.kept(space) != nullptr;
+  const bool is_lone = is_alone && uses_.membership.device_patience() == Micros{0} && uses_.peers.all().empty() &&
+                       document.clock().size() > lone_clock_entries_max;
   // All of them may be those of members: a census costs more than naming them.
-  if (!is_counted && document.clock().size() <= options().members.size()) return;
-  const std::set<ReplicaId> present = present_ids(space);
+  std::set<ReplicaId> present = present_ids(space);
+  present.erase(ReplicaId());
+  const auto unexplained = std::ranges::count_if(document.clock(), [&](const auto& e) { return !present.contains(e.first); });
+  if (!is_counted && unexplained + std::ssize(present) <= std::ssize(options().members)) return;
   Clock gone;
   bool others_wait = false;
   std::size_t in_use = 0;
@@ -243,7 +205,8 @@ void Retirement::retire_by_census(SpaceReplica& space) {
     const bool is_in_use = present.contains(id) || uses_.census.is_written_under(space, id);
     in_use += is_in_use ? 1 : 0;
     if (is_in_use || !document.is_depended_on(id)) continue;
-    if (is_counted && uses_.collection.stable(space).get(id) == last) {
+    const bool is_own = id.is_kin_of(document.self()) && space.durable_part().get(id) == last;
+    if ((is_counted && uses_.collection.stable(space).get(id) == last) || (is_lone && is_own)) {
       gone.set(id, last);
     } else {
       others_wait = true;

@@ -172,7 +172,6 @@ void Membership::read_patience(const MapView& root) {
 void Membership::take_up(std::vector<std::string> names) {
   context_.options.members = std::move(names);
   liveness_.set_members(options().members);
-  uses_.peers.refresh_view();
   uses_.census.members_changed();
   if (has_overlay()) tell_members_apart();
   uses_.succession.look_again();
@@ -208,7 +207,7 @@ void Membership::enter_self() {
   // Where all talk with all, nobody need be found.
   std::vector<std::string> listed =
       has_full_mesh() ? std::vector<std::string>() : uses_.interest.rare_spaces();
-  if (options().takes_census) listed.emplace_back(MemberEntry::deleting_capability);
+  if (options().protocol_level >= transport::ProtocolLevel::sorted_sets) listed.emplace_back(MemberEntry::deleting_capability);
   if (is_rebasing_leaf()) listed.emplace_back(MemberEntry::rebasing_capability);
   if (!options().devices.empty()) {
     const auto patience = std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "micros.h"
+#include "rejoin/transport/message.h"
 
 namespace rejoin::node {
 
@@ -60,6 +61,7 @@ struct Peer {
   Micros challenged_at{-1};          // when it was sent by itself, or drawn; negative: never
   bool is_of_first_release = false;  // by its last hello
 
+  transport::ProtocolLevel level{};
   bool takes_copies = false;       // likewise
   bool takes_attachments = false;  // likewise
   RoundTrip round_trip;

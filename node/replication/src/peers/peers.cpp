@@ -162,8 +162,8 @@ const Peer& Peers::reuse(Peer& peer, const std::string& name, bool is_twin) {
 void Peers::send_hello(const Peer& peer, std::uint64_t process, transport::Hello hello) {
   if (options().badge) hello.self = uses_.identities.introduction_to(peer);
   if (options().takes_rebases) hello.self->terms = terms_for(peer);
-  hello.takes_pieces = options().takes_pieces;
-  hello.takes_census = options().takes_census;
+  hello.takes_pieces = hello.takes_census = true;
+  hello.level = static_cast<std::uint8_t>(options().protocol_level);
   hello.takes_copies = context_.paged.store != nullptr;
   hello.takes_attachments = options().takes_attachments;
   uses_.sender.send_to_stranger(peer.name, process, hello);
@@ -212,6 +212,12 @@ void Peers::void_challenge(const Peer& peer) {
 
 void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello) {
   Identities& identities = uses_.identities;
+  own(from).is_of_first_release = transport::level_of(hello) == transport::ProtocolLevel::unsupported;
+  if (from.is_of_first_release) {
+    return identities.reject(from.name, sender, ErrorCode::unsupported_version,
+                             "'" + from.name + "' runs a release that is too old to replicate with '" +
+                                 options().name + "'; upgrade it");
+  }
   if (from.is_device && !uses_.devices.accepts(from, sender, hello)) return;
   // What a device says of disks and clusters has no effect, and its clock only in Timekeeper.
   const bool is_believed = hello.self && !from.is_device;
@@ -234,7 +240,6 @@ void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::He
   if (answered && replaced != 0 && options().badge) challenge(peer, replaced);
   if (is_new_twin) identities.note_twins(peer, true);
   const bool confirmed = sender == peer.incarnation;
-  if (confirmed) uses_.sender.set_takes_pieces(peer, hello.takes_pieces);
   if (hello.challenge != 0) {
     // The other side first learns who we are, and then hears the rest.
     send_hello(peer, sender,
@@ -242,11 +247,9 @@ void Peers::on_hello(const Peer& from, std::uint64_t sender, const transport::He
   }
   if (!confirmed) return;
   note_terms(peer, hello);
-  uses_.census.set_takes_part(peer, hello.takes_census && options().takes_census);
-  peer.is_of_first_release = !hello.takes_census && !peer.is_device;
+  peer.level = transport::level_of(hello);
   peer.takes_copies = hello.takes_copies;
   peer.takes_attachments = hello.takes_attachments;
-  has_met_earlier_ |= peer.is_of_first_release;
   if (uses_.neighbours.standing(peer) == Standing::candidate) uses_.neighbours.ask(peer);
   if (uses_.neighbours.standing(peer) == Standing::neighbour) heard(peer);
   if (is_believed) uses_.clocks.note(peer, hello.self->clock, answered);
@@ -262,7 +265,7 @@ void Peers::confirm(const Peer& which, std::uint64_t seen) {
   note_replaced(peer, std::exchange(peer.incarnation, seen));
   peer.confirmed_at = now();
   uses_.sender.begin_anew(peer);
-  peer.is_device ? uses_.devices.attach(peer) : refresh_view();
+  if (peer.is_device) uses_.devices.attach(peer);
   for (SpaceReplica* space : spaces_of(peer)) {
     uses_.holdings.expect_takeover(*space, peer);
     // What waits came from a process that no longer counts, and may never be in a report.
@@ -282,7 +285,7 @@ void Peers::leave(const Peer& which) {
   forget(peer);
   peer.incarnation = peer.challenge = 0;
   peer.challenged_at = Micros{-1};
-  peer.is_device ? release_device(peer) : refresh_view();
+  if (peer.is_device) release_device(peer);
 }
 
 void Peers::stop_listening(const Peer& which) {
@@ -292,44 +295,6 @@ void Peers::stop_listening(const Peer& which) {
   if (peer.is_twin) return release_twin(peer);
   forget(peer);
   peer.incarnation = 0;
-  refresh_view();
-}
-
-bool Peers::shares_view(std::uint64_t their_view) const {
-  return view_ != 0 && their_view == view_;
-}
-
-void Peers::refresh_view() {
-  view_ = 0;
-  const auto known = [&](const std::string& name) {
-    const Peer* peer = find(name);
-    return name == options().name ? incarnation_ : peer ? peer->incarnation : 0;
-  };
-  const auto& members = options().members;
-  if (std::ranges::any_of(members, [&](const auto& name) { return known(name) == 0; })) return;
-  std::vector<std::string> names = members;
-  std::ranges::sort(names);
-  std::string bytes;
-  Writer out(bytes);
-  for (const std::string& name : names) {
-    out.varint(name.size());
-    out.raw(name);
-    out.fixed64(known(name));
-  }
-  if (names.empty()) return;
-  view_ = hash_bytes(bytes).low;
-  uses_.idle.stir_all();
-}
-
-bool Peers::is_earlier(const Peer& peer) const {
-  // An overlay's former neighbour may have been upgraded since.
-  const bool may_return = peer.belongs && !uses_.membership.has_overlay();
-  return peer.is_of_first_release && (peer.alive || may_return);
-}
-
-bool Peers::has_earlier() const {
-  return has_met_earlier_ &&
-         std::ranges::any_of(all_, [&](const Peer& peer) { return is_earlier(peer); });
 }
 
 // ---- Who is heard ----

@@ -90,16 +90,6 @@ class Peers : Part {
   // Of one that is silent: only a process that answers a challenge drawn from now on is listened
   // to.
   void stop_listening(const Peer& peer);
-  // Hash of the members' names and of the incarnation of each that was confirmed last. 0 while one
-  // is unknown, and where `options.members` does not say who they are.
-  std::uint64_t view() const { return view_; }
-  std::uint64_t view_for(const Peer& peer) const { return peer.is_device ? 0 : view_; }
-  bool shares_view(std::uint64_t their_view) const;
-  void refresh_view();
-  // It runs the first release, and is heard or may come back.
-  bool is_earlier(const Peer& peer) const;
-  bool has_earlier() const;
-
   // ---- Several processes with one name (twins.cpp) ----
   // How many confirmed processes use the peer's name.
   std::size_t processes_named_as(const Peer& peer) const;
@@ -158,8 +148,6 @@ class Peers : Part {
   boost::container::flat_map<std::uint64_t, std::uint32_t> twins_;  // slots, by incarnation
   PerPeer<std::vector<std::uint64_t>> replaced_;  // the latest processes that had the name before
   std::uint64_t incarnation_ = 0;
-  std::uint64_t view_ = 0;
-  bool has_met_earlier_ = false;
   Micros together_since_ = never;
 };
 

@@ -102,7 +102,7 @@ void Sender::take(std::vector<Send>& leaving) {
     }
     State& state = peers_[*peer];
     if (message.stream == attachments_stream) state.unqueued_chunks = 0;
-    const bool shares = message.stream && state.takes_pieces && peer->alive;
+    const bool shares = message.stream && peer->alive;
     if (shares) let_flow(*peer);
     if (!shares || state.out.passes(send.bytes.size(), now())) {
       const char* kind = send.kind;
@@ -116,7 +116,7 @@ void Sender::take(std::vector<Send>& leaving) {
     const Peer& peer = uses_.peers.at(slot);
     State& state = peers_[peer];
     state.flows = false;
-    while (peer.alive && state.takes_pieces) {
+    while (peer.alive) {
       auto next = state.out.next(now());
       if (!next) break;
       if (auto* whole = std::get_if<Outflow::Whole>(&*next)) {
@@ -163,7 +163,6 @@ void Sender::on_piece_ack(const Peer& peer, const transport::PieceAck& answer) {
 
 void Sender::begin_anew(const Peer& peer) {
   State& state = peers_[peer];
-  state.takes_pieces = false;  // until it says so
   state.out = Outflow();
   state.in = Inflow();
   state.unqueued_chunks = 0;
@@ -191,7 +190,7 @@ void Sender::tick(const Peer& peer) {
 
 bool Sender::is_crowded(const SpaceReplica& space, const Peer& peer) {
   State& state = peers_[peer];
-  const bool crowded = state.takes_pieces && state.out.is_full(events_stream(space));
+  const bool crowded = state.out.is_full(events_stream(space));
   state.skipped |= crowded;
   return crowded;
 }
@@ -206,24 +205,23 @@ void Sender::drop_events(const SpaceReplica& space, const Peer& peer) {
 
 std::size_t Sender::event_bytes_max(const Peer& peer) const {
   const State& state = peers_[peer];
-  return state.takes_pieces ? std::min(options().push_bytes_max, state.out.portion_bytes())
-                            : options().push_bytes_max;
+  return std::min(options().push_bytes_max, state.out.portion_bytes());
 }
 
 Micros Sender::pause_on_thin_link(const Peer& peer) const {
   const State& state = peers_[peer];
-  if (!state.takes_pieces || !state.out.is_waiting()) return Micros{0};
+  if (!state.out.is_waiting()) return Micros{0};
   return state.out.time_for(exchange_bytes * exchange_share);
 }
 
 bool Sender::is_bulk_waiting(const SpaceReplica& space, const Peer& peer) const {
   const State& state = peers_[peer];
-  return state.takes_pieces && state.out.is_waiting(bulk_stream(space));
+  return state.out.is_waiting(bulk_stream(space));
 }
 
 bool Sender::is_bulk_under_way(const SpaceReplica& space, const Peer& peer) const {
   const State& state = peers_[peer];
-  return state.takes_pieces && state.out.is_busy(bulk_stream(space));
+  return state.out.is_busy(bulk_stream(space));
 }
 
 std::uint64_t Sender::chunk_bytes_max(const Peer& peer, std::uint64_t envelope) const {
@@ -233,7 +231,6 @@ std::uint64_t Sender::chunk_bytes_max(const Peer& peer, std::uint64_t envelope) 
   };
   std::uint64_t most = transport::chunk_bytes_max;
   if (state.pace.is_bounded()) most = without_envelope(state.pace.burst());
-  if (!state.takes_pieces) return most;
   return std::min(
       most, std::max(without_envelope(state.out.whole_bytes_max()), chunk_bytes_on_thin_links));
 }

@@ -52,9 +52,6 @@ class Sender : Part {
 
   // ---- Peers that come and go ----
   void begin_anew(const Peer& peer);  // another process listens
-  void set_takes_pieces(const Peer& peer, bool takes) {
-    peers_[peer].takes_pieces = takes && options().takes_pieces;
-  }
   void let_flow(const Peer& peer);
   void cut(const Peer& peer) { peers_[peer].out.cut(); }
   // Drops the messages that are still in the outbox, before or behind the gate.
@@ -75,7 +72,6 @@ class Sender : Part {
   Micros pause_on_thin_link(const Peer& peer) const;
 
   // ---- Room for transfers ----
-  bool takes_pieces(const Peer& peer) const { return peers_[peer].takes_pieces; }
   bool is_bulk_waiting(const SpaceReplica& space, const Peer& peer) const;
   bool is_bulk_under_way(const SpaceReplica& space, const Peer& peer) const;
   // Of a chunk, in a message with so much beside it.
@@ -98,7 +94,6 @@ class Sender : Part {
   }
 
   struct State {
-    bool takes_pieces = false;
     Outflow out;
     Inflow in;
     bool flows = false;    // it is among `flowing_`

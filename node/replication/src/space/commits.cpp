@@ -42,8 +42,7 @@ std::set<std::string> Commits::earlier_members() const {
   std::set<std::string> names = uses_.membership.lacking(MemberEntry::sorted_set_capability);
   // A peer's hello is more recent than its entry: it may have just joined, or been downgraded.
   for (const Peer& peer : uses_.peers.all()) {
-    if (peer.takes_attachments) names.erase(peer.name);
-    if (uses_.peers.is_earlier(peer)) names.insert(peer.name);
+    if (peer.level >= transport::ProtocolLevel::sorted_sets) names.erase(peer.name);
   }
   return names;
 }
@@ -88,7 +87,6 @@ Result<Committed> Commits::commit(SpaceReplica& space, const std::string& author
   {
     Transaction transaction = space.document.begin(
         TransactionOptions{context_.clock.tick(context_.now.wall_millis), author, note});
-    if (uses_.peers.has_earlier()) write_as_first_release(transaction);
     list_retired_ids_if(transaction, [this] { return !earlier_members().empty(); });
     Status status;
     if (Status loaded = catch_load_error([&] { status = write(transaction); }); !loaded.ok()) {

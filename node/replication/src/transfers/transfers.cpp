@@ -25,7 +25,6 @@
 #include "space/sync_window.h"
 #include "timers.h"
 #include "transfers/copies.h"
-#include "transfers/sources.h"
 
 namespace rejoin::node {
 
@@ -36,6 +35,9 @@ constexpr std::uint64_t chunk_envelope_bytes = 224;
 // Devices have slots of their own, so that they cannot hold up the members.
 constexpr std::size_t device_slots_factor = 16;
 constexpr std::size_t transfers_per_slot_max = 64;
+bool is_large(const SpaceReplica& space, const CoreOptions& options) {
+  return space.document.whole_bytes_estimate() / 4 >= options.part_bytes;
+}
 }  // namespace
 
 // ---- Beginning ----
@@ -49,7 +51,7 @@ bool Transfers::has_room_for_device(const Peer& device) const {
     const Link* link = links_.find(space, peer);
     ++slots;
     own_slots += peer.name == device.name ? 1 : 0;
-    bytes += link && link->outgoing ? link->outgoing->bytes.size()
+    bytes += link && link->outgoing ? link->outgoing->bytes().size()
                                     : space.document.cell_count() * OutgoingComparison::cell_bytes;
   }
   return own_slots < slots_per_device &&
@@ -65,7 +67,7 @@ bool Transfers::has_room_for_member() const {
     const Peer& peer = uses_.peers.at(slot);
     if (peer.is_device) continue;
     const Link* link = links_.find(uses_.spaces.at(index), peer);
-    const std::size_t size = link && link->outgoing ? link->outgoing->bytes.size() : slot_bytes;
+    const std::size_t size = link && link->outgoing ? link->outgoing->bytes().size() : slot_bytes;
     bytes += std::clamp(size, slot_bytes / transfers_per_slot_max, slot_bytes);
   }
   return bytes / slot_bytes < options().outgoing_transfers_max;
@@ -116,14 +118,14 @@ void Transfers::start(SpaceReplica& space, const Peer& peer, Delta delta) {
 
 void Transfers::start_whole(SpaceReplica& space, const Peer& peer) {
   start(space, peer,
-        uses_.sources.is_large(space) ? space.document.whole_in_parts(options().part_bytes)
+        is_large(space, options()) ? space.document.whole_in_parts(options().part_bytes)
                                       : space.document.whole());
 }
 
 void Transfers::start_since(SpaceReplica& space, const Peer& peer, const Clock& reported) {
   Clock common = reported;
   common.meet(space.document.clock());
-  const bool in_parts = common.empty() && uses_.sources.is_large(space);
+  const bool in_parts = common.empty() && is_large(space, options());
   start(space, peer,
         in_parts ? space.document.whole_in_parts(options().part_bytes)
                  : space.document.delta_since(reported));
@@ -201,7 +203,7 @@ bool Transfers::send_chunk(SpaceReplica& space, const Peer& peer) {
   // One at a time waits for the link.
   if (sender.is_bulk_waiting(space, peer)) return false;
   const auto chunk =
-      transfer.next(sender.chunk_bytes_max(peer, envelope), !sender.takes_pieces(peer));
+      transfer.next(sender.chunk_bytes_max(peer, envelope));
   if (!chunk) return false;
   const Micros wait = sender.wait_for_budget(peer, chunk->size + envelope);
   if (wait > Micros{0}) {
@@ -209,8 +211,8 @@ bool Transfers::send_chunk(SpaceReplica& space, const Peer& peer) {
     return false;
   }
   sender.send(peer,
-              transport::Chunk{space.name, transfer.id, transfer.bytes.size(), chunk->offset,
-                               transfer.bytes.substr(chunk->offset, chunk->size)},
+              transport::Chunk{space.name, transfer.id, transfer.bytes().size(), chunk->offset,
+                               transfer.bytes().substr(chunk->offset, chunk->size)},
               transfer.gate);
   sender.spend(peer, chunk->size + envelope);
   transfer.sent(*chunk, now());
@@ -240,7 +242,7 @@ Micros Transfers::run(SpaceReplica& space, const Peer& peer) {
     } else {
       // While the peer is silent the transfer stands still, and goes on where it was when it is
       // back soon enough.
-      const Micros patience = uses_.peers.backoff(peer, transfer.silences());
+      const Micros patience = uses_.peers.backoff(peer, transfer.timeouts());
       if (const Micros due = transfer.sent_at() + patience; due > now()) {
         next = std::min(next, due);
       } else if (peer.alive && transfer.is_in_flight() &&
@@ -258,7 +260,6 @@ Micros Transfers::run(SpaceReplica& space, const Peer& peer) {
       link.incoming.reset();
     } else {
       next = std::min(next, end);
-      if (link.incoming->gathering) uses_.sources.gather(space, peer);
     }
   }
   return next;
@@ -390,7 +391,6 @@ void Transfers::on_chunk(const Peer& peer, transport::Chunk& message) {
   if (space.durable && uses_.log.is_full()) return;
   transfer->add(message.offset, std::move(message.bytes),
                 options().chunk_window * std::max(options().chunk_bytes, size), now());
-  uses_.sources.look_into(space, peer);
   uses_.sender.send(peer, transport::ChunkAck{message.space, transfer->id, transfer->received()},
                     0);
   if (transfer->complete()) end_incoming(space, peer);
@@ -400,10 +400,8 @@ void Transfers::on_chunk(const Peer& peer, transport::Chunk& message) {
 void Transfers::end_incoming(SpaceReplica& space, const Peer& peer) {
   Link& link = links_.at(space, peer);
   link.completed = link.incoming->id;
-  const bool of_parts = link.incoming->content == IncomingTransfer::Content::parts;
   std::string bytes = link.incoming->take();
   link.incoming.reset();
-  if (of_parts) return uses_.sources.parts_ended(space, peer);
   if (bytes.starts_with(copy_page_format)) return uses_.copies.on_page(space, peer, bytes);
   join(space, peer, std::move(bytes));
 }

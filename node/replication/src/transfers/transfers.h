@@ -12,6 +12,14 @@
 
 namespace rejoin::node {
 
+struct OutgoingTransfer : ChunkSender {
+  OutgoingTransfer(std::uint64_t id_in, std::string data, Clock clock_in, Position gate_in,
+                   std::size_t chunk_bytes, std::size_t chunk_window, Micros now)
+      : ChunkSender(std::move(data), chunk_bytes, chunk_window, now), id(id_in), clock(std::move(clock_in)), gate(gate_in) {}
+  std::uint64_t id;
+  Clock clock;
+  Position gate;
+};
 class Transfers : Part {
  public:
   struct Uses {
@@ -32,7 +40,6 @@ class Transfers : Part {
     Room& room;
     Scheduler& scheduler;
     Sender& sender;
-    Sources& sources;
     Spaces& spaces;
     Timers& timers;
     Visibility& visibility;

@@ -79,7 +79,23 @@ struct Hello {
   bool takes_census = false;              // and Census
   bool takes_copies = false;              // and Copy
   bool takes_attachments = false;         // and Attachment
+  std::uint8_t level = 0;                 // a ProtocolLevel; 0 before release 0.3.0
 };
+
+// What a node can read. Each level includes the lower ones, and a link uses the lower of its ends'.
+enum class ProtocolLevel : std::uint8_t {
+  unsupported = 0,  // release 9b326ed
+  base = 1,         // release 761828f
+  sorted_sets = 2,  // release 0.2.0: also deleted spaces, and removals that omit retired ids
+  latest = sorted_sets,
+};
+
+// Infers the level of a release that does not state it.
+inline ProtocolLevel level_of(const Hello& hello) {
+  if (hello.level != 0) return static_cast<ProtocolLevel>(hello.level);
+  if (!hello.takes_pieces || !hello.takes_census) return ProtocolLevel::unsupported;
+  return hello.takes_attachments ? ProtocolLevel::sorted_sets : ProtocolLevel::base;
+}
 
 // What one end of a link on which nothing happens says of being silent.
 struct Pause {
