@@ -220,7 +220,8 @@ TEST_F(CoreHostile, reports_of_an_empty_clock_cost_a_bounded_number_of_deltas) {
 
 TEST_F(CoreHostile, the_first_release_is_refused_with_the_reason) {
   const transport::Hello first_release{.challenge = 1};
-  const std::vector<Send> sends = give(transport::encode(Message{"rejoin", "b", 78, 0, first_release}));
+  const std::vector<Send> sends =
+      give(transport::encode(Message{"rejoin", "b", 78, 0, first_release}));
   ASSERT_EQ(sends.size(), 1U);
   const auto refusal = std::get<transport::Reject>(transport::decode(sends[0].bytes)->body);
   EXPECT_EQ(refusal.code, ErrorCode::unsupported_version);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -45,6 +46,29 @@ TEST_F(CoreManySpaces, small_transfers_share_a_slot) {
   diverge(600, 20);
   EXPECT_TRUE(converges_within(seconds(5)));
   w.check_everything();
+}
+
+TEST_F(CoreManySpaces, the_least_recently_written_spaces_lose_their_events) {
+  w.check_gate = false;
+  for (int i = 0; i < 30; ++i) spaces.emplace_back("t" + std::to_string(i), true);
+  w.add_mesh(
+      {"a", "b"}, [](CoreOptions& options) { options.recent_bytes_max = 1000; }, spaces);
+  w.run_for(seconds(2));
+  w.isolate("b");
+  for (const auto& [space, durable] : spaces) w.put("a", "key", text(w.dice, 100), space);
+  w.run_for(seconds(10));
+  std::set<std::string> sent_as_events;
+  w.tap = [&](const std::string&, const Send& send) {
+    const transport::Body body = transport::decode(send.bytes)->body;
+    if (const auto* events = std::get_if<transport::Events>(&body))
+      sent_as_events.insert(events->space);
+    return true;
+  };
+  w.heal();
+  ASSERT_TRUE(converges_within(seconds(10)));
+  EXPECT_TRUE(sent_as_events.contains("t29"));
+  EXPECT_FALSE(sent_as_events.contains("t0"));
+  EXPECT_LE(sent_as_events.size(), 2000U / 100);
 }
 
 TEST_F(CoreManySpaces, a_transfer_starts_when_a_slot_becomes_free) {

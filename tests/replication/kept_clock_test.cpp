@@ -1,4 +1,4 @@
-#include "peers/kept_clock.h"
+#include "replica/kept_clock.h"
 
 #include <gtest/gtest.h>
 

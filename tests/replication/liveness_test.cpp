@@ -1,4 +1,4 @@
-#include "membership/liveness.h"
+#include "members/liveness.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // How a peer is caught up, by what it lacks and what each way costs.
-#include "catch_up/plan.h"
+#include "replica/plan.h"
 
 #include <gtest/gtest.h>
 

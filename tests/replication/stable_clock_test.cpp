@@ -1,5 +1,5 @@
 // What all members have kept for long, and nothing else, is stable.
-#include "garbage/stable_clock.h"
+#include "replica/stable_clock.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // How far the members have come in a census.
-#include "garbage/tally.h"
+#include "replica/tally.h"
 
 #include <gtest/gtest.h>
 

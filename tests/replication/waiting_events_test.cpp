@@ -1,5 +1,5 @@
 // Events that came before what they depend on, and those that are kept to be sent again.
-#include "space/waiting_events.h"
+#include "replica/waiting_events.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,7 +7,7 @@
 #include <list>
 
 #include "rejoin/crdt/transaction.h"
-#include "space/recent_events.h"
+#include "replica/recent_events.h"
 
 namespace rejoin::node {
 namespace waiting_events_test {
@@ -56,8 +56,7 @@ TEST_F(EventsTest, wait_within_a_bound_and_not_for_ever) {
 }
 
 TEST_F(EventsTest, that_are_recent_are_found_by_what_one_has) {
-  RecentEvents::Pool pool;
-  RecentEvents recent(much, pool);
+  RecentEvents recent(much);
   const EventPtr one = write();
   const Clock after_one = writer.clock();
   const EventPtr two = write();
@@ -74,32 +73,12 @@ TEST_F(EventsTest, that_are_recent_are_found_by_what_one_has) {
 
 TEST_F(EventsTest, that_are_old_make_room) {
   const EventPtr one = write();
-  RecentEvents::Pool pool;
-  RecentEvents recent(one->encoded().size() + 1, pool);
+  RecentEvents recent(one->encoded().size() + 1);
   recent.add(one, 0, RecentEvents::from_here, seconds(1));
   const EventPtr two = write();
   recent.add(two, 0, RecentEvents::from_here, seconds(2));
   EXPECT_FALSE(recent.bytes_beyond(Clock(), writer.clock()));
   EXPECT_EQ(recent.end_number() - recent.begin_number(), 1u);
-}
-
-TEST_F(EventsTest, of_the_least_recently_written_space_are_evicted) {
-  const EventPtr event = write();
-  const std::size_t entry_bytes = event->encoded().size() + sizeof(RecentEvents::Entry);
-  RecentEvents::Pool pool;
-  std::list<RecentEvents> spaces;
-  RecentEvents& busy = spaces.emplace_back(5 * entry_bytes, pool);
-  for (unsigned i = 0; i < 30; ++i) {
-    busy.add(write(), 0, RecentEvents::from_here, seconds(i));
-    spaces.emplace_back(5 * entry_bytes, pool).add(event, 0, RecentEvents::from_here, seconds(i));
-    EXPECT_LE(pool.bytes / 2, 5 * entry_bytes);
-    EXPECT_GE(busy.end_number() - busy.begin_number(), std::min(i + 1, 4U));
-  }
-  EXPECT_EQ(std::next(spaces.begin())->bytes(), 0U);
-  EXPECT_EQ(spaces.back().bytes(), entry_bytes);
-  spaces.clear();
-  EXPECT_EQ(pool.bytes, 0U);
-  EXPECT_TRUE(pool.by_last_write.empty());
 }
 
 }  // namespace waiting_events_test

@@ -1,5 +1,5 @@
 // Whose clock is wrong, as far as those of all tell.
-#include "peers/wall_clocks.h"
+#include "links/wall_clocks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

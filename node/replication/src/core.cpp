@@ -1,64 +1,68 @@
 // The inputs and outputs of a Core.
-#include "rejoin/node/core.h"
-
 #include <algorithm>
 #include <utility>
 
 #include "core_impl.h"
-#include "rejoin/crdt/assert.h"
+#include "rejoin/crdt/hosting.h"
+#include "rejoin/crdt/paging.h"
+#include "replica/copies.h"
+#include "replica/currency.h"
+#include "replica/writer.h"
 
 namespace rejoin::node {
 
 Core::Impl::Impl(CoreOptions options, Now now) : context(std::move(options), now) {
-  if (context.options.badge) identities.claim_disk();
-  if (membership.has_overlay()) return;
-  const std::vector<std::string> names = std::exchange(context.options.peers, {});
-  for (const std::string& name : names) {
+  if (members.has_overlay()) return;
+  for (const std::string& name : std::exchange(context.options.peers, {})) {
     if (name != context.options.name && !peers.find(name)) peers.add(name, true);
   }
 }
 
-Status Core::Impl::open(StoredSpace& stored) {
-  const Result<SpaceReplica*> loaded = spaces.load(stored);
-  if (!loaded.ok()) return loaded.error();
-  SpaceReplica& space = **loaded;
-  for (const Peer& peer : peers.all()) {
-    if (peer.incarnation != 0) holdings.expect_takeover(space, peer);
-  }
-  context.clock.restore(stored.last_time);
-  timekeeper.note_stored_write(stored.last_time);
-  clocks.compare_with_events(space);
-  own_ids.was_loaded(space);
-  if (space.name == local_space) return {};
-  if (!identities.former_owner().empty()) {
-    own_ids.replace(space,
-                    "the data directory belonged to '" + identities.former_owner() +
-                        "', which may still use the old id",
-                    OwnIds::Heir::no);
-  } else if (stored.last_writes_uncertain) {
-    own_ids.replace(space, "the store may have lost the last writes made under the old id",
-                    OwnIds::Heir::yes);
-  }
-  if (space.name == members_space) succession.start();
-  own_ids.review(space);
-  changes.state(space);
-  if (peers.all().empty()) retirement.look_soon(space);
-  return {};
+Error Core::Impl::not_open(const std::string& name) const {
+  if (Status available = catalog.check_available(name); !available) return available.error();
+  return make_error(ErrorCode::not_found, "the space is not open on this node", name);
 }
 
-Result<SpaceReplica*> Core::Impl::find_open(const std::string& name) const {
-  if (SpaceReplica* space = spaces.find(name)) return space;
-  if (Status available = spaces.check_available(name); !available) return available.error();
-  return make_error(ErrorCode::not_found, "the space is not open on this node", name);
+void Core::Impl::start_member_list() {
+  members.review_in(Micros{0});
+  succession.start();
+}
+
+Status Core::Impl::load(StoredSpace& stored) {
+  timekeeper.note_stored_write(stored.last_time);
+  timekeeper.update();
+  const Result<OpenSpace*> loaded = opener.load(stored);
+  if (!loaded.ok()) return loaded.error();
+  OpenSpace& space = **loaded;
+  const Replica::Kind kind = space.replica.kind;
+  clocks.compare_with_events(space.replica);
+  if (kind == Replica::Kind::local) {
+    uplink.restore_grant();
+    return {};
+  }
+  if (const std::string& owner = identities.former_owner(); !owner.empty()) {
+    driver.run(space, writer::replace_id,
+               "the data directory belonged to '" + owner + "', which may still use the old id",
+               writer::Heir::no);
+  } else if (stored.last_writes_uncertain) {
+    driver.run(space, writer::replace_id,
+               "the store may have lost the last writes made under the old id", writer::Heir::yes);
+  }
+  if (kind == Replica::Kind::members) start_member_list();
+  succession.review(space);
+  removals.on_load(space);
+  // A hub needs the keys of its devices to listen, which it does before its first tick.
+  if (kind == Replica::Kind::devices && !context.options.devices.empty()) registry.read();
+  return {};
 }
 
 Core::Core(CoreOptions options, Now now) : impl_(std::make_unique<Impl>(std::move(options), now)) {}
 Core::~Core() = default;
 
-// ---- In ----
+// ---- Spaces ----
 
 void Core::use_paging(const PagedStorage& paged) {
-  REJOIN_ASSERT(impl_->spaces.all().empty());
+  REJOIN_ASSERT(impl_->catalog.all().empty());
   impl_->context.paged = paged;
 }
 
@@ -66,214 +70,215 @@ const CellCache* Core::cache() const { return impl_->context.paged.cache.get(); 
 
 void Core::trim_cache() { impl_->cache.trim(); }
 
-Status Core::forget_deleted(const std::string& space) {
-  SpaceReplica* replica = impl_->spaces.find(space);
-  if (!replica || !is_paged(replica->document)) return {};
-  impl_->copies.discard(*replica);
-  return forget_deleted_keys(replica->document);
+Status Core::forget_deleted(const std::string& name) {
+  OpenSpace* space = impl_->catalog.find(name);
+  if (!space || !is_paged(space->replica.document)) return {};
+  impl_->driver.run(*space, copies::discard);
+  return forget_deleted_keys(space->replica.document);
 }
 
 Status Core::open_space(const std::string& name, SpaceOptions options, Now now) {
-  impl_->set_time(now);
-  Status opened = impl_->spaces.open(name, options);
-  if (opened) impl_->rebases.begin_record(*impl_->spaces.find(name));
-  return opened;
+  return impl_->run(now, [&]() -> Status {
+    const bool had_member_list = impl_->catalog.member_list() != nullptr;
+    const Result<OpenSpace*> space = impl_->opener.open(name, options);
+    if (!space) return space.error();
+    if (name == members_space && !had_member_list) impl_->start_member_list();
+    impl_->driver.run(**space, currency::begin_record);
+    return {};
+  });
 }
 
 Status Core::open_space(StoredSpace stored, Now now) {
-  impl_->set_time(now);
-  const bool is_registry = stored.name == devices_space && !options().devices.empty();
-  Status opened = impl_->open(stored);
-  // A hub needs the keys of its devices to listen, which it does before its first tick.
-  if (opened && is_registry) impl_->registry.read_records();
-  return opened;
+  return impl_->run(now, [&] { return impl_->load(stored); });
 }
 
 Status Core::close_space(const std::string& name) {
-  const Result<SpaceReplica*> space = impl_->find_open(name);
-  if (!space) return space.error();
-  if (!(*space)->durable) {
+  OpenSpace* space = impl_->catalog.find(name);
+  if (space == nullptr) return impl_->not_open(name);
+  if (!space->replica.durable) {
     return make_error(ErrorCode::invalid_argument,
                       "an ephemeral space exists only in memory; drop or delete it instead", name);
   }
-  impl_->cache.release(**space);
+  impl_->cache.release(*space);
   return {};
 }
 
 Status Core::drop_space(const std::string& name, const std::string& peer, Now now) {
-  impl_->set_time(now);
-  const Result<SpaceReplica*> space = impl_->find_open(name);
-  return space ? impl_->removals.drop(**space, peer) : space.error();
+  return impl_->run_on(name, now,
+                       [&](OpenSpace& space) { return impl_->removals.drop(space, peer); });
 }
 
 void Core::cancel_drop(const std::string& name) {
-  if (SpaceReplica* space = impl_->spaces.find(name)) impl_->removals.cancel_drop(*space);
+  if (OpenSpace* space = impl_->catalog.find(name)) impl_->removals.cancel_drop(*space);
 }
 
 Status Core::delete_space(const std::string& name, const std::string& author, Now now) {
-  impl_->set_time(now);
-  return impl_->removals.delete_everywhere(name, author);
+  return impl_->run(now, [&] { return impl_->removals.delete_everywhere(name, author); });
 }
 
 Status Core::repair_space(const std::string& name, const std::string& peer, Now now) {
-  impl_->set_time(now);
-  const Result<SpaceReplica*> space = impl_->find_open(name);
-  return space ? impl_->copies.repair(**space, peer) : space.error();
+  return impl_->run_on(name, now, [&](OpenSpace& space) -> Status {
+    if (!is_paged(space.replica.document))
+      return make_error(ErrorCode::invalid_argument, "the space is not read from disk", name);
+    const Result<const Peer*> source = find_copying_peer(impl_->peers, peer);
+    return source ? impl_->driver.run(space, copies::repair, **source) : source.error();
+  });
 }
+
+void Core::track_changes(const std::string& name, bool enabled) {
+  if (OpenSpace* space = impl_->catalog.find(name)) space->replica.document.track_changes(enabled);
+}
+
+void Core::checkpoint(const std::string& name, bool whole) {
+  if (OpenSpace* space = impl_->catalog.find(name))
+    impl_->driver.run(*space, [&](Step& step) { step.checkpoint(whole); });
+}
+
+// ---- Inputs ----
 
 Result<Committed> Core::transact(const std::string& space, const std::string& author,
                                  const std::string& note,
                                  const std::function<Status(Transaction&)>& write, Now now) {
-  impl_->set_time(now);
-  const Result<SpaceReplica*> replica = impl_->find_open(space);
-  if (!replica) return replica.error();
-  return impl_->commits.transact(**replica, author, note, write);
+  return impl_->run_on(space, now, [&](OpenSpace& open) {
+    impl_->clocks.watch_own();
+    return impl_->driver.write(open, author, note, write);
+  });
 }
 
 Result<Committed> Core::take_up(const std::string& space, const EventPtr& event, Now now) {
-  impl_->set_time(now);
-  const Result<SpaceReplica*> replica = impl_->find_open(space);
-  if (!replica) return replica.error();
-  return impl_->commits.take_up(**replica, event);
+  return impl_->run_on(space, now, [&](OpenSpace& open) {
+    return impl_->driver.run(open, commits::take_up, event);
+  });
 }
 
 const char* Core::receive(const std::string& from, std::string_view bytes, Now now) {
-  impl_->set_time(now);
-  return impl_->inbox.receive(from, bytes);
+  return impl_->run(now, [&] { return impl_->inbox.receive(from, bytes); });
 }
 
 void Core::tick(Now now) {
-  impl_->set_time(now);
-  impl_->timekeeper.update();
-  impl_->scheduler.tick();
+  impl_->run(now, [&] {
+    impl_->clocks.watch_own();
+    impl_->scheduler.tick();
+  });
 }
 
 void Core::persisted(std::uint64_t ticket, const Status& outcome, Now now) {
-  impl_->set_time(now);
-  impl_->commits.persisted(ticket, outcome);
+  impl_->run(now, [&] {
+    if (!impl_->batches.end(ticket, outcome)) return;
+    // New events leave before the reports that waited with them, so no report shows a false gap.
+    impl_->scheduler.flush();
+    impl_->sender.note_durable();
+  });
 }
 
 void Core::loaded(Load load, Now now) {
-  impl_->set_time(now);
-  impl_->loads.loaded(load);
+  impl_->run(now, [&] { impl_->loads.loaded(load); });
 }
 
-void Core::track_changes(const std::string& space, bool enabled) {
-  if (SpaceReplica* replica = impl_->spaces.find(space)) replica->document.track_changes(enabled);
-}
+void Core::sync_now() { impl_->log.close_window(); }
 
-void Core::checkpoint(const std::string& space, bool whole) {
-  SpaceReplica* replica = impl_->spaces.find(space);
-  if (replica && replica->durable) impl_->log.checkpoint(*replica, whole);
-}
-
-void Core::sync_now() { impl_->window.end(); }
-
-void Core::set_room(std::size_t bytes) { impl_->room.set(bytes); }
+void Core::set_room(std::size_t bytes) { impl_->context.room.set(bytes); }
 
 std::size_t Core::pack_idle() { return impl_->idle_memory.free_some(); }
 
+void Core::send_history(HistoryMessage message) {
+  const Peer* peer = impl_->peers.find(message.peer);
+  const std::string& name =
+      std::visit([](const auto& body) -> const std::string& { return body.space; }, message.body);
+  const OpenSpace* space = peer && peer->alive ? impl_->catalog.find_for(*peer, name) : nullptr;
+  // The hub would deny the events of a device that only reads.
+  if (!space || (is_read_only(name) && std::holds_alternative<transport::History>(message.body)))
+    return;
+  std::visit([&](auto& body) { impl_->sender.send(*peer, std::move(body), 0, space->replica.id); },
+             message.body);
+}
+
+// ---- Peers and members ----
+
 void Core::add_peer(const std::string& name, Now now) {
-  impl_->set_time(now);
-  std::vector<std::string>& peers = impl_->context.options.peers;
+  impl_->context.now = now;
   if (name.empty() || name == options().name) return;
-  if (impl_->membership.has_overlay()) {
-    if (std::ranges::find(peers, name) == peers.end()) peers.push_back(name);
-    return impl_->membership.look_again(Micros{0});
+  std::vector<std::string>& names = impl_->context.options.peers;
+  if (impl_->members.has_overlay()) {
+    if (std::ranges::count(names, name) == 0) names.push_back(name);
+    return impl_->members.review_in(Micros{0});
   }
   const Peer* peer = impl_->peers.find(name);
   if (!peer) {
     impl_->peers.add(name, true);
-  } else if (!peer->configured) {
-    impl_->peers.set_configured(*peer, true);
-    peers.push_back(name);
+  } else if (!std::exchange(impl_->peers.edit(*peer).configured, true)) {
+    names.push_back(name);
   }
 }
 
 void Core::remove_peer(const std::string& name) {
   std::erase(impl_->context.options.peers, name);
   const Peer* peer = impl_->peers.find(name);
-  if (!peer || impl_->membership.has_overlay()) return;
-  impl_->idle.stir(*peer);
-  impl_->peers.set_configured(*peer, false);
-  impl_->peers.stop_counting(*peer);
+  if (!peer || impl_->members.has_overlay()) return;
+  impl_->peers.wake(*peer);
+  Peer& link = impl_->peers.edit(*peer);
+  link.configured = link.belongs = false;
 }
 
 void Core::discovered(const std::string& name, Now now) {
-  impl_->set_time(now);
-  REJOIN_ASSERT(impl_->membership.has_overlay());
-  if (transport::is_valid_name(name) && grant() == nullptr) impl_->neighbours.discovered(name);
+  impl_->context.now = now;
+  REJOIN_ASSERT(impl_->members.has_overlay());
+  if (transport::is_valid_name(name) && grant() == nullptr) impl_->search.on_discovered(name);
 }
 
 StopProgress Core::hand_over(Now now) {
-  impl_->set_time(now);
-  StopProgress progress = impl_->departure.hand_over();
+  StopProgress progress = impl_->run(now, [&] { return impl_->departure.hand_over(); });
   sync_now();
   return progress;
 }
 
 void Core::doubt(const std::string& name, Now now) {
-  impl_->set_time(now);
+  impl_->context.now = now;
   const Peer* peer = impl_->peers.find(name);
   if (peer == nullptr) return;
-  impl_->idle.doubt(*peer);
+  impl_->links.doubt(*peer);
   // An unreachable peer may have reconnected. An overlay schedules its own attempts.
-  if (peer->alive || !peer->configured || impl_->membership.has_overlay()) return;
+  if (peer->alive || !peer->configured || impl_->members.has_overlay()) return;
   constexpr int attempts_per_interval = 20;
   const Micros earliest = peer->challenged_at + options().exchange_interval / attempts_per_interval;
-  impl_->exchange.hurry(*peer, std::max(earliest, now.monotonic));
+  impl_->peers.sync_by(*peer, std::max(earliest, now.monotonic));
 }
 
 void Core::set_endpoint(const std::string& endpoint, Now now) {
-  impl_->set_time(now);
-  REJOIN_ASSERT(impl_->membership.has_overlay());
-  impl_->context.options.overlay->endpoint = endpoint;
-  impl_->membership.enter_anew();
-  impl_->membership.look_again(Micros{0});
+  impl_->context.now = now;
+  std::optional<OverlayOptions>& overlay = impl_->context.options.overlay;
+  REJOIN_ASSERT(overlay.has_value());
+  overlay->endpoint = endpoint;
+  impl_->members.is_stale = true;
+  impl_->members.review_in(Micros{0});
 }
 
 Status Core::remove_member(const std::string& member, const std::string& author, Now now) {
-  impl_->set_time(now);
-  return impl_->membership.remove(member, author);
+  return impl_->run(now, [&] { return impl_->absences.remove(member, author); });
 }
 
 Status Core::recall_members(const std::vector<std::string>& members, Now now) {
-  impl_->set_time(now);
-  return impl_->membership.recall(members);
+  return impl_->run(now, [&] { return impl_->membership.recall(members); });
 }
 
 Status Core::merge_cluster(const std::string& peer, const std::string& author, Now now) {
-  impl_->set_time(now);
-  return impl_->identities.merge_cluster(peer, author);
+  return impl_->run(now, [&] { return impl_->identities.merge_cluster(peer, author); });
 }
 
 Status Core::invite_device(const std::string& name, const DeviceRecord::Invitation& invitation,
                            const std::string& author, Now now) {
-  impl_->set_time(now);
-  return impl_->registry.invite(name, invitation, author);
+  return impl_->run(now, [&] { return impl_->registry.invite(name, invitation, author); });
 }
 
 Status Core::enrol_device(const std::string& name, const std::string& key, Now now) {
-  impl_->set_time(now);
-  return impl_->registry.enrol(name, key);
+  return impl_->run(now, [&] { return impl_->registry.enrol(name, key); });
 }
 
 Status Core::revoke_device(const std::string& name, const std::string& author, Now now) {
-  impl_->set_time(now);
-  return impl_->registry.revoke(name, author);
+  return impl_->run(now, [&] { return impl_->registry.revoke(name, author); });
 }
 
-void Core::send_history(HistoryMessage message) {
-  const Peer* peer = impl_->peers.find(message.peer);
-  const std::string& space =
-      std::visit([](const auto& body) -> const std::string& { return body.space; }, message.body);
-  if (!peer || !peer->alive || !impl_->visibility.find_for(*peer, space)) return;
-  // The hub would deny the events of a device that only reads.
-  if (is_read_only(space) && std::holds_alternative<transport::History>(message.body)) return;
-  std::visit([&](auto& body) { impl_->sender.send(*peer, std::move(body), 0); }, message.body);
-}
-
-// ---- Out ----
+// ---- Outputs ----
 
 Outputs Core::take() {
   Outputs outputs;
@@ -293,12 +298,12 @@ std::vector<Send> Core::take_sends() { return impl_->scheduler.take_sends(); }
 
 std::shared_ptr<const PersistBatch> Core::take_batch() {
   trim_cache();
-  return impl_->log.take_batch();
+  return impl_->batches.take();
 }
 
 std::vector<Notice> Core::take_notices() {
-  std::vector<Notice> taken = impl_->context.take_notices();
-  impl_->changes.take(taken);
+  std::vector<Notice> taken = std::exchange(impl_->context.notices, {});
+  impl_->agenda.take_notices(taken);
   return taken;
 }
 

@@ -1,43 +1,38 @@
 // What the core does for attachments: it routes their messages and reports causal stability.
 #include "core_impl.h"
+#include "replica/schedule.h"
 
 namespace rejoin::node {
+
 namespace {
-
 bool can_exchange_attachments(const Peer* peer) {
-  return peer != nullptr && peer->alive && peer->takes_attachments && !peer->is_twin;
+  return peer != nullptr && peer->alive && peer->policy.takes_attachments;
 }
-
 }  // namespace
 
-std::vector<AttachmentPeer> Core::attachment_peers(const std::string& space) const {
+std::vector<AttachmentPeer> Core::attachment_peers(const std::string& name) const {
   std::vector<AttachmentPeer> peers;
-  const SpaceReplica* replica = impl_->spaces.find(space);
-  if (replica == nullptr) return peers;
-  const auto is_usable = [&](const Peer& peer) {
-    return can_exchange_attachments(&peer) && impl_->visibility.hears(peer, *replica);
-  };
-  for (const Peer& peer : impl_->peers.all()) {
-    if (is_usable(peer)) peers.push_back({peer.name});
-  }
-  for (const Peer* device : replica->devices) {
-    if (!is_usable(*device)) continue;
-    peers.push_back({device->name, true, impl_->devices.may_write(*device, space),
-                     impl_->devices.space_bytes_max(*device)});
+  const OpenSpace* space = impl_->catalog.find(name);
+  if (space == nullptr) return peers;
+  for (const Peer& peer : PeerTable::Audience(impl_->peers, space->replica.devices)) {
+    if (!can_exchange_attachments(&peer) || !space->replica.is_shared_with(peer)) continue;
+    const LinkPolicy& policy = peer.policy;
+    peers.push_back({peer.name, !policy.trusted, policy.may_write(name),
+                     policy.trusted ? UINT64_MAX : policy.permissions.space_bytes_max});
   }
   return peers;
 }
 
 void Core::send_attachment(AttachmentMessage message, Now now) {
-  impl_->set_time(now);
+  impl_->context.now = now;
   const Peer* peer = impl_->peers.find(message.peer);
-  if (!can_exchange_attachments(peer)) return;
-  if (impl_->visibility.find_for(*peer, message.body.space) == nullptr) return;
-  impl_->sender.send(*peer, std::move(message.body), 0);
+  if (!can_exchange_attachments(peer) || !impl_->catalog.find_for(*peer, message.body.space))
+    return;
+  impl_->sender.send(*peer, std::move(message.body));
 }
 
 AttachmentQueue Core::attachment_queue(const std::string& peer, Now now) {
-  impl_->set_time(now);
+  impl_->context.now = now;
   const Peer* found = impl_->peers.find(peer);
   return can_exchange_attachments(found) ? impl_->sender.attachment_queue(*found)
                                          : AttachmentQueue::closed;
@@ -45,14 +40,20 @@ AttachmentQueue Core::attachment_queue(const std::string& peer, Now now) {
 
 std::vector<AttachmentMessage> Core::take_attachments() { return impl_->inbox.take_attachments(); }
 
-void Core::set_stability_mark(const std::string& space, Now now) {
-  impl_->set_time(now);
-  if (SpaceReplica* replica = impl_->spaces.find(space)) impl_->collection.set_mark(*replica);
+void Core::set_stability_mark(const std::string& name, Now now) {
+  impl_->context.now = now;
+  OpenSpace* space = impl_->catalog.find(name);
+  if (space == nullptr) return;
+  impl_->driver.run(*space, [](Step& step) {
+    step.replica.garbage.mark = step.document.clock();
+    schedule::collection(step);
+  });
 }
 
-bool Core::is_mark_stable(const std::string& space) const {
-  const SpaceReplica* replica = impl_->spaces.find(space);
-  return replica != nullptr && impl_->collection.is_mark_stable(*replica);
+bool Core::is_mark_stable(const std::string& name) const {
+  const OpenSpace* space = impl_->catalog.find(name);
+  return space != nullptr &&
+         space->replica.garbage.stable.clock().includes(space->replica.garbage.mark);
 }
 
 }  // namespace rejoin::node

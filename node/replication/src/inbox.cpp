@@ -1,42 +1,23 @@
 #include "inbox.h"
 
-#include "broadcast/broadcast.h"
-#include "catch_up/comparisons.h"
-#include "catch_up/exchange.h"
-#include "catch_up/report_queue.h"
-#include "catch_up/reports.h"
-#include "fleet/devices.h"
-#include "garbage/census.h"
-#include "idle/idle_links.h"
-#include "membership/membership.h"
-#include "membership/neighbours.h"
-#include "peers/identities.h"
-#include "peers/peers.h"
-#include "peers/visibility.h"
+#include "cluster/device_status.h"
+#include "common/overloaded.h"
+#include "rejoin/crdt/hosting.h"
+#include "rejoin/crdt/paging.h"
 #include "rejoin/transport/routes.h"
-#include "sending/sender.h"
-#include "space/loads.h"
-#include "space/removals.h"
-#include "transfers/copies.h"
-#include "transfers/transfers.h"
+#include "replica/copies.h"
+#include "replica/machine.h"
+#include "replica/push.h"
+#include "replica/reconciliation.h"
+#include "replica/rounds.h"
+#include "replica/transfers.h"
 
 namespace rejoin::node {
 
 namespace {
 
 constexpr std::size_t history_inbox_max = 64;
-constexpr std::size_t history_inbox_devices_max = 16;  // so that there is room for members
-
-template <class... F>
-struct Overloaded : F... {
-  using F::operator()...;
-};
-template <class... F>
-Overloaded(F...) -> Overloaded<F...>;
-
-bool knows(const CoreOptions& options, const transport::Body& body) {
-  return options.takes_attachments || !std::holds_alternative<transport::Attachment>(body);
-}
+constexpr std::size_t history_inbox_untrusted_max = 16;  // so that there is room for members
 
 bool brings_writes(const transport::Body& body) {
   return std::holds_alternative<transport::Events>(body) ||
@@ -45,10 +26,12 @@ bool brings_writes(const transport::Body& body) {
 
 }  // namespace
 
+// ---- Checks ----
+
 const char* Inbox::receive(const std::string& from, std::string_view bytes) {
   constexpr const char* unknown = "unknown";
   if (!transport::is_valid_name(from) || from == options().name) {
-    context_.malformed("", "", "a message from a node with an invalid name");
+    malformed("", "", "a message from a node with an invalid name");
     return unknown;
   }
   Result<transport::Message> decoded = transport::decode(bytes);
@@ -58,100 +41,157 @@ const char* Inbox::receive(const std::string& from, std::string_view bytes) {
     return kind;
   }
   if (decoded.error().code == ErrorCode::unsupported_version) {
-    uses_.identities.reject(from, transport::process_of_other_version,
-                            ErrorCode::unsupported_version, decoded.error().message);
+    uses_.hellos.reject(from, transport::process_of_other_version, ErrorCode::unsupported_version,
+                        decoded.error().message);
   } else {
-    context_.malformed(from, "", decoded.error().message);
+    malformed(from, "", decoded.error().message);
   }
   return unknown;
 }
 
+// Returns whether the message is from a node of this cluster, and is not a rejection.
+bool Inbox::check_envelope(const std::string& from, const transport::Message& message) {
+  if (const auto* rejection = std::get_if<transport::Reject>(&message.body)) {
+    const bool is_stale = message.receiver != 0 && message.receiver != uses_.peers.incarnation();
+    ++(is_stale ? counters().messages_stale : counters().messages_rejected);
+    if (is_stale || !limit("rejected " + from, notice_interval)) return false;
+    const std::string refusal = "it rejected this node: " + rejection->reason;
+    notice(Notice::Kind::rejected, "", from, refusal);
+    uses_.hellos.note_refusal(from, refusal);
+  } else if (message.cluster != options().cluster) {
+    uses_.hellos.reject(from, message.incarnation, ErrorCode::invalid_argument,
+                        "'" + from + "' belongs to cluster '" + message.cluster + "', '" +
+                            options().name + "' to cluster '" + options().cluster + "'");
+  } else if (message.sender != from) {
+    malformed(from, "", "it identifies itself as '" + message.sender + "'");
+    uses_.hellos.note_refusal(from, "the node at its address is '" + message.sender + "'");
+  } else if (message.incarnation == 0) {
+    malformed(from, "", "its incarnation is 0");
+  } else {
+    return true;
+  }
+  return false;
+}
+
 void Inbox::take(const std::string& from, transport::Message& message) {
-  if (const auto* rejected = std::get_if<transport::Reject>(&message.body)) {
-    if (message.receiver != 0 && message.receiver != uses_.peers.incarnation()) {
-      ++counters().messages_stale;
-      return;
-    }
-    ++counters().messages_rejected;
-    if (limit("rejected " + from, notice_interval)) {
-      const std::string refusal = "it rejected this node: " + rejected->reason;
-      notice(Notice::Kind::rejected, "", from, refusal);
-      uses_.identities.note_refusal(from, refusal);
-    }
-    return;
-  }
-  if (message.cluster != options().cluster) {
-    return uses_.identities.reject(from, message.incarnation, ErrorCode::invalid_argument,
-                                   "'" + from + "' belongs to cluster '" + message.cluster +
-                                       "', '" + options().name + "' to cluster '" +
-                                       options().cluster + "'");
-  }
-  if (message.sender != from) {
-    context_.malformed(from, "", "it identifies itself as '" + message.sender + "'");
-    uses_.identities.note_refusal(from, "the node at its address is '" + message.sender + "'");
-    return;
-  }
-  if (message.incarnation == 0) return context_.malformed(from, "", "its incarnation is 0");
-  const Peer* peer = uses_.peers.find_or_add(from, message.incarnation);
-  if (!peer) return;
-  uses_.peers.note_message(*peer);
-  if (message.incarnation == peer->incarnation) uses_.idle.note_message(*peer, message.body);
-  if (const auto* hello = std::get_if<transport::Hello>(&message.body)) {
-    return uses_.peers.on_hello(*peer, message.incarnation, *hello);
-  }
-  const bool confirmed = message.incarnation == peer->incarnation;
+  if (!check_envelope(from, message)) return;
+  const Peer* found = uses_.links.find_or_add(from, message.incarnation);
+  if (found == nullptr) return;
+  Peer& peer = uses_.peers.edit(*found);
+  transport::Body& body = message.body;
+  peer.last_message = now();
+  const bool confirmed = message.incarnation == peer.incarnation;
+  if (confirmed) uses_.peers.note_traffic(peer, body);
+  if (const auto* hello = std::get_if<transport::Hello>(&body))
+    return on_hello(peer, message.incarnation, *hello);
   const bool for_us = message.receiver == uses_.peers.incarnation();
-  if (!confirmed) uses_.peers.challenge_in_time(*peer, message.incarnation);
+  if (!confirmed) uses_.hellos.challenge_if_due(peer, message.incarnation);
   if (!confirmed || !for_us) {
     ++counters().messages_stale;
     return;
   }
-  if (const auto* neighbour = std::get_if<transport::Neighbour>(&message.body)) {
-    return uses_.neighbours.on_neighbour(*peer, *neighbour);
+  if (const auto* neighbour = std::get_if<transport::Neighbour>(&body))
+    return uses_.neighbours.on_message(peer, *neighbour);
+  if (peer.is(Standing::none)) return uses_.neighbours.tell_parted(peer);
+  if (peer.is(Standing::candidate)) uses_.neighbours.accept(peer);  // its acceptance was lost
+  if (!options().takes_attachments && std::holds_alternative<transport::Attachment>(body)) {
+    return malformed(from, "", "its message kind is not one that this node advertised");
   }
-  if (uses_.neighbours.standing(*peer) == Standing::none)
-    return uses_.neighbours.tell_parted(*peer);
-  // That it took us was lost on the way.
-  if (uses_.neighbours.standing(*peer) == Standing::candidate) uses_.neighbours.become(*peer);
-  if (!knows(options(), message.body)) {
-    return context_.malformed(from, "", "its message kind is not one that this node advertised");
-  }
-  uses_.peers.heard(*peer);
-  if (uses_.membership.is_stopping() && brings_writes(message.body)) return;  // see Departure
-  if (peer->is_device && !uses_.devices.admits(*peer, message.body)) return;
+  note_heard(peer);
+  if (uses_.members.is_stopping && brings_writes(body)) return;  // see departure.h
+  if (!peer.policy.trusted && !uses_.admission.admits(peer, body)) return;
   // An answer that needs unreadable cells is like a lost one: the peer asks again.
-  const Status handled = catch_load_error([&] { dispatch(*peer, message); });
-  if (!handled.ok()) context_.load_failed("", handled.error(), from);
-  uses_.report_queue.drain(*peer);
-  if (peer->is_device) uses_.devices.note_progress(*peer);
+  const Status handled = catch_load_error([&] { dispatch(peer, body); });
+  if (!handled.ok()) load_failed("", handled.error(), from);
+  uses_.anti_entropy.request_reports(peer);
+  if (!peer.policy.trusted && lag_of(uses_.catalog, peer) == 0) peer.device.synced_at = now();
 }
 
-void Inbox::dispatch(const Peer& peer, transport::Message& message) {
+void Inbox::on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello) {
+  const auto [peer, has_answered] = uses_.handshake.on_hello(from, sender, hello);
+  if (peer == nullptr) return;
+  const bool is_believed = hello.self && peer->policy.trusted;
+  if (is_believed) uses_.uplink.note_grant(*peer, hello.self->terms.grant);
+  if (peer->is(Standing::candidate)) uses_.neighbours.ask(*peer);
+  if (peer->is(Standing::neighbour)) note_heard(*peer);
+  if (is_believed) uses_.clocks.note(*peer, hello.self->clock, has_answered);
+}
+
+void Inbox::note_heard(const Peer& peer) {
+  if (!peer.alive) uses_.membership.on_peer_up(peer);
+  uses_.links.note_heard(peer);
+}
+
+// ---- Routing ----
+
+OpenSpace* Inbox::find_or_decline(const Peer& peer, const std::string& name) {
+  OpenSpace* space = uses_.catalog.find_for(peer, name);
+  if (space == nullptr) uses_.opener.decline_unless_carried(peer, name);
+  return space;
+}
+
+void Inbox::dispatch(const Peer& peer, transport::Body& body) {
+  const auto find = [&](const auto& message) {
+    return uses_.catalog.find_for(peer, message.space);
+  };
+  const auto run = [&](OpenSpace* space, const auto& input, auto& message, auto... more) {
+    if (space != nullptr) uses_.driver.run(*space, input, peer, message, more...);
+  };
   std::visit(
       Overloaded{
-          [&](const transport::Summary& m) { uses_.exchange.on_summary(peer, m); },
-          [&](const transport::Digests& m) { uses_.exchange.on_digests(peer, m); },
-          [&](const transport::ClockReport& m) { uses_.reports.on_report(peer, m); },
-          [&](transport::Events& m) { uses_.loads.on_events(peer, m); },
-          [&](const transport::Ack& m) { uses_.broadcast.on_ack(peer, m); },
-          [&](transport::Chunk& m) { uses_.transfers.on_chunk(peer, m); },
-          [&](const transport::ChunkAck& m) { uses_.transfers.on_chunk_ack(peer, m); },
-          [&](const transport::Sketch& m) { uses_.comparisons.on_sketch(peer, m); },
-          [&](const transport::SketchAnswer& m) { uses_.comparisons.on_sketch_answer(peer, m); },
-          [&](const transport::Rumours& m) { uses_.membership.on_rumours(peer, m); },
-          [&](transport::WantHistory& m) { on_history(peer, m); },
-          [](const transport::WantParts&) {},
-          [&](transport::History& m) { on_history(peer, m); },
-          [&](transport::Census& m) { uses_.census.on_census(peer, m); },
+          [&](const transport::Summary& m) {
+            if (m.life != uses_.members.liveness_hash()) uses_.gossip.send_all(peer);
+            uses_.anti_entropy.on_summary(peer, m);
+          },
+          [&](const transport::Digests& m) { uses_.anti_entropy.on_digests(peer, m); },
+          [&](const transport::ClockReport& m) { on_report(peer, m); },
+          [&](transport::Events& m) {
+            if (OpenSpace* space = find_or_decline(peer, m.space))
+              uses_.loads.on_events(*space, peer, m);
+          },
+          [&](const transport::Ack& m) { run(find(m), push::on_ack, m); },
+          [&](transport::Chunk& m) {
+            run(find_or_decline(peer, m.space), machine::on_chunk, m,
+                uses_.slots.may_buffer(peer, m.bytes.size()));
+          },
+          [&](const transport::ChunkAck& m) { run(find(m), transfers::on_chunk_ack, m); },
+          [&](const transport::Sketch& m) {
+            run(find_or_decline(peer, m.space), machine::on_sketch, m);
+          },
+          [&](const transport::SketchAnswer& m) {
+            run(find_or_decline(peer, m.space), reconciliation::on_answer, m);
+          },
+          [&](transport::Census& m) { run(find(m), rounds::on_tally, m); },
           [&](const transport::Copy& m) { on_copy(peer, m); },
-          [&](transport::Attachment& m) { on_attachment(peer, m); },
-          [&](transport::Piece& m) { uses_.sender.on_piece(peer, m); },
+          [&](const transport::Rumours& m) { uses_.gossip.on_rumours(peer, m); },
+          [&](transport::WantHistory& m) { on_history(peer, m); },
+          [&](transport::History& m) { on_history(peer, m); },
+          [&](transport::Attachment& m) {
+            if (peer.policy.primary && find(m)) attachments_.push_back({peer.name, std::move(m)});
+          },
+          [&](transport::Piece& m) {
+            if (auto whole = uses_.sender.on_piece(peer, m)) take(std::string(peer.name), *whole);
+          },
           [&](const transport::PieceAck& m) { uses_.sender.on_piece_ack(peer, m); },
+          // Release 0.2.0 asks for parts of a state that it also gets whole from another peer.
+          [](const transport::WantParts&) {},
           [](const transport::Neighbour&) {},
           [](const transport::Hello&) {},
           [](const transport::Reject&) {},
       },
-      message.body);
+      body);
+}
+
+void Inbox::on_report(const Peer& peer, const transport::ClockReport& message) {
+  OpenSpace* space = find_or_decline(peer, message.space);
+  if (space == nullptr) return;
+  if (!message.applied.includes(message.durable)) {
+    return malformed(peer.name, message.space,
+                     "it reports more durable writes than applied writes");
+  }
+  uses_.peers.edit(peer).sync.reports.note_report(space->replica.id,
+                                                  !message.want_reply && !message.gap);
+  uses_.driver.run(*space, machine::on_report, peer, message, uses_.slots.has_slot(peer));
 }
 
 void Inbox::on_copy(const Peer& peer, const transport::Copy& message) {
@@ -159,20 +199,18 @@ void Inbox::on_copy(const Peer& peer, const transport::Copy& message) {
   if (message.kind == Kind::check) return uses_.removals.on_check(peer, message);
   if (message.kind == Kind::confirmation) return uses_.removals.on_confirmation(peer, message);
   if (message.kind == Kind::deletion) return uses_.removals.on_deletion(message.space);
-  uses_.copies.on_copy(peer, message);
-}
-
-void Inbox::on_attachment(const Peer& peer, transport::Attachment& message) {
-  if (peer.is_twin || uses_.visibility.find_for(peer, message.space) == nullptr) return;
-  attachments_.push_back({peer.name, std::move(message)});
+  if (OpenSpace* space = uses_.catalog.find_for(peer, message.space)) {
+    uses_.driver.run(*space, copies::on_message, peer, message,
+                     message.kind == Kind::request && uses_.slots.free_slot(peer));
+  }
 }
 
 template <class Body>
 void Inbox::on_history(const Peer& peer, Body& body) {
-  const bool wanted =
-      !peer.is_twin && uses_.visibility.find_for(peer, body.space) &&
-      history_.size() < (peer.is_device ? history_inbox_devices_max : history_inbox_max);
-  if (wanted) history_.push_back({peer.name, std::move(body)});
+  const bool is_wanted =
+      peer.policy.primary && uses_.catalog.find_for(peer, body.space) &&
+      history_.size() < (peer.policy.trusted ? history_inbox_max : history_inbox_untrusted_max);
+  if (is_wanted) history_.push_back({peer.name, std::move(body)});
 }
 
 }  // namespace rejoin::node

@@ -1,4 +1,4 @@
-// Checks each incoming message and passes it to the part that handles its kind.
+// Checks each incoming message, and passes it to its space's replica or to a part of the node.
 #pragma once
 
 #include <string>
@@ -6,50 +6,60 @@
 #include <utility>
 #include <vector>
 
-#include "tables.h"
+#include "catalog/removals.h"
+#include "cluster/membership.h"
+#include "cluster/uplink.h"
+#include "links/admission.h"
+#include "links/handshake.h"
+#include "links/wall_clocks.h"
 
 namespace rejoin::node {
 
 class Inbox : Part {
  public:
   struct Uses {
-    Broadcast& broadcast;
-    Census& census;
-    Comparisons& comparisons;
-    Copies& copies;
-    Devices& devices;
-    Exchange& exchange;
-    Identities& identities;
-    IdleLinks& idle;
+    Admission& admission;
+    AntiEntropy& anti_entropy;
+    Catalog& catalog;
+    WallClocks& clocks;
+    Driver& driver;
+    Gossip& gossip;
+    Handshake& handshake;
+    Hellos& hellos;
+    Links& links;
     Loads& loads;
+    const MemberList& members;
     Membership& membership;
     Neighbours& neighbours;
-    Peers& peers;
+    Opener& opener;
+    PeerTable& peers;
     Removals& removals;
-    ReportQueue& report_queue;
-    Reports& reports;
     Sender& sender;
-    Transfers& transfers;
-    Visibility& visibility;
+    TransferSlots& slots;
+    Uplink& uplink;
   };
   Inbox(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // Returns the kind of the message.
   const char* receive(const std::string& from, std::string_view bytes);
-  void take(const std::string& from, transport::Message& message);
-  // The protocol does not interpret history messages; its host does.
+  // The protocol does not interpret these; its host does.
   std::vector<HistoryMessage> take_history() { return std::exchange(history_, {}); }
   std::vector<AttachmentMessage> take_attachments() { return std::exchange(attachments_, {}); }
 
  private:
-  const Uses uses_;
-
-  void dispatch(const Peer& peer, transport::Message& message);
+  void take(const std::string& from, transport::Message& message);
+  bool check_envelope(const std::string& from, const transport::Message& message);
+  void on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello);
+  void note_heard(const Peer& peer);
+  void dispatch(const Peer& peer, transport::Body& body);
+  // Null, after telling the peer, if the space is not shared with it.
+  OpenSpace* find_or_decline(const Peer& peer, const std::string& name);
+  void on_report(const Peer& peer, const transport::ClockReport& message);
   void on_copy(const Peer& peer, const transport::Copy& message);
-  void on_attachment(const Peer& peer, transport::Attachment& message);
   template <class Body>
   void on_history(const Peer& peer, Body& body);
 
+  const Uses uses_;
   std::vector<HistoryMessage> history_;
   std::vector<AttachmentMessage> attachments_;
 };

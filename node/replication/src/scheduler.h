@@ -1,64 +1,63 @@
 // Runs the work that is due in all parts, and computes the next deadline.
 #pragma once
 
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
 
-#include "tables.h"
+#include "cluster/absences.h"
+#include "cluster/neighbour_search.h"
+#include "cluster/uplink.h"
+#include "effect_router.h"
 
 namespace rejoin::node {
 
 class Scheduler : Part {
  public:
   struct Uses {
-    Broadcast& broadcast;
-    Census& census;
-    WallClocks& clocks;
-    Collection& collection;
-    Copies& copies;
-    Exchange& exchange;
-    Expiry& expiry;
-    Holdings& holdings;
-    IdleLinks& idle;
-    Log& log;
+    Absences& absences;
+    Agenda& agenda;
+    Catalog& catalog;
+    const DeviceIndex& devices;
+    Driver& driver;
+    Gossip& gossip;
+    Links& links;
+    BatchQueue& log;
+    MemberList& members;
     Membership& membership;
-    OwnIds& own_ids;
-    Peers& peers;
+    Neighbours& neighbours;
+    const PeerTable& peers;
+    RareSpaces& rare;
     Registry& registry;
     Removals& removals;
-    Reports& reports;
-    Retirement& retirement;
+    EffectRouter& router;
+    NeighbourSearch& search;
     Sender& sender;
-    Spaces& spaces;
+    TransferSlots& slots;
     Succession& succession;
-    Timers& timers;
-    Transfers& transfers;
-    Visibility& visibility;
-    SyncWindow& window;
+    Uplink& uplink;
   };
   Scheduler(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   void tick();
   Micros deadline() const;
-  // Does what is due in one space, and sets its timer.
-  void run(SpaceReplica& space);
-  // Turns pending events and gossip into messages.
+  // Turns the queued events, acknowledgements and gossip into messages.
   void flush();
   std::vector<Send> take_sends();
 
  private:
+  void review_cluster();
+  void tick_links();
+  void tick_link(const Peer& peer);
+  void tick_spaces();
+  bool send_chunks();
+  void order_devices() const;
+
   const Uses uses_;
-
-  void tick(const Peer& peer);
-  Micros deadline(const Peer& peer) const;
-  void order_touched_devices() const;
-
-  struct Timer {
-    Micros at = never;
-  };
-  mutable PerPeer<Timer> device_timers_;
-  mutable std::set<std::pair<Micros, std::uint32_t>> device_order_;  // deadline and slot
+  // There are too many devices to compute all their deadlines after each input.
+  mutable std::map<Slot, Micros> device_deadlines_;
+  mutable std::set<std::pair<Micros, Slot>> device_order_;
 };
 
 }  // namespace rejoin::node

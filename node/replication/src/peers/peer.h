@@ -1,21 +1,26 @@
-// Another node, as far as it is known who speaks.
+// The state of the link to one other process. Replicas see it read-only.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
-#include <map>
+#include <optional>
+#include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
-#include "micros.h"
-#include "rejoin/transport/message.h"
+#include "common/context.h"
+#include "peers/flow.h"
+#include "peers/idle_link.h"
+#include "peers/link_policy.h"
+#include "peers/report_window.h"
 
 namespace rejoin::node {
 
-// Time until an answer came back: the larger of the last ones, forgotten slowly. What looks like a
-// very slow answer may be one to a question that was asked again, so a single one does not count
-// for more than about twice what was usual.
+// A peer's index in the PeerTable. It is reused for other peers.
+using Slot = std::uint32_t;
+
+// A decaying maximum of round-trip times. A very slow answer may belong to a repeated request, so
+// one sample raises the estimate only about twofold.
 class RoundTrip {
  public:
   void sample(Micros measured) {
@@ -28,53 +33,111 @@ class RoundTrip {
   Micros estimate_{0};
 };
 
-// Written by Peers alone, except for the mutable fields.
+// A peer's place in the overlay. Without an overlay, every peer is a neighbour.
+enum class Standing : std::uint8_t {
+  none,       // only Hello and Neighbour messages are exchanged
+  candidate,  // it is being asked to become a neighbour
+  neighbour,
+};
+
 struct Peer {
-  static constexpr std::uint32_t first_device_slot = 1u << 24;
-
   std::string name;
-  std::uint32_t slot = 0;    // its place among all
-  std::uint32_t tenure = 0;  // how many had this place before
-  // All that is known of what the peer holds belongs to one epoch, and is void in the next: its
-  // process may have lost anything.
-  std::uint32_t epoch = 1;
+  Slot slot = 0;
+  // All knowledge of the peer's data belongs to one epoch, because a new process may have lost
+  // anything.
+  std::uint32_t epoch = 0;
+  LinkFacts facts;
+  LinkPolicy policy;
 
-  // A further running process with the name of another peer, such as a clone. It is served like any
-  // peer, but Peers::find(name) does not return it, so it never speaks for the member.
-  bool is_twin = false;
-  // Restricted to some spaces (fleet/devices.h). Peers::all() does not list it, so no part trusts
-  // or visits it unless it does so on purpose.
-  bool is_device = false;
-  bool configured = false;  // we talk to it of our own accord; others only while they talk to us
-  bool heard = false;       // ever
-  bool belongs = false;  // is told of also while it is silent: it was heard, and not removed since
-  bool alive = false;    // heard within peer_timeout
-  Micros last_heard{0};
-  Micros last_message{0};  // of whatever kind, believed or not
-  Micros alive_since{0};
-
-  // The process that answered a challenge of ours last; 0: none yet. It alone is listened to. A
-  // challenge is drawn after the last one was answered, so no earlier process can know it.
+  // ---- Handshake (links/handshake.h) ----
+  // The last process that answered a challenge, or 0. Only its messages are accepted. A challenge
+  // is drawn after the previous one was answered, so no earlier process can know it.
   std::uint64_t incarnation = 0;
   Micros confirmed_at{0};
-  std::uint64_t challenge = 0;       // not answered yet; 0: none
-  Micros challenged_at{-1};          // when it was sent by itself, or drawn; negative: never
-  bool is_of_first_release = false;  // by its last hello
+  std::uint64_t challenge = 0;          // unanswered, or 0
+  Micros challenged_at{-1};             // negative: never
+  std::vector<std::uint64_t> replaced;  // the latest processes that had the name before
 
-  transport::ProtocolLevel level{};
-  bool takes_copies = false;       // likewise
-  bool takes_attachments = false;  // likewise
+  // ---- Reachability (links/links.h) ----
+  bool configured = false;  // this node contacts it; others are only answered
+  bool alive = false;       // a message was accepted within peer_timeout
+  bool was_alive = false;
+  bool belongs = false;  // it was alive and has not been removed, so status lists it
+  Micros last_heard{0};
+  Micros last_message{0};  // accepted or not
+  Micros alive_since{0};
   RoundTrip round_trip;
+  IdleLink idle;
+  Flow flow;
 
-  // ---- Of a device ----
+  // ---- Anti-entropy (catalog/anti_entropy.h) ----
+  Micros next_round{0};
+  struct Sync {              // of this epoch
+    Micros paused_until{0};  // on a congested link, rounds are skipped until then at the latest
+    // The spaces that are not in sync. May contain duplicates and spaces that are in sync again.
+    std::vector<SpaceId> unsynced;
+    bool is_listed = false;         // otherwise `unsynced` is incomplete
+    std::vector<SpaceId> absent;    // spaces that it does not have
+    bool has_member_list = false;   // all of this node's; kept only while `absent` is not empty
+    std::set<std::string> offered;  // spaces that only it has
+    int differing_summaries = 0;    // consecutive ones
+    Micros digests_sent_at{-1};
+    ReportWindow reports;
+  } sync;
+  Micros refreshed_at{0};  // when an equal summary last renewed a leaf's records
 
-  // Its deadlines may change. There are too many devices to compute all of them after each input.
-  void touch() const {
-    if (is_device && !std::exchange(is_touched, true)) touched->push_back(slot);
+  // ---- Overlay (cluster/neighbours.h) ----
+  struct Overlay {
+    Standing standing = Standing::none;
+    bool is_urgent = false;  // as a candidate, it is asked to make room
+    std::string endpoint;
+    Micros candidate_since{0};
+    Micros parted_at{-1};             // when it was told that it is no neighbour
+    Micros refused_at{-1};            // when it was told about leaves_max
+    std::uint64_t sent_liveness = 0;  // the hash of the rumours that it was last sent
+    Micros sent_liveness_at{0};
+  } overlay;
+  bool is(Standing standing) const { return overlay.standing == standing; }
+
+  // ---- Identity (links/identities.h) ----
+  struct Identity {
+    std::uint64_t store = 0;
+    std::uint64_t cluster = 0;
+    Micros cluster_refused_at = never;
+    bool is_too_old = false;  // its last hello was below every supported protocol level
+    bool owns_ids = false;
+    bool is_introduced = false;     // it has this node's current introduction
+    bool reports_our_name = false;  // it knows another process with this node's name
+  } identity;
+  std::string refusal;  // why it is not connected
+  std::string flaw;     // its last misbehaviour
+  Micros flaw_at{0};
+
+  // ---- Its wall clock minus the monotonic clock here, in ms ----
+  struct WallClock {
+    bool is_stated = false;                // in its hellos; otherwise inferred from its events
+    std::optional<std::int64_t> base;      // links/wall_clocks.h
+    std::optional<std::int64_t> answered;  // the same, from its last answer to a challenge
+    std::int64_t stated = 0;               // from its last hello
+    // For time/timekeeper.h: this node's own base at that hello, if the peer's clock counts.
+    std::optional<std::int64_t> own;
+    Micros stated_at{0};
+  } clock;
+
+  // ---- Of an untrusted peer ----
+  struct Device {
+    bool is_attached = false;     // to the replicas that it shares
+    std::vector<SpaceId> spaces;  // these
+    bool is_connected = false;
+    Micros synced_at{0};
+    std::int64_t clock_error_millis = 0;
+  } device;
+
+  // Limits what the peer can cause. An untrusted one cannot use up the quota of others.
+  bool limit(const std::string& what, Micros now, Micros interval) const {
+    return limiter.allow(what, now, interval);
   }
-  std::vector<std::uint32_t>* touched = nullptr;
-  mutable bool is_touched = false;
-  mutable std::map<std::string, Micros> limited_until;  // Context::limit()
+  mutable RateLimiter limiter;
 };
 
 }  // namespace rejoin::node

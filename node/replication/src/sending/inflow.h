@@ -9,7 +9,7 @@
 #include <string>
 
 #include "rejoin/transport/message.h"
-#include "transfers/transfer.h"
+#include "sending/chunks.h"
 
 namespace rejoin::node {
 

@@ -6,9 +6,9 @@
 #include <optional>
 #include <vector>
 
+#include "log/position.h"
 #include "rejoin/node/core.h"
 #include "sending/outflow.h"
-#include "space/persist_queue.h"
 
 namespace rejoin::node {
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "peers/peers.h"
-
 namespace rejoin::node {
 namespace {
 
@@ -21,29 +19,31 @@ ClockBase nth_earliest(std::vector<ClockBase>& clocks, std::size_t index) {
 }  // namespace
 
 void Timekeeper::note_peer_clock(const Peer& peer, std::uint64_t wall_millis) {
+  Peer::WallClock& clock = peers_.edit(peer).clock;
+  clock.stated = base_of({now(), wall_millis});
+  clock.stated_at = now();
   // The devices of a site lose power together, and then agree on the same wrong date.
-  if (peer.is_twin || (peer.is_device && is_device())) return;
-  PeerClock& clock = clocks_[peer];
-  clock = {.base = {}, .own = base_of(context_.now), .noted_at = now()};
-  if (wall_millis >= set_clock_millis_min) clock.base = base_of({now(), wall_millis});
+  if (!peer.policy.primary || !(peer.policy.trusted || peer.policy.dependent)) return;
+  clock.own.reset();
+  if (wall_millis >= set_clock_millis_min) clock.own = base_of(context().now);
   summary_due_ = now();
 }
 
 std::optional<PeerTimes> Timekeeper::summarize_peers() const {
-  const ClockBase own = base_of(context_.now);
+  const ClockBase own = base_of(context().now);
   std::vector<ClockBase> clocks;
   const auto add = [&](const Peer& peer) {
-    const PeerClock& clock = clocks_[peer];
-    const bool is_connected = peer.alive || now() - clock.noted_at < options().peer_timeout;
+    const Peer::WallClock& clock = peer.clock;
+    const bool is_connected = peer.alive || now() - clock.stated_at < options().peer_timeout;
     // After a jump of this node's clock, all peers are asked again.
-    if (clock.base && is_connected && time_.is_same_time(clock.own, own)) {
-      clocks.push_back(*clock.base);
+    if (clock.own && is_connected && time_.is_same_time(*clock.own, own)) {
+      clocks.push_back(clock.stated);
     }
   };
-  std::ranges::for_each(uses_.peers.all(), add);
+  std::ranges::for_each(peers_.all(), add);
   const std::size_t members = clocks.size();
   const ClockBase of_members = members == 0 ? 0 : nth_earliest(clocks, (members - 1) / 2);
-  std::ranges::for_each(uses_.peers.devices(), add);
+  std::ranges::for_each(peers_.devices(), add);
   if (clocks.empty()) return std::nullopt;
   return PeerTimes{
       .own = own,
@@ -54,7 +54,7 @@ std::optional<PeerTimes> Timekeeper::summarize_peers() const {
 }
 
 const TrustedTime& Timekeeper::update() {
-  const bool has_jumped = summary_ && !time_.is_same_time(summary_->own, base_of(context_.now));
+  const bool has_jumped = summary_ && !time_.is_same_time(summary_->own, base_of(context().now));
   if (summary_due_ <= now() || has_jumped) {
     summary_ = summarize_peers();
     // A hub has thousands of peers, and their departures matter only while clocks disagree.
@@ -62,7 +62,7 @@ const TrustedTime& Timekeeper::update() {
                                          time_.is_same_time(summary_->own, summary_->reported));
     summary_due_ = is_agreed ? never : now() + options().exchange_interval;
   }
-  time_.advance(context_.now, summary_);
+  time_.advance(context().now, summary_);
   return time_;
 }
 

@@ -1,0 +1,244 @@
+#include "catalog/anti_entropy.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "replica/currency.h"
+#include "replica/peer_reports.h"
+#include "replica/reports.h"
+#include "replica/staleness.h"
+
+namespace rejoin::node {
+
+namespace {
+
+// After this many differing summaries in a row, the digests of all spaces are sent, even of those
+// that seem to be in sync. The second limit applies while some space is known to differ.
+constexpr int differing_summaries_max = 3;
+constexpr int differing_summaries_busy_max = 30;
+constexpr std::size_t windows_per_digests_message = 4;
+// A free slot fits one transfer or many. Each that does not fit wastes a request.
+constexpr std::size_t blocked_window = 16;
+// Equal summaries keep a leaf current, and it would have to rebase without them.
+constexpr int summaries_per_patience = 8;
+
+bool is_unsynced(const OpenSpace& space, const Peer& peer) {
+  const Progress* progress = space.replica.find(peer);
+  return space.replica.is_shared_with(peer) &&
+         !(progress && progress->is(Progress::State::in_sync));
+}
+
+}  // namespace
+
+// ---- Summaries ----
+
+bool AntiEntropy::defers(const Peer& peer) {
+  const bool is_deferred = reports::is_deferred(*this, uses_.log, peer, uses_.log.barrier());
+  if (is_deferred) uses_.peers.defer_round(peer);
+  return is_deferred;
+}
+
+transport::Summary AntiEntropy::summary_for(const Peer& peer) {
+  Catalog& catalog = uses_.catalog;
+  const StateHash of_all = catalog.summary();
+  transport::Summary summary;
+  if (peer.policy.is_within_cluster()) summary.life = uses_.members.liveness_hash();
+  if (peer.policy.scope != LinkPolicy::Scope::all) {
+    const bool is_permitted = peer.policy.scope == LinkPolicy::Scope::permitted;
+    for (const OpenSpace* space :
+         is_permitted ? catalog.spaces_of(peer) : std::vector{catalog.member_list()}) {
+      if (space == nullptr || !space->replica.is_shared_with(peer)) continue;
+      summary.of_all += space->summary_part;
+      ++summary.spaces;
+    }
+    return summary;
+  }
+  summary.of_all = of_all;
+  summary.spaces = static_cast<std::uint32_t>(catalog.all().size());
+  const auto exclude = [&](const OpenSpace* space) {
+    if (space == nullptr) return;
+    summary.of_all -= space->summary_part;
+    --summary.spaces;
+  };
+  for (const SpaceId id : peer.sync.absent) exclude(catalog.find(id));
+  exclude(catalog.find(local_space));
+  return summary;
+}
+
+transport::Pause AntiEntropy::offer_pause(const Peer& peer) {
+  const CoreOptions& own = options();
+  const bool is_metered = own.metered || std::ranges::count(own.metered_peers, peer.name) > 0;
+  const Micros longest = peer.policy.patience / summaries_per_patience;
+  return uses_.peers.edit(peer).idle.offer(
+      now(),
+      {own.exchange_interval, std::min(own.idle_interval, longest),
+       std::min(own.metered_idle_interval, longest)},
+      is_metered);
+}
+
+void AntiEntropy::send_summary(const Peer& peer) {
+  if (defers(peer)) return uses_.sender.send(peer, transport::Digests{});  // a heartbeat
+  transport::Summary summary = summary_for(peer);
+  summary.pause = offer_pause(peer);
+  uses_.sender.send(peer, summary, uses_.log.barrier());
+}
+
+void AntiEntropy::restart(const Peer& peer) {
+  send_summary(peer);
+  uses_.peers.edit(peer).next_round = now() + options().exchange_interval;
+}
+
+void AntiEntropy::send_deferred() {
+  for (const Slot slot : uses_.peers.take_deferred()) {
+    const Peer& peer = uses_.peers.at(slot);
+    if (!peer.alive) continue;
+    for (OpenSpace* space : uses_.catalog.spaces_of(peer))
+      uses_.driver.run(*space, reports::send_deferred, peer);
+    restart(peer);
+  }
+}
+
+void AntiEntropy::on_summary(const Peer& peer, const transport::Summary& message) {
+  const transport::Summary ours = summary_for(peer);
+  Peer& link = uses_.peers.edit(peer);
+  if (ours.of_all != message.of_all || ours.spaces != message.spaces) {
+    uses_.peers.wake(peer);
+    ++link.sync.differing_summaries;
+    return send_digests(peer);
+  }
+  note_equal_summary(peer);
+  if (message.life != ours.life) return uses_.peers.wake(peer);
+  const bool was_idle = link.idle.is_idle();
+  const bool lacks_offer = link.idle.hear(message.pause, now());
+  if (lacks_offer || (was_idle && !link.idle.is_idle())) restart(peer);  // it waits for an answer
+}
+
+void AntiEntropy::note_equal_summary(const Peer& peer) {
+  Peer& link = uses_.peers.edit(peer);
+  link.sync.differing_summaries = 0;
+  const auto run_if_shared = [&](OpenSpace& space, const auto& input) {
+    if (space.replica.is_shared_with(peer)) uses_.driver.run(space, input, peer);
+  };
+  const std::vector<SpaceId> unsynced = std::exchange(link.sync.unsynced, {});
+  if (std::exchange(link.sync.is_listed, true)) {
+    for (const SpaceId id : unsynced)
+      run_if_shared(*uses_.catalog.find(id), peer_reports::on_agreement);
+  } else {
+    for (OpenSpace* space : uses_.catalog.spaces_of(peer))
+      run_if_shared(*space, peer_reports::on_agreement);
+  }
+  if (is_rebasing_leaf()) {
+    if (now() - peer.refreshed_at < peer.policy.patience / staleness::store_every_parts) return;
+    link.refreshed_at = now();
+    for (OpenSpace* space : uses_.catalog.spaces_of(peer))
+      run_if_shared(*space, currency::on_agreement);
+  } else if (peer.policy.is_hub &&
+             uses_.hubs.caught_up_at.insert_or_assign(peer.name, wall_millis()).second) {
+    std::erase_if(uses_.hubs.caught_up_at,
+                  [&](const auto& hub) { return !uses_.members.is_member(hub.first); });
+  }
+}
+
+// ---- Digests ----
+
+// Usually only the spaces that are not in sync, so that one busy space among thousands does not
+// cause all of them to be listed in every round.
+std::vector<OpenSpace*> AntiEntropy::spaces_to_list(const Peer& peer) {
+  Peer::Sync& sync = uses_.peers.edit(peer).sync;
+  const int differing_max =
+      sync.unsynced.empty() ? differing_summaries_max : differing_summaries_busy_max;
+  std::vector<OpenSpace*> spaces;
+  if (!std::exchange(sync.is_listed, true) || sync.differing_summaries >= differing_max) {
+    sync.differing_summaries = 0;
+    spaces = uses_.catalog.spaces_of(peer);
+    std::erase_if(spaces,
+                  [&](const OpenSpace* space) { return !space->replica.is_shared_with(peer); });
+  } else {
+    std::ranges::sort(sync.unsynced);
+    sync.unsynced.erase(std::unique(sync.unsynced.begin(), sync.unsynced.end()),
+                        sync.unsynced.end());
+    for (const SpaceId id : sync.unsynced) {
+      if (OpenSpace* space = uses_.catalog.find(id); is_unsynced(*space, peer))
+        spaces.push_back(space);
+    }
+  }
+  sync.unsynced.clear();
+  for (const OpenSpace* space : spaces) {
+    if (is_unsynced(*space, peer)) sync.unsynced.push_back(space->replica.id);
+  }
+  return spaces;
+}
+
+void AntiEntropy::send_digests(const Peer& peer) {
+  if (defers(peer)) return;
+  const Micros pause = std::max(std::min(options().resend_after, options().exchange_interval / 2),
+                                peer.flow.pause_between_rounds());
+  if (peer.sync.digests_sent_at >= Micros{0} && now() - peer.sync.digests_sent_at < pause) return;
+  transport::Digests page;
+  const std::vector<OpenSpace*> spaces = spaces_to_list(peer);
+  for (OpenSpace* space : spaces) {
+    Replica& replica = space->replica;
+    if (is_rebasing_leaf()) uses_.driver.run(*space, currency::on_digest_sent, peer);
+    page.digests.push_back({replica.name, replica.digest(), replica.document.hash()});
+    if (page.digests.size() < options().digests_per_message && space != spaces.back()) continue;
+    uses_.sender.send(peer, std::exchange(page, {}), uses_.log.barrier());
+    uses_.peers.edit(peer).sync.digests_sent_at = now();
+  }
+}
+
+void AntiEntropy::on_digests(const Peer& peer, const transport::Digests& message) {
+  const std::size_t window = options().digests_per_message / windows_per_digests_message;
+  Peer::Sync& sync = uses_.peers.edit(peer).sync;
+  transport::Digests declined;
+  for (const transport::SpaceDigest& digest : message.digests) {
+    OpenSpace* space = uses_.catalog.find_for(peer, digest.space);
+    if (digest.clock == StateHash{} && digest.state == StateHash{}) {
+      if (space) uses_.driver.run(*space, peer_reports::on_absence, peer);
+      sync.offered.erase(digest.space);
+      continue;
+    }
+    if (!space) space = uses_.opener.on_offer(peer, digest.space);
+    if (!space) {
+      declined.digests.push_back({digest.space, {}, {}});
+    } else if (uses_.driver.run(*space, peer_reports::on_digest, peer, digest)) {
+      if (sync.reports.differing.spaces.empty() && may_request(peer, window)) {
+        request(peer, space->replica.id);
+      } else {
+        sync.reports.differing.spaces.insert(space->replica.id);
+      }
+    }
+  }
+  if (!declined.digests.empty()) uses_.sender.send(peer, std::move(declined));
+}
+
+// ---- Reports ----
+
+bool AntiEntropy::may_request(const Peer& peer, std::size_t window) {
+  const Micros lost_until = now() - uses_.peers.resend_after(peer);
+  return uses_.peers.edit(peer).sync.reports.count_unanswered(lost_until) <
+         std::max<std::size_t>(window, 1);
+}
+
+void AntiEntropy::request(const Peer& peer, SpaceId id) {
+  OpenSpace* space = uses_.catalog.find(id);
+  if (space && space->replica.is_shared_with(peer) &&
+      uses_.driver.run(*space, reports::ask, peer)) {
+    uses_.peers.edit(peer).sync.reports.unanswered.push_back({id, now()});
+  }
+}
+
+void AntiEntropy::request_reports(const Peer& peer) {
+  if (peer.incarnation == 0) return;
+  ReportWindow& queues = uses_.peers.edit(peer).sync.reports;
+  const std::size_t window = options().digests_per_message / windows_per_digests_message;
+  while (!queues.differing.spaces.empty() && may_request(peer, window))
+    request(peer, queues.differing.pop());
+  const std::size_t retries =
+      peer.policy.trusted ? blocked_window : TransferSlots::slots_per_device;
+  while (!queues.blocked.spaces.empty() && may_request(peer, retries) &&
+         uses_.slots.free_slot(peer)) {
+    request(peer, queues.blocked.pop());
+  }
+}
+
+}  // namespace rejoin::node

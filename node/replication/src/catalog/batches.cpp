@@ -1,0 +1,58 @@
+#include "catalog/batches.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "replica/persistence.h"
+
+namespace rejoin::node {
+
+namespace {
+// A few logs are bounded well enough by `checkpoint_log_bytes` each.
+constexpr std::size_t logs_without_total_limit = 4;
+constexpr std::size_t cache_bytes_per_log_byte = 8;
+}  // namespace
+
+// Many short logs would fill the cache with cells that cannot be evicted, and then all need a
+// checkpoint at once. Instead, each batch truncates about as much as it appends.
+void Batches::checkpoint_oldest() {
+  const ByteLedger& logs = uses_.catalog.logs;
+  const CellCache* cache = context().paged.cache.get();
+  if (cache == nullptr || logs.oldest_first().size() <= logs_without_total_limit) return;
+  const std::size_t limit =
+      std::max(options().checkpoint_log_bytes, cache->bytes_max / cache_bytes_per_log_byte);
+  std::size_t truncated = 0;
+  for (const SpaceId id : logs.oldest_first()) {
+    if (logs.total() - truncated <= limit || truncated > 2 * uses_.log.bytes()) break;
+    OpenSpace& space = *uses_.catalog.find(id);
+    truncated += space.log.bytes;
+    uses_.driver.run(space, [](Step& step) { step.checkpoint(); });
+  }
+}
+
+std::shared_ptr<const PersistBatch> Batches::take() {
+  BatchQueue& log = uses_.log;
+  if (log.is_writing()) return log.take_retry();
+  if ((!log.has_records() && !uses_.agenda.has_unbatched()) || log.is_window_open()) return nullptr;
+  checkpoint_oldest();
+  std::vector<CheckpointRecord> checkpoints;
+  for (OpenSpace* space : uses_.agenda.take_unbatched()) {
+    in_flight_.push_back(space->replica.id);
+    if (auto checkpoint = uses_.driver.run(*space, persistence::begin_batch))
+      checkpoints.push_back(std::move(*checkpoint));
+  }
+  std::shared_ptr<const PersistBatch> batch = log.begin(std::move(checkpoints));
+  uses_.anti_entropy.send_deferred();
+  return batch;
+}
+
+bool Batches::end(std::uint64_t ticket, const Status& outcome) {
+  if (!uses_.log.end(ticket, outcome)) return false;
+  for (const SpaceId id : in_flight_) {
+    if (OpenSpace* space = uses_.catalog.find(id)) uses_.driver.run(*space, persistence::end_batch);
+  }
+  in_flight_.clear();
+  return true;
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,87 @@
+// Runs the steps of replicas, and carries out their effects. Steps never nest.
+#pragma once
+
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "catalog/agenda.h"
+#include "catalog/transfer_slots.h"
+#include "peers/sender.h"
+#include "replica/commits.h"
+#include "replica/step.h"
+
+namespace rejoin::node {
+
+class Driver : Part {
+ public:
+  struct Uses {
+    Agenda& agenda;
+    Catalog& catalog;
+    BatchQueue& log;
+    PeerTable& peers;
+    Sender& sender;
+    TransferSlots& slots;
+  };
+  Driver(Context& context, const NodeView& view, const Uses& uses)
+      : Part(context), view_(view), uses_(uses) {}
+
+  // Calls `input(step, arguments...)` and returns its result. The effects take place even if it
+  // throws, because the replica may have changed.
+  template <class Input, class... Arguments>
+  auto run(OpenSpace& space, const Input& input, Arguments&&... arguments) {
+    Effects effects;
+    Step step(context(), view_, space.replica, effects);
+    const auto call = [&] {
+      try {
+        return input(step, std::forward<Arguments>(arguments)...);
+      } catch (...) {
+        finish(space, step);
+        throw;
+      }
+    };
+    if constexpr (std::is_void_v<decltype(call())>) {
+      call();
+      finish(space, step);
+    } else {
+      auto result = call();
+      finish(space, step);
+      return result;
+    }
+  }
+  template <class Input, class... Arguments>
+  void run_all(const Input& input, const Arguments&... arguments) {
+    for (const auto& space : uses_.catalog.all()) run(*space, input, arguments...);
+  }
+  // For an input that only reads. It is safe on several threads at once.
+  template <class Query, class... Arguments>
+  auto ask(OpenSpace& space, const Query& query, const Arguments&... arguments) const {
+    Effects none;
+    const Step step(context(), view_, space.replica, none);
+    return query(step, arguments...);
+  }
+  // A write by the core itself.
+  Result<Committed> write(OpenSpace& space, const std::string& author, const std::string& note,
+                          const commits::Write& change) {
+    return run(space, commits::transact, author, note, change);
+  }
+
+  // The effects that are for the parts above, in order.
+  using Pending = std::vector<std::pair<SpaceId, cluster_effect::Any>>;
+  bool has_cluster_effects() const { return !pending_.empty(); }
+  Pending take_cluster_effects() { return std::exchange(pending_, {}); }
+
+ private:
+  void finish(OpenSpace& space, Step& step);
+  void apply_to_log(OpenSpace& space, Effects& effects);
+  void apply_to_link(const Replica& replica, LinkEffect& effect);
+  void bound_recent_events(OpenSpace& space, bool has_written);
+  void note_member_list_at(const Peer& peer);
+
+  const NodeView& view_;
+  const Uses uses_;
+  Pending pending_;
+};
+
+}  // namespace rejoin::node

@@ -1,0 +1,67 @@
+// Removing spaces: dropping the local copy, and deleting a space on all members
+// (docs/internals/protocol.md, "Removing spaces").
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "catalog/loads.h"
+#include "catalog/opener.h"
+
+namespace rejoin::node {
+
+class Removals : Part {
+ public:
+  struct Uses {
+    Agenda& agenda;
+    Catalog& catalog;
+    Driver& driver;
+    Loads& loads;
+    const BatchQueue& log;
+    MemberList& members;
+    Opener& opener;
+    const PeerTable& peers;
+    Sender& sender;
+  };
+  Removals(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
+
+  Status drop(OpenSpace& space, const std::string& peer);
+  void cancel_drop(OpenSpace& space);
+  void on_check(const Peer& peer, const transport::Copy& message);
+  void on_confirmation(const Peer& peer, const transport::Copy& message);
+
+  Status delete_everywhere(const std::string& space, const std::string& author);
+  void on_deletion(const std::string& space);  // a hub tells this device
+  void on_members_changed();
+  void on_load(const OpenSpace& space);
+
+  void tick();
+  Micros deadline() const { return std::min(review_at_, ask_at_); }
+  std::vector<RemovedSpace> take() { return std::exchange(removed_, {}); }
+
+ private:
+  struct Drop {
+    std::string peer;
+    std::string check;  // a nonce, whether the space is durable, and its clock
+  };
+
+  Status check_support() const;
+  Status write_tombstone(const std::string& space, const std::string& author);
+  std::size_t count_tombstones() const;
+  void remove_deleted();
+  void remove(OpenSpace& space, bool is_deleted);
+
+  const Uses uses_;
+  std::map<std::string, Drop> drops_;  // by space
+  Micros ask_at_ = never;
+  std::size_t tombstones_ = 0;  // at the last review
+  Micros review_at_ = never;
+  std::vector<RemovedSpace> removed_;
+};
+
+// A reachable peer that supports disk-to-disk copies, or why it is none.
+Result<const Peer*> find_copying_peer(const PeerTable& peers, const std::string& name);
+
+}  // namespace rejoin::node

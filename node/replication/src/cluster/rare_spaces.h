@@ -1,0 +1,42 @@
+// In a large overlay, a space that some neighbour lacks may have no connected set of replicas. Its
+// nodes therefore list it in their member entries, and seek each other as neighbours.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "catalog/catalog.h"
+
+namespace rejoin::node {
+
+class RareSpaces : Part {
+ public:
+  RareSpaces(Context& context, const Catalog& catalog, MemberList& members, const PeerTable& peers)
+      : Part(context), catalog_(catalog), members_(members), peers_(peers) {}
+
+  void note_absence(const Replica& replica);  // at a neighbour
+  void review();
+  std::vector<std::string> advertised() const;
+
+  // A neighbour to give up for one that shares a rare space; null if it does not, or if all do.
+  const Peer* make_room_for(const Peer& asking);
+  // One of the `free` members that has a space for which too few neighbours are known.
+  std::optional<std::string> draw_carrier(const std::vector<std::string>& free);
+
+ private:
+  struct Absence {
+    Micros since;
+    Micros until;                // when it was last seen
+    bool is_advertised = false;  // it has lasted too long for a neighbour that is about to open it
+  };
+  bool shares_one(const std::string& member) const;
+
+  const Catalog& catalog_;
+  MemberList& members_;
+  const PeerTable& peers_;
+  std::map<std::string, Absence> rare_;
+};
+
+}  // namespace rejoin::node

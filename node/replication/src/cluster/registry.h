@@ -1,0 +1,53 @@
+// Reads and writes the hubs' replicated records of their devices, in devices_space: keys,
+// invitations, revocations, and the hub to which each is connected.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+
+#include "cluster/neighbours.h"
+#include "rejoin/crdt/types/map.h"
+
+namespace rejoin::node {
+
+class Registry : Part {
+ public:
+  struct Uses {
+    Catalog& catalog;
+    Driver& driver;
+    Hellos& hellos;
+    DeviceIndex& index;
+    Neighbours& neighbours;
+    Opener& opener;
+    const PeerTable& peers;
+    Sender& sender;
+  };
+  Registry(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
+
+  // ---- Commands, as in Core ----
+  Status invite(const std::string& name, const DeviceRecord::Invitation& invitation,
+                const std::string& author);
+  Status enrol(const std::string& name, const std::string& key);
+  Status revoke(const std::string& name, const std::string& author);
+
+  void on_changed();  // devices_space
+  void read();        // updates the DeviceIndex without waiting for the next tick
+  void tick();
+
+ private:
+  using Names = std::set<std::string>;
+
+  Status write(const std::string& name, const std::string& author, const char* note,
+               const std::function<Status(MapRef record)>& change);
+  void write_observations(OpenSpace& space);
+  bool has_unread_writes() const;
+  Names names_to_read(const Replica& replica);
+  void disconnect_revoked();
+
+  const Uses uses_;
+  Clock read_clock_;  // of devices_space, at the last reading
+  bool has_started_ = false;
+};
+
+}  // namespace rejoin::node

@@ -1,0 +1,48 @@
+// A device's side of its links: the grant that it was given, the one hub that it uses at a time,
+// and the other devices at its site.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "cluster/neighbours.h"
+
+namespace rejoin::node {
+
+class Uplink : Part {
+ public:
+  struct Uses {
+    const Catalog& catalog;
+    Links& links;
+    MemberList& members;
+    Neighbours& neighbours;
+    Opener& opener;
+    PeerTable& peers;
+  };
+  Uplink(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
+
+  void restore_grant();  // from local_space
+  // From the hello of a trusted peer. An empty grant makes this node a plain leaf.
+  void note_grant(const Peer& hub, const std::string& encoded);
+  // Takes the place of NeighbourSearch::review() on a device.
+  void review();
+
+ private:
+  void take_grant(std::optional<Grant> grant);
+  void tend_hubs();
+  void keep_only(const Peer& hub);
+  void tend_siblings();
+  Micros backoff() const;
+
+  const Uses uses_;
+  std::string hub_;               // that is in use; empty: none
+  std::size_t next_hub_ = 0;      // in options().peers
+  int failures_ = 0;              // since a hub was last in use
+  std::optional<Micros> try_at_;  // unset before the first attempt
+  Micros attempt_ends_at_{0};
+  std::map<std::string, Micros> sibling_turns_;  // when each is next asked, or given up
+  std::map<std::string, std::string> grants_;    // the latest of each hub, encoded
+};
+
+}  // namespace rejoin::node

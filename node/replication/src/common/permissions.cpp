@@ -1,0 +1,217 @@
+// Device rules and grants (rejoin/node/devices.h).
+#include "common/permissions.h"
+
+#include <algorithm>
+
+#include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/value.h"
+#include "rejoin/node/core.h"
+
+namespace rejoin::node {
+namespace {
+
+constexpr std::string_view name_placeholder = "{name}";
+constexpr std::string_view site_placeholder = "{site}";
+constexpr std::size_t rule_patterns_max = 16;
+constexpr std::size_t granted_pattern_bytes_max = 1024;
+
+// In one pass, so that a placeholder inside a name stays as it is.
+std::string fill_placeholders(std::string_view pattern, std::string_view name,
+                              std::string_view site) {
+  std::string filled;
+  while (!pattern.empty()) {
+    const bool is_name = pattern.starts_with(name_placeholder);
+    if (is_name || pattern.starts_with(site_placeholder)) {
+      filled += is_name ? name : site;
+      pattern.remove_prefix((is_name ? name_placeholder : site_placeholder).size());
+    } else {
+      filled += pattern.front();
+      pattern.remove_prefix(1);
+    }
+  }
+  return filled;
+}
+
+// The leftmost and shortest part of the name that can stand for {site}; empty without one.
+std::optional<std::string_view> site_in(std::string_view pattern, std::string_view name) {
+  const std::size_t at = pattern.find(site_placeholder);
+  if (at == std::string_view::npos) {
+    return matches(pattern, name) ? std::optional(std::string_view()) : std::nullopt;
+  }
+  const std::string_view after = pattern.substr(at + site_placeholder.size());
+  for (std::size_t begin = 0; begin < name.size(); ++begin) {
+    if (!matches(pattern.substr(0, at), name.substr(0, begin))) continue;
+    for (std::size_t end = begin + 1; end <= name.size(); ++end) {
+      if (matches(after, name.substr(end))) return name.substr(begin, end - begin);
+    }
+  }
+  return std::nullopt;
+}
+
+Status check_space_patterns(const std::vector<std::string>& patterns, bool has_site,
+                            const char* key) {
+  const auto wrong = [&](const std::string& what) {
+    return make_error(ErrorCode::invalid_argument, what, key);
+  };
+  if (patterns.size() > rule_patterns_max) {
+    return wrong("may have at most " + std::to_string(rule_patterns_max) + " patterns");
+  }
+  for (const std::string& pattern : patterns) {
+    const std::string quoted = '"' + pattern + '"';
+    if (!transport::is_valid_name(pattern)) {
+      return wrong("a pattern must have 1 to 255 bytes of UTF-8 without control characters");
+    }
+    if (pattern.starts_with("rejoin.")) return wrong(quoted + " names a reserved space");
+    if (fill_placeholders(pattern, "", "").find_first_of("{}") != std::string::npos) {
+      return wrong(quoted + " has an unknown placeholder; expected {name} or {site}");
+    }
+    if (!has_site && pattern.find(site_placeholder) != std::string::npos) {
+      return wrong(quoted + " uses {site}, which must also appear in names");
+    }
+    const std::string longest(transport::name_bytes_max, 'x');
+    if (fill_placeholders(pattern, longest, longest).size() > granted_pattern_bytes_max) {
+      return wrong(quoted + " has too many placeholders");
+    }
+  }
+  return {};
+}
+
+void write_patterns(Writer& out, const std::vector<std::string>& patterns) {
+  out.varint(patterns.size());
+  for (const std::string& pattern : patterns) out.bytes(pattern);
+}
+
+std::vector<std::string> read_patterns(Reader& in) {
+  std::vector<std::string> patterns(in.varint_at_most(rule_patterns_max));
+  for (std::string& pattern : patterns) pattern = in.bytes(granted_pattern_bytes_max);
+  return patterns;
+}
+
+}  // namespace
+
+bool any_pattern_matches(const std::vector<std::string>& patterns, std::string_view space) {
+  return !space.starts_with("rejoin.") &&
+         std::ranges::any_of(patterns, [&](const auto& one) { return matches(one, space); });
+}
+
+bool Permissions::may_read(std::string_view space) const {
+  return may_write(space) || any_pattern_matches(read, space);
+}
+
+bool Permissions::may_write(std::string_view space) const {
+  return any_pattern_matches(write, space);
+}
+
+bool Permissions::votes_in(std::string_view space) const {
+  return any_pattern_matches(vote, space);
+}
+
+std::optional<Permissions> permissions_of(std::span<const DeviceRule> rules,
+                                          std::string_view name) {
+  for (const DeviceRule& rule : rules) {
+    const std::optional<std::string_view> site = site_in(rule.names, name);
+    if (!site) continue;
+    Permissions permissions{.site = std::string(*site), .space_bytes_max = rule.space_bytes_max};
+    if (name.find('*') != std::string_view::npos) return Permissions();  // it would be a pattern
+    for (const std::string& pattern : rule.read) {
+      permissions.read.push_back(fill_placeholders(pattern, name, *site));
+    }
+    for (const std::string& pattern : rule.write) {
+      permissions.write.push_back(fill_placeholders(pattern, name, *site));
+      if (permissions.write.back() != pattern) permissions.vote.push_back(permissions.write.back());
+    }
+    return permissions;
+  }
+  return std::nullopt;
+}
+
+std::vector<std::string> writable_patterns(const DeviceRule& rule) {
+  const std::string any_name = fill_placeholders(rule.names, "", "*");
+  std::vector<std::string> patterns;
+  patterns.reserve(rule.write.size());
+  for (const std::string& pattern : rule.write) {
+    patterns.push_back(fill_placeholders(pattern, any_name, "*"));
+  }
+  return patterns;
+}
+
+Status check_device_rule(const DeviceRule& rule) {
+  const auto wrong = [](const char* what, const char* key) {
+    return make_error(ErrorCode::invalid_argument, what, key);
+  };
+  if (!transport::is_valid_name(rule.names)) {
+    return wrong("is missing or invalid; specify a pattern, such as names = \"shop-*\"", "names");
+  }
+  std::string rest = rule.names;
+  const std::size_t site = rest.find(site_placeholder);
+  if (site != std::string::npos) rest.erase(site, site_placeholder.size());
+  if (rest.find_first_of("{}") != std::string::npos) {
+    return wrong("may contain {site} once, and no other placeholder", "names");
+  }
+  if (rule.space_bytes_max == 0) return wrong("must be at least 1", "space_bytes_max");
+  const bool has_site = site != std::string::npos;
+  if (Status valid = check_space_patterns(rule.read, has_site, "read"); !valid) return valid;
+  return check_space_patterns(rule.write, has_site, "write");
+}
+
+std::string Grant::encoded() const {
+  std::string bytes;
+  Writer out(bytes);
+  write_patterns(out, permissions.read);
+  write_patterns(out, permissions.write);
+  write_patterns(out, permissions.vote);
+  out.bytes(permissions.site);
+  out.varint(permissions.space_bytes_max);
+  out.varint(static_cast<std::uint64_t>(patience.count()));
+  out.varint(siblings.size());
+  for (const auto& [name, sibling] : siblings) {
+    out.bytes(name);
+    out.bytes(sibling.contact);
+    write_patterns(out, sibling.write);
+  }
+  return bytes;
+}
+
+// Bytes that follow are for later releases.
+std::optional<Grant> Grant::decode(std::string_view bytes) {
+  constexpr std::uint64_t patience_millis_max = std::uint64_t{1} << 48;
+  Reader in(bytes);
+  Grant grant;
+  grant.permissions.read = read_patterns(in);
+  grant.permissions.write = read_patterns(in);
+  grant.permissions.vote = read_patterns(in);
+  grant.permissions.site = in.bytes(transport::name_bytes_max);
+  grant.permissions.space_bytes_max = in.varint();
+  grant.patience = std::chrono::milliseconds(in.varint_at_most(patience_millis_max));
+  for (std::uint64_t left = in.varint_at_most(site_devices_max); left > 0; --left) {
+    const std::string name(in.bytes(transport::name_bytes_max));
+    if (!transport::is_valid_name(name)) return std::nullopt;
+    Sibling& sibling = grant.siblings[name];
+    sibling.contact = in.bytes(transport::endpoint_bytes_max);
+    sibling.write = read_patterns(in);
+  }
+  return in.ok() ? std::optional(std::move(grant)) : std::nullopt;
+}
+
+// On a mismatch, only the last `*` needs to consume more.
+bool matches(std::string_view pattern, std::string_view name) {
+  std::size_t at = 0, in_name = 0;
+  std::size_t star = std::string_view::npos, taken_to = 0;
+  while (in_name < name.size()) {
+    if (at < pattern.size() && pattern[at] == '*') {
+      star = at++;
+      taken_to = in_name;
+    } else if (at < pattern.size() && pattern[at] == name[in_name]) {
+      ++at;
+      ++in_name;
+    } else if (star != std::string_view::npos) {
+      at = star + 1;
+      in_name = ++taken_to;
+    } else {
+      return false;
+    }
+  }
+  return pattern.find_first_not_of('*', at) == std::string_view::npos;
+}
+
+}  // namespace rejoin::node

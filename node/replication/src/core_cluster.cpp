@@ -1,0 +1,188 @@
+// What a core reports about itself, its peers and the cluster.
+#include <algorithm>
+#include <iterator>
+#include <set>
+
+#include "cluster/device_status.h"
+#include "core_impl.h"
+#include "rejoin/crdt/hosting.h"
+#include "replica/collection.h"
+
+namespace rejoin::node {
+
+namespace {
+
+// The members that have held up garbage collection or expiry for `member_away_after`.
+std::vector<std::string> blocking_members(const Part& node, const NodeView& view,
+                                          const Catalog& catalog, const Driver& driver) {
+  const MemberList& members = view.members;
+  std::vector<std::string> names;
+  for (const std::string& member : members.awaited()) {
+    const Peer* peer = view.peers.find(member);
+    const bool is_missed = members.has_overlay() && members.life_of(member) != Life::alive;
+    const bool is_away =
+        is_missed ? node.now() - members.liveness.since(member) >= node.options().member_away_after
+                  : !members.has_overlay() && view.peers.is_away(peer);
+    if (member == node.options().name || !is_away) continue;
+    const auto waits_for_it = [&](const auto& space) {
+      return space->replica.kind == Replica::Kind::user &&
+             (driver.ask(*space, collection::is_held_up_by, member) ||
+              ((is_missed || peer) && has_due_expiries(space->replica.document)));
+    };
+    if (std::ranges::any_of(catalog.all(), waits_for_it)) names.push_back(member);
+  }
+  return names;
+}
+
+bool has_unsent_writes(const Replica& replica, const PeerTable& peers) {
+  const Document& document = replica.document;
+  const auto is_own = [&](const auto& entry) { return entry.first.is_kin_of(document.self()); };
+  return std::ranges::any_of(peers.all(), [&](const Peer& hub) {
+    const Progress* progress = replica.find(hub);
+    return hub.alive && progress && !progress->writer.is_nil() &&
+           std::ranges::any_of(progress->applied().lacks_of(document.clock()), is_own);
+  });
+}
+
+}  // namespace
+
+const CoreCounters& Core::counters() const { return impl_->context.counters; }
+const CoreOptions& Core::options() const { return impl_->context.options; }
+const std::optional<Badge>& Core::badge() const { return options().badge; }
+
+// ---- Peers and members ----
+
+bool Core::is_in_doubt(const std::string& name) const {
+  const Peer* peer = impl_->peers.find(name);
+  return peer && PeerTable::is_in_doubt(*peer);
+}
+
+std::vector<MemberStatus> Core::members() const {
+  const MemberList& list = impl_->members;
+  std::vector<MemberStatus> members;
+  for (const auto& [name, text] : list.entries) {
+    const MemberEntry entry(text);
+    const Peer* peer = impl_->peers.find(name);
+    members.push_back({name, std::string(entry.endpoint), std::string(entry.region), entry.leaf,
+                       peer && peer->is(Standing::neighbour), list.life_of(name)});
+    if (list.has_overlay() || name == options().name) continue;
+    MemberStatus& member = members.back();
+    member.neighbour = member.is_watched =
+        peer && (peer->alive || peer->configured || peer->belongs);
+    if (member.is_watched && !peer->alive) member.life = Life::dead;
+  }
+  for (std::string& name : impl_->absences.absent_leaves()) {
+    const auto place = std::ranges::lower_bound(members, name, {}, &MemberStatus::name);
+    members.insert(place, {std::move(name), "", "", true, false, Life::dead});
+  }
+  return members;
+}
+
+std::vector<AffinityCandidate> Core::affinity_candidates() const {
+  std::vector<AffinityCandidate> candidates;
+  if (impl_->members.has_overlay()) {
+    for (const auto& [name, text] : impl_->members.entries) {
+      const MemberEntry entry(text);
+      if (!entry.leaf)
+        candidates.push_back(
+            {name, std::string(entry.region), impl_->members.life_of(name) == Life::alive});
+    }
+    return candidates;
+  }
+  candidates.push_back({options().name, "", true});
+  for (const Peer& peer : impl_->peers.all()) {
+    if (peer.policy.primary) candidates.push_back({peer.name, "", peer.alive});
+  }
+  return candidates;
+}
+
+std::vector<std::string> Core::neighbours() const {
+  std::vector<std::string> names;
+  for (const Peer& peer : impl_->peers.all()) {
+    if (peer.configured && peer.policy.primary && peer.is(Standing::neighbour))
+      names.push_back(peer.name);
+  }
+  return names;
+}
+
+// ---- Clocks ----
+
+std::vector<ClockFlaw> Core::wrong_clocks(Now now) const { return impl_->clocks.wrong(now); }
+
+std::vector<std::string> Core::repaired_clocks(Now now) const {
+  return impl_->clocks.repaired(now);
+}
+
+std::uint64_t Core::trusted_millis(Now now) const { return impl_->timekeeper.at(now).millis(); }
+
+std::optional<ClockFlaw> Core::doubted_clock(Now now) const {
+  return impl_->timekeeper.at(now).describe(options().name, impl_->timekeeper.has_peers());
+}
+
+// ---- Problems ----
+
+std::vector<std::string> Core::peer_problems(Now now) const {
+  std::vector<std::string> problems = impl_->identities.duplicate_names();
+  if (std::string limit = impl_->neighbours.leaf_limit_problem(now); !limit.empty())
+    problems.push_back(std::move(limit));
+  std::ranges::move(impl_->identities.refused_clusters(now), std::back_inserter(problems));
+  for (const std::string& member :
+       blocking_members(impl_->node, impl_->view, impl_->catalog, impl_->driver)) {
+    std::string& text =
+        problems.emplace_back("garbage collection and expiry have been blocked by '" + member);
+    text +=
+        "' for longer than member_away_after_ms; start it, or remove it with `rejoin members "
+        "--remove " +
+        member + "`";
+  }
+  for (const auto& space : impl_->catalog.all()) {
+    const Replica& replica = space->replica;
+    if (!impl_->node.is_read_only(replica.name) || !has_unsent_writes(replica, impl_->peers))
+      continue;
+    problems.push_back(
+        "the space '" + replica.name +
+        "' is read-only on this device, but has local writes from before that; allow "
+        "them in the hub's rule, or discard them with `rejoin space drop`");
+  }
+  return problems;
+}
+
+std::vector<std::string> Core::earlier_peers() const {
+  std::vector<std::string> names;
+  for (const Peer& peer : impl_->peers.all()) {
+    if (peer.identity.is_too_old) names.push_back(peer.name);
+  }
+  return names;
+}
+
+std::vector<std::string> Core::members_stalled_by_sorted_sets() const {
+  const auto has_one = [](const auto& space) { return had_sorted_set(space->replica.document); };
+  if (std::ranges::none_of(impl_->catalog.all(), has_one)) return {};
+  const std::set<std::string> names = commits::earlier_members(impl_->view);
+  return {names.begin(), names.end()};
+}
+
+// ---- Devices ----
+
+const DeviceRecords& Core::device_records() const { return impl_->devices.records; }
+
+std::vector<DeviceStatus> Core::devices(Now now) const {
+  return device_statuses(impl_->node, impl_->view, impl_->catalog, impl_->identities, now);
+}
+
+std::uint64_t Core::keys_version() const { return impl_->context.keys_version; }
+
+const Grant* Core::grant() const {
+  const std::optional<Grant>& grant = impl_->context.grant;
+  return grant ? &*grant : nullptr;
+}
+
+std::vector<std::string> Core::hubs() const {
+  std::vector<std::string> names;
+  for (const auto& [name, entry] : impl_->members.entries) {
+    if (MemberEntry(entry).device_patience().count() > 0) names.push_back(name);
+  }
+  return names;
+}
+
+}  // namespace rejoin::node

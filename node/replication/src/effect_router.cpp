@@ -1,0 +1,50 @@
+#include "effect_router.h"
+
+#include <variant>
+
+#include "common/overloaded.h"
+
+namespace rejoin::node {
+
+void EffectRouter::route_all() {
+  while (uses_.driver.has_cluster_effects()) {
+    for (const auto& [id, effect] : uses_.driver.take_cluster_effects()) {
+      if (OpenSpace* space = uses_.catalog.find(id)) route(*space, effect);
+    }
+  }
+}
+
+void EffectRouter::route(OpenSpace& space, const cluster_effect::Any& effect) {
+  using namespace cluster_effect;
+  const Replica& replica = space.replica;
+  std::visit(
+      Overloaded{
+          [&](const MembersChanged&) {
+            uses_.membership.on_changed();
+            uses_.succession.look_for_rivals();
+            uses_.removals.on_members_changed();
+          },
+          [&](const DevicesChanged&) { uses_.registry.on_changed(); },
+          [&](const ReviewWriter&) { uses_.succession.review(space); },
+          [&](const LineageLost& lost) { uses_.succession.start_new_lineage(lost.reason, &space); },
+          [&](const ClaimsConfirmed& by) {
+            uses_.succession.confirm(uses_.peers.at(by.peer), by.durable);
+          },
+          [&](const SpaceAbsent&) {  // so the peer is no witness
+            uses_.rare.note_absence(replica);
+            if (replica.kind == Replica::Kind::members) uses_.succession.review_all_soon();
+            uses_.succession.review(space);
+          },
+          [&](const RoundStalled& round) { uses_.gossip.suspect_unwatched(round.awaited); },
+          [&](const ShutOut& process) { uses_.links.shut_out(uses_.peers.at(process.peer)); },
+          [&](const StoreSyncTime& time) {
+            (void)uses_.opener.set_local(sync_times_map, replica.name, Value(time.millis));
+          },
+          [&](const EventTime& time) {
+            uses_.clocks.note_event_time(uses_.peers.at(time.peer), time.base);
+          },
+      },
+      effect);
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,38 @@
+// Passes each cluster effect of a replica (replica/effects.h) to the part that handles it.
+#pragma once
+
+#include "catalog/removals.h"
+#include "cluster/membership.h"
+#include "cluster/registry.h"
+#include "links/wall_clocks.h"
+
+namespace rejoin::node {
+
+class EffectRouter {
+ public:
+  struct Uses {
+    Catalog& catalog;
+    WallClocks& clocks;
+    Driver& driver;
+    Gossip& gossip;
+    Links& links;
+    Membership& membership;
+    Opener& opener;
+    const PeerTable& peers;
+    RareSpaces& rare;
+    Registry& registry;
+    Removals& removals;
+    Succession& succession;
+  };
+  explicit EffectRouter(const Uses& uses) : uses_(uses) {}
+
+  // Also routes the effects that these cause. No input of the core ends with any left.
+  void route_all();
+
+ private:
+  void route(OpenSpace& space, const cluster_effect::Any& effect);
+
+  const Uses uses_;
+};
+
+}  // namespace rejoin::node

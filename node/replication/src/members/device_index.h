@@ -1,0 +1,53 @@
+// The hubs' records of their devices, as last read from devices_space, and what this hub has
+// observed since. cluster/registry.h reads and writes the space.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/context.h"
+
+namespace rejoin::node {
+
+class DeviceIndex : Part {
+ public:
+  using Site = std::map<std::string, Grant::Sibling>;
+
+  explicit DeviceIndex(Context& context)
+      : Part(context), review_at(options().devices.empty() ? never : Micros{0}) {}
+
+  // Whether a peer with this name is restricted to some spaces: a hub's device, or a sibling.
+  bool is_restricted(const std::string& name) const;
+  static bool can_record(std::string_view name);
+  bool is_revoked(const std::string& name) const;
+  Grant grant_for(const std::string& name) const;
+  // The devices that have connected, are not revoked, and may write the space.
+  std::vector<std::string> writers_of(const std::string& space) const;
+  // The devices of a site that sync with each other.
+  Site linked_devices(const std::string& site) const;
+
+  // Indexes a record. `former_sites` keeps each site as it was before its first change.
+  void index(const std::string& name, const DeviceRecord& record,
+             std::map<std::string, Site>& former_sites);
+  void note_link(const std::string& name, bool is_up);
+  void note_contact(const std::string& name, const std::string& contact);
+
+  DeviceRecords records;
+  // Observations are written in batches, at `write_at` or later.
+  std::map<std::string, DeviceRecord::Link> unwritten_links;
+  std::map<std::string, std::string> unwritten_contacts;
+  Micros write_at{0};
+  Micros review_at;
+
+ private:
+  using Writers = std::map<std::string, std::set<std::string>>;
+
+  Writers writers_by_space_;
+  Writers writers_by_pattern_;
+  std::map<std::string, Site> sites_;
+};
+
+}  // namespace rejoin::node

@@ -1,0 +1,74 @@
+// The members of the cluster, as last read from members_space, and which of them are alive.
+// cluster/membership.h keeps it up to date.
+#pragma once
+
+#include <boost/container/flat_map.hpp>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/context.h"
+#include "members/liveness.h"
+#include "members/member_entry.h"
+
+namespace rejoin::node {
+
+// The participants of stability rounds.
+struct Roster {
+  Roster(std::vector<std::string> members, const std::string& own_name);
+  std::optional<std::size_t> place_of(const std::string& member) const;
+
+  std::vector<std::string> names;  // sorted
+  std::uint64_t hash = 0;
+  std::optional<std::size_t> self;  // unset if this node takes no part
+};
+
+class MemberList : Part {
+ public:
+  using Entries = boost::container::flat_map<std::string, std::string, std::less<>>;
+
+  explicit MemberList(Context& context);
+
+  bool has_overlay() const { return options().overlay.has_value(); }
+  // Whether CoreOptions::members fixes the members.
+  bool is_fixed() const { return is_fixed_; }
+  // A node that is not among the fixed members adopts their stable clock, as a device does.
+  bool is_outsider(const std::string& name) const { return is_fixed_ && !roster.place_of(name); }
+  // The nodes that garbage collection waits for: the members or, until one is known, the peers.
+  const std::vector<std::string>& awaited() const;
+  // The nodes that are asked after a restart whether they hold more of this node's writes.
+  const std::vector<std::string>& witnesses() const;
+  // Whether no other node will ever report.
+  bool is_alone() const;
+  // Whether every node is linked with all others, or with those that its options name.
+  bool has_full_mesh() const { return !has_overlay() || entries.size() <= mesh_members_max; }
+  // Whether both this node and `name` have an entry.
+  bool is_member(const std::string& name) const;
+  MemberEntry entry_of(const std::string& name) const;  // empty if it has none
+  Life life_of(const std::string& member) const { return liveness.of(member); }
+  std::uint64_t liveness_hash() const { return has_overlay() ? liveness.hash() : 0; }
+  // The other members that have not announced a capability of MemberEntry. O(members).
+  std::set<std::string> lacking(std::string_view capability) const;
+  // Whether this is the first running member that is not a leaf. It acts for the whole cluster.
+  bool is_first_running() const;
+
+  // Schedules the maintenance of the list and the overlay.
+  void review_in(Micros delay) { review_at = std::min(review_at, now() + delay); }
+
+  Entries entries;  // an encoded MemberEntry for each name
+  Roster roster;
+  Liveness liveness;
+  Micros complete_from{0};  // until then, members that hold data may be missing from the list
+  Micros device_patience;   // how long the hubs wait for their devices; 0 without a hub
+  bool is_leaving = false;  // this node has removed its own entry
+  bool is_stopping = false;
+  bool is_stale = true;  // the space, or what this node's entry should be, has changed
+  Micros review_at;
+
+ private:
+  bool is_fixed_;
+};
+
+}  // namespace rejoin::node

@@ -1,0 +1,43 @@
+// What members_space holds besides the members' entries (docs/internals/formats.md).
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "rejoin/crdt/document.h"
+#include "rejoin/crdt/hash.h"
+#include "rejoin/crdt/transaction.h"
+#include "rejoin/crdt/types/flag.h"
+#include "rejoin/crdt/types/map.h"
+#include "rejoin/crdt/types/register.h"
+
+namespace rejoin::node {
+
+// A flag for each deleted space. The member list also reaches members that lack the space.
+inline constexpr std::string_view deleted_spaces_map = "deleted_spaces";
+inline std::string deleted_space_key(std::string_view space) {
+  return hash_bytes(space).to_string();
+}
+inline bool is_deleted_in(const Document& members, std::string_view space) {
+  const MapView deleted = members.root().map(deleted_spaces_map);
+  return deleted.contains(deleted_space_key(space), Type::enable_flag);
+}
+
+// A flag for each cluster number that was merged into this cluster.
+inline constexpr std::string_view merged_clusters_map = "merged_clusters";
+// A flag for each leaf that the cluster no longer waits for.
+inline constexpr std::string_view absent_leaves_map = "absent";
+// A register for each lineage of replica ids. Its value is the node that claims the escrow rights.
+inline constexpr std::string_view claims_map = "claims";
+
+// Removes a member's entry and its claims.
+inline Status remove_member_from(Transaction& transaction, const std::string& member) {
+  MapRef claims = transaction.root().map(claims_map);
+  for (const Child& claim : claims.children()) {
+    if (claims.reg(claim.name).get() != Value(member)) continue;
+    if (Status removed = claims.remove(claim.name, Type::reg); !removed.ok()) return removed;
+  }
+  return transaction.root().remove(member, Type::reg);
+}
+
+}  // namespace rejoin::node

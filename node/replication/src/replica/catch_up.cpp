@@ -1,0 +1,112 @@
+#include "replica/catch_up.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "rejoin/crdt/hosting.h"
+#include "rejoin/crdt/paging.h"
+#include "replica/copies.h"
+#include "replica/plan.h"
+#include "replica/push.h"
+#include "replica/reconciliation.h"
+#include "replica/staleness.h"
+#include "replica/transfers.h"
+
+namespace rejoin::node::catch_up {
+
+namespace {
+
+// `have` without the events that came from peers after `since`.
+Clock without_news(const RecentEvents& recent, Clock have, Micros since) {
+  for (std::uint64_t number = recent.end_number(); number-- > recent.begin_number();) {
+    const RecentEvents::Entry& entry = recent.entry(number);
+    if (entry.arrived <= since) break;
+    if (!entry.event || entry.from == RecentEvents::from_here) continue;
+    const ReplicaId& writer = entry.event->writer();
+    have.set(writer, std::min(have.get(writer), entry.event->first() - 1));
+  }
+  return have;
+}
+
+// What the peer has or is about to get. Unset if that is everything.
+std::optional<Clock> expected_at(Step& step, const Peer& peer, const Clock& reported,
+                                 const Clock& have, bool gap) {
+  const Micros timeout = step.node.peers.resend_after(peer);
+  const Delivery& delivery = step.progress(peer).delivery;
+  Clock base = reported;
+  if (const KeptClock* resent = delivery.caught_up_since(step.now() - timeout)) base.join(*resent);
+  if (!gap) {
+    const bool was_lost =
+        std::ranges::any_of(delivery.sent_long_ago(step.now(), timeout), [&](const auto& entry) {
+          return std::min(entry.second, have.get(entry.first)) > base.get(entry.first);
+        });
+    if (!was_lost) base.join(delivery.sent());
+    // Events that have just arrived from others are on their way to the peer too.
+    const Micros since = step.now() - step.node.peers.relay_wait(peer);
+    if (base.includes(without_news(step.replica.recent, have, since))) return std::nullopt;
+  }
+  if (base.includes(have)) return std::nullopt;
+  return base;
+}
+
+PlanLimits plan_limits(const Step& step) {
+  return {step.options().catchup_bytes_max, step.options().compare_from_bytes};
+}
+
+void start_transfer(Step& step, const Peer& peer, const Clock& reported, Way way, bool has_slot) {
+  if (copies::offer_if_needed(step, peer, reported, way != Way::delta)) return;
+  if (!has_slot) return step.tell_link(peer, LinkEffect::Kind::needs_slot);
+  if (way == Way::comparison) return reconciliation::start(step, peer);
+  if (way == Way::whole) return transfers::start_whole(step, peer);
+  transfers::start_since(step, peer, reported);
+}
+
+}  // namespace
+
+void send_missing(Step& step, const Peer& peer, const Clock& reported, bool gap, bool has_slot) {
+  if (!staleness::may_send_writes(step, peer)) return;
+  const Document& document = step.document;
+  Progress& progress = step.progress(peer);
+  const Clock have = step.replica.sendable_clock();
+  if (reported.includes(have) || progress.is_sending()) return;
+  const bool has_queued_events = peer.flow.out.is_busy(Flow::events_of(step.replica.id));
+  if (!gap && has_queued_events) return;
+  const std::optional<Clock> base = expected_at(step, peer, reported, have, gap);
+  if (!base) return;
+
+  Lack lack;
+  lack.has_anything = !reported.empty();
+  if (!progress.must_take_over(document))
+    lack.events = step.replica.recent.bytes_beyond(*base, have);
+  const bool are_few = lack.events && *lack.events <= few_event_bytes;
+  if (!are_few && step.now() < progress.transfer.next_at) return;
+  progress.delivery.go_back_to(*base);
+  lack.can_be_told = [&] { return document.tells_since(reported); };
+  lack.delta = [&] { return document.delta_bytes_estimate(reported); };
+  lack.packed_delta = [&] {
+    // Evicted cells are not loaded merely to compare sizes.
+    return has_evicted(document) ? lack.delta() : document.delta_since(reported).encoded().size();
+  };
+  Way way = plan(lack, plan_limits(step));
+  if (way == Way::events) {
+    if (push::send_missing(step, peer, *base)) return;
+    lack.events.reset();  // they wait for the disk
+    way = plan(lack, plan_limits(step));
+  }
+  start_transfer(step, peer, reported, way, has_slot);
+}
+
+void send_state(Step& step, const Peer& peer, const Clock& reported, bool has_slot) {
+  Progress& progress = step.progress(peer);
+  if (!staleness::may_send_writes(step, peer, true)) return;
+  if (progress.is_sending() || step.now() < progress.transfer.next_at) return;
+  if (!has_slot) return step.tell_link(peer, LinkEffect::Kind::needs_slot);
+  progress.delivery.go_back_to(reported);
+  Lack lack;
+  lack.lacks_retired = true;
+  lack.has_anything = !reported.empty();
+  lack.whole = [&] { return step.document.whole_bytes_estimate(); };
+  start_transfer(step, peer, reported, plan(lack, plan_limits(step)), has_slot);
+}
+
+}  // namespace rejoin::node::catch_up

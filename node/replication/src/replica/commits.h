@@ -1,0 +1,25 @@
+// Local writes: applies them, logs them, and queues them for the peers.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+
+#include "replica/step.h"
+
+namespace rejoin::node::commits {
+
+using Write = std::function<Status(Transaction&)>;
+
+Result<Committed> transact(Step& step, const std::string& author, const std::string& note,
+                           const Write& write);
+// The same for a write that must not be refused, and whose author and note are valid.
+Result<Committed> commit(Step& step, const std::string& author, const std::string& note,
+                         const Write& write);
+// Commits an event that every node derives alike (Core::take_up).
+Result<Committed> take_up(Step& step, const EventPtr& event);
+
+// The members that may be below ProtocolLevel::sorted_sets.
+std::set<std::string> earlier_members(const NodeView& node);
+
+}  // namespace rejoin::node::commits

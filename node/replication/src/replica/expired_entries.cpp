@@ -1,0 +1,75 @@
+#include "replica/expired_entries.h"
+
+#include <algorithm>
+
+#include "replica/commits.h"
+#include "replica/expiry.h"
+
+namespace rejoin::node::expired_entries {
+
+namespace {
+
+constexpr const char* expiry_author = "rejoin.expiry";
+constexpr Micros rest_max = std::chrono::minutes(1);
+// Pauses grow with the cost of a pass: all members get every vote, and each waiting entry is read.
+constexpr std::int64_t voters_per_interval = 8;
+constexpr Micros pause_per_waiting_entry{50};
+constexpr int passes_per_patience = 16;
+constexpr Micros pause_between_batches = std::chrono::milliseconds(20);
+
+ExpiryMembers voters(const Step& step) {
+  const MemberList& members = step.node.members;
+  const std::string& space = step.replica.name;
+  ExpiryMembers voters{step.options().name, {}};
+  if (step.is_device()) {  // it leaves the removal to the hubs
+    const Permissions& permissions = step.own_grant().permissions;
+    voters.are_complete = !permissions.may_read(space);
+    voters.votes = voters.are_complete || permissions.votes_in(space);
+    return voters;
+  }
+  voters.dependents = step.node.devices.writers_of(space);
+  voters.patience = std::chrono::ceil<std::chrono::milliseconds>(step.options().member_away_after);
+  for (const std::string& name : members.awaited()) {
+    if (name == voters.self) continue;
+    voters.others.push_back(name);
+    const Peer* peer = step.node.peers.find(name);
+    if (peer && peer->alive && step.replica.is_absent_at(*peer)) voters.lacking.push_back(name);
+  }
+  const bool seeks_others =
+      voters.others.empty() && members.has_overlay() && !step.options().peers.empty();
+  voters.are_complete = members.complete_from <= step.now() && !seeks_others;
+  return voters;
+}
+
+void vote_and_remove(Step& step) {
+  const ExpiryMembers members = voters(step);
+  ExpiryCollection outcome;
+  const auto committed =
+      commits::transact(step, expiry_author, "", [&](Transaction& transaction) -> Status {
+        const auto collected = collect_expired(transaction, members);
+        if (collected) outcome = *collected;
+        return collected;
+      });
+  Replica::Expiry& state = step.replica.expiry;
+  const Micros pause =
+      step.options().exchange_interval * (1 + std::ssize(members.others) / voters_per_interval) +
+      pause_per_waiting_entry * static_cast<std::int64_t>(outcome.waiting);
+  state.collect_from = step.now() + (committed && outcome.has_more ? pause_between_batches : pause);
+  // A fleet has thousands of spaces that may wait for days.
+  const Micros patience =
+      step.is_device() ? step.own_grant().patience : step.node.members.device_patience;
+  if (committed && !committed->event)
+    state.rest_until = step.now() + std::min(patience / passes_per_patience, rest_max);
+}
+
+}  // namespace
+
+void visit(Step& step) {
+  Replica::Expiry& state = step.replica.expiry;
+  expiry::tell_time(step);
+  if (state.collect_from <= step.now() && expiry::awaits_removal(step)) vote_and_remove(step);
+  expiry::plan(step);
+  if (state.collect_at == never && !has_expiries(step.document)) state = {};
+}
+
+}  // namespace rejoin::node::expired_entries

@@ -1,0 +1,202 @@
+// The state of one space on this node. It refers to no other replica and to no part of the node.
+// The functions in this folder are its state machine: each takes a Step (step.h).
+//
+// The durability barrier: nothing may leave that reveals an own write which a crash could undo.
+// After a restart the same dot would name another write, and a peer that saw the first would never
+// accept the second. Own events are therefore held until they are durable, and each message about
+// the state carries `log.barrier`, and leaves when that is durable. Others' writes may be relayed
+// at once, because they are durable at their writer.
+#pragma once
+
+#include <array>
+#include <boost/container/flat_map.hpp>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "peers/peer.h"
+#include "rejoin/crdt/document.h"
+#include "rejoin/crdt/expiry.h"
+#include "replica/progress.h"
+#include "replica/recent_events.h"
+#include "replica/stable_clock.h"
+#include "replica/tally.h"
+#include "replica/waiting_events.h"
+
+namespace rejoin::node {
+
+class Replica {
+ public:
+  enum class Kind : std::uint8_t { user, members, devices, local };
+
+  Replica(std::string name_in, SpaceId id_in, bool durable_in, Document document_in,
+          std::size_t recent_bytes_max);
+
+  const std::string name;
+  const SpaceId id;
+  const Kind kind;
+  const bool durable;
+  HistoryPolicy history = HistoryPolicy::none();
+  bool is_leaving = false;  // the local copy is being dropped, and takes no local writes
+  Document document;
+  RecentEvents recent;
+  WaitingEvents waiting;
+  Micros deadline = never;  // for machine::tick()
+
+  // ---- Peers ----
+  std::vector<Slot> devices;  // the untrusted peers that are connected and may read the space
+  Progress& progress(const Peer& peer);
+  Progress* find(const Peer& peer) const;  // null where progress() would create one
+  void forget(const Peer& peer) { progress_.erase(peer.slot); }
+  bool is_absent_at(const Peer& peer) const;
+  // Whether the peer may read the space, and has not said that it lacks it.
+  bool is_shared_with(const Peer& peer) const {
+    return peer.policy.may_read(name) && !is_absent_at(peer);
+  }
+  bool reaches(const Peer& peer) const { return peer.alive && is_shared_with(peer); }
+  KeptClock shared_clock;  // the clock at the last agreement; the peers' clocks share its memory
+
+  // ---- Clocks ----
+  // What a crash would leave. For an ephemeral space, everything.
+  const Clock& durable_clock() const { return durable ? log.durable : document.clock(); }
+  Clock sendable_clock() const;  // without the own writes that are not durable
+  bool is_durable(const Dot& write, Position durable_position) const;
+  Clock without_retired(Clock clock) const;
+  // Whether it has everything in a clock that omits the ids with the hash `retired`.
+  bool includes(const Clock& clock, const StateHash& retired) const;
+  // The hash of its applied and durable clocks. Equal digests prove that everything is durable at
+  // the peer, so a lost acknowledgement costs nothing.
+  const StateHash& digest();
+  std::optional<StateHash> cached_digest;
+
+  const char* check(Position node_barrier) const;  // a broken invariant, or null
+
+  // ---- persistence.h ----
+  struct Log {
+    Clock durable;
+    std::optional<Clock> in_flight;  // becomes `durable` with the batch that is being written
+    Position barrier = 0;            // of the last own write
+    Position retired_barrier = 0;    // all writes of retired ids are durable with it
+    std::vector<std::pair<Position, EventPtr>> held;  // own events
+    std::size_t bytes = 0;                            // since the last checkpoint
+    bool needs_checkpoint = false;
+    bool needs_all_cells = false;  // in that checkpoint
+    bool was_replaced = false;     // by a copy, since the last checkpoint
+  } log;
+
+  // ---- writer.h ----
+  struct Writer {
+    bool has_loaded_id = false;
+    bool awaits_rights = false;  // earlier ids may hold escrow rights that were not inherited
+    bool in_doubt = false;       // and a confirmation that is needed for them is missing
+    std::set<std::string> confirmed_by;
+  } writer;
+
+  // ---- push.h ----
+  struct Push {
+    std::vector<EventPtr> own;  // durable, and not yet pushed
+    std::map<Slot, std::vector<EventPtr>> relays;
+    Clock withheld;  // these writes are never sent as events
+  } push;
+
+  // ---- reports.h ----
+  struct CatchUp {
+    Slot source = 0;  // the peer that was asked for the missing writes
+    Micros asked_until{0};
+    Micros expire_waiting_at = never;
+  } catch_up;
+
+  // ---- copies.h ----
+  struct IncomingCopy {
+    std::string peer;
+    std::string position = {};      // of the next page
+    std::string header = {};        // from the last page
+    std::uint64_t incarnation = 0;  // of the process that sent the header
+    Micros progress_at{0};
+    Micros request_at{0};
+  };
+  struct Copy {
+    std::optional<IncomingCopy> incoming;
+    Position staged_at = 0;  // the staged cells can be read when this is durable
+    bool may_be_staged = true;
+    Micros retry_at{0};  // after a failure
+    std::string repair_from;
+  } copy;
+
+  // ---- rounds.h ----
+  struct Round {
+    std::uint64_t number = 0;
+    Tally tally;
+    std::uint64_t version = 0;    // grows with each change of these
+    StableClock::Kept entered{};  // what was durable here when this node entered the round
+    Micros phase_began{0};
+    Micros stalls_at = never;  // unless the tally changes
+    bool was_absent = false;   // at some peer, ever
+    Micros due = never;
+    Micros wanted_at = never;
+    Micros allowed_at{0};             // for the next round
+    Micros unanswered_since = never;  // the start of the first round after the last complete one
+    // The result of the last complete round, and the sorted prefixes of its members' ids.
+    std::optional<StableClock::Kept> result;
+    bool is_result_new = false;
+    std::vector<std::array<std::uint8_t, 4>> writers;
+  } round;
+
+  // ---- collection.h ----
+  struct Garbage {
+    Micros review_at = never;
+    Micros ripe_at = never;  // when a candidate for the stable clock has waited long enough
+    Micros away_at = never;  // when an unreachable member may count as away
+    Micros reviewed_at{-1};
+    Micros ask_at = never;  // for another node's stable clock
+    StableClock stable;
+    Clock seen_by_all;      // as of the last collection
+    Clock seen_by_present;  // the same without the members that are away
+    StateHash retired;      // the ids that these omit
+    Clock mark;             // Core::set_stability_mark()
+    bool is_new = false;    // there may be garbage within the stable clock
+    bool has_unused_ids = false;
+    Micros retire_at = never;
+    Micros retired_at{-1};
+  } garbage;
+
+  // ---- expiry.h ----
+  struct Expiry {
+    bool is_active = false;  // the space has expiries, or expired entries to remove
+    std::optional<WallTime> next;
+    Micros collect_from{0};
+    Micros rest_until{0};  // unless the space changes, or another entry expires
+    Micros collect_at = never;
+  } expiry;
+
+  // ---- staleness.h: of a leaf; times are those of a hub's wall clock, in ms ----
+  struct Staleness {
+    std::int64_t synced_at = 0;      // when it last agreed with a hub; 0: never
+    std::int64_t stored = 0;         // in local_space; negative while provisional
+    bool is_provisional = false;     // it met a hub at that time, but has not had the hub's state
+    bool awaits_state = false;       // of the sibling whose time it adopted
+    bool has_uploaded_late = false;  // to a hub, since it became stale
+    // While it is stale: its writes that a hub's latest report includes, and the time of that.
+    Clock at_hubs;
+    Micros hub_reported_at{0};
+  } staleness;
+
+  // ---- What devices have added, for `space_bytes_max` ----
+  struct Size {
+    std::uint64_t measured = 0;
+    std::uint64_t admitted = 0;  // since then
+    Micros measure_at{0};        // again, if nothing was admitted
+  } size;
+
+ private:
+  boost::container::flat_map<Slot, std::unique_ptr<Progress>> progress_;
+};
+
+// The hash of two hashes and a name, for digests and summaries.
+StateHash combine_hashes(const StateHash& a, const StateHash& b, std::string_view name = {});
+
+}  // namespace rejoin::node

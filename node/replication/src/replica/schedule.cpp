@@ -1,0 +1,54 @@
+#include "replica/schedule.h"
+
+#include <algorithm>
+
+namespace rejoin::node::schedule {
+
+namespace {
+Micros next_turn(const Step& step, Micros last) {
+  return last < Micros{0} ? step.now()
+                          : std::max(step.now(), last + step.options().exchange_interval);
+}
+}  // namespace
+
+bool awaits_stability(const Step& step) {
+  const Replica::Garbage& garbage = step.replica.garbage;
+  const Clock& stable = garbage.stable.clock();
+  // Devices may have garbage that this node has already collected, or never had.
+  const bool has_dependents = !step.is_device() && !step.replica.devices.empty();
+  return !step.options().members.empty() &&
+         (step.document.remembers_removals() || step.document.remembers_elements() ||
+          garbage.has_unused_ids || !stable.includes(garbage.mark) ||
+          (has_dependents && !stable.includes(step.document.clock())));
+}
+
+void collection(Step& step) {
+  Replica::Garbage& garbage = step.replica.garbage;
+  if (garbage.review_at != never) return;
+  if (!awaits_stability(step) && !step.document.remembers_removals()) return;
+  garbage.review_at = next_turn(step, garbage.reviewed_at);
+  step.wake_by(garbage.review_at);
+}
+
+void retirement(Step& step) {
+  Replica::Garbage& garbage = step.replica.garbage;
+  if (garbage.retire_at != never || step.document.clock().empty()) return;
+  if (step.options().members.empty()) return;
+  garbage.retire_at = next_turn(step, garbage.retired_at);
+  step.wake_by(garbage.retire_at);
+}
+
+void round_by(Step& step, Micros when) {
+  Micros& due = step.replica.round.due;
+  due = std::min(due, when);
+  step.wake_by(due);
+}
+
+void announcement(Step& step) {
+  for (const Peer& peer : step.audience()) {
+    if (Progress* progress = step.replica.find(peer)) progress->reports.announce_at = step.now();
+  }
+  step.wake_by(step.now());
+}
+
+}  // namespace rejoin::node::schedule

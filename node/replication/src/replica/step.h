@@ -1,0 +1,93 @@
+// One input to a replica: the replica, a read-only view of the node, and the effects so far.
+// A Step exists only during that input.
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+
+#include "members/device_index.h"
+#include "members/member_list.h"
+#include "peers/peer_table.h"
+#include "replica/effects.h"
+#include "replica/replica.h"
+#include "time/timekeeper.h"
+
+namespace rejoin::node {
+
+// What the node remembers about hubs, for the rebases of leaves. It outlasts their processes.
+struct HubTimes {
+  Micros longest_patience{0};  // of the hubs that this leaf has met
+  // When this hub last had everything that each other hub had, by its own wall clock.
+  std::map<std::string, std::uint64_t> caught_up_at;
+};
+
+struct NodeView {
+  const PeerTable& peers;
+  const MemberList& members;
+  const DeviceIndex& devices;
+  const BatchQueue& log;
+  const Timekeeper& time;
+  const HubTimes& hubs;
+};
+
+class Step : public Part {
+ public:
+  Step(Context& context, const NodeView& view, Replica& subject, Effects& output)
+      : Part(context), node(view), replica(subject), document(subject.document), effects(output) {}
+
+  const NodeView& node;
+  Replica& replica;
+  Document& document;
+  Effects& effects;
+
+  using Part::is_read_only;
+  bool is_read_only() const { return is_read_only(replica.name); }
+  bool is_system() const { return replica.kind != Replica::Kind::user; }
+  // Whether its events show in counters and notices.
+  bool is_counted() const {
+    return replica.kind == Replica::Kind::members ? node.members.has_overlay() : !is_system();
+  }
+  void wake_by(Micros when) { replica.deadline = std::min(replica.deadline, when); }
+
+  // ---- Peers ----
+  // The peers that the space may concern: all but the devices that do not share it.
+  PeerTable::Audience audience() const { return {node.peers, replica.devices}; }
+  Progress& progress(const Peer& peer) { return replica.progress(peer); }
+  void advance(const Peer& peer, Progress::Input input);
+  // The peer may lack something, whatever was agreed. The next equal summary settles that.
+  void doubt(const Peer& peer);
+  void send(const Peer& peer, transport::Body body, Position barrier = 0) {
+    effects.messages.push_back({peer.slot, std::move(body), barrier});
+  }
+  void tell_link(const Peer& peer, LinkEffect::Kind kind, Micros time = {}, std::string text = {}) {
+    effects.links.push_back({peer.slot, kind, time, std::move(text)});
+  }
+  using Part::limit;
+  bool limit(const Peer& peer, const char* what, Micros interval) const {
+    return peer.limit(what + replica.name, now(), interval);
+  }
+  using Part::malformed;
+  void malformed(const Peer& from, const std::string& reason) const {
+    malformed(from.name, replica.name, reason);
+  }
+
+  // ---- The log ----
+  bool is_log_full() const;
+  bool is_durable(Position position) const { return position <= node.log.durable(); }
+  void append(RecordKind kind, std::string bytes);  // does nothing for an ephemeral space
+  void append_now(Record record);                   // without waiting for the sync window
+  // Holds messages about the state until everything appended so far is durable.
+  void raise_barrier() { replica.log.barrier = node.log.next(); }
+  // The same for records that take ids out of the clock, because clocks count those as durable.
+  void raise_retired_barrier() {
+    replica.log.barrier = replica.log.retired_barrier = node.log.next();
+  }
+  void checkpoint(bool of_all_cells = false);  // with the next batch
+
+  // ---- Changes ----
+  void note_state();  // and with it the clock
+  void note_clock();  // applied or durable
+};
+
+}  // namespace rejoin::node

@@ -1,0 +1,152 @@
+// A replica by itself: it takes inputs and returns effects, without a core.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <vector>
+
+#include "rejoin/crdt/types/counter.h"
+#include "rejoin/crdt/types/map.h"
+#include "replica/commits.h"
+#include "replica/machine.h"
+#include "replica/peer_reports.h"
+#include "replica/persistence.h"
+#include "replica/push.h"
+
+namespace rejoin::node::replica_test {
+
+using State = Progress::State;
+using Kind = LinkEffect::Kind;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+class ReplicaTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    peers.edit(peer).incarnation = 7;
+    peers.edit(peer).alive = true;
+  }
+
+  template <class Input, class... Arguments>
+  Effects run(const Input& input, const Arguments&... arguments) {
+    Effects effects;
+    Step step(context, view, replica, effects);
+    (void)input(step, arguments...);
+    machine::finish(step);
+    return effects;
+  }
+  Effects write() {
+    const commits::Write add = [](Transaction& t) { return t.root().counter("n").add(1); };
+    return run(commits::transact, std::string(), std::string(), add);
+  }
+  void begin_batch() {
+    run(persistence::begin_batch);
+    ticket = log.begin({})->ticket;
+  }
+  // Returns the last dot of each event that is then pushed.
+  std::vector<Sequence> end_batch() {
+    log.end(ticket, {});
+    run(persistence::end_batch);
+    return pushed();
+  }
+  std::vector<Sequence> pushed() {
+    std::vector<Sequence> lasts;
+    for (const Effects::Message& message : run(push::flush).messages) {
+      for (const EventPtr& event : std::get<transport::Events>(message.body).events)
+        lasts.push_back(event->last());
+    }
+    return lasts;
+  }
+  static std::vector<Kind> kinds(const Effects& effects) {
+    std::vector<Kind> all;
+    for (const LinkEffect& effect : effects.links) all.push_back(effect.kind);
+    return all;
+  }
+  State state() { return replica.progress(peer).state(); }
+  static CoreOptions options() {
+    CoreOptions options;
+    options.name = "a";
+    return options;
+  }
+
+  Context context{options(), {}};
+  BatchQueue log{context};
+  MemberList members{context};
+  DeviceIndex devices{context};
+  PeerTable peers{context, members, devices};
+  Timekeeper time{context, peers};
+  HubTimes hubs;
+  NodeView view{peers, members, devices, log, time, hubs};
+  const Peer& peer = peers.add("b", true);
+  Replica replica{"s", 0, true, Document(ReplicaId::from_words(1, 1)), 1U << 20};
+  std::uint64_t ticket = 0;
+};
+
+TEST_F(ReplicaTest, a_write_returns_a_record_and_touches_nothing_else) {
+  const Effects effects = write();
+  ASSERT_EQ(effects.records.size(), 1U);
+  EXPECT_EQ(std::get<LogRecord>(effects.records[0]).kind, RecordKind::event);
+  EXPECT_TRUE(effects.joins_batch && effects.has_changed);
+  EXPECT_TRUE(effects.messages.empty());
+  EXPECT_FALSE(log.has_records());
+}
+
+TEST_F(ReplicaTest, own_events_leave_when_their_batch_is_durable) {
+  write();
+  begin_batch();
+  write();
+  write();
+  EXPECT_THAT(pushed(), IsEmpty());
+  EXPECT_THAT(end_batch(), ElementsAre(1));
+  begin_batch();
+  EXPECT_THAT(end_batch(), ElementsAre(2, 3));
+}
+
+TEST_F(ReplicaTest, the_sendable_clock_omits_own_writes_that_are_not_durable) {
+  write();
+  EXPECT_TRUE(replica.sendable_clock().empty());
+  const Clock after_one = replica.document.clock();
+  begin_batch();
+  end_batch();
+  write();
+  EXPECT_EQ(replica.sendable_clock(), after_one);
+  EXPECT_EQ(replica.durable_clock(), after_one);
+  EXPECT_EQ(replica.check(log.next()), nullptr);
+}
+
+TEST_F(ReplicaTest, a_report_waits_for_the_writes_that_it_reveals) {
+  write();
+  const transport::ClockReport request{
+      .space = "s", .applied = {}, .durable = {}, .state = {}, .want_reply = true};
+  const Effects effects = run(machine::on_report, peer, request, true);
+  ASSERT_EQ(effects.messages.size(), 1U);
+  EXPECT_EQ(effects.messages[0].barrier, log.next());
+  EXPECT_EQ(state(), State::streaming);
+}
+
+TEST_F(ReplicaTest, the_link_is_told_when_a_peer_enters_or_leaves_sync) {
+  EXPECT_EQ(state(), State::unknown);
+  EXPECT_THAT(kinds(run(peer_reports::on_agreement, peer)), ElementsAre(Kind::in_sync));
+  EXPECT_THAT(kinds(write()), ElementsAre(Kind::out_of_sync));
+  EXPECT_EQ(state(), State::streaming);
+  EXPECT_THAT(kinds(write()), IsEmpty());
+}
+
+TEST_F(ReplicaTest, a_peer_without_the_space_gets_no_events_until_it_mentions_it) {
+  EXPECT_THAT(kinds(run(peer_reports::on_absence, peer)), ElementsAre(Kind::absent));
+  write();
+  begin_batch();
+  EXPECT_THAT(end_batch(), IsEmpty());
+  const transport::Events none{"s", {}};
+  EXPECT_THAT(kinds(run(machine::on_events, peer, none)),
+              ElementsAre(Kind::present, Kind::out_of_sync));
+  EXPECT_EQ(state(), State::unknown);
+}
+
+TEST_F(ReplicaTest, a_new_epoch_voids_what_was_known) {
+  run(peer_reports::on_agreement, peer);
+  ++peers.edit(peer).epoch;
+  EXPECT_EQ(replica.find(peer), nullptr);
+  EXPECT_EQ(state(), State::unknown);
+}
+
+}  // namespace rejoin::node::replica_test
