@@ -39,7 +39,6 @@ void start(bench::Cores& cores, const std::vector<std::string>& names) {
     options.name = name;
     options.overlay.emplace();
     options.idle_interval = node::defaults::idle_interval;
-    options.takes_pieces = false;  // so that each message is counted as what it is
     options.random_seed[0] = hash_bytes(name).low;
     node::Core& core = cores.start(std::move(options));
     for (const char* each : {node::members_space, space}) {

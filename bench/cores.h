@@ -68,7 +68,7 @@ class Cores {
   };
   Micros latency{1000};
   std::uint64_t bytes_sent = 0;
-  std::uint64_t census_bytes = 0;  // of these
+  std::uint64_t census_bytes = 0;  // of these, in tallies and in the pieces of large messages
   std::uint64_t largest = 0;       // message
 
  private:
@@ -87,7 +87,8 @@ class Cores {
       const auto to = index_.find(send.to);
       if (to == index_.end() || !connected(names_[from], send.to)) continue;
       bytes_sent += send.bytes.size();
-      if (std::string_view(send.kind) == "census") census_bytes += send.bytes.size();
+      const std::string_view kind = send.kind;
+      if (kind == "census" || kind.starts_with("piece")) census_bytes += send.bytes.size();
       largest = std::max<std::uint64_t>(largest, send.bytes.size());
       packets_.push_back({time_ + latency, from, to->second, std::move(send.bytes)});
     }

@@ -18,6 +18,10 @@ NO_HISTORY = 3  # exit code of packaging/build-release
 before_0_2_0 = pytest.mark.parametrize(
     "release", ["0.1.0", "0.1.1"], indirect=True, scope="session"
 )
+# For tests in which a release and this build replicate with each other.
+in_one_cluster = pytest.mark.parametrize(
+    "release", ["0.1.1", "0.2.0"], indirect=True, scope="session"
+)
 
 
 def program_of(release: str) -> str:

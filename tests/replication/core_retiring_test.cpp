@@ -296,8 +296,8 @@ TEST(CoreRetiring, nothing_is_retired_while_a_member_is_away) {
   w.check_everything();
 }
 
-// What a retired id removed is forgotten. b and d hear that a leaves it out before they hear of
-// what c wrote without having seen the removal.
+// Retiring an id collects its tombstones. The id therefore stays while b and d lack a write of c
+// that is concurrent with its removal.
 TEST(CoreRetiring, removal_by_a_retired_id_holds_for_what_is_still_on_its_way) {
   World w(7);
   const std::vector<std::string> four{"a", "b", "c", "d"};
@@ -336,10 +336,11 @@ TEST(CoreRetiring, removal_by_a_retired_id_holds_for_what_is_still_on_its_way) {
     const bool brings_writes = kind == "events" || kind == "chunk";
     return !brings_writes || lagging.contains(from) || !lagging.contains(send.to);
   };
-  ASSERT_TRUE(w.run_until([&] { return w.document("a").retired().get(gone) != 0; }, seconds(60)));
-  w.run_for(seconds(20));
+  w.run_for(seconds(80));
+  for (const std::string& name : four) EXPECT_EQ(w.document(name).retired().get(gone), 0u) << name;
   w.tap = nullptr;
   ASSERT_TRUE(w.converge()) << w.describe();
+  ASSERT_TRUE(w.run_until([&] { return w.document("b").retired().get(gone) != 0; }, seconds(60)));
   for (const std::string& name : four) {
     EXPECT_FALSE(w.document(name).root().set("s", Type::remove_wins_set).contains("x")) << name;
   }

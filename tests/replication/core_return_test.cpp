@@ -245,6 +245,8 @@ TEST_F(CoreReturn, tombstones_that_a_rebase_brings_back_are_collected_again) {
 
 TEST_F(CoreReturn, a_device_stops_announcing_a_retired_id_to_a_hub_that_still_names_it) {
   start_two_hubs_and_shop(hours(24));
+  // Until then the device also sends reports to ask for the stable clock.
+  ASSERT_TRUE(w.run_until([&] { return !w.document("shop").remembers_elements(); }, hours(1)));
   const ReplicaId former = w.document("hub").self();
   restart("hub");
   w.put("hub", "price", 1);

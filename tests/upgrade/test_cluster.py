@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from fleet import Fleet, Member, of_every_type
 from real_nodes import PROGRAM, put, wait_until
-from releases import CURRENT_STORE_FORMAT, before_0_2_0
+from releases import CURRENT_STORE_FORMAT, in_one_cluster
 
 QUICK = "exchange_interval_ms = 200\npeer_timeout_ms = 60000\n"
 
@@ -60,6 +60,7 @@ def note_what_was_for_its_former_process(node: Member) -> None:
     assert life.count("malformed message") == life.count("a body of unknown kind"), life
 
 
+@in_one_cluster
 @pytest.mark.parametrize("links", ["", "[overlay]"], ids=["peers", "overlay"])
 def test_five_nodes_are_upgraded_under_load_and_go_back(
     fleet: Fleet, released: str, store_format: int, links: str
@@ -99,24 +100,17 @@ def test_five_nodes_are_upgraded_under_load_and_go_back(
     assert state["writes"] == sum(len(state[node.name]["numbers"]) for node in nodes)
 
 
-def test_half_an_upgrade_converges_and_says_who_is_left(fleet: Fleet, first_release: str) -> None:
+def test_the_first_release_is_refused_until_it_is_upgraded(fleet, first_release):
     old, new = fleet.add("old", QUICK, first_release), fleet.add("new", QUICK)
-    old.write({"op": "add", "path": "/stock", "amount": 3}, wait={"peers": 1})
-    assert "an earlier release is running on old" in new.health("remarks")
-
-    new.ask("link", peer="old", up=False)
     old.write(put("/there", 1))
-    new.write(put("/stock", 10), put("/grid", [[1], []]), put("/large", 2**70))
-    expiry = {"op": "expire", "path": "/brief", "in_ms": 3_600_000}
-    new.write(put("/brief", 1), expiry, once={"client": "k", "number": 1})
-    new.ask("link", peer="old", up=True)
-    fleet.agree()
-    assert old.get("/stock") == 10
+    new.write(put("/here", 2))
+    wait_until(lambda: "an earlier release is running on old" in new.health("remarks"))
+    wait_until(lambda: "too old to replicate with 'new'; upgrade it" in old.log())
+    assert (old.get(), new.get()) == ({"there": 1}, {"here": 2})
 
     old.stop()
     old.start_as(PROGRAM)
-    everything = {"there": 1, "stock": 10, "grid": [[1], []], "large": 2**70, "brief": 1}
-    assert old.get() == new.get() == everything
+    wait_until(lambda: old.get() == new.get() == {"there": 1, "here": 2})
     wait_until(lambda: not new.health("remarks"))
 
 
@@ -138,6 +132,7 @@ def test_both_sides_understand_what_the_second_release_added(fleet, second_relea
     assert new.write(put("/again", 1), once={"client": "old", "number": 1})["repeated"]
 
 
+@in_one_cluster
 def test_a_sync_window_is_no_silence_to_the_release(fleet: Fleet, released: str) -> None:
     old = fleet.add("old", QUICK, released)
     new = fleet.add("new", 'peer_timeout_ms = 500\nexchange_interval_ms = 50\nsync_every = "1h"')
@@ -154,12 +149,11 @@ def test_a_sync_window_is_no_silence_to_the_release(fleet: Fleet, released: str)
     fleet.agree()
 
 
-@before_0_2_0
 @pytest.mark.parametrize("links", ["", "[overlay]"], ids=["peers", "overlay"])
 def test_a_space_is_deleted_only_when_all_members_are_upgraded(
-    fleet: Fleet, released: str, links: str
+    fleet: Fleet, second_release: str, links: str
 ) -> None:
-    old, new = fleet.add("old", QUICK + links, released), fleet.add("new", QUICK + links)
+    old, new = fleet.add("old", QUICK + links, second_release), fleet.add("new", QUICK + links)
     new.write(put("/kept", 1), wait={"peers": 1})
     for command in ({"command": "delete_space"}, {"command": "drop_space", "peer": "old"}):
         refusal = new.answer(space="s", **command)["error"]

@@ -1,11 +1,8 @@
-"""Releases before 0.2.0 and this build list different retired ids in subtree removals."""
+"""Release 0.1.1 and this build list different retired ids in subtree removals."""
 
 import pytest
 from fleet import Fleet
 from real_nodes import put, wait_until
-from releases import before_0_2_0
-
-pytestmark = before_0_2_0
 
 CONFIG = """
 exchange_interval_ms = 100
@@ -24,10 +21,10 @@ def retire_old_ids(fleet: Fleet) -> None:
 
 @pytest.mark.parametrize("sender", ["writer", "relay"])
 def test_a_release_catches_up_with_the_removal_of_overwritten_entries(
-    fleet: Fleet, released: str, sender: str
+    fleet: Fleet, second_release: str, sender: str
 ) -> None:
     writer = fleet.add("writer", CONFIG)
-    relay, behind = (fleet.add(name, CONFIG, released) for name in ("relay", "behind"))
+    relay, behind = (fleet.add(name, CONFIG, second_release) for name in ("relay", "behind"))
     fleet.meet()
     for path in "/removed/x", "/kept/x":
         writer.write(put(path, "old"))
@@ -52,10 +49,12 @@ def test_a_release_catches_up_with_the_removal_of_overwritten_entries(
     fleet.agree()
 
 
-def test_a_release_relays_removals_without_a_reconciliation(fleet: Fleet, released: str) -> None:
+def test_a_release_relays_removals_without_a_reconciliation(
+    fleet: Fleet, second_release: str
+) -> None:
     """Each further removal would restart the reconciliation, so that it might never finish."""
     writer = fleet.add("writer", CONFIG)
-    relay = fleet.add("relay", CONFIG, released)
+    relay = fleet.add("relay", CONFIG, second_release)
     behind = fleet.add("behind", CONFIG)
     fleet.meet()
     for group in range(50):

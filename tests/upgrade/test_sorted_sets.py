@@ -1,9 +1,8 @@
-"""Releases before 0.2.0 cannot read sorted sets: as members, joining later, or in a downgrade."""
+"""Release 0.1.1 cannot read sorted sets: as a member, joining later, or in a downgrade."""
 
 import pytest
 from fleet import Fleet
 from real_nodes import PROGRAM, wait_until
-from releases import before_0_2_0
 
 QUICK = "exchange_interval_ms = 200\npeer_timeout_ms = 60000\n"
 ASSIGNMENT = {"op": "set_score", "path": "/board", "member": "ann", "score": 1}
@@ -20,12 +19,11 @@ def assign_once_supported(node):
     wait_until(lambda: node.try_write(ASSIGNMENT)["ok"], "a sorted set")
 
 
-@before_0_2_0
 @pytest.mark.parametrize("links", ["", "[overlay]"], ids=["peers", "overlay"])
 def test_none_is_created_until_all_members_are_upgraded(
-    fleet: Fleet, released: str, links: str
+    fleet: Fleet, second_release: str, links: str
 ) -> None:
-    old, new = fleet.add("old", QUICK + links, released), fleet.add("new", QUICK + links)
+    old, new = fleet.add("old", QUICK + links, second_release), fleet.add("new", QUICK + links)
     new.write({"op": "add", "path": "/n"}, wait={"peers": 1})
     requests = [{"ops": [operation]} for operation in CREATIONS]
     for request in [*requests, {"ops": [ASSIGNMENT], "defaults": True}]:
@@ -46,13 +44,12 @@ def test_none_is_created_until_all_members_are_upgraded(
     assert old.get() == {"n": 2, "board": AS_JSON}
 
 
-@before_0_2_0
 def test_a_released_node_that_joins_later_is_named_and_loses_nothing(
-    fleet: Fleet, released: str
+    fleet: Fleet, second_release: str
 ) -> None:
     new = fleet.add("new", QUICK + "[overlay]")
     assign_once_supported(new)
-    old = fleet.add("old", QUICK + "[overlay]", released)
+    old = fleet.add("old", QUICK + "[overlay]", second_release)
     wait_until(lambda: "not supported by old" in new.health("remarks"))
     old.write({"op": "add", "path": "/n"}, wait={"peers": 1})
     new.write({"op": "add_score", "path": "/board", "member": "ann"})

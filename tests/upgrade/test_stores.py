@@ -30,10 +30,15 @@ def contents(node: Member) -> Json:
     ids=["stopped", "killed"],
 )
 def test_a_store_is_opened_whole_and_goes_back(
-    fleet: Fleet, released: str, store_format: int, end: Callable[[Member], None], history: str
+    fleet: Fleet,
+    released: str,
+    second_release: str,
+    store_format: int,
+    end: Callable[[Member], None],
+    history: str,
 ) -> None:
     # The first release has no operations for some types: it gets them from a peer.
-    node, peer = fleet.add("old", "", released, history), fleet.add("peer")
+    node, peer = fleet.add("old", "", released, history), fleet.add("peer", "", second_release)
     node.write(put("/met", True), wait={"peers": 1})
     for op in of_every_type("checkpointed"):
         peer.write(op, wait={"peers": 1})

@@ -139,10 +139,8 @@ void Core::checkpoint(const std::string& name, bool whole) {
 Result<Committed> Core::transact(const std::string& space, const std::string& author,
                                  const std::string& note,
                                  const std::function<Status(Transaction&)>& write, Now now) {
-  return impl_->run_on(space, now, [&](OpenSpace& open) {
-    impl_->clocks.watch_own();
-    return impl_->driver.write(open, author, note, write);
-  });
+  return impl_->run_on(
+      space, now, [&](OpenSpace& open) { return impl_->driver.write(open, author, note, write); });
 }
 
 Result<Committed> Core::take_up(const std::string& space, const EventPtr& event, Now now) {
@@ -156,10 +154,7 @@ const char* Core::receive(const std::string& from, std::string_view bytes, Now n
 }
 
 void Core::tick(Now now) {
-  impl_->run(now, [&] {
-    impl_->clocks.watch_own();
-    impl_->scheduler.tick();
-  });
+  impl_->run(now, [&] { impl_->scheduler.tick(); });
 }
 
 void Core::persisted(std::uint64_t ticket, const Status& outcome, Now now) {

@@ -21,6 +21,7 @@ struct Core::Impl {
   auto run(Now now, const Input& input) {
     context.now = now;
     timekeeper.update();
+    clocks.watch_own();
     if constexpr (std::is_void_v<decltype(input())>) {
       input();
       router.route_all();
@@ -111,7 +112,7 @@ struct Core::Impl {
   Departure departure{context, {catalog, members, membership, peers, search}};
 
   // Routing
-  EffectRouter router{{catalog, clocks, driver, gossip, links, membership, opener, peers, rare,
+  EffectRouter router{{catalog, clocks, driver, gossip, links, log, membership, opener, peers, rare,
                        registry, removals, succession}};
   Inbox inbox{
       context,

@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "common/overloaded.h"
+#include "replica/currency.h"
 
 namespace rejoin::node {
 
@@ -38,7 +39,9 @@ void EffectRouter::route(OpenSpace& space, const cluster_effect::Any& effect) {
           [&](const RoundStalled& round) { uses_.gossip.suspect_unwatched(round.awaited); },
           [&](const ShutOut& process) { uses_.links.shut_out(uses_.peers.at(process.peer)); },
           [&](const StoreSyncTime& time) {
-            (void)uses_.opener.set_local(sync_times_map, replica.name, Value(time.millis));
+            if (!uses_.opener.set_local(sync_times_map, replica.name, Value(time.millis)))
+              return uses_.driver.run(space, currency::on_store_failed);
+            if (time.is_urgent) uses_.log.close_window();
           },
           [&](const EventTime& time) {
             uses_.clocks.note_event_time(uses_.peers.at(time.peer), time.base);

@@ -16,6 +16,7 @@ class EffectRouter {
     Driver& driver;
     Gossip& gossip;
     Links& links;
+    BatchQueue& log;
     Membership& membership;
     Opener& opener;
     const PeerTable& peers;

@@ -118,6 +118,8 @@ std::vector<std::string> missed(const Scenario& scenario, const RunResult& total
   const Coverage reached = coverage(total);
   std::vector<std::string> names;
   for (const auto& name : scenario.expects) {
+    // Scenarios of release 0.2.0 may expect states of a mechanism that no longer exists.
+    if (name == "parts from others" || name == "message want_parts") continue;
     const auto found = reached.find(name);
     if (found == reached.end() || found->second == 0) names.push_back(name);
   }

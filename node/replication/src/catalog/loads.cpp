@@ -54,8 +54,8 @@ void Loads::deliver(OpenSpace& space, const std::vector<Held>& messages) {
     // A leaf that has rebased in the meantime has withdrawn what these events insert.
     if (space.replica.progress(peer).staleness.version != held.staleness_version) continue;
     if (!std::exchange(is_first, false)) uses_.cache.trim();
-    const Status applied =
-        catch_load_error([&] { uses_.driver.run(space, machine::on_events, peer, held.message); });
+    const Status applied = catch_load_error(
+        [&] { uses_.driver.run(space, machine::on_held_events, peer, held.message); });
     if (!applied) load_failed(space.replica.name, applied.error());
   }
 }
@@ -66,7 +66,10 @@ void Loads::advance(OpenSpace& space, bool needs_more) {
   for (;;) {
     if (!needs_more || queue.rounds == Prefetch::rounds_max) {
       deliver(space, release(queue.loading));
-      if (queue.later.empty()) return forget(space);
+      if (queue.later.empty()) {
+        forget(space);
+        break;
+      }
       queue.loading = std::exchange(queue.later, {});
       queue.rounds = 0;
     }
@@ -81,10 +84,12 @@ void Loads::advance(OpenSpace& space, bool needs_more) {
     if (!prefetch.read_cached()) {
       ++counters().loads_awaited;
       requested_.push_back({replica.name, std::move(prefetch)});
-      return;
+      break;
     }
     needs_more = install(space, prefetch);
   }
+  const Status ticked = catch_load_error([&] { uses_.driver.run(space, machine::tick); });
+  if (!ticked) load_failed(replica.name, ticked.error());
 }
 
 std::vector<Loads::Held> Loads::release(std::vector<Held>& held) {

@@ -12,7 +12,8 @@ constexpr std::size_t processes_per_device_max = 8;
 // Rejects the process, unless a hub may yet name it as a sibling.
 bool Handshake::admits(const Peer& peer, std::uint64_t process, const transport::Hello& hello) {
   const bool is_too_old = transport::level_of(hello) == transport::ProtocolLevel::unsupported;
-  uses_.peers.edit(peer).identity.is_too_old = is_too_old;
+  // A late hello of a process that has been replaced by an upgraded one says nothing.
+  uses_.peers.edit(peer).identity.is_too_old = is_too_old && !peer.alive;
   if (is_too_old) {
     uses_.hellos.reject(peer.name, process, ErrorCode::unsupported_version,
                         "'" + peer.name + "' runs a release that is too old to replicate with '" +

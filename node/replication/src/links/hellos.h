@@ -1,4 +1,4 @@
-// The Hello and Reject messages that this node sends (docs/internals/protocol.md, "Handshake").
+// The Hello and Reject messages that this node sends (docs/internals/protocol.md, "Identity").
 #pragma once
 
 #include <cstdint>

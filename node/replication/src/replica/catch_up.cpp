@@ -69,7 +69,8 @@ void send_missing(Step& step, const Peer& peer, const Clock& reported, bool gap,
   Progress& progress = step.progress(peer);
   const Clock have = step.replica.sendable_clock();
   if (reported.includes(have) || progress.is_sending()) return;
-  const bool has_queued_events = peer.flow.out.is_busy(Flow::events_of(step.replica.id));
+  const bool has_queued_events = peer.flow.out.is_busy(Flow::events_of(step.replica.id)) &&
+                                 !progress.has(progress.delivery.sent());
   if (!gap && has_queued_events) return;
   const std::optional<Clock> base = expected_at(step, peer, reported, have, gap);
   if (!base) return;

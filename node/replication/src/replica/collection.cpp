@@ -48,6 +48,18 @@ std::set<ReplicaId> reported_ids(const Step& step) {
   return ids;
 }
 
+// Members learn each other's ids from a round. An outsider has only their reports.
+bool knows_member_ids(const Step& step) {
+  const MemberList& members = step.node.members;
+  if (!members.is_outsider(step.options().name))
+    return members.is_alone() || step.replica.round.result.has_value();
+  return std::ranges::all_of(members.roster.names, [&](const std::string& member) {
+    const Peer* peer = step.node.peers.find(member);
+    const Progress* progress = peer ? step.replica.find(*peer) : nullptr;
+    return progress && !progress->writer.is_nil();
+  });
+}
+
 // An id is retired when no member writes under it, its writes are stable, and some write that the
 // clock still names depends on them.
 void retire_ids(Step& step) {
@@ -64,7 +76,7 @@ void retire_ids(Step& step) {
   const auto is_unreported = [&](const auto& entry) { return !reported.contains(entry.first); };
   const auto unreported =
       static_cast<std::size_t>(std::ranges::count_if(document.clock(), is_unreported));
-  const bool knows_writers = members.is_alone() || step.replica.round.result.has_value();
+  const bool knows_writers = knows_member_ids(step);
   // All ids may belong to members, and a round costs more than naming them.
   if (!knows_writers && unreported + reported.size() <= member_count) return;
 
@@ -183,6 +195,15 @@ bool advance_stable_clock(Step& step) {
   return has_advanced;
 }
 
+Micros next_round_at(const Step& step) {
+  const Replica& replica = step.replica;
+  if (!step.node.members.roster.self || !schedule::awaits_stability(step)) return never;
+  // A clock that became stable while this node was alone says nothing about later members.
+  if (!replica.round.result) return Micros{0};
+  return replica.garbage.stable.next_proof_at(replica.durable_clock(), step.document.retired_hash(),
+                                              grace_period(step));
+}
+
 // ---- Collecting ----
 
 // Loads a few cells at a time, so that other work is not held up.
@@ -291,16 +312,11 @@ bool is_held_up_by(const Step& step, const std::string& member) {
 }
 
 Micros tick(Step& step) {
-  Replica& replica = step.replica;
-  Replica::Garbage& garbage = replica.garbage;
+  Replica::Garbage& garbage = step.replica.garbage;
   if (garbage.retire_at <= step.now()) retire_ids(step);
   if (review_due(garbage) <= step.now()) {
     collect(step);
-    const bool needs_round = step.node.members.roster.self && schedule::awaits_stability(step);
-    rounds::want(step, !needs_round ? never
-                                    : garbage.stable.wants_word_at(replica.durable_clock(),
-                                                                   step.document.retired_hash(),
-                                                                   grace_period(step)));
+    rounds::want(step, next_round_at(step));
   }
   return std::min(garbage.retire_at, review_due(garbage));
 }

@@ -27,8 +27,9 @@ bool writes_remove_wins_set(const Event& event) {
 
 void store(Step& step) {
   Replica::Staleness& own = step.replica.staleness;
+  const bool is_first = own.stored == 0;  // the first record precedes the first message
   own.stored = own.is_provisional ? -own.synced_at : own.synced_at;
-  step.effects.cluster.emplace_back(cluster_effect::StoreSyncTime{own.stored});
+  step.effects.cluster.emplace_back(cluster_effect::StoreSyncTime{own.stored, is_first});
 }
 
 void tell_siblings(Step& step) {
@@ -116,14 +117,14 @@ void restore(Step& step, std::int64_t stored) {
   own.is_provisional = stored < 0;
 }
 
+void on_store_failed(Step& step) { step.replica.staleness.stored = 0; }
+
 void begin_record(Step& step) {
   if (!is_tracked(step) || step.replica.staleness.synced_at != 0) return;
   for (const Peer& hub : step.node.peers.all()) {
     const std::optional<Millis> time = hub.alive ? staleness::synced_at(step, hub) : std::nullopt;
     if (!time) continue;
-    advance(step, hub, *time, true);
-    step.effects.is_urgent = true;  // the record precedes the first message
-    return;
+    return advance(step, hub, *time, true);
   }
 }
 

@@ -8,6 +8,7 @@
 namespace rejoin::node::currency {
 
 void restore(Step& step, std::int64_t stored);  // from local_space
+void on_store_failed(Step& step);               // the next advance stores it again
 // Creates the record if a hub is connected. Without one, the replica would never be found stale.
 void begin_record(Step& step);
 void on_peer_up(Step& step, const Peer& peer);

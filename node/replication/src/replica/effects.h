@@ -57,6 +57,7 @@ struct ShutOut {  // accept only a process that answers a new challenge
 };
 struct StoreSyncTime {
   std::int64_t millis = 0;
+  bool is_urgent = false;  // it does not wait for the sync window
 };
 struct EventTime {  // of a peer that does not state its clock
   Slot peer = 0;

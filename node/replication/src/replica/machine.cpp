@@ -67,9 +67,13 @@ void on_report(Step& step, const Peer& peer, const transport::ClockReport& messa
 }
 
 void on_events(Step& step, const Peer& peer, const transport::Events& message) {
+  on_held_events(step, peer, message);
+  tick(step);
+}
+
+void on_held_events(Step& step, const Peer& peer, const transport::Events& message) {
   step.advance(peer, Progress::Input::contact);
   events::on_message(step, peer, message);
-  tick(step);
 }
 
 void on_chunk(Step& step, const Peer& peer, transport::Chunk& message, bool may_buffer) {

@@ -15,6 +15,9 @@ void on_load(Step& step, StoredSpace& stored);
 // ---- Messages ----
 void on_report(Step& step, const Peer& peer, const transport::ClockReport& message, bool has_slot);
 void on_events(Step& step, const Peer& peer, const transport::Events& message);
+// For several messages in one input; tick() follows the last. A tick may shut a process out, which
+// takes effect only when the input ends.
+void on_held_events(Step& step, const Peer& peer, const transport::Events& message);
 void on_chunk(Step& step, const Peer& peer, transport::Chunk& message, bool may_buffer);
 void on_sketch(Step& step, const Peer& peer, const transport::Sketch& message);
 

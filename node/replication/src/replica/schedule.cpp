@@ -9,17 +9,24 @@ Micros next_turn(const Step& step, Micros last) {
   return last < Micros{0} ? step.now()
                           : std::max(step.now(), last + step.options().exchange_interval);
 }
+
+// Whether other nodes adopt this one's stable clock.
+bool has_adopters(const Step& step) {
+  if (step.is_device() || step.node.members.is_outsider(step.options().name)) return false;
+  const auto adopts = [](const Peer& peer) { return peer.policy.adopts_stability; };
+  return !step.replica.devices.empty() ||
+         (step.node.members.is_fixed() && std::ranges::any_of(step.node.peers.all(), adopts));
+}
 }  // namespace
 
 bool awaits_stability(const Step& step) {
   const Replica::Garbage& garbage = step.replica.garbage;
   const Clock& stable = garbage.stable.clock();
-  // Devices may have garbage that this node has already collected, or never had.
-  const bool has_dependents = !step.is_device() && !step.replica.devices.empty();
+  // Adopters may have garbage that this node has already collected, or never had.
   return !step.options().members.empty() &&
          (step.document.remembers_removals() || step.document.remembers_elements() ||
           garbage.has_unused_ids || !stable.includes(garbage.mark) ||
-          (has_dependents && !stable.includes(step.document.clock())));
+          (has_adopters(step) && !stable.includes(step.document.clock())));
 }
 
 void collection(Step& step) {

@@ -34,17 +34,17 @@ bool StableClock::is_new(const Clock& clock, const StateHash& retired) const {
   return clock != candidates_.back().clock || retired != candidates_.back().retired;
 }
 
-Micros StableClock::wants_word_at(const Clock& here, const StateHash& retired,
+Micros StableClock::next_proof_at(const Clock& here, const StateHash& retired,
                                   Micros patience) const {
   if (is_new(here, retired)) return Micros{0};
-  // A little later, so that it also serves the members who put theirs aside just after us.
+  // With a margin, so that the proof also serves members whose candidates are slightly younger.
   constexpr int margin_parts = 64;
   return candidates_.empty() ? never : candidates_.front().at + patience + patience / margin_parts;
 }
 
 Micros StableClock::look_again(Micros now, Micros patience, Micros interval) const {
   if (candidates_.empty()) return never;
-  // What is due already waits for a member that is silent.
+  // An overdue candidate waits for a member that is silent.
   const Micros ready = candidates_.front().at + patience;
   const bool late = ready + 2 * interval <= now;
   const Micros pause = std::max(interval, late ? patience / candidates_max : Micros{0});

@@ -1,4 +1,4 @@
-// Up to where every member has kept a space for so long that it has it for good.
+// The writes that every member has stored for a whole grace period.
 #pragma once
 
 #include <deque>
@@ -10,28 +10,27 @@
 
 namespace rejoin::node {
 
-// A disk that fell back shows when its member reports less than before. So what all said to keep is
-// stable when all say so again `patience` later.
+// A disk that lost writes shows when its member stores less than before. A clock that all members
+// store is therefore only a candidate, and becomes stable when that is proved again `patience`
+// later.
 class StableClock {
  public:
-  // What all members, as they are now, said to keep.
+  // A proof that all current members store a clock.
   struct Kept {
     Clock clock;
-    StateHash retired;    // what it left out then
-    Micros at{0};         // when the last of them had
-    Micros confirmed_at;  // when the one did that was not heard for the longest
+    StateHash retired;    // of the ids that the clock omits
+    Micros at{0};         // when the proof was complete
+    Micros confirmed_at;  // every member stored the clock at this time or later
   };
 
   const Clock& clock() const { return stable_; }
-  // Nothing: one of them has not said so. True when there is more that is stable.
+  // `kept` is the new proof, if any. Returns whether the stable clock advanced.
   bool advance(const std::optional<Kept>& kept, Micros patience);
-  // When to look again, at intervals of this or more; `never` when nothing waits.
+  // When to call advance() again, at least `interval` from now; `never` without candidates.
   Micros look_again(Micros now, Micros patience, Micros interval) const;
-  // From when on the members' word would bring anything, while this is here; `never`: it is stable.
-  Micros wants_word_at(const Clock& here, const StateHash& retired, Micros patience) const;
-  // Another node has found this.
-  void adopt(const Clock& stable) { stable_.join(stable); }
-  // Nothing waits for it.
+  // The earliest time at which a proof would help to make `here` stable; `never` if it is.
+  Micros next_proof_at(const Clock& here, const StateHash& retired, Micros patience) const;
+  void adopt(const Clock& stable) { stable_.join(stable); }  // from another node
   void forget_candidates() { candidates_.clear(); }
   template <class Change>
   void for_each_clock(const Change& change) {
@@ -40,13 +39,13 @@ class StableClock {
   }
 
  private:
-  // Neither stable nor the last that was put aside.
+  // Whether it differs from the newest candidate or, without one, from the stable clock.
   bool is_new(const Clock& clock, const StateHash& retired) const;
 
-  static constexpr int candidates_max = 4;
+  static constexpr int candidates_max = 4;  // evenly spread over `patience`
 
   std::deque<Kept> candidates_;  // the oldest first
-  Micros next_turn_ = never;     // when there is room in time for one more
+  Micros next_turn_ = never;     // when the next candidate is accepted
   Clock stable_;
   StateHash stable_retired_;
 };

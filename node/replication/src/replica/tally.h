@@ -1,4 +1,4 @@
-// How far each member has come in one census (census.h), as far as is known here.
+// The phase that each member is known to have reached in one stability round (rounds.h).
 #pragma once
 
 #include <cstddef>
@@ -10,28 +10,28 @@
 
 namespace rejoin::node {
 
-// It only grows, so tallies may come in any order and any number of times. A member that has not
-// gone through its rounds as one process has the incarnation 0.
+// A join semilattice, so tallies may arrive in any order and any number of times. A member that did
+// not pass all its phases as one process has the incarnation 0.
 class Tally {
  public:
   using Entry = transport::Census::Entry;
 
-  Tally() = default;  // of one that has failed
-  // Nobody is in it but this node, in the first round, at the place `self`.
+  Tally() = default;  // of a failed round
+  // Only this node, at the index `self`, has entered the first phase.
   Tally(std::size_t members, std::size_t self, const Entry& own);
 
-  // Takes in a peer's. True when that changed anything.
+  // Returns whether the tally changed.
   bool join(const std::vector<Entry>& theirs);
-  // Both in ascending order, with this node. Who is new is waited for from the second round on.
+  // Both lists are sorted and include this node. A new member is awaited from the second phase on.
   void change_members(const std::vector<std::string>& before, const std::vector<std::string>& now);
-  // It is not waited for.
+  // The round does not wait for this member.
   void excuse(std::size_t member) { entries_[member] = {transport::census_rounds}; }
   bool waits_for(std::size_t member) const {
     return !is_over() && entries_[member].round < entries_[self_].round;
   }
-  // Nobody has left the first round without the word of this process.
+  // Whether every member saw this process, and no earlier one, in the first phase.
   bool speaks_for_self() const { return !has_failed() && entries_[self_].incarnation != 0; }
-  // All have come as far as this node, and there is a further round.
+  // Whether all members are in this node's phase, and another phase follows.
   bool may_go_on() const;
   void go_on() { ++entries_[self_].round; }
 
@@ -39,7 +39,7 @@ class Tally {
   bool has_failed() const { return entries_.empty(); }
   bool is_complete() const { return all_reached(transport::census_rounds); }
   bool is_over() const { return has_failed() || is_complete(); }
-  // Whether who has that tally would learn anything from this one.
+  // Whether joining this tally would change theirs.
   bool is_news_to(const std::vector<Entry>& theirs) const;
 
  private:

@@ -1,4 +1,4 @@
-// Messages that wait for the disk, at the gate. (New events wait before: SpaceReplica::keep_back.)
+// Messages that wait for the disk.
 #pragma once
 
 #include <functional>
@@ -19,7 +19,7 @@ struct Outgoing {
 };
 
 // Each message carries a position of the log, and leaves when everything up to there is durable
-// (space_replica.h has the reason).
+// (replica/replica.h has the reason).
 class Outbox {
  public:
   explicit Outbox(std::size_t gated_bytes_max) : gated_bytes_max_(gated_bytes_max) {}
