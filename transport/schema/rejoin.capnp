@@ -88,7 +88,7 @@ struct Summary {
   ofAllLow @0 :UInt64;
   ofAllHigh @1 :UInt64;
   spaces @2 :UInt32;
-  view @3 :UInt64;            # hash of the sender's view of the members; 0: it does not know all
+  view @3 :UInt64;            # always 0, which makes earlier releases use stability rounds
   life @4 :UInt64;            # hash of what it believes of who is alive
   pauseSeconds @5 :UInt16;    # it offers to be silent for so long; 0: it does not
   isIdle @6 :Bool;            # and will be, since it has the receiver's offer
@@ -127,7 +127,7 @@ struct ClockReport {
 struct Currency {
   syncedAt @0 :UInt64;        # when the sender last agreed with a hub, in ms by that hub's clock
   needsRebase @1 :Bool;       # the sender asks for the receiver's state
-  stable @2 :Data;            # a clock, within which a device may collect garbage
+  stable @2 :Data;            # a clock, within which a device or other non-member may collect garbage
 }
 
 struct Events {
@@ -229,7 +229,7 @@ struct WantHistory {
   missing @1 :Data;           # 16 bytes a replica id, then varints: the first and the last sequence
 }
 
-struct WantParts {
+struct WantParts {            # sent only by releases before 0.3.0, and ignored
   space @0 :Text;
   count @1 :UInt32;           # how a state is cut (docs/internals/formats.md): into so many parts,
   depth @2 :UInt32;           # by so many steps of paths

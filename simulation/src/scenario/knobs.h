@@ -13,7 +13,7 @@ class TomlTable;
 // wild range. Tiny limits make rare paths common. Each option has a generator of its own.
 void draw_core_options(const Scenario& scenario, const Random& random, node::CoreOptions& options);
 
-// A process that a node starts before this time is of the first release, which lacks capabilities.
+// A process that a node starts before this time simulates release 761828f.
 Duration draw_upgrade_time(const Scenario& scenario, Random& random);
 void leave_out_capabilities(node::CoreOptions& options);
 

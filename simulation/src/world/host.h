@@ -75,7 +75,7 @@ struct HostOptions {
   // Looks at a space when the core says that it changed, as a real node does, not after each input.
   bool trusts_notices = false;
   bool has_load_faults = true;  // loads of evicted cells stall and fail
-  Duration upgraded_after{0};   // a process that starts earlier is of the first release
+  Duration upgraded_after{0};   // a process that starts earlier simulates release 761828f
 };
 
 // Drives a Core as the runtime does: each input is followed by sending what it wants to send,

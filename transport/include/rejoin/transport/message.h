@@ -111,8 +111,7 @@ struct Pause {
 struct Summary {
   StateHash of_all;
   std::uint32_t spaces = 0;
-  std::uint64_t view = 0;  // hash of the members and their incarnations, as the sender knows them;
-                           // 0: it does not know all. Equal ones: both mean the same processes
+  std::uint64_t view = 0;  // always 0, which makes earlier releases use stability rounds
   std::uint64_t life = 0;  // hash of what the sender believes of who is alive
   Pause pause = {};
 };
@@ -295,8 +294,7 @@ struct History {
   std::vector<EventPtr> events;
 };
 
-// Asks for parts of a state that somebody else is sending whole, where they are the same here. What
-// is comes as a transfer.
+// Releases before 0.3.0 ask for parts of a state that another peer is sending. It is ignored.
 struct WantParts {
   struct Part {
     std::uint32_t number = 0;
