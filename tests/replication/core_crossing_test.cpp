@@ -77,7 +77,6 @@ TEST(CoreCrossing, a_large_event_goes_on_where_the_link_was_cut) {
   w.check_everything();
 }
 
-// Nodes of release 0.1.0 know no pieces.
 TEST(CoreCrossing, the_released_options_for_pieces_and_rounds_do_not_keep_nodes_apart) {
   for (const char* old : {"a", "b"}) {
     World w(2);

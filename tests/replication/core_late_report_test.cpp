@@ -12,7 +12,6 @@ using std::chrono::seconds;
 
 void expect_other_space_to_converge(bool delivers_digests) {
   const auto adjust = [](CoreOptions& options) {
-    options.takes_pieces = false;
     options.outgoing_transfers_max = options.compare_from_bytes = options.recent_bytes_max = 1;
   };
   World w(1);

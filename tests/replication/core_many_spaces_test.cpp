@@ -96,7 +96,7 @@ TEST_F(CoreManySpaces, a_device_does_not_wait_a_round_for_each_slot) {
 
 TEST_F(CoreManySpaces, reports_do_not_overflow_the_queue_of_the_transport) {
   w.network.latency_min = w.network.latency_max = milliseconds(1);
-  diverge(1200, 20, [](CoreOptions& options) { options.takes_pieces = false; });
+  diverge(1200, 20);
   std::map<microseconds, int> bursts;
   int largest = 0;
   w.tap = [&](const std::string& from, const Send&) {

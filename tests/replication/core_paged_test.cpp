@@ -17,7 +17,6 @@ class CorePaged : public ::testing::Test {
 
   void add(const std::string& name, const std::string& peer, std::size_t page_bytes) {
     const auto adjust = [&](CoreOptions& options) {
-      options.takes_pieces = false;
       options.copy_from_bytes = 1;
       options.checkpoint_log_bytes = 1000;
       options.part_bytes = page_bytes;
@@ -92,7 +91,6 @@ TEST_F(CorePaged, a_late_offer_does_not_copy_the_space_again) {
 TEST_F(CorePaged, a_copy_waits_for_a_sender_that_disconnected_while_the_last_page_was_written) {
   const auto adjust = [](CoreOptions& options) {
     options.overlay.emplace();
-    options.takes_pieces = false;
     options.copy_from_bytes = 1;
     options.checkpoint_log_bytes = 1000;
   };

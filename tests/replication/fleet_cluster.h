@@ -31,7 +31,6 @@ class FleetCluster : public ::testing::Test {
       options.badge = Badge{.store = w.dice.next(), .cluster = 1};
       options.takes_rebases = true;
       options.member_away_after = options.forget_after = patience;
-      options.takes_pieces = false;    // so that a tap sees the kind of each message
       options.recent_bytes_max = 256;  // and that missed writes travel in chunks
       adjust(options);
     };

@@ -27,6 +27,7 @@ inline std::string to_text(const Message& message) {
       std::string said =
           "challenge " + std::to_string(b.challenge) + ", answer " + std::to_string(b.answer);
       if (b.takes_pieces) said += ", takes pieces";
+      said += ", level " + std::to_string(b.level);
       if (!b.self) return said;
       for (const std::uint64_t number : {b.self->store, b.self->cluster, b.self->copied}) {
         said += ' ' + std::to_string(number);
@@ -226,15 +227,17 @@ inline rc::Gen<transport::Body> body() {
   const auto rumour =
       rc::gen::construct<Rumour>(name(), rc::gen::inRange<std::uint64_t>(0, rumour_number_max),
                                  rc::gen::element(Life::alive, Life::suspected, Life::dead));
+  const auto level = rc::gen::arbitrary<std::uint8_t>();
   return rc::gen::oneOf(
       as_body(rc::gen::construct<Hello>(number, number,
-                                        rc::gen::just(std::optional<Introduction>()), boolean)),
+                                        rc::gen::just(std::optional<Introduction>()), boolean,
+                                        boolean, boolean, boolean, level)),
       as_body(rc::gen::construct<Hello>(
           number, number,
           rc::gen::map(
               rc::gen::construct<Introduction>(number, number, boolean, boolean, number, number),
               [](const Introduction& self) { return std::optional(self); }),
-          boolean)),
+          boolean, boolean, boolean, boolean, level)),
       piece(),
       as_body(rc::gen::construct<Census>(
           name(), rc::gen::inRange<std::uint64_t>(0, census_number_max + 1), number,
