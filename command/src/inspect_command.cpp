@@ -5,8 +5,9 @@
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
-#include <optional>
+#include <sstream>
 #include <string>
+#include <utility>
 
 #include "command.h"
 #include "rejoin/crdt/json.h"
@@ -53,27 +54,25 @@ std::uint64_t total_writes(const Clock& clock) {
   return sum;
 }
 
-void print(const char* kind, const std::vector<node::InspectedSpace>& spaces, std::ostream& out) {
-  for (const node::InspectedSpace& inspected : spaces) {
-    const node::StoredSpace& space = inspected.space;
-    const Document& document = space.document;
-    out << "\n"
-        << kind << " " << space.name << "\n"
-        << "  replica  " << space.replica.to_string() << "\n"
-        << "  hash     " << document.hash().to_string() << "\n"
-        << "  state    " << total_writes(document.clock()) << " writes from "
-        << document.clock().size() << " replicas, " << document.cell_count() << " cells, "
-        << document.touch_count() << " tombstones; last local time " << time_of(space.last_time)
-        << "\n"
-        << "  stored   " << inspected.stored_cells << " cells in "
-        << size_text(inspected.stored_cell_bytes) << ", header "
-        << size_text(inspected.header_bytes) << "\n"
-        << "  log      " << inspected.log_events << " events and " << inspected.log_deltas
-        << " deltas in " << size_text(inspected.log_bytes) << "\n"
-        << "  clock\n";
-    for (const auto& [replica, sequence] : document.clock()) {
-      out << "    " << replica.to_string() << "  " << sequence << "\n";
-    }
+void print(const char* kind, const node::InspectedSpace& inspected, std::ostream& out) {
+  const node::StoredSpace& space = inspected.space;
+  const Document& document = space.document;
+  out << "\n"
+      << kind << " " << space.name << "\n"
+      << "  replica  " << space.replica.to_string() << "\n"
+      << "  hash     " << document.hash().to_string() << "\n"
+      << "  state    " << total_writes(document.clock()) << " writes from "
+      << document.clock().size() << " replicas, " << document.cell_count() << " cells, "
+      << document.touch_count() << " tombstones; last local time " << time_of(space.last_time)
+      << "\n"
+      << "  stored   " << inspected.stored_cells << " cells in "
+      << size_text(inspected.stored_cell_bytes) << ", header " << size_text(inspected.header_bytes)
+      << "\n"
+      << "  log      " << inspected.log_events << " events and " << inspected.log_deltas
+      << " deltas in " << size_text(inspected.log_bytes) << "\n"
+      << "  clock\n";
+  for (const auto& [replica, sequence] : document.clock()) {
+    out << "    " << replica.to_string() << "  " << sequence << "\n";
   }
 }
 
@@ -86,81 +85,114 @@ void print(const node::Inspection& store, std::ostream& out) {
       << "\n"
       << "  disk     " << size_text(store.database_bytes) << " (" << size_text(store.free_bytes)
       << " free), write-ahead log " << size_text(store.write_ahead_bytes) << "\n";
-  print("space", store.spaces, out);
-  print("system space", store.system_spaces, out);
 }
 
-json to_json(const std::vector<node::InspectedSpace>& all) {
-  json spaces = json::array();
-  for (const node::InspectedSpace& inspected : all) {
-    const node::StoredSpace& space = inspected.space;
-    const Document& document = space.document;
-    json clock = json::object();
-    for (const auto& [replica, sequence] : document.clock()) clock[replica.to_string()] = sequence;
-    spaces.push_back({{"name", space.name},
-                      {"replica", space.replica.to_string()},
-                      {"hash", document.hash().to_string()},
-                      {"clock", clock},
-                      {"last_time_ms", space.last_time.millis()},
-                      {"cells", document.cell_count()},
-                      {"touches", document.touch_count()},
-                      {"stored_cells", inspected.stored_cells},
-                      {"stored_cell_bytes", inspected.stored_cell_bytes},
-                      {"header_bytes", inspected.header_bytes},
-                      {"log_events", inspected.log_events},
-                      {"log_deltas", inspected.log_deltas},
-                      {"log_bytes", inspected.log_bytes}});
-  }
-  return spaces;
+json to_json(const node::InspectedSpace& inspected) {
+  const node::StoredSpace& space = inspected.space;
+  const Document& document = space.document;
+  json clock = json::object();
+  for (const auto& [replica, sequence] : document.clock()) clock[replica.to_string()] = sequence;
+  return {{"name", space.name},
+          {"replica", space.replica.to_string()},
+          {"hash", document.hash().to_string()},
+          {"clock", clock},
+          {"last_time_ms", space.last_time.millis()},
+          {"cells", document.cell_count()},
+          {"touches", document.touch_count()},
+          {"stored_cells", inspected.stored_cells},
+          {"stored_cell_bytes", inspected.stored_cell_bytes},
+          {"header_bytes", inspected.header_bytes},
+          {"log_events", inspected.log_events},
+          {"log_deltas", inspected.log_deltas},
+          {"log_bytes", inspected.log_bytes}};
 }
 
+// Its list of spaces is empty.
 json to_json(const node::Inspection& store) {
-  return {{"directory", store.directory},
-          {"format", store.format},
-          {"commits", store.commits},
-          {"certain", store.certain},
-          {"doubt", store.doubt},
-          {"database_bytes", store.database_bytes},
-          {"free_bytes", store.free_bytes},
-          {"write_ahead_bytes", store.write_ahead_bytes},
-          {"spaces", to_json(store.spaces)},
-          {"system_spaces", to_json(store.system_spaces)}};
+  json system_spaces = json::array();
+  for (const auto& inspected : store.system_spaces) system_spaces.push_back(to_json(inspected));
+  return {{"directory", store.directory},   {"format", store.format},
+          {"commits", store.commits},       {"certain", store.certain},
+          {"doubt", store.doubt},           {"database_bytes", store.database_bytes},
+          {"free_bytes", store.free_bytes}, {"write_ahead_bytes", store.write_ahead_bytes},
+          {"spaces", json::array()},        {"system_spaces", system_spaces}};
 }
 
-int print_export(const node::Inspection& store, const Export& wanted) {
-  const bool is_system = node::is_system_space(wanted.space);
-  for (const node::InspectedSpace& inspected : is_system ? store.system_spaces : store.spaces) {
-    if (inspected.space.name != wanted.space) continue;
-    auto subtree = rejoin::to_json(inspected.space.document, wanted.path);
-    if (!subtree) return fail(subtree.error());
-    std::cout << json_text(*subtree, 2) << std::endl;
-    return exit_done;
-  }
+// These print each space as it is read, because a store can have millions. They return the exit
+// code.
+
+Result<int> print_text(const std::string& directory) {
+  bool has_begun = false;
+  const auto begin = [&](const node::Inspection& store) {
+    if (!std::exchange(has_begun, true)) print(store, std::cout);
+  };
+  const auto print_space = [&](const node::Inspection& store, const node::InspectedSpace& space) {
+    begin(store);
+    print("space", space, std::cout);
+    return Status();
+  };
+  REJOIN_TRY_ASSIGN(const auto store, node::inspect_each(directory, print_space));
+  begin(store);
+  for (const auto& inspected : store.system_spaces) print("system space", inspected, std::cout);
+  return exit_done;
+}
+
+Result<int> print_json(const std::string& directory) {
+  constexpr std::string_view list_begin = "\n  \"spaces\": [";
+  std::size_t printed = 0;  // of the store's own text
+  const auto print_space = [&](const node::Inspection& store, const node::InspectedSpace& space) {
+    if (printed == 0) {
+      const std::string text = to_json(store).dump(2);
+      printed = text.find(list_begin) + list_begin.size();
+      std::cout << text.substr(0, printed);
+    } else {
+      std::cout << ',';
+    }
+    std::istringstream lines(to_json(space).dump(2));
+    for (std::string line; std::getline(lines, line);) std::cout << "\n    " << line;
+    return Status();
+  };
+  REJOIN_TRY_ASSIGN(const auto store, node::inspect_each(directory, print_space));
+  std::cout << (printed == 0 ? "" : "\n  ") << to_json(store).dump(2).substr(printed) << std::endl;
+  return exit_done;
+}
+
+Result<int> print_export(const std::string& directory, const Export& wanted) {
+  constexpr std::size_t names_bytes_max = 4096;
+  bool is_found = false;
+  const auto print_if_wanted = [&](const node::StoredSpace& space) -> Status {
+    if (space.name != wanted.space) return {};
+    is_found = true;
+    REJOIN_TRY_ASSIGN(const auto subtree, rejoin::to_json(space.document, wanted.path));
+    std::cout << json_text(subtree, 2) << std::endl;
+    return {};
+  };
   std::string names;
-  for (const auto& inspected : store.spaces) {
-    names += (names.empty() ? "" : ", ") + inspected.space.name;
-  }
+  const auto visit = [&](const node::Inspection&, const node::InspectedSpace& inspected) {
+    if (names.size() < names_bytes_max) {
+      names += (names.empty() ? "" : ", ") + inspected.space.name;
+      if (names.size() >= names_bytes_max) names += ", ...";
+    }
+    return print_if_wanted(inspected.space);
+  };
+  REJOIN_TRY_ASSIGN(const auto store, node::inspect_each(directory, visit));
+  for (const auto& inspected : store.system_spaces) REJOIN_TRY(print_if_wanted(inspected.space));
+  if (is_found) return exit_done;
   return fail("no space \"" + wanted.space + "\" in " + store.directory +
               (names.empty() ? "; the store has no spaces" : "; available spaces: " + names));
 }
 
 int run_inspect(const InspectOptions& options) {
-  std::optional<Export> wanted;
-  if (!options.exported.empty()) wanted = parse_export(options.exported);
-  auto store = node::inspect_paged(options.directory);
-  if (!store) {
-    if (store.error().code != ErrorCode::busy) return fail(store.error());
-    return fail(
-        options.directory +
-        ": the store is in use by a running node; use `rejoin status`, or stop the node first");
-  }
-  if (wanted) return print_export(*store, *wanted);
-  if (options.as_json) {
-    std::cout << to_json(*store).dump(2) << std::endl;
-  } else {
-    print(*store, std::cout);
-  }
-  return exit_done;
+  const std::string& directory = options.directory;
+  const Result<int> exit_code = !options.exported.empty()
+                                    ? print_export(directory, parse_export(options.exported))
+                                : options.as_json ? print_json(directory)
+                                                  : print_text(directory);
+  if (exit_code) return *exit_code;
+  if (exit_code.error().code != ErrorCode::busy) return fail(exit_code.error());
+  return fail(
+      directory +
+      ": the store is in use by a running node; use `rejoin status`, or stop the node first");
 }
 
 }  // namespace

@@ -211,9 +211,9 @@ int downgrade_node(const node::ConfigSources& config, int format) {
                 "command as that user");
   }
   if (auto done = node::downgrade_store_to(directory, format); !done) return fail(done.error());
+  const char* const release = format == 2 ? "first" : format == 3 ? "second" : "third";
   std::cout << "rejoin: the store in " << directory << " now has format " << format
-            << ", which the " << (format == 2 ? "first" : "second") << " release can read"
-            << std::endl;
+            << ", which the " << release << " release can read" << std::endl;
   return exit_done;
 }
 
@@ -231,8 +231,8 @@ void add_node_command(CLI::App& app, int& exit_code) {
                  "Convert a stopped node's store for an earlier release and exit")
       ->excludes("--check");
   auto format = std::make_shared<int>(2);
-  command->add_option("--store-format", *format, "Downgrade to this format: 2 (default) or 3")
-      ->check(CLI::Range(2, 3).description(""))
+  command->add_option("--store-format", *format, "Downgrade to this format: 2 (default), 3 or 5")
+      ->check(CLI::IsMember({2, 3, 5}).description(""))
       ->type_name("N")
       ->needs("--downgrade");
   auto lock_file = std::make_shared<std::string>();

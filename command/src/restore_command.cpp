@@ -35,8 +35,8 @@ struct RestoreOptions {
 
 std::string described(const node::Backup& backup) {
   return "backup of " + backup.node + " in cluster " + backup.cluster + ", " +
-         node::time_text(backup.time_millis) + ", " + std::to_string(backup.spaces.size()) +
-         (backup.spaces.size() == 1 ? " space, " : " spaces, ") + size_text(backup.bytes);
+         node::time_text(backup.time_millis) + ", " + std::to_string(backup.space_count()) +
+         (backup.space_count() == 1 ? " space, " : " spaces, ") + size_text(backup.bytes);
 }
 
 Status check_age(const node::Backup& backup, const node::NodeOptions& options) {

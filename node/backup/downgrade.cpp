@@ -112,13 +112,15 @@ Status prepare_downgrade(const std::string& directory) {
   return *archive ? (*archive)->downgrade() : Status();
 }
 
-Status downgrade_to_format_3(const std::string& directory) {
+Status convert_files(const std::string& directory, std::int64_t format) {
   auto store = sqlite::DiskStore::open({.directory = directory});
   if (!store) return store.error();
-  return (*store)->downgrade(sqlite::last_version_without_blocks);
+  return (*store)->downgrade(format);
 }
 
 Status downgrade_to_format_2(const std::string& directory) {
+  // The checkpoints below have no index cells, which a space under a catalog must have.
+  REJOIN_TRY(convert_files(directory, sqlite::format_version));
   auto storage = SqliteStorage::open({.directory = directory});
   if (!storage) return storage.error();
   auto spaces = (*storage)->load();
@@ -151,16 +153,19 @@ Status downgrade_store(const std::string& directory) {
 }
 
 Status downgrade_store_to(const std::string& directory, int format) {
-  if (format != sqlite::last_version_with_log && format != sqlite::last_version_without_blocks) {
-    return make_error(ErrorCode::invalid_argument,
-                      "a store can be downgraded to format 2 or 3, not " + std::to_string(format));
+  if (format != sqlite::last_version_with_log && format != sqlite::last_version_without_blocks &&
+      format != sqlite::format_version) {
+    return make_error(
+        ErrorCode::invalid_argument,
+        "a store can be downgraded to format 2, 3 or 5, not " + std::to_string(format));
   }
   if (directory.empty() || sqlite::size_of(sqlite::database_path(directory)) == 0) {
     return make_error(ErrorCode::not_found, "no store found that this user can read", directory);
   }
+  if (format == sqlite::format_version) return convert_files(directory, format);
   if (Status prepared = prepare_downgrade(directory); !prepared) return prepared;
   Status downgraded = format == sqlite::last_version_with_log ? downgrade_to_format_2(directory)
-                                                              : downgrade_to_format_3(directory);
+                                                              : convert_files(directory, format);
   if (downgraded) remove_search_files(directory);
   return downgraded;
 }

@@ -32,14 +32,14 @@ using backup::BlockWriter;
 
 // Of a scan, the names of the spaces.
 struct NamesVisitor : sqlite::ScanVisitor {
-  explicit NamesVisitor(std::vector<std::string>& to) : names(to) {}
+  explicit NamesVisitor(Backup& to) : about(to) {}
   Status space(const sqlite::SpaceRow& row) override {
-    if (!is_staging_name(row.name)) names.push_back(row.name);
+    backup::describe_space(row.name, about);
     return {};
   }
   Status cell(std::int64_t, std::string_view, std::string_view) override { return {}; }
   Status record(std::int64_t, RecordKind, std::string_view) override { return {}; }
-  std::vector<std::string>& names;
+  Backup& about;
 };
 
 Error damaged_history(const std::string& path, const std::string& what) {
@@ -111,6 +111,16 @@ class CopiedFile {
 
 }  // namespace
 
+void backup::describe_space(const std::string& name, Backup& about) {
+  if (name == local_space) about.can_rebase = true;
+  if (is_system_space(name) || is_hidden_name(name)) return;
+  if (about.spaces.size() < listed_spaces_max) {
+    about.spaces.push_back(name);
+  } else {
+    ++about.unlisted_spaces;
+  }
+}
+
 Result<std::unique_ptr<sqlite::Connection>> backup::open_held(const std::string& path) {
   std::string uri = "file:";
   for (const char c : std::filesystem::absolute(path).lexically_normal().string()) {
@@ -168,10 +178,10 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
     copied.push_back(*std::move(opened));
   }
   about.spaces.clear();
-  NamesVisitor names(about.spaces);
+  about.unlisted_spaces = 0;
+  about.can_rebase = false;
+  NamesVisitor names(about);
   Status sound = backup::scan_held_store(directory, files, names);
-  about.can_rebase = std::ranges::count(about.spaces, local_space) > 0;
-  std::erase_if(about.spaces, is_system_space);
   const std::string history = history::archive_path(directory);
   const auto is_history = [&](const StoreFile& file) {
     return directory + "/" + file.name == history;
@@ -183,13 +193,10 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
 
   BlockWriter blocks(out);
   Status done = blocks.begin();
-  const nlohmann::json head{{"node", about.node},
-                            {"cluster", about.cluster},
-                            {"version", about.version},
-                            {"time_ms", about.time_millis},
-                            {"spaces", about.spaces},
-                            {"bytes", about.bytes},
-                            {"can_rebase", about.can_rebase}};
+  const nlohmann::json head{{"node", about.node},       {"cluster", about.cluster},
+                            {"version", about.version}, {"time_ms", about.time_millis},
+                            {"spaces", about.spaces},   {"unlisted_spaces", about.unlisted_spaces},
+                            {"bytes", about.bytes},     {"can_rebase", about.can_rebase}};
   if (done) done = blocks.write(BlockKind::head, head.dump());
   std::uint64_t sum = 0;
   const auto count = [&](std::uint64_t bytes) { return progress(sum += bytes, about.bytes); };

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "rejoin/node/sqlite_storage.h"
+#include "rejoin/node/backup.h"
 #include "storage/commits.h"
 #include "storage/snapshot/scan.h"
 
@@ -19,5 +19,8 @@ Result<std::unique_ptr<sqlite::Connection>> open_held(const std::string& path);
 Result<sqlite::Position> scan_held_store(const std::string& directory,
                                          const std::vector<StoreFile>& files,
                                          sqlite::ScanVisitor& visitor);
+
+// Adds a stored space to the description of a backup.
+void describe_space(const std::string& name, Backup& about);
 
 }  // namespace rejoin::node::backup

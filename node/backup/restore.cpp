@@ -30,6 +30,7 @@
 #include "storage/badge_file.h"
 #include "storage/disk_store.h"
 #include "storage/snapshot/update.h"
+#include "storage/space_opener.h"
 
 namespace rejoin::node {
 namespace {
@@ -71,7 +72,9 @@ Result<Backup> read_head(BlockReader& blocks) {
                   head->at("time_ms").get<std::uint64_t>(),
                   head->at("spaces").get<std::vector<std::string>>(),
                   head->at("bytes").get<std::uint64_t>(),
-                  head->value("can_rebase", false)};
+                  head->value("can_rebase", false),
+                  0,
+                  head->value("unlisted_spaces", std::uint64_t{0})};
   } catch (const json::exception&) {
     return blocks.damaged("its header is incomplete");
   }
@@ -218,30 +221,36 @@ CheckpointRecord emptied(StoredSpace& space) {
 // replica ids when it starts, and what belonged to the former ones. To another node that does not
 // belong, since the former one may go on: it gets ids that have nothing to do with those.
 Result<std::vector<RestoredSpace>> adopt_store(const std::string& folder, bool by_another) {
-  SqliteOptions options;
-  options.directory = folder;
-  auto storage = SqliteStorage::open(options);
-  if (!storage) return std::move(storage).error();
-  const auto cache = std::make_shared<CellCache>();
-
-  auto spaces = (*storage)->load_paged(cache);
-  if (!spaces) return std::move(spaces).error();
+  constexpr std::size_t spaces_per_batch = 4096;
+  REJOIN_TRY_ASSIGN(const auto storage,
+                    SqliteStorage::open({.directory = folder, .loads_on_demand = true}));
+  REJOIN_TRY_ASSIGN(auto loaded, storage->load_paged(std::make_shared<CellCache>()));
   std::vector<RestoredSpace> restored;
   PersistBatch batch;
-  for (StoredSpace& space : *spaces) {
+  const auto adopt = [&](StoredSpace& space) -> Status {
     if (by_another) batch.spaces.push_back({space.name, backup::drawn_id(), space.last_time});
-    if (space.name == members_space) {
-      batch.checkpoints.push_back(emptied(space));
-      continue;
+    if (space.name == members_space) batch.checkpoints.push_back(emptied(space));
+    if (!is_system_space(space.name) && restored.size() < listed_spaces_max) {
+      RestoredSpace& out = restored.emplace_back();
+      out.name = space.name;
+      out.cells = space.document.cell_count();
+      for (const auto& [id, last] : space.document.clock_with_retired()) out.writes += last;
     }
-    if (is_system_space(space.name)) continue;
-    RestoredSpace& out = restored.emplace_back();
-    out.name = space.name;
-    out.cells = space.document.cell_count();
-    for (const auto& [id, last] : space.document.clock_with_retired()) out.writes += last;
+    if (batch.spaces.size() < spaces_per_batch) return {};
+    return storage->write(std::exchange(batch, {}));
+  };
+  for (StoredSpace& space : loaded) REJOIN_TRY(adopt(space));
+  const auto is_system = [](const StoredSpace& space) { return is_system_space(space.name); };
+  const std::shared_ptr<CellStore> store = storage->cell_store();
+  if (store && std::ranges::all_of(loaded, is_system)) {  // any others are loaded on demand
+    REJOIN_TRY(sqlite::for_each_name(*store, [&](const std::string& name) -> Status {
+      if (is_system_space(name)) return {};
+      REJOIN_TRY_ASSIGN(auto space, store->load_space(name));
+      return space ? adopt(*space) : make_error(ErrorCode::corrupt, "it is lost", "space " + name);
+    }));
   }
-  if (auto written = (*storage)->write(batch); !written) return std::move(written).error();
-  if (auto closed = (*storage)->close(); !closed) return std::move(closed).error();
+  REJOIN_TRY(storage->write(batch));
+  REJOIN_TRY(storage->close());
   return restored;
 }
 

@@ -38,9 +38,10 @@ class Download {
       : folder_(selection.folder), staging_(staging), files_(files), hooks_(hooks) {}
 
   Status write_store(const Manifest& manifest) const {
-    auto store =
-        sqlite::SnapshotWriter::open(sqlite3_vfs_find(nullptr), sqlite::database_path(staging_),
-                                     manifest.dump.position, restored_layout);
+    sqlite::Layout layout = restored_layout;
+    if (manifest.dump.has_catalog) layout.format = sqlite::catalog_format_version;
+    auto store = sqlite::SnapshotWriter::open(
+        sqlite3_vfs_find(nullptr), sqlite::database_path(staging_), manifest.dump.position, layout);
     if (!store) return std::move(store).error();
     DumpLoader loader(**store, history::archive_path(staging_), staging_, files_);
     const Status loaded = download(folder_, manifest, loader, hooks_);
@@ -84,7 +85,7 @@ Result<RestoredFromS3> restore_selection(const Selection& selection, const Resto
       result.replayed_spaces = *std::move(replayed);
     }
     const Backup& about = selection.first().about;
-    if (selection.base || result.replayed_spaces.size() == about.spaces.size()) return about;
+    if (selection.base || result.replayed_spaces.size() == about.space_count()) return about;
     return make_error(ErrorCode::not_found,
                       "this time is before the oldest backup, of " + time_text(about.time_millis) +
                           ", and not every space keeps its history",

@@ -121,6 +121,11 @@ Result<std::vector<std::string>> replay_until(const std::string& directory,
     if (!status) return std::move(status).error();
     replayed.push_back(space);
   }
+  if (!replayed.empty()) {  // the catalog describes the spaces as they were before
+    PersistBatch batch;
+    batch.dropped.emplace_back(catalog_space);
+    REJOIN_TRY((*storage)->write(batch));
+  }
   if (auto closed = (*storage)->close(); !closed) return std::move(closed).error();
   return replayed;
 }

@@ -1,6 +1,6 @@
-// Reads the cells of a store while it takes commits and updates its database.
+// Reads the spaces and cells of a store while it takes commits and updates its database.
 //
-// A read merges the blocks of the database with the newer cells in the commit logs, whose positions
+// A read merges the rows of the database with the newer changes in the commit logs, whose positions
 // are indexed in memory. Those replace everything that an update is changing, so a read may see the
 // database in the middle of one.
 #pragma once
@@ -11,15 +11,26 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "rejoin/node/storage.h"
 #include "storage/commits.h"
+#include "storage/overlay.h"
 #include "storage/snapshot/blocks.h"
+#include "storage/snapshot/row_reader.h"
 #include "storage/snapshot/update.h"
 
 namespace rejoin::node::sqlite {
+
+using SpaceNames = std::set<std::string, std::less<>>;
+
+struct SpaceWithLog {
+  SpaceRow row;         // its id and the sum of its cells may be outdated
+  std::string records;  // as in the table `log`
+};
 
 // Thread-safe.
 class CellReader : public CellStore, public std::enable_shared_from_this<CellReader> {
@@ -29,11 +40,22 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
 
   std::shared_ptr<CellSource> cells_of(const std::string& space) override;
 
-  // Call it once, before any commit is added.
-  Status open();
+  Result<std::optional<SpaceWithLog>> read_space(const std::string& name);
+  // In byte order, without hidden names.
+  Result<std::vector<std::string>> names_after(const std::string& after, std::size_t count);
+  // Those of `names` that exist.
+  Result<SpaceNames> existing(SpaceNames names) { return existing(std::move(names), 0); }
+
+  // ---- Commits ----
+
+  // Call it first, before other threads use this. `found` are the commits since the snapshot.
+  Status open(const FoundCommits& found);
+  // Returns those spaces of the next commit that exist. After that, adding it cannot fail.
+  Result<SpaceNames> expect_commit(std::int64_t number, const PersistBatch& batch);
   // `batch` is at this offset of a commit log.
-  void add_commit(std::int64_t number, std::string_view batch, std::size_t file,
-                  std::size_t offset);
+  Status add_commit(std::int64_t number, std::string_view batch, std::size_t file,
+                    std::size_t offset);
+  std::size_t changed_spaces() const { return changed_spaces_; }  // since the snapshot
   std::size_t index_bytes() const;  // the memory that commits take
   std::size_t deleted_index_bytes() const { return deleted_index_bytes_; }  // a part of that
 
@@ -41,8 +63,8 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
 
   // A snapshot of all commits so far begins.
   void begin_snapshot();
-  // The database has the commits up to `number`, and these rows.
-  void end_snapshot(std::int64_t number, const std::vector<SpaceRow>& rows);
+  // The database has the commits up to `number`.
+  Status end_snapshot(std::int64_t number);
   // Runs `use` on a new connection to the database. Reads wait, except while `use` lets them in.
   using Use = std::function<Status(Connection&, const LetReadersIn&)>;
   Status with_database(const Use& use);
@@ -50,17 +72,15 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   void close();  // later reads fail
 
  private:
-  struct Location {
-    std::int64_t commit = 0;
-    std::size_t file = 0;
-    std::size_t offset = 0;
-    std::size_t size = 0;  // 0: the cell is deleted
-    std::uint64_t checksum = 0;
-  };
+  // Every name that a commit since the snapshot mentions has a resolved entry. So a lookup in the
+  // database never concerns a row that an update is changing.
   struct Space {
-    std::int64_t id = 0;  // 0: the database has no row for it
-    bool is_dropped = false;
-    std::map<std::string, Location, std::less<>> recent;
+    bool is_resolved = false;  // `exists` and `id` are known
+    bool exists = false;
+    bool is_dropped = false;       // it has no name any more
+    std::int64_t id = 0;           // 0: the database has no row for it
+    std::int64_t last_commit = 0;  // that changed it; 0: the snapshot has all
+    Overlay overlay;
   };
   struct Block {
     std::int64_t space = 0;
@@ -75,14 +95,28 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   class CommitIndexer;
 
   std::unique_lock<std::mutex> lock_to_read();
-  const std::shared_ptr<Space>& space_named(std::string_view name);
-  void drop(std::string_view name);
+  void yield_to_readers(std::unique_lock<std::mutex>& lock);
+
+  Status read_snapshot();
+  Status replay(const FoundCommits& found);
+  std::shared_ptr<Space>& space_named(std::string_view name);
+  bool is_unused(const std::shared_ptr<Space>& space) const;
+  void sweep();
+  Status resolve(std::string_view name, Space& space);
+  // Also marks them as changed, unless `commit` is 0.
+  Result<SpaceNames> existing(SpaceNames names, std::int64_t commit);
+  Status read_stored(std::int64_t id, bool with_log, SpaceWithLog& out);
+  void mark_changed(Space& space, std::int64_t commit);
+  void trim(Space& space, std::int64_t number);
+  void publish_sizes();
+
   // The cells of recent commits count as cached, because the kernel has just written them.
   Status scan(const Space& space, std::string_view from, const CellSource::Visitor& visit,
               bool may_wait);
   Result<const Block*> block_with(std::int64_t space, std::string_view key, bool may_wait);
   Result<Block> read_covering_block(std::int64_t space, std::string_view key);
-  Result<std::string> read_recent(const Location& location);
+  Result<std::string> read_recent(const LogLocation& location);
+  Result<RowReader*> row_reader();
   Status connect();
   void disconnect();
 
@@ -95,12 +129,19 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   bool is_closed_ = false;
   std::unique_ptr<Connection> connection_;
   std::optional<Statement> select_;
+  std::optional<RowReader> rows_;
   std::array<std::unique_ptr<File>, commit_files> files_;
   std::list<Block> blocks_;  // the most recently used first
 
   using Spaces = std::map<std::string, std::shared_ptr<Space>, std::less<>>;
   Spaces spaces_;
+  bool has_all_names_ = false;  // in format 5, which has no index of names
+  std::size_t sweep_at_ = 0;    // entries
+  // By id: the part of a space's log that is in the database and not in its overlay, if any.
+  std::map<std::int64_t, std::size_t> log_sizes_;
   Spaces unnumbered_;  // the spaces without rows, by their names in the snapshot that is under way
+  OverlayBytes used_;
+  std::atomic<std::size_t> changed_spaces_{0};
   std::atomic<std::size_t> index_bytes_{0};
   std::atomic<std::size_t> deleted_index_bytes_{0};
 };

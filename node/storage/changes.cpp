@@ -154,43 +154,12 @@ void Changes::cell(std::string_view name, std::string_view key, std::string_view
   at(name).cells.insert_or_assign(key, bytes);
 }
 
-Result<std::vector<Changes::Row>> Changes::apply(std::vector<SpaceRow> stored,
-                                                 const std::string& path) const {
-  using Named = const std::pair<const std::string, Space>*;
-  std::map<std::string_view, Named> by_origin;
-  std::map<std::size_t, Named> added;  // in the order in which they were created
-  for (const auto& named : spaces_) {
-    const Space& space = named.second;
-    if (space.origin) by_origin.emplace(*space.origin, &named);
-    added.emplace(space.number, &named);
+std::set<std::string_view> Changes::affected_names() const {
+  std::set<std::string_view> names(vacated_.begin(), vacated_.end());
+  for (const auto& [name, space] : spaces_) {
+    if (space.origin) names.insert(*space.origin);
   }
-  std::vector<Row> rows;
-  const auto add_changed = [&](SpaceRow row, Named named) {
-    row.name = named->first;
-    named->second.apply_to(row);
-    rows.push_back({std::move(row), &named->second});
-  };
-  std::int64_t last_id = stored.empty() ? 0 : stored.back().id;
-  for (SpaceRow& row : stored) {
-    if (const auto found = by_origin.find(row.name); found != by_origin.end()) {
-      added.erase(found->second->second.number);
-      add_changed(std::move(row), found->second);
-    } else {
-      const bool is_dropped = vacated_.contains(row.name);
-      rows.push_back({std::move(row), nullptr, is_dropped});
-    }
-  }
-  for (const auto& [number, named] : added) {
-    if (!named->second.replica) {
-      return make_error(
-          ErrorCode::corrupt,
-          "the store is damaged: it contains commits for an unknown space: " + named->first, path);
-    }
-    SpaceRow row;
-    row.id = ++last_id;
-    add_changed(std::move(row), named);
-  }
-  return rows;
+  return names;
 }
 
 void Changes::Space::apply_to(SpaceRow& row) const {
@@ -201,24 +170,70 @@ void Changes::Space::apply_to(SpaceRow& row) const {
   row.header = header;
 }
 
+// ---- ChangedRows ----
+
+ChangedRows::ChangedRows(const Changes& changes) : changes_(changes) {
+  for (const auto& named : changes.spaces_) {
+    const Changes::Space& space = named.second;
+    if (space.origin) by_origin_.emplace(*space.origin, &named);
+    added_.emplace(space.number, &named);
+  }
+}
+
+ChangedRows::Row ChangedRows::changed(SpaceRow row, Named named) {
+  row.name = named->first;
+  named->second.apply_to(row);
+  return {std::move(row), &named->second};
+}
+
+ChangedRows::Row ChangedRows::apply_to(SpaceRow stored) {
+  if (const auto found = by_origin_.find(stored.name); found != by_origin_.end()) {
+    added_.erase(found->second->second.number);
+    return changed(std::move(stored), found->second);
+  }
+  const bool is_dropped = changes_.vacated_.contains(stored.name);
+  return {std::move(stored), nullptr, is_dropped};
+}
+
+Result<std::vector<ChangedRows::Row>> ChangedRows::added(std::int64_t last_id,
+                                                         const std::string& path) const {
+  std::vector<Row> rows;
+  for (const auto& [number, named] : added_) {
+    if (!named->second.replica) {
+      return make_error(
+          ErrorCode::corrupt,
+          "the store is damaged: it contains commits for an unknown space: " + named->first, path);
+    }
+    SpaceRow row;
+    row.id = ++last_id;
+    rows.push_back(changed(std::move(row), named));
+  }
+  return rows;
+}
+
 // ---- ChangedVisitor ----
 
 Status ChangedVisitor::space(const SpaceRow& row) {
-  stored_.push_back(row);
-  return {};
+  last_id_ = row.id;
+  return hand_out(rows_.apply_to(row));
+}
+
+Status ChangedVisitor::hand_out(const ChangedRows::Row& changed) {
+  const auto& [row, changes, is_dropped] = changed;
+  if (is_dropped) {
+    dropped_.insert(row.id);
+    return {};
+  }
+  if (changes != nullptr) changed_.push_back({row.id, changes, changes->cells.begin()});
+  return to_.space(row);
 }
 
 Status ChangedVisitor::all_spaces() {
   if (std::exchange(has_all_spaces_, true)) return {};
-  const auto rows = changes_.apply(std::exchange(stored_, {}), path_);
+  const auto rows = rows_.added(last_id_, path_);
   if (!rows) return rows.error();
-  for (const auto& [row, changes, is_dropped] : *rows) {
-    if (is_dropped) {
-      dropped_.insert(row.id);
-      continue;
-    }
-    if (changes != nullptr) changed_.push_back({row.id, changes, changes->cells.begin()});
-    if (auto status = to_.space(row); !status.ok()) return status;
+  for (const ChangedRows::Row& row : *rows) {
+    if (auto status = hand_out(row); !status.ok()) return status;
   }
   return {};
 }
@@ -259,8 +274,9 @@ Status ChangedVisitor::all_cells() {
 
 Status ChangedVisitor::record(std::int64_t space, RecordKind kind, std::string_view bytes) {
   if (auto status = all_cells(); !status.ok()) return status;
-  const auto changed = std::ranges::find(changed_, space, &ChangedSpace::id);
-  const bool is_gone = changed != changed_.end() && changed->changes->has_checkpoint;
+  const auto changed = std::ranges::lower_bound(changed_, space, {}, &ChangedSpace::id);
+  const bool is_gone =
+      changed != changed_.end() && changed->id == space && changed->changes->has_checkpoint;
   return is_gone || dropped_.contains(space) ? Status() : to_.record(space, kind, bytes);
 }
 

@@ -58,16 +58,12 @@ class Changes : BatchVisitor {
   bool add(std::string_view batch) { return read_changes(batch, *this); }
   const std::map<std::string, Space, std::less<>>& spaces() const { return spaces_; }
 
-  // The rows of a snapshot after these changes, by id. The sums of their cells are unchanged.
-  struct Row {
-    SpaceRow row;
-    const Space* changes = nullptr;  // null: none
-    bool is_dropped = false;
-  };
-  // `path` is for errors.
-  Result<std::vector<Row>> apply(std::vector<SpaceRow> stored, const std::string& path) const;
+  // The names of the snapshot's rows that these changes replace or drop, if they exist.
+  std::set<std::string_view> affected_names() const;
 
  private:
+  friend class ChangedRows;
+
   Space& at(std::string_view name);
   void dropped(std::string_view space) override;
   void moved(std::string_view from, std::string_view to) override;
@@ -82,12 +78,36 @@ class Changes : BatchVisitor {
   std::size_t next_number_ = 0;
 };
 
+// Applies changes to the rows of a snapshot, one at a time. The sums of their cells are unchanged.
+class ChangedRows {
+ public:
+  struct Row {
+    SpaceRow row;
+    const Changes::Space* changes = nullptr;  // null: none
+    bool is_dropped = false;
+  };
+
+  explicit ChangedRows(const Changes& changes);
+  Row apply_to(SpaceRow stored);
+  // After all affected rows: the new ones, with the ids that follow `last_id`. `path` is for
+  // errors.
+  Result<std::vector<Row>> added(std::int64_t last_id, const std::string& path) const;
+
+ private:
+  using Named = const std::pair<const std::string, Changes::Space>*;
+  static Row changed(SpaceRow row, Named named);
+
+  const Changes& changes_;
+  std::map<std::string_view, Named> by_origin_;
+  std::map<std::size_t, Named> added_;  // in the order in which they were created
+};
+
 // A scan of a snapshot through it shows the snapshot with the changes in it.
 class ChangedVisitor : public ScanVisitor {
  public:
   // `path`: of the snapshot, for errors.
   ChangedVisitor(const Changes& changes, ScanVisitor& to, std::string path)
-      : changes_(changes), to_(to), path_(std::move(path)) {}
+      : rows_(changes), to_(to), path_(std::move(path)) {}
 
   Status space(const SpaceRow& row) override;
   Status cell(std::int64_t space, std::string_view key, std::string_view bytes) override;
@@ -100,16 +120,17 @@ class ChangedVisitor : public ScanVisitor {
     const Changes::Space* changes;
     std::map<std::string_view, std::string_view>::const_iterator next_cell;
   };
+  Status hand_out(const ChangedRows::Row& row);
   Status all_spaces();
   Status changed_cells(std::int64_t space, std::string_view key, bool* is_replaced);
   Status all_cells();
 
-  const Changes& changes_;
+  ChangedRows rows_;
   ScanVisitor& to_;
   const std::string path_;
   std::vector<ChangedSpace> changed_;  // by id
   std::size_t at_ = 0;                 // the first whose cells are not all handed out
-  std::vector<SpaceRow> stored_;
+  std::int64_t last_id_ = 0;
   std::set<std::int64_t> dropped_;
   bool has_all_spaces_ = false;
   bool has_all_cells_ = false;

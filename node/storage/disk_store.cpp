@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/owner_only.h"
+#include "rejoin/node/core.h"
 #include "storage/changes.h"
 #include "storage/snapshot/snapshot.h"
 #include "storage/snapshot/update.h"
@@ -141,11 +142,11 @@ Status DiskStore::recognize() {
   if (*id != application_id) {
     return connection_->corrupt("this database is not a Rejoin store");
   }
-  if (*version > format_version) {
+  if (*version > catalog_format_version) {
     return make_error(ErrorCode::unsupported_version,
                       "the store has format " + std::to_string(*version) +
                           ", but this release reads formats up to " +
-                          std::to_string(format_version) +
+                          std::to_string(catalog_format_version) +
                           "; a newer release wrote it, so run that release, or use its `rejoin "
                           "node --downgrade` to convert the store",
                       path_);
@@ -201,9 +202,9 @@ void DiskStore::note(Status outcome) {
 namespace {
 
 // Remembers which spaces there are, and passes everything on.
-class SpaceNames : public ScanVisitor {
+class NameCollector : public ScanVisitor {
  public:
-  explicit SpaceNames(ScanVisitor& to) : to_(to) {}
+  explicit NameCollector(ScanVisitor& to) : to_(to) {}
   Status space(const SpaceRow& row) override {
     is_doubled |= !names.insert(row.name).second;
     return to_.space(row);
@@ -216,11 +217,17 @@ class SpaceNames : public ScanVisitor {
   }
   Status end() override { return to_.end(); }
 
-  std::set<std::string, std::less<>> names;
+  SpaceNames names;
   bool is_doubled = false;
 
  private:
   ScanVisitor& to_;
+};
+
+struct Nobody : ScanVisitor {
+  Status space(const SpaceRow&) override { return {}; }
+  Status cell(std::int64_t, std::string_view, std::string_view) override { return {}; }
+  Status record(std::int64_t, RecordKind, std::string_view) override { return {}; }
 };
 
 }  // namespace
@@ -234,19 +241,45 @@ Status DiskStore::load_lazily(ScanVisitor& visitor, bool always_verifies) {
   const bool verifies = always_verifies || is_small() || may_be_inconsistent_copy();
   const auto found = read(visitor, verifies ? Scan::everything : Scan::without_cells);
   if (!found) return found.error();
-  if (format_ != format_version) return {};
-  auto reader = std::make_shared<CellReader>(vfs_, options_.directory, path_);
-  if (auto opened = reader->open(); !opened) return opened;
-  for (const auto& [position, batch] : found->commits) {
-    if (position.commits <= snapshot_commits_) continue;
-    const auto offset_in = [data = batch.data()](const std::string& file) {
-      return reinterpret_cast<std::uintptr_t>(data) - reinterpret_cast<std::uintptr_t>(file.data());
-    };
-    const std::size_t file = offset_in(found->contents[0]) < found->contents[0].size() ? 0 : 1;
-    reader->add_commit(position.commits, batch, file, offset_in(found->contents[file]));
-  }
-  reader_ = std::move(reader);
+  if (format_ != wanted_format()) return {};
+  auto reader = open_reader(*found);
+  if (!reader) return std::move(reader).error();
+  reader_ = *std::move(reader);
+  if (looks_up_names()) spaces_.clear();
   return {};
+}
+
+Result<bool> DiskStore::load_on_demand(bool always_verifies) {
+  if (format_ != catalog_format_version) return false;
+  const bool verifies = always_verifies || is_small() || may_be_inconsistent_copy();
+  const auto found = begin_loading();
+  if (!found) return found.error();
+  auto reader = open_reader(*found);
+  if (!reader) return explain_damage(std::move(reader).error());
+  auto present = (*reader)->existing({catalog_space, members_space, devices_space, local_space});
+  if (!present) return explain_damage(std::move(present).error());
+  if (!present->contains(catalog_space)) return false;
+  Nobody nobody;
+  if (auto status = verifies ? scan_changed(*connection_, *found, nobody) : Status(); !status) {
+    return explain_damage(std::move(status).error());
+  }
+  spaces_.clear();
+  if (!judged_) doubted_ = *std::move(present);
+  if (auto status = end_loading(*found); !status) return std::move(status).error();
+  reader_ = *std::move(reader);
+  return true;
+}
+
+Result<std::shared_ptr<CellReader>> DiskStore::open_reader(const FoundCommits& found) const {
+  auto reader = std::make_shared<CellReader>(vfs_, options_.directory, path_);
+  if (auto opened = reader->open(found); !opened) return std::move(opened).error();
+  return reader;
+}
+
+// A copy of a running node can have a catalog in its commits, and a snapshot from before that.
+std::int64_t DiskStore::wanted_format() const {
+  const bool has_catalog = format_ == catalog_format_version || spaces_.contains(catalog_space);
+  return has_catalog ? catalog_format_version : format_version;
 }
 
 bool DiskStore::may_be_inconsistent_copy() const {
@@ -259,7 +292,7 @@ bool DiskStore::may_be_inconsistent_copy() const {
                            !is_in_its_place(*acknowledged, path, boot_hash(options_.boot_id)));
 }
 
-Result<FoundCommits> DiskStore::read(ScanVisitor& visitor, Scan what) {
+Result<FoundCommits> DiskStore::begin_loading() {
   end_snapshot(true);
   if (reader_) std::exchange(reader_, nullptr)->close();
   loaded_ = false;
@@ -269,33 +302,44 @@ Result<FoundCommits> DiskStore::read(ScanVisitor& visitor, Scan what) {
   }
   auto root = read_root(*connection_);
   if (!root.ok()) return explain_damage(std::move(root).error());
-  auto found = find_commits(vfs_, options_.directory, {root->commits, root->link},
-                            std::numeric_limits<std::int64_t>::max());
-  if (!found.ok()) return std::move(found).error();
-  SpaceNames names(visitor);
+  snapshot_commits_ = root->commits;
+  return find_commits(vfs_, options_.directory, {root->commits, root->link},
+                      std::numeric_limits<std::int64_t>::max());
+}
+
+// Before the first call, `doubted_` must name the spaces to which a doubt would apply.
+Status DiskStore::end_loading(const FoundCommits& found) {
+  last_ = found.last;
+  if (auto status = judged_ ? Status() : judge(found); !status.ok()) return status;
+  return options_.read_only ? Status() : go_on(found);
+}
+
+Result<FoundCommits> DiskStore::read(ScanVisitor& visitor, Scan what) {
+  auto found = begin_loading();
+  if (!found.ok()) return found;
+  NameCollector names(visitor);
   if (auto scanned = scan_changed(*connection_, *found, names, what); !scanned.ok()) {
     return explain_damage(std::move(scanned).error());
   }
   if (names.is_doubled) return connection_->corrupt("two of its spaces have the same name");
   spaces_ = std::move(names.names);
-  last_ = found->last;
-  snapshot_commits_ = root->commits;
   if (!judged_) {
-    if (auto status = judge(*found); !status.ok()) return std::move(status).error();
+    doubted_ = spaces_;
+    std::erase_if(doubted_, is_hidden_name);
   }
-  if (auto status = options_.read_only ? Status() : go_on(*found); !status) {
-    return std::move(status).error();
-  }
+  if (auto status = end_loading(*found); !status) return std::move(status).error();
   return found;
 }
 
 Status DiskStore::load() {
-  struct Nobody : ScanVisitor {
-    Status space(const SpaceRow&) override { return {}; }
-    Status cell(std::int64_t, std::string_view, std::string_view) override { return {}; }
-    Status record(std::int64_t, RecordKind, std::string_view) override { return {}; }
-  } nobody;
+  Nobody nobody;
   return load(nobody);
+}
+
+Status DiskStore::ensure_loaded() {
+  if (loaded_) return {};
+  const Result<bool> has_catalog = load_on_demand(true);
+  return !has_catalog || *has_catalog ? Status(has_catalog) : load();
 }
 
 // A copy that overlapped an update in place has pages from before and after it.
@@ -323,8 +367,7 @@ Status DiskStore::judge(const FoundCommits& found) {
   boot_ = boot_hash(options_.boot_id);
   place_ = has_real_files(vfs_) ? place_of(path) : 0;
   doubt_ = doubt_of(*read, found);
-  if (!doubt_.empty()) doubted_ = spaces_;
-  std::erase_if(doubted_, is_staging_name);
+  if (doubt_.empty()) doubted_.clear();
   const bool lacks_some = *read && (*read)->commits > found.last.commits;
   const bool may_lack_some = options_.read_only || options_.without_spoiled_commits;
   if (!may_lack_some && lacks_some && is_spoiled(**read)) {
@@ -407,8 +450,8 @@ Status DiskStore::go_on(const FoundCommits& found) {
   log_ = *std::move(log);
   if (options_.has_sync_window) log_->grow_as_needed();
   loaded_ = true;
-  if (format_ != format_version) migrate();
-  if (format_ != found_format) migrated_from_ = found_format;
+  if (format_ != wanted_format()) migrate();
+  if (format_ != found_format && found_format < format_version) migrated_from_ = found_format;
   return {};
 }
 
@@ -437,11 +480,34 @@ Status DiskStore::acknowledge(bool sync, bool closed) {
 
 // ---- Writing ----
 
+namespace {
+
+bool creates_catalog(const PersistBatch& batch) {
+  const auto is_catalog = [](const std::string& name) { return name == catalog_space; };
+  return std::ranges::any_of(batch.spaces, is_catalog, &SpaceRecord::space) ||
+         std::ranges::any_of(batch.moved, is_catalog, &MoveRecord::to);
+}
+
+void update_names(SpaceNames& names, const PersistBatch& batch) {
+  for (const std::string& space : batch.dropped) names.erase(space);
+  for (const MoveRecord& move : batch.moved) {
+    names.erase(move.from);
+    names.insert(move.to);
+  }
+  for (const SpaceRecord& record : batch.spaces) names.insert(record.space);
+}
+
+}  // namespace
+
 Status DiskStore::check(const PersistBatch& batch) const {
+  const Result<SpaceNames> found =
+      looks_up_names() ? reader_->expect_commit(last_.commits + 1, batch) : SpaceNames();
+  if (!found) return found.error();
+  const SpaceNames& stored = looks_up_names() ? *found : spaces_;
   std::set<std::string_view> made;
   for (const SpaceRecord& record : batch.spaces) made.insert(record.space);
   const auto check_space = [&](const std::string& space) -> Status {
-    const bool stays = spaces_.contains(space) && std::ranges::count(batch.dropped, space) == 0;
+    const bool stays = stored.contains(space) && std::ranges::count(batch.dropped, space) == 0;
     if (stays || made.contains(space)) return {};
     return make_error(ErrorCode::invalid_argument,
                       "a batch refers to a space that has not been recorded: " + space, path_);
@@ -469,8 +535,9 @@ Status DiskStore::append(const PersistBatch& batch) {
   if (auto status = log_->append(frame); !status.ok() || !reader_) return status;
   const std::string_view written = CommitLog::batch_in(frame, batch_bytes);
   const auto in_frame = static_cast<std::size_t>(written.data() - frame.data());
-  reader_->add_commit(log_->last().commits, written, log_->file(),
-                      log_->bytes() - frame.size() + in_frame);
+  const Status added = reader_->add_commit(log_->last().commits, written, log_->file(),
+                                           log_->bytes() - frame.size() + in_frame);
+  REJOIN_ASSERT(added.ok());  // check() has looked up all names
   return {};
 }
 
@@ -478,29 +545,23 @@ Status DiskStore::write(const PersistBatch& batch) {
   if (options_.read_only) {
     return make_error(ErrorCode::invalid_argument, "the store is open read-only", path_);
   }
-  if (!loaded_) {
-    if (auto status = load(); !status.ok()) return status;
-  }
+  if (auto status = ensure_loaded(); !status.ok()) return status;
   if (batch.empty()) return {};
   // The pages of a dropped space are freed at once, because no further write may come.
-  const bool drops_space = !std::ranges::all_of(batch.dropped, is_staging_name);
+  const bool drops_space = !std::ranges::all_of(batch.dropped, is_hidden_name);
   end_snapshot(drops_space || is_snapshot_overdue());
   if (damage_) return *damage_;
+  if (format_ != catalog_format_version && creates_catalog(batch)) {
+    if (auto converted = convert_for_catalog(); !converted.ok()) return converted;
+  }
   if (auto known = check(batch); !known.ok()) return known;
   auto status = append(batch);
   const bool is_full = !status.ok() && status.error().code == ErrorCode::disk_full;
   if (is_full && is_other_copied() && log_->drop_other()) status = append(batch);
   if (!status.ok()) return status;
   last_ = log_->last();
-  for (const std::string& space : batch.dropped) spaces_.erase(space);
-  for (const MoveRecord& move : batch.moved) {
-    spaces_.erase(move.from);
-    spaces_.insert(move.to);
-  }
-  for (const SpaceRecord& record : batch.spaces) {
-    spaces_.insert(record.space);
-    doubted_.erase(record.space);
-  }
+  if (!looks_up_names()) update_names(spaces_, batch);
+  for (const SpaceRecord& record : batch.spaces) doubted_.erase(record.space);
   // When this fails the file says less than it could, which is never wrong.
   note(acknowledge(!batch.spaces.empty()));
   begin_snapshot(drops_space);

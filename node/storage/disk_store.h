@@ -45,13 +45,17 @@ class DiskStore {
   // Like load(), but a large store's cells are neither verified nor all handed to the visitor,
   // unless the store may be an inconsistent copy. Then cell_reader() reads them.
   Status load_lazily(ScanVisitor& visitor, bool always_verifies = false);
-  // Null before load_lazily(), and if the store could not be migrated.
+  // Like load_lazily(), but it hands out no space, and reads no more rows than it must verify.
+  // False if the store has no catalog; it must then be loaded in another way.
+  Result<bool> load_on_demand(bool always_verifies = false);
+  // Null before those two, and if the store could not be migrated.
   const std::shared_ptr<CellReader>& cell_reader() const { return reader_; }
   bool is_small() const { return size_of(path_) <= options_.vacuum_bytes_min; }
   Status write(const PersistBatch& batch);
   // Leaves nothing of what was deleted in its files: writes all of them anew.
   Status scrub();
-  // Leaves it in format 2 or 3. After a crash at any moment it is complete, in one of the formats.
+  // Leaves it in format 2, 3 or 5, without a catalog. After a crash at any moment it is complete,
+  // in one of the formats.
   Status downgrade(std::int64_t format = last_version_with_log);
   // Leaves a store that was loaded as one file, unless its commit logs are very large.
   Status close();
@@ -68,6 +72,7 @@ class DiskStore {
     if (options_.on_migration) options_.on_migration(step, cells);
   }
 
+  const SqliteOptions& options() const { return options_; }
   const std::string& path() const { return path_; }
   std::int64_t format() const { return format_; }
   std::int64_t commits() const { return last_.commits; }  // as of the last load() or write
@@ -86,7 +91,14 @@ class DiskStore {
   Status configure();
   Status recognize();
   Status create();
+  Status ensure_loaded();
+  Result<FoundCommits> begin_loading();
+  Status end_loading(const FoundCommits& found);
   Result<FoundCommits> read(ScanVisitor& visitor, Scan what);
+  Result<std::shared_ptr<CellReader>> open_reader(const FoundCommits& found) const;
+  // Whether the reader knows which spaces exist, instead of `spaces_`.
+  bool looks_up_names() const { return reader_ && format_ == catalog_format_version; }
+  std::int64_t wanted_format() const;
   bool may_be_inconsistent_copy() const;
   Status append(const PersistBatch& batch);
   Status judge(const FoundCommits& found);
@@ -96,6 +108,7 @@ class DiskStore {
   Status go_on(const FoundCommits& found);
   Status end_write_ahead_log();
   void migrate();
+  Status convert_for_catalog();
   Status downgrade_to_format_2();
   Error explain_damage(Error damage) const;
   Status acknowledge(bool sync, bool closed = false);
@@ -115,10 +128,11 @@ class DiskStore {
     std::function<void()> on_cell = {};  // that is written to a new file
 
     bool is_in_place(std::int64_t format, std::uint64_t bytes) const {
-      return format == layout.format && has_blocks(format) && bytes > replaced_bytes_max;
+      return format >= format_version && format <= layout.format && bytes > replaced_bytes_max;
     }
   };
-  SnapshotJob next_snapshot(std::int64_t format = format_version) const;
+  SnapshotJob next_snapshot(std::int64_t format) const;
+  SnapshotJob next_snapshot() const { return next_snapshot(wanted_format()); }
   // Uses nothing of the store but its files, so it can run on another thread. Returns the bytes
   // that it has updated in place.
   static Result<std::uint64_t> write_snapshot(const std::string& directory, sqlite3_vfs* vfs,
@@ -151,8 +165,10 @@ class DiskStore {
   std::uint64_t boot_ = 0;
   std::uint64_t place_ = 0;  // of the file that says what was acknowledged
   std::string doubt_;
-  std::set<std::string, std::less<>> spaces_;
-  std::set<std::string, std::less<>> doubted_;  // that have not taken a new replica id since
+  SpaceNames spaces_;  // empty if looks_up_names()
+  // Those that have not taken a new replica id since. After load_on_demand(), the catalog stands
+  // for all but the system spaces.
+  SpaceNames doubted_;
 
   std::int64_t snapshot_commits_ = 0;  // that the present one holds
   std::size_t wait_until_bytes_ = 0;   // of commits, after a snapshot that failed

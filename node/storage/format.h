@@ -8,6 +8,7 @@
 // dropping a row costs O(1).
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -25,6 +26,8 @@ namespace rejoin::node::sqlite {
 inline constexpr std::int64_t application_id = 0x524A4E31;  // "RJN1": in the file's header
 inline constexpr std::int64_t format_version = 5;           // SQLite's user_version
 inline constexpr std::int64_t oldest_format_version = 1;    // without retired replica ids
+// A store with a catalog, which release 0.2.0 must refuse. It adds indexes to format 5.
+inline constexpr std::int64_t catalog_format_version = 6;
 // Up to this one the database took each commit itself, by a write-ahead log of SQLite's.
 inline constexpr std::int64_t last_version_with_log = 2;
 
@@ -33,6 +36,9 @@ inline constexpr std::int64_t last_version_without_blocks = 3;
 // In format 4, blocks did not record where they end, and there were no index cells.
 
 constexpr bool has_blocks(std::int64_t format) { return format > last_version_without_blocks; }
+
+inline constexpr std::array<const char*, 2> catalog_format_indexes = {
+    "CREATE INDEX spaces_by_name ON spaces(name)", "CREATE INDEX log_by_space ON log(space)"};
 
 // The statements that make an empty store, in the order and spelling in which SQLite keeps them.
 std::vector<const char*> schema_of(std::int64_t format);

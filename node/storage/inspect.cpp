@@ -5,6 +5,7 @@
 #include "rejoin/node/core.h"
 #include "storage/disk_store.h"
 #include "storage/loading.h"
+#include "storage/space_opener.h"
 
 namespace rejoin::node {
 namespace {
@@ -72,6 +73,25 @@ void describe_loaded(sqlite::DiskStore& store, std::vector<InspectedSpace> space
   }
 }
 
+Result<InspectedSpace> inspect_space(const sqlite::DiskStore& store, const std::string& name,
+                                     bool verifies) {
+  const PagedStorage paged{store.cell_reader(), std::make_shared<CellCache>()};
+  REJOIN_TRY_ASSIGN(const auto stored, store.cell_reader()->read_space(name));
+  if (!stored) return make_error(ErrorCode::corrupt, "space " + name + " is lost", store.path());
+  sqlite::PagedLoader loader;
+  CountingVisitor counter(loader);
+  REJOIN_TRY(sqlite::deliver_space(*stored, counter, store.path()));
+  REJOIN_TRY(
+      paged.store->cells_of(name)->scan("", [&](std::string_view key, std::string_view bytes) {
+        return is_index_key(key) || counter.cell(stored->row.id, key, bytes).ok();
+      }));
+  if (verifies) REJOIN_TRY(loader.verify(paged));
+  REJOIN_TRY_ASSIGN(auto spaces, loader.open(paged, sqlite::refuse_to_index, false));
+  InspectedSpace inspected = std::move(counter.take_counted(std::move(spaces)).front());
+  inspected.space.last_writes_uncertain = !store.doubt().empty();
+  return inspected;
+}
+
 }  // namespace
 
 Result<Inspection> inspect(const std::string& directory) {
@@ -94,7 +114,7 @@ Result<Inspection> inspect_paged(const std::string& directory) {
     store.reset();
     return inspect(directory);
   };
-  if (store->is_small() || store->format() != sqlite::format_version) return inspect_whole();
+  if (store->is_small() || store->format() < sqlite::format_version) return inspect_whole();
 
   sqlite::PagedLoader loader;
   CountingVisitor counter(loader);
@@ -111,6 +131,34 @@ Result<Inspection> inspect_paged(const std::string& directory) {
   if (lacks_index) return inspect_whole();
   if (!spaces) return std::move(spaces).error();
   describe_loaded(*store, counter.take_counted(*std::move(spaces)), out);
+  out.open_store = std::move(store);
+  return out;
+}
+
+Result<Inspection> inspect_each(const std::string& directory, const InspectedSpaceVisitor& visit) {
+  Inspection out;
+  REJOIN_TRY_ASSIGN(std::shared_ptr<sqlite::DiskStore> store, open_to_inspect(directory, out));
+  REJOIN_TRY_ASSIGN(const bool has_catalog, store->load_on_demand(true));
+  if (!has_catalog) {  // so a node holds all of its spaces in memory, too
+    store.reset();
+    REJOIN_TRY_ASSIGN(out, inspect_paged(directory));
+    for (InspectedSpace& space : std::exchange(out.spaces, {})) REJOIN_TRY(visit(out, space));
+    return out;
+  }
+  // Everything is verified before the first visit.
+  sqlite::SpaceOpener names(*store, nullptr);
+  std::vector<InspectedSpace> system_spaces;
+  REJOIN_TRY(sqlite::for_each_name(names, [&](const std::string& name) -> Status {
+    auto space = inspect_space(*store, name, true);
+    if (space && is_system_space(name)) system_spaces.push_back(std::move(*space));
+    return space;
+  }));
+  describe_loaded(*store, std::move(system_spaces), out);
+  REJOIN_TRY(sqlite::for_each_name(names, [&](const std::string& name) -> Status {
+    if (is_system_space(name)) return {};
+    auto space = inspect_space(*store, name, false);
+    return space ? visit(out, *space) : space.error();
+  }));
   out.open_store = std::move(store);
   return out;
 }

@@ -4,6 +4,7 @@
 
 #include "storage/disk_store.h"
 #include "storage/loading.h"
+#include "storage/space_opener.h"
 
 namespace rejoin::node {
 namespace {
@@ -15,6 +16,7 @@ constexpr std::uint64_t large_bytes = 8u << 20;
 
 struct SqliteStorage::Impl {
   std::unique_ptr<sqlite::DiskStore> store;
+  std::shared_ptr<sqlite::SpaceOpener> opener;  // of the store's current reader
 };
 
 SqliteStorage::SqliteStorage(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -33,6 +35,7 @@ std::uint64_t SqliteStorage::file_bytes(const std::string& directory) {
 }
 
 Result<std::vector<StoredSpace>> SqliteStorage::load() {
+  impl_->opener.reset();
   sqlite::LoadingVisitor visitor(impl_->store->path());
   const auto scan = [&] { return impl_->store->load(visitor); };
   const bool large = sqlite::size_of(impl_->store->path()) >= large_bytes;
@@ -46,9 +49,19 @@ Result<std::vector<StoredSpace>> SqliteStorage::load() {
 Result<std::vector<StoredSpace>> SqliteStorage::load_paged(
     const std::shared_ptr<CellCache>& cache) {
   sqlite::DiskStore& store = *impl_->store;
+  const auto make_opener = [&] {
+    impl_->opener = std::make_shared<sqlite::SpaceOpener>(store, cache);
+  };
+  const Result<bool> has_catalog = store.options().loads_on_demand ? store.load_on_demand() : false;
+  if (!has_catalog) return has_catalog.error();
+  if (*has_catalog) {
+    make_opener();
+    return impl_->opener->load_system_spaces();
+  }
   sqlite::PagedLoader loader;
   if (auto status = store.load_lazily(loader); !status.ok()) return std::move(status).error();
   if (!store.cell_reader()) return load();
+  make_opener();
   const auto on_indexed = [&](std::size_t cells) {
     store.report_migration(SqliteOptions::MigrationStep::indexing, cells);
   };
@@ -58,16 +71,15 @@ Result<std::vector<StoredSpace>> SqliteStorage::load_paged(
   if (!spaces.ok()) {
     // Without room for the index, the store is still usable if it fits into memory.
     if (spaces.error().code == ErrorCode::disk_full) return load();
-    Error error = std::move(spaces).error();
-    if (error.where != store.path()) error.message = error.where + ": " + error.message;
-    error.where = store.path();
-    return error;
+    return sqlite::in_file(std::move(spaces).error(), store.path());
   }
   for (StoredSpace& space : *spaces) space.last_writes_uncertain = store.uncertain();
   return spaces;
 }
 
-std::shared_ptr<CellStore> SqliteStorage::cell_store() const { return impl_->store->cell_reader(); }
+std::shared_ptr<CellStore> SqliteStorage::cell_store() const {
+  return impl_->store->cell_reader() ? impl_->opener : nullptr;
+}
 
 Status SqliteStorage::write(const PersistBatch& batch) { return impl_->store->write(batch); }
 

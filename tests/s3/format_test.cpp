@@ -179,7 +179,7 @@ TEST_F(S3Format, a_manifest_is_valid_or_refused) {
   const std::string text = manifest.encode();
   EXPECT_EQ(Manifest::decode(text)->encode(), text);
   std::string newer = text;
-  newer.replace(newer.find("\"format\":1"), 10, "\"format\":2");
+  newer.replace(newer.find("\"format\":1"), 10, "\"format\":3");
   EXPECT_EQ(Manifest::decode(newer).error().code, ErrorCode::unsupported_version);
   for (int round = 0; round < 2000; ++round) {
     const auto decoded = Manifest::decode(mutated(text));

@@ -154,8 +154,8 @@ int run_backup(const BackupOptions& options) {
   if (auto finished = file->finish(); !finished) return fail(finished.error());
 
   std::ostream& out = options.file == "-" ? std::cerr : std::cout;
-  out << "backed up " << about.node << ": " << made->spaces.size()
-      << (made->spaces.size() == 1 ? " space, " : " spaces, ") << size_text(made->bytes)
+  out << "backed up " << about.node << ": " << made->space_count()
+      << (made->space_count() == 1 ? " space, " : " spaces, ") << size_text(made->bytes)
       << ", compressed to " << size_text(file->bytes());
   std::string left_out;
   for (const std::string& space : texts_of(*held, "ephemeral")) left_out += " " + space;

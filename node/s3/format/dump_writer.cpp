@@ -99,8 +99,8 @@ class StoreDumper final : public sqlite::ScanVisitor {
   StoreDumper(RowSink& rows, Backup& about) : rows_(rows), about_(about) {}
 
   Status space(const sqlite::SpaceRow& row) override {
-    if (row.name == local_space) about_.can_rebase = true;
-    if (!is_system_space(row.name) && !is_staging_name(row.name)) about_.spaces.push_back(row.name);
+    backup::describe_space(row.name, about_);
+    has_catalog_ |= row.name == catalog_space;
     Writer out = begin(RowKind::space, row.id);
     out.bytes(row.name);
     out.replica(row.replica);
@@ -123,6 +123,7 @@ class StoreDumper final : public sqlite::ScanVisitor {
     out.raw(bytes);
     return rows_.end();
   }
+  bool has_catalog() const { return has_catalog_; }
 
  private:
   Writer begin(RowKind kind, std::int64_t space) {
@@ -134,6 +135,7 @@ class StoreDumper final : public sqlite::ScanVisitor {
 
   RowSink& rows_;
   Backup& about_;
+  bool has_catalog_ = false;
   std::map<std::int64_t, std::int64_t> records_;
 };
 
@@ -295,7 +297,9 @@ Result<DumpSummary> write_dump(const std::string& directory, const std::vector<S
   rows.begin(RowKind::end);
   if (status) status = rows.end();
   if (!status) return std::move(status).error();
-  return rows.summary(*position);
+  DumpSummary summary = rows.summary(*position);
+  summary.has_catalog = store.has_catalog();
+  return summary;
 }
 
 }  // namespace rejoin::node::s3

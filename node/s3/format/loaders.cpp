@@ -1,5 +1,6 @@
 #include "s3/format/loaders.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/may_exist.h"
@@ -52,10 +53,11 @@ Status DumpLoader::store_row(RowKind kind, std::string_view fields) {
     row.last_time.value = in.varint();
     row.state_hash = sqlite::decode_hash(in.bytes(in.remaining()));
     row.header = in.raw(in.remaining());
-    const bool is_valid = in.ok() && space > 0 && spaces_.insert(space).second;
-    return is_valid ? store_.space(row) : invalid_row();
+    if (!in.ok() || space <= (spaces_.empty() ? 0 : spaces_.back())) return invalid_row();
+    spaces_.push_back(space);
+    return store_.space(row);
   }
-  if (!spaces_.contains(space)) return invalid_row();
+  if (!std::ranges::binary_search(spaces_, space)) return invalid_row();
   if (kind == RowKind::cell) {
     const std::string_view key = in.bytes(in.remaining());
     if (!in.ok() || space < std::exchange(cell_space_, space)) return invalid_row();

@@ -3,9 +3,9 @@
 
 #include <cstdint>
 #include <memory>
-#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "backup/restore.h"
 #include "s3/format/dump.h"
@@ -37,7 +37,7 @@ class DumpLoader final : public DumpVisitor {
   std::string folder_;
   const backup::Receiver& files_;
   RowKind last_kind_ = RowKind::space;
-  std::set<std::int64_t> spaces_;
+  std::vector<std::int64_t> spaces_;  // ascending
   std::int64_t cell_space_ = 0;
   std::unique_ptr<sqlite::Connection> history_;
   sqlite::Statement insert_;

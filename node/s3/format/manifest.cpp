@@ -14,6 +14,8 @@ namespace rejoin::node::s3 {
 namespace {
 
 constexpr int manifest_format = 1;
+// Release 0.2.0 must not restore a catalog, which it would not keep up to date.
+constexpr int manifest_format_with_catalog = 2;
 constexpr std::size_t id_part_bytes = 4;
 
 }  // namespace
@@ -55,12 +57,20 @@ std::string Manifest::encode() const {
     listed.push_back(
         {{"id", layer.id.to_string()}, {"objects", layer.objects}, {"bytes", layer.bytes}});
   }
-  const nlohmann::json fields{{"format", manifest_format},      {"node", about.node},
-                              {"cluster", about.cluster},       {"version", about.version},
-                              {"spaces", about.spaces},         {"bytes", about.bytes},
-                              {"can_rebase", about.can_rebase}, {"commits", dump.position.commits},
-                              {"link", dump.position.link},     {"dump_bytes", dump.bytes},
-                              {"dump_hash", dump.hash},         {"layers", std::move(listed)}};
+  const int format = dump.has_catalog ? manifest_format_with_catalog : manifest_format;
+  nlohmann::json fields{{"format", format},
+                        {"node", about.node},
+                        {"cluster", about.cluster},
+                        {"version", about.version},
+                        {"spaces", about.spaces},
+                        {"bytes", about.bytes},
+                        {"can_rebase", about.can_rebase},
+                        {"commits", dump.position.commits},
+                        {"link", dump.position.link},
+                        {"dump_bytes", dump.bytes},
+                        {"dump_hash", dump.hash},
+                        {"layers", std::move(listed)}};
+  if (about.unlisted_spaces > 0) fields["unlisted_spaces"] = about.unlisted_spaces;
   return fields.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
@@ -68,10 +78,12 @@ Result<Manifest> Manifest::decode(const std::string& text) {
   const Error invalid = make_error(ErrorCode::corrupt, "the manifest is invalid");
   try {
     const auto fields = nlohmann::json::parse(text);
-    if (const int format = fields.at("format"); format != manifest_format) {
+    const int format = fields.at("format");
+    if (format != manifest_format && format != manifest_format_with_catalog) {
       return make_error(ErrorCode::unsupported_version,
                         "the backup has format " + std::to_string(format) +
-                            ", but this release reads format " + std::to_string(manifest_format));
+                            ", but this release reads formats up to " +
+                            std::to_string(manifest_format_with_catalog));
     }
     Manifest manifest;
     for (const auto& layer : fields.at("layers")) {
@@ -91,6 +103,8 @@ Result<Manifest> Manifest::decode(const std::string& text) {
                       fields.at("can_rebase")};
     manifest.dump = {
         fields.at("dump_bytes"), fields.at("dump_hash"), {fields.at("commits"), fields.at("link")}};
+    manifest.about.unlisted_spaces = fields.value("unlisted_spaces", std::uint64_t{0});
+    manifest.dump.has_catalog = format == manifest_format_with_catalog;
     return manifest;
   } catch (const nlohmann::json::exception&) {
     return invalid;

@@ -5,11 +5,14 @@
 
 #include "base/packing.h"
 #include "rejoin/crdt/codec.h"
+#include "rejoin/node/storage.h"
 
 namespace rejoin::node::sqlite {
 namespace {
 
 constexpr std::size_t unpacked_block_bytes_max = std::size_t{1} << 31;
+// The catalog's keys are hashes, so each read and each change meets another block.
+constexpr std::size_t catalog_block_bytes_max = 1u << 10;
 
 }  // namespace
 
@@ -45,7 +48,7 @@ Error missing_block(const Connection& connection, std::int64_t space, std::strin
 }
 
 BlockWriter::BlockWriter(Statement insert, std::size_t block_bytes)
-    : insert_(std::move(insert)), block_bytes_(block_bytes) {}
+    : insert_(std::move(insert)), block_bytes_max_(block_bytes) {}
 
 Result<BlockWriter> BlockWriter::prepare(Connection& connection, std::size_t block_bytes) {
   auto insert = connection.prepare("INSERT INTO blocks VALUES(?, ?, ?, ?)");
@@ -55,6 +58,8 @@ Result<BlockWriter> BlockWriter::prepare(Connection& connection, std::size_t blo
 
 void BlockWriter::begin_run(SpaceRow& space, std::string first) {
   space_ = &space;
+  block_bytes_ = block_bytes_max_;
+  if (space.name == catalog_space) block_bytes_ = std::min(block_bytes_, catalog_block_bytes_max);
   open_ = {std::move(first), {}};
   is_open_large_ = false;
 }

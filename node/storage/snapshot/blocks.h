@@ -57,7 +57,8 @@ class BlockWriter {
   Status insert(Block& block, std::string_view end);
 
   Statement insert_;
-  std::size_t block_bytes_;
+  std::size_t block_bytes_max_;
+  std::size_t block_bytes_ = 0;  // in the current run
   SpaceRow* space_ = nullptr;
   Block full_;  // held back, so that a short end of the run can join it
   Block open_;

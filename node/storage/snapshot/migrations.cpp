@@ -1,4 +1,5 @@
 // How a store goes from one format to another, in its place.
+#include <algorithm>
 #include <utility>
 
 #include "storage/disk_store.h"
@@ -31,13 +32,28 @@ void DiskStore::migrate() {
   note(write_snapshot_now(job));
 }
 
-Status DiskStore::downgrade(std::int64_t format) {
-  if (!loaded_) {
-    if (auto status = load(); !status.ok()) return status;
-  }
-  if (auto status = write_snapshot_now(next_snapshot(last_version_without_blocks)); !status.ok()) {
+// Release 0.2.0 must refuse the store before the first commit of a catalog is durable.
+Status DiskStore::convert_for_catalog() {
+  release();
+  if (auto status = write_snapshot_now(next_snapshot(catalog_format_version)); !status) {
     return status;
   }
+  if (looks_up_names()) spaces_.clear();
+  return {};
+}
+
+Status DiskStore::downgrade(std::int64_t format) {
+  if (auto status = ensure_loaded(); !status.ok()) return status;
+  if (format == format_version && wanted_format() == format_version) return close();
+  if (format == format_version) {  // older formats omit the catalog like a staged copy
+    PersistBatch batch;
+    batch.dropped.emplace_back(catalog_space);
+    if (auto status = write(batch); !status.ok()) return status;
+  }
+  end_snapshot(true);
+  if (reader_) std::exchange(reader_, nullptr)->close();
+  const SnapshotJob job = next_snapshot(std::max(format, last_version_without_blocks));
+  if (auto status = write_snapshot_now(job); !status.ok()) return status;
   if (auto status = log_->clear(); !status.ok()) return status;
   loaded_ = false;
   log_.reset();

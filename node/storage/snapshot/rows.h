@@ -22,7 +22,8 @@ class RowWriter {
   RootRow& root() { return root_; }
 
  private:
-  Statement put_log_, put_space_, put_root_;
+  Connection* connection_ = nullptr;
+  Statement put_log_, update_space_, put_space_, put_root_;
   RootRow root_;
   std::size_t row_bytes_max_ = 0;
   std::int64_t last_lsn_ = 0;

@@ -1,7 +1,6 @@
 #include "storage/snapshot/scan.h"
 
 #include <charconv>
-#include <cstring>
 #include <map>
 #include <optional>
 #include <string>
@@ -10,6 +9,7 @@
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/limits.h"
 #include "storage/snapshot/blocks.h"
+#include "storage/snapshot/row_reader.h"
 
 namespace rejoin::node::sqlite {
 namespace {
@@ -46,16 +46,48 @@ bool is_read_error(Connection& connection, std::string_view verdict) {
   return !has_damaged_pointer_map_entry(connection, page);
 }
 
+// Compares the cells of a scan with the sums in the rows of their spaces, one space at a time.
+class CellSums {
+ public:
+  explicit CellSums(RowReader& rows) : rows_(rows) {}
+
+  // Ends the spaces before this one. Returns whether it exists.
+  Result<bool> move_to(std::int64_t space) {
+    while (!is_done_ && row_.id < space) {
+      if (std::exchange(sum_, {}) != row_.cells && !mismatch_) mismatch_ = row_.name;
+      auto next = rows_.space_from(row_.id + 1);
+      if (!next) return std::move(next).error();
+      is_done_ = !next->has_value();
+      row_ = std::move(*next).value_or(SpaceRow());
+    }
+    return row_.id == space && space != 0;
+  }
+  void add(std::int64_t checksum) { sum_.add(checksum); }
+
+  Status finish(const Connection& connection) {
+    if (auto moved = move_to(INT64_MAX); !moved || !mismatch_) return moved;
+    return connection.corrupt("the cells of space " + *mismatch_ + " do not match its checkpoint");
+  }
+
+ private:
+  RowReader& rows_;
+  SpaceRow row_;
+  RowSum sum_;
+  bool is_done_ = false;
+  std::optional<std::string> mismatch_;  // reported last, because a damaged row explains it
+};
+
 class Scanner {
  public:
-  Scanner(Connection& connection, ScanVisitor& visitor)
-      : connection_(connection), visitor_(visitor) {}
+  Scanner(Connection& connection, RowReader& rows, ScanVisitor& visitor)
+      : connection_(connection), rows_(rows), visitor_(visitor) {}
 
   Result<RootRow> run(Scan what) {
-    for (auto step :
-         {&Scanner::structure, &Scanner::root, &Scanner::spaces, &Scanner::cells, &Scanner::log}) {
-      const bool reads_cells = step == &Scanner::structure || step == &Scanner::cells;
-      if (reads_cells && what == Scan::without_cells) continue;
+    for (auto step : {&Scanner::structure, &Scanner::root, &Scanner::spaces, &Scanner::indexes,
+                      &Scanner::cells, &Scanner::log}) {
+      const bool is_thorough =
+          step == &Scanner::structure || step == &Scanner::indexes || step == &Scanner::cells;
+      if (is_thorough && what == Scan::without_cells) continue;
       if (auto status = (this->*step)(); !status.ok()) return std::move(status).error();
     }
     if (auto status = visitor_.end(); !status.ok()) return std::move(status).error();
@@ -85,14 +117,10 @@ class Scanner {
   }
 
   Status spaces() {
-    const auto rows = read_spaces(connection_, root_);
-    if (!rows.ok()) return rows.error();
-    for (const SpaceRow& row : *rows) {
-      spaces_.emplace(row.id, Space{row.name, row.cells});
-      if (auto status = visitor_.space(row); !status.ok()) return status;
-    }
-    return {};
+    return rows_.for_each_space(root_, [&](const SpaceRow& row) { return visitor_.space(row); });
   }
+
+  Status indexes() { return rows_.verify_indexes(root_); }
 
   Status cells() {
     const auto format = connection_.query_integer("PRAGMA user_version");
@@ -102,14 +130,13 @@ class Scanner {
                                       : "SELECT space, key, checksum, bytes FROM cells";
     auto select = connection_.prepare(sql.c_str());
     if (!select.ok()) return std::move(select).error();
-    std::map<std::int64_t, RowSum> sums;
+    CellSums sums(rows_);
+    bool is_known = false;
     std::int64_t rows = 0;
     std::int64_t space = 0;
     std::optional<std::string> last_key;
     const CellSink deliver = [&](std::string_view key, std::string_view bytes) -> Status {
-      if (!spaces_.contains(space)) {
-        return connection_.corrupt("it contains cells of an unknown space");
-      }
+      if (!is_known) return connection_.corrupt("it contains cells of an unknown space");
       if (last_key && key <= *last_key) {
         return connection_.corrupt(describe_cell(space, key) + " is out of order");
       }
@@ -121,12 +148,15 @@ class Scanner {
       if (!row.ok()) return std::move(row).error();
       if (!*row) break;
       if (std::exchange(space, select->integer(0)) != select->integer(0)) last_key.reset();
-      sums[space].add(select->integer(2));
+      const Result<bool> exists = sums.move_to(space);
+      if (!exists) return exists.error();
+      is_known = *exists;
+      if (is_known) sums.add(select->integer(2));
       auto status = in_blocks ? Status(read_block(connection_, *select, deliver))
                               : read_cell(*select, deliver);
       if (!status.ok()) return status;
     }
-    if (auto status = check_sums(sums); !status.ok() || !in_blocks) return status;
+    if (auto status = sums.finish(connection_); !status.ok() || !in_blocks) return status;
     // The scan followed the index, and quick_check does not compare an index with its table.
     const auto in_table =
         connection_.query_integer("SELECT count(checksum) FROM blocks NOT INDEXED");
@@ -140,16 +170,6 @@ class Scanner {
       return connection_.corrupt(describe_cell(space, select.bytes(1)) + " fails its checksum");
     }
     return sink(select.bytes(1), select.bytes(3));
-  }
-
-  Status check_sums(std::map<std::int64_t, RowSum>& sums) const {
-    for (const auto& [id, space] : spaces_) {
-      if (sums[id] != space.cells) {
-        return connection_.corrupt("the cells of space " + space.name +
-                                   " do not match its checkpoint");
-      }
-    }
-    return {};
   }
 
   Status log() {
@@ -172,9 +192,9 @@ class Scanner {
         return connection_.corrupt(which + "fails its checksum");
       }
       sum.add(checksum);
-      if (!spaces_.contains(space)) {
-        return connection_.corrupt(which + "is out of place");
-      }
+      const auto owner = rows_.space_from(space);
+      if (!owner) return owner.error();
+      if (!*owner || (*owner)->id != space) return connection_.corrupt(which + "is out of place");
       if (auto status = row_of_log(which, space, more, records, unfinished); !status.ok()) {
         return status;
       }
@@ -205,13 +225,9 @@ class Scanner {
   }
 
   Connection& connection_;
+  RowReader& rows_;
   ScanVisitor& visitor_;
-  struct Space {
-    std::string name;
-    RowSum cells;
-  };
   RootRow root_;
-  std::map<std::int64_t, Space> spaces_;  // by id
 };
 
 }  // namespace
@@ -238,55 +254,14 @@ Result<RootRow> read_root(Connection& connection) {
   return root;
 }
 
-Result<std::vector<SpaceRow>> read_spaces(Connection& connection, const RootRow& root) {
-  auto select = connection.prepare(
-      "SELECT id, name, replica, last_time, cells, cells_sum, state_hash, header, checksum "
-      "FROM spaces ORDER BY id");
-  if (!select.ok()) return std::move(select).error();
-  std::vector<SpaceRow> rows;
-  RowSum sum;
-  while (true) {
-    auto row = select->step();
-    if (!row.ok()) return std::move(row).error();
-    if (!*row) break;
-    SpaceRow out;
-    out.id = select->integer(0);
-    const std::string which = "row " + std::to_string(out.id) + " of its spaces table ";
-    const std::string_view replica = select->bytes(2);
-    out.state_hash = decode_hash(select->bytes(6));
-    if (!select->is_text(1) || replica.size() != out.replica.bytes.size() ||
-        !select->is_integer(3) || !select->is_integer(4) || !select->is_integer(5) ||
-        select->is_null(6) == out.state_hash.has_value() || !select->is_blob(7)) {
-      return connection.corrupt(which + "was modified");
-    }
-    out.name = select->bytes(1);
-    std::memcpy(out.replica.bytes.data(), replica.data(), replica.size());
-    out.last_time.value = static_cast<std::uint64_t>(select->integer(3));
-    out.cells.rows = select->integer(4);
-    out.cells.sum = static_cast<std::uint64_t>(select->integer(5));
-    out.header = select->bytes(7);
-    const std::int64_t checksum = select->integer(8);
-    if (checksum != out.checksum()) {
-      return connection.corrupt(which + "fails its checksum");
-    }
-    sum.add(checksum);
-    if (!rows.empty() && rows.back().id >= out.id) {
-      return connection.corrupt(which + "is out of order");
-    }
-    rows.push_back(std::move(out));
-  }
-  if (sum != root.spaces) {
-    return connection.corrupt("its spaces do not match its root row");
-  }
-  return rows;
-}
-
 Result<RootRow> scan(Connection& connection, ScanVisitor& visitor, Scan what) {
-  return Scanner(connection, visitor).run(what);
+  auto rows = RowReader::prepare(connection);
+  if (!rows) return std::move(rows).error();
+  return Scanner(connection, *rows, visitor).run(what);
 }
 
 Status UnpagedVisitor::space(const SpaceRow& row) {
-  if (!is_staging_name(row.name)) return to_.space(row);
+  if (!is_hidden_name(row.name)) return to_.space(row);
   hidden_.insert(row.id);
   return {};
 }

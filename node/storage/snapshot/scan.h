@@ -23,7 +23,7 @@ class ScanVisitor {
   virtual Status end() { return {}; }  // that was all of it
 };
 
-// Hides index cells and incomplete copies from a visitor that knows neither.
+// Hides index cells, incomplete copies and the catalog from a visitor that does not know them.
 class UnpagedVisitor : public ScanVisitor {
  public:
   explicit UnpagedVisitor(ScanVisitor& to) : to_(to) {}
@@ -40,8 +40,6 @@ class UnpagedVisitor : public ScanVisitor {
 };
 
 Result<RootRow> read_root(Connection& connection);
-// By id, verified against the root row.
-Result<std::vector<SpaceRow>> read_spaces(Connection& connection, const RootRow& root);
 // `corrupt` names the row at which the store is damaged.
 enum class Scan : std::uint8_t { everything, without_cells };
 Result<RootRow> scan(Connection& connection, ScanVisitor& visitor, Scan what = Scan::everything);

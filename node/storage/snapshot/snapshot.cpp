@@ -24,6 +24,7 @@ SnapshotWriter::~SnapshotWriter() {
 
 void SnapshotWriter::close() {
   rows_ = RowWriter();
+  written_.reset();
   blocks_.reset();
   put_cell_ = Statement();
   connection_.reset();
@@ -57,6 +58,9 @@ Status SnapshotWriter::prepare(Position position, const Layout& layout) {
   auto rows = RowWriter::prepare(*connection_, root, layout.log_row_bytes_max);
   if (!rows) return std::move(rows).error();
   rows_ = *std::move(rows);
+  auto written = RowReader::prepare(*connection_);
+  if (!written) return std::move(written).error();
+  written_ = *std::move(written);
   if (!has_blocks(layout.format)) {
     return connection_->prepare_all({{&put_cell_, "INSERT INTO cells VALUES(?, ?, ?, ?)"}});
   }
@@ -66,32 +70,39 @@ Status SnapshotWriter::prepare(Position position, const Layout& layout) {
   return {};
 }
 
+// The sum of its cells is not known yet. The placeholder is as wide, so that the page has room.
 Status SnapshotWriter::space(const SpaceRow& row) {
-  SpaceRow& kept = spaces_[row.id] = row;
-  kept.cells = {};
-  return {};
+  SpaceRow incomplete = row;
+  incomplete.cells = {INT16_MAX, INT64_MAX};
+  return rows_.put_space(incomplete);
 }
 
-// Ends the run of the current space, and gives each space up to `space` a run of its own.
-Status SnapshotWriter::move_to(std::int64_t space, BlockWriter& blocks) {
-  while (current_ < space) {
-    if (auto status = current_ == 0 ? Status() : blocks.end_run({}); !status) return status;
-    const auto next = spaces_.upper_bound(current_);
-    current_ = next == spaces_.end() ? space : next->first;
-    if (next != spaces_.end()) blocks.begin_run(next->second, {});
+// Completes the rows of the spaces before `space`. Each space has at least one block.
+Status SnapshotWriter::move_to(std::int64_t space) {
+  while (current_.id < space) {
+    if (current_.id != 0) {
+      if (auto status = blocks_ ? blocks_->end_run({}) : Status(); !status) return status;
+      if (auto status = rows_.put_space(current_); !status) return status;
+    }
+    auto next = written_->space_from(current_.id + 1);
+    if (!next) return std::move(next).error();
+    std::optional<SpaceRow>& row = *next;
+    if (!row) break;
+    current_ = *std::move(row);
+    rows_.root().spaces.remove(current_.checksum());
+    current_.cells = {};
+    if (blocks_) blocks_->begin_run(current_, {});
   }
   return {};
 }
 
 Status SnapshotWriter::cell(std::int64_t space, std::string_view key, std::string_view bytes) {
   if (on_cell) on_cell();
-  if (blocks_) {
-    if (auto status = move_to(space, *blocks_); !status) return status;
-    return blocks_->add(key, bytes);
-  }
+  if (auto status = move_to(space); !status) return status;
+  if (blocks_) return blocks_->add(key, bytes);
   bytes = cell_for_earlier_release(key, bytes);
   const std::int64_t checksum = cell_checksum(space, key, bytes);
-  spaces_.at(space).cells.add(checksum);
+  current_.cells.add(checksum);
   return put_cell_.bind(1, space).bind_blob(2, key).bind(3, checksum).bind_blob(4, bytes).run();
 }
 
@@ -101,12 +112,9 @@ Status SnapshotWriter::record(std::int64_t space, RecordKind kind, std::string_v
 }
 
 Status SnapshotWriter::end() {
-  if (auto status = blocks_ ? move_to(INT64_MAX, *blocks_) : Status(); !status) return status;
+  if (auto status = move_to(INT64_MAX); !status) return status;
   for (const auto& [space, records] : records_) {
     if (auto status = rows_.append_log(space, records); !status) return status;
-  }
-  for (const auto& [id, row] : spaces_) {
-    if (auto status = rows_.put_space(row); !status) return status;
   }
   if (auto status = rows_.put_root(); !status) return status;
   return connection_->execute("COMMIT");

@@ -10,6 +10,7 @@
 
 #include "storage/commits.h"
 #include "storage/snapshot/blocks.h"
+#include "storage/snapshot/row_reader.h"
 #include "storage/snapshot/rows.h"
 #include "storage/snapshot/scan.h"
 
@@ -40,7 +41,7 @@ class SnapshotWriter : public ScanVisitor {
   SnapshotWriter(sqlite3_vfs* vfs, std::string path) : vfs_(vfs), path_(std::move(path)) {}
   Status create(std::int64_t format);
   Status prepare(Position position, const Layout& layout);
-  Status move_to(std::int64_t space, BlockWriter& blocks);
+  Status move_to(std::int64_t space);
   void close();
   std::string written_path() const { return path_ + ".new"; }
 
@@ -50,8 +51,8 @@ class SnapshotWriter : public ScanVisitor {
   RowWriter rows_;
   std::optional<BlockWriter> blocks_;
   Statement put_cell_;  // instead of blocks, for a downgrade
-  std::map<std::int64_t, SpaceRow> spaces_;
-  std::int64_t current_ = 0;  // the space whose blocks are being written
+  std::optional<RowReader> written_;
+  SpaceRow current_;  // the space whose cells are being written; id 0 before the first
   std::map<std::int64_t, std::string> records_;
 };
 

@@ -19,6 +19,9 @@ constexpr std::uint64_t commits_bytes_max = 256u << 20;
 // On a node with little memory, they may take so many times the size of a full log instead.
 constexpr std::uint64_t held_logs_max = 4;
 constexpr std::size_t deleted_index_bytes_min = 256u << 10;  // that justify a snapshot
+// With a catalog, commits to so many spaces justify a snapshot. This bounds the memory of their
+// index, and the lookups at the next start.
+constexpr std::size_t changed_spaces_max = 16u << 10;
 // Larger blocks compress better, but each changed cell rewrites its whole block.
 constexpr std::size_t block_bytes_max = 16u << 10;
 constexpr std::size_t block_bytes_min = 256;
@@ -58,16 +61,7 @@ Result<std::uint64_t> DiskStore::write_snapshot(const std::string& directory, sq
   Status status = reader->with_database([&](Connection& connection, const LetReadersIn& let_in) {
     return apply_commits(directory, vfs, job, connection, let_in, updated_bytes);
   });
-  if (status && job.reader) {
-    std::vector<SpaceRow> rows;
-    status = reader->with_database([&](Connection& connection, const LetReadersIn&) -> Status {
-      const auto root = read_root(connection);
-      auto read = root ? read_spaces(connection, *root) : root.error();
-      if (read) rows = std::move(*read);
-      return read;
-    });
-    if (status) reader->end_snapshot(job.until.commits, rows);
-  }
+  if (status && job.reader) status = reader->end_snapshot(job.until.commits);
   if (!status) return std::move(status).error();
   return updated_bytes;
 }
@@ -112,9 +106,7 @@ Status DiskStore::apply_commits(const std::string& directory, sqlite3_vfs* vfs,
 }
 
 Result<std::vector<StoreFile>> DiskStore::hold() {
-  if (!loaded_) {
-    if (auto status = load(); !status.ok()) return std::move(status).error();
-  }
+  if (auto status = ensure_loaded(); !status.ok()) return std::move(status).error();
   end_snapshot(false);
   if (snapshot_.valid()) {
     return make_error(ErrorCode::busy, "the database is being rewritten; try again", path_);
@@ -140,11 +132,13 @@ Result<std::vector<StoreFile>> DiskStore::hold() {
 bool DiskStore::is_snapshot_overdue() const {
   const std::size_t bytes_max = std::max(options_.vacuum_bytes_min, options_.vacuum_bytes_max);
   return snapshot_.valid() && log_->file_begins_at() > snapshot_commits_ &&
-         (log_->bytes() > bytes_max * 3 / 2 || (reader_ && reader_->index_bytes() > bytes_max));
+         (log_->bytes() > bytes_max * 3 / 2 || (reader_ && reader_->index_bytes() > bytes_max) ||
+          (looks_up_names() && reader_->changed_spaces() > 2 * changed_spaces_max));
 }
 
 bool DiskStore::is_index_large() const {
   if (!reader_ || wait_until_bytes_ != 0) return false;
+  if (looks_up_names() && reader_->changed_spaces() > changed_spaces_max) return true;
   // Small cells take several times more memory in an index than in a commit.
   if (reader_->index_bytes() > options_.vacuum_bytes_max / 2) return true;
   // Short-lived keys fill the index of a small store with deleted cells, which scans must skip.
@@ -198,7 +192,7 @@ void DiskStore::end_snapshot(bool wait) {
   if (!outcome.ok()) note(outcome.error());
   if (outcome.ok()) {
     snapshot_commits_ = snapshot_until_.commits;
-    format_ = format_version;
+    format_ = wanted_format();
     updated_bytes_ = *outcome;
   } else if (outcome.error().code == ErrorCode::corrupt) {
     damage_ = outcome.error();
@@ -228,9 +222,7 @@ Status DiskStore::check_room(const SnapshotJob& job) const {
 
 Status DiskStore::scrub() {
   release();
-  if (!loaded_) {
-    if (auto status = load(); !status.ok()) return status;
-  }
+  if (auto status = ensure_loaded(); !status.ok()) return status;
   SnapshotJob job = next_snapshot();
   // An update in place leaves old bytes in the gaps of pages.
   job.replaced_bytes_max = std::numeric_limits<std::uint64_t>::max();

@@ -2,12 +2,13 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <map>
+#include <iterator>
 #include <set>
 #include <utility>
 #include <vector>
 
 #include "storage/snapshot/block_merger.h"
+#include "storage/snapshot/row_reader.h"
 #include "storage/snapshot/rows.h"
 #include "storage/snapshot/scan.h"
 
@@ -50,21 +51,47 @@ Status delete_logs(Connection& connection, const std::set<std::int64_t>& spaces,
   return status;
 }
 
+// Converts format 5 to format 6.
+Status add_indexes(Connection& connection) {
+  const auto format = connection.query_integer("PRAGMA user_version");
+  if (!format || *format == catalog_format_version) return format;
+  std::string sql = "PRAGMA user_version=" + std::to_string(catalog_format_version);
+  for (const char* index : catalog_format_indexes) sql += std::string(";") + index;
+  return connection.execute(sql.c_str());
+}
+
+// The rows that `changes` drop, replace or add, by id. It removes the old ones from `root`.
+Result<std::vector<ChangedRows::Row>> changed_rows(Connection& connection, const Changes& changes,
+                                                   RootRow& root, const BlockMerger::Pause& pause) {
+  auto reader = RowReader::prepare(connection);
+  if (!reader) return std::move(reader).error();
+  auto stored = reader->spaces_named(changes.affected_names(), root, pause);
+  if (!stored) return std::move(stored).error();
+  const auto last_id = connection.query_integer("SELECT max(id) FROM spaces");
+  if (!last_id) return last_id.error();
+  ChangedRows changed(changes);
+  std::vector<ChangedRows::Row> rows;
+  for (SpaceRow& row : *stored) {
+    root.spaces.remove(row.checksum());
+    rows.push_back(changed.apply_to(std::move(row)));
+  }
+  auto added = changed.added(*last_id, connection.path());
+  if (!added) return added;
+  std::ranges::move(*added, std::back_inserter(rows));
+  return rows;
+}
+
 Status write_changes(Connection& connection, const Changes& changes, Position until,
                      const Layout& layout, const BlockMerger::Pause& pause) {
   auto root = read_root(connection);
   if (!root) return std::move(root).error();
   root->commits = until.commits;
   root->link = until.link;
-  const auto stored = read_spaces(connection, *root);
-  if (!stored) return stored.error();
-  auto spaces = changes.apply(*stored, connection.path());
+  auto spaces = changed_rows(connection, changes, *root, pause);
   if (!spaces) return std::move(spaces).error();
 
   std::set<std::int64_t> without_log;
-  for (std::size_t i = 0; i < stored->size(); ++i) {
-    const auto& [row, changed, is_dropped] = (*spaces)[i];
-    if (is_dropped || changed != nullptr) root->spaces.remove((*stored)[i].checksum());
+  for (const auto& [row, changed, is_dropped] : *spaces) {
     if (is_dropped || (changed != nullptr && changed->has_checkpoint)) without_log.insert(row.id);
   }
   if (auto status = delete_logs(connection, without_log, *root); !status) return status;
@@ -85,6 +112,7 @@ Status write_changes(Connection& connection, const Changes& changes, Position un
       if (status) status = rows->put_space(row);
     }
     if (!status) return status;
+    pause();
   }
   return rows->put_root();
 }
@@ -126,6 +154,14 @@ Result<std::uint64_t> update_snapshot(sqlite3_vfs* vfs, Connection& connection,
                                       const LetReadersIn& let_readers_in) {
   const auto page_bytes = connection.query_integer("PRAGMA page_size");
   if (!page_bytes) return page_bytes.error();
+  // If a reader meets an I/O error, SQLite rolls the transaction back. The rest of the update must
+  // then not be written without one.
+  bool is_rolled_back = false;
+  const auto pause_for = [&](const std::function<void()>& work) {
+    let_readers_in(work);
+    if (connection.in_transaction() || std::exchange(is_rolled_back, true)) return;
+    (void)connection.execute("PRAGMA query_only=ON");
+  };
   Status status;
   let_readers_in([&] { status = create_journal(vfs, connection.path()); });
   // Zeroing freed pages would double the writes. Erasure writes a new file instead.
@@ -134,14 +170,19 @@ Result<std::uint64_t> update_snapshot(sqlite3_vfs* vfs, Connection& connection,
         "PRAGMA synchronous=FULL;PRAGMA secure_delete=OFF;PRAGMA temp_store=MEMORY;BEGIN "
         "IMMEDIATE");
   }
+  if (status && layout.format == catalog_format_version) status = add_indexes(connection);
   if (status) {
-    status = write_changes(connection, changes, until, layout, [&] { let_readers_in([] {}); });
+    status = write_changes(connection, changes, until, layout, [&] { pause_for([] {}); });
   }
   // Readers wait for COMMIT. Most of its writes are therefore synced before.
   if (status && has_real_files(vfs)) {
     const int code = sqlite3_db_cacheflush(connection.handle());
     if (code != SQLITE_OK) return connection.error(code);
-    let_readers_in([&] { status = connection.sync(); });
+    pause_for([&] { status = connection.sync(); });
+  }
+  if (is_rolled_back) {
+    return make_error(ErrorCode::io, "a failed read interrupted an update; check the disk",
+                      connection.path());
   }
   if (status) status = connection.execute("COMMIT");
   // Removing the journal is the commit point.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "disks/sqlite_disk.h"
+#include "rejoin/node/core.h"
 
 namespace rejoin::simulation {
 
@@ -15,12 +16,46 @@ std::unique_ptr<Disk> make_disk(DiskStore store, const DiskOptions& options, Dis
 
 class ModelDisk::Cells : public node::CellStore {
  public:
-  explicit Cells(ModelDisk& disk) : disk_(disk) {}
+  Cells(ModelDisk& disk, std::shared_ptr<CellCache> cache)
+      : disk_(disk), cache_(std::move(cache)) {}
 
   std::shared_ptr<CellSource> cells_of(const std::string& space) override {
     auto& source = sources_[space];
     if (!source) source = std::make_shared<Source>(disk_, space);
     return source;
+  }
+
+  bool loads_on_demand() const override { return true; }
+
+  Result<std::optional<node::StoredSpace>> load_space(const std::string& name) override {
+    REJOIN_TRY(disk_.count_read());
+    const auto kept = disk_.spaces_.find(name);
+    if (kept == disk_.spaces_.end() || node::is_hidden_name(name)) {
+      return std::optional<node::StoredSpace>();
+    }
+    const auto refuse_to_index = [](const node::PersistBatch&) -> Status {
+      return make_error(ErrorCode::corrupt, "they have no index");
+    };
+    // The log must be replayed, however much it loads.
+    const std::size_t load_bytes_max = std::exchange(cache_->load_bytes_max, SIZE_MAX);
+    const std::size_t loaded_bytes = cache_->loaded_bytes;
+    auto space = disk_.open_space(name, kept->second, cache_, refuse_to_index);
+    cache_->load_bytes_max = load_bytes_max;
+    cache_->loaded_bytes = loaded_bytes;
+    if (!space) return std::move(space).error();
+    space->last_writes_uncertain = disk_.uncertain_;
+    return std::optional(*std::move(space));
+  }
+
+  Result<std::vector<std::string>> space_names(const std::string& after,
+                                               std::size_t count) override {
+    REJOIN_TRY(disk_.count_read());
+    std::vector<std::string> names;
+    for (auto kept = disk_.spaces_.upper_bound(after);
+         kept != disk_.spaces_.end() && names.size() < count; ++kept) {
+      if (!node::is_hidden_name(kept->first)) names.push_back(kept->first);
+    }
+    return names;
   }
 
   void move(const node::MoveRecord& move) {
@@ -36,9 +71,7 @@ class ModelDisk::Cells : public node::CellStore {
     Source(ModelDisk& owner, std::string space) : disk(owner), name(std::move(space)) {}
 
     Status scan(std::string_view from, const Visitor& visit) override {
-      if (disk.reads_left_ && (*disk.reads_left_)-- == 0) {
-        return make_error(ErrorCode::io, "the simulated disk failed a read");
-      }
+      REJOIN_TRY(disk.count_read());
       const auto kept = disk.spaces_.find(name);
       if (kept == disk.spaces_.end()) return {};
       const auto& cells = kept->second.cells;
@@ -54,8 +87,14 @@ class ModelDisk::Cells : public node::CellStore {
   };
 
   ModelDisk& disk_;
+  const std::shared_ptr<CellCache> cache_;
   std::map<std::string, std::shared_ptr<Source>> sources_;
 };
+
+Status ModelDisk::count_read() {
+  if (!reads_left_ || (*reads_left_)-- != 0) return {};
+  return make_error(ErrorCode::io, "the simulated disk failed a read");
+}
 
 std::shared_ptr<node::CellStore> ModelDisk::cell_store() { return cells_; }
 
@@ -66,7 +105,7 @@ Result<std::vector<node::StoredSpace>> ModelDisk::load_paged(
   if (has(DiskFault::unreadable)) {
     return make_error(ErrorCode::io, "the simulated disk cannot be read");
   }
-  cells_ = cache ? std::make_shared<Cells>(*this) : nullptr;
+  cells_ = cache ? std::make_shared<Cells>(*this, cache) : nullptr;
   auto stored = open(cache);
   uncertain_ = stored.ok() && crashed_ && luck_().chance(options_.uncertain_after_crash);
   if (!stored.ok()) return stored;
@@ -78,32 +117,30 @@ Result<std::vector<node::StoredSpace>> ModelDisk::look() { return open(nullptr);
 
 Result<std::vector<node::StoredSpace>> ModelDisk::open(const std::shared_ptr<CellCache>& cache) {
   if (damaged_) return make_error(ErrorCode::corrupt, "the simulated store has a flipped bit");
+  const bool is_on_demand = cache && loads_on_demand_ && spaces_.contains(node::catalog_space);
+  const auto write_index = [this](const node::PersistBatch& batch) { return write(batch); };
   std::vector<node::StoredSpace> loaded;
   for (const auto& [name, kept] : spaces_) {
-    if (node::is_staging_name(name)) continue;
-    node::SpaceLoader loader(name, kept.replica, kept.last_time);
-    if (cache) {
-      if (kept.hash) loader.expect_hash(*kept.hash);
-      const auto write_index = [this](const node::PersistBatch& batch) { return write(batch); };
-      Status opened = loader.open_paged(kept.header, {cells_, cache}, write_index, luck_().coin());
-      if (!opened.ok()) return std::move(opened).error();
-    } else if (kept.checkpointed) {
-      if (auto status = loader.header(kept.header); !status.ok()) return std::move(status).error();
-      for (const auto& [key, bytes] : kept.cells) {
-        if (auto status = loader.cell(key, bytes); !status.ok()) return std::move(status).error();
-      }
-      if (kept.hash) loader.expect_hash(*kept.hash);
-    }
-    for (const auto& record : kept.log) {
-      if (auto status = loader.record(record.kind, record.bytes); !status.ok()) {
-        return std::move(status).error();
-      }
-    }
-    auto space = loader.finish();
-    if (!space.ok()) return std::move(space).error();
-    loaded.push_back(*std::move(space));
+    if (node::is_hidden_name(name) || (is_on_demand && !node::is_system_space(name))) continue;
+    REJOIN_TRY_ASSIGN(auto space, open_space(name, kept, cache, write_index));
+    loaded.push_back(std::move(space));
   }
   return loaded;
+}
+
+Result<node::StoredSpace> ModelDisk::open_space(const std::string& name, const Kept& kept,
+                                                const std::shared_ptr<CellCache>& cache,
+                                                const node::SpaceLoader::WriteBatch& write_index) {
+  node::SpaceLoader loader(name, kept.replica, kept.last_time);
+  if (kept.hash) loader.expect_hash(*kept.hash);
+  if (cache) {
+    REJOIN_TRY(loader.open_paged(kept.header, {cells_, cache}, write_index, luck_().coin()));
+  } else if (kept.checkpointed) {
+    REJOIN_TRY(loader.header(kept.header));
+    for (const auto& [key, bytes] : kept.cells) REJOIN_TRY(loader.cell(key, bytes));
+  }
+  for (const auto& record : kept.log) REJOIN_TRY(loader.record(record.kind, record.bytes));
+  return loader.finish();
 }
 
 Status ModelDisk::write(const node::PersistBatch& batch) {

@@ -43,6 +43,8 @@ class Disk : public node::Storage {
   virtual Result<std::vector<node::StoredSpace>> load_paged(
       const std::shared_ptr<CellCache>& cache) = 0;
   virtual std::shared_ptr<node::CellStore> cell_store() = 0;
+  // For later calls of load_paged(): see SqliteOptions::loads_on_demand.
+  void set_loads_on_demand(bool loads_on_demand) { loads_on_demand_ = loads_on_demand; }
   // Runs one input of a core that pages. Now and then, a read from the disk fails during it.
   template <class Input>
   void with_failing_loads(const Input& input) {
@@ -85,6 +87,7 @@ class Disk : public node::Storage {
   const DiskLuck luck_;
   bool damaged_ = false;
   bool uncertain_ = false;
+  bool loads_on_demand_ = false;
 
  private:
   std::array<int, disk_faults> active_{};
@@ -137,6 +140,10 @@ class ModelDisk : public Disk {
   class Cells;
 
   Result<std::vector<node::StoredSpace>> open(const std::shared_ptr<CellCache>& cache);
+  Result<node::StoredSpace> open_space(const std::string& name, const Kept& kept,
+                                       const std::shared_ptr<CellCache>& cache,
+                                       const node::SpaceLoader::WriteBatch& write_index);
+  Status count_read();
   void fail_read_after(std::optional<std::uint64_t> reads) override { reads_left_ = reads; }
   void lie(bool lying) override;
   Status keep(const node::PersistBatch& batch);

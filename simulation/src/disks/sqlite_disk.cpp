@@ -21,6 +21,7 @@ Result<std::vector<node::StoredSpace>> SqliteDisk::open(const std::shared_ptr<Ce
   options.boot_id = "boot " + std::to_string(boots_);
   // Small enough to happen. Snapshots make most of the calls that `failing_calls` is about.
   options.vacuum_bytes_min = options_.failing_calls.ppm != 0 ? 2u << 10 : 64u << 10;
+  options.loads_on_demand = loads_on_demand_;
   auto opened = node::SqliteStorage::open(std::move(options));
   if (!opened.ok()) return std::move(opened).error();
   storage_ = *std::move(opened);
@@ -53,6 +54,8 @@ Result<std::vector<node::StoredSpace>> SqliteDisk::load_paged(
   if (!stored.ok()) return stored;
   uncertain_ = std::ranges::any_of(
       *stored, [](const node::StoredSpace& space) { return space.last_writes_uncertain; });
+  // The spaces that are in doubt need not have been loaded.
+  if (loads_on_demand_ && !storage_->doubt().empty()) uncertain_ = true;
   return stored;
 }
 

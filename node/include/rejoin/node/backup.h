@@ -15,6 +15,9 @@
 
 namespace rejoin::node {
 
+// A backup contains all spaces, but Backup::spaces and Restored::spaces list only so many.
+inline constexpr std::size_t listed_spaces_max = 100'000;
+
 // What a backup says of itself.
 struct Backup {
   std::string node;
@@ -26,6 +29,9 @@ struct Backup {
   bool can_rebase = false;  // it is of a leaf, and records when that last agreed with a hub
   // When it was read from S3, checked against the service's clock; otherwise 0.
   std::uint64_t read_at_millis = 0;
+  std::uint64_t unlisted_spaces = 0;  // beyond the `listed_spaces_max` in `spaces`
+
+  std::uint64_t space_count() const { return spaces.size() + unlisted_spaces; }
 };
 
 struct NodeOptions;

@@ -13,8 +13,9 @@ namespace rejoin::node {
 // `unsupported_version` names what that release could not read, and the store stays as it is;
 // `not_found`, `busy`, `corrupt` and `disk_full` as of any store.
 Status downgrade_store(const std::string& directory);
-// The same for the release that reads store format `format`, which is 2 or 3. Neither can hold a
-// sorted set, and format 2 cannot hold a counter that was set.
+// The same for the release that reads store format `format`, which is 2, 3 or 5. The catalog is
+// removed. Formats 2 and 3 cannot hold a sorted set, and format 2 cannot hold a counter that was
+// set.
 Status downgrade_store_to(const std::string& directory, int format);
 
 }  // namespace rejoin::node

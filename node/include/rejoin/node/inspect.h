@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -42,5 +43,9 @@ Result<Inspection> inspect(const std::string& directory);
 // The same in bounded memory. The documents of a large store are paged (rejoin/crdt/paging.h), and
 // it stays locked as long as the result exists.
 Result<Inspection> inspect_paged(const std::string& directory);
+// The same for any number of spaces. It passes the application's spaces to `visit` one at a time,
+// and leaves `spaces` empty. `store` has all of its other fields by then.
+using InspectedSpaceVisitor = std::function<Status(const Inspection& store, InspectedSpace& space)>;
+Result<Inspection> inspect_each(const std::string& directory, const InspectedSpaceVisitor& visit);
 
 }  // namespace rejoin::node

@@ -35,6 +35,9 @@ struct SqliteOptions {
   // number of cells.
   enum class MigrationStep : std::uint8_t { converting, indexing };
   std::function<void(MigrationStep, std::size_t cells)> on_migration = {};
+  // If the store has a catalog, load_paged() returns only the system spaces, at a cost that does
+  // not depend on the number of spaces. CellStore::load_space() opens the others.
+  bool loads_on_demand = false;
 };
 
 // One of a store's files, as it is at some moment.

@@ -71,6 +71,14 @@ struct MoveRecord {
 std::string staging_name(const std::string& space);
 bool is_staging_name(std::string_view name);
 
+// The core's catalog of dormant spaces is stored as the cells of this name, which no real space and
+// no staged copy can have. A storage does not parse them, and loses no data if they are dropped.
+inline constexpr char catalog_space[] = "\2catalog";
+// Staged copies and the catalog are never returned as a StoredSpace.
+inline bool is_hidden_name(std::string_view name) {
+  return is_staging_name(name) || name == catalog_space;
+}
+
 // Written atomically, in this order: dropped, moved, spaces, log, checkpoints, cells.
 struct PersistBatch {
   std::uint64_t ticket = 0;
@@ -115,6 +123,21 @@ class CellStore {
   // The source follows the cells when they move to another name. It is empty if the space has not
   // been written yet.
   virtual std::shared_ptr<CellSource> cells_of(const std::string& space) = 0;
+
+  // Whether load_space() and space_names() are implemented. Both reflect every batch whose write
+  // has returned, and any thread may call them while other batches are being written.
+  virtual bool loads_on_demand() const { return false; }
+  // Opens a stored space as a paged document, and replays its log; nothing if there is no such
+  // space. It never writes. The caller must have exclusive access to the CellCache, and no batch
+  // that changes this space may be in progress.
+  virtual Result<std::optional<StoredSpace>> load_space(const std::string& /*name*/) {
+    return make_error(ErrorCode::unsupported_version, "this storage cannot load a single space");
+  }
+  // The first `count` names of stored spaces that are greater than `after`, in byte order.
+  virtual Result<std::vector<std::string>> space_names(const std::string& /*after*/,
+                                                       std::size_t /*count*/) {
+    return make_error(ErrorCode::unsupported_version, "this storage cannot list its spaces");
+  }
 };
 
 // What a core needs to page its durable spaces. A storage and its core share one cache.

@@ -1,0 +1,353 @@
+// The part of CellReader that tracks which spaces exist, and what commits have changed in them.
+#include <xxhash.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/cell_reader.h"
+#include "storage/changes.h"
+#include "storage/snapshot/scan.h"
+
+namespace rejoin::node::sqlite {
+namespace {
+
+constexpr std::size_t unused_spaces_min = 64;  // that justify a sweep
+constexpr std::size_t trimmed_spaces_per_pause = 256;
+
+// Outside a transaction, SQLite locks the file and checks it for changes at each statement.
+class ReadTransaction {
+ public:
+  explicit ReadTransaction(Connection& connection) {
+    if (!connection.in_transaction() && connection.execute("BEGIN")) connection_ = &connection;
+  }
+  ~ReadTransaction() {
+    if (connection_ != nullptr) (void)connection_->execute("ROLLBACK");
+  }
+  ReadTransaction(const ReadTransaction&) = delete;
+  ReadTransaction& operator=(const ReadTransaction&) = delete;
+
+ private:
+  Connection* connection_ = nullptr;
+};
+
+SpaceNames names_in(const PersistBatch& batch) {
+  SpaceNames names(batch.dropped.begin(), batch.dropped.end());
+  for (const MoveRecord& move : batch.moved) names.insert({move.from, move.to});
+  for (const SpaceRecord& record : batch.spaces) names.insert(record.space);
+  for (const LogRecord& record : batch.log) names.insert(record.space);
+  for (const CheckpointRecord& record : batch.checkpoints) names.insert(record.space);
+  for (const CellsRecord& record : batch.cells) names.insert(record.space);
+  return names;
+}
+
+}  // namespace
+
+class CellReader::CommitIndexer : public BatchVisitor {
+ public:
+  CommitIndexer(CellReader& reader, std::string_view batch, const LogLocation& start)
+      : reader_(reader), batch_(batch), start_(start) {}
+
+  const Status& status() const { return status_; }
+
+  void dropped(std::string_view name) override { discard(*vacate(name)); }
+
+  void moved(std::string_view from, std::string_view to) override {
+    std::shared_ptr<Space> space = vacate(from);
+    space->exists = true;
+    discard(*std::exchange(changed(to), std::move(space)));
+  }
+
+  void replica(std::string_view name, const ReplicaId& replica, HybridTime last_time) override {
+    Space& space = *changed(name);
+    space.exists = true;
+    space.overlay.put_replica(start_.commit, replica, last_time);
+  }
+
+  void records(std::string_view name, std::string_view records) override {
+    changed(name)->overlay.add_records(location_of(records), reader_.used_);
+  }
+
+  void checkpoint(std::string_view name, HybridTime last_time, const std::optional<StateHash>& hash,
+                  std::string_view header) override {
+    changed(name)->overlay.put_checkpoint(location_of(header), last_time, hash, reader_.used_);
+  }
+
+  void cell(std::string_view name, std::string_view key, std::string_view bytes) override {
+    changed(name)->overlay.put_cell(key, location_of(bytes), reader_.used_);
+  }
+
+ private:
+  LogLocation location_of(std::string_view bytes) const {
+    LogLocation location = start_;
+    location.offset += bytes.empty() ? 0 : static_cast<std::size_t>(bytes.data() - batch_.data());
+    location.size = bytes.size();
+    location.checksum = XXH3_64bits(bytes.data(), bytes.size());
+    return location;
+  }
+
+  std::shared_ptr<Space>& changed(std::string_view name) {
+    std::shared_ptr<Space>& space = reader_.space_named(name);
+    if (status_ && !space->is_resolved) status_ = reader_.resolve(name, *space);
+    reader_.mark_changed(*space, start_.commit);
+    return space;
+  }
+
+  // Leaves a tombstone, which hides the row until a snapshot has removed or renamed it.
+  std::shared_ptr<Space> vacate(std::string_view name) {
+    auto tombstone = std::make_shared<Space>();
+    tombstone->is_resolved = true;
+    reader_.mark_changed(*tombstone, start_.commit);
+    return std::exchange(changed(name), std::move(tombstone));
+  }
+
+  void discard(Space& space) {
+    space.is_dropped = true;
+    space.overlay.trim(INT64_MAX, 0, reader_.used_);
+    reader_.log_sizes_.erase(space.id);
+    --reader_.changed_spaces_;
+  }
+
+  CellReader& reader_;
+  const std::string_view batch_;
+  const LogLocation start_;
+  Status status_;
+};
+
+// ---- Names ----
+
+Status CellReader::open(const FoundCommits& found) {
+  const Status read = read_snapshot();
+  return read ? replay(found) : read;
+}
+
+Status CellReader::read_snapshot() {
+  const auto lock = lock_to_read();
+  const auto rows = row_reader();
+  if (!rows) return rows.error();
+  const auto root = read_root(*connection_);
+  if (!root) return root.error();
+  auto sizes = (*rows)->log_sizes(*root);
+  if (!sizes) return std::move(sizes).error();
+  log_sizes_ = *std::move(sizes);
+  has_all_names_ = !(*rows)->has_indexes();
+  if (!has_all_names_) return {};
+  return (*rows)->for_each_space(*root, [&](const SpaceRow& row) {
+    Space& space = *space_named(row.name);
+    space.id = row.id;
+    space.exists = true;
+    return Status();
+  });
+}
+
+std::shared_ptr<CellReader::Space>& CellReader::space_named(std::string_view name) {
+  if (const auto found = spaces_.find(name); found != spaces_.end()) return found->second;
+  if (spaces_.size() >= sweep_at_) sweep();
+  auto space = std::make_shared<Space>();
+  space->is_resolved = has_all_names_;
+  return spaces_.emplace(name, std::move(space)).first->second;
+}
+
+bool CellReader::is_unused(const std::shared_ptr<Space>& space) const {
+  return space.use_count() == 1 && space->last_commit == 0 && !(has_all_names_ && space->exists);
+}
+
+// A source does not remove its entry, because its destructor would have to wait for the lock.
+void CellReader::sweep() {
+  std::erase_if(spaces_, [&](const Spaces::value_type& entry) { return is_unused(entry.second); });
+  sweep_at_ = spaces_.size() + spaces_.size() / 4 + unused_spaces_min;
+}
+
+Status CellReader::resolve(std::string_view name, Space& space) {
+  if (space.is_resolved) return {};
+  const auto rows = row_reader();
+  const auto found = rows ? (*rows)->space_named(name) : rows.error();
+  if (!found) return found.error();
+  const std::optional<SpaceRow>& row = *found;
+  space.id = row ? row->id : 0;
+  space.exists = row.has_value();
+  space.is_resolved = true;
+  return {};
+}
+
+Result<SpaceNames> CellReader::existing(SpaceNames names, std::int64_t commit) {
+  auto lock = lock_to_read();
+  for (auto name = names.begin(); name != names.end();) {
+    Space& space = *space_named(*name);
+    const bool reads = !space.is_resolved;
+    REJOIN_TRY(resolve(*name, space));
+    if (commit != 0) mark_changed(space, commit);
+    name = space.exists ? std::next(name) : names.erase(name);
+    if (reads) yield_to_readers(lock);
+  }
+  return names;
+}
+
+Result<std::vector<std::string>> CellReader::names_after(const std::string& after,
+                                                         std::size_t count) {
+  const auto lock = lock_to_read();
+  const auto rows = row_reader();
+  if (!rows) return rows.error();
+  const ReadTransaction transaction(*connection_);
+  std::vector<std::string> names;
+  auto entry = spaces_.upper_bound(after);
+  auto stored = has_all_names_ ? std::optional<SpaceRow>() : (*rows)->space_after(after);
+  while (stored && names.size() < count) {
+    const std::optional<SpaceRow>& row = *stored;
+    if (!row && entry == spaces_.end()) break;
+    const bool has_entry = entry != spaces_.end() && (!row || entry->first <= row->name);
+    const std::string name = row && !has_entry ? row->name : entry->first;
+    const bool has_row = row && row->name == name;
+    const bool exists = has_entry && entry->second->is_resolved ? entry->second->exists : has_row;
+    if (exists && !is_hidden_name(name)) names.push_back(name);
+    if (has_entry) ++entry;
+    if (has_row) stored = (*rows)->space_after(name);
+  }
+  if (!stored) return std::move(stored).error();
+  return names;
+}
+
+// ---- Rows ----
+
+Result<std::optional<SpaceWithLog>> CellReader::read_space(const std::string& name) {
+  const auto lock = lock_to_read();
+  REJOIN_TRY(connect());
+  const ReadTransaction transaction(*connection_);
+  Space& space = *space_named(name);
+  REJOIN_TRY(resolve(name, space));
+  if (!space.exists) return std::optional<SpaceWithLog>();
+  SpaceWithLog out;
+  const LogLocation* recent_header = space.overlay.header();
+  if (space.id != 0) {
+    if (auto status = read_stored(space.id, recent_header == nullptr, out); !status) {
+      return std::move(status).error();
+    }
+  }
+  if (recent_header != nullptr) {
+    auto header = read_recent(*recent_header);
+    if (!header) return std::move(header).error();
+    out.row.header = *std::move(header);
+  }
+  out.row.name = name;
+  space.overlay.apply_to(out.row);
+  for (const LogLocation& location : space.overlay.records()) {
+    const Result<std::string> records = read_recent(location);
+    if (!records) return records.error();
+    out.records += *records;
+  }
+  return std::optional(std::move(out));
+}
+
+Status CellReader::read_stored(std::int64_t id, bool with_log, SpaceWithLog& out) {
+  const auto rows = row_reader();
+  auto found = rows ? (*rows)->space_from(id) : rows.error();
+  if (!found) return std::move(found).error();
+  std::optional<SpaceRow>& row = *found;
+  if (!row || row->id != id) {
+    return connection_->corrupt("row " + std::to_string(id) + " of its spaces table is missing");
+  }
+  out.row = *std::move(row);
+  const auto size = log_sizes_.find(id);
+  if (!with_log || size == log_sizes_.end()) return {};
+  auto log = (*rows)->log_of(id);
+  if (!log) return std::move(log).error();
+  if (log->size() < size->second) {
+    return connection_->corrupt("log rows of space " + out.row.name + " are missing");
+  }
+  // An update may already have appended records that the overlay still has.
+  log->resize(size->second);
+  out.records = *std::move(log);
+  return {};
+}
+
+// ---- Commits ----
+
+void CellReader::mark_changed(Space& space, std::int64_t commit) {
+  if (std::exchange(space.last_commit, commit) == 0) ++changed_spaces_;
+}
+
+void CellReader::publish_sizes() {
+  index_bytes_ = used_.all;
+  deleted_index_bytes_ = used_.deleted;
+}
+
+Result<SpaceNames> CellReader::expect_commit(std::int64_t number, const PersistBatch& batch) {
+  return existing(names_in(batch), number);
+}
+
+Status CellReader::add_commit(std::int64_t number, std::string_view batch, std::size_t file,
+                              std::size_t offset) {
+  const auto lock = lock_to_read();
+  CommitIndexer indexer(*this, batch, {number, file, offset});
+  const bool is_parsed = read_changes(batch, indexer);
+  publish_sizes();
+  if (is_parsed) return indexer.status();
+  return make_error(ErrorCode::corrupt,
+                    "the store is damaged: commit " + std::to_string(number) + " cannot be parsed",
+                    database_);
+}
+
+Status CellReader::replay(const FoundCommits& found) {
+  const ReadTransaction transaction(*connection_);
+  for (const auto& [position, batch] : found.commits) {
+    const auto offset_in = [data = batch.data()](const std::string& file) {
+      return reinterpret_cast<std::uintptr_t>(data) - reinterpret_cast<std::uintptr_t>(file.data());
+    };
+    const std::size_t file = offset_in(found.contents[0]) < found.contents[0].size() ? 0 : 1;
+    Status added = add_commit(position.commits, batch, file, offset_in(found.contents[file]));
+    if (!added) return added;
+  }
+  return {};
+}
+
+// ---- Snapshots ----
+
+void CellReader::begin_snapshot() {
+  const auto lock = lock_to_read();
+  unnumbered_.clear();
+  for (const auto& [name, space] : spaces_) {
+    if (space->exists && space->id == 0) unnumbered_.emplace_hint(unnumbered_.end(), name, space);
+  }
+}
+
+Status CellReader::end_snapshot(std::int64_t number) {
+  std::unique_lock lock(mutex_);
+  blocks_.clear();
+  disconnect();  // the file may have been replaced
+  const auto rows = row_reader();
+  const auto root = rows ? read_root(*connection_) : rows.error();
+  if (!root) return root.error();
+  std::set<std::string_view> names;
+  for (const auto& [name, space] : unnumbered_) names.insert(names.end(), name);
+  const auto added = (*rows)->spaces_named(names, *root, [&] { yield_to_readers(lock); });
+  if (!added) return added.error();
+  if (added->size() != names.size()) return connection_->corrupt("a new space has no row");
+  for (const SpaceRow& row : *added) unnumbered_.at(row.name)->id = row.id;
+  unnumbered_.clear();
+  has_all_names_ = has_all_names_ && !(*rows)->has_indexes();
+
+  // Commits can move and drop spaces during a pause.
+  std::vector<std::shared_ptr<Space>> changed;
+  for (const auto& [name, space] : spaces_) {
+    if (space->last_commit != 0) changed.push_back(space);
+  }
+  while (!changed.empty()) {
+    if (!changed.back()->is_dropped) trim(*changed.back(), number);
+    changed.pop_back();
+    if (changed.size() % trimmed_spaces_per_pause == 0) yield_to_readers(lock);
+  }
+  publish_sizes();
+  sweep();
+  disconnect();
+  return {};
+}
+
+void CellReader::trim(Space& space, std::int64_t number) {
+  const auto known = log_sizes_.extract(space.id);
+  const std::size_t size = space.overlay.trim(number, known ? known.mapped() : 0, used_);
+  if (size != 0) log_sizes_.emplace(space.id, size);
+  if (space.last_commit > number) return;
+  space.last_commit = 0;
+  --changed_spaces_;
+}
+
+}  // namespace rejoin::node::sqlite

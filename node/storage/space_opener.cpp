@@ -1,0 +1,64 @@
+#include "storage/space_opener.h"
+
+#include <utility>
+
+#include "rejoin/node/core.h"
+#include "storage/loading.h"
+
+namespace rejoin::node::sqlite {
+
+Status refuse_to_index(const PersistBatch& /*batch*/) {
+  return make_error(ErrorCode::corrupt, "they have no index");
+}
+
+SpaceOpener::SpaceOpener(const DiskStore& store, std::shared_ptr<CellCache> cache)
+    : reader_(store.cell_reader()),
+      cache_(std::move(cache)),
+      path_(store.path()),
+      verifies_(store.is_small()),
+      is_uncertain_(store.uncertain()) {}
+
+Result<std::optional<StoredSpace>> SpaceOpener::load_space(const std::string& name) {
+  if (is_hidden_name(name)) return std::optional<StoredSpace>();
+  const auto found = reader_->read_space(name);
+  if (!found) return found.error();
+  const std::optional<SpaceWithLog>& stored = *found;
+  if (!stored) return std::optional<StoredSpace>();
+  PagedLoader loader;
+  REJOIN_TRY(deliver_space(*stored, loader, path_));
+  // The log must be replayed, however much it loads.
+  const std::size_t load_bytes_max = std::exchange(cache_->load_bytes_max, SIZE_MAX);
+  const std::size_t loaded_bytes = cache_->loaded_bytes;
+  auto opened = loader.open({reader_, cache_}, refuse_to_index, verifies_);
+  cache_->load_bytes_max = load_bytes_max;
+  cache_->loaded_bytes = loaded_bytes;
+  if (!opened) return in_file(std::move(opened).error(), path_);
+  opened->front().last_writes_uncertain = is_uncertain_;
+  return std::optional(std::move(opened->front()));
+}
+
+Result<std::vector<StoredSpace>> SpaceOpener::load_system_spaces() {
+  std::vector<StoredSpace> spaces;
+  for (const char* name : {members_space, devices_space, local_space}) {
+    auto loaded = load_space(name);
+    if (!loaded) return std::move(loaded).error();
+    if (std::optional<StoredSpace>& space = *loaded) spaces.push_back(*std::move(space));
+  }
+  return spaces;
+}
+
+Status deliver_space(const SpaceWithLog& space, ScanVisitor& to, const std::string& path) {
+  REJOIN_TRY(to.space(space.row));
+  if (space.records.empty()) return {};
+  const std::string damage = "the store is damaged: the log of " + space.row.name + " is invalid";
+  return deliver_records(to, space.row.id, space.records,
+                         make_error(ErrorCode::corrupt, damage, path));
+}
+
+Error in_file(Error error, const std::string& path) {
+  if (error.where != path) error.message = error.where + ": " + error.message;
+  error.where = path;
+  return error;
+}
+
+}  // namespace rejoin::node::sqlite
