@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <thread>
 
+#include "storage/sqlite/deferring_vfs.h"
+
 namespace rejoin::node::sqlite {
 
 namespace {
@@ -56,10 +58,10 @@ void CellReader::yield_to_readers(std::unique_lock<std::mutex>& lock) {
   lock = lock_to_read();
 }
 
-Status CellReader::connect() {
+Status CellReader::connect(sqlite3_vfs* vfs) {
   if (is_closed_) return make_error(ErrorCode::closed, "the store is closed", database_);
   if (connection_) return {};
-  auto opened = open_without_journal(vfs_, database_);
+  auto opened = open_without_journal(vfs, database_);
   if (!opened) return std::move(opened).error();
   connection_ = *std::move(opened);
   return {};
@@ -105,6 +107,29 @@ Status CellReader::with_database(const Use& use) {
   });
   disconnect();  // rolls back what `use` has left unfinished
   return status;
+}
+
+Status CellReader::with_deferred_writes(const Use& use) {
+  DeferringVfs deferring(vfs_, database_);
+  std::unique_lock lock(mutex_);
+  disconnect();
+  REJOIN_TRY(connect(deferring.get()));
+  deferring.begin();
+  Status flushed;
+  const auto let_readers_in = [&](const std::function<void()>& work) {
+    lock.unlock();
+    flushed = deferring.flush();
+    work();
+    while (waiting_ > 0) std::this_thread::yield();
+    lock.lock();
+  };
+  const Status status = use(*connection_, let_readers_in);
+  let_readers_in([] {});
+  deferring.abandon();
+  disconnect();
+  if (flushed && status) return {};
+  (void)connect();  // rolls back now; a later read would try again
+  return flushed ? status : flushed;
 }
 
 // ---- Reading ----

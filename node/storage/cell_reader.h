@@ -68,6 +68,8 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   // Runs `use` on a new connection to the database. Reads wait, except while `use` lets them in.
   using Use = std::function<Status(Connection&, const LetReadersIn&)>;
   Status with_database(const Use& use);
+  // The same, but the connection writes and fsyncs only while reads are let in, and afterwards.
+  Status with_deferred_writes(const Use& use);
 
   void close();  // later reads fail
 
@@ -117,7 +119,8 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   Result<Block> read_covering_block(std::int64_t space, std::string_view key);
   Result<std::string> read_recent(const LogLocation& location);
   Result<RowReader*> row_reader();
-  Status connect();
+  Status connect() { return connect(vfs_); }
+  Status connect(sqlite3_vfs* vfs);
   void disconnect();
 
   sqlite3_vfs* const vfs_;

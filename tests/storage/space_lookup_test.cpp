@@ -3,6 +3,8 @@
 #include <rapidcheck/gtest.h>
 
 #include <atomic>
+#include <future>
+#include <mutex>
 #include <random>
 #include <thread>
 
@@ -146,6 +148,127 @@ TEST(SpaceLookup, sees_each_record_once_while_snapshots_are_written) {
   }
   writer.join();
   EXPECT_TRUE(store->take_maintenance_error());
+}
+
+// Real files, whose fsyncs call `on_sync` first.
+class SyncHook {
+ public:
+  SyncHook() {
+    vfs_.zName = name;
+    vfs_.xOpen = [](sqlite3_vfs*, const char* path, sqlite3_file* file, int flags, int* out) {
+      sqlite3_vfs* real = sqlite3_vfs_find(nullptr);
+      const int code = real->xOpen(real, path, file, flags, out);
+      if (code != SQLITE_OK) return code;
+      const std::lock_guard guard(mutex);
+      Methods& methods =
+          tables.try_emplace(file->pMethods, Methods{*file->pMethods, file->pMethods})
+              .first->second;
+      methods.xSync = [](sqlite3_file* synced, int how) {
+        if (on_sync) on_sync();
+        return static_cast<const Methods*>(synced->pMethods)->real->xSync(synced, how);
+      };
+      file->pMethods = &methods;
+      return code;
+    };
+    sqlite3_vfs_register(&vfs_, 0);
+  }
+  ~SyncHook() { sqlite3_vfs_unregister(&vfs_); }
+  SyncHook(const SyncHook&) = delete;
+  SyncHook& operator=(const SyncHook&) = delete;
+
+  static constexpr const char* name = "sync hook";
+  static inline std::function<void()> on_sync;
+
+ private:
+  struct Methods : sqlite3_io_methods {
+    const sqlite3_io_methods* real;
+  };
+  static inline std::mutex mutex;
+  static inline std::map<const sqlite3_io_methods*, Methods> tables;
+  sqlite3_vfs vfs_ = *sqlite3_vfs_find(nullptr);
+};
+
+// The updates are larger than SQLite's cache, so they also fsync before they commit.
+TEST(SpaceLookup, does_not_wait_for_any_fsync) {
+  constexpr std::uint64_t spaces = 400;
+  const SyncHook hook;
+  const TempDirectory directory;
+  const SqliteOptions options{
+      .directory = directory.path(), .vfs = SyncHook::name, .vacuum_bytes_min = 4u << 10};
+  Contents model;
+  const auto rewrite_all = [&](char fill) {
+    PersistBatch batch;
+    for (std::uint64_t i = 0; i < spaces; ++i) {
+      batch.spaces.push_back({name_of(i), ReplicaId::from_words(1, 1)});
+      batch.checkpoints.push_back({name_of(i), std::string(10'000, fill), {{"key", "cell"}}, {}});
+    }
+    return batch;
+  };
+  PersistBatch batch = rewrite_all('a');
+  batch.spaces.push_back({"idle", ReplicaId::from_words(1, 1)});
+  batch.log.push_back({"idle", RecordKind::event, "record"});
+  play(model, batch);
+  small_spaces::add_catalog(batch);
+  ASSERT_TRUE(open_store(options)->write(batch));
+
+  const auto store = open_store(options);
+  const auto reader = store->cell_reader();
+  std::vector<std::future<Contents>> reads;
+  SyncHook::on_sync = [&] {
+    auto& read =
+        reads.emplace_back(std::async(std::launch::async, read_one, std::ref(*reader), "idle"));
+    if (!HasFailure()) {
+      EXPECT_EQ(read.wait_for(std::chrono::seconds(20)), std::future_status::ready);
+    }
+  };
+  EXPECT_TRUE(store->write(rewrite_all('b')));
+  while (!store->hold()) std::this_thread::yield();  // until the update has ended
+  SyncHook::on_sync = nullptr;
+  EXPECT_GE(reads.size(), 8u);
+  for (auto& read : reads) EXPECT_EQ(read.get(), (Contents{{"idle", model.at("idle")}}));
+  EXPECT_TRUE(store->take_maintenance_error());
+}
+
+// One operation fails, or all from there on, and then the power does.
+TEST(SpaceLookup, a_failed_update_loses_nothing_and_reads_go_on) {
+  std::mt19937_64 random(5);
+  simulation::Random luck(5);
+  SqliteVfs disk;
+  Contents before;
+  for (auto store = open_store(on(disk)); before.size() < names;) {
+    PersistBatch batch = random_batch(random, before);
+    small_spaces::add_catalog(batch);
+    ASSERT_TRUE(store->write(batch));
+  }
+  const auto files = disk.contents();
+  Contents after = before;
+  PersistBatch batch = random_batch(random, after);
+  PersistBatch large;
+  large.log.push_back({after.begin()->first, RecordKind::event, std::string(5000, 'x')});
+  play(after, large);
+  int failed_updates = 0;
+  for (std::uint64_t step = 2;; ++step) {
+    SCOPED_TRACE("step " + std::to_string(step));
+    disk.replace_contents(files);
+    auto store = open_store(on(disk));
+    ASSERT_TRUE(store->write(batch));
+    std::uint64_t& fault = step % 2 == 0 ? disk.fail_at : disk.stop_at;
+    fault = disk.operations + step / 2;
+    const bool is_written = store->write(large).ok();
+    if (disk.operations < std::exchange(fault, 0)) break;
+    if (!is_written) continue;
+    failed_updates += store->take_maintenance_error() ? 0 : 1;
+    for (const auto& [name, space] : after) {
+      ASSERT_EQ(read_one(*store->cell_reader(), name), (Contents{{name, space}}));
+    }
+    disk.stop_at = luck.below(2);
+    store.reset();
+    disk.stop_at = 0;
+    const auto policy = luck.below(simulation::unsynced_writes_policies);
+    disk.lose_power(static_cast<simulation::UnsyncedWrites>(policy), luck);
+    ASSERT_EQ(contents_of(on(disk)).value(), after);
+  }
+  EXPECT_GT(failed_updates, 20);
 }
 
 void store_spaces(const SqliteOptions& options, std::uint64_t count) {

@@ -58,9 +58,12 @@ Result<std::uint64_t> DiskStore::write_snapshot(const std::string& directory, sq
   const std::string path = database_path(directory);
   const auto reader = job.reader ? job.reader : std::make_shared<CellReader>(vfs, directory, path);
   std::uint64_t updated_bytes = 0;
-  Status status = reader->with_database([&](Connection& connection, const LetReadersIn& let_in) {
+  const auto apply = [&](Connection& connection, const LetReadersIn& let_in) {
     return apply_commits(directory, vfs, job, connection, let_in, updated_bytes);
-  });
+  };
+  // With a catalog, spaces are loaded under the node's lock, which must not wait for an fsync.
+  Status status = job.layout.format == catalog_format_version ? reader->with_deferred_writes(apply)
+                                                              : reader->with_database(apply);
   if (status && job.reader) status = reader->end_snapshot(job.until.commits);
   if (!status) return std::move(status).error();
   return updated_bytes;
