@@ -181,6 +181,12 @@ TEST_F(S3Format, a_manifest_is_valid_or_refused) {
   std::string newer = text;
   newer.replace(newer.find("\"format\":1"), 10, "\"format\":3");
   EXPECT_EQ(Manifest::decode(newer).error().code, ErrorCode::unsupported_version);
+  Manifest with_catalog = manifest;
+  with_catalog.dump.has_catalog = true;
+  with_catalog.about.unlisted_spaces = 2;
+  EXPECT_NE(with_catalog.encode().find("\"format\":2"), std::string::npos);
+  EXPECT_TRUE(Manifest::decode(with_catalog.encode())->dump.has_catalog);
+  EXPECT_EQ(Manifest::decode(with_catalog.encode())->about.space_count(), 3u);
   for (int round = 0; round < 2000; ++round) {
     const auto decoded = Manifest::decode(mutated(text));
     ASSERT_TRUE(!decoded || !decoded->layers.empty());

@@ -216,7 +216,7 @@ TEST(SqliteStore, newer_format_is_refused_with_both_versions) {
   ASSERT_FALSE(store.ok());
   EXPECT_EQ(store.error().code, ErrorCode::unsupported_version);
   EXPECT_NE(store.error().message.find("77"), std::string::npos);
-  EXPECT_NE(store.error().message.find("up to 5"), std::string::npos);
+  EXPECT_NE(store.error().message.find("up to 6"), std::string::npos);
 }
 
 TEST(SqliteStore, older_format_is_read_and_becomes_the_present_one_with_the_next_commit) {

@@ -191,11 +191,12 @@ def test_a_store_of_a_newer_release_is_refused_and_kept(fleet: Fleet, file: str)
     node.write(put("/kept", 1))
     node.stop()
     [(version,)] = node.sql("PRAGMA user_version", file)
-    node.sql(f"PRAGMA user_version = {version + 1}", file)
+    newer = 7 if file == "rejoin.db" else version + 1  # a store with a catalog has format 6
+    node.sql(f"PRAGMA user_version = {newer}", file)
     before = (node.directory / file).read_bytes()
     for flags in [], ["--downgrade"]:
         refusal = node.refusal(*flags)
-        assert f"has format {version + 1}" in refusal and "a newer release wrote it" in refusal
+        assert f"has format {newer}" in refusal and "a newer release wrote it" in refusal
     assert (node.directory / file).read_bytes() == before
 
 
