@@ -56,7 +56,7 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   Status add_commit(std::int64_t number, std::string_view batch, std::size_t file,
                     std::size_t offset);
   std::size_t changed_spaces() const { return changed_spaces_; }  // since the snapshot
-  std::size_t index_bytes() const;  // the memory that commits take
+  std::size_t index_bytes() const;                                // the memory that commits take
   std::size_t deleted_index_bytes() const { return deleted_index_bytes_; }  // a part of that
 
   // ---- Snapshots ----

@@ -347,8 +347,9 @@ Error DiskStore::explain_damage(Error damage) const {
   if (damage.code != ErrorCode::corrupt || !has_real_files(vfs_)) return damage;
   const std::string path = acknowledged_path(options_.directory);
   const auto read = read_acknowledged(vfs_, path);
-  if (!read.ok() || !*read) return damage;
-  const Acknowledged& acknowledged = **read;
+  const std::optional<Acknowledged> found = read.ok() ? *read : std::nullopt;
+  if (!found) return damage;
+  const Acknowledged& acknowledged = *found;
   const bool is_older = acknowledged.written_ms == 0;
   if (!is_older && !acknowledged.closed &&
       !is_in_its_place(acknowledged, path, boot_hash(options_.boot_id))) {
@@ -366,15 +367,17 @@ Status DiskStore::judge(const FoundCommits& found) {
   if (!read.ok()) return std::move(read).error();
   boot_ = boot_hash(options_.boot_id);
   place_ = has_real_files(vfs_) ? place_of(path) : 0;
-  doubt_ = doubt_of(*read, found);
+  const std::optional<Acknowledged>& acknowledged = *read;
+  doubt_ = doubt_of(acknowledged, found);
   if (doubt_.empty()) doubted_.clear();
-  const bool lacks_some = *read && (*read)->commits > found.last.commits;
+  const bool lacks_some = acknowledged && acknowledged->commits > found.last.commits;
   const bool may_lack_some = options_.read_only || options_.without_spoiled_commits;
-  if (!may_lack_some && lacks_some && is_spoiled(**read)) {
+  if (!may_lack_some && lacks_some && is_spoiled(*acknowledged)) {
     return make_error(ErrorCode::corrupt,
-                      "the store is damaged: of " + std::to_string((*read)->commits) +
+                      "the store is damaged: of " + std::to_string(acknowledged->commits) +
                           " commits, the last " +
-                          std::to_string((*read)->commits - found.last.commits) + " are unreadable",
+                          std::to_string(acknowledged->commits - found.last.commits) +
+                          " are unreadable",
                       options_.directory);
   }
   if (!options_.read_only && (found.has_others() || (lacks_some && found.has_torn_end))) {

@@ -170,9 +170,9 @@ class DiskStore {
   // for all but the system spaces.
   SpaceNames doubted_;
 
-  std::int64_t snapshot_commits_ = 0;  // that the present one holds
-  std::size_t wait_until_bytes_ = 0;   // of commits, after a snapshot that failed
-  std::uint64_t updated_bytes_ = 0;    // in place, by the last snapshot
+  std::int64_t snapshot_commits_ = 0;            // that the present one holds
+  std::size_t wait_until_bytes_ = 0;             // of commits, after a snapshot that failed
+  std::uint64_t updated_bytes_ = 0;              // in place, by the last snapshot
   std::future<Result<std::uint64_t>> snapshot_;  // on its way
   Position snapshot_until_;
   bool is_held_ = false;

@@ -76,7 +76,8 @@ Result<std::optional<SpaceRow>> RowReader::space_from(std::int64_t id) {
 
 Result<std::optional<SpaceRow>> RowReader::space_named(std::string_view name) {
   auto row = first_space(from_name_.bind_text(1, name));
-  if (!row || (*row && (*row)->name == name)) return row;
+  if (!row) return row;
+  if (const std::optional<SpaceRow>& found = *row; found && found->name == name) return row;
   // A binary search that a damaged entry misleads ends next to that entry. SQLite reads the name
   // from the index, so the checksums of both neighbours show that the space is really absent.
   if (auto before = first_space(before_name_.bind_text(1, name)); !before) return before;

@@ -194,7 +194,9 @@ class Scanner {
       sum.add(checksum);
       const auto owner = rows_.space_from(space);
       if (!owner) return owner.error();
-      if (!*owner || (*owner)->id != space) return connection_.corrupt(which + "is out of place");
+      if (const std::optional<SpaceRow>& found = *owner; !found || found->id != space) {
+        return connection_.corrupt(which + "is out of place");
+      }
       if (auto status = row_of_log(which, space, more, records, unfinished); !status.ok()) {
         return status;
       }

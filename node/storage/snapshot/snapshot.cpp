@@ -84,6 +84,7 @@ Status SnapshotWriter::move_to(std::int64_t space) {
       if (auto status = blocks_ ? blocks_->end_run({}) : Status(); !status) return status;
       if (auto status = rows_.put_space(current_); !status) return status;
     }
+    REJOIN_ASSERT(written_.has_value());
     auto next = written_->space_from(current_.id + 1);
     if (!next) return std::move(next).error();
     std::optional<SpaceRow>& row = *next;

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstring>
 #include <new>
+#include <system_error>
 #include <utility>
 
 #include "storage/sqlite/connection.h"
@@ -179,7 +180,8 @@ Status DeferringVfs::flush() {
     } else if (is_out_of_space(code, reason)) {
       failure_ = no_room_left(path_);
     } else {
-      const std::string why = reason != 0 ? std::strerror(reason) : sqlite3_errstr(code);
+      const std::string why =
+          reason != 0 ? std::generic_category().message(reason) : sqlite3_errstr(code);
       failure_ =
           make_error(ErrorCode::io, "cannot update the file: " + why + "; check the disk", path_);
     }
