@@ -48,7 +48,8 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
 
   // ---- Commits ----
 
-  // Call it first, before other threads use this. `found` are the commits since the snapshot.
+  // Call it first, before other threads use this. `found` has all commits since the snapshot, and
+  // earlier ones if a migration has written the snapshot meanwhile.
   Status open(const FoundCommits& found);
   // Returns those spaces of the next commit that exist. After that, adding it cannot fail.
   Result<SpaceNames> expect_commit(std::int64_t number, const PersistBatch& batch);
@@ -99,8 +100,8 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   std::unique_lock<std::mutex> lock_to_read();
   void yield_to_readers(std::unique_lock<std::mutex>& lock);
 
-  Status read_snapshot();
-  Status replay(const FoundCommits& found);
+  Result<std::int64_t> read_snapshot();
+  Status replay(const FoundCommits& found, std::int64_t snapshot_commits);
   std::shared_ptr<Space>& space_named(std::string_view name);
   bool is_unused(const std::shared_ptr<Space>& space) const;
   void sweep();

@@ -116,11 +116,12 @@ class CellReader::CommitIndexer : public BatchVisitor {
 // ---- Names ----
 
 Status CellReader::open(const FoundCommits& found) {
-  const Status read = read_snapshot();
-  return read ? replay(found) : read;
+  const Result<std::int64_t> snapshot_commits = read_snapshot();
+  return snapshot_commits ? replay(found, *snapshot_commits) : snapshot_commits.error();
 }
 
-Status CellReader::read_snapshot() {
+// Returns the number of its last commit.
+Result<std::int64_t> CellReader::read_snapshot() {
   const auto lock = lock_to_read();
   const auto rows = row_reader();
   if (!rows) return rows.error();
@@ -130,13 +131,14 @@ Status CellReader::read_snapshot() {
   if (!sizes) return std::move(sizes).error();
   log_sizes_ = *std::move(sizes);
   has_all_names_ = !(*rows)->has_indexes();
-  if (!has_all_names_) return {};
-  return (*rows)->for_each_space(*root, [&](const SpaceRow& row) {
+  const auto add = [&](const SpaceRow& row) {
     Space& space = *space_named(row.name);
     space.id = row.id;
     space.exists = true;
     return Status();
-  });
+  };
+  if (has_all_names_) REJOIN_TRY((*rows)->for_each_space(*root, add));
+  return root->commits;
 }
 
 std::shared_ptr<CellReader::Space>& CellReader::space_named(std::string_view name) {
@@ -286,9 +288,10 @@ Status CellReader::add_commit(std::int64_t number, std::string_view batch, std::
                     database_);
 }
 
-Status CellReader::replay(const FoundCommits& found) {
+Status CellReader::replay(const FoundCommits& found, std::int64_t snapshot_commits) {
   const ReadTransaction transaction(*connection_);
   for (const auto& [position, batch] : found.commits) {
+    if (position.commits <= snapshot_commits) continue;
     const auto offset_in = [data = batch.data()](const std::string& file) {
       return reinterpret_cast<std::uintptr_t>(data) - reinterpret_cast<std::uintptr_t>(file.data());
     };

@@ -113,6 +113,28 @@ RC_GTEST_PROP(SpaceLookup, equals_a_model_across_snapshots_moves_and_restarts, (
   RC_ASSERT(contents_of(options).value() == model);
 }
 
+// As at a start that migrates the store after it has read the commit logs.
+TEST(SpaceLookup, ignores_found_commits_that_the_snapshot_has) {
+  const TempDirectory directory;
+  const auto store = open_store({.directory = directory.path()});
+  sqlite3_vfs* const vfs = sqlite3_vfs_find(nullptr);
+  const auto root = sqlite::read_root(*sqlite::open_without_journal(vfs, store->path()).value());
+  PersistBatch batch;
+  batch.spaces.push_back({"s", ReplicaId::from_words(1, 1)});
+  batch.log.push_back({"s", RecordKind::event, "once"});
+  store->write(batch).value();
+  const auto found =
+      sqlite::find_commits(vfs, directory.path(), {root->commits, root->link}, INT64_MAX).value();
+  ASSERT_EQ(found.commits.size(), 1U);
+  const Contents expected = read_one(*store->cell_reader(), "s");
+  store->scrub().value();
+
+  const auto reader = std::make_shared<sqlite::CellReader>(vfs, directory.path(), store->path());
+  reader->open(found).value();
+  EXPECT_EQ(reader->changed_spaces(), 0U);
+  EXPECT_TRUE(read_one(*reader, "s") == expected);
+}
+
 // Each commit appends its number to the log of one space, so a lost or repeated record shows.
 TEST(SpaceLookup, sees_each_record_once_while_snapshots_are_written) {
   constexpr std::uint64_t spaces = 40;
