@@ -1,8 +1,8 @@
 // Nothing leaves that reveals own writes which a crash could still take back.
+#include "sending/outbox.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-
-#include "sending/outbox.h"
 
 namespace rejoin::node {
 namespace outbox_test {

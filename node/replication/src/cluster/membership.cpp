@@ -236,7 +236,7 @@ Status Membership::remove(const std::string& member, const std::string& author) 
     return make_error(ErrorCode::not_found, "this cluster has no such member", member);
   }
   const bool is_self = member == options().name;
-  const Status written =
+  Status written =
       write(author, is_self ? "leaves" : "is taken out",
             [&](Transaction& transaction) { return remove_member_from(transaction, member); });
   if (!written) return written;

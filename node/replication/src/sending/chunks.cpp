@@ -68,8 +68,9 @@ void IncomingTransfer::add(std::uint64_t offset, std::string bytes, std::size_t 
   if (offset + bytes.size() <= received()) return;
   if (offset > received()) {
     if (ahead_bytes_ + bytes.size() > ahead_bytes_max) return;
-    const std::size_t size = bytes.size();
-    if (ahead_.try_emplace(offset, std::move(bytes)).second) ahead_bytes_ += size;
+    if (ahead_.contains(offset)) return;
+    ahead_bytes_ += bytes.size();
+    ahead_[offset] = std::move(bytes);
     return;
   }
   data_.append(bytes, received() - offset, std::string::npos);
