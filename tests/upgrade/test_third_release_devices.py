@@ -1,6 +1,8 @@
 """Hubs and devices of release 0.2.0 and of this build in one fleet."""
 
 import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from hubs import Chain, agree, output_of
@@ -58,6 +60,56 @@ def test_a_hub_and_its_device_are_upgraded_and_go_back_in_turn(chain, third_rele
         hub.wait_for_state("shop-1", "synced")
         assert hub.members() == {"hub"} and device.spaces() == {"catalogue", "shop-1"}
     assert hub.get("shop-1") == {"before": dict.fromkeys("0123", 1)}
+
+
+class Writer:
+    """Writes durably to one space of a host, except while another thread holds `pause`."""
+
+    def __init__(self, host, space, pool, end):
+        self.host, self.space = host, space
+        self.pause = threading.Lock()
+        self.count = 0
+        self.work = pool.submit(self.write, end)
+
+    def write(self, end):
+        while not end.wait(0.01):
+            with self.pause:
+                push = {"op": "push", "path": f"/log:{self.host.name}", "value": self.count}
+                self.host.write(self.space, push)
+                self.count += 1
+
+
+def wait_for_writes(writers):
+    for writer, goal in [(writer, writer.count + 5) for writer in writers]:
+        wait_until(lambda w=writer, goal=goal: w.count >= goal or w.work.done(), "writes")
+
+
+def test_a_fleet_is_upgraded_under_load_and_loses_nothing(chain):
+    hubs = chain.hubs("hub-1", "hub-2")
+    devices = [chain.enrol_with(hubs[n % 2].invite(f"shop-{n}"), f"shop-{n}") for n in (1, 2, 3)]
+    wait_until(lambda: all(one.spaces() == {"catalogue", one.name} for one in devices), "spaces")
+    end = threading.Event()
+    with ThreadPoolExecutor(len(hubs + devices)) as pool:
+        writers = [Writer(hub, "catalogue", pool, end) for hub in hubs]
+        writers += [Writer(device, device.name, pool, end) for device in devices]
+        try:
+            for index in 2, 0, 3, 1, 4:  # devices before, between and after the hubs
+                writer = writers[index]
+                wait_for_writes(writers)
+                with writer.pause:
+                    writer.host.kill() if index < 3 else writer.host.stop()
+                    wait_for_writes(other for other in writers if other is not writer)
+                    writer.host.program = PROGRAM
+                    writer.host.start()
+            wait_for_writes(writers)
+        finally:
+            end.set()
+    for writer in writers:
+        writer.work.result()
+        readers = hubs + (devices if writer.host in hubs else [writer.host])
+        for host in readers:
+            host.wait_for(writer.space, f"/log:{writer.host.name}", list(range(writer.count)))
+        agree(writer.space, *readers)
 
 
 @pytest.mark.parametrize("upgrade", [True, False], ids=["upgrade", "downgrade"])
