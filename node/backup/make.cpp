@@ -113,7 +113,7 @@ class CopiedFile {
 
 void backup::describe_space(const std::string& name, Backup& about) {
   if (name == local_space) about.can_rebase = true;
-  if (is_system_space(name) || is_hidden_name(name)) return;
+  if (is_system_space(name) || is_auxiliary_name(name)) return;
   if (about.spaces.size() < listed_spaces_max) {
     about.spaces.push_back(name);
   } else {

@@ -41,7 +41,7 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   std::shared_ptr<CellSource> cells_of(const std::string& space) override;
 
   Result<std::optional<SpaceWithLog>> read_space(const std::string& name);
-  // In byte order, without hidden names.
+  // In byte order, without auxiliary names.
   Result<std::vector<std::string>> names_after(const std::string& after, std::size_t count);
   // Those of `names` that exist.
   Result<SpaceNames> existing(SpaceNames names) { return existing(std::move(names), 0); }

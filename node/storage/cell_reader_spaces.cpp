@@ -200,7 +200,7 @@ Result<std::vector<std::string>> CellReader::names_after(const std::string& afte
     const std::string name = row && !has_entry ? row->name : entry->first;
     const bool has_row = row && row->name == name;
     const bool exists = has_entry && entry->second->is_resolved ? entry->second->exists : has_row;
-    if (exists && !is_hidden_name(name)) names.push_back(name);
+    if (exists && !is_auxiliary_name(name)) names.push_back(name);
     if (has_entry) ++entry;
     if (has_row) stored = (*rows)->space_after(name);
   }

@@ -325,7 +325,7 @@ Result<FoundCommits> DiskStore::read(ScanVisitor& visitor, Scan what) {
   spaces_ = std::move(names.names);
   if (!judged_) {
     doubted_ = spaces_;
-    std::erase_if(doubted_, is_hidden_name);
+    std::erase_if(doubted_, is_auxiliary_name);
   }
   if (auto status = end_loading(*found); !status) return std::move(status).error();
   return found;
@@ -551,7 +551,7 @@ Status DiskStore::write(const PersistBatch& batch) {
   if (auto status = ensure_loaded(); !status.ok()) return status;
   if (batch.empty()) return {};
   // The pages of a dropped space are freed at once, because no further write may come.
-  const bool drops_space = !std::ranges::all_of(batch.dropped, is_hidden_name);
+  const bool drops_space = !std::ranges::all_of(batch.dropped, is_auxiliary_name);
   end_snapshot(drops_space || is_snapshot_overdue());
   if (damage_) return *damage_;
   if (format_ != catalog_format_version && creates_catalog(batch)) {

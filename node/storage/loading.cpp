@@ -81,7 +81,7 @@ Status PagedLoader::record(std::int64_t space, RecordKind kind, std::string_view
 Status PagedLoader::verify(const PagedStorage& paged) const {
   for (const auto& [id, scanned] : spaces_) {
     const SpaceRow& row = scanned.row;
-    if (row.header.empty() || is_hidden_name(row.name)) continue;
+    if (row.header.empty() || is_auxiliary_name(row.name)) continue;
     const Status sound =
         build_index(row.header, row.state_hash, {paged.store->cells_of(row.name), paged.cache},
                     [](const StoredCells&, std::size_t) { return Status(); });
@@ -96,7 +96,7 @@ Result<std::vector<StoredSpace>> PagedLoader::open(const PagedStorage& paged,
   std::vector<StoredSpace> opened;
   for (auto& [id, scanned] : spaces_) {
     const SpaceRow& row = scanned.row;
-    if (is_hidden_name(row.name)) continue;
+    if (is_auxiliary_name(row.name)) continue;
     SpaceLoader loader(row.name, row.replica, row.last_time);
     if (row.state_hash) loader.expect_hash(*row.state_hash);
     Status status = loader.open_paged(row.header, paged, write, verifies);

@@ -19,7 +19,7 @@ SpaceOpener::SpaceOpener(const DiskStore& store, std::shared_ptr<CellCache> cach
       is_uncertain_(store.uncertain()) {}
 
 Result<std::optional<StoredSpace>> SpaceOpener::load_space(const std::string& name) {
-  if (is_hidden_name(name)) return std::optional<StoredSpace>();
+  if (is_auxiliary_name(name)) return std::optional<StoredSpace>();
   const auto found = reader_->read_space(name);
   if (!found) return found.error();
   const std::optional<SpaceWithLog>& stored = *found;

@@ -226,8 +226,12 @@ TEST_F(CoreHostile, the_first_release_is_refused_with_the_reason) {
   const auto refusal = std::get<transport::Reject>(transport::decode(sends[0].bytes)->body);
   EXPECT_EQ(refusal.code, ErrorCode::unsupported_version);
   EXPECT_NE(refusal.reason.find("upgrade it"), std::string::npos);
-  EXPECT_EQ(core().earlier_peers(), std::vector<std::string>{"b"});
   EXPECT_FALSE(is_heard(78));
+  EXPECT_TRUE(core().earlier_peers().empty());  // the hello may be older than the running process
+
+  w.run_for(2 * core().options().peer_timeout);
+  give(transport::encode(Message{"rejoin", "b", 78, 0, first_release}));
+  EXPECT_EQ(core().earlier_peers(), std::vector<std::string>{"b"});
 }
 
 TEST_F(CoreHostile, clocks_of_invented_replicas_are_not_hoarded) {

@@ -263,7 +263,7 @@ Result<RootRow> scan(Connection& connection, ScanVisitor& visitor, Scan what) {
 }
 
 Status UnpagedVisitor::space(const SpaceRow& row) {
-  if (!is_hidden_name(row.name)) return to_.space(row);
+  if (!is_auxiliary_name(row.name)) return to_.space(row);
   hidden_.insert(row.id);
   return {};
 }

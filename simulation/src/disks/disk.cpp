@@ -30,7 +30,7 @@ class ModelDisk::Cells : public node::CellStore {
   Result<std::optional<node::StoredSpace>> load_space(const std::string& name) override {
     REJOIN_TRY(disk_.count_read());
     const auto kept = disk_.spaces_.find(name);
-    if (kept == disk_.spaces_.end() || node::is_hidden_name(name)) {
+    if (kept == disk_.spaces_.end() || node::is_auxiliary_name(name)) {
       return std::optional<node::StoredSpace>();
     }
     const auto refuse_to_index = [](const node::PersistBatch&) -> Status {
@@ -53,7 +53,7 @@ class ModelDisk::Cells : public node::CellStore {
     std::vector<std::string> names;
     for (auto kept = disk_.spaces_.upper_bound(after);
          kept != disk_.spaces_.end() && names.size() < count; ++kept) {
-      if (!node::is_hidden_name(kept->first)) names.push_back(kept->first);
+      if (!node::is_auxiliary_name(kept->first)) names.push_back(kept->first);
     }
     return names;
   }
@@ -121,7 +121,7 @@ Result<std::vector<node::StoredSpace>> ModelDisk::open(const std::shared_ptr<Cel
   const auto write_index = [this](const node::PersistBatch& batch) { return write(batch); };
   std::vector<node::StoredSpace> loaded;
   for (const auto& [name, kept] : spaces_) {
-    if (node::is_hidden_name(name) || (is_on_demand && !node::is_system_space(name))) continue;
+    if (node::is_auxiliary_name(name) || (is_on_demand && !node::is_system_space(name))) continue;
     REJOIN_TRY_ASSIGN(auto space, open_space(name, kept, cache, write_index));
     loaded.push_back(std::move(space));
   }

@@ -75,7 +75,7 @@ bool is_staging_name(std::string_view name);
 // no staged copy can have. A storage does not parse them, and loses no data if they are dropped.
 inline constexpr char catalog_space[] = "\2catalog";
 // Staged copies and the catalog are never returned as a StoredSpace.
-inline bool is_hidden_name(std::string_view name) {
+inline bool is_auxiliary_name(std::string_view name) {
   return is_staging_name(name) || name == catalog_space;
 }
 
