@@ -11,6 +11,8 @@
 #include "replica/peer_reports.h"
 #include "replica/persistence.h"
 #include "replica/push.h"
+#include "replica/retired_ids.h"
+#include "replica/rounds.h"
 
 namespace rejoin::node::replica_test {
 
@@ -147,6 +149,54 @@ TEST_F(ReplicaTest, a_new_epoch_voids_what_was_known) {
   ++peers.edit(peer).epoch;
   EXPECT_EQ(replica.find(peer), nullptr);
   EXPECT_EQ(state(), State::unknown);
+}
+
+TEST_F(ReplicaTest, it_follows_a_retirement_only_with_all_writes_of_the_peer) {
+  const ReplicaId former = ReplicaId::from_words(2, 2);
+  Document other(former);
+  Transaction transaction = other.begin({HybridTime::from_millis(1), "", ""});
+  transaction.root().counter("n").add(1).value();
+  replica.document.apply(*transaction.commit()).value();
+  write();
+  begin_batch();
+  end_batch();
+
+  Clock named;
+  named.set(ReplicaId::from_words(3, 3), 1);
+  Clock ahead = other.clock();
+  ahead.join(named);
+  run(retired_ids::follow, named, ahead);
+  EXPECT_TRUE(replica.document.retired().empty());
+  run(retired_ids::follow, Clock(), other.clock());
+  EXPECT_EQ(replica.document.retired().get(former), 1U);
+}
+
+TEST_F(ReplicaTest, an_id_of_the_last_round_is_in_use_until_its_member_reports_another) {
+  const ReplicaId id = ReplicaId::from_words(0x0202020202020202, 2);
+  const Tally::Entry own{transport::census_rounds, {}, 1};
+  const Tally::Entry theirs{transport::census_rounds, {2, 2, 2, 2}, 7};
+  members.roster = Roster({"a", "b"}, "a");
+  replica.round.tally = Tally(2, 0, own);
+  replica.round.tally.join({own, theirs});
+  replica.round.writers = {theirs.writer};
+  const auto is_in_use = [&] {
+    Effects effects;
+    return rounds::is_in_use(Step(context, view, replica, effects), id);
+  };
+
+  replica.progress(peer).writer = ReplicaId();
+  EXPECT_TRUE(is_in_use());
+  replica.progress(peer).writer = id;
+  EXPECT_TRUE(is_in_use());
+  replica.progress(peer).writer = ReplicaId::from_words(3, 3);
+  EXPECT_FALSE(is_in_use());
+}
+
+TEST_F(ReplicaTest, a_hub_may_write_what_its_device_reads) {
+  context.grant.emplace().permissions.read = {"catalogue"};
+  const LinkPolicy hub = link_policy(Part(context), members, "hub", {});
+  EXPECT_TRUE(hub.may_write("catalogue"));
+  EXPECT_FALSE(hub.may_write("other"));
 }
 
 }  // namespace rejoin::node::replica_test
