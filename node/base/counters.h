@@ -85,6 +85,10 @@ inline constexpr CounterField<CoreCounters> core_counter_fields[] = {
      "Times that a space was rebased after a long absence."},
     {"writes_held", &CoreCounters::writes_held, "rejoin_writes_held_total",
      "Offline writes that a rebase held because their target was gone."},
+    {"spaces_suspended", &CoreCounters::spaces_suspended, "rejoin_spaces_suspended_total",
+     "Times that a space became dormant."},
+    {"spaces_woken", &CoreCounters::spaces_woken, "rejoin_spaces_woken_total",
+     "Times that a dormant space was loaded into memory."},
 };
 // A new counter is told by everybody, or does not compile.
 static_assert(std::size(core_counter_fields) == sizeof(CoreCounters) / sizeof(std::uint64_t));

@@ -236,6 +236,8 @@ void read_attachment_rule(ConfigTable& reader, AttachmentRule& rule) {
 void read_device_bounds(ConfigTable& top, NodeOptions& options) {
   top.bytes("memory_max", options.memory_max);
   top.bytes("cache_bytes", options.cache_bytes);
+  top.milliseconds_or_zero("dormant_after_ms", options.dormant_after);
+  top.integer("awake_spaces_max", 1, options.awake_spaces_max);
   top.milliseconds("sync_every_ms", options.sync_every, sync_every_max.count());
   std::int64_t millis = options.sync_every.count();
   top.read("sync_every", millis, duration_hint, millis_of);

@@ -280,6 +280,10 @@ Check check(const NodeOptions& options) {
   if (options.cache_bytes != 0 && options.cache_bytes < cache_bytes_min) {
     return Flaw{"cache_bytes", "must be 0 (the default size) or at least 1 MB"};
   }
+  if (options.dormant_after.count() < 0 || options.dormant_after > std::chrono::hours(24)) {
+    return Flaw{"dormant_after_ms", "must be between 0 (never) and one day"};
+  }
+  if (options.awake_spaces_max < 1) return Flaw{"awake_spaces_max", "must be at least 1"};
   if (options.sync_every.count() < 0 || options.sync_every > sync_every_max) {
     return Flaw{"sync_every", "must be between 0 (sync immediately) and one hour"};
   }

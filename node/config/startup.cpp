@@ -45,6 +45,8 @@ CoreOptions core_options(const NodeOptions& options) {
   }
   core.marks_replica_ids = true;
   core.sync_every = options.sync_every;
+  core.dormant_after = options.dormant_after;
+  core.awake_spaces_max = static_cast<std::size_t>(options.awake_spaces_max);
   fit_to_memory(options.memory_max, core);
   if (options.cache_bytes != 0 &&
       (options.memory_max == 0 || options.cache_bytes < core.cache.bytes_max)) {
@@ -64,6 +66,7 @@ void fit_to_memory(std::size_t memory_max, CoreOptions& core) {
   bound(core.gated_bytes_max, 64);
   bound(core.checkpoint_log_bytes, 128);
   bound(core.part_bytes, 256);
+  bound(core.awake_spaces_max, 128U << 10);  // each takes about 23 kB
   // The program and its buffers take most of the smallest limit.
   constexpr std::size_t reserved_bytes = 40'000'000;
   const std::size_t spare = memory_max - std::min(memory_max, reserved_bytes);
@@ -86,7 +89,7 @@ Status open_member_list(Core& core, bool has_store, std::vector<std::string> kno
   };
   const CoreOptions& options = core.options();
   if (options.overlay || is_written(members_space) ||
-      std::ranges::none_of(core.spaces(), is_written)) {
+      (core.dormant_count() == 0 && std::ranges::none_of(core.awake_spaces(), is_written))) {
     return {};
   }
   known_peers.insert(known_peers.end(), options.members.begin(), options.members.end());

@@ -51,9 +51,7 @@ Status Histories::open(bool make, bool in_doubt) {
 Status Histories::take_up(std::vector<StoredSpace>& stored, bool in_doubt) {
   Status outcome = open(false, in_doubt);
   for (StoredSpace& space : stored) {
-    if (!outcome || !archive_ || !archive_->has_space(space.name)) continue;
-    outcome = history::begin(*archive_, space);
-    space.history = archive_->policy(space.name);
+    if (outcome) outcome = resume(space);
   }
   if (outcome || outcome.error().code != ErrorCode::corrupt) return outcome;
   close();
@@ -74,6 +72,13 @@ Status Histories::take_up(std::vector<StoredSpace>& stored, bool in_doubt) {
                   *moved +
                   "; the state is intact, and the history will be fetched from other members"});
   return {};
+}
+
+Status Histories::resume(StoredSpace& space) {
+  const std::shared_ptr<history::Archive> held = archive();
+  if (!held || !held->has_space(space.name)) return {};
+  space.history = held->policy(space.name);
+  return history::begin(*held, space);
 }
 
 Status Histories::keep(const std::string& space, const HistoryPolicy& policy,

@@ -25,6 +25,7 @@ class Histories {
   // The archive that is there goes on with what the storage gave back, and says in `stored` how
   // much is kept of each. `in_doubt`: they may not fit each other.
   Status take_up(std::vector<StoredSpace>& stored, bool in_doubt);
+  Status resume(StoredSpace& space);  // the same for one that is loaded later
   // Keeps so much of a space from now on. `before`: what it has that was not kept; nothing where it
   // is kept already.
   Status keep(const std::string& space, const HistoryPolicy& policy,

@@ -1,9 +1,26 @@
 #include "rejoin/node/node_handle.h"
 
+#include <algorithm>
+#include <iterator>
+
 #include "engine/monitoring/metrics.h"
 #include "engine/runtime.h"
+#include "engine/shown_spaces.h"
 
 namespace rejoin::node {
+namespace {
+
+constexpr std::size_t spaces_per_lock = 1024;
+
+std::map<std::string, SpaceOptions> options_of(const Core& core,
+                                               const std::vector<std::string>& names) {
+  std::map<std::string, SpaceOptions> spaces;
+  for (const std::string& name : names)
+    spaces[name] = core.space_options(name).value_or(SpaceOptions());
+  return spaces;
+}
+
+}  // namespace
 
 Result<Space> NodeHandle::space(const std::string& name) const {
   const auto core = runtime_->core().read();
@@ -13,11 +30,29 @@ Result<Space> NodeHandle::space(const std::string& name) const {
 
 std::map<std::string, SpaceOptions> NodeHandle::spaces() const {
   std::map<std::string, SpaceOptions> spaces;
-  const auto core = runtime_->core().read();
-  for (const std::string& name : shown_spaces(*core)) {
-    spaces[name] = core->space_options(name).value_or(SpaceOptions());
+  for (;;) {
+    auto page = spaces_after(spaces.empty() ? "" : spaces.rbegin()->first, spaces_per_lock);
+    const bool is_last = !page || page->size() < spaces_per_lock;
+    spaces.merge(page ? *std::move(page) : awake_spaces());
+    if (is_last) return spaces;
   }
-  return spaces;
+}
+
+Result<std::map<std::string, SpaceOptions>> NodeHandle::spaces_after(const std::string& after,
+                                                                     std::size_t count) const {
+  const auto core = runtime_->core().read();
+  REJOIN_TRY_ASSIGN(const auto names, shown_spaces_after(*core, after, count));
+  return options_of(*core, names);
+}
+
+std::map<std::string, SpaceOptions> NodeHandle::awake_spaces() const {
+  const auto core = runtime_->core().read();
+  return options_of(*core, shown_awake_spaces(*core));
+}
+
+SpaceCounts NodeHandle::space_counts() const {
+  const auto core = runtime_->core().read();
+  return {shown_awake_count(*core), core->dormant_count()};
 }
 
 Result<Space> NodeHandle::open_space(const std::string& name, SpaceOptions options) {
@@ -96,7 +131,22 @@ const std::string& NodeHandle::directory() const {
 const std::string& NodeHandle::admin_socket() const {
   return runtime_.without_lock().options().admin_socket;
 }
-std::vector<SpaceStatus> NodeHandle::status() const { return runtime_->status(); }
+
+std::vector<SpaceStatus> NodeHandle::status() const {
+  std::vector<SpaceStatus> all;
+  for (;;) {
+    auto page = status_after(all.empty() ? "" : all.back().name, spaces_per_lock);
+    if (!page) return runtime_->awake_status();
+    std::ranges::move(*page, std::back_inserter(all));
+    if (page->size() < spaces_per_lock) return all;
+  }
+}
+
+Result<std::vector<SpaceStatus>> NodeHandle::status_after(const std::string& after,
+                                                          std::size_t count) const {
+  return runtime_->status_after(after, count);
+}
+
 CoreCounters NodeHandle::counters() const { return runtime_->core().ask(&Core::counters); }
 transport::TrafficCounters NodeHandle::traffic() const {
   return runtime_.without_lock().network().traffic();

@@ -8,6 +8,7 @@
 #include "engine/handover_counters.h"
 #include "engine/monitoring/log.h"
 #include "engine/node_stopped.h"
+#include "engine/shown_spaces.h"
 #include "rejoin/crdt/defaults.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/hosting.h"
@@ -17,6 +18,8 @@ namespace {
 
 // For how long after the start a write waits for the replica id to be confirmed.
 constexpr std::chrono::milliseconds own_id_wait{500};
+// After such a wait in vain for a space that has woken, writes do not wait for this long.
+constexpr std::chrono::seconds own_id_wait_pause{30};
 constexpr const char* answer_note = "answers requests for rights";
 
 bool is_behind_time(const Document& document) {
@@ -41,6 +44,7 @@ Status Runtime::open_space(const std::string& name, SpaceOptions options) {
   const auto core = core_.move();
   if (core.is_closing()) return node_stopped();
   if (Status available = core->check_available(name); !available) return available;
+  REJOIN_TRY(core.wake(name));
   const std::optional<SpaceOptions> known = core->space_options(name);
   const bool is_kept = known && known->history->is_kept();
   if (options.history && options.history->is_kept() && options.durable) {
@@ -75,7 +79,25 @@ Result<Committed> Runtime::transact(const std::string& space, const std::string&
                                     const std::function<Status(Transaction&)>& write,
                                     Publish when) {
   if (just_started_.load(std::memory_order_relaxed)) wait_for_own_id(space);
-  const auto core = core_.move();
+  if (const auto core = core_.move(); core->note_use(space) || core.is_closing())
+    return transact_awake(core, space, author, note, write, when);
+  REJOIN_TRY_ASSIGN(const SpacePin awake, wake_to_write(space));
+  return transact_awake(core_.move(), space, author, note, write, when);
+}
+
+// A space that was dormant at the start gets its rights confirmed only now.
+Result<SpacePin> Runtime::wake_to_write(const std::string& space) {
+  REJOIN_TRY_ASSIGN(SpacePin awake, core_.pin(space));
+  const auto now = std::chrono::steady_clock::now();
+  if (awake && now >= rights_wait_from_.load() && !wait_for_rights(space, own_id_wait))
+    rights_wait_from_ = now + own_id_wait_pause;
+  return awake;
+}
+
+Result<Committed> Runtime::transact_awake(const SharedCore::Mover& core, const std::string& space,
+                                          const std::string& author, const std::string& note,
+                                          const std::function<Status(Transaction&)>& write,
+                                          Publish when) {
   if (core.is_closing()) return node_stopped();
   const std::optional<SpaceOptions> options = core->space_options(space);
   if (!options) return space_not_open(*core, space);
@@ -89,7 +111,9 @@ Result<Committed> Runtime::transact(const std::string& space, const std::string&
 
 Status Runtime::follow_attachments(const std::string& space) {
   if (Status usable = attachments_.check_space(space); !usable) return usable;
-  attachments_.follow(*core_.move(), space);
+  const auto core = core_.move();
+  REJOIN_TRY(core.wake(space));
+  attachments_.follow(*core, space);
   return {};
 }
 
@@ -104,7 +128,8 @@ Result<Committed> Runtime::write_defaults(const std::string& space,
   if (!*event) return transact(space, "", "", [](Transaction&) { return Status(); });
   const auto core = core_.move();
   if (core.is_closing()) return node_stopped();
-  if (core->has_space(space) && core->document(space).seen((*event)->writer()) == 0) {
+  REJOIN_TRY(core.wake(space));
+  if (core->is_awake(space) && core->document(space).seen((*event)->writer()) == 0) {
     if (auto room = memory_.check_room(*core); !room) return room.error();
   }
   auto committed = core->take_up(space, *event, time_now());
@@ -115,6 +140,7 @@ Result<Committed> Runtime::write_defaults(const std::string& space,
 Status Runtime::answer_requests(const std::string& space, const AnswerRule& rule) {
   const auto core = core_.move();
   if (!core->has_space(space)) return space_not_open(*core, space);
+  REJOIN_TRY(core.wake(space));
   if (auto added = answers_.add(space, rule); !added) return added;
   core.publish(false);
   return {};
@@ -131,6 +157,7 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
                                             const std::string& author, const std::string& note,
                                             std::chrono::milliseconds timeout) {
   if (auto fits = check_counter_path(counter); !fits) return fits.error();
+  REJOIN_TRY_ASSIGN(const SpacePin awake, core_.pin(space));
   Status allowed;
   const Status read_counter = read(space, [&](const Document& document) {
     allowed = check_decrement_(document.root(), counter);
@@ -188,20 +215,23 @@ Status Runtime::read(const std::string& space, const std::function<void(const Do
   };
   {
     const auto core = core_.read();
-    if (!core->has_space(space)) return space_not_open(*core, space);
-    const Document& document = core->document(space);
-    if (!has_evicted(document) && !is_behind_time(document)) {
-      show(*core, document);
-      return {};
+    if (core->note_use(space)) {
+      const Document& document = core->document(space);
+      if (!has_evicted(document) && !is_behind_time(document)) {
+        show(*core, document);
+        return {};
+      }
     }
   }
   const auto core = core_.move();
+  REJOIN_TRY(core.wake(space));
+  const SpacePin awake = core->pin(space);
   // What has expired is not shown, however late the network thread wakes.
-  if (!core.is_closing() && is_behind_time(core->document(space))) {
+  if (awake && !core.is_closing() && is_behind_time(core->document(space))) {
     core->tick(time_now());
     core.publish(true);
   }
-  if (!core->has_space(space)) return space_not_open(*core, space);
+  if (!core->is_awake(space)) return space_not_open(*core, space);
   Status loaded = catch_load_error([&] { show(*core, core->document(space)); });
   core->trim_cache();
   return loaded;
@@ -211,8 +241,8 @@ std::optional<bool> Runtime::wait_until(const std::string& space, Waits::Test te
                                         std::chrono::steady_clock::time_point deadline) {
   std::promise<bool> outcome;
   std::future<bool> future = outcome.get_future();
-  const std::uint64_t id = waits_.add(*core_.read(), space, std::move(test),
-                                      [&](bool holds) { outcome.set_value(holds); });
+  const std::uint64_t id =
+      add_wait(space, std::move(test), [&](bool holds) { outcome.set_value(holds); });
   const bool is_over = future.wait_until(deadline) == std::future_status::ready;
   waits_.remove(space, id);
   return is_over ? std::optional(future.get()) : std::nullopt;
@@ -228,7 +258,8 @@ Status Runtime::wait_or_explain(const std::string& space, Waits::Test test,
                       "after " + std::to_string(timeout.count()) + " ms: " + explain(), space);
   }
   if (*holds) return {};
-  if (const auto core = core_.read(); !core->has_space(space)) return space_not_open(*core, space);
+  REJOIN_TRY_ASSIGN(const auto core, core_.read_awake(space));
+  if (!core->has_space(space)) return space_not_open(*core, space);
   return make_error(ErrorCode::closed, "the node stopped before the outcome was known", space);
 }
 
@@ -247,7 +278,7 @@ Status Runtime::wait(const std::string& space, const WaitCondition& condition,
 }
 
 Status Runtime::check(const std::string& space, const WaitCondition& condition) {
-  const auto core = core_.read();
+  REJOIN_TRY_ASSIGN(const auto core, core_.read_awake(space));
   if (holds(*core, space, condition)) return {};
   if (core.is_closing()) return node_stopped(space);
   if (!core->has_space(space)) return space_not_open(*core, space);
@@ -258,6 +289,7 @@ Status Runtime::check(const std::string& space, const WaitCondition& condition) 
 // ---- After every move of the core ----
 
 void Runtime::publish(const SharedCore::Mover& core, bool send_soon) {
+  take_dormancy(core);
   take_notices(core);
   take_removed(core);
   loads_.add(core->take_loads());
@@ -297,7 +329,7 @@ void Runtime::take_notices(const SharedCore::Mover& core) {
         [[fallthrough]];
       case Notice::Kind::progress:
         answers_.changed(notice.space);
-        if (core->has_space(notice.space)) {
+        if (core->is_awake(notice.space)) {
           log_load_failure(notice.space, catch_load_error([&] {
                              add_handover_rules(core->document(notice.space), notice.space,
                                                 handovers_);
@@ -334,11 +366,11 @@ void Runtime::take_notices(const SharedCore::Mover& core) {
 // Tracking stays on when the observer no longer needs it, until the next watch of the space ends.
 void Runtime::tell_observer(const SharedCore::Mover& core, const std::string& space,
                             const std::vector<Path>& paths) {
-  if (!observer_ || !has_started_ || !core->has_space(space)) return;
+  if (!observer_ || !has_started_ || !core->is_awake(space)) return;
   log_load_failure(space, catch_load_error([&] {
                      if (!observer_->changed(space, core->document(space), paths)) {
                        observed_.erase(space);
-                     } else if (observed_.insert(space).second) {
+                     } else if (observed_.try_emplace(space, core->pin(space)).second) {
                        core->track_changes(space, true);
                      }
                    }));
@@ -397,9 +429,18 @@ SpaceStatus Runtime::status(const std::string& space) const {
   return contacts_.status(*core, space, time_now());
 }
 
-std::vector<SpaceStatus> Runtime::status() const {
+Result<std::vector<SpaceStatus>> Runtime::status_after(const std::string& after,
+                                                       std::size_t count) const {
   const auto core = core_.read();
-  return contacts_.status(*core, time_now());
+  REJOIN_TRY_ASSIGN(const auto names, shown_spaces_after(*core, after, count));
+  return contacts_.status(*core, names, time_now());
+}
+
+std::vector<SpaceStatus> Runtime::awake_status() const {
+  const auto core = core_.read();
+  std::vector<std::string> names = shown_awake_spaces(*core);
+  if (names.empty()) names = shown_spaces_after(*core, "", 1).value_or(names);
+  return contacts_.status(*core, names, time_now());
 }
 
 LinkTroubles Runtime::link_troubles() const {

@@ -5,7 +5,7 @@
 //   runtime_callbacks.cpp  watches and asynchronous waits
 //   runtime_erasing.cpp erasure requests
 //   runtime_paging.cpp  loading ahead of reads and transactions
-//   runtime_spaces.cpp  closing, repairing, dropping and deleting a space
+//   runtime_spaces.cpp  waking, closing, repairing, dropping and deleting a space
 //   shared_core.h       the core and its lock
 //   network_thread.h    owns the transport: receives, ticks the core, sends what it gives out
 //   disk_thread.h       writes one batch after the other, with no lock held
@@ -164,7 +164,9 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   const std::string& set_aside_store() const { return set_aside_store_; }
 
   SpaceStatus status(const std::string& space) const;
-  std::vector<SpaceStatus> status() const;
+  Result<std::vector<SpaceStatus>> status_after(const std::string& after, std::size_t count) const;
+  // Of the spaces that are awake or, to show the peers, of one that is not.
+  std::vector<SpaceStatus> awake_status() const;
   LinkTroubles link_troubles() const;
   // How long each peer has been behind (LagAges), with a look at `spaces`, which were just asked
   // for.
@@ -180,11 +182,14 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   void close_files();
   Cancel cancellation(std::function<void(Runtime&)> cancel);
   std::uint64_t add_wait(const std::string& space, WaitCondition condition, Waits::Done done);
+  std::uint64_t add_wait(const std::string& space, Waits::Test test, Waits::Done done);
   void log_exception(const CallbackThreads::Label& callback, const std::string& what);
   Result<std::unique_ptr<SqliteStorage>> open_store();
   // Writes to a system space, and returns when that is durable and the transport has its keys.
   Status record(const std::string& space, const std::function<Status(Core&)>& write);
   void wait_for_own_id(const std::string& space);
+  Result<SpacePin> wake_to_write(const std::string& space);
+  Status note_stored_erasures(const StoredSpace& space);
   void end_sync_window_for(const std::string& space, const WaitCondition& goal);
   // Returns whether the test holds, which it does not if the node stops; nothing at the deadline.
   std::optional<bool> wait_until(const std::string& space, Waits::Test test,
@@ -193,6 +198,9 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
                          std::chrono::milliseconds timeout,
                          const std::function<std::string()>& explain);
   Status wait_for_rights(const std::string& space, std::chrono::milliseconds timeout);
+  Result<Committed> transact_awake(const SharedCore::Mover& core, const std::string& space,
+                                   const std::string& author, const std::string& note,
+                                   const std::function<Status(Transaction&)>& write, Publish when);
 
   // All with the core's lock held.
   Result<Committed> commit_for_caller(const SharedCore::Mover& core, const std::string& space,
@@ -201,6 +209,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   void publish(const SharedCore::Mover& core, bool send_soon);
   void take_notices(const SharedCore::Mover& core);
   void take_removed(const SharedCore::Mover& core);
+  void take_dormancy(const SharedCore::Mover& core);
   void note_written(const SharedCore::Mover& core);
   bool answer_requests(const SharedCore::Mover& core);
   void log_load_failure(const std::string& space, const Status& loaded);
@@ -242,16 +251,17 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
 
   // Under the core's lock.
   RightsAnswers answers_;
-  RightsAnswers handovers_;         // rules that last until the next answer_requests()
-  std::set<std::string> observed_;  // spaces whose changed paths the observer needs
+  RightsAnswers handovers_;                   // rules that last until the next answer_requests()
+  std::map<std::string, SpacePin> observed_;  // spaces whose changed paths the observer needs
   bool has_started_ = false;
   std::set<std::string> still_stored_;  // removed spaces, until a batch has deleted them
   std::vector<std::string> deleting_;   // by the batch in flight
   std::unique_ptr<Erasing> erasing_;    // once a space asks for it
-  std::map<std::string, std::set<std::string>> erased_before_;  // Erasing::Node::done_before
+  std::map<std::string, std::set<std::string>> erased_before_;  // Erasing::Node::was_done_before
 
   std::chrono::steady_clock::time_point started_at_;
   std::atomic<bool> just_started_{false};
+  std::atomic<std::chrono::steady_clock::time_point> rights_wait_from_{};
   bool has_unsent_commits_ = false;  // of spaces that are not durable; under the core's lock
 
   std::mutex stop_mutex_;

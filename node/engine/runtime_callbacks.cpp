@@ -31,6 +31,12 @@ std::uint64_t Runtime::add_wait(const std::string& space, WaitCondition conditio
   auto test = [space, condition = std::move(condition)](const Core& core) {
     return holds(core, space, condition);
   };
+  return add_wait(space, Waits::Test(std::move(test)), std::move(done));
+}
+
+std::uint64_t Runtime::add_wait(const std::string& space, Waits::Test test, Waits::Done done) {
+  if (const auto core = core_.read_awake(space))
+    return waits_.add(**core, space, std::move(test), std::move(done));
   return waits_.add(*core_.read(), space, std::move(test), std::move(done));
 }
 
@@ -83,7 +89,11 @@ Runtime::Cancel Runtime::wait_then(const std::string& space, const WaitCondition
 Runtime::Cancel Runtime::watch(const std::string& space, NamedPath path,
                                Watches::OnChange on_change) {
   REJOIN_REQUIRE(on_change, "watch() requires a callback");
+  // Before the watcher exists, because waking counts as a change of everything.
+  Result<SpacePin> awake = core_.pin(space);
+  log_load_failure(space, awake);
   Watches::WatcherPtr watcher = watches_.add(space, std::move(path), std::move(on_change));
+  watches_.pin(space, awake ? *std::move(awake) : nullptr);
   core_.move()->track_changes(space, true);
   return cancellation([space, watcher = std::move(watcher)](Runtime& self) {
     self.core_.require_not_held();

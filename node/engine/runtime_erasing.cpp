@@ -26,6 +26,7 @@ Result<Runtime::EraseCommit> Runtime::erase(const Space& handle, const Path& pat
 std::vector<Erasure> Runtime::erasures(const std::string& space) {
   std::vector<Erasure> all;
   const auto core = core_.move();  // reading may load cells
+  if (const Status woken = core.wake(space); !woken) throw LoadError(woken.error());
   std::set<std::string> members = {options_.name};
   for (const PeerStatus& peer : core->status(space, time_now()).peers) {
     if (peer.carries) members.insert(peer.name);
@@ -43,12 +44,21 @@ std::vector<Erasure> Runtime::erasures(const std::string& space) {
 }
 
 void Runtime::look_for_erasures(const SharedCore::Mover& core, const std::string& space) {
-  if (core.is_closing() || !has_started_) return;
+  if (core.is_closing() || !has_started_ || !core->is_awake(space)) return;
   bool has_any = false;
   log_load_failure(space, catch_load_error([&] { has_any = has_erasures(core->document(space)); }));
   if (!has_any) return;
   if (!erasing_) begin_erasing();
-  erasing_->look(space);
+  erasing_->look(space, core->pin(space));
+}
+
+Status Runtime::note_stored_erasures(const StoredSpace& space) {
+  return catch_load_error([&] {
+    for (const ErasureRequest& request : erasures_in(space.name, space.document, {})) {
+      if (request.told.done.contains(options_.name))
+        erased_before_[space.name].insert(request.told.id);
+    }
+  });
 }
 
 void Runtime::begin_erasing() {
@@ -77,7 +87,11 @@ void Runtime::begin_erasing() {
     return committed ? Status() : Status(committed.error());
   };
   node.log = [this](const LogEntry& entry) { log_.write(entry); };
-  node.done_before = std::move(erased_before_);
+  node.was_done_before = [this](const std::string& space, const std::string& id) {
+    const auto core = core_.read();
+    const auto done = erased_before_.find(space);
+    return done != erased_before_.end() && done->second.contains(id);
+  };
   erasing_ = std::make_unique<Erasing>(options_.name, options_.directory, std::move(node));
 }
 

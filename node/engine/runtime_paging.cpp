@@ -5,10 +5,14 @@ namespace rejoin::node {
 
 Status Runtime::load(const std::string& space, std::span<const Path> paths, bool may_wait) {
   Prefetch prefetch;
+  SpacePin awake;  // a prefetch belongs to one document
   for (int round = 0;;) {
     {
       const auto core = core_.move();
-      if (core.is_closing() || !core->has_space(space)) return {};
+      if (core.is_closing()) return {};
+      REJOIN_TRY(core.wake(space));
+      if (!core->is_awake(space)) return {};
+      awake = core->pin(space);
       const Document& document = core->document(space);
       core->trim_cache();
       const CacheLookups::Lookup lookup(cache_lookups_, *core, CacheLookups::Count::misses_only);

@@ -1,4 +1,4 @@
-// The lifecycle of a space: closing, repairing, dropping and deleting it.
+// The lifecycle of a space: waking, closing, repairing, dropping and deleting it.
 #include "engine/node_stopped.h"
 #include "engine/runtime.h"
 
@@ -85,6 +85,14 @@ void Runtime::take_removed(const SharedCore::Mover& core) {
     waits_.check(*core, space.name);
     waits_.check(*core, members_space);
   }
+}
+
+void Runtime::take_dormancy(const SharedCore::Mover& core) {
+  for (const SuspendedSpace& space : core->take_suspended()) {
+    waits_.forget(space.name);
+    fills_.removed(space.name);
+  }
+  for (const std::string& space : core->take_woken()) fills_.woken(*core, space);
 }
 
 void Runtime::note_written(const SharedCore::Mover& core) {

@@ -10,6 +10,7 @@
 #include "engine/fleet/device_keys.h"
 #include "engine/migration_log.h"
 #include "engine/monitoring/log.h"
+#include "engine/prepared_store.h"
 #include "engine/runtime.h"
 #include "platform/spare_memory.h"
 #include "rejoin/node/sqlite_storage.h"
@@ -132,10 +133,10 @@ Status Runtime::start() {
     join_cluster(*core, advertised_endpoint(options_, network_.listen_endpoint()), time_now());
     member_changes_.begin(*core);
     has_started_ = true;
-    for (const std::string& name : core->spaces()) tell_observer(core, name, {});
+    for (const std::string& name : core->awake_spaces()) tell_observer(core, name, {});
     histories_.look_again();
     attachments_.start(*core);
-    for (const std::string& name : core->spaces()) look_for_erasures(core, name);
+    for (const std::string& name : core->awake_spaces()) look_for_erasures(core, name);
   }
   network_.start([this](Core& core, std::vector<HistoryMessage> messages) {
     histories_.receive(core, std::move(messages));
@@ -155,6 +156,7 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
   sqlite.without_spoiled_commits = options_.set_aside_damaged_store;
   sqlite.has_sync_window = options_.sync_every.count() > 0;
   sqlite.on_migration = MigrationLog(log_);
+  sqlite.loads_on_demand = true;
   fit_to_memory(options_.memory_max, sqlite);
 
   const CellCache limits = core_.ask(&Core::options).cache;
@@ -206,20 +208,19 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
 
   if (auto taken = histories_.take_up(stored, !doubt.empty()); !taken) return taken.error();
   const auto core = core_.move();
-  if (store->cell_store()) core->use_paging({store->cell_store(), cache});
+  const auto prepare = [this](StoredSpace& space) -> Status {
+    REJOIN_TRY(histories_.resume(space));
+    return note_stored_erasures(space);
+  };
+  if (store->cell_store())
+    core->use_paging({std::make_shared<PreparedStore>(store->cell_store(), prepare), cache});
   for (StoredSpace& space : stored) {
-    std::vector<ErasureRequest> requests;
-    const Status read =
-        catch_load_error([&] { requests = erasures_in(space.name, space.document, {}); });
-    if (!read) return read.error();
-    for (const ErasureRequest& request : requests) {
-      if (!request.told.done.contains(options_.name)) continue;
-      erased_before_[space.name].insert(request.told.id);
-    }
-    if (auto opened = core->open_space(std::move(space), time_now()); !opened) {
-      return opened.error();
-    }
+    REJOIN_TRY(note_stored_erasures(space));
+    REJOIN_TRY(core->open_space(std::move(space), time_now()));
   }
+  if (const Status opened = core->open_catalog(!doubt.empty(), time_now()); !opened)
+    return opened.error().code == ErrorCode::corrupt ? damaged_store(opened.error())
+                                                     : opened.error();
   cache->load_bytes_max = limits.load_bytes_max;
   core->trim_cache();
   give_back_spare_memory();

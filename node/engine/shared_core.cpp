@@ -37,6 +37,27 @@ SharedCore::Reader SharedCore::read() const { return Reader(*this); }
 
 SharedCore::Mover SharedCore::move() { return Mover(*this); }
 
+Status SharedCore::Mover::wake(const std::string& space) const {
+  Core& core = shared_.core_;
+  if (core.note_use(space) || !core.has_space(space)) return {};
+  Status woken = core.wake(space, time_now());
+  if (!is_closing()) publish(true);
+  return woken;
+}
+
+Result<SharedCore::Reader> SharedCore::read_awake(const std::string& space) {
+  if (Reader core = read(); core->note_use(space)) return core;
+  REJOIN_TRY_ASSIGN(const SpacePin awake, pin(space));
+  return read();
+}
+
+Result<SpacePin> SharedCore::pin(const std::string& space) {
+  if (SpacePin awake = read()->pin(space)) return awake;
+  const Mover core = move();
+  REJOIN_TRY(core.wake(space));
+  return core->pin(space);
+}
+
 void SharedCore::require_not_held() const {
   REJOIN_REQUIRE(!HeldResource::is_held(this),
                  "the callback passed to transact(), read() or async_wait() called the same node, "

@@ -50,6 +50,8 @@ class SharedCore {
     // From then on the core gives out what it has, and nothing is committed or received any more.
     void close() const { shared_.is_closing_ = true; }
     bool is_closing() const { return shared_.is_closing_; }
+    // Notes the use of a space, and wakes it if it is dormant. It need not be open.
+    Status wake(const std::string& space) const;
 
    private:
     friend SharedCore;
@@ -61,6 +63,9 @@ class SharedCore {
 
   Reader read() const;
   Mover move();
+  // With the space awake, unless it is not open.
+  Result<Reader> read_awake(const std::string& space);
+  Result<SpacePin> pin(const std::string& space);  // wakes it; null if it is not open
   // One question: gives a copy of the answer, and holds the lock for no longer.
   template <class Question, class... Arguments>
   auto ask(Question question, const Arguments&... arguments) const {

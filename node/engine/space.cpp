@@ -151,11 +151,15 @@ bool Space::try_load(std::span<const Path> paths) const {
 }
 
 bool Space::has_evicted() const {
-  return rejoin::has_evicted(runtime_->core().read()->document(name_));
+  const auto core = runtime_->core().read();
+  return core->is_awake(name_) ? rejoin::has_evicted(core->document(name_))
+                               : core->has_space(name_);
 }
 
 CausalToken Space::token() const {
-  return CausalToken(name_, runtime_->core().read()->document(name_).clock());
+  const auto core = runtime_->core().read();
+  if (core->is_awake(name_)) return CausalToken(name_, core->document(name_).clock());
+  return CausalToken(name_, core->status(name_, time_now()).clock);
 }
 
 Status Space::check_token(const CausalToken& token) const {

@@ -264,6 +264,7 @@ Result<bool> DiskStore::load_on_demand(bool always_verifies) {
     return explain_damage(std::move(status).error());
   }
   spaces_.clear();
+  has_unused_catalog_ = false;
   if (!judged_) doubted_ = *std::move(present);
   if (auto status = end_loading(*found); !status) return std::move(status).error();
   reader_ = *std::move(reader);
@@ -323,6 +324,7 @@ Result<FoundCommits> DiskStore::read(ScanVisitor& visitor, Scan what) {
   }
   if (names.is_doubled) return connection_->corrupt("two of its spaces have the same name");
   spaces_ = std::move(names.names);
+  has_unused_catalog_ = spaces_.contains(catalog_space);
   if (!judged_) {
     doubted_ = spaces_;
     std::erase_if(doubted_, is_auxiliary_name);
@@ -544,12 +546,31 @@ Status DiskStore::append(const PersistBatch& batch) {
   return {};
 }
 
+// A row must never describe an earlier state of its space.
+Status DiskStore::drop_unused_catalog(const PersistBatch& next) {
+  const auto is_user_space = [](const std::string& name) {
+    return !is_auxiliary_name(name) && !is_system_space(name);
+  };
+  const auto any = [&](const auto& records, const auto& name) {
+    return std::ranges::any_of(records, is_user_space, name);
+  };
+  if (!any(next.spaces, &SpaceRecord::space) && !any(next.log, &LogRecord::space) &&
+      !any(next.checkpoints, &CheckpointRecord::space) && !any(next.moved, &MoveRecord::to) &&
+      !any(next.dropped, std::identity())) {
+    return {};
+  }
+  PersistBatch drop;
+  drop.dropped.emplace_back(catalog_space);
+  return write(drop);
+}
+
 Status DiskStore::write(const PersistBatch& batch) {
   if (options_.read_only) {
     return make_error(ErrorCode::invalid_argument, "the store is open read-only", path_);
   }
   if (auto status = ensure_loaded(); !status.ok()) return status;
   if (batch.empty()) return {};
+  if (has_unused_catalog_) REJOIN_TRY(drop_unused_catalog(batch));
   // The pages of a dropped space are freed at once, because no further write may come.
   const bool drops_space = !std::ranges::all_of(batch.dropped, is_auxiliary_name);
   end_snapshot(drops_space || is_snapshot_overdue());
@@ -563,6 +584,7 @@ Status DiskStore::write(const PersistBatch& batch) {
   if (is_full && is_other_copied() && log_->drop_other()) status = append(batch);
   if (!status.ok()) return status;
   last_ = log_->last();
+  if (std::ranges::count(batch.dropped, catalog_space) > 0) has_unused_catalog_ = false;
   if (!looks_up_names()) update_names(spaces_, batch);
   for (const SpaceRecord& record : batch.spaces) doubted_.erase(record.space);
   // When this fails the file says less than it could, which is never wrong.

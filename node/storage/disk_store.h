@@ -109,6 +109,7 @@ class DiskStore {
   Status end_write_ahead_log();
   void migrate();
   Status convert_for_catalog();
+  Status drop_unused_catalog(const PersistBatch& next);
   Status downgrade_to_format_2();
   Error explain_damage(Error damage) const;
   Status acknowledge(bool sync, bool closed = false);
@@ -169,6 +170,8 @@ class DiskStore {
   // Those that have not taken a new replica id since. After load_on_demand(), the catalog stands
   // for all but the system spaces.
   SpaceNames doubted_;
+  // It was loaded whole, so its host may not know about the catalog.
+  bool has_unused_catalog_ = false;
 
   std::int64_t snapshot_commits_ = 0;            // that the present one holds
   std::size_t wait_until_bytes_ = 0;             // of commits, after a snapshot that failed

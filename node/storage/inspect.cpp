@@ -86,7 +86,7 @@ Result<InspectedSpace> inspect_space(const sqlite::DiskStore& store, const std::
         return is_index_key(key) || counter.cell(stored->row.id, key, bytes).ok();
       }));
   if (verifies) REJOIN_TRY(loader.verify(paged));
-  REJOIN_TRY_ASSIGN(auto spaces, loader.open(paged, sqlite::refuse_to_index, false));
+  REJOIN_TRY_ASSIGN(auto spaces, loader.open(paged, SpaceLoader::refuse_to_index, false));
   InspectedSpace inspected = std::move(counter.take_counted(std::move(spaces)).front());
   inspected.space.last_writes_uncertain = !store.doubt().empty();
   return inspected;

@@ -7,10 +7,6 @@
 
 namespace rejoin::node::sqlite {
 
-Status refuse_to_index(const PersistBatch& /*batch*/) {
-  return make_error(ErrorCode::corrupt, "they have no index");
-}
-
 SpaceOpener::SpaceOpener(const DiskStore& store, std::shared_ptr<CellCache> cache)
     : reader_(store.cell_reader()),
       cache_(std::move(cache)),
@@ -26,12 +22,8 @@ Result<std::optional<StoredSpace>> SpaceOpener::load_space(const std::string& na
   if (!stored) return std::optional<StoredSpace>();
   PagedLoader loader;
   REJOIN_TRY(deliver_space(*stored, loader, path_));
-  // The log must be replayed, however much it loads.
-  const std::size_t load_bytes_max = std::exchange(cache_->load_bytes_max, SIZE_MAX);
-  const std::size_t loaded_bytes = cache_->loaded_bytes;
-  auto opened = loader.open({reader_, cache_}, refuse_to_index, verifies_);
-  cache_->load_bytes_max = load_bytes_max;
-  cache_->loaded_bytes = loaded_bytes;
+  const UnlimitedLoads replay(*cache_);
+  auto opened = loader.open({reader_, cache_}, SpaceLoader::refuse_to_index, verifies_);
   if (!opened) return in_file(std::move(opened).error(), path_);
   opened->front().last_writes_uncertain = is_uncertain_;
   return std::optional(std::move(opened->front()));

@@ -37,8 +37,6 @@ class SpaceOpener : public CellStore {
   const bool is_uncertain_;
 };
 
-// A SpaceLoader::WriteBatch for a space that must have its index.
-Status refuse_to_index(const PersistBatch& batch);
 // Passes the row and the records of a space to `to`. `path` is for errors.
 Status deliver_space(const SpaceWithLog& space, ScanVisitor& to, const std::string& path);
 // A SpaceLoader's error names the space, but not the file.

@@ -39,6 +39,7 @@ struct Envelope {
     census @24 :Census;
     copy @25 :Copy;
     attachment @26 :Attachment;
+    range @27 :Range;
   }
 
   receiver @15 :UInt64;       # incarnation that it is meant for; 0 in a hello and a reject
@@ -106,6 +107,14 @@ struct SpaceDigest {
 struct Digests {
   digests @0 :List(SpaceDigest);
   view @1 :UInt64;            # as in Summary
+}
+
+struct Range {
+  first @0 :UInt64;           # position: the high word of the hash of a space's name
+  depth @1 :UInt8;            # the hexadecimal digits of `first` that all its positions share
+  kind @2 :UInt8;             # 0: request, 1: sums, 2: digests
+  sums @3 :List(UInt64);      # of its 16 parts: the low word of each, then the high word
+  digests @4 :List(SpaceDigest);
 }
 
 struct ClockReport {

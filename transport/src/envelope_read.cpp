@@ -64,18 +64,37 @@ Result<Body> read(wire::Summary::Reader in) {
                       .pause = {in.getPauseSeconds(), in.getIsIdle(), in.getIsMetered()}});
 }
 
-Result<Body> read(wire::Digests::Reader in) {
-  const auto list = in.getDigests();
+Result<std::vector<SpaceDigest>> digests_of(capnp::List<wire::SpaceDigest>::Reader list) {
   if (list.size() > digests_max) return malformed("contains too many digests");
-  Digests digests{.digests = {}, .view = in.getView()};
-  digests.digests.reserve(list.size());
+  std::vector<SpaceDigest> digests;
+  digests.reserve(list.size());
   for (const auto& digest : list) {
-    digests.digests.push_back(
+    digests.push_back(
         SpaceDigest{.space = string_of(digest.getSpace()),
                     .clock = {.low = digest.getClockLow(), .high = digest.getClockHigh()},
                     .state = {.low = digest.getStateLow(), .high = digest.getStateHigh()}});
   }
-  return Body(std::move(digests));
+  return digests;
+}
+
+Result<Body> read(wire::Digests::Reader in) {
+  auto digests = digests_of(in.getDigests());
+  if (!digests) return std::move(digests).error();
+  return Body(Digests{.digests = *std::move(digests), .view = in.getView()});
+}
+
+Result<Body> read(wire::Range::Reader in) {
+  auto digests = digests_of(in.getDigests());
+  if (!digests) return std::move(digests).error();
+  Range range{.range = {in.getFirst(), in.getDepth()},
+              .kind = static_cast<Range::Kind>(in.getKind()),
+              .digests = *std::move(digests)};
+  const auto words = in.getSums();
+  if (words.size() != 0 && words.size() != 2 * SpaceRange::parts)
+    return malformed("contains a range with a wrong number of sums");
+  for (capnp::uint at = 0; at < words.size(); at += 2)
+    range.sums.push_back({.low = words[at], .high = words[at + 1]});
+  return Body(std::move(range));
 }
 
 Result<Body> read(wire::ClockReport::Reader in) {
@@ -367,6 +386,8 @@ Result<Body> read(wire::Envelope::Body::Reader in) {
       return read(in.getCopy());
     case wire::Envelope::Body::ATTACHMENT:
       return read(in.getAttachment());
+    case wire::Envelope::Body::RANGE:
+      return read(in.getRange());
   }
   return malformed("contains a body of unknown kind " +
                    std::to_string(static_cast<unsigned>(in.which())));

@@ -64,18 +64,38 @@ void write(const Summary& body, wire::Envelope::Body::Builder out) {
   summary.setIsMetered(body.pause.is_metered);
 }
 
-void write(const Digests& body, wire::Envelope::Body::Builder out) {
-  auto message = out.initDigests();
-  message.setView(body.view);
-  auto digests = message.initDigests(static_cast<capnp::uint>(body.digests.size()));
+template <class Builder>
+void write_digests(const std::vector<SpaceDigest>& all, Builder& message) {
+  auto digests = message.initDigests(static_cast<capnp::uint>(all.size()));
   capnp::uint at = 0;
-  for (const SpaceDigest& from : body.digests) {
+  for (const SpaceDigest& from : all) {
     auto digest = digests[at++];
     digest.setSpace(text_of(from.space));
     digest.setClockLow(from.clock.low);
     digest.setClockHigh(from.clock.high);
     digest.setStateLow(from.state.low);
     digest.setStateHigh(from.state.high);
+  }
+}
+
+void write(const Digests& body, wire::Envelope::Body::Builder out) {
+  auto message = out.initDigests();
+  message.setView(body.view);
+  write_digests(body.digests, message);
+}
+
+void write(const Range& body, wire::Envelope::Body::Builder out) {
+  auto message = out.initRange();
+  message.setFirst(body.range.first);
+  message.setDepth(body.range.depth);
+  message.setKind(static_cast<std::uint8_t>(body.kind));
+  if (!body.digests.empty()) write_digests(body.digests, message);
+  if (body.sums.empty()) return;
+  auto words = message.initSums(static_cast<capnp::uint>(2 * body.sums.size()));
+  capnp::uint at = 0;
+  for (const StateHash& sum : body.sums) {
+    words.set(at++, sum.low);
+    words.set(at++, sum.high);
   }
 }
 
@@ -329,6 +349,7 @@ std::size_t words_max(const Message& message) {
         if constexpr (requires { body.position; }) words += text(body.position.size());
         if constexpr (requires { body.reference; }) words += text(body.reference.size());
         if constexpr (requires { body.reason; }) words += text(reject_reason_bytes_max);
+        if constexpr (requires { body.sums; }) words += 2 * body.sums.size();
         if constexpr (requires { body.digests; }) {
           for (const SpaceDigest& d : body.digests) words += 5 + text(d.space.size());
         }

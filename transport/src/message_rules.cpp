@@ -11,9 +11,10 @@ namespace {
 
 // By alternative: names of bodies in the order of Body.
 constexpr const char* kind_names[] = {
-    "hello",     "summary",    "digests", "clock_report",  "events",    "ack",     "chunk",
-    "chunk_ack", "reject",     "sketch",  "sketch_answer", "neighbour", "rumours", "want_history",
-    "history",   "want_parts", "piece",   "piece_ack",     "census",    "copy",    "attachment"};
+    "hello",   "summary",      "digests",    "clock_report", "events",        "ack",
+    "chunk",   "chunk_ack",    "reject",     "sketch",       "sketch_answer", "neighbour",
+    "rumours", "want_history", "history",    "want_parts",   "piece",         "piece_ack",
+    "census",  "copy",         "attachment", "range"};
 static_assert(std::size(kind_names) == std::variant_size_v<Body>);
 
 bool has_control_characters(std::string_view text) {
@@ -57,11 +58,28 @@ const char* broken(const Rumours& body) {
   return nullptr;
 }
 
-const char* broken(const Digests& body) {
-  if (body.digests.size() > digests_max) return "contains too many digests";
-  const bool named = std::all_of(body.digests.begin(), body.digests.end(),
+const char* broken(const std::vector<SpaceDigest>& digests) {
+  if (digests.size() > digests_max) return "contains too many digests";
+  const bool named = std::all_of(digests.begin(), digests.end(),
                                  [](const SpaceDigest& d) { return is_valid_name(d.space); });
   return named ? nullptr : "contains a digest with an invalid space name";
+}
+
+const char* broken(const Digests& body) { return broken(body.digests); }
+
+const char* broken(const Range& body) {
+  const SpaceRange& range = body.range;
+  if (body.kind > Range::Kind::digests) return "is a range message of an unknown kind";
+  const bool has_sums = body.kind == Range::Kind::sums;
+  if (range.depth > SpaceRange::depth_max - (has_sums ? 1 : 0) ||
+      (range.first & SpaceRange{0, range.depth}.last()) != 0) {
+    return "contains an invalid range";
+  }
+  if (body.sums.size() != (has_sums ? SpaceRange::parts : 0))
+    return "contains a range with a wrong number of sums";
+  if (body.kind != Range::Kind::digests && !body.digests.empty())
+    return "contains a range with unexpected digests";
+  return broken(body.digests);
 }
 
 const char* broken(const Events& body) {

@@ -1,6 +1,6 @@
 // Who wrote what is here: the replicas, by id and by number, and how much of each was seen.
-// Replicas whose writers are gone are retired: the clock leaves them out (docs/internals/protocol.md,
-// "Retired replica ids").
+// Replicas whose writers are gone are retired: the clock leaves them out
+// (docs/internals/protocol.md, "Retired replica ids").
 #pragma once
 
 #include <cstdint>
@@ -73,6 +73,11 @@ class Writers {
   void inherit();
   void take_identity(const Writers& predecessor);  // its id and its inheritance
   bool has_inherited() const { return has_inherited_; }
+  const Clock& inheritance() const { return ended_; }
+  void restore_inheritance(Clock ended) {
+    has_inherited_ = true;
+    ended_ = std::move(ended);
+  }
   bool owns(const ReplicaId& id) const;
 
   // -- what was seen --

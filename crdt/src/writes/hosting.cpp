@@ -66,6 +66,15 @@ void become_successor(Document& document, const ReplicaId& successor) {
   store->writers.become_successor(successor);
 }
 
+std::optional<Clock> inheritance(const Document& document) {
+  const Writers& writers = ViewAccess::store(document.root())->writers;
+  return writers.has_inherited() ? std::optional(writers.inheritance()) : std::nullopt;
+}
+
+void restore_inheritance(Document& document, Clock inheritance) {
+  ViewAccess::store(document.root())->writers.restore_inheritance(std::move(inheritance));
+}
+
 LatentMemory latent_memory(const Document& document) {
   NodeTree& tree = ViewAccess::store(document.root())->tree;
   return {tree.pool().bytes_saved(), (tree.pool().size() - tree.size()) * sizeof(Node)};

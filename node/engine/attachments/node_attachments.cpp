@@ -78,14 +78,15 @@ Status NodeAttachments::check_space(const std::string& space) const {
 void NodeAttachments::start(Core& core) {
   const bool has_files = attachments::has_any_files(directory_);
   if (has_files) log_failure(log_, attachments::finish_removals(directory_, core.spaces()), "");
-  for (const std::string& space : core.spaces()) {
+  for (const std::string& space : core.awake_spaces()) {
     if (has_files && attachments::DiskFiles(directory_, space).exist()) follow(core, space);
     changed(core, space, {});
   }
 }
 
 void NodeAttachments::follow(Core& core, const std::string& space) {
-  if (!can_have_attachments(core, space) || !followed_.insert(space).second) return;
+  if (!can_have_attachments(core, space) || !followed_.try_emplace(space, core.pin(space)).second)
+    return;
   core.track_changes(space, true);
   service_.changed(space, Path());
 }
@@ -96,7 +97,7 @@ void NodeAttachments::changed(Core& core, const std::string& space,
     for (const Path& path : paths) {
       if (attachments::affects_catalog(path)) service_.changed(space, path);
     }
-  } else if (core.has_space(space)) {
+  } else if (core.is_awake(space)) {
     // Runtime logs a failure to load the root, and the next change tries again.
     (void)catch_load_error([&] {
       if (attachments::has_catalog(core.document(space))) follow(core, space);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -58,7 +59,7 @@ class NodeAttachments final : attachments::Host {
   SharedCore& core_;
   Histories& histories_;
   LogQueue& log_;
-  std::set<std::string> followed_;  // under the core's lock
+  std::map<std::string, SpacePin> followed_;  // under the core's lock
   attachments::Service service_;
 };
 

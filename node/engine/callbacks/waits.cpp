@@ -104,13 +104,14 @@ std::string how_far(const Core& core, const std::string& space, const WaitCondit
 }
 
 std::uint64_t Waits::add(const Core& core, const std::string& space, Test test, Done done) {
-  const bool is_over = test(core);
+  const bool is_awake = core.is_awake(space);
+  const bool is_over = (is_awake || !core.has_space(space)) && test(core);
   const std::lock_guard guard(mutex_);
   ++last_id_;
-  if (is_over || closed_ || !core.has_space(space)) {
+  if (is_over || closed_ || !is_awake) {
     done(is_over);
   } else {
-    waiters_[space].emplace(last_id_, Waiter{std::move(test), std::move(done)});
+    waiters_[space].emplace(last_id_, Waiter{std::move(test), std::move(done), core.pin(space)});
   }
   return last_id_;
 }
@@ -122,13 +123,19 @@ void Waits::check(const Core& core, const std::string& space) {
   std::vector<std::pair<std::uint64_t, bool>> over;
   for (const auto& [id, waiter] : found->second) {
     const bool holds = waiter.test(core);
-    if (holds || !core.has_space(space)) over.emplace_back(id, holds);
+    if (holds || !core.is_awake(space)) over.emplace_back(id, holds);
   }
   for (const auto& [id, holds] : over) finish(space, id, holds);
 }
 
 void Waits::finish(const std::string& space, std::uint64_t id, bool holds) {
   if (const auto waiter = waiters_.at(space).extract(id)) waiter.mapped().done(holds);
+}
+
+void Waits::forget(const std::string& space) {
+  const std::lock_guard guard(mutex_);
+  if (const auto found = waiters_.find(space); found != waiters_.end() && found->second.empty())
+    waiters_.erase(found);
 }
 
 void Waits::remove(const std::string& space, std::uint64_t id) {

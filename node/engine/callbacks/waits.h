@@ -31,9 +31,10 @@ class Waits {
   using Done = std::function<void(bool holds)>;
 
   // These need the core's lock, so that no change is missed. `done` is called at most once,
-  // with false if the space is removed.
+  // with false if the space is removed or could not be woken. It stays awake meanwhile.
   std::uint64_t add(const Core& core, const std::string& space, Test test, Done done);
   void check(const Core& core, const std::string& space);
+  void forget(const std::string& space);  // frees the memory of a space without waiters
 
   // After it returns, `done` will not be called, and is not running on another thread. Any `done`
   // may call it.
@@ -44,6 +45,7 @@ class Waits {
   struct Waiter {
     Test test;
     Done done;
+    SpacePin pin;
   };
   void finish(const std::string& space, std::uint64_t id, bool holds);
 

@@ -65,6 +65,7 @@ void Watches::remove(const WatcherPtr& watcher) {
     const auto place = places.find(watcher->path.path());
     place->second.erase(watcher);
     if (place->second.empty()) places.erase(place);
+    if (places.empty()) space->second.pin.reset();
   }
   lock.unlock();
   threads_.cancel(watcher->callback);
@@ -80,6 +81,12 @@ void Watches::close() {
       for (const WatcherPtr& watcher : watchers) threads_.cancel(watcher->callback);
     }
   }
+}
+
+void Watches::pin(const std::string& space, SpacePin pin) {
+  const std::lock_guard guard(mutex_);
+  if (const auto found = spaces_.find(space); found != spaces_.end())
+    found->second.pin = std::move(pin);
 }
 
 bool Watches::is_watched(const std::string& space) const {

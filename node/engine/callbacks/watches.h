@@ -13,6 +13,7 @@
 #include "base/named_path.h"
 #include "engine/callbacks/callback_threads.h"
 #include "rejoin/api/space.h"
+#include "rejoin/node/core.h"
 
 namespace rejoin::node {
 
@@ -30,6 +31,7 @@ class Watches {
   void remove(const WatcherPtr& watcher);  // as CallbackThreads::cancel()
   void close();                            // removes all
   bool is_watched(const std::string& space) const;
+  void pin(const std::string& space, SpacePin pin);  // keeps it while the space is watched
 
   // Adds the paths to the next notice of each watcher that they concern.
   void changed(const std::string& space, const std::vector<Path>& paths);
@@ -38,6 +40,7 @@ class Watches {
   struct WatchedSpace {
     CallbackThreads::GroupPtr group = CallbackThreads::make_group();
     std::map<Path, std::set<WatcherPtr>> places;  // by NamedPath::path()
+    SpacePin pin;
   };
 
   CallbackThreads& threads_;

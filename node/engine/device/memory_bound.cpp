@@ -72,11 +72,12 @@ void MemoryBound::measure(const Core& core) {
   if (now - surveyed_at_ < (is_full() ? survey_interval_when_full : survey_interval)) return;
   surveyed_at_ = now;
   latent_ = reusable_ = 0;
-  for (const std::string& space : core.spaces()) {
+  for (const std::string& space : core.awake_spaces()) {
     const LatentMemory latent = latent_memory(core.document(space));
     latent_ += latent.packed;
     reusable_ += latent.vacant;
   }
+  std::erase_if(rewritten_, [&](const auto& space) { return !core.is_awake(space.first); });
   for (const auto& [space, last] : rewritten_) {
     if (core.document(space).cell_count() < last.cells) continue;
     latent_ += rewritten_copies * excess(last.bytes, max_ / 32);

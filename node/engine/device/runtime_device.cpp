@@ -55,9 +55,16 @@ void Runtime::end_sync_window_for(const std::string& space, const WaitCondition&
 
 void Runtime::end_sync_window(std::chrono::milliseconds patience) {
   if (options_.sync_every.count() == 0) return;
-  for (const std::string& space : core_.ask(&Core::spaces)) {
-    const WaitCondition all{WaitCondition::Kind::durable, core_.read()->document(space).clock()};
-    if (!wait(space, all, patience)) return;
+  std::map<std::string, Clock> unsynced;
+  {
+    const auto core = core_.read();
+    for (const std::string& space : core->awake_spaces()) {
+      const Clock& clock = core->document(space).clock();
+      if (!core->durable_here(space, clock)) unsynced.emplace(space, clock);
+    }
+  }
+  for (const auto& [space, clock] : unsynced) {
+    if (!wait(space, {WaitCondition::Kind::durable, clock}, patience)) return;
   }
 }
 

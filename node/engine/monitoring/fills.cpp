@@ -53,17 +53,19 @@ Fills::Fill& Fills::add(const std::string& space, bool awaits_reports) {
       .first->second;
 }
 
-void Fills::start(const Core& core) {
+void Fills::start(Core& core) {
   const std::set<std::string> recorded = read_fill_record(options_.directory);
+  for (const std::string& space : recorded) (void)core.wake(space, time_now());
   const std::lock_guard guard(mutex_);
   started_at_ = time_now().monotonic;
   seeks_peers_ =
       !options_.peers.empty() || (options_.overlay && !options_.overlay->discover.empty());
-  for (const std::string& space : core.spaces()) {
+  for (const std::string& space : core.awake_spaces()) {
     const bool is_partial = recorded.contains(space);
     if (is_system_space(space) || !(is_partial || has_no_writes(core.document(space)))) continue;
     Fill& fill = add(space, true);
     fill.was_behind = fill.is_recorded = is_partial;
+    if (is_partial) fill.pin = core.pin(space);
   }
 }
 
@@ -73,6 +75,10 @@ void Fills::opened(const std::string& space, bool is_elsewhere) {
   const bool knows_peers =
       first_contact_ && time_now().monotonic - *first_contact_ >= first_contact_time;
   add(space, is_elsewhere || !knows_peers);
+}
+
+void Fills::woken(const Core& core, const std::string& space) {
+  if (core.is_awake(space) && has_no_writes(core.document(space))) opened(space, false);
 }
 
 void Fills::removed(const std::string& space) {
@@ -93,7 +99,7 @@ void Fills::note(const Core& core, const Notice& notice) {
     for (auto& [space, fill] : fills_) fill.may_block = true;
   } else if (notice.kind == Notice::Kind::changed || notice.kind == Notice::Kind::progress) {
     const auto found = fills_.find(notice.space);
-    if (found == fills_.end() || !core.has_space(notice.space)) return;
+    if (found == fills_.end() || !core.is_awake(notice.space)) return;
     if (core.heard(notice.space).empty()) {
       record_if_partial(core, notice.space, found->second);
     } else {
@@ -114,7 +120,7 @@ bool Fills::expects_peer(const CatchUpGoals::Progress& progress, Time now) const
 
 Fills::Phase Fills::advance(const Core& core, const std::string& space) {
   const auto found = fills_.find(space);
-  if (found == fills_.end() || !core.has_space(space)) return Phase::serving;
+  if (found == fills_.end() || !core.is_awake(space)) return Phase::serving;
   Fill& fill = found->second;
   const Now now = time_now();
   const Document& document = core.document(space);
@@ -124,6 +130,7 @@ Fills::Phase Fills::advance(const Core& core, const std::string& space) {
   const auto progress = fill.goals.check(core, discovery_, leaves_of(core), space, peers, now);
   if (progress.is_behind && !std::exchange(fill.was_behind, true)) {
     fill.hold_until = now.monotonic + fill_hold_time;
+    fill.pin = core.pin(space);
   }
   const bool awaits_report = progress.lacks_report && fill.awaits_reports &&
                              now.monotonic - fill.began < peer_search_time_max;

@@ -24,10 +24,11 @@ class Fills {
         LogQueue& log)
       : options_(options), core_(core), discovery_(discovery), log_(log) {}
 
-  void start(const Core& core);  // with the stored and configured spaces
+  void start(Core& core);  // with the stored and configured spaces
   // A space that is new here. `is_elsewhere`: a peer has listed it.
   void opened(const std::string& space, bool is_elsewhere);
-  void removed(const std::string& space);
+  void woken(const Core& core, const std::string& space);
+  void removed(const std::string& space);  // or has become dormant
   void note(const Core& core, const Notice& notice);
   // Records the partly filled spaces, which a restart could not tell from complete ones. Call it
   // before a batch goes to the disk.
@@ -50,6 +51,7 @@ class Fills {
     bool is_recorded = false;
     bool may_block = true;  // otherwise it serves until the next notice
     CatchUpGoals goals = {};
+    SpacePin pin = {};  // once it was behind
   };
   enum class Phase : std::uint8_t { serving, searching, awaiting_report, behind };
 

@@ -45,7 +45,7 @@ void find_storage_flaws(Runtime& runtime, std::vector<std::string>& out) {
 }
 
 void find_peer_flaws(Runtime& runtime, std::vector<std::string>& out) {
-  const std::vector<SpaceStatus> spaces = runtime.status();
+  const std::vector<SpaceStatus> spaces = runtime.awake_status();
   const LagAges::Ages ages = runtime.lag_ages(spaces);
   std::set<std::string> silent;
   bool any_alive = false;

@@ -270,7 +270,7 @@ std::vector<MetricFamily> collect(Runtime& runtime) {
 
   add_storage(out, runtime);
   add_cache(out, runtime);
-  const std::vector<SpaceStatus> spaces = runtime.status();
+  const std::vector<SpaceStatus> spaces = runtime.awake_status();
   add_spaces(out, runtime, spaces);
   out.add("rejoin_spaces_filling",
           "Spaces that started empty and are being filled from a reachable peer.",

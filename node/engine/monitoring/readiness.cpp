@@ -2,16 +2,18 @@
 
 #include <set>
 
-#include "engine/peers/contacts.h"
+#include "engine/shown_spaces.h"
 
 namespace rejoin::node {
 
 bool Readiness::has_caught_up(const Core& core, const Discovery& discovery, Now now) {
   const bool is_searching = now.monotonic - started_at_ < peer_search_time_max;
   const std::set<std::string> leaves = leaves_of(core);
+  if (core.is_comparing_spaces()) return false;
+  std::erase_if(goals_, [&](const auto& goal) { return !core.is_awake(goal.first); });
   bool has_peer = false;
   bool is_behind = false;
-  for (const std::string& space : shown_spaces(core)) {
+  for (const std::string& space : shown_awake_spaces(core)) {
     const CatchUpGoals::Progress progress =
         goals_[space].check(core, discovery, leaves, space, CatchUpGoals::Peers::all, now);
     has_peer |= progress.has_peer;

@@ -15,14 +15,6 @@ constexpr std::size_t refusals_logged_max = 10;
 
 }  // namespace
 
-std::vector<std::string> shown_spaces(const Core& core) {
-  std::vector<std::string> names = core.spaces();
-  if (!core.options().overlay || core.grant()) std::erase(names, members_space);
-  std::erase(names, devices_space);
-  std::erase(names, local_space);
-  return names;
-}
-
 Contacts::Contacts(const NodeOptions& options, LogQueue& log)
     : options_(options), log_(log), known_(options.directory, options.sync_every) {}
 
@@ -126,11 +118,12 @@ SpaceStatus Contacts::status(const Core& core, const std::string& space, Now now
   return status_with(core, space, now, absent(core, now));
 }
 
-std::vector<SpaceStatus> Contacts::status(const Core& core, Now now) const {
+std::vector<SpaceStatus> Contacts::status(const Core& core, const std::vector<std::string>& spaces,
+                                          Now now) const {
   const std::vector<PeerStatus> gone = absent(core, now);
   std::vector<SpaceStatus> all;
-  for (const std::string& name : shown_spaces(core))
-    all.push_back(status_with(core, name, now, gone));
+  all.reserve(spaces.size());
+  for (const std::string& name : spaces) all.push_back(status_with(core, name, now, gone));
   return all;
 }
 

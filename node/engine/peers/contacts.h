@@ -21,9 +21,6 @@ struct LinkTroubles {
   std::set<std::string> missing;
 };
 
-// Those that users are told of. The members' is among them in an overlay only.
-std::vector<std::string> shown_spaces(const Core& core);
-
 // Under the core's lock.
 class Contacts {
  public:
@@ -37,7 +34,8 @@ class Contacts {
   LinkTroubles troubles(const Core& core) const;
   // The core's, with the peers that it does not know, and why one is silent.
   SpaceStatus status(const Core& core, const std::string& space, Now now) const;
-  std::vector<SpaceStatus> status(const Core& core, Now now) const;  // of all spaces
+  std::vector<SpaceStatus> status(const Core& core, const std::vector<std::string>& spaces,
+                                  Now now) const;
 
  private:
   std::vector<PeerStatus> absent(const Core& core, Now now) const;  // that the core does not know

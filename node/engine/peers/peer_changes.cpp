@@ -31,6 +31,8 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"idle_interval_ms", now.idle_interval == wanted.idle_interval},
       {"memory_max", now.memory_max == wanted.memory_max},
       {"cache_bytes", now.cache_bytes == wanted.cache_bytes},
+      {"dormant_after_ms", now.dormant_after == wanted.dormant_after},
+      {"awake_spaces_max", now.awake_spaces_max == wanted.awake_spaces_max},
       {"sync_every", now.sync_every == wanted.sync_every},
       {"metered", now.metered == wanted.metered && now.metered_peers == wanted.metered_peers},
       {"member_away_after_ms", now.member_away_after == wanted.member_away_after},

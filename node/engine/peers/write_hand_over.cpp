@@ -30,7 +30,7 @@ bool WriteHandOver::advance_attachments() {
   if (!may_leave()) return true;
   attachments_left_.clear();
   bool is_awaited = false;
-  for (const std::string& space : runtime_.core().ask(&Core::spaces)) {
+  for (const std::string& space : runtime_.core().ask(&Core::awake_spaces)) {
     if (runtime_.attachments().check_drop(space, "")) continue;
     attachments_left_.push_back(space);
     is_awaited = is_awaited || is_any_connected(runtime_.core().ask(&Core::heard, space));
@@ -52,10 +52,11 @@ void WriteHandOver::report() const {
   for (const std::string& space : progress_.spaces) {
     log("no reachable peer has confirmed all writes to " + space, space);
   }
+  if (progress_.has_dormant) log("no reachable peer has confirmed all dormant spaces", "");
   for (const std::string& space : attachments_left_) {
     log("only this node holds some attachments of " + space, space);
   }
-  if (progress_.awaits_members && progress_.spaces.empty()) {
+  if (progress_.awaits_members && progress_.spaces.empty() && !progress_.has_dormant) {
     log("no member that keeps running has confirmed this node's writes", "");
   }
 }

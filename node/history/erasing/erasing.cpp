@@ -32,9 +32,9 @@ Erasing::~Erasing() {
   thread_.join();
 }
 
-void Erasing::look(const std::string& space) {
+void Erasing::look(const std::string& space, std::shared_ptr<const void> pin) {
   const std::lock_guard guard(mutex_);
-  if (changed_.insert(space).second) wanted_.notify_one();
+  if (changed_.try_emplace(space, std::move(pin)).second) wanted_.notify_one();
 }
 
 bool Erasing::ends() {
@@ -47,7 +47,7 @@ void Erasing::run() {
   while (true) {
     wanted_.wait(lock, [&] { return ends_ || !changed_.empty(); });
     if (ends_) return;
-    const std::set<std::string> spaces = std::exchange(changed_, {});
+    Pinned spaces = std::exchange(changed_, {});
     lock.unlock();
     const Requests requests = new_requests(spaces);
     const Status outcome = requests.empty() ? Status() : carry_out(requests);
@@ -56,15 +56,16 @@ void Erasing::run() {
                  "erasure is not complete and will be retried: " + outcome.error().to_string()});
     }
     lock.lock();
-    if (!outcome) changed_.insert(spaces.begin(), spaces.end());
+    if (!outcome) changed_.merge(spaces);
+    spaces.clear();
     const std::chrono::milliseconds pause = outcome ? pause_between_looks : pause_after_failure;
     wanted_.wait_for(lock, pause, [&] { return ends_; });
   }
 }
 
-Erasing::Requests Erasing::new_requests(const std::set<std::string>& spaces) {
+Erasing::Requests Erasing::new_requests(const Pinned& spaces) {
   Requests requests;
-  for (const std::string& space : spaces) {
+  for (const auto& [space, pin] : spaces) {
     for (ErasureRequest& request : node_.requests(space, seen_to_[space])) {
       requests.emplace_back(space, std::move(request));
     }
@@ -80,7 +81,7 @@ Status Erasing::carry_out(const Requests& requests) {
   for (const auto& [space, request] : requests) {
     if (!request.told.done.contains(member_)) {
       all_said = false;
-    } else if (was_done_before(space, request.told.id)) {
+    } else if (node_.was_done_before(space, request.told.id)) {
       continue;
     }
     if (!erased_[space].contains(request.told.id)) open.insert(space);
@@ -102,11 +103,6 @@ Status Erasing::carry_out(const Requests& requests) {
     seen_to_[space].insert(request.told.id);
   }
   return {};
-}
-
-bool Erasing::was_done_before(const std::string& space, const std::string& id) const {
-  const auto done = node_.done_before.find(space);
-  return done != node_.done_before.end() && done->second.contains(id);
 }
 
 Status Erasing::erase_history(history::Archive& archive, const Requests& requests) {

@@ -32,9 +32,9 @@ class Erasing {
     std::function<Status(const std::set<std::string>& spaces)> scrub_storage;
     std::function<std::shared_ptr<history::Archive>()> archive;  // null: no space has a history
     std::function<Status(const std::string& space, const std::string& id)> say_erased;
-    // By space, the requests that had been carried out here when the node started. What a node of
-    // this name has said to have done beyond them, it did on a disk that is gone.
-    std::map<std::string, std::set<std::string>> done_before = {};
+    // Whether the request was marked as done here when its space was loaded. Otherwise such a mark
+    // is from a disk that is gone.
+    std::function<bool(const std::string& space, const std::string& id)> was_done_before;
     std::function<void(const LogEntry&)> log;
   };
   Erasing(std::string member, std::string directory, Node node);
@@ -42,17 +42,18 @@ class Erasing {
   Erasing(const Erasing&) = delete;
   Erasing& operator=(const Erasing&) = delete;
 
-  // Thread-safe, and quick: this space has requests, and has changed.
-  void look(const std::string& space);
+  // Thread-safe, and quick: this space has requests, and has changed. `pin` is held until they are
+  // carried out.
+  void look(const std::string& space, std::shared_ptr<const void> pin);
 
  private:
+  using Pinned = std::map<std::string, std::shared_ptr<const void>>;
   using Requests = std::vector<std::pair<std::string, ErasureRequest>>;  // by space
 
   void run();
-  Requests new_requests(const std::set<std::string>& spaces);
+  Requests new_requests(const Pinned& spaces);
   Status carry_out(const Requests& requests);
   Status erase_history(history::Archive& archive, const Requests& requests);
-  bool was_done_before(const std::string& space, const std::string& id) const;
   Status check_set_aside() const;
   bool ends();
 
@@ -65,7 +66,7 @@ class Erasing {
 
   std::mutex mutex_;
   std::condition_variable wanted_;
-  std::set<std::string> changed_;
+  Pinned changed_;
   bool ends_ = false;
   std::thread thread_;
 };

@@ -48,7 +48,8 @@ Status Instance::open(const std::function<void(LogEntry)>& log) {
   for (const std::string& name : options.redis.databases) {
     Result<Space> space = open_space(name, !options.directory.empty());
     if (!space && !is_deleted(space)) return space.error();
-    databases.push_back({databases.size(), name, std::move(space), node.spaces()[name].durable});
+    const bool is_durable = !space || space->status().durable;
+    databases.push_back({databases.size(), name, std::move(space), is_durable});
   }
   Result<Space> messages = open_space(databases.front().name + ".channels", false);
   if (!messages) return is_deleted(messages) ? Status() : Status(messages.error());

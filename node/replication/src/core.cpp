@@ -45,8 +45,7 @@ Status Core::Impl::load(StoredSpace& stored) {
                "the data directory belonged to '" + owner + "', which may still use the old id",
                writer::Heir::no);
   } else if (stored.last_writes_uncertain) {
-    driver.run(space, writer::replace_id,
-               "the store may have lost the last writes made under the old id", writer::Heir::yes);
+    driver.run(space, writer::replace_id, writer::store_in_doubt, writer::Heir::yes);
   }
   if (kind == Replica::Kind::members) start_member_list();
   succession.review(space);
@@ -71,7 +70,7 @@ const CellCache* Core::cache() const { return impl_->context.paged.cache.get(); 
 void Core::trim_cache() { impl_->cache.trim(); }
 
 Status Core::forget_deleted(const std::string& name) {
-  OpenSpace* space = impl_->catalog.find(name);
+  REJOIN_TRY_ASSIGN(OpenSpace* const space, impl_->waker.find(name));
   if (!space || !is_paged(space->replica.document)) return {};
   impl_->driver.run(*space, copies::discard);
   return forget_deleted_keys(space->replica.document);
@@ -94,7 +93,7 @@ Status Core::open_space(StoredSpace stored, Now now) {
 
 Status Core::close_space(const std::string& name) {
   OpenSpace* space = impl_->catalog.find(name);
-  if (space == nullptr) return impl_->not_open(name);
+  if (space == nullptr) return impl_->catalog.has(name) ? Status() : impl_->not_open(name);
   if (!space->replica.durable) {
     return make_error(ErrorCode::invalid_argument,
                       "an ephemeral space exists only in memory; drop or delete it instead", name);
@@ -130,7 +129,7 @@ void Core::track_changes(const std::string& name, bool enabled) {
 }
 
 void Core::checkpoint(const std::string& name, bool whole) {
-  if (OpenSpace* space = impl_->catalog.find(name))
+  if (OpenSpace* space = impl_->try_wake(name))
     impl_->driver.run(*space, [&](Step& step) { step.checkpoint(whole); });
 }
 
@@ -180,7 +179,8 @@ void Core::send_history(HistoryMessage message) {
   const Peer* peer = impl_->peers.find(message.peer);
   const std::string& name =
       std::visit([](const auto& body) -> const std::string& { return body.space; }, message.body);
-  const OpenSpace* space = peer && peer->alive ? impl_->catalog.find_for(*peer, name) : nullptr;
+  const OpenSpace* space =
+      peer && peer->alive && peer->policy.may_read(name) ? impl_->try_wake(name) : nullptr;
   // The hub would deny the events of a device that only reads.
   if (!space || (is_read_only(name) && std::holds_alternative<transport::History>(message.body)))
     return;
@@ -286,6 +286,8 @@ Outputs Core::take() {
   outputs.loads = take_loads();
   outputs.removed = take_removed();
   outputs.attachments = take_attachments();
+  outputs.suspended = take_suspended();
+  outputs.woken = take_woken();
   return outputs;
 }
 

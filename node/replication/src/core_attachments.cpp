@@ -42,7 +42,7 @@ std::vector<AttachmentMessage> Core::take_attachments() { return impl_->inbox.ta
 
 void Core::set_stability_mark(const std::string& name, Now now) {
   impl_->context.now = now;
-  OpenSpace* space = impl_->catalog.find(name);
+  OpenSpace* space = impl_->try_wake(name);
   if (space == nullptr) return;
   impl_->driver.run(*space, [](Step& step) {
     step.replica.garbage.mark = step.document.clock();

@@ -35,18 +35,22 @@ struct Core::Impl {
   template <class Input>
   auto run_on(const std::string& name, Now now, const Input& input) {
     return run(now, [&]() -> std::invoke_result_t<Input, OpenSpace&> {
-      OpenSpace* space = catalog.find(name);
-      if (space == nullptr) return not_open(name);
+      REJOIN_TRY_ASSIGN(OpenSpace* const space, wake(name));
       return input(*space);
     });
   }
+  Result<OpenSpace*> wake(const std::string& name);  // never null
+  OpenSpace* try_wake(const std::string& name);      // null, after a notice, if that fails
+  Status open_catalog(bool is_in_doubt);
   Error not_open(const std::string& name) const;
   Status load(StoredSpace& stored);
   void start_member_list();
 
   bool is_listed(const Peer& peer, Now now) const;  // in a space's status
+  PeerStatus link_status(const Peer& peer, const std::vector<ClockFlaw>& flaws, Now now) const;
   PeerStatus peer_status(OpenSpace& space, const Peer& peer, const std::vector<ClockFlaw>& flaws,
                          Now now) const;
+  SpaceStatus dormant_status(const std::string& name, Now now) const;
   // The names of the nodes whose copy of the space satisfies `holds(document, progress)`.
   template <class Predicate>
   std::vector<std::string> peers_where(const std::string& name, const Predicate& holds) const {
@@ -76,25 +80,33 @@ struct Core::Impl {
   const NodeView view{peers, members, devices, log, timekeeper, hubs};
 
   // catalog/
-  Catalog catalog{context, peers};
+  DormantIndex dormant{context, log};
+  Catalog catalog{context, dormant, peers};
   Agenda agenda{context, catalog};
   TransferSlots slots{context, catalog, peers};
   Driver driver{context, view, {agenda, catalog, log, peers, sender, slots}};
-  Opener opener{context, {catalog, driver, peers, sender}};
-  AntiEntropy anti_entropy{context,
-                           {catalog, driver, hubs, log, members, opener, peers, sender, slots}};
-  Batches batches{context, {agenda, anti_entropy, catalog, driver, log}};
   Cache cache{context, catalog, driver, log};
   Loads loads{context, {cache, catalog, driver, peers}};
   IdleMemory idle_memory{context, catalog, driver};
-  Removals removals{context, {agenda, catalog, driver, loads, log, members, opener, peers, sender}};
-  Succession succession{context, {catalog, driver, members, peers}};
+  Waker waker{context, {catalog, dormant, driver, peers}};
+  Dormancy dormancy{context, {agenda, catalog, dormant, driver, loads, log, peers, waker}};
+  Opener opener{context, {catalog, driver, peers, sender, waker}};
+  RangeWalk walk{context, {catalog, dormancy, dormant, driver, log, peers, sender}};
+  AntiEntropy anti_entropy{
+      context,
+      {catalog, dormant, driver, hubs, log, members, opener, peers, sender, slots, waker, walk}};
+  Batches batches{context, {agenda, anti_entropy, catalog, dormancy, dormant, driver, log}};
+  Removals removals{
+      context,
+      {agenda, catalog, dormant, driver, loads, log, members, opener, peers, sender, waker}};
+  Succession succession{context, {catalog, dormant, driver, members, peers}};
 
   // links/
   Hellos hellos{context, {catalog, devices, peers, sender}};
   Identities identities{context, {catalog, driver, hellos, peers, succession}};
-  WallClocks clocks{context, {catalog, driver, hellos, peers}};
-  Links links{context, {anti_entropy, catalog, devices, driver, hellos, identities, peers, sender}};
+  WallClocks clocks{context, {catalog, dormant, driver, hellos, peers}};
+  Links links{context,
+              {anti_entropy, catalog, devices, driver, hellos, identities, peers, sender, waker}};
   Handshake handshake{context, {devices, hellos, hubs, identities, links, peers, timekeeper}};
   Admission admission{context, catalog, driver, peers};
 
@@ -105,23 +117,23 @@ struct Core::Impl {
   NeighbourSearch search{context, {gossip, members, neighbours, peers, rare}};
   Uplink uplink{context, {catalog, links, members, neighbours, opener, peers}};
   Membership membership{context,
-                        {anti_entropy, catalog, driver, links, members, neighbours, opener, peers,
-                         rare, succession, timekeeper}};
+                        {anti_entropy, catalog, dormant, driver, links, members, neighbours, opener,
+                         peers, rare, succession, timekeeper}};
   Absences absences{context, {catalog, gossip, members, membership, peers}};
   Registry registry{context, {catalog, driver, hellos, devices, neighbours, opener, peers, sender}};
-  Departure departure{context, {catalog, members, membership, peers, search}};
+  Departure departure{context, {catalog, dormancy, dormant, members, membership, peers, search}};
 
   // Routing
   EffectRouter router{{catalog, clocks, driver, gossip, links, log, membership, opener, peers, rare,
                        registry, removals, succession}};
-  Inbox inbox{
-      context,
-      {admission, anti_entropy, catalog, clocks, driver, gossip, handshake, hellos, links, loads,
-       members, membership, neighbours, opener, peers, removals, sender, slots, uplink}};
-  Scheduler scheduler{context,
-                      {absences, agenda,  catalog,    devices,    driver, gossip,     links,
-                       log,      members, membership, neighbours, peers,  rare,       registry,
-                       removals, router,  search,     sender,     slots,  succession, uplink}};
+  Inbox inbox{context,
+              {admission, anti_entropy, catalog,  clocks,  driver,     gossip,     handshake,
+               hellos,    links,        loads,    members, membership, neighbours, opener,
+               peers,     rare,         removals, sender,  slots,      uplink,     waker}};
+  Scheduler scheduler{
+      context, {absences, agenda,  catalog,    devices,    dormancy,   driver, gossip,   links,
+                log,      members, membership, neighbours, peers,      rare,   registry, removals,
+                router,   search,  sender,     slots,      succession, uplink}};
 };
 
 }  // namespace rejoin::node

@@ -7,18 +7,15 @@
 
 namespace rejoin::node {
 
-bool Core::has_space(const std::string& name) const { return impl_->catalog.find(name) != nullptr; }
-
-std::vector<std::string> Core::spaces() const {
-  std::vector<std::string> names;
-  for (const auto& [name, space] : impl_->catalog.by_name()) names.emplace_back(name);
-  return names;
-}
+bool Core::has_space(const std::string& name) const { return impl_->catalog.has(name); }
 
 std::optional<SpaceOptions> Core::space_options(const std::string& name) const {
-  const OpenSpace* space = impl_->catalog.find(name);
-  if (!space) return std::nullopt;
-  return SpaceOptions{space->replica.durable, space->replica.history};
+  if (const OpenSpace* space = impl_->catalog.find(name))
+    return SpaceOptions{space->replica.durable, space->replica.history};
+  const Result<std::optional<DormantRow>> found = impl_->dormant.find(name);
+  if (!found) return SpaceOptions{true, HistoryPolicy::none()};
+  const std::optional<DormantRow>& row = *found;
+  return row ? std::optional(SpaceOptions{true, row->history}) : std::nullopt;
 }
 
 std::map<std::string, std::vector<std::string>> Core::spaces_elsewhere() const {
@@ -72,9 +69,8 @@ bool Core::Impl::is_listed(const Peer& peer, Now now) const {
          (members.has_overlay() && is_isolated && !identities.trouble_with(peer, now).empty());
 }
 
-PeerStatus Core::Impl::peer_status(OpenSpace& space, const Peer& peer,
-                                   const std::vector<ClockFlaw>& flaws, Now now) const {
-  const Replica& replica = space.replica;
+PeerStatus Core::Impl::link_status(const Peer& peer, const std::vector<ClockFlaw>& flaws,
+                                   Now now) const {
   PeerStatus status;
   status.name = peer.name;
   status.alive = peer.alive;
@@ -83,6 +79,15 @@ PeerStatus Core::Impl::peer_status(OpenSpace& space, const Peer& peer,
       peer.was_alive && !status.idle && silence > Micros{0}) {
     status.silent_millis = static_cast<std::uint64_t>(silence / std::chrono::milliseconds(1));
   }
+  const auto clock = std::ranges::find(flaws, peer.name, &ClockFlaw::node);
+  status.trouble = clock != flaws.end() ? clock->what : identities.trouble_with(peer, now);
+  return status;
+}
+
+PeerStatus Core::Impl::peer_status(OpenSpace& space, const Peer& peer,
+                                   const std::vector<ClockFlaw>& flaws, Now now) const {
+  const Replica& replica = space.replica;
+  PeerStatus status = link_status(peer, flaws, now);
   if (const Progress* progress = replica.find(peer)) {
     status.applied = progress->applied();
     status.durable = progress->durable();
@@ -90,8 +95,6 @@ PeerStatus Core::Impl::peer_status(OpenSpace& space, const Peer& peer,
     status.replica = progress->writer;
   }
   status.lag = replica.document.clock().distance_beyond(status.applied);
-  const auto clock = std::ranges::find(flaws, peer.name, &ClockFlaw::node);
-  status.trouble = clock != flaws.end() ? clock->what : identities.trouble_with(peer, now);
   if (context.grant && !peer.policy.may_read(replica.name)) {
     status.carries = false;
     if (peer.alive) status.trouble = "its [[devices]] rule does not include this space";
@@ -106,11 +109,11 @@ PeerStatus Core::Impl::peer_status(OpenSpace& space, const Peer& peer,
 
 SpaceStatus Core::status(const std::string& name, Now now) const {
   OpenSpace* space = impl_->catalog.find(name);
-  const Document& document = this->document(name);
+  if (!space) return impl_->dormant_status(name, now);
+  const Replica& replica = space->replica;
+  const Document& document = replica.document;
   SpaceStatus status;
   status.name = name;
-  if (!space) return status;
-  const Replica& replica = space->replica;
   status.durable = replica.durable;
   status.replica = document.self();
   status.clock = document.clock();
@@ -161,10 +164,15 @@ std::vector<std::string> Core::durable_at(const std::string& space, const Clock&
 
 std::vector<std::string> Core::heard(const std::string& name) const {
   const OpenSpace* space = impl_->catalog.find(name);
+  const auto row = space ? std::nullopt : impl_->dormant.find(name).value_or(std::nullopt);
+  const auto reaches = [&](const Peer& peer) {
+    if (space) return space->replica.find(peer) && space->replica.reaches(peer);
+    return row && peer.alive && peer.policy.may_read(name) &&
+           impl_->dormant.copy_at(*row, peer) != Progress::State::absent;
+  };
   std::vector<const Peer*> heard;
   for (const Peer& peer : impl_->peers.all()) {
-    if (space && peer.policy.primary && space->replica.find(peer) && space->replica.reaches(peer))
-      heard.push_back(&peer);
+    if (peer.policy.primary && reaches(peer)) heard.push_back(&peer);
   }
   std::ranges::stable_sort(heard, std::ranges::greater{}, &Peer::last_heard);
   std::vector<std::string> names;

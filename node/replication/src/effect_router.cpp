@@ -32,7 +32,7 @@ void EffectRouter::route(OpenSpace& space, const cluster_effect::Any& effect) {
             uses_.succession.confirm(uses_.peers.at(by.peer), by.durable);
           },
           [&](const SpaceAbsent&) {  // so the peer is no witness
-            uses_.rare.note_absence(replica);
+            uses_.rare.note_absence(replica.name);
             if (replica.kind == Replica::Kind::members) uses_.succession.review_all_soon();
             uses_.succession.review(space);
           },

@@ -1,5 +1,7 @@
 #include "inbox.h"
 
+#include <type_traits>
+
 #include "cluster/device_status.h"
 #include "common/overloaded.h"
 #include "rejoin/crdt/hosting.h"
@@ -99,6 +101,8 @@ void Inbox::take(const std::string& from, transport::Message& message) {
   }
   note_heard(peer);
   if (uses_.members.is_stopping && brings_writes(body)) return;  // see departure.h
+  if (const Status woken = wake_space_of(peer, body); !woken)
+    return load_failed("", woken.error(), from);
   if (!peer.policy.trusted && !uses_.admission.admits(peer, body)) return;
   // An answer that needs unreadable cells is like a lost one: the peer asks again.
   const Status handled = catch_load_error([&] { dispatch(peer, body); });
@@ -124,10 +128,22 @@ void Inbox::note_heard(const Peer& peer) {
 
 // ---- Routing ----
 
+// A late acknowledgement is not worth a load.
+Status Inbox::wake_space_of(const Peer& peer, const transport::Body& body) {
+  return std::visit(
+      [&]<class Body>(const Body& message) -> Status {
+        if constexpr (requires { message.space; } && !std::is_same_v<Body, transport::Ack> &&
+                      !std::is_same_v<Body, transport::ChunkAck>) {
+          if (peer.policy.may_read(message.space)) return uses_.waker.find(message.space);
+        }
+        return {};
+      },
+      body);
+}
+
 OpenSpace* Inbox::find_or_decline(const Peer& peer, const std::string& name) {
   OpenSpace* space = uses_.catalog.find_for(peer, name);
-  if (space == nullptr) uses_.opener.decline_unless_carried(peer, name);
-  return space;
+  return space != nullptr ? space : uses_.opener.decline_unless_carried(peer, name);
 }
 
 void Inbox::dispatch(const Peer& peer, transport::Body& body) {
@@ -143,7 +159,12 @@ void Inbox::dispatch(const Peer& peer, transport::Body& body) {
             if (m.life != uses_.members.liveness_hash()) uses_.gossip.send_all(peer);
             uses_.anti_entropy.on_summary(peer, m);
           },
-          [&](const transport::Digests& m) { uses_.anti_entropy.on_digests(peer, m); },
+          [&](const transport::Digests& m) {
+            uses_.anti_entropy.on_digests(peer, m.digests);
+            for (const std::string& name : uses_.anti_entropy.take_absences())
+              uses_.rare.note_absence(name);
+          },
+          [&](const transport::Range& m) { uses_.anti_entropy.on_range(peer, m); },
           [&](const transport::ClockReport& m) { on_report(peer, m); },
           [&](transport::Events& m) {
             if (OpenSpace* space = find_or_decline(peer, m.space))

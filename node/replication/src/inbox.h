@@ -33,10 +33,12 @@ class Inbox : Part {
     Neighbours& neighbours;
     Opener& opener;
     PeerTable& peers;
+    RareSpaces& rare;
     Removals& removals;
     Sender& sender;
     TransferSlots& slots;
     Uplink& uplink;
+    Waker& waker;
   };
   Inbox(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
@@ -51,6 +53,7 @@ class Inbox : Part {
   bool check_envelope(const std::string& from, const transport::Message& message);
   void on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello);
   void note_heard(const Peer& peer);
+  Status wake_space_of(const Peer& peer, const transport::Body& body);
   void dispatch(const Peer& peer, transport::Body& body);
   // Null, after telling the peer, if the space is not shared with it.
   OpenSpace* find_or_decline(const Peer& peer, const std::string& name);

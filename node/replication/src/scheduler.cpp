@@ -56,6 +56,9 @@ void Scheduler::tick() {
   tick_links();
   if (uses_.devices.review_at <= now()) uses_.registry.tick();
   tick_spaces();
+  if (uses_.dormancy.deadline() > now()) return;
+  uses_.dormancy.tick();
+  tick_spaces();  // those that it has woken
 }
 
 void Scheduler::review_cluster() {
@@ -100,7 +103,8 @@ void Scheduler::tick_spaces() {
 Micros Scheduler::deadline() const {
   Micros earliest =
       std::min({uses_.log.deadline(), uses_.members.review_at, uses_.devices.review_at,
-                uses_.agenda.deadline(), uses_.succession.deadline(), uses_.removals.deadline()});
+                uses_.agenda.deadline(), uses_.succession.deadline(), uses_.removals.deadline(),
+                uses_.dormancy.deadline()});
   for (const Peer& peer : uses_.peers.all())
     earliest = std::min(earliest, uses_.links.deadline(peer));
   order_devices();

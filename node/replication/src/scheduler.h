@@ -20,6 +20,7 @@ class Scheduler : Part {
     Agenda& agenda;
     Catalog& catalog;
     const DeviceIndex& devices;
+    Dormancy& dormancy;
     Driver& driver;
     Gossip& gossip;
     Links& links;

@@ -53,6 +53,10 @@ Status SpaceLoader::header(std::string_view bytes) {
   return {};
 }
 
+Status SpaceLoader::refuse_to_index(const PersistBatch& /*batch*/) {
+  return make_error(ErrorCode::corrupt, "they have no index");
+}
+
 Status SpaceLoader::open_paged(std::string_view header, const PagedStorage& paged,
                                const WriteBatch& storage, bool verifies) {
   const Paging paging{paged.store->cells_of(space_.name), paged.cache};

@@ -10,6 +10,7 @@ void AttachmentNode::start() {
   timer_at_ = Duration::max();
   (void)with_core([&](node::Core& core, node::Now now) {
     (void)core.open_space(attachment_space, {}, now);
+    pin_ = core.pin(attachment_space);
     core.track_changes(attachment_space, true);
     sync_ = std::make_unique<node::attachments::Sync>(static_cast<Host&>(*this), core.options(),
                                                       std::vector{rule_});

@@ -55,6 +55,7 @@ class AttachmentNode final : node::attachments::Host {
   const node::AttachmentRule rule_;
   const std::shared_ptr<MemoryFiles> files_ = std::make_shared<MemoryFiles>();
   std::unique_ptr<node::attachments::Sync> sync_;
+  node::SpacePin pin_;
   std::uint64_t life_ = 0;
   Duration timer_at_ = Duration::max();  // by the machine's clock
 };

@@ -33,15 +33,8 @@ class ModelDisk::Cells : public node::CellStore {
     if (kept == disk_.spaces_.end() || node::is_auxiliary_name(name)) {
       return std::optional<node::StoredSpace>();
     }
-    const auto refuse_to_index = [](const node::PersistBatch&) -> Status {
-      return make_error(ErrorCode::corrupt, "they have no index");
-    };
-    // The log must be replayed, however much it loads.
-    const std::size_t load_bytes_max = std::exchange(cache_->load_bytes_max, SIZE_MAX);
-    const std::size_t loaded_bytes = cache_->loaded_bytes;
-    auto space = disk_.open_space(name, kept->second, cache_, refuse_to_index);
-    cache_->load_bytes_max = load_bytes_max;
-    cache_->loaded_bytes = loaded_bytes;
+    const node::UnlimitedLoads replay(*cache_);
+    auto space = disk_.open_space(name, kept->second, cache_, node::SpaceLoader::refuse_to_index);
     if (!space) return std::move(space).error();
     space->last_writes_uncertain = disk_.uncertain_;
     return std::optional(*std::move(space));
@@ -106,6 +99,7 @@ Result<std::vector<node::StoredSpace>> ModelDisk::load_paged(
     return make_error(ErrorCode::io, "the simulated disk cannot be read");
   }
   cells_ = cache ? std::make_shared<Cells>(*this, cache) : nullptr;
+  if (!cache || !loads_on_demand_) spaces_.erase(node::catalog_space);  // it would go stale
   auto stored = open(cache);
   uncertain_ = stored.ok() && crashed_ && luck_().chance(options_.uncertain_after_crash);
   if (!stored.ok()) return stored;

@@ -48,6 +48,7 @@ class DisclosureCheck {
   std::string operator()(const transport::Neighbour& message) const {
     return message.others.empty() ? "" : "the addresses of members";
   }
+  std::string operator()(const transport::Range& /*range*/) const { return "a range of spaces"; }
   std::string operator()(const transport::Rumours& /*rumours*/) const { return "news of members"; }
   std::string operator()(const transport::Census& /*census*/) const { return "a census"; }
 

@@ -16,7 +16,7 @@ std::string unfinished_work(const Host& host, const std::string& space) {
   constexpr std::chrono::hours horizon{24 * 365};  // renewed entries outlive it
   const Document& document = host.document(space);
   const WallTime now{std::chrono::milliseconds(host.local_now().wall_millis)};
-  if (!host.core().durable_here(space, document.clock())) return "some writes are not durable";
+  if (!host.is_durable(space, document.clock())) return "some writes are not durable";
   if (has_due_expiries(document) ||
       next_expiry(document).value_or(WallTime::max()) < now + horizon) {
     return "expired entries are not removed";

@@ -112,7 +112,7 @@ std::map<std::string, std::string> Rogue::protected_state(const Host& target) co
   for (const std::string& space : core.spaces()) {
     // A device notes in local_space how current its shared spaces are.
     if (may_change(target, space) || space == node::local_space) continue;
-    const Document& document = core.document(space);
+    const Document& document = target.document(space);
     parts["the space " + space] = document.fingerprint().to_string() + document.hash().to_string();
     parts["the retired ids of " + space] = document.retired_hash().to_string();
     parts["the replica id in " + space] = Dot{document.self(), 0}.full_name();

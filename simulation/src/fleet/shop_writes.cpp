@@ -143,7 +143,7 @@ void ShopWrites::note_crash(const Host& host) {
   for (auto& [space, writes] : spaces_) {
     for (Write& write : writes) {
       if (write.node != host.index() || write.fate != Fate::pending) continue;
-      write.fate = host.core().durable_here(space, write.dot) ? Fate::durable : Fate::doubtful;
+      write.fate = host.is_durable(space, write.dot) ? Fate::durable : Fate::doubtful;
     }
   }
 }
@@ -152,7 +152,7 @@ void ShopWrites::note_disk_loss(NodeIndex node, bool is_hub, const std::vector<c
   for (auto& [space, writes] : spaces_) {
     for (Write& write : writes) {
       const auto stores_it = [&, &name = space](const Host* hub) {
-        return hub->core().has_space(name) && hub->core().durable_here(name, write.dot);
+        return hub->core().has_space(name) && hub->is_durable(name, write.dot);
       };
       if (is_hub || (write.node == node && std::ranges::none_of(hubs, stores_it))) {
         write.fate = Fate::doubtful;
@@ -167,7 +167,7 @@ void ShopWrites::note_collected(const std::string& space, const std::vector<cons
   const auto is_clean = [&](const Host* hub) {
     const Document& document = hub->document(space);
     return hub->core().has_space(space) && !has_due_expiries(document) &&
-           hub->core().durable_here(space, document.clock());
+           hub->is_durable(space, document.clock());
   };
   if (found == spaces_.end() || !std::ranges::all_of(hubs, is_clean)) return;
   for (Write& session : found->second) {

@@ -43,6 +43,8 @@ inline constexpr CoreCounter counter_names[] = {
     {"leaves given up", &node::CoreCounters::leaves_given_up},
     {"rebases", &node::CoreCounters::rebases},
     {"writes held", &node::CoreCounters::writes_held},
+    {"spaces suspended", &node::CoreCounters::spaces_suspended},
+    {"spaces woken", &node::CoreCounters::spaces_woken},
 };
 static_assert(std::size(counter_names) * sizeof(std::uint64_t) == sizeof(node::CoreCounters),
               "a counter of the core has no name here");

@@ -172,6 +172,15 @@ const std::vector<Knob>& knobs_in_order() {
        true,
        {1 * s, 60 * s},
        [](CoreOptions& o, std::uint64_t v) { o.clock_doubt = micros(v); }},
+      // Only on a node that pages. 0: no space becomes dormant.
+      {"dormant_after",
+       true,
+       {20 * ms, 3 * s},
+       [](CoreOptions& o, std::uint64_t v) { o.dormant_after = micros(v); }},
+      {"awake_spaces_max",
+       false,
+       {0, 3},
+       [](CoreOptions& o, std::uint64_t v) { o.awake_spaces_max = size(v); }},
   };
   return knobs;
 }
@@ -253,6 +262,9 @@ void check_exchange_interval(TomlTable& table, const CoreKnobs& core) {
 void draw_core_options(const Scenario& scenario, const Random& random, CoreOptions& options) {
   // A day is longer than most runs.
   if (!scenario.deployment) options.forget_after = std::chrono::seconds(2);
+  // Then none of a run's few spaces stays awake without a reason.
+  if (!scenario.deployment) options.awake_spaces_max = 16;
+  if (!scenario.deployment) options.dormant_after = Duration(0);
   // Hubs keep every removal for this long, even while all devices are online.
   if (scenario.fleet) options.member_away_after = std::chrono::seconds(10);
   for (std::size_t i = 0; i < knobs_in_order().size(); ++i) {

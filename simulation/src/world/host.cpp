@@ -78,7 +78,8 @@ bool Host::start() {
   const auto cache = is_upgraded && is_paging(options_.core)
                          ? std::make_shared<CellCache>(options_.core.cache)
                          : nullptr;
-  const auto load = [&] { return cache ? disk_->load_paged(cache) : disk_->load(); };
+  std::size_t returned = 0;
+  const auto load = [&] { return load_all(cache, returned); };
   auto stored = load();
   const auto disk_fails = [&] {
     if (stored.ok()) return false;
@@ -117,6 +118,10 @@ bool Host::start() {
     const std::string space_name = space.name;
     if (spaces_.contains(space_name)) spaces_.at(space_name).loaded = space.document.hash();
     if (has_new_image_) borrowed_.insert(space.replica);
+    if (std::cmp_greater_equal(&space - stored->data(), returned)) {
+      dormant_[space_name] = std::make_shared<Document>(std::move(space.document));
+      continue;
+    }
     if (auto status = core_->open_space(std::move(space), local_now()); !status.ok()) {
       services_.observer.broken(Promise::durability, name() + " cannot open its stored space " +
                                                          space_name + ": " +
@@ -125,10 +130,11 @@ bool Host::start() {
     }
   }
   has_new_image_ = false;
-  Status opened;
+  Status opened = core_->open_catalog(uncertain, local_now());
+  std::erase_if(dormant_, [&](const auto& space) { return core_->is_awake(space.first); });
   for (const auto& space : declared_) {
-    const bool is_carried = !options_.core.carried.empty();
-    if (!opened.ok() || is_carried || space.name == node::members_space) continue;
+    const bool is_skipped = !options_.core.carried.empty() || dormant_.contains(space.name);
+    if (!opened.ok() || is_skipped || space.name == node::members_space) continue;
     opened = core_->open_space(space.name, {space.durable}, local_now());
   }
   const bool has_member_list =
@@ -154,7 +160,7 @@ bool Host::start() {
 }
 
 void Host::find_document(const std::string& name, SpaceView& space) {
-  if (space.document != nullptr || !core_->has_space(name)) return;
+  if (space.document != nullptr || !core_->is_awake(name)) return;
   space.document = &core_->document(name);
   if (services_.trace.recorder() != nullptr || core_->cache() != nullptr) {
     core_->track_changes(name, true);
@@ -162,8 +168,9 @@ void Host::find_document(const std::string& name, SpaceView& space) {
 }
 
 bool Host::has_all_spaces() const {
-  return std::ranges::all_of(declared_,
-                             [&](const auto& space) { return core_->has_space(space.name); });
+  return std::ranges::all_of(declared_, [&](const auto& space) {
+    return core_->is_awake(space.name) || dormant_.contains(space.name);
+  });
 }
 
 void Host::crash(bool keep_disk) {
@@ -186,6 +193,7 @@ void Host::crash(bool keep_disk) {
   held_.clear();
   held_loads_.clear();
   add(past_counters_, core_->counters());
+  dormant_.clear();
   core_.reset();
   if (!keep_disk) lose_disk();
   times_.restart_from(last_time_on_disk_);
@@ -266,10 +274,14 @@ Result<node::Committed> Host::transact(const std::string& space, const std::stri
   if (committed.ok() && committed->event != nullptr && services_.trace.recorder() != nullptr) {
     services_.trace.recorder()->committed(index_, space, *committed->event);
   }
+  pump_soon();
+  return committed;
+}
+
+void Host::pump_soon() {
   services_.queue.after(Duration(0), [this, life = life_] {
     if (life == life_ && !paused_) pump();
   });
-  return committed;
 }
 
 bool Host::take_out(const std::string& member) {
@@ -307,6 +319,7 @@ void Host::meet(const std::string& peer) {
 }
 
 Status Host::answer_requests(const std::string& space, const node::AnswerRule& rule) {
+  wake(space);
   return answers_.add(space, rule);
 }
 
@@ -339,6 +352,7 @@ void Host::pump() {
 Duration Host::pump_once() {
   core_->set_room(room_);
   node::Outputs outputs = core_->take();
+  note_dormancy(outputs);
   for (auto& send : outputs.sends) services_.observer.send(*this, std::move(send));
   for (const auto& message : outputs.history) services_.observer.history(*this, message);
   for (const auto& message : outputs.attachments) services_.observer.attachment(*this, message);

@@ -117,8 +117,15 @@ class Host {
   bool up() const { return core_ != nullptr; }
   bool paused() const { return paused_; }
   // As the process has it now: empty where it has not opened the space yet.
-  const Document& document(const std::string& space) const {
-    return core_->has_space(space) ? core_->document(space) : nothing_;
+  // It does not wake a dormant space, so that checks cannot hide a missed deadline.
+  const Document& document(const std::string& space) const;
+  // What an application does before it reads.
+  void wake(const std::string& space);
+  template <class Writes>
+  bool is_durable(const std::string& space, const Writes& writes) const {
+    return dormant_.contains(space) && !core_->is_awake(space)
+               ? document(space).clock_with_retired().includes(writes)
+               : core_->durable_here(space, writes);
   }
   bool has_all_spaces() const;
   node::Core& core() { return *core_; }
@@ -215,6 +222,10 @@ class Host {
     std::string bytes;
   };
 
+  Result<std::vector<node::StoredSpace>> load_all(const std::shared_ptr<CellCache>& cache,
+                                                  std::size_t& returned);
+  void note_dormancy(node::Outputs& outputs);
+  void pump_soon();
   void lose_disk();
   node::Badge complete(const node::Badge& badge);
   void take_config(HostOptions options);
@@ -259,6 +270,7 @@ class Host {
   const Document nothing_{ReplicaId{}};
   std::vector<Workload::Space> declared_;  // for this node
   std::map<std::string, SpaceView> spaces_;
+  std::map<std::string, std::shared_ptr<Document>> dormant_;
   std::set<ReplicaId> borrowed_;  // ids of another host that came with a copy of its disk
   bool has_new_image_ = false;    // that has not been loaded yet
   std::size_t room_ = SIZE_MAX;

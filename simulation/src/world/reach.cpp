@@ -23,6 +23,7 @@ void for_each_bounded_counter(const MapView& map,
 // how much of it was used. Nor does anybody of two nodes that ran on copies of one disk.
 std::string Healing::rights_out_of_reach() const {
   std::string found;
+  std::vector<std::pair<Host*, std::string>> owners;
   for (const auto& space : world_.services_->spaces) {
     if (!space.durable) continue;
     const auto look = [&](const BoundedCounterView& counter) {
@@ -31,7 +32,7 @@ std::string Healing::rights_out_of_reach() const {
         if (writer == world_.writers_.end() || world_.members_.has_left(writer->second.host))
           continue;
         if (world_.clones_.was_copied(writer->second.host)) continue;
-        const Host& host = *world_.hosts_[writer->second.host];
+        Host& host = *world_.hosts_[writer->second.host];
         // A node that has lost its claim continues the lineage until a peer shows it that claim.
         const bool is_lineage_lost = std::ranges::any_of(world_.writers_, [&](const auto& other) {
           return other.second.host == host.index() &&
@@ -40,6 +41,7 @@ std::string Healing::rights_out_of_reach() const {
         });
         if (is_lineage_lost) continue;
         if (host.document(space.name).owns(holder.replica)) continue;
+        owners.emplace_back(&host, space.name);
         found = std::to_string(holder.rights) + " rights at " + counter.path().to_string() +
                 " in " + space.name + " belong to " + holder.replica.short_name() +
                 ", a former replica ID of " + host.name() + " that it can no longer use";
@@ -47,6 +49,8 @@ std::string Healing::rights_out_of_reach() const {
     };
     for_each_bounded_counter(world_.all_hosts()[0]->document(space.name).root(), look);
   }
+  // A space that was dormant at a restart inherits when it is used.
+  for (const auto& [host, space] : owners) host->wake(space);
   return found;
 }
 

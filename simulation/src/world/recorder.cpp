@@ -152,6 +152,12 @@ struct Words {
                                      "confirms that it stores ", "reports the deletion of "};
     return verbs[static_cast<std::size_t>(m.kind)] + m.space;
   }
+  std::string operator()(const transport::Range& m) const {
+    const std::string range = "a range at depth " + std::to_string(m.range.depth);
+    if (m.kind == transport::Range::Kind::request) return "asks for " + range;
+    return m.kind == transport::Range::Kind::sums ? "the sums of " + range
+                                                  : (*this)(transport::Digests{m.digests});
+  }
   std::string operator()(const transport::Attachment& m) const {
     constexpr const char* kinds[] = {"request", "retry", "chunk",  "missing",
                                      "busy",    "check", "pinned", "kept"};

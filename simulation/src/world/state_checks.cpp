@@ -96,7 +96,10 @@ void StateChecks::look(Host& host) {
   check_peers_claims(host);
   for (const auto& space : world_.services_->spaces) {
     if (!world_.is_of_workload(space.name) || !space.is_at(host.index())) continue;
-    if (auto wrong = world_.workload_->wrong_state(host.index(), space.name)) {
+    world_.is_inspecting_ = true;
+    const auto wrong = world_.workload_->wrong_state(host.index(), space.name);
+    world_.is_inspecting_ = false;
+    if (wrong) {
       world_.fail(Promise::state,
                   host.name() + " has an incorrect state in " + space.name + ": " + *wrong);
       return;

@@ -5,8 +5,8 @@
 
 #include "attachments/attachment_clients.h"
 #include "fleet/fleet.h"
-#include "rejoin/crdt/clock_doubt.h"
 #include "measure/goals.h"
+#include "rejoin/crdt/clock_doubt.h"
 #include "rejoin/transport/message.h"
 #include "runs/counter_names.h"
 #include "world/streams.h"
@@ -364,7 +364,8 @@ void World::notice(Host& host, const node::Notice& notice) {
 
 bool World::durable_here(NodeIndex node, const std::string& space, const Dot& dot) {
   Host& host = *hosts_[node];
-  if (!host.core().durable_here(space, dot)) return false;
+  host.wake(space);
+  if (!host.is_durable(space, dot)) return false;
   if (is_durable(space) && !host.space(space).on_disk.includes(dot)) {
     fail(Promise::receipt, host.name() + " reported that " + dot.to_string() + " in " + space +
                                " is durable there, but a power loss now would lose it");
@@ -375,6 +376,7 @@ bool World::durable_here(NodeIndex node, const std::string& space, const Dot& do
 std::vector<std::string> World::durable_at(NodeIndex node, const std::string& space,
                                            const Dot& dot) {
   Host& host = *hosts_[node];
+  host.wake(space);
   auto peers = host.core().durable_at(space, dot);
   for (const auto& peer : peers) {
     const auto had_it = [&](const Host& there) {

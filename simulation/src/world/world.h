@@ -57,10 +57,13 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
     return hosts_[node]->up() && hosts_[node]->has_all_spaces();
   }
   const Document& document(NodeIndex node, const std::string& space) const override {
+    if (!is_inspecting_) hosts_[node]->wake(space);
     return hosts_[node]->document(space);
   }
   bool shows(NodeIndex node, const std::string& space, const Clock& token) const override {
-    return hosts_[node]->core().shows(space, token);
+    hosts_[node]->wake(space);
+    if (hosts_[node]->core().is_awake(space)) return hosts_[node]->core().shows(space, token);
+    return hosts_[node]->document(space).includes(token);
   }
   std::vector<node::AffinityCandidate> affinity_candidates(NodeIndex node) const override {
     return hosts_[node]->core().affinity_candidates();
@@ -183,6 +186,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   RemovableSpaces removable_{*this};
   StateChecks checks_{*this};
   Healing healing_{*this};
+  bool is_inspecting_ = false;  // the workload reads for a check, and not for a client
 };
 
 }  // namespace rejoin::simulation

@@ -63,6 +63,12 @@ bool may_hold_rights(const Document& document);
 // the lineage that have written since then belong to another copy of the store.
 void become_successor(Document& document, const ReplicaId& successor);
 
+// The last writes of the ids that Document::inherit() has inherited; unset if it was not called.
+// It is not stored with the document, because it holds only within one process. A host that unloads
+// a document restores it when it loads the document again.
+std::optional<Clock> inheritance(const Document& document);
+void restore_inheritance(Document& document, Clock inheritance);
+
 // Estimates, in bytes. O(cells / 64).
 struct LatentMemory {
   std::size_t packed = 0;  // that the document grows by when all its cells are looked at

@@ -35,6 +35,12 @@ struct StorageStatus {
   std::uint64_t file_bytes = 0;           // the database and the commits since
 };
 
+// The open spaces of a node, as in NodeHandle::spaces().
+struct SpaceCounts {
+  std::size_t awake = 0;
+  std::size_t dormant = 0;
+};
+
 // The fields of the `status` command with the same names (docs/reference/commands.md).
 struct NetworkStatus {
   std::vector<std::string> wrong_clocks;
@@ -57,8 +63,13 @@ class NodeHandle {
  public:
   // Returns `not_found` unless the space is open.
   Result<Space> space(const std::string& name) const;
-  // Returns the open spaces.
+  // Returns all open spaces. Like the next three functions, it wakes none.
   std::map<std::string, SpaceOptions> spaces() const;
+  // The first `count` of them whose names are greater than `after`, in byte order.
+  Result<std::map<std::string, SpaceOptions>> spaces_after(const std::string& after,
+                                                           std::size_t count) const;
+  std::map<std::string, SpaceOptions> awake_spaces() const;  // these include the ephemeral ones
+  SpaceCounts space_counts() const;
   // Opens a space, and creates it if it is new. Returns `invalid_argument` for a bad name, for a
   // durable space on a node without a directory, and if the space is open with other options.
   Result<Space> open_space(const std::string& name, SpaceOptions options = {});
@@ -124,7 +135,9 @@ class NodeHandle {
   const std::string& name() const;
   const std::string& directory() const;     // an absolute path; empty without a store
   const std::string& admin_socket() const;  // its path; empty: none
-  std::vector<SpaceStatus> status() const;
+  std::vector<SpaceStatus> status() const;  // of all spaces
+  // One page of it, as in spaces_after().
+  Result<std::vector<SpaceStatus>> status_after(const std::string& after, std::size_t count) const;
   CoreCounters counters() const;
   transport::TrafficCounters traffic() const;
   // Returns where a damaged store was quarantined at startup, or an empty string.

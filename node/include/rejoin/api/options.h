@@ -176,6 +176,12 @@ struct NodeOptions {
   // up to 1000 lines are queued, and further ones are counted. If it throws, the line goes to
   // stderr. Node::reload() does not change it.
   std::function<void(const LogMessage&)> on_log = {};
+  // A durable space that is unused for this long becomes dormant: it leaves memory until it is used
+  // again. 0: never.
+  std::chrono::milliseconds dormant_after = defaults::dormant_after;
+  // Beyond this number, the least recently used spaces become dormant at once. A 32nd of it stay
+  // awake however long they are unused. `memory_max` lowers it.
+  std::int64_t awake_spaces_max = defaults::awake_spaces_max;
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -23,6 +24,8 @@ inline constexpr std::chrono::hours member_away_after{7 * 24};
 inline constexpr std::chrono::hours forget_after{24};
 inline constexpr std::chrono::seconds clock_ahead_max{60};
 inline constexpr std::chrono::hours clock_doubt{24};
+inline constexpr std::chrono::seconds dormant_after{60};
+inline constexpr std::size_t awake_spaces_max = 2048;
 }  // namespace defaults
 
 // How a node stores a space.

@@ -41,6 +41,7 @@ struct SpaceStatus {
   std::size_t touches = 0;         // tombstones
   std::size_t waiting_events = 0;  // that wait for their causal dependencies
   std::vector<PeerStatus> peers;
+  bool dormant = false;  // it is only on disk, until it is used
 };
 
 }  // namespace rejoin::node

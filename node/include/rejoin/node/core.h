@@ -202,6 +202,13 @@ struct CoreOptions {
 
   // The level that this node announces. A lower one simulates an earlier release.
   transport::ProtocolLevel protocol_level = transport::ProtocolLevel::latest;
+
+  // These apply after Core::open_catalog(). A durable space becomes dormant when it has been unused
+  // for this long; 0: never.
+  std::chrono::microseconds dormant_after = defaults::dormant_after;
+  // Beyond this number, the least recently used spaces become dormant at once. A 32nd of it stay
+  // awake however long they are unused.
+  std::size_t awake_spaces_max = defaults::awake_spaces_max;
 };
 
 struct Send {
@@ -278,6 +285,8 @@ struct CoreCounters {
   std::uint64_t leaves_given_up = 0;
   std::uint64_t rebases = 0;
   std::uint64_t writes_held = 0;
+  std::uint64_t spaces_suspended = 0;  // that became dormant
+  std::uint64_t spaces_woken = 0;
 };
 
 // How a member is to be reached, for the transport.
@@ -335,6 +344,7 @@ struct StopProgress {
   std::vector<std::string> spaces = {};  // those with writes that no peer is known to have
   std::vector<std::string> peers = {};   // reachable ones that may still take or confirm writes
   bool awaits_members = false;  // this node may leave, and a member that stays may yet connect
+  bool has_dormant = false;     // no peer is known to have all writes of the dormant spaces
 };
 
 // A commit, as the caller gets it back. Empty transactions give no event.
@@ -357,6 +367,16 @@ struct RemovedSpace {
   bool was_durable = false;  // a batch lists it as dropped
 };
 
+// A space that has become dormant. The host destroys the document, with exclusive access to the
+// core.
+struct SuspendedSpace {
+  std::string name;
+  std::shared_ptr<Document> document;
+};
+
+// Keeps a space awake while it exists. Any thread may destroy it, also after the core.
+using SpacePin = std::shared_ptr<const void>;
+
 // Everything that a core wants after an input.
 struct Outputs {
   std::vector<Send> sends;
@@ -371,6 +391,9 @@ struct Outputs {
   std::vector<Load> loads = {};
   std::vector<RemovedSpace> removed = {};
   std::vector<AttachmentMessage> attachments = {};
+  // Handle these in this order, and before `notices`.
+  std::vector<SuspendedSpace> suspended = {};
+  std::vector<std::string> woken = {};
 };
 
 class Core {
@@ -412,7 +435,7 @@ class Core {
   Status repair_space(const std::string& name, const std::string& peer, Now now);
   bool is_repairing(const std::string& name) const;
   bool has_space(const std::string& name) const;
-  std::vector<std::string> spaces() const;
+  std::vector<std::string> spaces() const;                                    // all, sorted
   std::optional<SpaceOptions> space_options(const std::string& space) const;  // nothing: not open
   // Spaces that are not open here, and the peers that are heard and have them.
   std::map<std::string, std::vector<std::string>> spaces_elsewhere() const;
@@ -424,6 +447,33 @@ class Core {
   // confirmation by other members (CoreOptions::confirm_replica_ids). A `progress` notice follows
   // the confirmation.
   bool keeps_replica_id(const std::string& space) const;
+
+  // ---- Dormant spaces (docs/internals/dormant-spaces.md) ----
+  // A dormant space is open, but not in memory. Inputs wake it. Of the const functions,
+  // has_space(), space_options(), status() and heard() describe it, document() aborts, and all
+  // others treat it as a space that is not open. Spaces become dormant only in tick().
+
+  // Allows dormancy if the store loads on demand, and opens the spaces that were awake when the
+  // last process ended. Call it once, after opening the spaces that the storage has returned, and
+  // before any other. `is_in_doubt`: as StoredSpace::last_writes_uncertain.
+  Status open_catalog(bool is_in_doubt, Now now);
+  // Also postpones the dormancy of a space that is awake. `not_found` if it is not open.
+  Status wake(const std::string& space, Now now);
+  bool is_awake(const std::string& space) const;
+  // Postpones its dormancy, and returns whether it is awake. Safe on several threads at once.
+  bool note_use(const std::string& space) const;
+  SpacePin pin(const std::string& space) const;  // null unless it is awake; as safe
+  // If the space becomes dormant, it wakes when the wall clock reaches this time at the latest. The
+  // earliest such request counts, until the space wakes. Does nothing unless it is awake.
+  void wake_by(const std::string& space, std::uint64_t wall_millis);
+  std::vector<std::string> awake_spaces() const;  // sorted
+  std::size_t awake_count() const;
+  std::size_t dormant_count() const;
+  // Whether a reachable peer may have writes to dormant or unknown spaces, because they have not
+  // all been compared with its own since it connected.
+  bool is_comparing_spaces() const;
+  // The first `count` names of open spaces that are greater than `after`, in byte order.
+  Result<std::vector<std::string>> space_names(const std::string& after, std::size_t count) const;
 
   // ---- Inputs ----
   // Runs `write` in a transaction and commits it; what it returns in error aborts and is passed on.
@@ -525,6 +575,8 @@ class Core {
   std::vector<AttachmentMessage> take_attachments();
   std::vector<Load> take_loads();
   std::vector<RemovedSpace> take_removed();
+  std::vector<SuspendedSpace> take_suspended();
+  std::vector<std::string> take_woken();
   // As it is to be kept now; nothing where CoreOptions had none.
   const std::optional<Badge>& badge() const;
   // The record to store, if a new one is due. `is_last`: the process is stopping.

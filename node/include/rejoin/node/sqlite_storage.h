@@ -37,6 +37,7 @@ struct SqliteOptions {
   std::function<void(MigrationStep, std::size_t cells)> on_migration = {};
   // If the store has a catalog, load_paged() returns only the system spaces, at a cost that does
   // not depend on the number of spaces. CellStore::load_space() opens the others.
+  // Otherwise, the first write to another space drops the catalog.
   bool loads_on_demand = false;
 };
 

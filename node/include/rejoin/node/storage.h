@@ -147,6 +147,27 @@ struct PagedStorage {
   std::function<void(std::size_t cells)> on_indexed = {};  // while a missing index is built
 };
 
+// While it exists, loading is neither limited nor counted: a log must be replayed, however much it
+// loads.
+class UnlimitedLoads {
+ public:
+  explicit UnlimitedLoads(CellCache& cache)
+      : cache_(cache), limit_(cache.load_bytes_max), loaded_(cache.loaded_bytes) {
+    cache.load_bytes_max = SIZE_MAX;
+  }
+  ~UnlimitedLoads() {
+    cache_.load_bytes_max = limit_;
+    cache_.loaded_bytes = loaded_;
+  }
+  UnlimitedLoads(const UnlimitedLoads&) = delete;
+  UnlimitedLoads& operator=(const UnlimitedLoads&) = delete;
+
+ private:
+  CellCache& cache_;
+  const std::size_t limit_;
+  const std::size_t loaded_;
+};
+
 // Puts a StoredSpace together from what a storage holds, the same way for every engine: header,
 // cells in any order, then log records in order. The first error is final.
 class SpaceLoader {
@@ -161,6 +182,7 @@ class SpaceLoader {
   // is no checkpoint. If the cells have no index, it is built and stored through `storage`.
   // `verifies` loads and verifies all cells, provided that the cache has room.
   using WriteBatch = std::function<Status(const PersistBatch&)>;
+  static Status refuse_to_index(const PersistBatch& batch);  // for a space that must have an index
   Status open_paged(std::string_view header, const PagedStorage& paged, const WriteBatch& storage,
                     bool verifies);
   Result<StoredSpace> finish();  // also checks the kernel's invariants that loading could break

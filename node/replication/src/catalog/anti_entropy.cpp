@@ -1,6 +1,7 @@
 #include "catalog/anti_entropy.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "replica/currency.h"
@@ -53,8 +54,11 @@ transport::Summary AntiEntropy::summary_for(const Peer& peer) {
     }
     return summary;
   }
-  summary.of_all = of_all;
-  summary.spaces = static_cast<std::uint32_t>(catalog.all().size());
+  SpaceSum all{of_all, catalog.all().size()};
+  all += uses_.dormant.total();
+  all -= peer.sync.dormant_absent.sum();
+  summary.of_all = all.hash;
+  summary.spaces = static_cast<std::uint32_t>(all.count);
   const auto exclude = [&](const OpenSpace* space) {
     if (space == nullptr) return;
     summary.of_all -= space->summary_part;
@@ -99,6 +103,7 @@ void AntiEntropy::send_deferred() {
 }
 
 void AntiEntropy::on_summary(const Peer& peer, const transport::Summary& message) {
+  if (peer.sync.awaits_dormant) uses_.waker.wake_shared(peer);
   const transport::Summary ours = summary_for(peer);
   Peer& link = uses_.peers.edit(peer);
   if (ours.of_all != message.of_all || ours.spaces != message.spaces) {
@@ -116,6 +121,11 @@ void AntiEntropy::on_summary(const Peer& peer, const transport::Summary& message
 void AntiEntropy::note_equal_summary(const Peer& peer) {
   Peer& link = uses_.peers.edit(peer);
   link.sync.differing_summaries = 0;
+  link.sync.walk = {};
+  if (peer.policy.scope == LinkPolicy::Scope::all) {
+    link.sync.has_walked = true;
+    link.sync.dormant_agreed = uses_.dormant.last_number();
+  }
   const auto run_if_shared = [&](OpenSpace& space, const auto& input) {
     if (space.replica.is_shared_with(peer)) uses_.driver.run(space, input, peer);
   };
@@ -141,15 +151,21 @@ void AntiEntropy::note_equal_summary(const Peer& peer) {
 
 // ---- Digests ----
 
-// Usually only the spaces that are not in sync, so that one busy space among thousands does not
-// cause all of them to be listed in every round.
-std::vector<OpenSpace*> AntiEntropy::spaces_to_list(const Peer& peer) {
+// Usually only the spaces that are not in sync are listed, so that one busy space among thousands
+// does not cause all of them to be compared in every round.
+bool AntiEntropy::lists_all(const Peer& peer) {
   Peer::Sync& sync = uses_.peers.edit(peer).sync;
   const int differing_max =
       sync.unsynced.empty() ? differing_summaries_max : differing_summaries_busy_max;
+  if (std::exchange(sync.is_listed, true) && sync.differing_summaries < differing_max) return false;
+  sync.differing_summaries = 0;
+  return true;
+}
+
+std::vector<OpenSpace*> AntiEntropy::spaces_to_list(const Peer& peer, bool are_all) {
+  Peer::Sync& sync = uses_.peers.edit(peer).sync;
   std::vector<OpenSpace*> spaces;
-  if (!std::exchange(sync.is_listed, true) || sync.differing_summaries >= differing_max) {
-    sync.differing_summaries = 0;
+  if (are_all) {
     spaces = uses_.catalog.spaces_of(peer);
     std::erase_if(spaces,
                   [&](const OpenSpace* space) { return !space->replica.is_shared_with(peer); });
@@ -169,46 +185,91 @@ std::vector<OpenSpace*> AntiEntropy::spaces_to_list(const Peer& peer) {
   return spaces;
 }
 
+void AntiEntropy::send_pages(const Peer& peer, const std::vector<transport::SpaceDigest>& digests) {
+  const auto page_size = static_cast<std::ptrdiff_t>(options().digests_per_message);
+  for (auto from = digests.begin(); from != digests.end();) {
+    const auto to = from + std::clamp<std::ptrdiff_t>(page_size, 1, digests.end() - from);
+    uses_.sender.send(peer, transport::Digests{{from, to}}, uses_.log.barrier());
+    uses_.peers.edit(peer).sync.digests_sent_at = now();
+    from = to;
+  }
+}
+
 void AntiEntropy::send_digests(const Peer& peer) {
   if (defers(peer)) return;
   const Micros pause = std::max(std::min(options().resend_after, options().exchange_interval / 2),
                                 peer.flow.pause_between_rounds());
   if (peer.sync.digests_sent_at >= Micros{0} && now() - peer.sync.digests_sent_at < pause) return;
-  transport::Digests page;
-  const std::vector<OpenSpace*> spaces = spaces_to_list(peer);
-  for (OpenSpace* space : spaces) {
+  const bool are_all = lists_all(peer);
+  const bool walks = are_all && RangeWalk::is_possible_with(peer);
+  std::vector<transport::SpaceDigest> digests;
+  for (OpenSpace* space : spaces_to_list(peer, are_all)) {
     Replica& replica = space->replica;
     if (is_rebasing_leaf()) uses_.driver.run(*space, currency::on_digest_sent, peer);
-    page.digests.push_back({replica.name, replica.digest(), replica.document.hash()});
-    if (page.digests.size() < options().digests_per_message && space != spaces.back()) continue;
-    uses_.sender.send(peer, std::exchange(page, {}), uses_.log.barrier());
-    uses_.peers.edit(peer).sync.digests_sent_at = now();
+    if (!walks) digests.push_back({replica.name, replica.digest(), replica.document.hash()});
   }
+  if (walks) {
+    uses_.peers.edit(peer).sync.digests_sent_at = now();
+    return uses_.walk.describe(peer, {});
+  }
+  send_pages(peer, digests);
+  // An earlier release must be sent a digest of every space.
+  if (!are_all || peer.policy.scope != LinkPolicy::Scope::all) return;
+  const auto dormant = uses_.walk.dormant_digests(peer, {});
+  dormant ? send_pages(peer, *dormant) : load_failed("", dormant.error(), peer.name);
 }
 
-void AntiEntropy::on_digests(const Peer& peer, const transport::Digests& message) {
-  const std::size_t window = options().digests_per_message / windows_per_digests_message;
-  Peer::Sync& sync = uses_.peers.edit(peer).sync;
+void AntiEntropy::on_range(const Peer& peer, const transport::Range& message) {
+  if (RangeWalk::is_possible_with(peer)) {
+    message.kind == transport::Range::Kind::request ? uses_.walk.describe(peer, message.range)
+                                                    : uses_.walk.on_description(peer, message);
+  }
+  on_digests(peer, message.digests);
+}
+
+void AntiEntropy::on_digests(const Peer& peer, const std::vector<transport::SpaceDigest>& digests) {
   transport::Digests declined;
-  for (const transport::SpaceDigest& digest : message.digests) {
-    OpenSpace* space = uses_.catalog.find_for(peer, digest.space);
-    if (digest.clock == StateHash{} && digest.state == StateHash{}) {
-      if (space) uses_.driver.run(*space, peer_reports::on_absence, peer);
-      sync.offered.erase(digest.space);
-      continue;
-    }
-    if (!space) space = uses_.opener.on_offer(peer, digest.space);
-    if (!space) {
-      declined.digests.push_back({digest.space, {}, {}});
-    } else if (uses_.driver.run(*space, peer_reports::on_digest, peer, digest)) {
-      if (sync.reports.differing.spaces.empty() && may_request(peer, window)) {
-        request(peer, space->replica.id);
-      } else {
-        sync.reports.differing.spaces.insert(space->replica.id);
-      }
-    }
+  for (const transport::SpaceDigest& digest : digests) {
+    const Status handled = on_digest(peer, digest, declined);
+    if (!handled) load_failed(digest.space, handled.error(), peer.name);
   }
   if (!declined.digests.empty()) uses_.sender.send(peer, std::move(declined));
+}
+
+Status AntiEntropy::on_digest(const Peer& peer, const transport::SpaceDigest& digest,
+                              transport::Digests& declined) {
+  Peer::Sync& sync = uses_.peers.edit(peer).sync;
+  OpenSpace* space = uses_.catalog.find_for(peer, digest.space);
+  std::optional<DormantRow> row;
+  if (!space && peer.policy.may_read(digest.space)) {
+    REJOIN_TRY_ASSIGN(row, uses_.dormant.find(digest.space));
+  }
+  if (digest.clock == StateHash{} && digest.state == StateHash{}) {
+    if (space) uses_.driver.run(*space, peer_reports::on_absence, peer);
+    if (row && peer.policy.trusted) {
+      sync.dormant_absent.insert(row->entry());
+      absences_.push_back(digest.space);
+    }
+    sync.offered.erase(digest.space);
+    return {};
+  }
+  if (row) {
+    const bool is_equal = digest.clock == row->digest && digest.state == row->state;
+    if (is_equal && !sync.dormant_absent.contains(row->entry())) return {};
+    REJOIN_TRY_ASSIGN(space, uses_.waker.wake(*row));
+  }
+  if (!space) space = uses_.opener.on_offer(peer, digest.space);
+  if (!space) {
+    declined.digests.push_back({digest.space, {}, {}});
+  } else if (uses_.driver.run(*space, peer_reports::on_digest, peer, digest)) {
+    const std::size_t window = options().digests_per_message / windows_per_digests_message;
+    if (sync.reports.differing.spaces.empty() && may_request(peer, window)) {
+      request(peer, space->replica.id);
+    } else {
+      sync.reports.differing.spaces.insert(space->replica.id);
+    }
+  }
+  return {};
 }
 
 // ---- Reports ----
@@ -239,6 +300,7 @@ void AntiEntropy::request_reports(const Peer& peer) {
          uses_.slots.free_slot(peer)) {
     request(peer, queues.blocked.pop());
   }
+  uses_.walk.advance(peer);
 }
 
 }  // namespace rejoin::node

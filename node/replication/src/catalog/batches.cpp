@@ -33,7 +33,9 @@ void Batches::checkpoint_oldest() {
 std::shared_ptr<const PersistBatch> Batches::take() {
   BatchQueue& log = uses_.log;
   if (log.is_writing()) return log.take_retry();
-  if ((!log.has_records() && !uses_.agenda.has_unbatched()) || log.is_window_open()) return nullptr;
+  const bool has_work =
+      log.has_records() || uses_.agenda.has_unbatched() || uses_.dormant.needs_batch();
+  if (!has_work || log.is_window_open()) return nullptr;
   checkpoint_oldest();
   std::vector<CheckpointRecord> checkpoints;
   for (OpenSpace* space : uses_.agenda.take_unbatched()) {
@@ -41,6 +43,7 @@ std::shared_ptr<const PersistBatch> Batches::take() {
     if (auto checkpoint = uses_.driver.run(*space, persistence::begin_batch))
       checkpoints.push_back(std::move(*checkpoint));
   }
+  uses_.dormant.begin_batch();
   std::shared_ptr<const PersistBatch> batch = log.begin(std::move(checkpoints));
   uses_.anti_entropy.send_deferred();
   return batch;
@@ -52,6 +55,8 @@ bool Batches::end(std::uint64_t ticket, const Status& outcome) {
     if (OpenSpace* space = uses_.catalog.find(id)) uses_.driver.run(*space, persistence::end_batch);
   }
   in_flight_.clear();
+  uses_.dormant.end_batch();
+  uses_.dormancy.on_durable();
   return true;
 }
 

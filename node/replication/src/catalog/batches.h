@@ -15,6 +15,8 @@ class Batches : Part {
     Agenda& agenda;
     AntiEntropy& anti_entropy;
     Catalog& catalog;
+    Dormancy& dormancy;
+    DormantIndex& dormant;
     Driver& driver;
     BatchQueue& log;
   };

@@ -9,6 +9,12 @@ namespace rejoin::node {
 
 // ---- Lookup ----
 
+bool Catalog::has(const std::string& name) const {
+  if (find(name) != nullptr) return true;
+  const auto row = dormant_.find(name);
+  return !row || row->has_value();
+}
+
 OpenSpace* Catalog::find(std::string_view name) const {
   const auto found = by_name_.find(name);
   return found == by_name_.end() ? nullptr : found->second;
@@ -67,16 +73,21 @@ Status Catalog::check_available(const std::string& name) const {
 
 // ---- Changes ----
 
-OpenSpace& Catalog::add(std::string name, bool durable, Document document) {
+OpenSpace& Catalog::insert(std::string name, bool durable, Document document) {
   OpenSpace& space = *all_.emplace_back(new OpenSpace{Replica(
       std::move(name), next_id_++, durable, std::move(document), options().recent_bytes_max)});
   const Replica& replica = space.replica;
   by_name_.emplace(replica.name, &space);
+  by_position_.emplace(position_of(replica.name), &space);
   invalidate_summary(space);
+  space.use.changed_at = now();
+  if (space.is_cataloged()) {
+    dormant_.mark_awake(replica.name);
+    residents.push_back({replica.id, now()});
+  }
   if (replica.kind == Replica::Kind::members) member_list_ = &space;
   if (replica.kind == Replica::Kind::local) return space;
   const auto list = [&](const Peer& peer) {
-    peers_.wake(peer);
     if (peer.sync.is_listed) peers_.edit(peer).sync.unsynced.push_back(replica.id);
   };
   std::ranges::for_each(peers_.all(), list);
@@ -88,20 +99,50 @@ OpenSpace& Catalog::add(std::string name, bool durable, Document document) {
   return space;
 }
 
+OpenSpace& Catalog::add(std::string name, bool durable, Document document) {
+  OpenSpace& space = insert(std::move(name), durable, std::move(document));
+  if (space.replica.kind == Replica::Kind::local) return space;
+  for (const Peer& peer : PeerTable::Audience(peers_, space.replica.devices)) peers_.wake(peer);
+  return space;
+}
+
+// The summary stays the same, so idle links stay idle.
+OpenSpace& Catalog::add_woken(std::string name, Document document) {
+  return insert(std::move(name), true, std::move(document));
+}
+
 void Catalog::remove(OpenSpace& space) {
+  const Replica& replica = space.replica;
+  for (const Peer& peer : PeerTable::Audience(peers_, replica.devices)) peers_.wake(peer);
+  removed_.insert(replica.name);
+  std::erase_if(residents, [&](const Resident& one) { return one.space == replica.id; });
+  erase(space);
+}
+
+Document Catalog::suspend(OpenSpace& space) {
+  Document document = std::move(space.replica.document);
+  for (const Peer& peer : peers_.all()) peers_.edit(peer).sync.offered.erase(space.replica.name);
+  erase(space);
+  return document;
+}
+
+void Catalog::erase(OpenSpace& space) {
   const Replica& replica = space.replica;
   for (const Peer& peer : PeerTable::Audience(peers_, replica.devices)) {
     Peer& link = peers_.edit(peer);
     for (auto* ids : {&link.sync.unsynced, &link.sync.absent, &link.device.spaces})
       std::erase(*ids, replica.id);
-    peers_.wake(peer);
   }
+  if (space.is_cataloged()) dormant_.unmark(replica.name);
   summary_ -= space.summary_part;
   logs.set(replica.id, space.log, 0);
   recent.set(replica.id, space.recent, 0);
   context().room.forget(replica.name);
-  by_name_.erase(*removed_.insert(replica.name).first);
-  std::erase_if(all_, [&](const auto& open) { return open.get() == &space; });
+  by_name_.erase(replica.name);
+  const auto same = in({position_of(replica.name), SpaceRange::depth_max});
+  by_position_.erase(std::ranges::find(same, &space, &ByPosition::value_type::second));
+  all_.erase(std::ranges::lower_bound(all_, replica.id, {},
+                                      [](const auto& open) { return open->replica.id; }));
 }
 
 void Catalog::attach(const Peer& device) {
@@ -140,6 +181,9 @@ void Catalog::detach(const Peer& device) {
 
 bool Catalog::invalidate_summary(OpenSpace& space) {
   if (std::exchange(space.is_summary_stale, true)) return false;
+  // No peer may ask for the summary while spaces come and go.
+  if (stale_.size() > 2 * all_.size())
+    std::erase_if(stale_, [&](SpaceId id) { return find(id) == nullptr; });
   stale_.push_back(space.replica.id);
   return true;
 }

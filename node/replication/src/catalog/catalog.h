@@ -1,16 +1,20 @@
-// The spaces that are open on this node, the summary of their digests, and which devices share
-// them.
+// The spaces that are awake on this node, the summary of their digests, and which devices share
+// them. dormant_index.h has the others.
 #pragma once
 
+#include <atomic>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "catalog/byte_ledger.h"
+#include "catalog/dormant_index.h"
 #include "peers/peer_table.h"
 #include "replica/replica.h"
 
@@ -40,21 +44,40 @@ struct OpenSpace {
     std::size_t cells_at_rest = 0;  // when it last stopped growing, or fewer since
     std::size_t quick_passes = 0;   // since then
   } packing = {};
+
+  // dormancy.h
+  struct Use {
+    std::atomic<bool> is_recent = true;
+    const SpacePin pin = std::make_shared<char>();
+    Micros changed_at{0};
+    std::optional<std::uint64_t> wake_by_millis;
+  } use = {};
+  void note_use() { use.is_recent.store(true, std::memory_order_relaxed); }
+  // Whether it has a mark or a row once the store has a catalog.
+  bool is_cataloged() const { return replica.durable && replica.kind == Replica::Kind::user; }
 };
 
 class Catalog : Part {
  public:
   using ByName = std::map<std::string_view, OpenSpace*, std::less<>>;
+  using ByPosition = std::multimap<std::uint64_t, OpenSpace*>;
 
-  Catalog(Context& context, PeerTable& peers) : Part(context), peers_(peers) {}
+  Catalog(Context& context, DormantIndex& dormant, PeerTable& peers)
+      : Part(context), dormant_(dormant), peers_(peers) {}
 
   // ---- Lookup ----
   const std::vector<std::unique_ptr<OpenSpace>>& all() const {
     return all_;
   }  // in the order of opening
   const ByName& by_name() const { return by_name_; }
+  auto in(const SpaceRange& range) const {
+    return std::ranges::subrange(by_position_.lower_bound(range.first),
+                                 by_position_.upper_bound(range.last()));
+  }
+  // Also true of a dormant space, and if the catalog cannot be read.
+  bool has(const std::string& name) const;
   OpenSpace* find(std::string_view name) const;
-  OpenSpace* find(SpaceId id) const;  // null once it is removed
+  OpenSpace* find(SpaceId id) const;  // null once it is removed or dormant
   // Null also if the peer may not read it.
   OpenSpace* find_for(const Peer& peer, std::string_view name) const;
   OpenSpace* member_list() const { return member_list_; }
@@ -71,7 +94,9 @@ class Catalog : Part {
 
   // ---- Changes; driver.h makes them ----
   OpenSpace& add(std::string name, bool durable, Document document);
+  OpenSpace& add_woken(std::string name, Document document);
   void remove(OpenSpace& space);
+  Document suspend(OpenSpace& space);
   // From the confirmation of its process until it leaves, an untrusted peer is in Replica::devices.
   void attach(const Peer& device);
   void detach(const Peer& device);
@@ -83,13 +108,23 @@ class Catalog : Part {
 
   ByteLedger logs;    // since each space's checkpoint, by the age of the first record
   ByteLedger recent;  // events in memory, by the time of the last write
+  // The awake spaces that can become dormant, by the time at which dormancy.h last examined them.
+  struct Resident {
+    SpaceId space = 0;
+    Micros since{0};
+  };
+  std::deque<Resident> residents;
 
  private:
+  OpenSpace& insert(std::string name, bool durable, Document document);
+  void erase(OpenSpace& space);
   void share(const Peer& device, OpenSpace& space);
 
+  DormantIndex& dormant_;
   PeerTable& peers_;
   std::vector<std::unique_ptr<OpenSpace>> all_;  // sorted by id
   ByName by_name_;
+  ByPosition by_position_;
   OpenSpace* member_list_ = nullptr;
   std::set<std::string> removed_;
   SpaceId next_id_ = 0;

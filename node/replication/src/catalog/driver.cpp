@@ -30,6 +30,10 @@ void Driver::finish(OpenSpace& space, Step& step) {
   if (replica.kind == Replica::Kind::members && effects.has_progressed) {
     for (const Peer& peer : peers.all()) note_member_list_at(peer);
   }
+  if (effects.has_new_state) {
+    space.note_use();
+    space.use.changed_at = now();
+  }
   bound_recent_events(space, effects.has_new_state);
   uses_.agenda.update(space, effects);
 }

@@ -63,8 +63,10 @@ void Loads::deliver(OpenSpace& space, const std::vector<Held>& messages) {
 void Loads::advance(OpenSpace& space, bool needs_more) {
   const Replica& replica = space.replica;
   Queue& queue = queues_[replica.id];
+  bool has_delivered = false;
   for (;;) {
     if (!needs_more || queue.rounds == Prefetch::rounds_max) {
+      has_delivered |= !queue.loading.empty();
       deliver(space, release(queue.loading));
       if (queue.later.empty()) {
         forget(space);
@@ -88,6 +90,7 @@ void Loads::advance(OpenSpace& space, bool needs_more) {
     }
     needs_more = install(space, prefetch);
   }
+  if (!has_delivered) return;
   const Status ticked = catch_load_error([&] { uses_.driver.run(space, machine::tick); });
   if (!ticked) load_failed(replica.name, ticked.error());
 }

@@ -26,6 +26,7 @@ class Loads : Part {
   std::vector<Load> take() { return std::exchange(requested_, {}); }
   void loaded(Load& load);
   void forget(const OpenSpace& space);
+  bool is_loading(const OpenSpace& space) const { return queues_.contains(space.replica.id); }
   std::size_t held_bytes() const { return held_bytes_; }
 
  private:

@@ -15,7 +15,6 @@ namespace rejoin::node {
 
 namespace {
 // Bounds on what peers can cause.
-constexpr std::size_t carried_spaces_max = 100'000;
 constexpr std::size_t offers_per_peer_max = 10'000;
 constexpr std::size_t writable_per_device_max = 64;
 }  // namespace
@@ -24,11 +23,14 @@ OpenSpace& Opener::add(std::string name, bool durable, Document document) {
   OpenSpace& space = uses_.catalog.add(std::move(name), durable, std::move(document));
   if (!is_rebasing_leaf()) return space;
   restore_sync_time(space);
-  if (space.replica.kind != Replica::Kind::local) return space;
-  for (const auto& other : uses_.catalog.all()) {
-    if (other->replica.staleness.synced_at == 0) restore_sync_time(*other);
-  }
+  if (space.replica.kind == Replica::Kind::local) restore_sync_times();
   return space;
+}
+
+void Opener::restore_sync_times() {
+  for (const auto& space : uses_.catalog.all()) {
+    if (space->replica.staleness.synced_at == 0) restore_sync_time(*space);
+  }
 }
 
 void Opener::restore_sync_time(OpenSpace& space) {
@@ -44,7 +46,7 @@ Result<OpenSpace*> Opener::open(const std::string& name, const SpaceOptions& wan
     return make_error(ErrorCode::invalid_argument, "only a durable space can keep its history",
                       name);
   }
-  OpenSpace* space = uses_.catalog.find(name);
+  REJOIN_TRY_ASSIGN(OpenSpace * space, uses_.waker.find_for_host(name));
   if (space != nullptr && space->replica.durable != wanted.durable) {
     return make_error(ErrorCode::invalid_argument,
                       wanted.durable ? "the space is already open as non-durable"
@@ -101,7 +103,7 @@ OpenSpace* Opener::on_offer(const Peer& peer, const std::string& name) {
   if (peer.policy.dependent && peer.policy.may_read(name) && uses_.catalog.is_deleted(name)) {
     uses_.sender.send(peer, transport::Copy{name, transport::Copy::Kind::deletion});
   }
-  if (uses_.catalog.find(name)) return nullptr;
+  if (uses_.catalog.has(name)) return nullptr;
   const bool is_allowed = may_offer(peer, name);
   if (OpenSpace* opened = is_allowed ? carry(name, peer.name) : nullptr) return opened;
   // A node that is not a member yet may become one.
@@ -111,20 +113,19 @@ OpenSpace* Opener::on_offer(const Peer& peer, const std::string& name) {
   return nullptr;
 }
 
-void Opener::decline_unless_carried(const Peer& peer, const std::string& name) {
-  if (on_offer(peer, name)) return;  // the next anti-entropy round fills it
-  if (!peer.limit("absent " + name, now(), options().exchange_interval)) return;
-  uses_.sender.send(peer, transport::Digests{{transport::SpaceDigest{name, {}, {}}}});
+OpenSpace* Opener::decline_unless_carried(const Peer& peer, const std::string& name) {
+  if (on_offer(peer, name)) return uses_.catalog.find_for(peer, name);
+  if (peer.limit("absent " + name, now(), options().exchange_interval))
+    uses_.sender.send(peer, transport::Digests{{transport::SpaceDigest{name, {}, {}}}});
+  return nullptr;
 }
 
 OpenSpace* Opener::carry(const std::string& name, const std::string& member) {
   const auto& patterns = options().carried;
   const auto wanted = std::ranges::find_if(
       patterns, [&](const SpacePattern& one) { return matches(one.pattern, name); });
-  if (wanted == patterns.end() || name.starts_with("rejoin.") || uses_.catalog.find(name) ||
-      uses_.catalog.all().size() >= carried_spaces_max) {
+  if (wanted == patterns.end() || name.starts_with("rejoin.") || uses_.catalog.has(name))
     return nullptr;
-  }
   const Result<OpenSpace*> opened =
       open(name, {.durable = wanted->durable, .history = wanted->history});
   if (!opened) return nullptr;

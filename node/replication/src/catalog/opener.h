@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "catalog/driver.h"
+#include "catalog/waker.h"
 
 namespace rejoin::node {
 
@@ -20,12 +20,14 @@ class Opener : Part {
     Driver& driver;
     PeerTable& peers;
     Sender& sender;
+    Waker& waker;
   };
   Opener(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // A new space, or one that is open with the same durability.
   Result<OpenSpace*> open(const std::string& name, const SpaceOptions& wanted);
   Result<OpenSpace*> load(StoredSpace& stored);
+  void restore_sync_times();  // of the spaces of a leaf that have none
   // Writes to local_space. It becomes durable with or after everything that was written before.
   Status set_local(std::string_view map, std::string_view name, const Value& value);
 
@@ -33,7 +35,7 @@ class Opener : Part {
   // The peer has the space. Returns it if that opened it.
   OpenSpace* on_offer(const Peer& peer, const std::string& name);
   // The same, and otherwise tells the peer that the space is not here.
-  void decline_unless_carried(const Peer& peer, const std::string& name);
+  OpenSpace* decline_unless_carried(const Peer& peer, const std::string& name);
   // Opens a space that a member has, if a pattern asks for it.
   OpenSpace* carry(const std::string& name, const std::string& member);
   std::map<std::string, std::vector<std::string>> offers() const;  // Core::spaces_elsewhere()

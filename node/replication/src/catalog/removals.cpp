@@ -178,8 +178,30 @@ void Removals::on_load(const OpenSpace& space) {
   if (uses_.catalog.is_deleted(space.replica.name)) review_at_ = now();
 }
 
+Status Removals::wake_deleted() {
+  if (uses_.dormant.total().count == 0) return {};
+  const MapView tombstones =
+      uses_.catalog.member_list()->replica.document.root().map(deleted_spaces_map);
+  for (const Child& tombstone : tombstones.children()) {
+    const std::uint64_t position = position_in_deleted_key(tombstone.name);
+    if (swept_.contains(position)) continue;
+    std::vector<DormantRow> rows;
+    REJOIN_TRY(uses_.dormant.for_each({position, SpaceRange::depth_max},
+                                      [&](DormantRow& row) { rows.push_back(std::move(row)); }));
+    for (const DormantRow& row : rows) {
+      if (uses_.catalog.is_deleted(row.name)) REJOIN_TRY(uses_.waker.wake(row));
+    }
+    swept_.insert(position);
+  }
+  return {};
+}
+
 void Removals::remove_deleted() {
   review_at_ = never;
+  if (const Status woken = wake_deleted(); !woken) {
+    load_failed("", woken.error());
+    review_at_ = now() + options().exchange_interval;
+  }
   tombstones_ = count_tombstones();
   std::vector<OpenSpace*> deleted;
   for (const auto& space : uses_.catalog.all()) {

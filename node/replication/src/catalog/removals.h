@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +18,7 @@ class Removals : Part {
   struct Uses {
     Agenda& agenda;
     Catalog& catalog;
+    const DormantIndex& dormant;
     Driver& driver;
     Loads& loads;
     const BatchQueue& log;
@@ -24,6 +26,7 @@ class Removals : Part {
     Opener& opener;
     const PeerTable& peers;
     Sender& sender;
+    Waker& waker;
   };
   Removals(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
@@ -36,6 +39,7 @@ class Removals : Part {
   void on_deletion(const std::string& space);  // a hub tells this device
   void on_members_changed();
   void on_load(const OpenSpace& space);
+  void review_soon() { review_at_ = now(); }
 
   void tick();
   Micros deadline() const { return std::min(review_at_, ask_at_); }
@@ -51,12 +55,14 @@ class Removals : Part {
   Status write_tombstone(const std::string& space, const std::string& author);
   std::size_t count_tombstones() const;
   void remove_deleted();
+  Status wake_deleted();
   void remove(OpenSpace& space, bool is_deleted);
 
   const Uses uses_;
   std::map<std::string, Drop> drops_;  // by space
   Micros ask_at_ = never;
-  std::size_t tombstones_ = 0;  // at the last review
+  std::size_t tombstones_ = 0;     // at the last review
+  std::set<std::uint64_t> swept_;  // positions of tombstones at which no row is left
   Micros review_at_ = never;
   std::vector<RemovedSpace> removed_;
 };

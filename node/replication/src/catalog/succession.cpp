@@ -42,6 +42,7 @@ void Succession::start_new_lineage(const std::string& reason, const OpenSpace* e
     if (space.get() == except || !replica.durable || replica.kind == Replica::Kind::local) continue;
     uses_.driver.run(*space, writer::replace_id, reason, writer::Heir::no);
   }
+  uses_.dormant.note_new_lineage();
   start();
 }
 
@@ -86,10 +87,13 @@ bool Succession::needs_claim() const {
   });
 }
 
+void Succession::request_claim() {
+  if (!std::exchange(is_requested_, true)) on_witnesses_changed();
+}
+
 void Succession::review(OpenSpace& space) {
   if (!space.replica.writer.awaits_rights) return;
-  if (may_hold_rights(space.replica.document) && !std::exchange(is_requested_, true))
-    on_witnesses_changed();
+  if (may_hold_rights(space.replica.document)) request_claim();
   review_at_ =
       std::min(review_at_, uses_.driver.run(space, writer::review, is_won_ || !needs_claim()));
 }
@@ -98,6 +102,7 @@ void Succession::tick() {
   if (review_at_ <= now()) {
     review_at_ = never;
     for (const auto& space : uses_.catalog.all()) review(*space);
+    if (uses_.dormant.has_stored_rights()) request_claim();
   }
   if (due_ > now()) return;
   due_ = never;

@@ -20,6 +20,7 @@ class Succession : Part {
  public:
   struct Uses {
     Catalog& catalog;
+    DormantIndex& dormant;
     Driver& driver;
     const MemberList& members;
     PeerTable& peers;
@@ -46,6 +47,7 @@ class Succession : Part {
   OpenSpace* members() const;  // null unless the member list is open and durable
   std::vector<Dot> claims() const;
   bool needs_claim() const;
+  void request_claim();
   void advance_claim();
   void write_claim();
 

@@ -25,6 +25,26 @@ bool Departure::has_staying_member() const {
   });
 }
 
+// They count as one space, which a peer has if it lacks none of them.
+bool Departure::are_dormant_safe(bool is_announced, std::set<std::string>& awaited) const {
+  const bool leaves = may_leave();
+  const std::uint64_t needed =
+      leaves ? uses_.dormant.last_number() : uses_.dormancy.last_unconfirmed();
+  if (uses_.dormant.total().count == 0 || needed == 0) return true;
+  std::set<std::string> carriers;
+  for (const Peer& peer : uses_.peers.all()) {
+    if (!peer.alive || !peer.policy.primary || peer.policy.scope != LinkPolicy::Scope::all)
+      continue;
+    const bool has_its_share =
+        peer.sync.dormant_agreed >= needed &&
+        (!leaves || (is_announced && has(peer, uses_.catalog.member_list()->replica)));
+    if (has_its_share && peer.sync.dormant_absent.sum().count == 0) return true;
+    if (!has_its_share) carriers.insert(peer.name);
+  }
+  awaited.merge(carriers);
+  return false;
+}
+
 StopProgress Departure::hand_over() {
   const bool leaves = may_leave();
   const bool is_announced = leaves && uses_.membership.announce_stop();
@@ -64,6 +84,12 @@ StopProgress Departure::hand_over() {
     if (leaves && (!carriers.empty() || !is_refused))
       progress.awaits_members = has_staying_member();
     awaited.merge(carriers);
+  }
+  const std::size_t awaited_before = awaited.size();
+  progress.has_dormant = !are_dormant_safe(is_announced, awaited);
+  if (leaves && progress.has_dormant &&
+      (awaited.size() > awaited_before || uses_.peers.connected_since == never)) {
+    progress.awaits_members = has_staying_member();
   }
   // A neighbour that stays has stored the mark by now.
   const auto stays = [&](const Peer& peer) { return peer.alive && has(peer, members->replica); };

@@ -9,6 +9,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "cluster/membership.h"
@@ -20,6 +21,8 @@ class Departure : Part {
  public:
   struct Uses {
     const Catalog& catalog;
+    const Dormancy& dormancy;
+    const DormantIndex& dormant;
     const MemberList& members;
     Membership& membership;
     const PeerTable& peers;
@@ -33,6 +36,7 @@ class Departure : Part {
   bool may_leave() const;
   bool has(const Peer& peer, const Replica& space) const;
   bool has_staying_member() const;
+  bool are_dormant_safe(bool is_announced, std::set<std::string>& awaited) const;
 
   const Uses uses_;
   // At the first call. A node that returns keeps accepting writes, and need not hand those over.

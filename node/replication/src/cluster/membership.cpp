@@ -116,6 +116,7 @@ void Membership::set_members(std::vector<std::string> names) {
   members.liveness.set_members(names);
   const Roster before = std::exchange(members.roster, Roster(std::move(names), options().name));
   uses_.driver.run_all(machine::on_members_changed, before.names);
+  uses_.dormant.note_member_change();
   if (members.has_overlay()) {
     for (const Peer& peer : uses_.peers.all()) update_link(peer);
   }

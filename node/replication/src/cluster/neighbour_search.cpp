@@ -98,7 +98,7 @@ void NeighbourSearch::seek_members() {
   const std::size_t wanted = neighbours.wanted();
   std::size_t have = neighbours.count(true);
   std::vector<std::string> alive;
-  if (have < wanted || !uses_.rare.advertised().empty()) alive = list_alive();
+  if (have < wanted || uses_.rare.seeks_carriers()) alive = list_alive();
   const bool is_backing_off = history.connected_refusals == Neighbours::connected_refusals_max &&
                               history.next_search > now();
   for (; have < wanted && !alive.empty() && !is_backing_off; ++have) ask(take_random(alive));

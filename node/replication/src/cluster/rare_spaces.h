@@ -1,5 +1,6 @@
 // In a large overlay, a space that some neighbour lacks may have no connected set of replicas. Its
-// nodes therefore list it in their member entries, and seek each other as neighbours.
+// nodes therefore list it in their member entries, and seek each other as neighbours. An entry
+// names the first few such spaces, and covers all others by prefixes.
 #pragma once
 
 #include <map>
@@ -8,6 +9,7 @@
 #include <vector>
 
 #include "catalog/catalog.h"
+#include "cluster/prefix_set.h"
 
 namespace rejoin::node {
 
@@ -16,9 +18,10 @@ class RareSpaces : Part {
   RareSpaces(Context& context, const Catalog& catalog, MemberList& members, const PeerTable& peers)
       : Part(context), catalog_(catalog), members_(members), peers_(peers) {}
 
-  void note_absence(const Replica& replica);  // at a neighbour
+  void note_absence(const std::string& space);  // at a neighbour
   void review();
   std::vector<std::string> advertised() const;
+  bool seeks_carriers() const { return !advertised().empty() || !sought_prefixes().empty(); }
 
   // A neighbour to give up for one that shares a rare space; null if it does not, or if all do.
   const Peer* make_room_for(const Peer& asking);
@@ -31,12 +34,17 @@ class RareSpaces : Part {
     Micros until;                // when it was last seen
     bool is_advertised = false;  // it has lasted too long for a neighbour that is about to open it
   };
+  bool lacks(const Peer& peer, const std::string& space) const;
+  bool is_over(Absence& absence, bool is_seen);
   bool shares_one(const std::string& member) const;
+  std::vector<std::string> sought_prefixes() const;
 
   const Catalog& catalog_;
   MemberList& members_;
   const PeerTable& peers_;
   std::map<std::string, Absence> rare_;
+  PrefixSet others_;
+  std::optional<Absence> others_absence_;
 };
 
 }  // namespace rejoin::node

@@ -17,8 +17,8 @@
 
 namespace rejoin::node {
 
-// Identifies a replica within a process, and is never reused.
-using SpaceId = std::uint32_t;
+// Identifies a replica within a process, and is never reused. A space gets a new one when it wakes.
+using SpaceId = std::uint64_t;
 
 // The shortest time between two notices about the same thing.
 inline constexpr Micros notice_interval = std::chrono::seconds(1);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "common/bounded_millis.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/value.h"
 #include "rejoin/node/core.h"
@@ -174,7 +175,6 @@ std::string Grant::encoded() const {
 
 // Bytes that follow are for later releases.
 std::optional<Grant> Grant::decode(std::string_view bytes) {
-  constexpr std::uint64_t patience_millis_max = std::uint64_t{1} << 48;
   Reader in(bytes);
   Grant grant;
   grant.permissions.read = read_patterns(in);
@@ -182,7 +182,7 @@ std::optional<Grant> Grant::decode(std::string_view bytes) {
   grant.permissions.vote = read_patterns(in);
   grant.permissions.site = in.bytes(transport::name_bytes_max);
   grant.permissions.space_bytes_max = in.varint();
-  grant.patience = std::chrono::milliseconds(in.varint_at_most(patience_millis_max));
+  grant.patience = std::chrono::milliseconds(in.varint_at_most(millis_max));
   for (std::uint64_t left = in.varint_at_most(site_devices_max); left > 0; --left) {
     const std::string name(in.bytes(transport::name_bytes_max));
     if (!transport::is_valid_name(name)) return std::nullopt;

@@ -100,7 +100,10 @@ void Links::confirm(const Peer& peer, std::uint64_t process) {
   note_replaced(peer, std::exchange(link.incarnation, process));
   link.confirmed_at = now();
   uses_.sender.reset(peer);
-  if (!peer.policy.trusted) uses_.catalog.attach(peer);
+  if (!peer.policy.trusted) {
+    uses_.waker.wake_shared(peer);
+    uses_.catalog.attach(peer);
+  }
   for (OpenSpace* space : uses_.catalog.spaces_of(peer))
     uses_.driver.run(*space, machine::on_new_process, peer);
   drop_waiting_events(peer);

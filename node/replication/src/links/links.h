@@ -27,6 +27,7 @@ class Links : Part {
     Identities& identities;
     PeerTable& peers;
     Sender& sender;
+    Waker& waker;
   };
   Links(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 

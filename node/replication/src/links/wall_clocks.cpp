@@ -134,6 +134,7 @@ void WallClocks::confirm() {
   if (!context().clock.confirm(context().now.wall_millis)) return;
   // A start later shall not go on from what was written before, either.
   uses_.driver.run_all([](Step& step) { step.checkpoint(); });
+  uses_.dormant.request_batch();
   if (told_.contains(options().name)) return;
   tell(options().name, true, "the clock of " + options().name + " was ahead and is correct");
 }

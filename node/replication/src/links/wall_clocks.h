@@ -26,6 +26,7 @@ class WallClocks : Part {
  public:
   struct Uses {
     const Catalog& catalog;
+    DormantIndex& dormant;
     Driver& driver;
     Hellos& hellos;
     PeerTable& peers;

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/bounded_millis.h"
 #include "rejoin/node/core.h"
 
 namespace rejoin::node {
@@ -47,6 +48,27 @@ class MemberEntry {
     return has;
   }
 
+  // Followed by a prefix of the names of spaces that are too many to list.
+  static constexpr std::string_view prefix_mark = "rejoin.prefix=";
+  // Whether it lists a prefix with which some name that starts with `start` could start.
+  bool has_prefix_for(std::string_view start) const {
+    bool has = false;
+    for_each_space([&](std::string_view one) {
+      if (!one.starts_with(prefix_mark)) return;
+      one.remove_prefix(prefix_mark.size());
+      has = has || one.starts_with(start) || start.starts_with(one);
+    });
+    return has;
+  }
+  bool may_have(std::string_view space) const {
+    bool has = false;
+    for_each_space([&](std::string_view one) {
+      has = has || one == space ||
+            (one.starts_with(prefix_mark) && space.starts_with(one.substr(prefix_mark.size())));
+    });
+    return has;
+  }
+
   static constexpr std::string_view deleting_capability = "rejoin.delete";
   // The same release introduced both, so one line announces them.
   static constexpr std::string_view sorted_set_capability = deleting_capability;
@@ -69,7 +91,7 @@ class MemberEntry {
         std::from_chars(one.data() + prefix.size(), one.data() + one.size(), millis);
       }
     });
-    return std::chrono::milliseconds(std::min(millis, std::uint64_t{1} << 48));
+    return std::chrono::milliseconds(bounded_millis(millis));
   }
 
   static std::string_view next_line(std::string_view& text) {

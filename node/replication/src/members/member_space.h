@@ -1,6 +1,8 @@
 // What members_space holds besides the members' entries (docs/internals/formats.md).
 #pragma once
 
+#include <charconv>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -17,6 +19,14 @@ namespace rejoin::node {
 inline constexpr std::string_view deleted_spaces_map = "deleted_spaces";
 inline std::string deleted_space_key(std::string_view space) {
   return hash_bytes(space).to_string();
+}
+// The key starts with the space's position (transport::SpaceRange).
+inline std::uint64_t position_in_deleted_key(std::string_view key) {
+  constexpr int hexadecimal = 16;
+  const std::string_view digits = key.substr(0, 2 * sizeof(std::uint64_t));
+  std::uint64_t position = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), position, hexadecimal);
+  return position;
 }
 inline bool is_deleted_in(const Document& members, std::string_view space) {
   const MapView deleted = members.root().map(deleted_spaces_map);

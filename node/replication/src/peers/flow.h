@@ -16,7 +16,7 @@ struct Flow {
   // The events of a space are one stream, and its catch-up traffic is another.
   static Outflow::Stream events_of(SpaceId space) { return 2 * Outflow::Stream{space} + 1; }
   static Outflow::Stream bulk_of(SpaceId space) { return 2 * Outflow::Stream{space} + 2; }
-  static constexpr Outflow::Stream attachments = UINT32_MAX;
+  static constexpr Outflow::Stream attachments = UINT64_MAX;
 
   // An upper bound on the bytes around a chunk in its message.
   static std::uint64_t envelope_bytes(const CoreOptions& options, const std::string& space) {

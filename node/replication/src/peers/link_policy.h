@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/bounded_millis.h"
 #include "common/context.h"
 #include "members/member_list.h"
 
@@ -73,10 +74,5 @@ struct LinkPolicy {
 
 LinkPolicy link_policy(const Part& node, const MemberList& members, const std::string& name,
                        const LinkFacts& facts);
-
-// Bounds a time from a peer, so that arithmetic on it cannot overflow.
-inline std::int64_t bounded_millis(std::uint64_t millis) {
-  return static_cast<std::int64_t>(std::min(millis, std::uint64_t{1} << 48));
-}
 
 }  // namespace rejoin::node

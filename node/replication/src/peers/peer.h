@@ -13,6 +13,7 @@
 #include "peers/idle_link.h"
 #include "peers/link_policy.h"
 #include "peers/report_window.h"
+#include "peers/space_set.h"
 
 namespace rejoin::node {
 
@@ -83,6 +84,23 @@ struct Peer {
     int differing_summaries = 0;    // consecutive ones
     Micros digests_sent_at{-1};
     ReportWindow reports;
+
+    // Of this node's dormant spaces (catalog/dormant_index.h):
+    SpaceSet dormant_absent;
+    std::uint64_t dormant_agreed = 0;  // it has all others that became dormant up to this number
+    bool awaits_dormant = false;       // some that this device shares could not be woken
+
+    // The comparison of its spaces with this node's (catalog/range_walk.h).
+    struct Walk {
+      std::vector<SpaceRange> wanted;  // a stack
+      std::vector<SpaceRange> asked;
+      Micros progress_at{0};
+      // The value of `dormant_agreed` at its end, unless a dormant space turns out to differ.
+      std::uint64_t proves = 0;
+
+      bool is_over() const { return wanted.empty() && asked.empty(); }
+    } walk;
+    bool has_walked = false;  // or has had an equal summary
   } sync;
   Micros refreshed_at{0};  // when an equal summary last renewed a leaf's records
 

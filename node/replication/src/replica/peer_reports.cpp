@@ -207,6 +207,11 @@ bool on_digest(Step& step, const Peer& peer, const transport::SpaceDigest& diges
 }
 
 void on_agreement(Step& step, const Peer& peer) {
+  restore_agreement(step, peer);
+  currency::on_agreement(step, peer);
+}
+
+void restore_agreement(Step& step, const Peer& peer) {
   Replica& replica = step.replica;
   const Clock& clock = step.document.clock();
   const Clock& durable = replica.durable_clock();
@@ -222,7 +227,6 @@ void on_agreement(Step& step, const Peer& peer) {
   copies::on_agreement(step, peer);
   collection::note_stored(step, peer, durable);
   if (!progress.writer.is_kin_of(step.document.self())) writer::confirm(step, peer, durable);
-  currency::on_agreement(step, peer);
 
   if (clock.size() < KeptClock::large) return;
   if (*replica.shared_clock != clock) replica.shared_clock = clock;

@@ -21,9 +21,18 @@ class StableClock {
     StateHash retired;    // of the ids that the clock omits
     Micros at{0};         // when the proof was complete
     Micros confirmed_at;  // every member stored the clock at this time or later
+
+    template <class Codec>
+    void transcode(Codec& codec) {
+      codec(clock, retired, at, confirmed_at);
+    }
   };
 
   const Clock& clock() const { return stable_; }
+  template <class Codec>
+  void transcode(Codec& codec) {
+    codec(stable_, stable_retired_, candidates_);
+  }
   // `kept` is the new proof, if any. Returns whether the stable clock advanced.
   bool advance(const std::optional<Kept>& kept, Micros patience);
   // When to call advance() again, at least `interval` from now; `never` without candidates.

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "rejoin/transport/message.h"
@@ -19,6 +20,7 @@ class Tally {
   Tally() = default;  // of a failed round
   // Only this node, at the index `self`, has entered the first phase.
   Tally(std::size_t members, std::size_t self, const Entry& own);
+  Tally(std::vector<Entry> entries, std::size_t self) : entries_(std::move(entries)), self_(self) {}
 
   // Returns whether the tally changed.
   bool join(const std::vector<Entry>& theirs);

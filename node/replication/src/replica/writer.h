@@ -21,6 +21,8 @@ enum class Heir : std::uint8_t {
   yes,  // the new id inherits the old one's rights, once no peer can hold more of its writes
   no,   // another process may continue under the old id
 };
+inline constexpr char store_in_doubt[] =
+    "the store may have lost the last writes made under the old id";
 void replace_id(Step& step, const std::string& reason, Heir heir);
 
 // The peer holds this node's writes up to `claimed`. Returns false if that is impossible, and the

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/bounded_millis.h"
 #include "time/span_text.h"
 
 namespace rejoin::node {
@@ -16,10 +17,7 @@ std::int64_t monotonic_millis(Now now) { return now.monotonic / std::chrono::mil
 
 }  // namespace
 
-ClockBase base_of(Now now) {
-  constexpr std::uint64_t millis_max = std::uint64_t{1} << 48;  // a peer can claim any time
-  return static_cast<std::int64_t>(std::min(now.wall_millis, millis_max)) - monotonic_millis(now);
-}
+ClockBase base_of(Now now) { return bounded_millis(now.wall_millis) - monotonic_millis(now); }
 
 TrustedTime::TrustedTime(const CoreOptions& options, Now now)
     : tolerance_(std::max(options.clock_ahead_max.count(), clock_tolerance_millis_min)),

@@ -87,7 +87,8 @@ enum class ProtocolLevel : std::uint8_t {
   unsupported = 0,  // release 9b326ed
   base = 1,         // release 761828f
   sorted_sets = 2,  // release 0.2.0: also deleted spaces, and removals that omit retired ids
-  latest = sorted_sets,
+  ranges = 3,       // release 0.3.0: also Range
+  latest = ranges,
 };
 
 // Infers the level of a release that does not state it.
@@ -127,6 +128,36 @@ struct SpaceDigest {
 struct Digests {
   std::vector<SpaceDigest> digests;
   std::uint64_t view = 0;  // as in Summary
+};
+
+// Spaces are ordered by their position: the high word of the hash of their name. A range has those
+// whose position starts with the first `depth` hexadecimal digits of `first`.
+struct SpaceRange {
+  static constexpr std::size_t parts = 16;
+  static constexpr std::uint8_t depth_max = 16;
+
+  std::uint64_t first = 0;  // its other digits are 0
+  std::uint8_t depth = 0;
+
+  std::uint64_t last() const {
+    return depth >= depth_max ? first : first | UINT64_MAX >> (4 * depth);
+  }
+  // These require a depth below the maximum.
+  SpaceRange part(std::size_t index) const {
+    return {first | std::uint64_t{index} << (60 - 4 * depth), static_cast<std::uint8_t>(depth + 1)};
+  }
+  std::size_t part_of(std::uint64_t position) const { return position >> (60 - 4 * depth) & 15; }
+
+  friend bool operator==(const SpaceRange&, const SpaceRange&) = default;
+};
+
+// Describes the spaces in a range that the receiver is not known to lack, or asks for that.
+struct Range {
+  enum class Kind : std::uint8_t { request, sums, digests };
+  SpaceRange range;
+  Kind kind = Kind::request;
+  std::vector<StateHash> sums = {};       // as in Summary, one for each part of the range
+  std::vector<SpaceDigest> digests = {};  // of all these spaces
 };
 
 // How current a replica is, on a link of a leaf.
@@ -346,7 +377,7 @@ struct Reject {
 
 using Body = std::variant<Hello, Summary, Digests, ClockReport, Events, Ack, Chunk, ChunkAck,
                           Reject, Sketch, SketchAnswer, Neighbour, Rumours, WantHistory, History,
-                          WantParts, Piece, PieceAck, Census, Copy, Attachment>;
+                          WantParts, Piece, PieceAck, Census, Copy, Attachment, Range>;
 
 struct Message {
   std::string cluster;            // nodes of different clusters do not mix

@@ -1,0 +1,181 @@
+#include "replica/suspension.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "common/field_codec.h"
+#include "rejoin/crdt/hosting.h"
+#include "replica/expiry.h"
+#include "replica/machine.h"
+#include "replica/peer_reports.h"
+#include "replica/schedule.h"
+
+namespace rejoin::node::suspension {
+
+namespace {
+
+// The part of a memo that any process can use. A candidate is a fact about the past, and a restart
+// only makes it look younger.
+struct Lasting {
+  StableClock stable;
+  Clock mark;
+  Micros ask_at = never;
+
+  template <class Codec>
+  void transcode(Codec& codec) {
+    codec(stable, mark, ask_at);
+  }
+};
+
+struct SavedEntry : Tally::Entry {
+  template <class Codec>
+  void transcode(Codec& codec) {
+    codec(round, writer, incarnation);
+  }
+};
+
+// The part that holds only in the process that saved it.
+struct Volatile {
+  Replica::Writer writer;
+  std::vector<std::string> confirmed_by;
+  std::optional<Clock> inheritance;
+  Replica::Round round;
+  std::vector<SavedEntry> tally;
+
+  template <class Codec>
+  void transcode(Codec& codec) {
+    codec(writer.has_loaded_id, writer.awaits_rights, writer.in_doubt, confirmed_by, inheritance);
+    codec(round.number);
+    if (round.number == 0) return;
+    codec(tally, round.entered, round.phase_began, round.stalls_at, round.allowed_at,
+          round.unanswered_since, round.result, round.is_result_new, round.writers);
+  }
+};
+
+void resume_round(Step& step, Volatile& saved, bool has_same_members) {
+  const std::optional<std::size_t> self = step.node.members.roster.self;
+  if (saved.round.number == 0 || !self) return;
+  Replica::Round& round = step.replica.round = std::move(saved.round);
+  round.version = 1;
+  // Otherwise the round fails, which any member may decide.
+  if (has_same_members) round.tally = Tally({saved.tally.begin(), saved.tally.end()}, *self);
+  if (!round.tally.is_over()) return schedule::round_by(step, step.now());
+  // A peer that waits for the end of this round repeats its tally, and is answered.
+  for (const Peer& peer : step.node.peers.all()) {
+    Progress::Round& link = step.progress(peer).round;
+    link.sent_version = link.known_version = round.version;
+  }
+}
+
+void resume_writer(Step& step, Volatile& saved) {
+  step.replica.writer = std::move(saved.writer);
+  step.replica.writer.confirmed_by = {saved.confirmed_by.begin(), saved.confirmed_by.end()};
+  if (saved.inheritance) restore_inheritance(step.document, *std::move(saved.inheritance));
+}
+
+bool is_exchanging(const Step& step, const Peer& peer) {
+  const Progress* progress = step.replica.find(peer);
+  if (progress == nullptr) return false;
+  if (progress->is_sending() || progress->transfer.incoming || progress->reconciliation.incoming)
+    return true;
+  if (!peer.alive) return false;
+  const ReportWindow& queues = peer.sync.reports;
+  const Micros asked_at = progress->reports.asked_at;
+  return progress->staleness.is_stale || progress->reports.is_queued ||
+         queues.differing.spaces.contains(step.replica.id) ||
+         queues.blocked.spaces.contains(step.replica.id) ||
+         (asked_at >= Micros{0} && step.now() - asked_at < step.node.peers.resend_after(peer));
+}
+
+}  // namespace
+
+bool is_busy(const Step& step) {
+  const Replica& replica = step.replica;
+  return replica.is_leaving || !replica.devices.empty() || !replica.waiting.empty() ||
+         replica.copy.incoming || !replica.copy.repair_from.empty() ||
+         std::ranges::any_of(step.node.peers.all(),
+                             [&](const Peer& peer) { return is_exchanging(step, peer); });
+}
+
+void prepare(Step& step) {
+  Replica& replica = step.replica;
+  for (Micros* due : {&replica.garbage.retire_at, &replica.garbage.review_at, &replica.round.due}) {
+    if (*due != never) *due = step.now();
+  }
+  for (const Peer& peer : step.node.peers.all()) {
+    Progress* progress = replica.find(peer);
+    if (progress && progress->acks.due_at != never) progress->acks.due_at = step.now();
+  }
+  machine::tick(step);
+  if (replica.log.bytes > 0 || step.document.dirty_count() > 0) step.checkpoint();
+}
+
+bool has_garbage(const Step& step) {
+  return schedule::awaits_stability(step) || step.document.remembers_removals();
+}
+
+std::optional<Progress::State> complete_copy_at(const Step& step, const Peer& peer) {
+  using enum Progress::State;
+  Progress* progress = step.replica.find(peer);
+  if (progress == nullptr || progress->is(absent) || progress->is(opaque) ||
+      progress->must_take_over(step.document) ||
+      !progress->durable().includes(step.document.clock())) {
+    return std::nullopt;
+  }
+  return progress->state();
+}
+
+std::string save(Step& step, Micros time_offset) {
+  const Replica& replica = step.replica;
+  Lasting lasting{replica.garbage.stable, replica.garbage.mark, replica.garbage.ask_at};
+  Volatile rest{replica.writer,
+                {replica.writer.confirmed_by.begin(), replica.writer.confirmed_by.end()},
+                inheritance(step.document),
+                replica.round,
+                {}};
+  for (const Tally::Entry& entry : replica.round.tally.entries()) rest.tally.push_back({entry});
+  std::string bytes;
+  FieldWriter(bytes, time_offset)(lasting, rest);
+  return bytes;
+}
+
+void resume(Step& step, StoredSpace& stored, const Memo& memo) {
+  Replica& replica = step.replica;
+  machine::on_load(step, stored);
+  Lasting lasting;
+  Volatile rest;
+  FieldReader reader(memo.bytes, memo.time_offset);
+  reader(lasting, rest);
+  if (reader.ok()) {
+    replica.garbage.stable = std::move(lasting.stable);
+    replica.garbage.mark = std::move(lasting.mark);
+    replica.garbage.ask_at = lasting.ask_at;
+    replica.garbage.is_new = !replica.garbage.stable.clock().empty();
+  }
+  if (reader.ok() && memo.is_of_this_process) {
+    resume_writer(step, rest);
+    resume_round(step, rest, memo.has_same_members);
+  }
+  if (replica.writer.awaits_rights)
+    step.effects.cluster.emplace_back(cluster_effect::ReviewWriter{});
+  schedule::retirement(step);
+  schedule::collection(step);
+
+  expiry::on_change(step);
+  if (!replica.expiry.is_active) return;
+  replica.expiry.collect_from = step.context().started_at + step.options().exchange_interval;
+  expiry::plan(step);
+}
+
+void restore_copy(Step& step, const Peer& peer, Progress::State state) {
+  using enum Progress::State;
+  if (state == absent) return peer_reports::on_absence(step, peer);
+  if (state == in_sync) return peer_reports::restore_agreement(step, peer);
+  if (state == streaming) step.advance(peer, Progress::Input::report);
+  Progress& progress = step.progress(peer);
+  progress.learn(step.document.clock(), step.document);
+  progress.learn_durable(step.document.clock(), step.document);
+}
+
+}  // namespace rejoin::node::suspension

@@ -1,0 +1,39 @@
+// Unloads a replica and loads it again (docs/internals/dormant-spaces.md).
+//
+// A replica that resumes is one that was loaded after a restart, plus a memo. The memo keeps what
+// would otherwise start over each time: the writer's rights, the stability round and the candidates
+// for the stable clock. Losing it is always safe, provided that the process ends with it.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "replica/step.h"
+
+namespace rejoin::node::suspension {
+
+// Whether it has work in memory that a memo does not keep.
+bool is_busy(const Step& step);
+// Runs the maintenance that only a rate limit delays, and requests a checkpoint if one is needed.
+void prepare(Step& step);
+// Whether it must wake without being used, even if it has no deadline.
+bool has_garbage(const Step& step);
+// The state of a peer that stores all of the replica; unset for any other.
+std::optional<Progress::State> complete_copy_at(const Step& step, const Peer& peer);
+
+// Times in a memo are monotonic times plus `time_offset`, which must make them comparable across
+// restarts.
+std::string save(Step& step, Micros time_offset);
+
+struct Memo {
+  std::string_view bytes;
+  Micros time_offset{0};
+  bool is_of_this_process = false;
+  bool has_same_members = false;
+};
+void resume(Step& step, StoredSpace& stored, const Memo& memo);
+// Follows resume() for a result of complete_copy_at() in the same epoch of the peer.
+void restore_copy(Step& step, const Peer& peer, Progress::State state);
+
+}  // namespace rejoin::node::suspension
