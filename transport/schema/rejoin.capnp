@@ -110,24 +110,24 @@ struct Digests {
 
 struct ClockReport {
   space @0 :Text;
-  applied @1 :Data;           # a clock
-  durable @2 :Data;           # a clock
-  stateLow @3 :UInt64;
+  applied @1 :Data;           # a clock: exactly the writes that the state reflects
+  durable @2 :Data;           # a clock within `applied`: the writes that survive a crash
+  stateLow @3 :UInt64;        # hash of the state at `applied`
   stateHigh @4 :UInt64;
-  wantReply @5 :Bool;
-  gap @6 :Bool;
+  wantReply @5 :Bool;         # requests a report, and the writes that the sender lacks
+  gap @6 :Bool;               # the sender has buffered events whose predecessors are missing
   view @7 :UInt64;            # as in Summary
-  retiredLow @8 :UInt64;      # hash of the ids that the clocks leave out
+  retiredLow @8 :UInt64;      # hash of the retired ids that the clocks omit
   retiredHigh @9 :UInt64;
-  puzzled @10 :Bool;
-  writer @11 :Data;           # 16 bytes: a replica id
-  currency @12 :Currency;     # only on a link of a leaf
+  puzzled @10 :Bool;          # the sender cannot infer which ids the receiver's last report omits
+  writer @11 :Data;           # 16 bytes: the sender's current replica id
+  currency @12 :Currency;     # only on a leaf's link, or to a node that adopts `stable`
 }
 
 struct Currency {
   syncedAt @0 :UInt64;        # when the sender last agreed with a hub, in ms by that hub's clock
-  needsRebase @1 :Bool;       # the sender asks for the receiver's state
-  stable @2 :Data;            # a clock, within which a device or other non-member may collect garbage
+  needsRebase @1 :Bool;       # requests the receiver's whole state, or a reconciliation
+  stable @2 :Data;            # a clock within which a device or other non-member may collect garbage
 }
 
 struct Events {
@@ -137,13 +137,13 @@ struct Events {
 
 struct Ack {
   space @0 :Text;
-  durable @1 :Data;           # a clock
-  enough @2 :Data;            # 16 bytes a replica id
+  durable @1 :Data;           # a clock: only the entries that advanced since the last ack
+  enough @2 :Data;            # replica ids, 16 bytes each: prunes the link from these writers' trees
 }
 
 struct Chunk {
   space @0 :Text;
-  transfer @1 :UInt64;
+  transfer @1 :UInt64;        # increases within a process
   totalBytes @2 :UInt64;
   offset @3 :UInt64;
   bytes @4 :Data;
@@ -152,49 +152,49 @@ struct Chunk {
 struct ChunkAck {
   space @0 :Text;
   transfer @1 :UInt64;
-  received @2 :UInt64;
+  received @2 :UInt64;        # length of the gap-free prefix
 }
 
 struct Piece {
-  serial @0 :UInt64;          # of this question: 1, 2, ...
-  message @1 :UInt64;         # number of the message that this is a piece of; 0: of none
+  serial @0 :UInt64;          # numbers the pieces on a link: 1, 2, ...
+  message @1 :UInt64;         # number of the split message; 0: the piece is only a probe
   totalBytes @2 :UInt64;
   offset @3 :UInt64;
   bytes @4 :Data;
 }
 
 struct PieceAck {
-  serial @0 :UInt64;          # that is answered
+  serial @0 :UInt64;          # of the acknowledged piece
   message @1 :UInt64;
-  received @2 :UInt64;        # of the message, without a gap
-  cameAtMillis @3 :UInt32;    # when the question came, by any clock that goes on; 0: not said
+  received @2 :UInt64;        # length of the message's gap-free prefix
+  cameAtMillis @3 :UInt32;    # the piece's arrival time, by any monotonic clock; 0: unknown
 }
 
 struct Sketch {
   space @0 :Text;
-  comparison @1 :UInt64;
-  clock @2 :Data;             # a clock
-  cells @3 :UInt64;
-  from @4 :UInt32;
-  symbols @5 :Data;           # as docs/internals/formats.md has them
-  retiredLow @6 :UInt64;      # hash of the ids that the clock leaves out
+  comparison @1 :UInt64;      # random id of the reconciliation, and the seed of its cell hashes
+  clock @2 :Data;             # the clock of the sketched state
+  cells @3 :UInt64;           # the number of its cells
+  from @4 :UInt32;            # index of the first symbol
+  symbols @5 :Data;           # encoded as in docs/internals/formats.md
+  retiredLow @6 :UInt64;      # hash of the retired ids that the clock omits
   retiredHigh @7 :UInt64;
 }
 
 struct SketchAnswer {
   space @0 :Text;
   comparison @1 :UInt64;
-  have @2 :UInt32;
-  done @3 :Bool;
-  wanted @4 :Data;            # 8 bytes a hash, little-endian
+  have @2 :UInt32;            # number of symbols received; 2^32 - 1 requests the whole state
+  done @3 :Bool;              # all differences are decoded
+  wanted @4 :Data;            # hashes of the cells that only the receiver has, 8 bytes little-endian each
 }
 
 struct Neighbour {
   step @0 :UInt8;             # 0 ask, 1 accept, 2 refuse, 3 part
-  urgent @1 :Bool;
-  leaf @2 :Bool;
-  others @3 :List(Contact);
-  endpoint @4 :Text;
+  urgent @1 :Bool;            # in ask: a full receiver drops a neighbour to make room
+  leaf @2 :Bool;              # in ask: the sender cannot be dialled
+  others @3 :List(Contact);   # in refuse and part: nodes to ask instead
+  endpoint @4 :Text;          # in ask: the sender's endpoint
 }
 
 struct Contact {
@@ -208,32 +208,33 @@ struct Rumours {
 
 struct Rumour {
   member @0 :Text;
-  number @1 :UInt64;
+  number @1 :UInt64;          # only the member increments it; a higher number is newer
   life @2 :UInt8;             # 0 alive, 1 suspected, 2 dead
 }
 
 struct Census {
   space @0 :Text;
-  number @1 :UInt64;
-  members @2 :UInt64;         # hash of their names
-  entries @3 :Data;           # for each a byte, its round; unless that is 0, its incarnation (8 bytes,
-                              # little-endian) and the first 4 bytes of its replica id. None: it has failed
-  applied @4 :Data;           # a clock
-  retiredLow @5 :UInt64;      # hash of the ids that the clock leaves out
+  number @1 :UInt64;          # of the stability round
+  members @2 :UInt64;         # hash of the members' names
+  entries @3 :Data;           # per member, in name order: its phase (1 byte) and, unless that is 0, its
+                              # incarnation (8 bytes, little-endian) and the first 4 bytes of its replica
+                              # id. Empty: the round has failed
+  applied @4 :Data;           # a clock that the receiver must have stored before it merges `entries`
+  retiredLow @5 :UInt64;      # hash of the retired ids that the clock omits
   retiredHigh @6 :UInt64;
   wantReply @7 :Bool;
 }
 
 struct WantHistory {
   space @0 :Text;
-  missing @1 :Data;           # 16 bytes a replica id, then varints: the first and the last sequence
+  missing @1 :Data;           # per range: a replica id (16 bytes), the first and last sequence (varints)
 }
 
 struct WantParts {            # sent only by releases before 0.3.0, and ignored
   space @0 :Text;
-  count @1 :UInt32;           # how a state is cut (docs/internals/formats.md): into so many parts,
-  depth @2 :UInt32;           # by so many steps of paths
-  wanted @3 :Data;            # a varint, which part, and 8 bytes, little-endian: its hash
+  count @1 :UInt32;           # number of parts of the state (docs/internals/formats.md)
+  depth @2 :UInt32;           # number of path steps that determine a cell's part
+  wanted @3 :Data;            # per part: its number (varint) and hash (8 bytes, little-endian)
 }
 
 struct Copy {

@@ -15,7 +15,7 @@ constexpr std::string_view site_placeholder = "{site}";
 constexpr std::size_t rule_patterns_max = 16;
 constexpr std::size_t granted_pattern_bytes_max = 1024;
 
-// In one pass, so that a placeholder inside a name stays as it is.
+// Substitutes in one pass, so that a placeholder inside a name is not expanded.
 std::string fill_placeholders(std::string_view pattern, std::string_view name,
                               std::string_view site) {
   std::string filled;
@@ -32,7 +32,8 @@ std::string fill_placeholders(std::string_view pattern, std::string_view name,
   return filled;
 }
 
-// The leftmost and shortest part of the name that can stand for {site}; empty without one.
+// Returns the leftmost, shortest part of the name that matches {site}. The result is empty if the
+// pattern has no {site}, and unset if the name does not match.
 std::optional<std::string_view> site_in(std::string_view pattern, std::string_view name) {
   const std::size_t at = pattern.find(site_placeholder);
   if (at == std::string_view::npos) {
@@ -50,27 +51,27 @@ std::optional<std::string_view> site_in(std::string_view pattern, std::string_vi
 
 Status check_space_patterns(const std::vector<std::string>& patterns, bool has_site,
                             const char* key) {
-  const auto wrong = [&](const std::string& what) {
+  const auto invalid = [&](const std::string& what) {
     return make_error(ErrorCode::invalid_argument, what, key);
   };
   if (patterns.size() > rule_patterns_max) {
-    return wrong("may have at most " + std::to_string(rule_patterns_max) + " patterns");
+    return invalid("may have at most " + std::to_string(rule_patterns_max) + " patterns");
   }
   for (const std::string& pattern : patterns) {
     const std::string quoted = '"' + pattern + '"';
     if (!transport::is_valid_name(pattern)) {
-      return wrong("a pattern must have 1 to 255 bytes of UTF-8 without control characters");
+      return invalid("a pattern must have 1 to 255 bytes of UTF-8 without control characters");
     }
-    if (pattern.starts_with("rejoin.")) return wrong(quoted + " names a reserved space");
+    if (pattern.starts_with("rejoin.")) return invalid(quoted + " names a reserved space");
     if (fill_placeholders(pattern, "", "").find_first_of("{}") != std::string::npos) {
-      return wrong(quoted + " has an unknown placeholder; expected {name} or {site}");
+      return invalid(quoted + " has an unknown placeholder; expected {name} or {site}");
     }
     if (!has_site && pattern.find(site_placeholder) != std::string::npos) {
-      return wrong(quoted + " uses {site}, which must also appear in names");
+      return invalid(quoted + " uses {site}, which must also appear in names");
     }
     const std::string longest(transport::name_bytes_max, 'x');
     if (fill_placeholders(pattern, longest, longest).size() > granted_pattern_bytes_max) {
-      return wrong(quoted + " has too many placeholders");
+      return invalid(quoted + " has too many placeholders");
     }
   }
   return {};
@@ -112,7 +113,7 @@ std::optional<Permissions> permissions_of(std::span<const DeviceRule> rules,
     const std::optional<std::string_view> site = site_in(rule.names, name);
     if (!site) continue;
     Permissions permissions{.site = std::string(*site), .space_bytes_max = rule.space_bytes_max};
-    if (name.find('*') != std::string_view::npos) return Permissions();  // it would be a pattern
+    if (name.find('*') != std::string_view::npos) return Permissions();  // it would be a wildcard
     for (const std::string& pattern : rule.read) {
       permissions.read.push_back(fill_placeholders(pattern, name, *site));
     }
@@ -136,19 +137,19 @@ std::vector<std::string> writable_patterns(const DeviceRule& rule) {
 }
 
 Status check_device_rule(const DeviceRule& rule) {
-  const auto wrong = [](const char* what, const char* key) {
+  const auto invalid = [](const char* what, const char* key) {
     return make_error(ErrorCode::invalid_argument, what, key);
   };
   if (!transport::is_valid_name(rule.names)) {
-    return wrong("is missing or invalid; specify a pattern, such as names = \"shop-*\"", "names");
+    return invalid("is missing or invalid; specify a pattern, such as names = \"shop-*\"", "names");
   }
   std::string rest = rule.names;
   const std::size_t site = rest.find(site_placeholder);
   if (site != std::string::npos) rest.erase(site, site_placeholder.size());
   if (rest.find_first_of("{}") != std::string::npos) {
-    return wrong("may contain {site} once, and no other placeholder", "names");
+    return invalid("may contain {site} once, and no other placeholder", "names");
   }
-  if (rule.space_bytes_max == 0) return wrong("must be at least 1", "space_bytes_max");
+  if (rule.space_bytes_max == 0) return invalid("must be at least 1", "space_bytes_max");
   const bool has_site = site != std::string::npos;
   if (Status valid = check_space_patterns(rule.read, has_site, "read"); !valid) return valid;
   return check_space_patterns(rule.write, has_site, "write");
@@ -172,7 +173,7 @@ std::string Grant::encoded() const {
   return bytes;
 }
 
-// Bytes that follow are for later releases.
+// Ignores trailing bytes, so that later releases can add fields.
 std::optional<Grant> Grant::decode(std::string_view bytes) {
   constexpr std::uint64_t patience_millis_max = std::uint64_t{1} << 48;
   Reader in(bytes);
@@ -193,20 +194,20 @@ std::optional<Grant> Grant::decode(std::string_view bytes) {
   return in.ok() ? std::optional(std::move(grant)) : std::nullopt;
 }
 
-// On a mismatch, only the last `*` needs to consume more.
+// On a mismatch, it suffices to backtrack to the last `*`.
 bool matches(std::string_view pattern, std::string_view name) {
   std::size_t at = 0, in_name = 0;
-  std::size_t star = std::string_view::npos, taken_to = 0;
+  std::size_t star = std::string_view::npos, star_end = 0;
   while (in_name < name.size()) {
     if (at < pattern.size() && pattern[at] == '*') {
       star = at++;
-      taken_to = in_name;
+      star_end = in_name;
     } else if (at < pattern.size() && pattern[at] == name[in_name]) {
       ++at;
       ++in_name;
     } else if (star != std::string_view::npos) {
       at = star + 1;
-      in_name = ++taken_to;
+      in_name = ++star_end;
     } else {
       return false;
     }

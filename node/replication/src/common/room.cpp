@@ -8,7 +8,7 @@
 namespace rejoin::node {
 
 namespace {
-// Content is in memory several times for a while: as received, in the state, and in a batch.
+// Content is briefly in memory several times: as received, in the state, and in a batch.
 constexpr std::size_t content_copies = 4;
 constexpr std::size_t bytes_per_cell = 400;
 constexpr std::size_t encoded_cell_bytes_min = 12;
@@ -19,14 +19,14 @@ bool Room::is_bounded(const std::string& space) const {
 }
 
 bool Room::fits(const std::string& space, std::size_t bytes) {
-  if (bytes > bytes_) wanted_[space] = bytes;
+  if (bytes > bytes_) refused_[space] = bytes;
   return bytes <= bytes_;
 }
 
 bool Room::take(const std::string& space, std::size_t bytes) {
   if (!fits(space, bytes)) return false;
   bytes_ -= bytes;
-  wanted_.erase(space);
+  refused_.erase(space);
   return true;
 }
 
@@ -48,8 +48,8 @@ bool Room::may_fit(const std::string& space, std::size_t transfer_bytes) {
 }
 
 bool Room::is_short(const std::string& space) const {
-  const auto wanted = wanted_.find(space);
-  return wanted != wanted_.end() && wanted->second > bytes_;
+  const auto wanted = refused_.find(space);
+  return wanted != refused_.end() && wanted->second > bytes_;
 }
 
 }  // namespace rejoin::node

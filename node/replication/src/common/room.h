@@ -1,7 +1,7 @@
-// The memory that is left for what peers send (Core::set_room).
+// The memory budget for writes that arrive from peers (Core::set_room).
 //
-// A refused write is not acknowledged, so it stays at the peer. System spaces always fit, because
-// they carry revocations.
+// A refused write is not acknowledged, so the peer keeps it. System spaces are exempt, because they
+// carry revocations.
 #pragma once
 
 #include <cstddef>
@@ -19,16 +19,16 @@ class Room {
   void set(std::size_t bytes) { bytes_ = bytes; }
   bool is_exhausted() const { return bytes_ == 0; }
 
-  // These return whether it fits, and then deduct it.
+  // Deducts the write's estimated memory and returns true, or returns false if it does not fit.
   bool take(const std::string& space, const Event& event);
   bool take(const std::string& space, const Delta& delta);
-  // Whether a transfer of this size is worth receiving.
+  // Whether a transfer of this size could fit once it is complete. Deducts nothing.
   bool may_fit(const std::string& space, std::size_t transfer_bytes);
 
   // Whether the space's last refused write would be refused again.
   bool is_short(const std::string& space) const;
-  void forget(const std::string& space) { wanted_.erase(space); }
-  const std::map<std::string, std::size_t>& wanted() const { return wanted_; }
+  void forget(const std::string& space) { refused_.erase(space); }
+  const std::map<std::string, std::size_t>& wanted() const { return refused_; }
 
  private:
   bool is_bounded(const std::string& space) const;
@@ -36,7 +36,7 @@ class Room {
   bool take(const std::string& space, std::size_t bytes);
 
   std::size_t bytes_ = SIZE_MAX;
-  std::map<std::string, std::size_t> wanted_;  // the size of each space's last refused write
+  std::map<std::string, std::size_t> refused_;  // the size of each space's last refused write
 };
 
 }  // namespace rejoin::node

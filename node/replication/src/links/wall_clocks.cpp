@@ -83,7 +83,7 @@ std::vector<ClockFlaw> WallClocks::wrong(Now at) const {
   return flaws;
 }
 
-// Says which are wrong, and which are no more.
+// Emits a notice for each clock that has become wrong, or correct again.
 void WallClocks::judge_all() {
   const std::vector<ClockFlaw> flaws = wrong(context().now);
   const auto is_wrong = [&](const std::string& node) {
@@ -103,7 +103,7 @@ void WallClocks::judge_all() {
     if (is_wrong(node) || known.right_since != never || !is_heard(node)) {
       ++told;
     } else if (!known.is_certain && !flaws.empty()) {
-      told = told_.erase(told);  // it was another one
+      told = told_.erase(told);  // the suspicion was wrong, so there is no repair to report
     } else {
       tell(node, true, "the clock of " + node + " agrees with the others");
       ++told;
@@ -155,7 +155,7 @@ void WallClocks::compare_with_events(const Replica& space) {
   if (std::ranges::none_of(wrong(context().now), may_be_ours)) confirm();
 }
 
-// ---- Where the clocks are seen ----
+// ---- Samples ----
 
 void WallClocks::note(const Peer& peer, std::uint64_t wall_millis, bool asked) {
   Peer::WallClock& state = uses_.peers.edit(peer).clock;
@@ -163,7 +163,8 @@ void WallClocks::note(const Peer& peer, std::uint64_t wall_millis, bool asked) {
   if (!state.is_stated) return;
   state.base = clock_base(wall_millis, now());
   if (asked) state.answered = state.base;
-  // A question shows a clock, too: two that asked back each time would never end.
+  // A sample that disagrees may only have been delayed, so a challenge requests a fresh one. A
+  // challenge carries a sample too, so two nodes that always asked back would never stop.
   const bool is_known = state.answered && std::abs(*state.base - *state.answered) <=
                                               options().clock_ahead_max.count();
   const bool may_be_late = !is_known && !shows_same(*state.base);

@@ -1,4 +1,4 @@
-// Whose wall clock is wrong, as far as those of all who are heard tell.
+// Detects wrong wall clocks by comparing those of this node and its reachable peers.
 #pragma once
 
 #include <cstdint>
@@ -12,14 +12,15 @@
 
 namespace rejoin::node {
 
-// A wall clock as it was seen. `base` is what it shows less the monotonic clock here: it stays the
-// same while that clock does not jump, whatever ours does.
+// A sample of a node's wall clock. `base` is its time minus the local monotonic time, in ms. It
+// changes only if that wall clock jumps or drifts, and is independent of the local wall clock.
 struct ShownClock {
   std::string node;
   std::int64_t base;
 };
-// The one in the middle is right when more than half of all agree with it. Else nobody can tell,
-// and those ahead are named: of two writes that do not see each other theirs win.
+// Returns the clocks that disagree with the median, if a majority agrees with it. Otherwise
+// returns, as uncertain, those ahead of the slowest, because their writes win last-writer-wins
+// conflicts. `clocks` must not be empty.
 std::vector<ClockFlaw> judge(std::vector<ShownClock> clocks, std::chrono::milliseconds apart_max);
 
 class WallClocks : Part {
@@ -32,14 +33,15 @@ class WallClocks : Part {
   };
   WallClocks(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
-  // What a peer says that its clock shows. `asked`: it came with an answer, and so was not long
-  // under way.
+  // Records the time that a peer reports. `asked`: it came with the answer to a challenge, so it is
+  // recent.
   void note(const Peer& peer, std::uint64_t wall_millis, bool asked);
   // A peer that does not state its clock is judged by the times of its events.
   void note_event_time(const Peer& writer, std::int64_t base);
-  // After our own clock has jumped or drifted, others are told, and say what theirs shows.
+  // If the local clock has jumped or drifted, announces it to the peers and compares again.
   void watch_own();
-  // Where others wrote just now by the clock here, it is right.
+  // Confirms the local clock if it matches the latest event of another node in this space, and no
+  // reachable peer contradicts it.
   void compare_with_events(const Replica& space);
 
   std::vector<ClockFlaw> wrong(Now at) const;
@@ -50,18 +52,18 @@ class WallClocks : Part {
 
   struct Told {
     Micros right_since = never;
-    std::string what;  // since then
+    std::string what;  // the text for repaired()
     bool is_certain = false;
   };
   void judge_all();
   void tell(const std::string& node, bool is_right, const std::string& what);
-  // Whether such a clock shows about the same as ours.
+  // Whether a clock with this base is within `clock_ahead_max` of the local one.
   bool shows_same(std::int64_t base) const;
   // Others show the same: our own writes go by the clock again, if it was ahead before.
   void confirm();
 
-  std::map<std::string, Told> told_;      // of nodes whose clock was found to be wrong
-  std::optional<std::int64_t> own_told_;  // our clock's base when peers were told of it last
+  std::map<std::string, Told> told_;      // by node, once its clock was reported
+  std::optional<std::int64_t> own_told_;  // the local base at the last announcement
 };
 
 }  // namespace rejoin::node

@@ -1,4 +1,4 @@
-// When the two ends of a link on which nothing happens may be silent, and for how long.
+// Negotiates pauses between the summaries on a link without traffic.
 #pragma once
 
 #include "common/micros.h"
@@ -6,38 +6,40 @@
 
 namespace rejoin::node {
 
-// One end. Each offers a pause in its summaries, and the link is idle here when both have. So a
-// peer that knows no pauses is never left waiting, and one that is lost on the way is made again.
+// One end of the link. Each end offers a pause in its summaries, and considers the link idle only
+// when it has both sent and received an offer. A peer that does not support pauses therefore gets a
+// summary every interval. A lost offer is repeated.
 class IdleLink {
  public:
   struct Times {
     Micros exchange;  // between summaries while the link is not idle
-    Micros idle;      // at most, while it is; 0: it never is
-    Micros metered;   // the same where bytes cost money
+    Micros idle;      // the longest pause; 0: the link is never idle
+    Micros metered;   // the pause on a metered link
   };
 
-  // Something happened: offers of both ends are void.
+  // Records activity, which cancels the offers of both ends.
   void stir(Micros now);
-  // What a summary that leaves now says. `is_metered`: as far as this end knows by itself.
+  // Returns the offer for a summary that is sent now. `is_metered` is this end's own setting.
   transport::Pause offer(Micros now, const Times& times, bool is_metered);
-  // A summary came that is equal to ours. True: its sender lacks our offer, and waits for it.
+  // Records the offer in a summary that equals this node's. Returns true if the peer has not
+  // received this end's offer, which the caller must then repeat.
   bool hear(const transport::Pause& theirs, Micros now);
 
-  bool is_idle() const { return own_ > Micros{0} && theirs_ > Micros{0}; }
-  // While it is idle: when our next summary is due, and when the peer's is overdue.
-  Micros speak_at() const { return offered_at_ + own_; }
+  bool is_idle() const { return own_pause_ > Micros{0} && peer_pause_ > Micros{0}; }
+  // Valid while the link is idle: when this end's next summary is due, and the peer's is overdue.
+  Micros speak_at() const { return offered_at_ + own_pause_; }
   Micros overdue_at(Micros grace) const;
-  // Silence before this was agreed on, and says nothing.
+  // When the link last stopped being idle. Earlier silence is no evidence of a failure.
   Micros woke_at() const { return woke_at_; }
 
  private:
-  Micros stirred_at_{0};
-  bool is_equal_ = false;  // as a summary since then has shown
-  bool is_metered_there_ = false;
-  Micros own_{0};
+  Micros active_at_{0};
+  bool is_equal_ = false;  // an equal summary has arrived since `active_at_`
+  bool is_peer_metered_ = false;
+  Micros own_pause_{0};
   Micros offered_at_{0};
-  Micros theirs_{0};
-  Micros heard_at_{0};
+  Micros peer_pause_{0};
+  Micros received_at_{0};
   Micros woke_at_{-1};
 };
 

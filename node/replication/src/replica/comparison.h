@@ -1,4 +1,5 @@
-// Comparing the states of one space on two nodes, cell by cell, without sending the cells.
+// The state of each side of one reconciliation (reconciliation.h). The cell hashes are a snapshot
+// from its start, seeded with its id.
 #pragma once
 
 #include <algorithm>
@@ -19,7 +20,7 @@ inline std::vector<std::uint64_t> hashes_of(const std::vector<Document::CellHash
   return hashes;
 }
 
-// Where the cells with these hashes are.
+// Returns the places of the cells that have these hashes.
 inline std::vector<std::uint64_t> places_of(const std::vector<Document::CellHash>& cells,
                                             std::vector<std::uint64_t> hashes) {
   std::ranges::sort(hashes);
@@ -30,9 +31,9 @@ inline std::vector<std::uint64_t> places_of(const std::vector<Document::CellHash
   return places;
 }
 
-// The side that has more: sends symbols until the other one knows what it wants.
+// The side that has more writes. It sends symbols until the peer has decoded the difference.
 struct OutgoingComparison {
-  static constexpr std::size_t cell_bytes = 16 + 24;  // for the cells, and for the sketch
+  static constexpr std::size_t cell_bytes = 16 + 24;  // memory per cell: its hash, and the encoder
 
   OutgoingComparison(std::uint64_t id_in, const Document& document, Micros now)
       : id(id_in),
@@ -47,15 +48,15 @@ struct OutgoingComparison {
   const StateHash retired;
   const std::vector<Document::CellHash> cells;
   SketchEncoder sketch;
-  // The symbols under way.
+  // The symbols in flight are [from, to).
   std::size_t from = 0;
   std::size_t to = 0;
   Micros progress_at;
   Micros sent_at{0};
-  int silences = 0;  // in a row
+  int silences = 0;  // consecutive timeouts
 };
 
-// The side that lacks something.
+// The side that lacks writes.
 struct IncomingComparison {
   IncomingComparison(std::uint64_t id_in, const Document& document, Clock theirs_in,
                      const StateHash& retired_in, Micros now)
@@ -67,21 +68,22 @@ struct IncomingComparison {
         decoder(hashes_of(cells)),
         progress_at(now) {}
 
-  // What may be within their state, of a clock of ours: where they leave out ids that is not known.
+  // Returns the part of a local clock that the peer's state may include. If the peer omits retired
+  // ids, any unlisted id but `self` may be one of them, and is kept in full.
   Clock within_theirs(const Clock& clock, const ReplicaId& self) const {
     Clock within;
     for (const auto& [replica, sequence] : clock) {
-      const Sequence named = theirs.get(replica);
-      const bool left_out = named == 0 && retired != StateHash{} && replica != self;
-      within.set(replica, left_out ? sequence : std::min(sequence, named));
+      const Sequence listed = theirs.get(replica);
+      const bool may_be_retired = listed == 0 && retired != StateHash{} && replica != self;
+      within.set(replica, may_be_retired ? sequence : std::min(sequence, listed));
     }
     return within;
   }
 
   const std::uint64_t id;
-  const Clock ours;  // when they were compared, with retired ids
+  const Clock ours;  // at the start, including retired ids
   const Clock theirs;
-  const StateHash retired;  // there
+  const StateHash retired;  // hash of the ids that `theirs` omits
   const std::vector<Document::CellHash> cells;
   SketchDecoder decoder;
   Micros progress_at;

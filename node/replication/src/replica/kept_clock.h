@@ -1,4 +1,4 @@
-// A clock that is kept for a peer.
+// A copy-on-write clock, for the clocks that a replica keeps per peer.
 #pragma once
 
 #include <algorithm>
@@ -10,12 +10,12 @@
 
 namespace rejoin::node {
 
-// Reads as a Clock. What is kept of all neighbours is nearly the same, and with thousands of
-// members each clock is large: so one copy can be shared by many, each of which only says where it
-// differs. One thread at a time.
+// With thousands of members, the clocks of all peers are large and nearly equal. A KeptClock is
+// therefore a base, which several may share, plus its own differences from that base. A shared base
+// is never modified. Not thread-safe, even for const access.
 class KeptClock {
  public:
-  static constexpr std::size_t large = 64;  // entries
+  static constexpr std::size_t large = 64;  // entries; smaller clocks are not worth sharing
 
   KeptClock& operator=(Clock clock) {
     base_ = clock.empty() ? nullptr : std::make_shared<Clock>(std::move(clock));
@@ -23,7 +23,7 @@ class KeptClock {
     return *this;
   }
 
-  // O(clock), and no longer shared, where it differs from what is shared.
+  // If there are differences, merges them into an unshared copy of the base, in O(entries).
   const Clock& operator*() const {
     static const Clock none;
     if (!differences_.empty()) {
@@ -47,7 +47,7 @@ class KeptClock {
     return std::ranges::all_of(other,
                                [&](const auto& entry) { return entry.second <= get(entry.first); });
   }
-  // As other.beyond(**this), and stays shared.
+  // Equals other.beyond(**this), but keeps the base shared.
   Clock lacks_of(const Clock& other) const {
     Clock lacked;
     const auto look_up = [&](const ReplicaId& replica, Sequence sequence) {
@@ -82,7 +82,7 @@ class KeptClock {
       change([&](Clock& clock) { clock.set(replica, sequence); });
     }
   }
-  // What it is, to be raised in place; null where it is empty or shared.
+  // Returns the clock for advancing it in place; null if it is empty, shared or has differences.
   Clock* own() { return is_shared() || !differences_.empty() ? nullptr : base_.get(); }
   template <class Change>
   void change(const Change& change) {
@@ -92,7 +92,8 @@ class KeptClock {
     if (base_->empty()) base_ = nullptr;
   }
 
-  // Uses the memory of `other` from now on, where both are large and much the same. O(clock).
+  // Adopts the base of `other` if both clocks are large and differ little. The value does not
+  // change. O(entries).
   void share(const KeptClock& other) {
     if (base_ == other.base_ || !base_ || !other.base_) return;
     const Clock& mine = **this;
@@ -111,14 +112,14 @@ class KeptClock {
   bool shares(const KeptClock& other) const { return base_ && base_ == other.base_; }
 
  private:
-  using Differences = boost::container::flat_map<ReplicaId, Sequence>;  // 0: not there
+  using Differences = boost::container::flat_map<ReplicaId, Sequence>;  // 0: no entry
 
   bool is_shared() const { return base_.use_count() > 1; }
   std::size_t differences_max() const { return base_->size() / 8; }
 
-  // What a const reader sees never changes.
+  // Const methods may change the representation, but never the value.
   mutable std::shared_ptr<Clock> base_;  // null: an empty clock
-  mutable Differences differences_;      // from it
+  mutable Differences differences_;      // override `base_`; empty if that is null
 };
 
 }  // namespace rejoin::node

@@ -7,13 +7,13 @@
 
 namespace rejoin::node {
 
-void RecentEvents::add(EventPtr event, Position gate, std::uint32_t from,
+void RecentEvents::add(EventPtr event, Position barrier, std::uint32_t from,
                        std::chrono::microseconds now) {
   Run& run = runs_[event->writer()];
   if (!run.numbers.empty() && entry(run.numbers.back()).event->last() + 1 != event->first()) {
     forget(event->writer());
   }
-  Entry added{std::move(event), gate, now, from, run.bytes};
+  Entry added{std::move(event), barrier, now, from, run.bytes};
   run.bytes += cost(*added.event);
   bytes_ += cost(*added.event) + sizeof(Entry);
   run.numbers.push_back(end_number());
@@ -25,9 +25,9 @@ void RecentEvents::forget(const ReplicaId& writer) {
   const auto it = runs_.find(writer);
   if (it == runs_.end()) return;
   for (const std::uint64_t number : it->second.numbers) {
-    Entry& forgotten = entries_[number - begin_number_];
-    bytes_ -= cost(*forgotten.event);
-    forgotten.event.reset();
+    Entry& dropped = entries_[number - begin_number_];
+    bytes_ -= cost(*dropped.event);
+    dropped.event.reset();
   }
   it->second.numbers.clear();
   while (!entries_.empty() && !entries_.front().event) drop_oldest();
@@ -99,7 +99,7 @@ std::vector<EventPtr> RecentEvents::collect(const Clock& base, const Clock& unti
   for (; number < end_number(); ++number) {
     const Entry& candidate = entry(number);
     if (!candidate.event) continue;
-    if (candidate.gate > durable) continue;
+    if (candidate.barrier > durable) continue;
     if (candidate.event->last() <= base.get(candidate.event->writer())) continue;
     bytes += cost(*candidate.event);
     if (!found.empty() && bytes > bytes_max) break;

@@ -1,4 +1,4 @@
-// The events of one space that are still in memory, to be sent again.
+// The latest events of one space, kept in memory for relaying and retransmission.
 #pragma once
 
 #include <chrono>
@@ -14,40 +14,42 @@
 
 namespace rejoin::node {
 
-// In the order in which they were applied here, which is a causal order. Of each writer it holds an
-// unbroken run that ends with the last event applied. Beyond `bytes_max` the oldest go.
+// Entries are in the order in which the events were applied, which is a causal order. The events of
+// each writer form a gap-free run that ends with its last applied event. Beyond `bytes_max`, the
+// oldest entries are evicted, but never the newest.
 class RecentEvents {
  public:
   static constexpr std::uint32_t from_here = 0xFFFFFFFF;
 
   struct Entry {
-    EventPtr event;     // null when forgotten
-    Position gate = 0;  // of an own write: may be sent when this is durable
+    EventPtr event;        // null after forget()
+    Position barrier = 0;  // an own event is not sent before this is durable
     std::chrono::microseconds arrived{0};
-    std::uint32_t from = from_here;  // the peer it came from
-    std::uint64_t writer_bytes = 0;  // of this writer's entries before this one, ever
+    std::uint32_t from = from_here;  // the sender's slot
+    std::uint64_t writer_bytes = 0;  // Run::bytes before this entry was added
   };
 
   explicit RecentEvents(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  void add(EventPtr event, Position gate, std::uint32_t from, std::chrono::microseconds now);
-  // A delta took this writer's clock further than the events here: they are no longer the last.
+  void add(EventPtr event, Position barrier, std::uint32_t from, std::chrono::microseconds now);
+  // Drops the writer's events. Call it when the writer's clock entry advances without an event, as
+  // by a delta.
   void forget(const ReplicaId& writer);
-  // The same of one that writes no more.
+  // Like forget(), for a retired id. It also frees the writer's run.
   void leave_out(const ReplicaId& writer);
-  // Forgets every writer whose run does not end where `clock` says.
+  // Drops every run that does not end at its writer's entry in `clock`.
   void keep_only(const Clock& clock);
-  void drop_oldest();  // there must be one
+  void drop_oldest();  // requires an entry
 
-  // Bytes of the events beyond `base` up to `until`; nothing when one of them is not here any more,
-  // or when `base` lies inside one. O(replicas * log events).
+  // Returns the size of the events after `base`, for the writers of which `until` has more. Unset
+  // if one of them was evicted, or if `base` splits an event. O(writers * log events).
   std::optional<std::uint64_t> bytes_beyond(const Clock& base, const Clock& until) const;
-  // Those events in causal order, as many as fit into `bytes_max` (at least one), without those
-  // whose gate is not `durable`. Only where bytes_beyond() has a value.
+  // Returns those events in causal order, up to `bytes_max` but at least one. Skips events whose
+  // barrier is beyond `durable`. Requires that bytes_beyond() has a value.
   std::vector<EventPtr> collect(const Clock& base, const Clock& until, Position durable,
                                 std::uint64_t bytes_max) const;
 
-  // Entries by number: begin_number() .. end_number() - 1, in order of arrival.
+  // Entries are numbered consecutively, in [begin_number(), end_number()). Numbers never change.
   std::uint64_t begin_number() const { return begin_number_; }
   std::uint64_t end_number() const { return begin_number_ + entries_.size(); }
   const Entry& entry(std::uint64_t number) const { return entries_[number - begin_number_]; }
@@ -57,11 +59,10 @@ class RecentEvents {
  private:
   struct Run {
     std::deque<std::uint64_t> numbers;
-    std::uint64_t bytes = 0;  // of this writer's entries, ever
+    std::uint64_t bytes = 0;  // cumulative, including evicted entries
   };
   static std::uint64_t cost(const Event& event) { return event.encoded().size(); }
-  // Index in the run of the event that begins right after `sequence`; the run's size when nothing
-  // does.
+  // Returns the index of the run's first event that begins after `sequence`, or the run's size.
   std::size_t find_after(const Run& run, Sequence sequence) const;
 
   std::size_t bytes_max_;

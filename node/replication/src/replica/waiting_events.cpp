@@ -6,7 +6,7 @@
 namespace rejoin::node {
 
 std::size_t WaitingEvents::cost(const Event& event) {
-  // The encoding, and about as much as the parsed header and the nodes of the maps take.
+  // The constant approximates the parsed header and the map nodes.
   return event.encoded().size() + 256;
 }
 

@@ -1,4 +1,4 @@
-// Events of one space that came before what they depend on.
+// The causal delivery buffer of one space: events that arrived before their dependencies.
 #pragma once
 
 #include <chrono>
@@ -11,26 +11,25 @@
 
 namespace rejoin::node {
 
-// Bounded: what does not fit is refused, and comes again by clock exchange.
+// Dropping or refusing an event is always safe, because anti-entropy recovers it.
 class WaitingEvents {
  public:
   struct Item {
     EventPtr event;
-    std::uint32_t from = 0;  // the peer it came from
+    std::uint32_t from = 0;  // the sender's slot
     std::chrono::microseconds arrived{0};
   };
 
-  // False when it would take more than `bytes_max`. An event that is here already is accepted.
+  // Returns false if the event would take the buffer beyond `bytes_max`. A duplicate is ignored.
   bool add(EventPtr event, std::uint32_t from, std::chrono::microseconds now,
            std::size_t bytes_max);
-  // Removes and returns one whose turn has come, and drops what is known on the way. O(writers that
-  // wait).
+  // Removes and returns an event whose dependencies are satisfied, and drops the already applied
+  // events that it encounters. O(writers with buffered events).
   std::optional<Item> take_ready(const Document& document);
-  // Drops what came before `limit`; returns when the oldest of the rest came (max(): nothing is
-  // left).
+  // Drops the events that arrived before `limit`. Returns the earliest remaining arrival time, or
+  // max() if the buffer is empty.
   std::chrono::microseconds drop_older_than(std::chrono::microseconds limit);
 
-  // Drops what came from the peer in this slot.
   void drop_from(std::uint32_t slot);
 
   bool empty() const { return count_ == 0; }

@@ -1,4 +1,4 @@
-// Moves a byte string in chunks, over messages that may be lost, duplicated or reordered.
+// Transfers a byte string in chunks, over messages that may be lost, duplicated or reordered.
 #pragma once
 
 #include <cstdint>
@@ -38,7 +38,7 @@ class ChunkSender {
   // The receiver is reachable again, so the chunks in flight time out at once.
   void resume() { sent_at_ = Micros::min() / 2; }
 
-  int timeouts() const { return timeouts_; }  // consecutive ones
+  int timeouts() const { return timeouts_; }  // since the last progress
   bool done() const { return acked_ >= bytes_.size(); }
   bool is_in_flight() const { return !in_flight_.empty(); }
   Micros sent_at() const { return sent_at_; }
@@ -75,7 +75,7 @@ class IncomingTransfer {
 
   // The chunk must lie within `total`. Chunks after a gap are dropped beyond `ahead_bytes_max`.
   void add(std::uint64_t offset, std::string bytes, std::size_t ahead_bytes_max, Micros now);
-  std::uint64_t received() const { return data_.size(); }  // without a gap
+  std::uint64_t received() const { return data_.size(); }  // the length of the gap-free prefix
   std::size_t buffered() const { return data_.size() + ahead_bytes_; }
   bool complete() const { return received() >= total; }
   std::string take() { return std::move(data_); }

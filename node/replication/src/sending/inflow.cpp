@@ -6,15 +6,14 @@ namespace rejoin::node {
 
 namespace {
 
-// More at a time than a peer sends; beyond that those go that have waited for longest.
+// Exceeds the number of messages that a correct peer splits at a time.
 constexpr std::size_t partial_max = 256;
-constexpr std::size_t whole_kept = 1024;
+constexpr std::size_t completed_max = 1024;
 constexpr std::size_t ahead_bytes_max = 4u << 20;
 
 }  // namespace
 
-// Drops another message than this.
-void Inflow::make_room(std::uint64_t message) {
+void Inflow::evict_stalest_except(std::uint64_t message) {
   auto oldest = partial_.end();
   for (auto at = partial_.begin(); at != partial_.end(); ++at) {
     const bool is_older =
@@ -33,7 +32,7 @@ Inflow::Taken Inflow::take(transport::Piece piece, std::size_t bytes_max,
               std::nullopt};
   if (piece.message == 0) return taken;
   taken.answer.received = piece.total_bytes;
-  if (whole_.contains(piece.message)) return taken;
+  if (completed_.contains(piece.message)) return taken;
   auto at = partial_.find(piece.message);
   if (at != partial_.end() && at->second.total != piece.total_bytes) partial_.erase(at);
   at = partial_.try_emplace(piece.message, piece.message, piece.total_bytes, now).first;
@@ -42,11 +41,11 @@ Inflow::Taken Inflow::take(transport::Piece piece, std::size_t bytes_max,
   taken.answer.received = message.received();
   if (message.complete()) {
     taken.message = message.take();
-    whole_.insert(at->first);
-    if (whole_.size() > whole_kept) whole_.erase(whole_.begin());
+    completed_.insert(at->first);
+    if (completed_.size() > completed_max) completed_.erase(completed_.begin());
     partial_.erase(at);
   } else if (partial_.size() > partial_max || (partial_.size() > 1 && buffered() > bytes_max)) {
-    make_room(piece.message);
+    evict_stalest_except(piece.message);
   }
   return taken;
 }

@@ -1,4 +1,4 @@
-// Long messages of one peer, put together from their pieces.
+// Reassembles the split messages of one peer from their pieces.
 #pragma once
 
 #include <chrono>
@@ -17,21 +17,22 @@ class Inflow {
  public:
   struct Taken {
     transport::PieceAck answer;
-    std::optional<std::string> message;  // once all of it is here
+    std::optional<std::string> message;  // set by the piece that completes it
   };
-  // Of `bytes_max` in all, what has waited for longest makes room: it is sent again.
+  // If partial messages exceed `bytes_max` in total, evicts the other one that has made no progress
+  // for longest. Its sender retransmits it.
   Taken take(transport::Piece piece, std::size_t bytes_max, std::chrono::microseconds now);
 
-  // Forgets messages of which nothing came since: their sender has given them up.
+  // Drops the partial messages without progress after `when`, which their sender has abandoned.
   void drop_older_than(std::chrono::microseconds when);
 
-  std::size_t buffered() const;  // in proportion to what came
+  std::size_t buffered() const;  // counts received bytes, not announced lengths
 
  private:
-  void make_room(std::uint64_t message);
+  void evict_stalest_except(std::uint64_t message);
 
   std::map<std::uint64_t, IncomingTransfer> partial_;  // by number
-  std::set<std::uint64_t> whole_;                      // the last ones that were complete
+  std::set<std::uint64_t> completed_;                  // recent numbers, to ignore duplicates
 };
 
 }  // namespace rejoin::node

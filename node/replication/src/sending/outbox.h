@@ -1,4 +1,4 @@
-// Messages that wait for the disk.
+// The queue of the durability barrier.
 #pragma once
 
 #include <functional>
@@ -14,29 +14,29 @@ namespace rejoin::node {
 
 struct Outgoing {
   Send send;
-  std::optional<Outflow::Stream> stream = {};  // none: it does not wait for anything that is sent
+  std::optional<Outflow::Stream> stream = {};  // unset: bypasses flow control
   bool goes_on = false;                        // as in Outflow::Whole
 };
 
-// Each message carries a position of the log, and leaves when everything up to there is durable
-// (replica/replica.h has the reason).
+// Each message has a barrier, which is a log position, and is released only when the log is durable
+// up to that position. replica/replica.h explains why.
 class Outbox {
  public:
-  explicit Outbox(std::size_t gated_bytes_max) : gated_bytes_max_(gated_bytes_max) {}
+  explicit Outbox(std::size_t held_bytes_max) : held_bytes_max_(held_bytes_max) {}
 
-  // `gate` 0: reveals nothing of our own. False when it would have to wait and there is no room;
-  // all that is sent this way is repeated by later exchanges.
-  bool add(Outgoing message, Position gate, Position durable);
-  // Everything up to `durable` has become durable.
+  // A barrier of 0 never holds a message. Returns false, and drops the message, if holding it would
+  // exceed the limit; anti-entropy makes up for it.
+  bool add(Outgoing message, Position barrier, Position durable);
+  // Releases the messages whose barrier is at most `durable`.
   void release(Position durable);
   std::vector<Outgoing> take();
   void discard(const std::function<bool(const std::string& receiver)>& is_excluded);
-  std::size_t gated_bytes() const { return gated_bytes_; }
+  std::size_t gated_bytes() const { return held_bytes_; }
 
  private:
-  std::size_t gated_bytes_max_;
-  std::size_t gated_bytes_ = 0;
-  std::multimap<Position, Outgoing> gated_;  // equal positions stay in the order of insertion
+  std::size_t held_bytes_max_;
+  std::size_t held_bytes_ = 0;
+  std::multimap<Position, Outgoing> held_;  // by barrier, then in order of insertion
   std::vector<Outgoing> ready_;
 };
 

@@ -10,47 +10,47 @@ using Micros = Outflow::Micros;
 
 namespace {
 
-// How long anything may queue on the way. What is sent next waits about as long.
-constexpr Micros queueing_before_others_max = std::chrono::milliseconds(200);
-// While answers come as soon as this, more under way is tried as long as more comes through.
+// The tolerated queueing delay, and thus about the time that an urgent message waits.
+constexpr Micros queueing_allowance_min = std::chrono::milliseconds(200);
+// Without arrival times, the window grows with the delivery rate only up to this RTT.
 constexpr Micros growth_delay_max = std::chrono::milliseconds(500);
-// The most that came through counts for so long, since the delay wanders.
-constexpr Micros rate_holds = std::chrono::seconds(2);
-// A piece is at most so large a part of the window: others get their turn in between. Something is
-// asked as often, or half of the window would wait for the answer to the other half.
-constexpr std::uint64_t questions_per_window = 4;
+// The highest rate sample stays valid for this long, because jitter lowers single samples.
+constexpr Micros rate_lifetime = std::chrono::seconds(2);
+// With fewer probes, half of the window would wait for the acknowledgement of the other half. A
+// piece is at most the same fraction of the window, so that streams interleave.
+constexpr std::uint64_t probes_per_window = 4;
 constexpr std::uint64_t piece_bytes_min = 512;
 constexpr std::uint64_t piece_bytes_max = 256u << 10;
-constexpr std::uint64_t whole_bytes_min = 2304;  // of what is not worth cutting
+constexpr std::uint64_t whole_bytes_min = 2304;  // shorter messages are never split
 constexpr std::uint64_t window_bytes_max = 16u << 20;
-// A link that proved to be quick is trusted with so many times the window at once.
-constexpr std::uint64_t window_leap = 8;
-// Of a message that carries a piece: so much is not the piece, more or less.
+// The largest factor by which one acknowledgement grows the window.
+constexpr std::uint64_t window_growth_max = 8;
+// The approximate overhead of a message that carries a piece.
 constexpr std::uint64_t envelope_bytes = 90;
-// While nobody waits nothing is asked: what was sent is taken to arrive at so many bytes a second.
-constexpr std::int64_t trickle_bytes_per_second = 1000;
-// Even where the window is wide and little of it used, something is asked so often.
-constexpr Micros ask_after = std::chrono::seconds(1);
-constexpr std::uint64_t ask_after_bytes = 4096;
-// The link may be another one, or the quickest answer have queued behind what we sent ourselves.
-constexpr Micros probe_after = std::chrono::seconds(10);
-constexpr Micros answer_jitter = std::chrono::milliseconds(2);
-constexpr Micros patience_min = std::chrono::milliseconds(500);
-constexpr Micros patience_max = std::chrono::seconds(8);
-// By which control may be ahead of what waits beside it.
+// While no probe is outstanding, data in flight is assumed to arrive at least at this rate.
+constexpr std::int64_t assumed_bytes_per_second_min = 1000;
+// A lightly used link is probed after this much time and data since the last probe.
+constexpr Micros probe_interval = std::chrono::seconds(1);
+constexpr std::uint64_t probe_interval_bytes = 4096;
+// The route may change, and the minimum RTT may include this node's own queue.
+constexpr Micros min_rtt_lifetime = std::chrono::seconds(10);
+constexpr Micros ack_jitter = std::chrono::milliseconds(2);
+constexpr Micros timeout_min = std::chrono::milliseconds(500);
+constexpr Micros timeout_max = std::chrono::seconds(8);
+// The bytes by which control may lead the other backlogged streams.
 constexpr std::uint64_t control_ahead_max = 1024;
 constexpr std::size_t queues_kept = 64;
-// Milliseconds: the arrivals of two questions by which a rate is measured.
-constexpr std::uint32_t arrivals_apart = 20;
-constexpr std::uint32_t arrivals_together = 1000;
-constexpr std::size_t little_bytes = 4096;
-constexpr std::size_t stream_seconds_max = 8;  // may wait, of what the link carries
+// Two arrivals give a rate sample only if the time between them is within these bounds.
+constexpr std::uint32_t arrival_span_millis_min = 20;
+constexpr std::uint32_t arrival_span_millis_max = 1000;
+constexpr std::size_t timeout_kept_bytes_max = 4096;
+constexpr std::size_t stream_seconds_max = 8;  // of backlog, at the link's rate
 constexpr std::size_t stream_bytes_min = 64u << 10;
 constexpr std::size_t stream_bytes_max = 32u << 20;
 
 // Jitter looks like queueing, and a long path has more of it.
 Micros queueing_allowance(Micros round_trip) {
-  return std::max(queueing_before_others_max, round_trip / 2);
+  return std::max(queueing_allowance_min, round_trip / 2);
 }
 
 std::uint64_t rate_for_same_window(std::uint64_t rate, Micros old_round_trip, Micros round_trip) {
@@ -62,23 +62,23 @@ std::uint64_t rate_for_same_window(std::uint64_t rate, Micros old_round_trip, Mi
 
 }  // namespace
 
-// ---- What waits ----
+// ---- Queueing ----
 
 std::size_t Outflow::piece_bytes() const {
-  return std::clamp(window() / questions_per_window, piece_bytes_min, piece_bytes_max);
+  return std::clamp(window() / probes_per_window, piece_bytes_min, piece_bytes_max);
 }
 
 std::size_t Outflow::whole_bytes_max() const { return std::max(piece_bytes(), whole_bytes_min); }
 
-bool Outflow::is_probe_due() const { return unasked() >= window() / questions_per_window; }
+bool Outflow::is_probe_due() const { return unprobed() >= window() / probes_per_window; }
 
 bool Outflow::passes(std::size_t bytes, Micros now) {
-  refresh(now);
-  const bool is_known = now - answered_at_ < probe_after;
-  const std::uint64_t room = is_known ? window() : std::min(window(), window_first);
-  if (is_waiting() || bytes > whole_bytes_max() || under_way() >= room) return false;
+  age_in_flight(now);
+  const bool is_window_fresh = now - acked_at_ < min_rtt_lifetime;
+  const std::uint64_t room = is_window_fresh ? window() : std::min(window(), window_initial);
+  if (is_waiting() || bytes > whole_bytes_max() || in_flight() >= room) return false;
   // A first probe at the end of a burst would measure the burst as the path's round-trip time.
-  if (quickest_ == Micros::max() && is_probe_due()) return false;
+  if (min_rtt_ == Micros::max() && is_probe_due()) return false;
   sent_ += bytes;
   return true;
 }
@@ -91,17 +91,18 @@ void Outflow::add(Whole message) {
   }
   if (message.stream == control) message.stream = next_own_stream_++;
   const Stream stream = message.stream;
-  Queue& queue = queue_with_turn(stream);
+  Queue& queue = activate(stream);
   queue.bytes += size;
   queue.messages.push_back(std::move(message));
 }
 
-// For something to be put into it.
-Outflow::Queue& Outflow::queue_with_turn(Stream stream) {
+// Schedules the stream's queue. The caller must add to it, because `schedule_` holds exactly the
+// nonempty queues.
+Outflow::Queue& Outflow::activate(Stream stream) {
   Queue& queue = queues_[stream];
   if (queue.empty()) {
-    queue.turn = std::max(queue.turn, turn_);
-    turns_.emplace(queue.turn, stream);
+    queue.start_tag = std::max(queue.start_tag, virtual_time_);
+    schedule_.emplace(queue.start_tag, stream);
   }
   return queue;
 }
@@ -114,7 +115,7 @@ bool Outflow::is_waiting(Stream stream) const {
 bool Outflow::is_busy(Stream stream) const {
   if (is_waiting(stream)) return true;
   return std::ranges::any_of(
-      long_, [&](const auto& entry) { return entry.second.message.stream == stream; });
+      split_, [&](const auto& entry) { return entry.second.message.stream == stream; });
 }
 
 bool Outflow::is_full(Stream stream) const {
@@ -129,53 +130,53 @@ Micros Outflow::time_for(std::uint64_t bytes) const {
   return Micros(static_cast<std::int64_t>(bytes * 1'000'000 / rate_));
 }
 
-// ---- What leaves ----
+// ---- Sending ----
 
-void Outflow::refresh(Micros now) {
-  if (questions_.empty() && under_way() > 0) {
+void Outflow::age_in_flight(Micros now) {
+  if (probes_.empty() && in_flight() > 0) {
     const std::int64_t passed =
-        (now - refreshed_at_).count() *
-        std::max(trickle_bytes_per_second, static_cast<std::int64_t>(rate_ / 2)) / 1'000'000;
+        (now - aged_at_).count() *
+        std::max(assumed_bytes_per_second_min, static_cast<std::int64_t>(rate_ / 2)) / 1'000'000;
     if (passed <= 0) return;
-    arrived_ += std::min(under_way(), static_cast<std::uint64_t>(passed));
+    acked_ += std::min(in_flight(), static_cast<std::uint64_t>(passed));
   }
-  refreshed_at_ = now;
+  aged_at_ = now;
 }
 
 std::optional<Outflow::Next> Outflow::next(Micros now) {
-  refresh(now);
-  if (is_waiting() && now - probed_at_ >= probe_after && quickest_ != Micros::max()) probes_ = true;
-  if (probes_ && questions_.empty() && under_way() <= window_min) return ask({}, now);
-  const bool has_room = under_way() < window();
+  age_in_flight(now);
+  if (is_waiting() && now - min_rtt_at_ >= min_rtt_lifetime && min_rtt_ != Micros::max())
+    measures_min_rtt_ = true;
+  if (measures_min_rtt_ && probes_.empty() && in_flight() <= window_min) return make_probe({}, now);
+  const bool has_room = in_flight() < window();
   if (is_probe_due() ||
-      (unasked() >= ask_after_bytes && now - asked_at_ >= ask_after) ||
-      (!has_room && is_waiting() && questions_.empty())) {
-    return ask({}, now);
+      (unprobed() >= probe_interval_bytes && now - probed_at_ >= probe_interval) ||
+      (!has_room && is_waiting() && probes_.empty())) {
+    return make_probe({}, now);
   }
   if (!has_room || !is_waiting()) return std::nullopt;
-  if (turns_.empty()) control_ahead_ = 0;
+  if (schedule_.empty()) control_ahead_ = 0;
   const bool is_controls_turn =
-      !control_.empty() && (turns_.empty() || control_ahead_ < control_ahead_max);
+      !control_.empty() && (schedule_.empty() || control_ahead_ < control_ahead_max);
   return is_controls_turn ? next_of_control() : next_of_queues(now);
 }
 
-// Asks whether all that was sent before has arrived.
-transport::Piece Outflow::ask(transport::Piece piece, Micros now) {
+transport::Piece Outflow::make_probe(transport::Piece piece, Micros now) {
   piece.serial = ++last_serial_;
   // A probe follows the message that exceeds the window. With a backlog of short messages, the link
   // therefore never drains to window_min, and waiting for that would never end the measurement.
-  const bool has_little_under_way = under_way() <= (probes_ ? 2 * window_min : window_min);
+  const bool is_nearly_drained = in_flight() <= (measures_min_rtt_ ? 2 * window_min : window_min);
   sent_ += piece.bytes.size() + envelope_bytes;
-  asked_ = sent_;
-  asked_at_ = now;
-  questions_.push_back({.serial = piece.serial,
-                        .message = piece.message,
-                        .end = piece.offset + piece.bytes.size(),
-                        .position = sent_,
-                        .under_way = under_way(),
-                        .at = now,
-                        .fills_window = 2 * under_way() >= window(),
-                        .probes = has_little_under_way});
+  probed_ = sent_;
+  probed_at_ = now;
+  probes_.push_back({.serial = piece.serial,
+                     .message = piece.message,
+                     .end = piece.offset + piece.bytes.size(),
+                     .position = sent_,
+                     .in_flight = in_flight(),
+                     .at = now,
+                     .fills_window = 2 * in_flight() >= window(),
+                     .samples_min_rtt = is_nearly_drained});
   return piece;
 }
 
@@ -184,32 +185,32 @@ Outflow::Next Outflow::next_of_control() {
   control_.pop_front();
   buffered_ -= message.bytes.size();
   sent_ += message.bytes.size();
-  if (!turns_.empty()) control_ahead_ += message.bytes.size();
+  if (!schedule_.empty()) control_ahead_ += message.bytes.size();
   return message;
 }
 
 Outflow::Next Outflow::next_of_queues(Micros now) {
-  const auto [turn, stream] = *turns_.begin();
-  turns_.erase(turns_.begin());
-  turn_ = turn;
+  const auto [start_tag, stream] = *schedule_.begin();
+  schedule_.erase(schedule_.begin());
+  virtual_time_ = start_tag;
   Queue& queue = queues_.at(stream);
-  auto [taken, bytes] = taken_from(queue, now);
-  queue.turn += bytes;
+  auto [taken, bytes] = dequeue(queue, now);
+  queue.start_tag += bytes;
   control_ahead_ -= std::min(control_ahead_, bytes);
   if (!queue.empty()) {
-    turns_.emplace(queue.turn, stream);
-  } else if (turns_.empty()) {
+    schedule_.emplace(queue.start_tag, stream);
+  } else if (schedule_.empty()) {
     queues_.clear();
   } else if (queues_.size() > queues_kept) {
     std::erase_if(queues_, [&](const auto& entry) {
-      return entry.second.empty() && entry.second.turn <= turn_;
+      return entry.second.empty() && entry.second.start_tag <= virtual_time_;
     });
   }
   return std::move(taken);
 }
 
-std::pair<Outflow::Next, std::uint64_t> Outflow::taken_from(Queue& queue, Micros now) {
-  if (queue.cut.empty()) {
+std::pair<Outflow::Next, std::uint64_t> Outflow::dequeue(Queue& queue, Micros now) {
+  if (queue.splitting.empty()) {
     Whole message = std::move(queue.messages.front());
     queue.messages.pop_front();
     const std::uint64_t size = message.bytes.size();
@@ -219,177 +220,177 @@ std::pair<Outflow::Next, std::uint64_t> Outflow::taken_from(Queue& queue, Micros
       sent_ += size;
       return {std::move(message), size};
     }
-    queue.cut.push_back(message.number);
-    long_.emplace(message.number, Long{.message = std::move(message)});
+    queue.splitting.push_back(message.number);
+    split_.emplace(message.number, Split{.message = std::move(message)});
   }
-  const std::uint64_t number = queue.cut.front();
-  Long& crossing = long_.at(number);
-  const std::uint64_t total = crossing.message.bytes.size();
-  const std::uint64_t size = std::min<std::uint64_t>(piece_bytes(), total - crossing.sent);
+  const std::uint64_t number = queue.splitting.front();
+  Split& split = split_.at(number);
+  const std::uint64_t total = split.message.bytes.size();
+  const std::uint64_t size = std::min<std::uint64_t>(piece_bytes(), total - split.sent);
   transport::Piece piece{.message = number,
                          .total_bytes = total,
-                         .offset = crossing.sent,
-                         .bytes = crossing.message.bytes.substr(crossing.sent, size)};
-  crossing.sent += size;
-  if (crossing.sent == total) queue.cut.pop_front();
-  return {ask(std::move(piece), now), size + envelope_bytes};
+                         .offset = split.sent,
+                         .bytes = split.message.bytes.substr(split.sent, size)};
+  split.sent += size;
+  if (split.sent == total) queue.splitting.pop_front();
+  return {make_probe(std::move(piece), now), size + envelope_bytes};
 }
 
 const char* Outflow::kind_of(std::uint64_t message) const {
-  const auto crossing = long_.find(message);
-  return crossing == long_.end() ? "" : crossing->second.message.kind;
+  const auto split = split_.find(message);
+  return split == split_.end() ? "" : split->second.message.kind;
 }
 
-// ---- What has arrived ----
+// ---- Acknowledgements ----
 
-void Outflow::go_back(std::uint64_t message) {
-  const auto found = long_.find(message);
-  if (found == long_.end()) return;
-  Long& crossing = found->second;
-  const bool waits = crossing.sent < crossing.message.bytes.size();
-  crossing.sent = crossing.arrived;
-  crossing.since = last_serial_ + 1;
-  if (waits) return;
-  const Stream stream = crossing.message.stream;
-  Queue& queue = queue_with_turn(stream);
-  queue.cut.push_front(message);
+void Outflow::rewind(std::uint64_t message) {
+  const auto found = split_.find(message);
+  if (found == split_.end()) return;
+  Split& split = found->second;
+  const bool is_queued = split.sent < split.message.bytes.size();
+  split.sent = split.acked;
+  split.rewound_at_serial = last_serial_ + 1;
+  if (is_queued) return;
+  const Stream stream = split.message.stream;
+  Queue& queue = activate(stream);
+  queue.splitting.push_front(message);
 }
 
-void Outflow::answered(const transport::PieceAck& answer, Micros now) {
-  const auto question = std::ranges::find(questions_, answer.serial, &Question::serial);
-  const bool is_late = question == questions_.end();  // given up, or overtaken
-  const auto found = long_.find(answer.message);
-  if (found != long_.end()) {
-    Long& crossing = found->second;
-    const std::uint64_t total = crossing.message.bytes.size();
-    if (answer.received >= total) {
-      if (crossing.sent < total) {  // it was to be sent again
-        Queue& queue = queues_.at(crossing.message.stream);
-        std::erase(queue.cut, answer.message);
-        if (queue.empty()) turns_.erase({queue.turn, crossing.message.stream});
+void Outflow::answered(const transport::PieceAck& ack, Micros now) {
+  const auto probe = std::ranges::find(probes_, ack.serial, &Probe::serial);
+  const bool is_late = probe == probes_.end();  // timed out, or reordered
+  const auto found = split_.find(ack.message);
+  if (found != split_.end()) {
+    Split& split = found->second;
+    const std::uint64_t total = split.message.bytes.size();
+    if (ack.received >= total) {
+      if (split.sent < total) {  // it is queued for retransmission
+        Queue& queue = queues_.at(split.message.stream);
+        std::erase(queue.splitting, ack.message);
+        if (queue.empty()) schedule_.erase({queue.start_tag, split.message.stream});
       }
       buffered_ -= total;
-      long_.erase(found);
-    } else if (is_late || answer.serial < crossing.since) {
-      crossing.arrived = std::max(crossing.arrived, answer.received);
-      crossing.sent = std::max(crossing.sent, crossing.arrived);
+      split_.erase(found);
+    } else if (is_late || ack.serial < split.rewound_at_serial) {
+      split.acked = std::max(split.acked, ack.received);
+      split.sent = std::max(split.sent, split.acked);
     } else {
-      // Less than before when the receiver has given it up meanwhile.
-      crossing.arrived = answer.received;
-      crossing.sent = std::max(crossing.sent, crossing.arrived);
-      if (answer.received < question->end) go_back(answer.message);
+      // The prefix shrinks if the receiver has discarded the partial message.
+      split.acked = ack.received;
+      split.sent = std::max(split.sent, split.acked);
+      if (ack.received < probe->end) rewind(ack.message);
     }
   }
   if (is_late) return;
-  const Question asked = *question;
-  // The link keeps the order: what was asked before is lost.
+  const Probe acked_probe = *probe;
+  // The link preserves order, so earlier unacknowledged probes are lost.
   std::vector<std::uint64_t> lost;
-  for (auto before = questions_.begin(); before != question; ++before) {
-    if (before->message != 0 && before->message != answer.message) lost.push_back(before->message);
+  for (auto before = probes_.begin(); before != probe; ++before) {
+    if (before->message != 0 && before->message != ack.message) lost.push_back(before->message);
   }
-  questions_.erase(questions_.begin(), std::next(question));
-  adjust(asked, answer, now);
-  arrived_ = std::max(arrived_, asked.position);
-  for (const std::uint64_t message : lost) go_back(message);
+  probes_.erase(probes_.begin(), std::next(probe));
+  update_window(acked_probe, ack, now);
+  acked_ = std::max(acked_, acked_probe.position);
+  for (const std::uint64_t message : lost) rewind(message);
 }
 
-Micros Outflow::queued(const Question& question, const transport::PieceAck& answer, Micros delay) {
-  if (answer.came_at_millis == 0) return delay - quickest_;
-  const auto asked = static_cast<std::uint32_t>(
-      std::chrono::duration_cast<std::chrono::milliseconds>(question.at).count());
-  const auto way = static_cast<std::int32_t>(answer.came_at_millis - asked);
-  way_ = std::min(way_.value_or(way), way);
-  return std::chrono::milliseconds(way - *way_);
+Micros Outflow::queueing_delay(const Probe& probe, const transport::PieceAck& ack, Micros delay) {
+  if (ack.came_at_millis == 0) return delay - min_rtt_;
+  const auto sent_millis = static_cast<std::uint32_t>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(probe.at).count());
+  const auto one_way_delay = static_cast<std::int32_t>(ack.came_at_millis - sent_millis);
+  base_delay_ = std::min(base_delay_.value_or(one_way_delay), one_way_delay);
+  return std::chrono::milliseconds(one_way_delay - *base_delay_);
 }
 
-// Some of what counted as under way may have arrived, and its answers been late: then no more came
-// through than between this question and one that came a little earlier.
-std::uint64_t Outflow::rate_of_arrival(Arrival last) {
-  const std::uint32_t since = last.came_at_millis - earlier_.came_at_millis;
+// Late acknowledgements overstate the bytes in flight, and with them the rate sample. The rate
+// between two recent arrivals is an upper bound for it. Returns max() if there is no such bound.
+std::uint64_t Outflow::arrival_rate(Arrival last) {
+  const std::uint32_t span = last.came_at_millis - earlier_.came_at_millis;
   const std::uint64_t bytes = last.position - earlier_.position;
-  if (since >= 2 * arrivals_apart) earlier_ = std::exchange(latest_, last);
-  if (since < arrivals_apart || since > arrivals_together) {
+  if (span >= 2 * arrival_span_millis_min) earlier_ = std::exchange(latest_, last);
+  if (span < arrival_span_millis_min || span > arrival_span_millis_max) {
     return std::numeric_limits<std::uint64_t>::max();
   }
-  return bytes * 1000 / since;
+  return bytes * 1000 / span;
 }
 
-void Outflow::adjust(const Question& question, const transport::PieceAck& answer, Micros now) {
-  const Micros delay = std::max(now - question.at, Micros{1});
-  patience_ = std::clamp(4 * delay, patience_min, patience_max);
-  if (question.probes && std::exchange(probes_, false)) {
-    // Much slower than before: what is known of the link is of another one.
-    if (delay > 2 * quickest_ + answer_jitter) {
-      window_ = std::min(window_, window_first);
-      // The answer may also have queued behind the peer's data, which must not widen the window.
-      rate_ = rate_for_same_window(rate_, quickest_, delay);
+void Outflow::update_window(const Probe& probe, const transport::PieceAck& ack, Micros now) {
+  const Micros delay = std::max(now - probe.at, Micros{1});
+  timeout_ = std::clamp(4 * delay, timeout_min, timeout_max);
+  if (probe.samples_min_rtt && std::exchange(measures_min_rtt_, false)) {
+    // A much longer RTT suggests a new route, for which the window is not valid.
+    if (delay > 2 * min_rtt_ + ack_jitter) {
+      window_ = std::min(window_, window_initial);
+      // The ack may also have queued behind the peer's data, which must not widen the window.
+      rate_ = rate_for_same_window(rate_, min_rtt_, delay);
     }
-    quickest_ = delay;
-    way_.reset();
-    probed_at_ = now;
+    min_rtt_ = delay;
+    base_delay_.reset();
+    min_rtt_at_ = now;
   }
-  quickest_ = std::min(quickest_, delay);
-  answered_at_ = now;
+  min_rtt_ = std::min(min_rtt_, delay);
+  acked_at_ = now;
 
-  // All that was under way has come through since, so the link carries so much at least.
-  auto rate = question.under_way * 1'000'000 / static_cast<std::uint64_t>(delay.count());
-  if (answer.came_at_millis != 0) {
-    rate = std::min(rate, rate_of_arrival({answer.came_at_millis, question.position}));
+  // All bytes in flight were delivered within `delay`, so the bandwidth is at least this.
+  auto rate = probe.in_flight * 1'000'000 / static_cast<std::uint64_t>(delay.count());
+  if (ack.came_at_millis != 0) {
+    rate = std::min(rate, arrival_rate({ack.came_at_millis, probe.position}));
   }
-  const bool more_came_through = 4 * rate > 5 * rate_;
-  if (rate >= rate_ || (question.fills_window && now - rated_at_ >= rate_holds)) {
+  const bool rate_has_grown = 4 * rate > 5 * rate_;
+  if (rate >= rate_ || (probe.fills_window && now - rate_at_ >= rate_lifetime)) {
     rate_ = std::max<std::uint64_t>(rate, 1);
-    rated_at_ = now;
+    rate_at_ = now;
   }
-  const auto carried_in = [&](Micros time) {
+  const auto bytes_in = [&](Micros time) {
     return rate_ * static_cast<std::uint64_t>(time.count()) / 1'000'000;
   };
-  const Micros queueing_max = queueing_allowance(quickest_);
-  const std::uint64_t fits = carried_in(quickest_ + queueing_max);
-  const bool is_way_known = answer.came_at_millis != 0;
-  const Micros in_queue = queued(question, answer, delay);
-  const Micros too_long = in_queue - queueing_max;  // by so much
-  // The delay wanders by itself: the more was under way, the more came through.
-  const bool may_grow = is_way_known ? in_queue <= queueing_max / 2
-                                     : more_came_through && delay <= growth_delay_max;
-  if (is_way_known && too_long > Micros{0}) {
-    const std::uint64_t excess = std::min(carried_in(too_long), question.under_way);
-    window_ = std::clamp(question.under_way - excess, window_min, window_);
-    // The link was full, so it carries less than it seemed to: the window would leap back.
+  const Micros queueing_max = queueing_allowance(min_rtt_);
+  const std::uint64_t target = bytes_in(min_rtt_ + queueing_max);
+  const bool has_timestamp = ack.came_at_millis != 0;
+  const Micros in_queue = queueing_delay(probe, ack, delay);
+  const Micros excess_delay = in_queue - queueing_max;
+  // On a link with jitter, the rate is limited by the window, and rises when the window does.
+  const bool may_grow =
+      has_timestamp ? in_queue <= queueing_max / 2 : rate_has_grown && delay <= growth_delay_max;
+  if (has_timestamp && excess_delay > Micros{0}) {
+    const std::uint64_t excess = std::min(bytes_in(excess_delay), probe.in_flight);
+    window_ = std::clamp(probe.in_flight - excess, window_min, window_);
+    // The link was saturated, so the rate was overestimated and would restore the old window.
     rate_ = std::max(rate, rate_ - rate_ / 8);
-  } else if (fits > window_) {
-    window_ = std::min({fits, window_leap * window_, window_bytes_max});
-  } else if (question.fills_window && more_came_through && may_grow) {
-    window_ += question.position - std::min(arrived_, question.position);
-  } else if (question.fills_window && too_long > Micros{0}) {
-    window_ = std::max(fits, window_min);
+  } else if (target > window_) {
+    window_ = std::min({target, window_growth_max * window_, window_bytes_max});
+  } else if (probe.fills_window && rate_has_grown && may_grow) {
+    window_ += probe.position - std::min(acked_, probe.position);
+  } else if (probe.fills_window && excess_delay > Micros{0}) {
+    window_ = std::max(target, window_min);
   }
-  proven_ = too_long > Micros{0} ? std::clamp(fits, window_min, window_)
-                                 : std::clamp(std::max(fits, proven_), window_min, window_);
+  validated_ = excess_delay > Micros{0}
+                   ? std::clamp(target, window_min, window_)
+                   : std::clamp(std::max(target, validated_), window_min, window_);
 }
 
-// ---- Silence ----
+// ---- Timeouts and outages ----
 
 Micros Outflow::deadline() const {
-  return questions_.empty() ? Micros::max() : questions_.front().at + patience_;
+  return probes_.empty() ? Micros::max() : probes_.front().at + timeout_;
 }
 
 void Outflow::tick(Micros now, Micros silent_for) {
   if (now < deadline()) return;
-  lose_all(little_bytes);
+  abandon_in_flight(timeout_kept_bytes_max);
   window_ = window_min;
-  patience_ = std::min(2 * patience_, std::max(patience_max, silent_for / 2));
+  timeout_ = std::min(2 * timeout_, std::max(timeout_max, silent_for / 2));
 }
 
-// What is dropped the next exchange brings, as it is by then. The answer may only be late: so
-// control stays, which has our own answers, and what waits in a stream if it is no more than
-// `kept_bytes`.
-void Outflow::lose_all(std::size_t kept_bytes) {
-  questions_.clear();
-  arrived_ = asked_ = sent_;
-  std::erase_if(long_, [&](const auto& entry) {
-    if (entry.second.message.goes_on && entry.second.arrived > 0) return false;
-    std::erase(queues_[entry.second.message.stream].cut, entry.first);
+// Anti-entropy makes up for dropped messages. The acknowledgement may only be late, so this keeps
+// the control queue, and the queue of each stream that has at most `kept_bytes`.
+void Outflow::abandon_in_flight(std::size_t kept_bytes) {
+  probes_.clear();
+  acked_ = probed_ = sent_;
+  std::erase_if(split_, [&](const auto& entry) {
+    if (entry.second.message.goes_on && entry.second.acked > 0) return false;
+    std::erase(queues_[entry.second.message.stream].splitting, entry.first);
     buffered_ -= entry.second.message.bytes.size();
     return true;
   });
@@ -399,25 +400,25 @@ void Outflow::lose_all(std::size_t kept_bytes) {
     queue.bytes = 0;
     queue.messages.clear();
   }
-  std::erase_if(turns_, [&](const auto& turn) { return queues_.at(turn.second).empty(); });
-  for (auto& [number, crossing] : long_) {
-    if (crossing.sent > crossing.arrived) go_back(number);
+  std::erase_if(schedule_, [&](const auto& entry) { return queues_.at(entry.second).empty(); });
+  for (auto& [number, split] : split_) {
+    if (split.sent > split.acked) rewind(number);
   }
 }
 
 void Outflow::cut() {
   for (const Whole& message : control_) buffered_ -= message.bytes.size();
   control_.clear();
-  lose_all(0);
-  window_ = std::min(window_, window_first);
-  proven_ = std::min(proven_, proven_first);
-  quickest_ = Micros::max();
-  probes_ = false;
-  patience_ = patience_first;
+  abandon_in_flight(0);
+  window_ = std::min(window_, window_initial);
+  validated_ = std::min(validated_, validated_initial);
+  min_rtt_ = Micros::max();
+  measures_min_rtt_ = false;
+  timeout_ = timeout_initial;
 }
 
 void Outflow::drop(Stream stream) {
-  std::erase_if(long_, [&](const auto& entry) {
+  std::erase_if(split_, [&](const auto& entry) {
     if (entry.second.message.stream != stream) return false;
     buffered_ -= entry.second.message.bytes.size();
     return true;
@@ -425,18 +426,18 @@ void Outflow::drop(Stream stream) {
   const auto found = queues_.find(stream);
   if (found == queues_.end()) return;
   Queue& queue = found->second;
-  if (!queue.empty()) turns_.erase({queue.turn, stream});
+  if (!queue.empty()) schedule_.erase({queue.start_tag, stream});
   buffered_ -= queue.bytes;
   queue.bytes = 0;
   queue.messages.clear();
-  queue.cut.clear();
+  queue.splitting.clear();
 }
 
 void Outflow::drop() {
   cut();
-  long_.clear();
+  split_.clear();
   queues_.clear();
-  turns_.clear();
+  schedule_.clear();
   buffered_ = 0;
 }
 

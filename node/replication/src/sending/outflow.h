@@ -1,4 +1,4 @@
-// What goes to one peer, so that nothing large holds up what is small and new in another stream.
+// Flow control and fair queueing for the messages to one peer.
 #pragma once
 
 #include <algorithm>
@@ -16,26 +16,28 @@
 
 namespace rejoin::node {
 
-// What was handed to the transport can be overtaken no more. So only little is under way at any
-// time, and the rest waits here:
+// A message cannot overtake data that the transport already has. Outflow therefore limits the bytes
+// in flight to a window, and queues the rest:
 //
-// - The window, in bytes, is what the link carries in the time of its quickest answer and a little
-//   more, as in BBR (Cardwell and others, 2016). A question is a Piece; its answer says that all
-//   before it has arrived, too, or is lost, and so how much came through in this time.
-// - An answer may itself wait behind what the peer sends. So it says when the question came: what
-//   that varies by is the queue on the way there, as in LEDBAT (RFC 6817), and if that is too long
-//   the window shrinks by as much. Without it each side would take the other's queue for the length
-//   of the link, and make its own longer.
-// - What is longer than a part of the window crosses in pieces, which go on where they were cut.
-// - Streams take turns by bytes (start-time fair queueing; Goyal, Vin and Cheng, 1996): one that
-//   was silent is next, however much waits in others. Within a stream the order stays.
+// - Every Piece is a probe. The link preserves order, so the probe's acknowledgement shows that all
+//   earlier bytes have arrived or are lost, and gives a sample of the delivery rate.
+// - The window is the delivery rate times the sum of the minimum round-trip time (RTT) and a
+//   queueing allowance, as in BBR (Cardwell and others, 2016).
+// - An acknowledgement can queue behind the peer's own data, so it carries the probe's arrival
+//   time. The rise of the one-way delay above its minimum is the queueing delay in this direction,
+//   as in LEDBAT (RFC 6817), and the window shrinks by any excess. With RTTs alone, each end would
+//   mistake the other's queue for path delay, and lengthen its own.
+// - A message longer than whole_bytes_max() is split into pieces, and resumes after a loss.
+// - Streams share the link by start-time fair queueing (Goyal, Vin and Cheng, 1996), so an inactive
+//   stream is served next, whatever the backlog of the others. Each stream is FIFO, except for
+//   retransmissions and for long control messages.
 //
-// On a quick link the window is wide, and all this is a look at a few numbers a message.
+// While the window has room and nothing is queued, a message costs one O(1) call of passes().
 class Outflow {
  public:
   using Micros = std::chrono::microseconds;
   using Stream = std::uint64_t;
-  // What keeps the others going: goes first, until it takes half of the link.
+  // Short messages of this stream have priority until they take half of the link.
   static constexpr Stream control = 0;
 
   struct Whole {
@@ -43,68 +45,74 @@ class Outflow {
     std::string bytes;
     const char* kind = "";
     std::uint64_t number = 0;  // unique in this process
-    // After a silence, if a part of it has arrived. All else can be said shorter by then.
+    // Whether it resumes after a timeout or an outage, if part of it was acknowledged. Otherwise it
+    // is dropped, because anti-entropy sends the same information in fewer bytes.
     bool goes_on = false;
   };
   using Next = std::variant<Whole, transport::Piece>;
 
-  // True when a message may leave at once; it then counts as sent. False: add() it.
+  // Returns true, and counts the bytes as sent, if the message may be sent immediately. Otherwise
+  // the caller must add() it.
   bool passes(std::size_t bytes, Micros now);
   void add(Whole message);
-  // What is to leave now; nothing when nothing waits, or enough is under way.
+  // Returns the next message or piece to send, or nothing if the window is full or no data is
+  // queued. A probe that is due is returned in either case.
   std::optional<Next> next(Micros now);
-  // Of which kind a long message is that has begun to cross.
+  // The kind of a split message; empty if the number is unknown.
   const char* kind_of(std::uint64_t message) const;
-  void answered(const transport::PieceAck& answer, Micros now);
-  // When next() or tick() has something to do, whatever comes; Micros::max() when never.
+  void answered(const transport::PieceAck& ack, Micros now);
+  // When the oldest unacknowledged probe times out; Micros::max() if there is none.
   Micros deadline() const;
-  // Gives up on answers that are overdue.
+  // Handles that timeout: treats the data in flight as lost, minimizes the window and backs off.
+  // `silent_for` is the time since the peer's last message.
   void tick(Micros now, Micros silent_for = {});
-  // The peer is silent: what is not to go on later is dropped.
+  // Drops all messages that do not resume. Call it when the peer becomes unreachable.
   void cut();
-  // It was silent for long: all.
+  // Drops all messages.
   void drop();
-  // Nothing of this stream is needed any more.
+  // Drops the messages of one stream.
   void drop(Stream stream);
 
-  bool is_waiting() const { return !control_.empty() || !turns_.empty(); }
+  bool is_waiting() const { return !control_.empty() || !schedule_.empty(); }
   bool is_waiting(Stream stream) const;
-  // Whether anything of the stream waits, or is a long message that has not arrived.
+  // Whether the stream has queued data, or a split message that is not fully acknowledged.
   bool is_busy(Stream stream) const;
-  // So much waits in the stream that it is better to send later what has become of it by then.
+  // Whether the stream's backlog is so long that the caller should skip new events, and send their
+  // result later.
   bool is_full(Stream stream) const;
-  // The longest message that is not cut now.
+  // The length above which a message is currently split.
   std::size_t whole_bytes_max() const;
-  // What is put into one message takes effect at once: so much of it arrives soon.
+  // The size up to which events should be batched. The receiver processes only complete messages,
+  // so a larger batch would delay its first events.
   std::size_t portion_bytes() const { return std::max<std::size_t>(4 * window_, 4096); }
-  // How long so many bytes take, as far as is known.
+  // The estimated time to transmit `bytes`; 0 while the rate is unknown.
   Micros time_for(std::uint64_t bytes) const;
   std::size_t buffered() const { return buffered_; }
 
  private:
   struct Queue {
     std::deque<Whole> messages;
-    std::deque<std::uint64_t> cut;  // long ones, by number, that go before these
-    std::size_t bytes = 0;
-    std::uint64_t turn = 0;
+    std::deque<std::uint64_t> splitting;  // numbers of split messages; sent before `messages`
+    std::size_t bytes = 0;                // of `messages`
+    std::uint64_t start_tag = 0;
 
-    bool empty() const { return messages.empty() && cut.empty(); }
+    bool empty() const { return messages.empty() && splitting.empty(); }
   };
-  struct Long {
+  struct Split {
     Whole message;
-    std::uint64_t arrived = 0;  // without a gap
+    std::uint64_t acked = 0;  // length of the acknowledged prefix
     std::uint64_t sent = 0;
-    std::uint64_t since = 0;  // what answers to earlier questions say of gaps is old
+    std::uint64_t rewound_at_serial = 0;  // acks of earlier probes cannot show a new loss
   };
-  struct Question {
+  struct Probe {
     std::uint64_t serial = 0;
-    std::uint64_t message = 0;    // whose piece it is; 0: none
-    std::uint64_t end = 0;        // of the piece
-    std::uint64_t position = 0;   // bytes sent before the answer is due
-    std::uint64_t under_way = 0;  // of them
+    std::uint64_t message = 0;    // number of the piece's message; 0: an empty probe
+    std::uint64_t end = 0;        // of the piece within its message
+    std::uint64_t position = 0;   // `sent_` after this probe
+    std::uint64_t in_flight = 0;  // bytes, including this probe
     Micros at{0};
     bool fills_window = false;
-    bool probes = false;
+    bool samples_min_rtt = false;
   };
 
   struct Arrival {
@@ -112,60 +120,60 @@ class Outflow {
     std::uint64_t position = 0;
   };
 
-  Queue& queue_with_turn(Stream stream);
+  Queue& activate(Stream stream);
   std::size_t piece_bytes() const;
-  std::uint64_t under_way() const { return sent_ - arrived_; }
-  std::uint64_t unasked() const { return sent_ - std::max(asked_, arrived_); }
+  std::uint64_t in_flight() const { return sent_ - acked_; }
+  std::uint64_t unprobed() const { return sent_ - std::max(probed_, acked_); }
   bool is_probe_due() const;
   std::uint64_t window() const {
-    if (probes_) return std::min(window_, window_min);
-    return long_.empty() ? window_ : std::min(window_, proven_);
+    if (measures_min_rtt_) return std::min(window_, window_min);
+    return split_.empty() ? window_ : std::min(window_, validated_);
   }
-  void refresh(Micros now);
-  transport::Piece ask(transport::Piece piece, Micros now);
+  void age_in_flight(Micros now);
+  transport::Piece make_probe(transport::Piece piece, Micros now);
   Next next_of_control();
   Next next_of_queues(Micros now);
-  std::pair<Next, std::uint64_t> taken_from(Queue& queue, Micros now);
-  void go_back(std::uint64_t message);
-  void lose_all(std::size_t kept_bytes);
-  // How long a question queued on its way, as far as is known.
-  Micros queued(const Question& question, const transport::PieceAck& answer, Micros delay);
-  std::uint64_t rate_of_arrival(Arrival last);
-  void adjust(const Question& question, const transport::PieceAck& answer, Micros now);
+  std::pair<Next, std::uint64_t> dequeue(Queue& queue, Micros now);
+  void rewind(std::uint64_t message);
+  void abandon_in_flight(std::size_t kept_bytes);
+  // Estimates how long the probe was queued on its way to the peer.
+  Micros queueing_delay(const Probe& probe, const transport::PieceAck& ack, Micros delay);
+  std::uint64_t arrival_rate(Arrival last);
+  void update_window(const Probe& probe, const transport::PieceAck& ack, Micros now);
 
   std::deque<Whole> control_;
-  std::uint64_t control_ahead_ = 0;  // bytes, of what others sent meanwhile
+  std::uint64_t control_ahead_ = 0;  // bytes by which control leads the other streams
   std::map<Stream, Queue> queues_;
-  std::set<std::pair<std::uint64_t, Stream>> turns_;  // of queues that are not empty
-  std::uint64_t turn_ = 0;                            // the last one that was taken
-  Stream next_own_stream_ = Stream{1} << 32;          // for long ones that need no order
-  std::map<std::uint64_t, Long> long_;                // by number: those that have begun to cross
+  std::set<std::pair<std::uint64_t, Stream>> schedule_;  // nonempty queues, by start tag
+  std::uint64_t virtual_time_ = 0;                       // start tag of the queue served last
+  Stream next_own_stream_ = Stream{1} << 32;             // each long control message gets one
+  std::map<std::uint64_t, Split> split_;                 // by number, until fully acknowledged
   std::size_t buffered_ = 0;
 
-  std::uint64_t sent_ = 0;     // bytes in all
-  std::uint64_t arrived_ = 0;  // or lost
-  std::uint64_t asked_ = 0;    // `sent_` at the last question
-  std::deque<Question> questions_;
+  std::uint64_t sent_ = 0;    // all bytes ever sent
+  std::uint64_t acked_ = 0;   // acknowledged or presumed lost; at most `sent_`
+  std::uint64_t probed_ = 0;  // `sent_` at the last probe
+  std::deque<Probe> probes_;
   std::uint64_t last_serial_ = 0;
 
   static constexpr std::uint64_t window_min = 1024;
-  static constexpr std::uint64_t window_first = 8192;
-  static constexpr std::uint64_t proven_first = 2048;
-  static constexpr Micros patience_first = std::chrono::seconds(2);
+  static constexpr std::uint64_t window_initial = 8192;
+  static constexpr std::uint64_t validated_initial = 2048;
+  static constexpr Micros timeout_initial = std::chrono::seconds(2);
 
-  std::uint64_t window_ = window_first;
-  std::uint64_t proven_ = proven_first;  // what is long keeps to that much of the window
-  std::uint64_t rate_ = 0;               // bytes a second; 0: not known
-  Micros quickest_ = Micros::max();      // answer
-  std::optional<std::int32_t> way_;      // the shortest there, in ms, but for how the clocks differ
-  Arrival earlier_, latest_;             // of questions
-  Micros probed_at_{0};                  // when that was last seen with next to nothing under way
-  bool probes_ = false;
-  Micros rated_at_{0};
-  Micros patience_ = patience_first;
-  Micros refreshed_at_{0};
-  Micros asked_at_{0};
-  Micros answered_at_{0};
+  std::uint64_t window_ = window_initial;
+  std::uint64_t validated_ = validated_initial;  // limits the window while a message is split
+  std::uint64_t rate_ = 0;                       // bytes per second; 0: unknown
+  Micros min_rtt_ = Micros::max();               // max(): unknown
+  std::optional<std::int32_t> base_delay_;  // minimum one-way delay in ms, plus the clock offset
+  Arrival earlier_, latest_;                // of probes
+  Micros min_rtt_at_{0};                    // when `min_rtt_` was last measured
+  bool measures_min_rtt_ = false;           // the window is minimal until the link has drained
+  Micros rate_at_{0};
+  Micros timeout_ = timeout_initial;
+  Micros aged_at_{0};
+  Micros probed_at_{0};
+  Micros acked_at_{0};
 };
 
 }  // namespace rejoin::node

@@ -1,4 +1,4 @@
-// A budget of bytes a second.
+// The rate limit of a link.
 #pragma once
 
 #include <algorithm>
@@ -7,20 +7,21 @@
 
 namespace rejoin::node {
 
-// A token bucket that holds a tenth of a second's budget and is filled with the other nine tenths
-// in a second: so no second brings more than the budget, wherever it begins. What cannot wait is
-// spent all the same, and what can then waits longer, though hardly longer than a second.
+// A token bucket that holds a tenth of the budget, and is refilled with the other nine tenths per
+// second. A caller that waits before it spends thus stays within the budget in every one-second
+// interval. Spending without waiting incurs a debt of at most one budget, which delays later
+// callers.
 class Pace {
  public:
   Pace() : Pace(0) {}
-  explicit Pace(std::uint64_t bytes_per_second)  // 0: without bound
+  explicit Pace(std::uint64_t bytes_per_second)  // 0: unlimited
       : budget_(static_cast<std::int64_t>(bytes_per_second)), level_(burst_level()) {}
 
   bool is_bounded() const { return budget_ > 0; }
-  // The most that may leave at one time.
+  // The capacity of the bucket.
   std::uint64_t burst() const { return static_cast<std::uint64_t>((budget_ + 9) / 10); }
 
-  // How long `bytes` have to wait; what is more than a burst waits for a full bucket.
+  // Returns how long `bytes` must wait for tokens. More than burst() waits for a full bucket.
   std::chrono::microseconds wait(std::uint64_t bytes, std::chrono::microseconds now) {
     if (!is_bounded()) return {};
     fill(now);
@@ -36,7 +37,7 @@ class Pace {
   }
 
  private:
-  // In millionths of a byte: a microsecond brings `rate` of them.
+  // Levels are in millionths of a byte, so each microsecond adds exactly rate().
   static std::int64_t level_of(std::uint64_t bytes) {
     return static_cast<std::int64_t>(bytes) * 1'000'000;
   }
