@@ -39,6 +39,18 @@ TEST_F(CoreCensus, a_node_without_peers_collects_by_itself) {
   EXPECT_TRUE(all_forget());
 }
 
+// Neither a report nor a finished batch prompts the collection.
+TEST_F(CoreCensus, a_node_without_peers_collects_in_an_ephemeral_space) {
+  const auto as_only_member = [&](CoreOptions& o) {
+    o.members = {"a"};
+    adjust(o);
+  };
+  w.add("a", {}, as_only_member, {{"s", false}});
+  write_text();
+  erase_middle();
+  EXPECT_TRUE(all_forget());
+}
+
 TEST_F(CoreCensus, one_is_taken_for_a_member_that_shook_hands_but_is_no_neighbour) {
   w.check_gate = false;
   forget_after = seconds(60);  // so that it needs a round after the others have finished
