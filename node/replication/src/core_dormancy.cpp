@@ -156,7 +156,7 @@ SpaceStatus Core::Impl::dormant_status(const std::string& name, Now now) const {
   for (const Peer& peer : peers.all()) {
     if (!is_listed(peer, now)) continue;
     PeerStatus& link = status.peers.emplace_back(link_status(peer, flaws, now));
-    const std::optional<Progress::State> copy = dormant.copy_at(*row, peer);
+    const std::optional<Progress::State> copy = dormant.memo_of(*row, peer).copy;
     link.carries = copy != Progress::State::absent;
     if (copy && link.carries) link.applied = link.durable = row->clock;
     link.lag = row->clock.distance_beyond(link.applied);

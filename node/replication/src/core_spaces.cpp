@@ -168,7 +168,7 @@ std::vector<std::string> Core::heard(const std::string& name) const {
   const auto reaches = [&](const Peer& peer) {
     if (space) return space->replica.find(peer) && space->replica.reaches(peer);
     return row && peer.alive && peer.policy.may_read(name) &&
-           impl_->dormant.copy_at(*row, peer) != Progress::State::absent;
+           impl_->dormant.memo_of(*row, peer).copy != Progress::State::absent;
   };
   std::vector<const Peer*> heard;
   for (const Peer& peer : impl_->peers.all()) {

@@ -132,10 +132,10 @@ DormantRow Dormancy::make_row(Step& step, const OpenSpace& space) const {
                  .clock = document.clock(),
                  .cells = document.cell_count(),
                  .touches = document.touch_count(),
-                 .holders = {},
+                 .links = {},
                  .memo = suspension::save(step, uses_.dormant.time_offset())};
   const bool polls =
-      row.due == never ? suspension::has_garbage(step) : row.due <= now() + options().dormant_after;
+      row.due == never ? suspension::is_waiting(step) : row.due <= now() + options().dormant_after;
   if (polls) {
     const Micros backoff =
         std::max(backoff_min_intervals * options().exchange_interval,
@@ -148,8 +148,9 @@ DormantRow Dormancy::make_row(Step& step, const OpenSpace& space) const {
     row.due_millis = std::min(row.due_millis.value_or(millis), millis);
   }
   for (const Peer& peer : uses_.peers.all()) {
-    if (const auto state = suspension::complete_copy_at(step, peer))
-      row.holders.push_back({peer.slot, peer.epoch, *state});
+    const suspension::PeerMemo memo = suspension::save_peer(step, peer);
+    if (memo.copy || memo.is_in_round || memo.knows_round)
+      row.links.push_back({peer.slot, peer.epoch, memo});
   }
   return row;
 }
@@ -166,7 +167,11 @@ void Dormancy::suspend(OpenSpace& space) {
   DormantRow row = uses_.driver.run(space, [&](Step& step) { return make_row(step, space); });
   dormant.add(row);
   if (may_hold_rights(space.replica.document)) dormant.note_rights();
-  if (row.holders.empty() && !row.clock.empty()) last_unconfirmed_ = row.number;
+  const auto stores_it = [](const DormantRow::Link& link) {
+    return link.memo.copy && link.memo.copy != Progress::State::absent;
+  };
+  if (!row.clock.empty() && std::ranges::none_of(row.links, stores_it))
+    last_unconfirmed_ = row.number;
   for (const Peer& peer : uses_.peers.all()) {
     if (space.replica.is_absent_at(peer))
       uses_.peers.edit(peer).sync.dormant_absent.insert(row.entry());

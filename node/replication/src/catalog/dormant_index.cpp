@@ -256,16 +256,19 @@ void DormantIndex::note_doubt() {
   record_identity();
 }
 
-std::optional<Progress::State> DormantIndex::copy_at(const DormantRow& row,
-                                                     const Peer& peer) const {
+suspension::PeerMemo DormantIndex::memo_of(const DormantRow& row, const Peer& peer) const {
+  suspension::PeerMemo memo;
+  const auto link = std::ranges::find(row.links, peer.slot, &DormantRow::Link::slot);
+  if (is_of_this_process(row) && link != row.links.end() && link->epoch == peer.epoch)
+    memo = link->memo;
+  memo.knows_round &= has_same_members(row);
   const Peer::Sync& sync = peer.sync;
-  if (sync.dormant_absent.sum().count > 0 && sync.dormant_absent.contains(row.entry()))
-    return Progress::State::absent;
-  if (row.number <= sync.dormant_agreed) return Progress::State::in_sync;
-  if (!is_of_this_process(row)) return std::nullopt;
-  const auto holder = std::ranges::find(row.holders, peer.slot, &DormantRow::Holder::slot);
-  if (holder == row.holders.end() || holder->epoch != peer.epoch) return std::nullopt;
-  return holder->state;
+  if (sync.dormant_absent.sum().count > 0 && sync.dormant_absent.contains(row.entry())) {
+    memo.copy = Progress::State::absent;
+  } else if (row.number <= sync.dormant_agreed) {
+    memo.copy = Progress::State::in_sync;
+  }
+  return memo;
 }
 
 // ---- Batches ----

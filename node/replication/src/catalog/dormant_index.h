@@ -61,8 +61,8 @@ class DormantIndex : Part {
   void note_member_change() { at_member_change_ = header_.last_number; }
   void note_new_lineage();
   void note_doubt();
-  // What the peer is known to have of the space; unset if that is not all of it, or nothing.
-  std::optional<Progress::State> copy_at(const DormantRow& row, const Peer& peer) const;
+  // What the row says about the peer, and what anti-entropy has shown since.
+  suspension::PeerMemo memo_of(const DormantRow& row, const Peer& peer) const;
 
   // ---- Facts about all rows ----
   // Whether a row of an earlier process may have escrow rights that this one can inherit.

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "replica/replica.h"
+#include "replica/suspension.h"
 
 namespace rejoin::node {
 
@@ -28,18 +28,18 @@ struct DormantRow {
   std::uint64_t cells = 0;
   std::uint64_t touches = 0;
 
-  // The peers that stored all of it. Slots and epochs are those of the process that wrote the row.
-  struct Holder {
+  // Slots and epochs are those of the process that wrote the row.
+  struct Link {
     Slot slot = 0;
     std::uint32_t epoch = 0;
-    Progress::State state = Progress::State::unknown;
+    suspension::PeerMemo memo;
 
     template <class Codec>
     void transcode(Codec& codec) {
-      codec(slot, epoch, state);
+      codec(slot, epoch, memo);
     }
   };
-  std::vector<Holder> holders;
+  std::vector<Link> links;
   std::string memo;  // replica/suspension.h
 
   SpaceSet::Entry entry() const { return {position_of(name), combine_hashes(digest, state, name)}; }
@@ -48,7 +48,7 @@ struct DormantRow {
   template <class Codec>
   void transcode(Codec& codec) {
     codec(digest, state, number, due, due_millis, changed_at, history.kind, history.age,
-          history.bytes, writer, clock, cells, touches, holders, memo);
+          history.bytes, writer, clock, cells, touches, links, memo);
   }
 };
 

@@ -26,7 +26,7 @@ Result<OpenSpace*> Waker::find_for_host(const std::string& name) {
     for (const Peer& peer : step.node.peers.all()) {
       const bool awaits_rights = !writer::keeps_rights(step.replica);
       const bool is_known = step.progress(peer).is(Progress::State::in_sync) ||
-                            (!awaits_rights && suspension::complete_copy_at(step, peer));
+                            (!awaits_rights && suspension::save_peer(step, peer).copy);
       if (!is_known && step.replica.reaches(peer)) reports::send(step, peer, true);
     }
   });
@@ -66,11 +66,11 @@ void Waker::resume(Step& step, StoredSpace& stored, const DormantRow& row) {
   if (stored.last_time > context().clock.last()) step.checkpoint();
 
   for (const Peer& peer : uses_.peers.all()) {
-    const std::optional<Progress::State> copy = dormant.copy_at(row, peer);
-    if (copy) suspension::restore_copy(step, peer, *copy);
-    if (copy == Progress::State::absent)
+    const suspension::PeerMemo memo = dormant.memo_of(row, peer);
+    suspension::resume_peer(step, peer, memo);
+    if (memo.copy == Progress::State::absent)
       uses_.peers.edit(peer).sync.dormant_absent.erase(row.entry());
-    const bool has_met = is_of_this_process && copy;
+    const bool has_met = is_of_this_process && memo.copy;
     if (!has_met && step.replica.reaches(peer)) reports::on_peer_up(step, peer);
   }
 }

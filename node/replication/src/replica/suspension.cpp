@@ -60,12 +60,7 @@ void resume_round(Step& step, Volatile& saved, bool has_same_members) {
   round.version = 1;
   // Otherwise the round fails, which any member may decide.
   if (has_same_members) round.tally = Tally({saved.tally.begin(), saved.tally.end()}, *self);
-  if (!round.tally.is_over()) return schedule::round_by(step, step.now());
-  // A peer that waits for the end of this round repeats its tally, and is answered.
-  for (const Peer& peer : step.node.peers.all()) {
-    Progress::Round& link = step.progress(peer).round;
-    link.sent_version = link.known_version = round.version;
-  }
+  schedule::round_by(step, step.now());
 }
 
 void resume_writer(Step& step, Volatile& saved) {
@@ -111,19 +106,31 @@ void prepare(Step& step) {
   if (replica.log.bytes > 0 || step.document.dirty_count() > 0) step.checkpoint();
 }
 
-bool has_garbage(const Step& step) {
-  return schedule::awaits_stability(step) || step.document.remembers_removals();
+bool is_waiting(const Step& step) {
+  const Replica& replica = step.replica;
+  const auto may_wait_for_tally = [&](const Peer& peer) {
+    return peer.incarnation != 0 && step.node.members.roster.place_of(peer.name) &&
+           replica.is_shared_with(peer) && !save_peer(step, peer).knows_round;
+  };
+  return schedule::awaits_stability(step) || step.document.remembers_removals() ||
+         !replica.round.tally.is_over() ||
+         (replica.round.number > 0 &&
+          std::ranges::any_of(step.node.peers.all(), may_wait_for_tally));
 }
 
-std::optional<Progress::State> complete_copy_at(const Step& step, const Peer& peer) {
+PeerMemo save_peer(const Step& step, const Peer& peer) {
   using enum Progress::State;
+  PeerMemo memo;
   Progress* progress = step.replica.find(peer);
-  if (progress == nullptr || progress->is(absent) || progress->is(opaque) ||
-      progress->must_take_over(step.document) ||
-      !progress->durable().includes(step.document.clock())) {
-    return std::nullopt;
-  }
-  return progress->state();
+  if (progress == nullptr) return memo;
+  const Replica::Round& round = step.replica.round;
+  memo.is_in_round = round.number > 0 && progress->round.number == round.number;
+  memo.knows_round = round.number > 0 && progress->round.known_version == round.version;
+  if (progress->is(absent)) memo.absent_since = progress->round.absent_since;
+  const bool stores_all = !progress->is(opaque) && !progress->must_take_over(step.document) &&
+                          progress->durable().includes(step.document.clock());
+  if (stores_all || progress->is(absent)) memo.copy = progress->state();
+  return memo;
 }
 
 std::string save(Step& step, Micros time_offset) {
@@ -168,14 +175,24 @@ void resume(Step& step, StoredSpace& stored, const Memo& memo) {
   expiry::plan(step);
 }
 
-void restore_copy(Step& step, const Peer& peer, Progress::State state) {
+void resume_peer(Step& step, const Peer& peer, const PeerMemo& memo) {
   using enum Progress::State;
-  if (state == absent) return peer_reports::on_absence(step, peer);
-  if (state == in_sync) return peer_reports::restore_agreement(step, peer);
-  if (state == streaming) step.advance(peer, Progress::Input::report);
   Progress& progress = step.progress(peer);
-  progress.learn(step.document.clock(), step.document);
-  progress.learn_durable(step.document.clock(), step.document);
+  const Replica::Round& round = step.replica.round;
+  progress.round.sent_version =
+      round.version;  // so that it is repeated, with a request for a reply
+  if (memo.knows_round) progress.round.known_version = round.version;
+  if (memo.is_in_round) progress.round.number = round.number;
+  if (memo.copy == absent) {
+    peer_reports::on_absence(step, peer);
+    progress.round.absent_since = std::min(memo.absent_since, step.now());
+  } else if (memo.copy == in_sync) {
+    peer_reports::restore_agreement(step, peer);
+  } else if (memo.copy) {
+    if (memo.copy == streaming) step.advance(peer, Progress::Input::report);
+    progress.learn(step.document.clock(), step.document);
+    progress.learn_durable(step.document.clock(), step.document);
+  }
 }
 
 }  // namespace rejoin::node::suspension

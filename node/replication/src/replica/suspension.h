@@ -17,10 +17,22 @@ namespace rejoin::node::suspension {
 bool is_busy(const Step& step);
 // Runs the maintenance that only a rate limit delays, and requests a checkpoint if one is needed.
 void prepare(Step& step);
-// Whether it must wake without being used, even if it has no deadline.
-bool has_garbage(const Step& step);
-// The state of a peer that stores all of the replica; unset for any other.
-std::optional<Progress::State> complete_copy_at(const Step& step, const Peer& peer);
+// Whether it waits for peers or members, so that it must wake even if it has no deadline.
+bool is_waiting(const Step& step);
+
+// What is kept of a Progress. It holds only in the same epoch of the peer.
+struct PeerMemo {
+  std::optional<Progress::State> copy;  // if it stores all of the replica, or none
+  Micros absent_since = never;
+  bool is_in_round = false;
+  bool knows_round = false;  // this replica's tally
+
+  template <class Codec>
+  void transcode(Codec& codec) {
+    codec(copy, absent_since, is_in_round, knows_round);
+  }
+};
+PeerMemo save_peer(const Step& step, const Peer& peer);
 
 // Times in a memo are monotonic times plus `time_offset`, which must make them comparable across
 // restarts.
@@ -33,7 +45,6 @@ struct Memo {
   bool has_same_members = false;
 };
 void resume(Step& step, StoredSpace& stored, const Memo& memo);
-// Follows resume() for a result of complete_copy_at() in the same epoch of the peer.
-void restore_copy(Step& step, const Peer& peer, Progress::State state);
+void resume_peer(Step& step, const Peer& peer, const PeerMemo& memo);  // after resume()
 
 }  // namespace rejoin::node::suspension
