@@ -75,7 +75,7 @@ class Node:
     def _answers(self) -> bool:
         assert self.process and self.process.poll() is None, self.log()
         try:
-            return bool(self.ask("spaces"))
+            return bool(self.ask("hello"))
         except OSError:
             return False
 

@@ -5,17 +5,16 @@ REJOIN_PROGRAM names the program (default: the release build).
 """
 
 import argparse
-import statistics
 import tempfile
 import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from functools import partial
 from pathlib import Path
 
-from real_nodes import Node, build_program, put, wait_until
+from many_spaces import measure_spaces
+from real_nodes import Node, build_program, put
 from recorded import FILE_FORMAT, SPACE, Sessions, read_turns
 
 import rejoin
@@ -97,43 +96,6 @@ def measure_sessions(folder: Path, sessions: Sessions, memory_max: str) -> None:
             fill(peer, source, sessions)
 
 
-def replication_ms(sender: rejoin.Node, receiver: rejoin.Node, space: str) -> float:
-    began = time.monotonic()
-    written = sender.call("apply", space=space, ops=[put("/probe", began)])
-    receiver.call("wait_token", token=written["token"])
-    return 1000 * (time.monotonic() - began)
-
-
-def has_applied(receiver: rejoin.Node, token: str) -> bool:
-    try:
-        receiver.call("wait_token", token=token, timeout_ms=CATCH_UP_MS)
-    except rejoin.NotFound:  # it has not opened the space yet
-        return False
-    return True
-
-
-def measure_spaces(folder: Path, count: int) -> None:
-    names = [f"tenant-{number}" for number in range(count)]
-    with Node(folder, "a") as source, Node(folder, "b", '[[carry]]\nspaces = "tenant-*"\n') as peer:
-        print(f"Opening {count:,} spaces")
-        with rejoin.connect(source.directory) as sender, rejoin.connect(peer.directory) as receiver:
-            for name in names:
-                turn = {"role": "user", "content": f"a question from {name}"}
-                sender.call("open", space=name)
-                sender.call("apply", space=name, ops=[{"op": "turn", "session": "s", "turn": turn}])
-            tokens = [sender.call("token", space=name)["token"] for name in names]
-            began = time.monotonic()
-            peer.dial(source)
-            for token in tokens:
-                wait_until(partial(has_applied, receiver, token), "a space on the peer")
-            print(f"  filling a new peer: {time.monotonic() - began:.1f} s")
-            print(f"  peak memory: {peak_memory(source)}")
-            delay = statistics.median(replication_ms(sender, receiver, one) for one in names[:101])
-            print(f"  from a write until the peer has it: median {delay:.1f} ms")
-        source.stop()
-        print(f"  restart after a clean shutdown: {timed_start(source)}")
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(prog="scripts/bench scale", description=__doc__)
     parts = parser.add_subparsers(dest="part", required=True)
@@ -142,14 +104,18 @@ def main() -> None:
     sessions.add_argument("--count", type=int, default=100_000, help="(%(default)s)")
     sessions.add_argument("--memory-max", default="256MB", help="of each node (%(default)s)")
     spaces = parts.add_parser("spaces", help="open spaces of one turn each, with a peer")
-    spaces.add_argument("--count", type=int, default=99_998, help="(%(default)s)")
+    spaces.add_argument("--count", type=int, default=1_000_000, help="(%(default)s)")
+    spaces.add_argument("--late-peer", action="store_true", help="start it after the last write")
+    spaces.add_argument("--idle-seconds", type=float, default=300, help="(%(default)s); 0: skip")
     arguments = parser.parse_args()
     if arguments.count < 1:
         parser.error("--count must be at least 1")
     build_program()
     with tempfile.TemporaryDirectory() as folder:
         if arguments.part == "spaces":
-            measure_spaces(Path(folder), arguments.count)
+            measure_spaces(
+                Path(folder), arguments.count, arguments.late_peer, arguments.idle_seconds
+            )
         else:
             recorded = Sessions(arguments.recording, arguments.count)
             measure_sessions(Path(folder), recorded, arguments.memory_max)

@@ -82,6 +82,7 @@ std::string Healing::core_lags() const {
       }
     }
     if (!world_.is_durable(proof.space)) continue;
+    writer.wake(proof.space);  // as a wait for a receipt does
     if (!writer.core().durable_here(proof.space, proof.dot)) {
       return what + " is not acknowledged there";
     }
