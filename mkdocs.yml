@@ -113,6 +113,7 @@ nav:
       - internals/redis.md
       - internals/formats.md
       - internals/larger-than-memory.md
+      - internals/dormant-spaces.md
       - internals/simulator.md
       - internals/decisions.md
       - internals/benchmarks.md

@@ -50,6 +50,8 @@ std::vector<std::string> seeds() {
         Body(WantHistory{.space = space, .missing = {{clock.begin()->first, 1, 9}}}),
         Body(Copy{.space = space, .kind = Copy::Kind::request, .position = "position"}),
         Body(Attachment{space, "reference", Attachment::Kind::chunk, 1, 2, 3, "bytes"}),
+        Body(Range{{}, Range::Kind::sums, std::vector<StateHash>(SpaceRange::parts, {1, 2})}),
+        Body(Range{SpaceRange().part(3), Range::Kind::digests, {}, {{space, {1, 2}, {3, 4}}}}),
         Body(WantParts{.space = space, .partition = {8, 2}, .parts = {{7, 1}, {0, 2}}}),
         Body(Piece{.serial = 3, .message = 2, .total_bytes = 99, .offset = 9, .bytes = "xyz"}),
         Body(

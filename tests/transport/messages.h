@@ -47,6 +47,12 @@ inline std::string to_text(const Message& message) {
                    }) +
              ", view " + std::to_string(b.view);
     }
+    std::string operator()(const Range& b) {
+      return std::to_string(b.range.first) + '/' + std::to_string(b.range.depth) + ' ' +
+             std::to_string(static_cast<int>(b.kind)) + ' ' +
+             items(b.sums, [](const StateHash& sum) { return sum.to_string(); }) +
+             (*this)(Digests{b.digests});
+    }
     std::string operator()(const ClockReport& b) {
       return b.space + ": " + b.applied.to_string() + ", durable " + b.durable.to_string() +
              ", is " + b.state.to_string() + (b.want_reply ? ", want reply" : "") +
@@ -228,6 +234,11 @@ inline rc::Gen<transport::Body> body() {
       rc::gen::construct<Rumour>(name(), rc::gen::inRange<std::uint64_t>(0, rumour_number_max),
                                  rc::gen::element(Life::alive, Life::suspected, Life::dead));
   const auto level = rc::gen::arbitrary<std::uint8_t>();
+  const auto range = rc::gen::apply(
+      [](std::uint64_t position, std::uint8_t depth) {
+        return SpaceRange{position & ~SpaceRange{0, depth}.last(), depth};
+      },
+      number, rc::gen::inRange<std::uint8_t>(0, SpaceRange::depth_max));
   return rc::gen::oneOf(
       as_body(rc::gen::construct<Hello>(number, number,
                                         rc::gen::just(std::optional<Introduction>()), boolean,
@@ -254,6 +265,13 @@ inline rc::Gen<transport::Body> body() {
           rc::gen::construct<Pause>(rc::gen::arbitrary<std::uint16_t>(), boolean, boolean))),
       as_body(rc::gen::construct<Digests>(rc::gen::container<std::vector<SpaceDigest>>(digest),
                                           number)),
+      as_body(rc::gen::construct<Range>(range, rc::gen::just(Range::Kind::request))),
+      as_body(rc::gen::construct<Range>(
+          range, rc::gen::just(Range::Kind::sums),
+          rc::gen::container<std::vector<StateHash>>(SpaceRange::parts, state_hash()))),
+      as_body(rc::gen::construct<Range>(range, rc::gen::just(Range::Kind::digests),
+                                        rc::gen::just(std::vector<StateHash>()),
+                                        rc::gen::container<std::vector<SpaceDigest>>(digest))),
       as_body(rc::gen::construct<ClockReport>(name(), clock(), clock(), state_hash(), boolean,
                                               boolean, number, state_hash(), boolean, replica())),
       as_body(rc::gen::construct<Events>(name(), events)),

@@ -133,7 +133,7 @@ struct Core::Impl {
   Scheduler scheduler{
       context, {absences, agenda,  catalog,    devices,    dormancy,   driver, gossip,   links,
                 log,      members, membership, neighbours, peers,      rare,   registry, removals,
-                router,   search,  sender,     slots,      succession, uplink}};
+                router,   search,  sender,     slots,      succession, uplink, walk}};
 };
 
 }  // namespace rejoin::node

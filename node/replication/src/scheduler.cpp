@@ -59,6 +59,9 @@ void Scheduler::tick() {
   if (uses_.dormancy.deadline() > now()) return;
   uses_.dormancy.tick();
   tick_spaces();  // those that it has woken
+  for (const Peer& peer : uses_.peers.all()) {
+    if (peer.alive) uses_.walk.advance(peer);
+  }
 }
 
 void Scheduler::review_cluster() {

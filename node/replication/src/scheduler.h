@@ -38,6 +38,7 @@ class Scheduler : Part {
     TransferSlots& slots;
     Succession& succession;
     Uplink& uplink;
+    RangeWalk& walk;
   };
   Scheduler(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 

@@ -35,7 +35,9 @@ constexpr int intervals_after_failure = 10;
 // ---- Time ----
 
 bool Dormancy::is_congested() const {
-  return draining_.size() > std::max(turns_per_pass, options().awake_spaces_max / 2);
+  const std::size_t most = options().awake_spaces_max;
+  return is_enabled_ && uses_.catalog.residents.size() + draining_.size() >
+                            most + std::max(turns_per_pass, most / 2);
 }
 
 // When the first resident is to be examined.

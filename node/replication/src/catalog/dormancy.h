@@ -29,7 +29,7 @@ class Dormancy : Part {
 
   void enable() { is_enabled_ = options().dormant_after > Micros{0}; }
   void on_durable() { drain_at_ = draining_.empty() ? never : now(); }
-  // Whether so many spaces wait for the disk that background work should wake no more.
+  // Whether so many spaces are awake that background work should wake no more.
   bool is_congested() const;
   // The number of the last row whose writes no peer was known to store.
   std::uint64_t last_unconfirmed() const { return last_unconfirmed_; }

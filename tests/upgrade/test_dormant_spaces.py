@@ -1,0 +1,48 @@
+"""A node with dormant spaces, beside release 0.2.0 and on its way back to it."""
+
+from fleet import DURABLE
+from real_nodes import put, wait_until
+
+SLEEPY = "dormant_after_ms = 50\nawake_spaces_max = 1\n"
+CARRY = '[[carry]]\nspaces = "t*"\n'
+
+
+def with_dormant_spaces(fleet, count):
+    node = fleet.add("new", SLEEPY, space=CARRY)
+    for number in range(count):
+        node.ask("open", space=f"t{number}")
+        node.ask("apply", space=f"t{number}", ops=[put("/n", number)])
+    wait_until(lambda: all(one["dormant"] for one in node.ask("status")["spaces"]), "dormancy")
+    return node
+
+
+def test_it_replicates_in_both_directions(fleet, third_release):
+    new = with_dormant_spaces(fleet, 600)
+    old = fleet.add("old", program=third_release, space=CARRY)
+    wait_until(lambda: old.hashes() == new.hashes(), "the spaces on the old node")
+    new.stop()
+    old.ask("apply", space="t17", ops=[put("/old", True)], wait=DURABLE)
+    new.start()
+    wait_until(lambda: old.hashes() == new.hashes(), "the change on the new node")
+    assert new.ask("export", space="t17")["json"] == {"n": 17, "old": True}
+    new.check_understanding()
+
+
+def test_the_store_is_converted_for_a_downgrade(fleet, third_release):
+    node = with_dormant_spaces(fleet, 20)
+    before = node.hashes()
+    node.stop()
+    sleepy = node.config_file.read_text()
+    node.config_file.write_text(sleepy.replace(SLEEPY, ""))
+    assert "format 6" in node.refusal(program=third_release)
+    assert node.run("--downgrade", "--store-format", "5").returncode == 0
+    program = node.program
+    node.start_as(third_release)
+    assert node.hashes() == before
+    node.ask("apply", space="t3", ops=[put("/old", True)], wait=DURABLE)
+    after = node.hashes()
+    node.stop()
+    node.config_file.write_text(sleepy)
+    node.start_as(program)
+    wait_until(lambda: all(one["dormant"] for one in node.ask("status")["spaces"]), "dormancy")
+    assert node.hashes() == after
