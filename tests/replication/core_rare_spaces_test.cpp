@@ -34,18 +34,18 @@ TEST(CoreRareSpaces, a_node_finds_spaces_beyond_those_that_an_entry_names) {
     w.add(
         name(i), {name(0)},
         [&](CoreOptions& options) {
-          options.overlay = OverlayOptions{.endpoint = name(i), .region = "", .neighbours = 2};
-          if (i == 31) options.carried = {{"z*"}};
+          options.overlay = OverlayOptions{.endpoint = name(i), .region = "", .neighbours = 4};
+          if (i == 33) options.carried = {{"z*"}};
         },
         spaces);
   }
   w.run_for(std::chrono::seconds(30));
-  ASSERT_EQ(std::ranges::count(w.core(name(31)).neighbours(), name(17)), 0);
+  ASSERT_EQ(std::ranges::count(w.core(name(33)).neighbours(), name(17)), 0);
 
   ASSERT_TRUE(w.core(name(17)).open_space("z1", {}, w.now_of(name(17))));
   w.put(name(17), "key", 1, "z1");
   EXPECT_TRUE(w.run_until([&] {
-    return w.core(name(31)).has_space("z1") && w.document(name(31), "z1").cell_count() > 0;
+    return w.core(name(33)).has_space("z1") && w.document(name(33), "z1").cell_count() > 0;
   }));
 }
 

@@ -17,7 +17,7 @@ DormantRow example() {
   row.history = HistoryPolicy::window(std::chrono::hours(1), 7);
   row.writer = ReplicaId::from_words(3, 4);
   row.clock.set(row.writer, 9);
-  row.links.push_back({2, 5, {Progress::State::absent, Micros(40), true, false}});
+  row.links.push_back({2, 5, {Progress::State::absent, {}, Micros(40), true, false}});
   row.memo = "memo";
   return row;
 }

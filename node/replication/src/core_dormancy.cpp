@@ -156,9 +156,14 @@ SpaceStatus Core::Impl::dormant_status(const std::string& name, Now now) const {
   for (const Peer& peer : peers.all()) {
     if (!is_listed(peer, now)) continue;
     PeerStatus& link = status.peers.emplace_back(link_status(peer, flaws, now));
-    const std::optional<Progress::State> copy = dormant.memo_of(*row, peer).copy;
-    link.carries = copy != Progress::State::absent;
-    if (copy && link.carries) link.applied = link.durable = row->clock;
+    const suspension::PeerMemo memo = dormant.memo_of(*row, peer);
+    link.carries = memo.copy != Progress::State::absent;
+    if (memo.copy && link.carries) {
+      link.applied = link.durable = row->clock;
+    } else if (memo.partial && link.carries) {
+      link.applied = memo.partial->applied;
+      link.durable = memo.partial->durable;
+    }
     link.lag = row->clock.distance_beyond(link.applied);
   }
   return status;

@@ -206,13 +206,16 @@ void AntiEntropy::send_digests(const Peer& peer) {
   for (OpenSpace* space : spaces_to_list(peer, are_all)) {
     Replica& replica = space->replica;
     if (is_rebasing_leaf()) uses_.driver.run(*space, currency::on_digest_sent, peer);
-    if (!walks) digests.push_back({replica.name, replica.digest(), replica.document.hash()});
+    // The member list must not wait for its turn in a long walk.
+    const bool goes_first = replica.kind != Replica::Kind::user && is_unsynced(*space, peer);
+    if (!walks || goes_first)
+      digests.push_back({replica.name, replica.digest(), replica.document.hash()});
   }
+  send_pages(peer, digests);
   if (walks) {
     uses_.peers.edit(peer).sync.digests_sent_at = now();
     return uses_.walk.describe(peer, {});
   }
-  send_pages(peer, digests);
   // An earlier release must be sent a digest of every space.
   if (!are_all || peer.policy.scope != LinkPolicy::Scope::all) return;
   const auto dormant = uses_.walk.dormant_digests(peer, {});

@@ -151,7 +151,7 @@ DormantRow Dormancy::make_row(Step& step, const OpenSpace& space) const {
   }
   for (const Peer& peer : uses_.peers.all()) {
     const suspension::PeerMemo memo = suspension::save_peer(step, peer);
-    if (memo.copy || memo.is_in_round || memo.knows_round)
+    if (memo.copy || memo.partial || memo.is_in_round || memo.knows_round)
       row.links.push_back({peer.slot, peer.epoch, memo});
   }
   return row;

@@ -69,12 +69,32 @@ void resume_writer(Step& step, Volatile& saved) {
   if (saved.inheritance) restore_inheritance(step.document, *std::move(saved.inheritance));
 }
 
+void restore_clocks(Step& step, const Peer& peer, const PeerMemo::Partial& known) {
+  if (known.state == Progress::State::streaming) step.advance(peer, Progress::Input::report);
+  Progress& progress = step.progress(peer);
+  progress.expect_takeover({});
+  progress.learn(known.applied, step.document);
+  progress.learn_durable(known.durable, step.document);
+  for (const auto& [writer, last] : known.sent)
+    progress.delivery.mark_sent({writer, last}, step.now(), step.node.peers.resend_after(peer));
+}
+
+// A dormant replica could neither relay nor resend them.
+bool may_need_recent_events(const Step& step, const Peer& peer, const Progress& progress) {
+  const RecentEvents& recent = step.replica.recent;
+  if (recent.begin_number() == recent.end_number() || !step.replica.is_shared_with(peer))
+    return false;
+  const Micros age = step.now() - recent.entry(recent.end_number() - 1).arrived;
+  return age < 2 * step.node.peers.resend_after(peer) && !progress.has(step.document.clock());
+}
+
 bool is_exchanging(const Step& step, const Peer& peer) {
   const Progress* progress = step.replica.find(peer);
   if (progress == nullptr) return false;
   if (progress->is_sending() || progress->transfer.incoming || progress->reconciliation.incoming)
     return true;
   if (!peer.alive) return false;
+  if (may_need_recent_events(step, peer, *progress)) return true;
   const ReportWindow& queues = peer.sync.reports;
   const Micros asked_at = progress->reports.asked_at;
   return progress->staleness.is_stale || progress->reports.is_queued ||
@@ -127,9 +147,14 @@ PeerMemo save_peer(const Step& step, const Peer& peer) {
   memo.is_in_round = round.number > 0 && progress->round.number == round.number;
   memo.knows_round = round.number > 0 && progress->round.known_version == round.version;
   if (progress->is(absent)) memo.absent_since = progress->round.absent_since;
-  const bool stores_all = !progress->is(opaque) && !progress->must_take_over(step.document) &&
-                          progress->durable().includes(step.document.clock());
-  if (stores_all || progress->is(absent)) memo.copy = progress->state();
+  const bool takes_events = !progress->is(opaque) && !progress->must_take_over(step.document);
+  if (progress->is(absent) ||
+      (takes_events && progress->durable().includes(step.document.clock()))) {
+    memo.copy = progress->state();
+  } else if (takes_events) {
+    memo.partial = {progress->state(), *progress->applied(), *progress->durable(),
+                    *progress->delivery.sent()};
+  }
   return memo;
 }
 
@@ -189,9 +214,10 @@ void resume_peer(Step& step, const Peer& peer, const PeerMemo& memo) {
   } else if (memo.copy == in_sync) {
     peer_reports::restore_agreement(step, peer);
   } else if (memo.copy) {
-    if (memo.copy == streaming) step.advance(peer, Progress::Input::report);
-    progress.learn(step.document.clock(), step.document);
-    progress.learn_durable(step.document.clock(), step.document);
+    const Clock& clock = step.document.clock();
+    restore_clocks(step, peer, {*memo.copy, clock, clock, {}});
+  } else if (memo.partial) {
+    restore_clocks(step, peer, *memo.partial);
   }
 }
 

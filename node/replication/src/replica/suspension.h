@@ -23,13 +23,26 @@ bool is_waiting(const Step& step);
 // What is kept of a Progress. It holds only in the same epoch of the peer.
 struct PeerMemo {
   std::optional<Progress::State> copy;  // if it stores all of the replica, or none
+  // Otherwise, what further events can build on.
+  struct Partial {
+    Progress::State state = Progress::State::unknown;
+    Clock applied;
+    Clock durable;
+    Clock sent;
+
+    template <class Codec>
+    void transcode(Codec& codec) {
+      codec(state, applied, durable, sent);
+    }
+  };
+  std::optional<Partial> partial = {};
   Micros absent_since = never;
   bool is_in_round = false;
   bool knows_round = false;  // this replica's tally
 
   template <class Codec>
   void transcode(Codec& codec) {
-    codec(copy, absent_since, is_in_round, knows_round);
+    codec(copy, partial, absent_since, is_in_round, knows_round);
   }
 };
 PeerMemo save_peer(const Step& step, const Peer& peer);
