@@ -200,6 +200,17 @@ TEST_F(DormantSpaces, peers_that_agree_wake_nothing_after_a_restart) {
   EXPECT_EQ(core("a").durable_at("t5", written.clock), std::vector<std::string>{"b"});
 }
 
+TEST_F(DormantSpaces, a_new_process_of_a_peer_is_not_assumed_to_have_anything) {
+  start_all({"a", "b"});
+  put("a", "t", 1);
+  ASSERT_TRUE(falls_asleep());
+  ASSERT_EQ(status("a", "t").peers.at(0).lag, 0U);
+  stop("b");
+  machines["b"].disk.wipe();
+  start("b");
+  EXPECT_TRUE(run_until([&] { return status("a", "t").peers.at(0).lag > 0; }, seconds(10)));
+}
+
 TEST_F(DormantSpaces, one_difference_among_many_costs_little) {
   start_all({"a", "b"});
   create("a", 3000);
@@ -347,6 +358,23 @@ TEST_F(DormantSpaces, a_deletion_removes_a_dormant_space) {
   start("b");
   EXPECT_EQ(core("b").spaces(), (std::vector<std::string>{members_space, "t0", "t2"}));
   EXPECT_EQ(machines["b"].disk.bytes_of("t1"), 0U);
+}
+
+TEST_F(DormantSpaces, a_space_that_cannot_wake_is_dropped_and_fetched_again) {
+  start_all({"a", "b"});
+  create("a", 2);
+  ASSERT_TRUE(falls_asleep());
+  PersistBatch damage;
+  damage.log.push_back({"t1", RecordKind::event, "not an event"});
+  ASSERT_TRUE(machines["a"].disk.write(damage));
+  EXPECT_EQ(core("a").wake("t1", now("a")).error().code, ErrorCode::corrupt);
+  EXPECT_EQ(read("a", "t0").root().reg("k").get(), Value(0));
+
+  ASSERT_TRUE(core("a").drop_space("t1", "b", now("a")));
+  run_for(seconds(1));
+  start("a");
+  ASSERT_TRUE(run_until([&] { return status("a", "t1").hash == status("b", "t1").hash; }));
+  EXPECT_EQ(read("a", "t1").root().reg("k").get(), Value(1));
 }
 
 }  // namespace rejoin::node::dormant_spaces_test

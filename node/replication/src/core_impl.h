@@ -96,9 +96,8 @@ struct Core::Impl {
       context,
       {catalog, dormant, driver, hubs, log, members, opener, peers, sender, slots, waker, walk}};
   Batches batches{context, {agenda, anti_entropy, catalog, dormancy, dormant, driver, log}};
-  Removals removals{
-      context,
-      {agenda, catalog, dormant, driver, loads, log, members, opener, peers, sender, waker}};
+  Removals removals{context,
+                    {agenda, catalog, dormant, driver, loads, log, members, opener, peers, sender}};
   Succession succession{context, {catalog, dormant, driver, members, peers}};
 
   // links/

@@ -51,6 +51,7 @@ void Host::note_dormancy(node::Outputs& outputs) {
     dormant_[space.name] = std::move(space.document);
     trace("suspend " + name() + ' ' + space.name);
   }
+  for (const node::RemovedSpace& space : outputs.removed) dormant_.erase(space.name);
   for (const std::string& space : outputs.woken) {
     forget_document(space);
     dormant_.erase(space);

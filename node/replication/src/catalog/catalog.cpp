@@ -114,7 +114,7 @@ OpenSpace& Catalog::add_woken(std::string name, Document document) {
 void Catalog::remove(OpenSpace& space) {
   const Replica& replica = space.replica;
   for (const Peer& peer : PeerTable::Audience(peers_, replica.devices)) peers_.wake(peer);
-  removed_.insert(replica.name);
+  note_removed(replica.name);
   std::erase_if(residents, [&](const Resident& one) { return one.space == replica.id; });
   erase(space);
 }

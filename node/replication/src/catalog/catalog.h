@@ -96,6 +96,7 @@ class Catalog : Part {
   OpenSpace& add(std::string name, bool durable, Document document);
   OpenSpace& add_woken(std::string name, Document document);
   void remove(OpenSpace& space);
+  void note_removed(const std::string& name) { removed_.insert(name); }
   Document suspend(OpenSpace& space);
   // From the confirmation of its process until it leaves, an untrusted peer is in Replica::devices.
   void attach(const Peer& device);

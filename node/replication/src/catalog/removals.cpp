@@ -47,6 +47,22 @@ void Removals::remove(OpenSpace& space, bool is_deleted) {
   uses_.catalog.remove(space);
 }
 
+void Removals::discard(const DormantRow& row, bool is_deleted) {
+  ++counters().spaces_removed;
+  removed_.push_back({row.name, is_deleted, true});
+  uses_.log.add(DropRecord{row.name});
+  uses_.log.add(DropRecord{staging_name(row.name)});
+  uses_.dormant.remove(row);
+  uses_.dormant.request_batch();
+  uses_.log.close_window();
+  uses_.catalog.note_removed(row.name);
+  for (const Peer& peer : uses_.peers.all()) {
+    uses_.peers.edit(peer).sync.dormant_absent.erase(row.entry());
+    uses_.peers.wake(peer);
+  }
+  if (options().overlay) uses_.members.review_in(Micros{0});
+}
+
 void Removals::tick() {
   if (review_at_ <= now()) remove_deleted();
   if (ask_at_ > now()) return;
@@ -178,7 +194,7 @@ void Removals::on_load(const OpenSpace& space) {
   if (uses_.catalog.is_deleted(space.replica.name)) review_at_ = now();
 }
 
-Status Removals::wake_deleted() {
+Status Removals::discard_deleted() {
   if (uses_.dormant.total().count == 0) return {};
   const MapView tombstones =
       uses_.catalog.member_list()->replica.document.root().map(deleted_spaces_map);
@@ -189,7 +205,7 @@ Status Removals::wake_deleted() {
     REJOIN_TRY(uses_.dormant.for_each({position, SpaceRange::depth_max},
                                       [&](DormantRow& row) { rows.push_back(std::move(row)); }));
     for (const DormantRow& row : rows) {
-      if (uses_.catalog.is_deleted(row.name)) REJOIN_TRY(uses_.waker.wake(row));
+      if (uses_.catalog.is_deleted(row.name)) discard(row, true);
     }
     swept_.insert(position);
   }
@@ -198,8 +214,8 @@ Status Removals::wake_deleted() {
 
 void Removals::remove_deleted() {
   review_at_ = never;
-  if (const Status woken = wake_deleted(); !woken) {
-    load_failed("", woken.error());
+  if (const Status discarded = discard_deleted(); !discarded) {
+    load_failed("", discarded.error());
     review_at_ = now() + options().exchange_interval;
   }
   tombstones_ = count_tombstones();

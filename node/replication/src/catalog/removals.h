@@ -18,19 +18,20 @@ class Removals : Part {
   struct Uses {
     Agenda& agenda;
     Catalog& catalog;
-    const DormantIndex& dormant;
+    DormantIndex& dormant;
     Driver& driver;
     Loads& loads;
-    const BatchQueue& log;
+    BatchQueue& log;
     MemberList& members;
     Opener& opener;
-    const PeerTable& peers;
+    PeerTable& peers;
     Sender& sender;
-    Waker& waker;
   };
   Removals(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   Status drop(OpenSpace& space, const std::string& peer);
+  // Removes a dormant space without loading it.
+  void discard(const DormantRow& row, bool is_deleted);
   void cancel_drop(OpenSpace& space);
   void on_check(const Peer& peer, const transport::Copy& message);
   void on_confirmation(const Peer& peer, const transport::Copy& message);
@@ -55,7 +56,7 @@ class Removals : Part {
   Status write_tombstone(const std::string& space, const std::string& author);
   std::size_t count_tombstones() const;
   void remove_deleted();
-  Status wake_deleted();
+  Status discard_deleted();
   void remove(OpenSpace& space, bool is_deleted);
 
   const Uses uses_;

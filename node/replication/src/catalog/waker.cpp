@@ -33,12 +33,21 @@ Result<OpenSpace*> Waker::find_for_host(const std::string& name) {
   return space;
 }
 
-Result<OpenSpace*> Waker::wake(const DormantRow& row) {
+Result<StoredSpace> Waker::load(const DormantRow& row) const {
   REJOIN_TRY_ASSIGN(std::optional<StoredSpace> stored, context().paged.store->load_space(row.name));
-  if (!stored || stored->document.hash() != row.state || stored->document.clock() != row.clock) {
-    return make_error(ErrorCode::corrupt,
-                      "the stored space differs from its row in the catalog of dormant spaces",
-                      row.name);
+  if (stored && stored->document.hash() == row.state && stored->document.clock() == row.clock)
+    return *std::move(stored);
+  return make_error(ErrorCode::corrupt, "the stored space differs from its row in the catalog",
+                    row.name);
+}
+
+Result<OpenSpace*> Waker::wake(const DormantRow& row) {
+  Result<StoredSpace> stored = load(row);
+  if (!stored) {
+    Error error = std::move(stored).error();
+    if (error.code == ErrorCode::corrupt)
+      error.message += "; drop the space and restart the node to fetch it from a peer again";
+    return error;
   }
   uses_.dormant.remove(row);
   OpenSpace& space = uses_.catalog.add_woken(row.name, std::move(stored->document));

@@ -31,6 +31,7 @@ class Waker : Part {
   std::vector<std::string> take() { return std::exchange(woken_, {}); }
 
  private:
+  Result<StoredSpace> load(const DormantRow& row) const;
   void resume(Step& step, StoredSpace& stored, const DormantRow& row);
 
   const Uses uses_;

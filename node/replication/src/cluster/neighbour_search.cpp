@@ -102,13 +102,22 @@ void NeighbourSearch::seek_members() {
   const bool is_backing_off = history.connected_refusals == Neighbours::connected_refusals_max &&
                               history.next_search > now();
   for (; have < wanted && !alive.empty() && !is_backing_off; ++have) ask(take_random(alive));
-  while (!uses_.members.has_full_mesh() && neighbours.count(true) < neighbours.most()) {
-    const std::optional<std::string> carrier = uses_.rare.draw_carrier(alive);
-    if (!carrier) break;
-    ask(*carrier);
-    std::erase(alive, *carrier);
-  }
+  if (!uses_.members.has_full_mesh()) seek_carriers(alive);
   seek_referred(have, wanted);
+}
+
+void NeighbourSearch::seek_carriers(std::vector<std::string>& free) {
+  Neighbours& neighbours = uses_.neighbours;
+  while (const std::optional<std::string> carrier = uses_.rare.draw_carrier(free)) {
+    if (neighbours.count(true) >= neighbours.most()) {
+      const Peer* spare = uses_.rare.draw_spare_neighbour();
+      if (spare == nullptr) return;
+      neighbours.part(*spare, true);
+    }
+    // A full member makes room by itself only for a node that has one of its rare spaces.
+    ask(*carrier, !uses_.rare.shares_one(*carrier));
+    std::erase(free, *carrier);
+  }
 }
 
 void NeighbourSearch::seek_referred(std::size_t have, std::size_t wanted) {

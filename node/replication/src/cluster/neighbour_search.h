@@ -39,6 +39,7 @@ class NeighbourSearch : Part {
   std::string take_random(std::vector<std::string>& names);
   void expire_attempts();
   void seek_members();
+  void seek_carriers(std::vector<std::string>& free);
   void seek_referred(std::size_t have, std::size_t wanted);
   void seek_earlier_name();
   void seek_seeds();

@@ -150,7 +150,8 @@ bool Neighbours::has_room_for(const Peer& peer, const transport::Neighbour& mess
   if (is_neighbour || members.is_stopping) return is_neighbour;
   if (message.leaf) return accepts_leaf(peer, message.urgent);
   if (count() < most()) return true;
-  const Peer* displaced = message.urgent ? &draw() : uses_.rare.make_room_for(peer);
+  const Peer* displaced = message.urgent ? &draw() : nullptr;
+  if (!displaced && uses_.rare.shares_one(peer.name)) displaced = uses_.rare.draw_spare_neighbour();
   if (displaced) part(*displaced, true);
   return displaced != nullptr;
 }

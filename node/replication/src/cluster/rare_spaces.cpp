@@ -111,8 +111,7 @@ std::vector<std::string> RareSpaces::sought_prefixes() const {
   return prefixes;
 }
 
-const Peer* RareSpaces::make_room_for(const Peer& asking) {
-  if (!shares_one(asking.name)) return nullptr;
+const Peer* RareSpaces::draw_spare_neighbour() {
   std::vector<const Peer*> spare;
   for (const Peer& peer : peers_.all()) {
     if (peer.is(Standing::neighbour) && !peer.facts.is_leaf && !shares_one(peer.name))

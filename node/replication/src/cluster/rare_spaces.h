@@ -23,8 +23,8 @@ class RareSpaces : Part {
   std::vector<std::string> advertised() const;
   bool seeks_carriers() const { return !advertised().empty() || !sought_prefixes().empty(); }
 
-  // A neighbour to give up for one that shares a rare space; null if it does not, or if all do.
-  const Peer* make_room_for(const Peer& asking);
+  bool shares_one(const std::string& member) const;
+  const Peer* draw_spare_neighbour();  // one that shares no rare space, or null
   // One of the `free` members that has a space for which too few neighbours are known.
   std::optional<std::string> draw_carrier(const std::vector<std::string>& free);
 
@@ -36,7 +36,6 @@ class RareSpaces : Part {
   };
   bool lacks(const Peer& peer, const std::string& space) const;
   bool is_over(Absence& absence, bool is_seen);
-  bool shares_one(const std::string& member) const;
   std::vector<std::string> sought_prefixes() const;
 
   const Catalog& catalog_;
