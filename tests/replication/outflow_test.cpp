@@ -56,7 +56,7 @@ class OutflowLink {
   }
 
   // What is under way is lost, both ways, and so is what comes until mend().
-  void cut() {
+  void drop_unresumable() {
     is_cut_ = true;
     arrivals_.clear();
   }
@@ -190,9 +190,9 @@ TEST(Outflow, a_long_message_goes_on_where_it_was_cut) {
   w.send(1, "large", large);
   for (int cuts = 0; cuts < 10; ++cuts) {
     w.run_for(seconds(1));
-    w.cut();
+    w.drop_unresumable();
     w.run_for(seconds(cuts));
-    if (cuts % 2 == 0) w.out.cut();  // it was noticed
+    if (cuts % 2 == 0) w.out.drop_unresumable();  // it was noticed
     w.mend();
   }
   ASSERT_TRUE(w.run_until([&] { return w.took("large") >= microseconds(0); }, seconds(60)));

@@ -1,7 +1,7 @@
 // What is known of what a peer holds, and of what is on its way there.
-#include <gtest/gtest.h>
-
 #include "replica/progress.h"
+
+#include <gtest/gtest.h>
 
 namespace rejoin::node {
 namespace progress_test {
@@ -58,11 +58,11 @@ TEST(DeliveryTest, goes_on_with_what_did_not_fit) {
   Delivery delivery;
   delivery.mark_sent(Dot{id(1), 7}, milliseconds(10), milliseconds(1));
   delivery.mark_caught_up(milliseconds(10), true);
-  EXPECT_TRUE(delivery.goes_on());
+  EXPECT_TRUE(delivery.has_more());
   ASSERT_NE(delivery.caught_up_since(milliseconds(5)), nullptr);
   EXPECT_EQ(delivery.caught_up_since(milliseconds(10)), nullptr);
   delivery.stop();
-  EXPECT_FALSE(delivery.goes_on());
+  EXPECT_FALSE(delivery.has_more());
 }
 
 }  // namespace progress_test

@@ -12,30 +12,30 @@ TEST(Tally, nobody_enters_a_round_before_all_are_in_the_one_before) {
   Tally a = of(0, 10);
   Tally b = of(1, 20);
   for (int round = 1; round <= transport::census_rounds; ++round) {
-    EXPECT_FALSE(a.may_go_on() || a.is_over());
+    EXPECT_FALSE(a.may_advance() || a.is_over());
     EXPECT_TRUE(b.is_news_to(a.entries()));
     EXPECT_TRUE(a.join(b.entries()));
     EXPECT_FALSE(b.is_news_to(a.entries()));
     EXPECT_TRUE(b.join(a.entries()));
     EXPECT_FALSE(a.join(b.entries()));
     if (round == transport::census_rounds) break;
-    ASSERT_TRUE(a.may_go_on() && b.may_go_on());
-    a.go_on();
-    b.go_on();
+    ASSERT_TRUE(a.may_advance() && b.may_advance());
+    a.advance();
+    b.advance();
   }
   EXPECT_TRUE(a.is_complete());
-  EXPECT_FALSE(a.may_go_on());
+  EXPECT_FALSE(a.may_advance());
   EXPECT_FALSE(a.join({})) << "what is complete cannot fail";
 }
 
 TEST(Tally, a_further_process_of_a_member_goes_on_and_learns_that_it_is_one) {
   Tally a = of(0, 10);
   a.join(of(1, 20).entries());
-  a.go_on();
+  a.advance();
   Tally next = of(1, 21);
   a.join(next.entries());
   EXPECT_TRUE(next.join(a.entries()));
-  EXPECT_TRUE(next.may_go_on());
+  EXPECT_TRUE(next.may_advance());
   EXPECT_FALSE(next.speaks_for_self());
   EXPECT_TRUE(a.speaks_for_self());
 }
@@ -43,8 +43,8 @@ TEST(Tally, a_further_process_of_a_member_goes_on_and_learns_that_it_is_one) {
 TEST(Tally, who_joins_is_waited_for_and_who_leaves_is_not) {
   Tally b = of(0, 10);
   b.change_members({"b", "c"}, {"a", "b"});
-  ASSERT_TRUE(b.may_go_on());
-  b.go_on();
+  ASSERT_TRUE(b.may_advance());
+  b.advance();
   EXPECT_TRUE(b.waits_for(0));
   Tally a = of(0, 30);
   a.join(b.entries());

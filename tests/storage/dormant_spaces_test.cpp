@@ -365,7 +365,7 @@ TEST_F(DormantSpaces, a_space_that_cannot_wake_is_dropped_and_fetched_again) {
   create("a", 2);
   ASSERT_TRUE(falls_asleep());
   PersistBatch damage;
-  damage.log.push_back({"t1", RecordKind::event, "not an event"});
+  damage.log.push_back({"t1", RecordKind::retired, "not a clock"});
   ASSERT_TRUE(machines["a"].disk.write(damage));
   EXPECT_EQ(core("a").wake("t1", now("a")).error().code, ErrorCode::corrupt);
   EXPECT_EQ(read("a", "t0").root().reg("k").get(), Value(0));

@@ -114,7 +114,7 @@ void AntiEntropy::on_summary(const Peer& peer, const transport::Summary& message
   note_equal_summary(peer);
   if (message.life != ours.life) return uses_.peers.wake(peer);
   const bool was_idle = link.idle.is_idle();
-  const bool lacks_offer = link.idle.hear(message.pause, now());
+  const bool lacks_offer = link.idle.on_offer(message.pause, now());
   if (lacks_offer || (was_idle && !link.idle.is_idle())) restart(peer);  // it waits for an answer
 }
 

@@ -24,13 +24,13 @@ Status CatalogCells::scan(std::string_view prefix, std::string_view from,
                           const CellSource::Visitor& visit) const {
   auto next = next_.lower_bound(from);
   auto flying = in_flight_.lower_bound(from);
-  bool goes_on = true;
+  bool continues = true;
   const auto show = [&](std::string_view key, std::string_view bytes) {
-    goes_on = key.starts_with(prefix) && (bytes.empty() || visit(key, bytes));
+    continues = key.starts_with(prefix) && (bytes.empty() || visit(key, bytes));
   };
   // Shows the changes up to `limit`, and returns whether one of them replaces that key.
   const auto show_changes = [&](const std::optional<std::string_view>& limit) {
-    while (goes_on && (next != next_.end() || flying != in_flight_.end())) {
+    while (continues && (next != next_.end() || flying != in_flight_.end())) {
       const bool is_next =
           flying == in_flight_.end() || (next != next_.end() && next->first <= flying->first);
       const auto& [key, bytes] = is_next ? *next : *flying;
@@ -44,8 +44,8 @@ Status CatalogCells::scan(std::string_view prefix, std::string_view from,
   };
   if (source_) {
     REJOIN_TRY(source_->scan(from, [&](std::string_view key, std::string_view bytes) {
-      if (!show_changes(key) && goes_on) show(key, bytes);
-      return goes_on;
+      if (!show_changes(key) && continues) show(key, bytes);
+      return continues;
     }));
   }
   show_changes(std::nullopt);

@@ -30,7 +30,7 @@ bool TransferSlots::has_device_slot(const Peer& device) const {
     own_slots += peer.name == device.name ? 1 : 0;
     bytes += transfer ? transfer->chunks.bytes().size()
                       : catalog_.find(entry.space)->replica.document.cell_count() *
-                            OutgoingComparison::cell_bytes;
+                            OutgoingReconciliation::cell_bytes;
   }
   return own_slots < slots_per_device &&
          slots < options().outgoing_transfers_max * device_slots_factor &&

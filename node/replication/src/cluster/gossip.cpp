@@ -29,7 +29,8 @@ void Gossip::confirm_suspicions() {
 
 void Gossip::on_rumours(const Peer& peer, const transport::Rumours& message) {
   if (!members_.has_overlay()) return;
-  for (const Rumour& rumour : message.rumours) spread(members_.liveness.hear(rumour, now()), &peer);
+  for (const Rumour& rumour : message.rumours)
+    spread(members_.liveness.merge(rumour, now()), &peer);
 }
 
 void Gossip::spread(const std::optional<Rumour>& rumour, const Peer* from) {

@@ -179,7 +179,7 @@ bool Links::time_out(const Peer& peer) {
   Peer& link = uses_.peers.edit(peer);
   link.alive = false;
   uses_.peers.wake(peer);
-  link.flow.out.cut();
+  link.flow.out.drop_unresumable();
   note_disconnection();
   if (!peer.policy.primary) {
     release_twin(peer);

@@ -132,7 +132,7 @@ void WallClocks::confirm() {
   const auto tolerated = 2 * static_cast<std::uint64_t>(options().clock_ahead_max.count());
   if (context().clock.last().millis() <= context().now.wall_millis + tolerated) return;
   if (!context().clock.confirm(context().now.wall_millis)) return;
-  // A start later shall not go on from what was written before, either.
+  // The next start must not continue from the stored times either.
   uses_.driver.run_all([](Step& step) { step.checkpoint(); });
   uses_.dormant.request_batch();
   if (told_.contains(options().name)) return;

@@ -60,7 +60,7 @@ class WallClocks : Part {
   void tell(const std::string& node, bool is_right, const std::string& what);
   // Whether a clock with this base is within `clock_ahead_max` of the local one.
   bool shows_same(std::int64_t base) const;
-  // Others show the same: our own writes go by the clock again, if it was ahead before.
+  // Peers agree with the local wall clock. If it was ahead before, the hybrid clock returns to it.
   void confirm();
 
   std::map<std::string, Told> told_;      // by node, once its clock was reported

@@ -41,7 +41,7 @@ std::optional<Rumour> Liveness::learn(const Rumour& rumour, Micros now) {
   return rumour;
 }
 
-std::optional<Rumour> Liveness::hear(const Rumour& rumour, Micros now) {
+std::optional<Rumour> Liveness::merge(const Rumour& rumour, Micros now) {
   if (rumour.member == self_) {
     const auto own = states_.find(self_);
     const std::uint64_t number = own == states_.end() ? 0 : own->second.number;
@@ -59,7 +59,7 @@ std::optional<Rumour> Liveness::hear(const Rumour& rumour, Micros now) {
 std::optional<Rumour> Liveness::suspect(const std::string& member, Micros now) {
   const auto known = states_.find(member);
   const std::uint64_t number = known == states_.end() ? 0 : known->second.number;
-  return hear(Rumour{member, number, Life::suspected}, now);
+  return merge(Rumour{member, number, Life::suspected}, now);
 }
 
 std::vector<Rumour> Liveness::confirm(Micros since) {

@@ -26,7 +26,7 @@ class Liveness {
   void set_members(const std::vector<std::string>& names);
   // A rumour that is not known yet, to be passed on; of this node itself: its refutation. Nothing
   // when it is old, or of nobody.
-  std::optional<Rumour> hear(const Rumour& rumour, Micros now);
+  std::optional<Rumour> merge(const Rumour& rumour, Micros now);
   // Its neighbour heard nothing of it. Nothing when that is known.
   std::optional<Rumour> suspect(const std::string& member, Micros now);
   // Suspicions from before `since` that nobody refuted: deaths now.

@@ -12,7 +12,7 @@ constexpr int quiet_intervals_min = 2;
 constexpr int drift_divisor = 50;
 }  // namespace
 
-void IdleLink::stir(Micros now) {
+void IdleLink::note_activity(Micros now) {
   if (is_idle()) woke_at_ = now;
   active_at_ = now;
   is_equal_ = false;
@@ -31,7 +31,7 @@ transport::Pause IdleLink::offer(Micros now, const Times& times, bool is_metered
   const auto pause = std::min(std::chrono::floor<std::chrono::seconds>(wanted),
                               std::chrono::seconds(std::numeric_limits<std::uint16_t>::max()));
   if (pause <= times.exchange) {
-    if (is_idle()) stir(now);
+    if (is_idle()) note_activity(now);
     return {};
   }
   own_pause_ = pause;
@@ -39,8 +39,8 @@ transport::Pause IdleLink::offer(Micros now, const Times& times, bool is_metered
   return {static_cast<std::uint16_t>(pause.count()), is_idle(), is_metered};
 }
 
-bool IdleLink::hear(const transport::Pause& theirs, Micros now) {
-  if (is_idle() && theirs.seconds == 0) stir(now);
+bool IdleLink::on_offer(const transport::Pause& theirs, Micros now) {
+  if (is_idle() && theirs.seconds == 0) note_activity(now);
   is_equal_ = true;
   if (theirs.seconds > 0) is_peer_metered_ = theirs.is_metered;
   peer_pause_ = std::chrono::seconds(theirs.seconds);

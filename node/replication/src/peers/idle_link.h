@@ -18,12 +18,12 @@ class IdleLink {
   };
 
   // Records activity, which cancels the offers of both ends.
-  void stir(Micros now);
+  void note_activity(Micros now);
   // Returns the offer for a summary that is sent now. `is_metered` is this end's own setting.
   transport::Pause offer(Micros now, const Times& times, bool is_metered);
   // Records the offer in a summary that equals this node's. Returns true if the peer has not
   // received this end's offer, which the caller must then repeat.
-  bool hear(const transport::Pause& theirs, Micros now);
+  bool on_offer(const transport::Pause& theirs, Micros now);
 
   bool is_idle() const { return own_pause_ > Micros{0} && peer_pause_ > Micros{0}; }
   // Valid while the link is idle: when this end's next summary is due, and the peer's is overdue.

@@ -179,7 +179,7 @@ Micros PeerTable::silent_for(const Peer* member) const {
 void PeerTable::wake(const Peer& peer) {
   Peer& link = edit(peer);
   if (link.idle.is_idle()) link.next_round = now() + options().exchange_interval;
-  link.idle.stir(now());
+  link.idle.note_activity(now());
 }
 
 // Pieces also probe whether summaries have arrived. A message that they carry counts by itself.

@@ -85,7 +85,7 @@ void Sender::take(std::vector<Send>& leaving) {
       schedule(*peer);
       if (!flow.out.passes(send.bytes.size(), now())) {
         flow.out.add(
-            {*message.stream, std::move(send.bytes), send.kind, ++last_queued_, message.goes_on});
+            {*message.stream, std::move(send.bytes), send.kind, ++last_queued_, message.resumes});
         continue;
       }
     }

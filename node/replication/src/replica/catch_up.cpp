@@ -53,11 +53,12 @@ PlanLimits plan_limits(const Step& step) {
   return {step.options().catchup_bytes_max, step.options().compare_from_bytes};
 }
 
-void start_transfer(Step& step, const Peer& peer, const Clock& reported, Way way, bool has_slot) {
-  if (copies::offer_if_needed(step, peer, reported, way != Way::delta)) return;
+void start_transfer(Step& step, const Peer& peer, const Clock& reported, CatchUpMethod method,
+                    bool has_slot) {
+  if (copies::offer_if_needed(step, peer, reported, method != CatchUpMethod::delta)) return;
   if (!has_slot) return step.tell_link(peer, LinkEffect::Kind::needs_slot);
-  if (way == Way::comparison) return reconciliation::start(step, peer);
-  if (way == Way::whole) return transfers::start_whole(step, peer);
+  if (method == CatchUpMethod::reconciliation) return reconciliation::start(step, peer);
+  if (method == CatchUpMethod::whole) return transfers::start_whole(step, peer);
   transfers::start_since(step, peer, reported);
 }
 
@@ -75,26 +76,27 @@ void send_missing(Step& step, const Peer& peer, const Clock& reported, bool gap,
   const std::optional<Clock> base = expected_at(step, peer, reported, have, gap);
   if (!base) return;
 
-  Lack lack;
-  lack.has_anything = !reported.empty();
+  Backlog backlog;
+  backlog.has_anything = !reported.empty();
   if (!progress.must_take_over(document))
-    lack.events = step.replica.recent.bytes_beyond(*base, have);
-  const bool are_few = lack.events && *lack.events <= few_event_bytes;
+    backlog.events = step.replica.recent.bytes_beyond(*base, have);
+  const bool are_few = backlog.events && *backlog.events <= few_event_bytes;
   if (!are_few && step.now() < progress.transfer.next_at) return;
   progress.delivery.go_back_to(*base);
-  lack.can_be_told = [&] { return document.tells_since(reported); };
-  lack.delta = [&] { return document.delta_bytes_estimate(reported); };
-  lack.packed_delta = [&] {
+  backlog.allows_delta = [&] { return document.tells_since(reported); };
+  backlog.delta = [&] { return document.delta_bytes_estimate(reported); };
+  backlog.packed_delta = [&] {
     // Evicted cells are not loaded merely to compare sizes.
-    return has_evicted(document) ? lack.delta() : document.delta_since(reported).encoded().size();
+    return has_evicted(document) ? backlog.delta()
+                                 : document.delta_since(reported).encoded().size();
   };
-  Way way = plan(lack, plan_limits(step));
-  if (way == Way::events) {
+  CatchUpMethod method = plan(backlog, plan_limits(step));
+  if (method == CatchUpMethod::events) {
     if (push::send_missing(step, peer, *base)) return;
-    lack.events.reset();  // they wait for the disk
-    way = plan(lack, plan_limits(step));
+    backlog.events.reset();  // they wait for the disk
+    method = plan(backlog, plan_limits(step));
   }
-  start_transfer(step, peer, reported, way, has_slot);
+  start_transfer(step, peer, reported, method, has_slot);
 }
 
 void send_state(Step& step, const Peer& peer, const Clock& reported, bool has_slot) {
@@ -103,11 +105,11 @@ void send_state(Step& step, const Peer& peer, const Clock& reported, bool has_sl
   if (progress.is_sending() || step.now() < progress.transfer.next_at) return;
   if (!has_slot) return step.tell_link(peer, LinkEffect::Kind::needs_slot);
   progress.delivery.go_back_to(reported);
-  Lack lack;
-  lack.lacks_retired = true;
-  lack.has_anything = !reported.empty();
-  lack.whole = [&] { return step.document.whole_bytes_estimate(); };
-  start_transfer(step, peer, reported, plan(lack, plan_limits(step)), has_slot);
+  Backlog backlog;
+  backlog.lacks_retired = true;
+  backlog.has_anything = !reported.empty();
+  backlog.whole = [&] { return step.document.whole_bytes_estimate(); };
+  start_transfer(step, peer, reported, plan(backlog, plan_limits(step)), has_slot);
 }
 
 }  // namespace rejoin::node::catch_up

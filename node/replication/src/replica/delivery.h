@@ -37,7 +37,7 @@ class Delivery {
     resent_at_ = now;
     has_more_ = has_more;
   }
-  bool goes_on() const { return has_more_; }
+  bool has_more() const { return has_more_; }
   void stop() { has_more_ = false; }
 
   template <class Visit>

@@ -21,9 +21,9 @@
 
 #include "log/position.h"
 #include "rejoin/transport/message.h"
-#include "replica/comparison.h"
 #include "replica/delivery.h"
 #include "replica/kept_clock.h"
+#include "replica/sketch_exchange.h"
 #include "sending/chunks.h"
 
 namespace rejoin::node {
@@ -146,8 +146,8 @@ class Progress {
     Micros backoff{0};
   } transfer;
   struct Reconciliation {
-    std::unique_ptr<OutgoingComparison> outgoing;
-    std::unique_ptr<IncomingComparison> incoming;
+    std::unique_ptr<OutgoingReconciliation> outgoing;
+    std::unique_ptr<IncomingReconciliation> incoming;
   } reconciliation;
   struct Copy {
     Micros refused_until{0};

@@ -249,7 +249,7 @@ void on_ack(Step& step, const Peer& peer, const transport::Ack& message) {
     if (step.document.clock().get(writer) > 0) progress.relay.lazy.insert(writer);
   }
   // Sends the next portion of a catch-up, or the events that waited for the takeover.
-  if (progress.delivery.goes_on() ||
+  if (progress.delivery.has_more() ||
       (had_to_take_over && !progress.must_take_over(step.document))) {
     progress.delivery.stop();
     Clock base = progress.delivery.sent();

@@ -24,7 +24,7 @@ constexpr std::uint64_t usual_compression = 4;
 constexpr std::uint32_t too_many = UINT32_MAX;
 
 void send_symbols(Step& step, const Peer& peer) {
-  OutgoingComparison& sketch = *step.progress(peer).reconciliation.outgoing;
+  OutgoingReconciliation& sketch = *step.progress(peer).reconciliation.outgoing;
   const std::size_t cells = sketch.cells.size();
   const auto& symbols = sketch.sketch.symbols(sketch.to);
   sketch.sent_at = step.now();
@@ -39,7 +39,8 @@ void send_symbols(Step& step, const Peer& peer) {
 
 void send_cells(Step& step, const Peer& peer, const transport::SketchAnswer& answer) {
   Progress& progress = step.progress(peer);
-  const std::unique_ptr<OutgoingComparison> sketch = std::move(progress.reconciliation.outgoing);
+  const std::unique_ptr<OutgoingReconciliation> sketch =
+      std::move(progress.reconciliation.outgoing);
   // Writes of ids that were retired since the sketch was made may be missing from it.
   const auto then = step.document.seen_there(sketch->clock, sketch->retired);
   if (!then || then->lacks_retired) return start(step, peer);
@@ -54,7 +55,7 @@ bool needs_nothing(const Step& step, const Peer& peer, const Clock& theirs,
   return step.replica.includes(theirs, retired) && !staleness::wants_rebase(step, peer);
 }
 
-void send_answer(Step& step, const Peer& peer, const IncomingComparison& compared) {
+void send_answer(Step& step, const Peer& peer, const IncomingReconciliation& compared) {
   transport::SketchAnswer answer{step.replica.name,
                                  compared.id,
                                  static_cast<std::uint32_t>(compared.decoder.symbol_count()),
@@ -68,7 +69,7 @@ void send_answer(Step& step, const Peer& peer, const IncomingComparison& compare
 
 Micros tick_outgoing(Step& step, const Peer& peer) {
   Progress& progress = step.progress(peer);
-  OutgoingComparison& sketch = *progress.reconciliation.outgoing;
+  OutgoingReconciliation& sketch = *progress.reconciliation.outgoing;
   const Micros end = sketch.progress_at + step.options().transfer_timeout;
   const bool has_caught_up = !progress.may_lack_retired(step.document) &&
                              progress.has(step.replica.without_retired(sketch.clock));
@@ -77,14 +78,14 @@ Micros tick_outgoing(Step& step, const Peer& peer) {
     progress.reconciliation.outgoing.reset();
     return never;
   }
-  const Micros timeout = step.node.peers.backoff(peer, sketch.silences);
+  const Micros timeout = step.node.peers.backoff(peer, sketch.timeouts);
   if (const Micros due = sketch.sent_at + timeout; due > step.now()) return std::min(due, end);
   if (peer.alive) {
-    ++sketch.silences;
+    ++sketch.timeouts;
     send_symbols(step, peer);
     // A peer that needs nothing does not answer. Its report frees the transfer slot, and must not
     // wait for a catch-up from another peer, which may need that slot.
-    if (sketch.silences > 1) reports::send(step, peer, true);
+    if (sketch.timeouts > 1) reports::send(step, peer, true);
   }
   return std::min(step.now() + timeout, end);
 }
@@ -95,7 +96,7 @@ Micros tick_outgoing(Step& step, const Peer& peer) {
 
 void start(Step& step, const Peer& peer) {
   auto sketch =
-      std::make_unique<OutgoingComparison>(step.random_nonzero(), step.document, step.now());
+      std::make_unique<OutgoingReconciliation>(step.random_nonzero(), step.document, step.now());
   sketch->to = first_symbols;
   step.progress(peer).reconciliation.outgoing = std::move(sketch);
   step.tell_link(peer, LinkEffect::Kind::sends);
@@ -104,10 +105,10 @@ void start(Step& step, const Peer& peer) {
 }
 
 void on_answer(Step& step, const Peer& peer, const transport::SketchAnswer& message) {
-  std::unique_ptr<OutgoingComparison>& sketch = step.progress(peer).reconciliation.outgoing;
+  std::unique_ptr<OutgoingReconciliation>& sketch = step.progress(peer).reconciliation.outgoing;
   if (!sketch || sketch->id != message.comparison) return;
   sketch->progress_at = step.now();
-  sketch->silences = 0;
+  sketch->timeouts = 0;
   if (message.done) return send_cells(step, peer, message);
   const std::uint64_t next_bytes = symbol_bytes * 2 * sketch->to;
   if (message.have == too_many || sketch->to > transport::sketch_symbols_max ||
@@ -127,12 +128,12 @@ void on_sketch(Step& step, const Peer& peer, const transport::Sketch& message) {
   if (!writer::accepts_claim(step, peer, message.clock.get(step.document.self()))) return;
   // The sender keeps a transfer slot until this replica's digest shows that it needs nothing.
   if (needs_nothing(step, peer, message.clock, message.retired)) return step.doubt(peer);
-  std::unique_ptr<IncomingComparison>& compared = step.progress(peer).reconciliation.incoming;
+  std::unique_ptr<IncomingReconciliation>& compared = step.progress(peer).reconciliation.incoming;
   if (!compared || compared->id != message.comparison) {
     if (message.from != 0 || !step.limit(peer, "compare ", step.options().exchange_interval / 2))
       return;
-    compared = std::make_unique<IncomingComparison>(message.comparison, step.document,
-                                                    message.clock, message.retired, step.now());
+    compared = std::make_unique<IncomingReconciliation>(message.comparison, step.document,
+                                                        message.clock, message.retired, step.now());
   }
   if (message.from > compared->decoder.symbol_count()) return;  // a correct sender skips none
   compared->progress_at = step.now();
@@ -150,7 +151,7 @@ void on_sketch(Step& step, const Peer& peer, const transport::Sketch& message) {
 }
 
 bool complete(Step& step, const Peer& peer, Delta& delta) {
-  const std::unique_ptr<IncomingComparison> compared =
+  const std::unique_ptr<IncomingReconciliation> compared =
       std::move(step.progress(peer).reconciliation.incoming);
   if (!compared || compared->id != delta.comparison || !compared->decoder.done()) return false;
   const ReplicaId& self = step.document.self();

@@ -276,12 +276,12 @@ void tick(Step& step) {
     if (round.number < transport::census_number_max) enter(step, round.number + 1);
   }
   for (const Peer& peer : peers) next = std::min(next, excuse(step, peer));
-  while (round.tally.may_go_on() && shut_out_others(step)) {
-    round.tally.go_on();
+  while (round.tally.may_advance() && shut_out_others(step)) {
+    round.tally.advance();
     round.phase_began = step.now();
     note_change(step);
   }
-  if (round.tally.may_go_on()) next = soon(step);
+  if (round.tally.may_advance()) next = soon(step);
   if (round.tally.is_over()) next = std::min(next, round.wanted_at);
   for (const Peer& peer : peers) {
     if (round.number > 0 && takes_part(step, peer)) next = std::min(next, send_tally(step, peer));

@@ -49,7 +49,7 @@ bool Tally::all_reached(std::uint8_t round) const {
          std::ranges::all_of(entries_, [&](const Entry& entry) { return entry.round >= round; });
 }
 
-bool Tally::may_go_on() const { return !is_over() && all_reached(entries_[self_].round); }
+bool Tally::may_advance() const { return !is_over() && all_reached(entries_[self_].round); }
 
 bool Tally::is_news_to(const std::vector<Entry>& theirs) const {
   const bool is_over_there = std::ranges::all_of(

@@ -34,8 +34,8 @@ class Tally {
   // Whether every member saw this process, and no earlier one, in the first phase.
   bool speaks_for_self() const { return !has_failed() && entries_[self_].incarnation != 0; }
   // Whether all members are in this node's phase, and another phase follows.
-  bool may_go_on() const;
-  void go_on() { ++entries_[self_].round; }
+  bool may_advance() const;
+  void advance() { ++entries_[self_].round; }
 
   const std::vector<Entry>& entries() const { return entries_; }
   bool has_failed() const { return entries_.empty(); }

@@ -15,7 +15,7 @@ namespace rejoin::node {
 struct Outgoing {
   Send send;
   std::optional<Outflow::Stream> stream = {};  // unset: bypasses flow control
-  bool goes_on = false;                        // as in Outflow::Whole
+  bool resumes = false;                        // as in Outflow::Whole
 };
 
 // Each message has a barrier, which is a log position, and is released only when the log is durable

@@ -389,7 +389,7 @@ void Outflow::abandon_in_flight(std::size_t kept_bytes) {
   probes_.clear();
   acked_ = probed_ = sent_;
   std::erase_if(split_, [&](const auto& entry) {
-    if (entry.second.message.goes_on && entry.second.acked > 0) return false;
+    if (entry.second.message.resumes && entry.second.acked > 0) return false;
     std::erase(queues_[entry.second.message.stream].splitting, entry.first);
     buffered_ -= entry.second.message.bytes.size();
     return true;
@@ -406,7 +406,7 @@ void Outflow::abandon_in_flight(std::size_t kept_bytes) {
   }
 }
 
-void Outflow::cut() {
+void Outflow::drop_unresumable() {
   for (const Whole& message : control_) buffered_ -= message.bytes.size();
   control_.clear();
   abandon_in_flight(0);
@@ -434,7 +434,7 @@ void Outflow::drop(Stream stream) {
 }
 
 void Outflow::drop() {
-  cut();
+  drop_unresumable();
   split_.clear();
   queues_.clear();
   schedule_.clear();

@@ -47,7 +47,7 @@ class Outflow {
     std::uint64_t number = 0;  // unique in this process
     // Whether it resumes after a timeout or an outage, if part of it was acknowledged. Otherwise it
     // is dropped, because anti-entropy sends the same information in fewer bytes.
-    bool goes_on = false;
+    bool resumes = false;
   };
   using Next = std::variant<Whole, transport::Piece>;
 
@@ -67,7 +67,7 @@ class Outflow {
   // `silent_for` is the time since the peer's last message.
   void tick(Micros now, Micros silent_for = {});
   // Drops all messages that do not resume. Call it when the peer becomes unreachable.
-  void cut();
+  void drop_unresumable();
   // Drops all messages.
   void drop();
   // Drops the messages of one stream.

@@ -32,10 +32,10 @@ inline std::vector<std::uint64_t> places_of(const std::vector<Document::CellHash
 }
 
 // The side that has more writes. It sends symbols until the peer has decoded the difference.
-struct OutgoingComparison {
+struct OutgoingReconciliation {
   static constexpr std::size_t cell_bytes = 16 + 24;  // memory per cell: its hash, and the encoder
 
-  OutgoingComparison(std::uint64_t id_in, const Document& document, Micros now)
+  OutgoingReconciliation(std::uint64_t id_in, const Document& document, Micros now)
       : id(id_in),
         clock(document.clock()),
         retired(document.retired_hash()),
@@ -53,13 +53,13 @@ struct OutgoingComparison {
   std::size_t to = 0;
   Micros progress_at;
   Micros sent_at{0};
-  int silences = 0;  // consecutive timeouts
+  int timeouts = 0;  // consecutive timeouts
 };
 
 // The side that lacks writes.
-struct IncomingComparison {
-  IncomingComparison(std::uint64_t id_in, const Document& document, Clock theirs_in,
-                     const StateHash& retired_in, Micros now)
+struct IncomingReconciliation {
+  IncomingReconciliation(std::uint64_t id_in, const Document& document, Clock theirs_in,
+                         const StateHash& retired_in, Micros now)
       : id(id_in),
         ours(document.clock_with_retired()),
         theirs(std::move(theirs_in)),
