@@ -20,6 +20,11 @@ interface View {
   show(params: Params): void;
 }
 
+interface SpacePage {
+  next: string | null;
+  totals: { awake: number; dormant: number } | null;
+}
+
 interface PastEvent {
   event: string;
   time_ms: number;
@@ -152,8 +157,8 @@ interface Answers {
   revert: object;
   search: { hits: SearchHit[] };
   sessions: { sessions: SessionLine[]; looked_at: number; next: string | null };
-  spaces: { spaces: { name: string }[] };
-  status: {
+  spaces: SpacePage & { spaces: { name: string; dormant: boolean }[] };
+  status: SpacePage & {
     name: string;
     cluster: string;
     version: string;
@@ -166,6 +171,7 @@ interface Answers {
     spaces: {
       name: string;
       durable: boolean;
+      dormant: boolean;
       hash: string;
       cells: number;
       touches: number;

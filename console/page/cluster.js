@@ -6,8 +6,8 @@ import { deviceCard } from "./devices.js";
 import { h, spelledOut, svg } from "./dom.js";
 import { count, counted, duration, moment, size } from "./format.js";
 import { panel, redraw } from "./panel.js";
-import { linkTo } from "./route.js";
-import { badge, card, empty, facts, hint, link, row, table } from "./widgets.js";
+import { askPage, spacesCard } from "./spaces.js";
+import { badge, card, empty, facts, hint, row, table } from "./widgets.js";
 import { giveColours, hueOf, nodeChip } from "./writers.js";
 
 const LOOK_EVERY_MS = 1500;
@@ -15,7 +15,8 @@ const LOOK_EVERY_MS = 1500;
 const REST_FACTOR = 10;
 const REST_MAX_MS = 10_000;
 const DRAWN_MAX = 12;
-const SPACES_LISTED_MAX = 20;
+/** The lag is summed over at most this many spaces. */
+const SPACES_POLLED_MAX = 200;
 /** @type {Record<string, string>} */
 const TONES = {
   connected: "good",
@@ -81,8 +82,16 @@ function lastHeard({ idle, silent_ms }) {
 const tile = (title, figure, words, isBad = false) =>
   h("div", "card tile", hint(title), h("b", isBad ? "bad" : "", figure), hint(words));
 
+/** With all spaces if they are few, or else with some awake ones. */
+async function loadStatus() {
+  const first = await askPage("status", { limit: SPACES_POLLED_MAX });
+  if (first.next === null) return first;
+  const { spaces } = await askPage("status", { limit: SPACES_POLLED_MAX, awake: true });
+  return spaces.length > 0 ? { ...first, spaces } : first;
+}
+
 async function load() {
-  const [status, health, members] = await Promise.all([ask("status"), ask("health"), ask("members")]);
+  const [status, health, members] = await Promise.all([loadStatus(), ask("health"), ask("members")]);
   const asked = Date.now();
   const { time_ms } = await ask("hello");
   const others = othersOf(status, members.all_members);
@@ -103,7 +112,11 @@ function tiles({ status, others, skew }) {
       "reachable",
       others.some(({ tone }) => tone === "bad"),
     ),
-    tile("Lag", counted(Math.max(0, ...others.map(({ lag }) => lag)), "write"), "on the member furthest behind"),
+    tile(
+      "Lag",
+      counted(Math.max(0, ...others.map(({ lag }) => lag)), "write"),
+      `on the member furthest behind${status.next === null ? "" : `, in ${counted(status.spaces.length, "sampled space")}`}`,
+    ),
     tile(
       "Disk",
       size(storage.file_bytes),
@@ -135,26 +148,6 @@ function overview(data) {
   ];
 }
 
-/** A hub has a space for each device, so a long list is cut to the largest. @param {Answers["status"]["spaces"]} spaces */
-function spacesCard(spaces) {
-  const isCut = spaces.length > SPACES_LISTED_MAX;
-  const listed = isCut ? [...spaces].sort((a, b) => b.cells - a.cells).slice(0, SPACES_LISTED_MAX) : spaces;
-  return card(
-    "Spaces",
-    table(
-      ["Space", "Storage", "Cells", "Tombstones", "Hash"],
-      listed.map((space) => [
-        link(linkTo("state", { space: space.name }), space.name, "item name"),
-        space.durable ? "on disk" : "in memory",
-        count(space.cells),
-        count(space.touches),
-        h("code", "", space.hash.slice(0, 8)),
-      ]),
-    ),
-    isCut && hint(`The ${listed.length} largest of ${count(spaces.length)} spaces`),
-  );
-}
-
 /** @param {Awaited<ReturnType<typeof load>>} data */
 function details({ status, others, changes }) {
   return [
@@ -177,7 +170,6 @@ function details({ status, others, changes }) {
         ),
       ),
       card("Peer links", picture(status.name, others)),
-      spacesCard(status.spaces),
       card(
         "This node",
         facts([
@@ -186,12 +178,12 @@ function details({ status, others, changes }) {
           ["Directory", status.directory],
         ]),
       ),
-    ),
-    card(
-      "Membership changes",
-      changes.length > 0
-        ? facts(changes.map(({ time_ms, name, what }) => [moment(time_ms), `${name}: ${CHANGES[what] ?? what}`]))
-        : hint("No changes since this node started."),
+      card(
+        "Membership changes",
+        changes.length > 0
+          ? facts(changes.map(({ time_ms, name, what }) => [moment(time_ms), `${name}: ${CHANGES[what] ?? what}`]))
+          : hint("No changes since this node started."),
+      ),
     ),
   ];
 }
@@ -219,15 +211,18 @@ export function mount({ signal }) {
   }
   const [above, below] = [h("div", "stack"), h("div", "stack")];
   const devices = deviceCard();
+  const spaces = spacesCard();
   const refresh = panel(above, load, (data) => {
     redraw(below, details(data));
     return overview(data);
   });
   poll(refresh, signal);
   poll(devices.refresh, signal);
+  poll(spaces.refresh, signal);
+  spaces.refresh();
   let shownAt = "";
   return {
-    element: h("div", "page", above, devices.element, below),
+    element: h("div", "page", above, devices.element, below, spaces.element),
     show(params) {
       // A new URL only filters or sorts the devices, and a hub's status is expensive.
       if (!shownAt || shownAt === location.hash) refresh();

@@ -7,6 +7,7 @@ import { keepsNumbers } from "./json.js";
 import { listenToKeys, showKeys } from "./keys.js";
 import { sessionOf, sessionPath } from "./paths.js";
 import { linkTo, route } from "./route.js";
+import { findSpace } from "./spaces.js";
 import { badge, button, facts, select } from "./widgets.js";
 
 const THEME = "rejoin.theme";
@@ -58,8 +59,8 @@ function tabLink(view) {
   return linkTo(view, view === "sessions" ? { id: sessionOf(path) } : { path });
 }
 
-/** @param {string} node @param {string[]} spaces */
-export function frame(node, spaces) {
+/** @param {string} node @param {string[]} spaces @param {boolean} hasMoreSpaces */
+export function frame(node, spaces, hasMoreSpaces) {
   const tabs = Object.entries(ICONS).map(([name, d]) => ({ name, tab: h("a", "", icon(d), name) }));
   const space = select(
     "Space",
@@ -93,6 +94,12 @@ export function frame(node, spaces) {
       ),
       me.may === "read" && badge("read-only", "warn"),
       h("label", "space", h("span", "hint wide", "Space"), space),
+      hasMoreSpaces &&
+        h(
+          "button",
+          { class: "quiet", title: "Find a space", onclick: findSpace },
+          icon("M10 4a6 6 0 1 0 .01 0M15 15l5 5"),
+        ),
       h(
         "button",
         { class: "quiet", title: "Switch between light and dark theme", onclick: switchTheme },
@@ -115,6 +122,9 @@ export function frame(node, spaces) {
 
   function update() {
     const { view, params } = route();
+    if (hasMoreSpaces && params.space && ![...space.options].some(({ value }) => value === params.space)) {
+      space.append(h("option", { value: params.space }, spelledOut(params.space)));
+    }
     space.value = params.space ?? "";
     for (const { name, tab } of tabs) {
       tab.href = tabLink(name.toLowerCase());

@@ -5,7 +5,11 @@ import { fill } from "./dom.js";
 import { applyTheme, frame } from "./frame.js";
 import { explain } from "./panel.js";
 import { linkHere, route } from "./route.js";
+import { askPage } from "./spaces.js";
 import { empty } from "./widgets.js";
+
+const DEFAULT_SPACE = "sessions";
+const MENU_SPACES_MAX = 30;
 
 /** @type {Map<string, () => Promise<{mount: (scope: Scope) => View}>>} */
 const VIEWS = new Map(
@@ -24,15 +28,24 @@ const signIn = async (problem) => (await import("./sign-in.js")).signIn(problem)
 
 const ticketInAddress = () => new URLSearchParams(location.hash.slice(1)).get("ticket");
 
-/** @param {string} node @param {string[]} spaces */
-function run(node, spaces) {
-  const { main, update } = frame(node, spaces);
+/** The first spaces, and the default one if it is open. */
+async function loadMenu() {
+  const first = await askPage("spaces", { limit: MENU_SPACES_MAX });
+  const hasMore = first.next !== null;
+  const found = hasMore ? (await askPage("spaces", { prefix: DEFAULT_SPACE, limit: 1 })).spaces : [];
+  const spaces = [...first.spaces, ...found.filter(({ name }) => name === DEFAULT_SPACE)];
+  return { spaces: [...new Set(spaces.map(({ name }) => name))], hasMore };
+}
+
+/** @param {string} node @param {Awaited<ReturnType<typeof loadMenu>>} menu */
+function run(node, { spaces, hasMore }) {
+  const { main, update } = frame(node, spaces, hasMore);
   /** @type {{key: string, life: AbortController, view?: View}} */
   let shown = { key: "", life: new AbortController() };
 
   async function show() {
     if (!main.isConnected || ticketInAddress()) return;
-    const space = route().params.space ?? (spaces.includes("sessions") ? "sessions" : spaces[0]);
+    const space = route().params.space ?? (spaces.includes(DEFAULT_SPACE) ? DEFAULT_SPACE : spaces[0]);
     if (space !== route().params.space) history.replaceState(null, "", linkHere({ space }));
     update();
     const { view: name, params } = route();
@@ -71,12 +84,9 @@ async function start() {
   }
   if (!hasToken()) return signIn(ticket ? "This link has expired or was already used." : "");
   connection.addEventListener("unknown-token", () => signIn("This token is invalid, expired or revoked."));
-  const [who, { name }, { spaces }] = await Promise.all([ask("whoami"), ask("hello"), ask("spaces")]);
+  const [who, { name }, menu] = await Promise.all([ask("whoami"), ask("hello"), loadMenu()]);
   Object.assign(me, who);
-  run(
-    name,
-    spaces.map((space) => space.name),
-  );
+  run(name, menu);
 }
 
 /** @param {unknown} error */

@@ -18,6 +18,7 @@ from rejoin._link.address import Where, is_url, transport_to
 from rejoin._link.modes import Async, Handle, M, Sync, T, calls
 from rejoin._link.pool import Pool
 from rejoin._link.program import no_program
+from rejoin._link.status import SPACES_PER_PAGE, full_status, status_page
 from rejoin._link.transport import HANDOVER_SECONDS, Transport
 from rejoin._link.wire import Json, Steps, given, milliseconds
 from rejoin._space import Space
@@ -53,12 +54,12 @@ class Node(Handle[M]):
     @property
     def endpoint(self) -> str:
         """The endpoint on which the node listens for peers."""
-        return str(self.sync.status()["listen"])
+        return str(self.sync.status_page(limit=1)["listen"])
 
     @property
     def directory(self) -> Path:
         """The node's data directory."""
-        return Path(self.sync.status()["directory"])
+        return Path(self.sync.status_page(limit=1)["directory"])
 
     @calls
     def space(
@@ -114,7 +115,23 @@ class Node(Handle[M]):
     @calls
     def status(self) -> Steps[Json]:
         """Return the state of spaces, peers, storage and traffic (docs/reference/commands.md)."""
-        return (yield {"command": "status"})
+        return (yield from full_status())
+
+    @calls
+    def status_page(
+        self,
+        *,
+        prefix: str = "",
+        after: str | None = None,
+        limit: int = SPACES_PER_PAGE,
+        awake: bool = False,
+    ) -> Steps[Json]:
+        """Like `status`, but with at most `limit` spaces, whose names start with `prefix`.
+
+        Pass the result's `next` as `after` until it is None. `awake` omits dormant spaces. A node
+        of release 0.2.0 ignores `limit`.
+        """
+        return (yield from status_page(prefix, after or "", limit, awake))
 
     @calls
     def call(self, command: str, /, **fields: object) -> Steps[Json]:
@@ -251,7 +268,7 @@ def _greet(pool: Transport) -> Node[Sync]:
 
 def _join(node: Node[Sync], process: Process, wanted: config.Settings) -> None:
     """Refuses a running node that is not what was asked for, and tells it of new peers."""
-    status = node.status()
+    status = node.status_page(limit=1)
     running = config.last_settings(process.directory) if process.is_managed() else {}
     peers = running.get("peers", {})
     status["disposable"] = running.get("disposable", False)

@@ -15,6 +15,7 @@ from rejoin._data.ref import Ref
 from rejoin._data.search import Index
 from rejoin._data.values import unpack
 from rejoin._link.modes import Async, Batch, M, Mode, Sync, calls
+from rejoin._link.status import space_status
 from rejoin._link.wire import Json, Steps, given, milliseconds
 from rejoin.errors import Closed, InvalidArgument, WrongType
 
@@ -188,8 +189,7 @@ class Space(Root[M]):
     def replica(self) -> Steps[str]:
         """Return the replica id under which this node currently writes to the space."""
         yield {"command": "token", "space": self.name}  # opens it after a restart
-        spaces = (yield {"command": "status"})["spaces"]
-        return str(next(space["replica"] for space in spaces if space["name"] == self.name))
+        return str((yield from space_status(self.name))["replica"])
 
     @calls
     def revert(self, event: str | Event | Receipt[Any]) -> Steps[Reverted[M]]:

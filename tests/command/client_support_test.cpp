@@ -14,7 +14,7 @@ using nlohmann::json;
 TEST(ClientSupport, a_pop_that_is_repeated_after_kill_9_takes_one_element) {
   NodeProcess node("a");
   node.start();
-  EXPECT_EQ(node.call({{"command", "hello"}})["protocol"], 6);
+  EXPECT_EQ(node.call({{"command", "hello"}})["protocol"], 7);
   node.call(json::parse(R"({"command": "apply", "space": "s", "wait": {"durable": true},
       "ops": [{"op": "push", "path": "/l", "values": [0, 6, 5, 4, 3, 2, 1]}]})"));
   for (int number = 1; number <= 6; ++number) {

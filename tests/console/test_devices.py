@@ -80,13 +80,12 @@ def test_a_large_fleet_is_sorted_filtered_and_shown_in_parts(node, page, visit):
     invite(node, names)
     for name in names:
         node.ask("open", space=name)
-    node.ask("apply", space="shop-299", ops=[op("add", f"/n{i}") for i in range(9)])
     node.ask("revoke_device", name="shop-000")
     visit("cluster")
     expect(listed_names(page)).to_have_text(names[1:26])
-    spaces = page.locator(".card", has_text=re.compile("The 20 largest of 30[12] spaces"))
+    spaces = page.locator(".spaces")
+    expect(spaces).to_contain_text(re.compile("30[23] awake, 0 dormant"))
     expect(spaces.locator("tbody tr")).to_have_count(20)
-    expect(spaces.locator("tbody tr").first).to_contain_text("shop-299")
 
     page.get_by_title("Sort by name").click()
     expect(listed_names(page)).to_have_text(names[:25])

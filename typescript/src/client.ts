@@ -3,6 +3,7 @@ import { checkedMs, Forbidden, invalid, type OutcomeUnknown } from "./errors.js"
 import { Endpoint, type Fetch } from "./http/endpoint.js";
 import { type StreamOptions, Subscription } from "./http/subscription.js";
 import { type CallOptions, Transport } from "./http/transport.js";
+import { pageOf, type PageRequest } from "./pages.js";
 import type { Requests, Responses } from "./protocol.js";
 import { Space, type SpaceOptions } from "./space.js";
 
@@ -69,6 +70,25 @@ export class Client {
       await space.token();
     }
     return space;
+  }
+
+  /** Yields the open spaces that the token may access, sorted by name. It fetches them in pages, and wakes none. */
+  async *spaces(request: PageRequest = {}, options?: CallOptions): AsyncGenerator<Responses["spaces"]["spaces"][number]> {
+    for (let after: string | null = request.after ?? ""; after !== null; ) {
+      const page: Responses["spaces"] = await this.spacesPage({ ...request, after }, options);
+      yield* page.spaces;
+      after = page.next;
+    }
+  }
+
+  /** Returns one page of `spaces()`. A node of release 0.2.0 ignores `limit`. */
+  spacesPage(request: PageRequest = {}, options?: CallOptions): Promise<Responses["spaces"]> {
+    return pageOf(this, "spaces", request, options);
+  }
+
+  /** Returns the node's status with one page of its spaces. It requires `may = "operate"`. */
+  statusPage(request: PageRequest = {}, options?: CallOptions): Promise<Responses["status"]> {
+    return pageOf(this, "status", request, options);
   }
 
   /** Sends any command of docs/reference/commands.md, with failover. */

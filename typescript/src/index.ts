@@ -21,6 +21,7 @@ export {
 export type { StreamOptions, Subscription } from "./http/subscription.js";
 export type { CallOptions } from "./http/transport.js";
 export type { Scalar, Value } from "./json.js";
+export type { PageRequest } from "./pages.js";
 export type { Requests, Responses, Schemas } from "./protocol.js";
 export type { Space, SpaceOptions, Transaction, WriteOptions } from "./space.js";
 export type { Storable } from "./storable.js";

@@ -775,6 +775,7 @@ export interface components {
       health: Record<string, never>;
       /** List the offline writes that could not be merged */
       held: {
+        after?: string;
         /** Default: 100 */
         limit?: number;
         /** Default: "*" */
@@ -956,9 +957,25 @@ export interface components {
         tool?: string;
       };
       /** List the open spaces */
-      spaces: Record<string, never>;
+      spaces: {
+        after?: string;
+        /** Default: false */
+        awake?: boolean;
+        /** Default: 1000 */
+        limit?: number;
+        /** Default: "" */
+        prefix?: string;
+      };
       /** Show the node's spaces and the replication state of its peers */
-      status: Record<string, never>;
+      status: {
+        after?: string;
+        /** Default: false */
+        awake?: boolean;
+        /** Default: 1000 */
+        limit?: number;
+        /** Default: "" */
+        prefix?: string;
+      };
       /** Shut down the process cleanly */
       stop: Record<string, never>;
       /** Return the messages, branches and pending approvals of a thread */
@@ -1273,6 +1290,7 @@ export interface components {
         /** The id of the request, if it had one. */
         id?: unknown;
         matching: number;
+        next: string | null;
         ok: boolean;
       };
       hello: {
@@ -1493,11 +1511,17 @@ export interface components {
       spaces: {
         /** The id of the request, if it had one. */
         id?: unknown;
+        next: string | null;
         ok: boolean;
         spaces: {
+          dormant: boolean;
           durable: boolean;
           name: string;
         }[];
+        totals: {
+          awake: number;
+          dormant: number;
+        } | null;
       };
       status: {
         cluster: string;
@@ -1516,6 +1540,8 @@ export interface components {
         listen: string;
         metrics: string;
         name: string;
+        next: string | null;
+        next_elsewhere: string | null;
         ok: boolean;
         pid: number;
         redis: string;
@@ -1525,6 +1551,7 @@ export interface components {
         spaces: {
           cells: number;
           clock: components["schemas"]["clock"];
+          dormant: boolean;
           durable: boolean;
           durable_clock: components["schemas"]["clock"];
           hash: string;
@@ -1557,6 +1584,10 @@ export interface components {
           writing_ms: number;
         };
         storage_error: string;
+        totals: {
+          awake: number;
+          dormant: number;
+        };
         traffic: {
           [key: string]: number;
         };

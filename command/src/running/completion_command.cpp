@@ -17,6 +17,7 @@
 #include "command.h"
 #include "rejoin/crdt/path.h"
 #include "running_node.h"
+#include "space_pages.h"
 
 namespace rejoin::command {
 namespace {
@@ -143,15 +144,19 @@ void collect_options(const CLI::App& app, std::vector<const CLI::Option*>& out) 
 
 // ---- What only the node knows ----
 
-// What it answers to a request; nothing where it does not.
-json ask(const Line& line, const json& request) {
+Result<node::AdminClient> connect_to_node(const Line& line) {
   RunningNode node;
   if (const auto socket = line.values.find("socket"); socket != line.values.end()) {
     node.socket = socket->second;
   } else if (const auto config = line.values.find("config"); config != line.values.end()) {
     node.config = config->second;
   }
-  auto client = node.connect();
+  return node.connect();
+}
+
+// What it answers to a request; nothing where it does not.
+json ask(const Line& line, const json& request) {
+  auto client = connect_to_node(line);
   if (!client) return json::object();
   auto answer = client->call(request, patience);
   return answer ? *std::move(answer) : json::object();
@@ -161,6 +166,14 @@ std::vector<std::string> names_in(const json& answer, const char* list) {
   std::vector<std::string> names;
   for (const json& item : objects_of(answer, list)) names.push_back(text_of(item, "name"));
   return names;
+}
+
+// The first page of the spaces that start with `prefix`.
+std::vector<std::string> space_names(const Line& line, const std::string& prefix) {
+  auto client = connect_to_node(line);
+  if (!client) return {};
+  const auto page = ask_page(*client, "spaces", {.prefix = prefix}, patience);
+  return page ? names_in(*page, "spaces") : std::vector<std::string>();
 }
 
 std::vector<std::string> regions(const Line& line) {
@@ -182,7 +195,7 @@ std::vector<std::string> paths(const Line& line) {
   if (const auto given = line.values.find("space"); given != line.values.end()) {
     space = given->second;
   } else {
-    for (const std::string& name : names_in(ask(line, {{"command", "spaces"}}), "spaces")) {
+    for (const std::string& name : space_names(line, "")) {
       if (space.empty() && !name.starts_with("rejoin.")) space = name;
     }
   }
@@ -210,7 +223,7 @@ std::vector<std::string> values_of(const CLI::Option& option, const Line& line) 
   const bool is_file =
       type == "FILE" || type == "DIR" || name == "socket" || name == "file" || name == "scenario";
   if (is_file) return {files};
-  if (name == "space") return names_in(ask(line, {{"command", "spaces"}}), "spaces");
+  if (name == "space") return space_names(line, line.word);
   if (name == "remove") return names_in(ask(line, {{"command", "members"}}), "members");
   if (name == "region") return regions(line);
   if (name == "path") return paths(line);

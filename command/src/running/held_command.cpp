@@ -10,6 +10,7 @@
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/time_text.h"
 #include "running_node.h"
+#include "space_pages.h"
 
 namespace rejoin::command {
 namespace {
@@ -27,9 +28,32 @@ struct HeldOptions {
   std::string author = "operator";
 };
 
+// Combines all pages into one response.
+Result<nlohmann::json> find_held(const HeldOptions& options) {
+  REJOIN_TRY_ASSIGN(node::AdminClient client, options.node.connect());
+  nlohmann::json request{
+      {"command", "held"}, {"spaces", options.spaces}, {"limit", options.limit}, {"after", ""}};
+  std::vector<nlohmann::json> held;
+  std::int64_t matching = 0;
+  for (;;) {
+    auto page = client.call(request);
+    if (!page && is_unknown_field(page.error()) && request.erase("after") > 0) continue;
+    if (!page) return page;
+    for (nlohmann::json& write : objects_of(*page, "held")) {
+      if (std::ssize(held) < options.limit) held.push_back(std::move(write));
+    }
+    matching += integer_of(*page, "matching").value_or(0);
+    const std::string next = text_of(*page, "next");
+    if (next.empty()) {
+      page->update({{"held", std::move(held)}, {"matching", matching}});
+      return page;
+    }
+    request["after"] = next;
+  }
+}
+
 int list_held(const HeldOptions& options) {
-  const auto answer = options.node.call(
-      {{"command", "held"}, {"spaces", options.spaces}, {"limit", options.limit}});
+  const auto answer = find_held(options);
   if (!answer) return fail(answer.error());
   if (options.as_json) {
     std::cout << json_text(*answer, 2) << '\n';
@@ -89,7 +113,10 @@ void add_held_command(CLI::App& app, int& exit_code) {
       ->capture_default_str();
   list->add_flag("--json", options->as_json,
                  "Print the result as JSON (docs/reference/commands.md)");
-  list->footer(held_exit_codes);
+  list->footer(
+      std::string("This wakes the dormant spaces that it examines. On a node with many spaces, use "
+                  "--spaces.\n\n") +
+      held_exit_codes);
   list->callback([options, &exit_code] { exit_code = list_held(*options); });
 
   add_held_action(*command, "reapply", "Apply a held write at its path", "was reapplied",

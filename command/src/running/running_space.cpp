@@ -5,20 +5,25 @@
 #include <vector>
 
 #include "answer_fields.h"
+#include "space_pages.h"
 #include "typed_path.h"
 
 namespace rejoin::command {
 namespace {
 
-// The spaces that are not the node's own.
+constexpr std::size_t suggested_spaces_max = 20;
+
+// The first spaces that are not the node's own, and "..." if there are more.
 Result<std::vector<std::string>> names_of_spaces(node::AdminClient& client) {
-  const auto answer = client.call({{"command", "spaces"}});
+  auto answer = ask_page(client, "spaces", {.limit = suggested_spaces_max});
   if (!answer) return answer.error();
+  cut_to_limit(*answer, suggested_spaces_max);
   std::vector<std::string> names;
   for (const nlohmann::json& space : objects_of(*answer, "spaces")) {
     const std::string name = text_of(space, "name");
     if (!name.starts_with("rejoin.")) names.push_back(name);
   }
+  if (!text_of(*answer, "next").empty()) names.emplace_back("...");
   return names;
 }
 

@@ -6,11 +6,13 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <utility>
 
 #include "answer_fields.h"
 #include "command.h"
 #include "device_summary.h"
 #include "running_node.h"
+#include "space_pages.h"
 #include "text/table.h"
 #include "text/units.h"
 
@@ -19,8 +21,13 @@ namespace {
 
 using nlohmann::json;
 
+constexpr std::size_t spaces_shown = 10;
+
 struct StatusOptions {
   RunningNode node;
+  std::string space;
+  SpacePage page{.limit = spaces_shown};
+  bool has_limit = false;
   bool as_json = false;
 };
 
@@ -77,14 +84,15 @@ void print_status(const json& status, std::ostream& out) {
       << number(counters, "events_applied") << " from peers; " << number(counters, "divergences")
       << " divergences, " << number(counters, "messages_malformed") << " malformed messages\n";
 
-  // A hub has a space for each device.
-  constexpr std::size_t hub_spaces_shown = 10;
-  std::vector<json> spaces = objects_of(status, "spaces");
-  const std::size_t all_spaces = spaces.size();
-  if (!devices.empty()) spaces.resize(std::min(all_spaces, hub_spaces_shown));
-  for (const json& space : spaces) {
+  if (const json totals = object_of(status, "totals"); !totals.empty()) {
+    out << "  spaces      " << number(totals, "awake") << " awake, " << number(totals, "dormant")
+        << " dormant\n";
+  }
+
+  for (const json& space : objects_of(status, "spaces")) {
     out << "\nspace " << text_of(space, "name")
-        << (flag_of(space, "durable", true) ? ", durable" : ", ephemeral") << "\n"
+        << (flag_of(space, "durable", true) ? ", durable" : ", ephemeral")
+        << (flag_of(space, "dormant") ? ", dormant" : "") << "\n"
         << "  replica " << text_of(space, "replica") << "\n"
         << "  hash    " << text_of(space, "hash") << "\n"
         << "  state   " << writes(space, "clock") << " writes from "
@@ -100,8 +108,9 @@ void print_status(const json& status, std::ostream& out) {
     }
     table.print(out, "  ");
   }
-  if (all_spaces > spaces.size()) {
-    out << "\nand " << all_spaces - spaces.size() << " more spaces; --json shows all\n";
+  if (const std::string next = line_of(status, "next"); !next.empty()) {
+    out << "\nmore spaces follow; continue with --after " << next
+        << ", or use --space or --prefix\n";
   }
   const json elsewhere = object_of(status, "spaces_elsewhere");
   if (!elsewhere.empty()) out << "\nspaces hosted only by peers\n";
@@ -111,6 +120,9 @@ void print_status(const json& status, std::ostream& out) {
       names += (names.empty() ? "" : ", ") + peer;
     }
     out << "  " << space << ": " << names << "\n";
+  }
+  if (const std::string next = line_of(status, "next_elsewhere"); !next.empty()) {
+    out << "  more follow; continue with --after " << next << "\n";
   }
   // The same in every space.
   const std::vector<std::string> clocks = texts_of(status, "wrong_clocks");
@@ -125,9 +137,64 @@ void print_status(const json& status, std::ostream& out) {
   for (const auto& [peer, trouble] : troubles) out << "\npeer " << peer << ": " << trouble << "\n";
 }
 
+Result<json> status_of_space(node::AdminClient& client, const std::string& name) {
+  REJOIN_TRY_ASSIGN(json status, ask_page(client, "status", {.prefix = name, .limit = 1}));
+  std::vector<json> spaces = objects_of(status, "spaces");
+  std::erase_if(spaces, [&](const json& space) { return text_of(space, "name") != name; });
+  const json elsewhere = object_of(status, "spaces_elsewhere");
+  if (spaces.empty() && !elsewhere.contains(name)) {
+    return make_error(ErrorCode::not_found, "no space with this name is open on the node", name);
+  }
+  status["spaces"] = std::move(spaces);
+  status["spaces_elsewhere"] = json::object();
+  if (elsewhere.contains(name)) status["spaces_elsewhere"][name] = elsewhere[name];
+  status["next"] = status["next_elsewhere"] = nullptr;
+  return status;
+}
+
+// Prints all pages as one JSON object, and holds only one of them in memory.
+Status print_all_pages(node::AdminClient& client, SpacePage page) {
+  page.limit = SpacePage().limit;
+  REJOIN_TRY_ASSIGN(json current, ask_page(client, "status", page));
+  json head = current;
+  while (!(page.after = text_of(head, "next_elsewhere")).empty()) {
+    REJOIN_TRY_ASSIGN(const json more, ask_page(client, "status", page));
+    head["spaces_elsewhere"].update(object_of(more, "spaces_elsewhere"));
+    head["next_elsewhere"] = more.value("next_elsewhere", json());
+  }
+  head["next"] = nullptr;
+  head["spaces"] = json::array();
+  const std::string text = head.dump(2);
+  constexpr std::string_view spaces_begin = "\n  \"spaces\": [";
+  const std::size_t split = text.find(spaces_begin) + spaces_begin.size();
+  std::cout << text.substr(0, split);
+  bool is_first = true;
+  for (;;) {
+    for (const json& space : objects_of(current, "spaces")) {
+      std::string indented = std::exchange(is_first, false) ? "\n    " : ",\n    ";
+      for (const char byte : space.dump(2)) (indented += byte) += byte == '\n' ? "    " : "";
+      std::cout << indented;
+    }
+    page.after = text_of(current, "next");
+    if (page.after.empty()) break;
+    REJOIN_TRY_ASSIGN(json following, ask_page(client, "status", page));
+    current = std::move(following);
+  }
+  std::cout << (is_first ? "" : "\n  ") << text.substr(split) << std::endl;
+  return {};
+}
+
 int run_status(const StatusOptions& options) {
-  auto status = options.node.call({{"command", "status"}});
+  auto client = options.node.connect();
+  if (!client) return fail(client.error());
+  if (options.as_json && !options.has_limit && options.space.empty()) {
+    const Status printed = print_all_pages(*client, options.page);
+    return printed ? exit_done : fail(printed.error());
+  }
+  auto status = options.space.empty() ? ask_page(*client, "status", options.page)
+                                      : status_of_space(*client, options.space);
   if (!status) return fail(status.error());
+  cut_to_limit(*status, options.page.limit);
   if (options.as_json) {
     std::cout << status->dump(2) << std::endl;
   } else {
@@ -143,16 +210,37 @@ void add_status_command(CLI::App& app, int& exit_code) {
       app.add_subcommand("status", "Show a node's spaces, peers and replication lag");
   auto options = std::make_shared<StatusOptions>();
   options->node.add_options(*command);
+  CLI::Option* space =
+      command->add_option("--space", options->space, "Show only this space")->type_name("NAME");
+  CLI::Option* prefix = command
+                            ->add_option("--prefix", options->page.prefix,
+                                         "Show only the spaces whose names start with this")
+                            ->type_name("TEXT");
+  CLI::Option* after =
+      command->add_option("--after", options->page.after, "Start after the space with this name")
+          ->type_name("NAME");
+  CLI::Option* awake =
+      command->add_flag("--awake", options->page.is_awake_only, "Omit dormant spaces");
+  CLI::Option* limit = command
+                           ->add_option("--limit", options->page.limit,
+                                        "Show at most N spaces (default: 10; with --json, all)")
+                           ->type_name("N")
+                           ->check(CLI::Range(1, 10'000).description(""));
+  space->excludes(prefix, after, awake, limit);
   command->add_flag("--json", options->as_json,
                     "Print the result as JSON (docs/reference/commands.md)");
   command->footer(
       "`lag` is the number of writes on this node that the peer has not confirmed. Nodes with the\n"
-      "same hash have the same state.\n\n"
+      "same hash have the same state. Spaces are sorted by name, and dormant ones stay dormant.\n\n"
       "Examples:\n"
       "  rejoin status --config examples/node.toml\n"
+      "  rejoin status --config examples/node.toml --space sessions\n"
       "  rejoin status --socket /var/lib/rejoin/admin.sock --json\n\n"
-      "Exit codes: 0 success, 1 the node is unreachable, 2 usage error.");
-  command->callback([options, &exit_code] { exit_code = run_status(*options); });
+      "Exit codes: 0 success, 1 the node is unreachable or has no such space, 2 usage error.");
+  command->callback([options, limit, &exit_code] {
+    options->has_limit = limit->count() > 0;
+    exit_code = run_status(*options);
+  });
 }
 
 }  // namespace rejoin::command

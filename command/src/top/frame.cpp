@@ -79,6 +79,11 @@ void add_traffic(const Readings& readings, std::vector<Line>& out) {
                  "/s committed locally, " + rate_of(readings, "counters", "events_applied") +
                  "/s from peers   divergences " + number(counters, "divergences") +
                  "   malformed " + number(counters, "messages_malformed")});
+  const json totals = object_of(status, "totals");
+  if (!text_of(status, "next").empty() || integer_of(totals, "dormant").value_or(0) > 0) {
+    out.push_back({"spaces   " + number(totals, "awake") + " awake, " + number(totals, "dormant") +
+                   " dormant   listed " + std::to_string(objects_of(status, "spaces").size())});
+  }
   if (text_of(status, "directory").empty()) {
     out.push_back({"disk     none"});
     return;

@@ -20,7 +20,8 @@ struct Reading {
   std::chrono::steady_clock::time_point at;
 };
 
-Result<Reading> read_node(node::AdminClient& client);
+// Of a node with many spaces, it reads only some awake ones, and `space` unless that is empty.
+Result<Reading> read_node(node::AdminClient& client, const std::string& space);
 
 // The last reading, the one before it, and whether the node answers.
 class Readings {

@@ -26,8 +26,8 @@ constexpr int key_wait_ms = 100;
 // Reads the node on a thread of its own, so that keys are answered while it does not.
 class Reader {
  public:
-  Reader(const RunningNode& node, std::chrono::milliseconds interval)
-      : node_(node), interval_(interval), thread_([this] { run(); }) {}
+  Reader(const RunningNode& node, std::string space, std::chrono::milliseconds interval)
+      : node_(node), space_(std::move(space)), interval_(interval), thread_([this] { run(); }) {}
   ~Reader() {
     {
       std::lock_guard guard(mutex_);
@@ -66,10 +66,11 @@ class Reader {
       if (!connected) return connected.error();
       client.emplace(*std::move(connected));
     }
-    return read_node(*client);
+    return read_node(*client, space_);
   }
 
   const RunningNode& node_;
+  const std::string space_;
   const std::chrono::milliseconds interval_;
   std::mutex mutex_;
   std::condition_variable ending_;
@@ -178,7 +179,7 @@ Status show(const RunningNode& node, const std::string& space, std::chrono::mill
                           std::string(name == nullptr ? "not set" : name) +
                           "); use --once for plain text output");
   }
-  Reader reader(node, interval);
+  Reader reader(node, space, interval);
   Readings readings;
   View view;
   view.space = space;

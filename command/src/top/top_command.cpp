@@ -36,7 +36,7 @@ int print_once(const TopOptions& options, std::chrono::milliseconds interval) {
   top::Readings readings;
   for (int i = 0; i < 2; ++i) {
     if (i > 0) std::this_thread::sleep_for(interval);
-    auto reading = top::read_node(*client);
+    auto reading = top::read_node(*client, options.space);
     if (!reading) return fail(reading.error());
     readings.take(*std::move(reading));
   }
@@ -74,7 +74,9 @@ void add_top_command(CLI::App& app, int& exit_code) {
                     "Print one snapshot as text and exit (width: COLUMNS, or 80)");
   command->footer(
       "Keys: q quits, tab and the arrow keys select a space, h shows help. If the node stops\n"
-      "responding, top keeps retrying.\n\n"
+      "responding, top keeps retrying. If the node has more than 200 spaces, top lists the first "
+      "200\n"
+      "awake ones, and the one that --space names.\n\n"
       "Examples:\n"
       "  rejoin top --config node.toml\n"
       "  rejoin top --socket /var/lib/rejoin/admin.sock --once\n\n"

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "engine/device/unset_clock.h"
+#include "engine/monitoring/monitored_spaces.h"
 #include "engine/runtime.h"
 
 namespace rejoin::node {
@@ -45,10 +46,11 @@ void find_storage_flaws(Runtime& runtime, std::vector<std::string>& out) {
 }
 
 void find_peer_flaws(Runtime& runtime, std::vector<std::string>& out) {
-  const std::vector<SpaceStatus> spaces = runtime.awake_status();
+  const std::vector<SpaceStatus> spaces = monitored_spaces(runtime).spaces;
   const LagAges::Ages ages = runtime.lag_ages(spaces);
   std::set<std::string> silent;
   bool any_alive = false;
+  std::size_t unacknowledged = 0;
   for (const SpaceStatus& space : spaces) {
     auto least = std::chrono::microseconds::max();  // that a peer which is heard is behind
     for (const PeerStatus& peer : space.peers) {
@@ -61,10 +63,15 @@ void find_peer_flaws(Runtime& runtime, std::vector<std::string>& out) {
       least = std::min(least, age == ages.end() ? std::chrono::microseconds{0} : age->second);
     }
     const auto patience = runtime.options().acknowledge_within + runtime.options().sync_every;
-    if (least != std::chrono::microseconds::max() && least > patience) {
+    if (least != std::chrono::microseconds::max() && least > patience &&
+        ++unacknowledged <= names_max) {
       out.push_back("no reachable peer has acknowledged all writes of space " + space.name +
                     " for " + seconds_text(least));
     }
+  }
+  if (unacknowledged > names_max) {
+    out.push_back("no reachable peer has acknowledged all writes of other spaces: " +
+                  std::to_string(unacknowledged - names_max) + " more");
   }
   if (!any_alive && !silent.empty()) out.push_back("no peer is reachable: " + listed(silent));
 }

@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "base/counters.h"
+#include "engine/monitoring/monitored_spaces.h"
 #include "engine/runtime.h"
+#include "engine/shown_spaces.h"
 
 namespace rejoin::node {
 namespace {
@@ -109,17 +111,28 @@ std::uint64_t writes_of(const Clock& clock) {
   return sum;
 }
 
-// A hub has a space for each device, so those that its configuration does not list share a label.
-std::string space_label(const NodeOptions& options, const std::string& space) {
-  const bool is_listed = std::ranges::count(options.spaces, space, &SpaceConfig::name) > 0;
-  return options.devices.empty() || is_listed || is_system_space(space) ? space : "*";
+void add_space_counts(Families& out, Runtime& runtime) {
+  const auto core = runtime.core().read();
+  out.add("rejoin_spaces_awake", "Open spaces that are in memory.",
+          static_cast<double>(shown_awake_count(*core)));
+  out.add("rejoin_spaces_dormant", "Open spaces that are only on disk until they are used.",
+          static_cast<double>(core->dormant_count()));
 }
 
-void add_spaces(Families& out, Runtime& runtime, const std::vector<SpaceStatus>& spaces) {
+void add_spaces(Families& out, Runtime& runtime, const MonitoredSpaces& monitored) {
+  const std::vector<SpaceStatus>& spaces = monitored.spaces;
+  // To bound the number of series on a hub, which has a space for each device, and on any other
+  // node with many spaces, those that the configuration does not list share a label.
+  const bool labels_all = monitored.is_complete && runtime.options().devices.empty();
+  std::set<std::string> configured;
+  for (const SpaceConfig& space : runtime.options().spaces) configured.insert(space.name);
+  const auto space_label = [&](const std::string& space) -> std::string {
+    return labels_all || configured.contains(space) || is_system_space(space) ? space : "*";
+  };
   const auto each = [&](const char* name, const char* meaning, const auto& value_of) {
     std::map<std::string, double> sums;
     for (const SpaceStatus& space : spaces) {
-      sums[space_label(runtime.options(), space.name)] += static_cast<double>(value_of(space));
+      sums[space_label(space.name)] += static_cast<double>(value_of(space));
     }
     auto family = out.begin(name, meaning);
     for (const auto& [label, sum] : sums) family.add(sum, {{"space", label}});
@@ -142,7 +155,7 @@ void add_spaces(Families& out, Runtime& runtime, const std::vector<SpaceStatus>&
                        "Writes on this node that the peer is not known to have, per space.");
   std::map<std::pair<std::string, std::string>, double> lags, ages;  // by space and peer
   for (const SpaceStatus& space : spaces) {
-    const std::string label = space_label(runtime.options(), space.name);
+    const std::string label = space_label(space.name);
     for (const PeerStatus& peer : space.peers)
       lags[{label, peer.name}] += static_cast<double>(peer.lag);
   }
@@ -153,7 +166,7 @@ void add_spaces(Families& out, Runtime& runtime, const std::vector<SpaceStatus>&
                 "How long the peer has been missing a write that this node has, measured from the "
                 "first health check or scrape that saw it. Absent if the peer is up to date.");
   for (const auto& [where, age] : runtime.lag_ages(spaces)) {
-    double& oldest = ages[{space_label(runtime.options(), where.first), where.second}];
+    double& oldest = ages[{space_label(where.first), where.second}];
     oldest = std::max(oldest, seconds(age));
   }
   for (const auto& [where, age] : ages)
@@ -270,12 +283,13 @@ std::vector<MetricFamily> collect(Runtime& runtime) {
 
   add_storage(out, runtime);
   add_cache(out, runtime);
-  const std::vector<SpaceStatus> spaces = runtime.awake_status();
-  add_spaces(out, runtime, spaces);
+  const MonitoredSpaces monitored = monitored_spaces(runtime);
+  add_space_counts(out, runtime);
+  add_spaces(out, runtime, monitored);
   out.add("rejoin_spaces_filling",
           "Spaces that started empty and are being filled from a reachable peer.",
           static_cast<double>(runtime.fills().filling(*runtime.core().read()).size()));
-  add_peers(out, spaces);
+  add_peers(out, monitored.spaces);
   add_members(out, runtime);
   add_devices(out, runtime);
   add_backups(out, runtime);

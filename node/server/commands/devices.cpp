@@ -6,6 +6,7 @@
 #include "rejoin/crdt/held_writes.h"
 #include "rejoin/crdt/json.h"
 #include "server/commands/commit.h"
+#include "server/commands/space_pages.h"
 #include "server/commands/table.h"
 
 namespace rejoin::node {
@@ -70,13 +71,23 @@ json revoke_device(Request& request) {
   return {};
 }
 
+// Reading a space wakes it, so a request examines only one page of them.
 json list_held_writes(Request& request) {
   const std::size_t limit = request.limit();
+  const std::string& pattern = request.fields.text("spaces");
+  const auto after = request.fields.optional<std::string>("after");
+  const std::size_t star = pattern.find('*');
+  const SpaceQuery query{
+      .patterns = {star == std::string::npos ? pattern : pattern.substr(0, star + 1)},
+      .after = after.value_or(""),
+      .limit = after ? default_spaces_per_page : unpaged_limit(request.node())};
   json held = json::array();
   std::size_t total = 0;
-  for (const auto& [name, options] : request.node().spaces()) {
+  json next = visit_spaces(request.node(), query, [&](const SpaceStatus& status) {
+    const std::string& name = status.name;
+    if (status.cells == 0 || !matches(pattern, name)) return;
     const Result<Space> space = request.node().space(name);
-    if (!space || !matches(request.fields.text("spaces"), name)) continue;
+    if (!space) return;
     std::vector<HeldWrite> writes;
     space->read([&](const Document& document) { writes = held_writes(document); });
     for (const HeldWrite& write : writes) {
@@ -89,8 +100,8 @@ json list_held_writes(Request& request) {
                       {"time_ms", write.held_at.time_since_epoch().count()},
                       {"value", require(parse_json(write.json))}});
     }
-  }
-  return {{"held", std::move(held)}, {"matching", total}};
+  });
+  return {{"held", std::move(held)}, {"matching", total}, {"next", std::move(next)}};
 }
 
 template <Status (*resolve)(Transaction&, const std::string&)>
@@ -134,9 +145,10 @@ std::vector<Command> device_commands() {
       {"revoke_device", Needs::everything, "Make all hubs refuse a device",
        "name: text, author: text = ''", "", blocking<revoke_device>},
       {"held", Needs::everything, "List the offline writes that could not be merged",
-       "spaces: text = '*', " + limit,
+       "spaces: text = '*', " + limit + "after?: text",
        "matching: integer, held: [{space: text, id: text, path: path, reason: 'entry_expired' | "
-       "'counter_reset' | 'element_removed', node: text, time_ms: integer, value: json}]",
+       "'counter_reset' | 'element_removed', node: text, time_ms: integer, value: json}], next: "
+       "text | null",
        blocking<list_held_writes>},
       {"reapply_held", Needs::everything, "Apply a held write at its path", held_write, committed,
        resolve_held_write<reapply_held_write>},

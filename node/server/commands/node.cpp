@@ -5,6 +5,7 @@
 
 #include "base/counters.h"
 #include "base/time_now.h"
+#include "server/commands/space_pages.h"
 #include "server/commands/table.h"
 
 namespace rejoin::node {
@@ -38,6 +39,7 @@ json space_json(const SpaceStatus& space) {
   for (const PeerStatus& peer : space.peers) peers.push_back(peer_json(peer));
   return {{"name", space.name},
           {"durable", space.durable},
+          {"dormant", space.dormant},
           {"replica", space.replica.to_string()},
           {"hash", space.hash.to_string()},
           {"clock", clock_json(space.clock)},
@@ -49,18 +51,37 @@ json space_json(const SpaceStatus& space) {
           {"peers", std::move(peers)}};
 }
 
+// Paged like the node's own spaces, with a cursor of its own.
+void add_spaces_elsewhere(const NetworkStatus& network, const SpaceQuery& query, json& status) {
+  json page = json::object();
+  json next;
+  for (const auto& [name, peers] : network.spaces_elsewhere) {
+    if (query.is_awake_only || name <= query.after || !name.starts_with(query.prefix)) continue;
+    if (page.size() == query.limit) {
+      next = std::prev(page.end()).key();
+      break;
+    }
+    page[name] = peers;
+  }
+  status["spaces_elsewhere"] = std::move(page);
+  status["next_elsewhere"] = std::move(next);
+}
+
 const char* const status_fields =
     "name: text, cluster: text, version: text, pid: integer, listen: text, directory: text, "
     "metrics: text, http: text, redis: text, set_aside_store: text, storage_error: text, "
     "storage: {commits: integer, bytes: integer, writing_ms: integer, unwritten_ms: integer, "
     "file_bytes: integer}, wrong_clocks: [text], repaired_clocks: [text], links_down: [text], "
     "keys_unchecked: text, refused: [text], "
-    "spaces: [{name: text, durable: boolean, replica: text, hash: text, clock: clock, "
+    "spaces: [{name: text, durable: boolean, dormant: boolean, replica: text, hash: text, clock: "
+    "clock, "
     "durable_clock: clock, token: token, cells: integer, touches: integer, waiting_events: "
     "integer, "
     "peers: [{name: text, alive: boolean, idle: boolean, silent_ms: integer | null, lag: integer, "
     "carries: boolean, replica: text | null, trouble: text, applied: clock, durable: clock}]}], "
-    "spaces_elsewhere: <[text]>, devices: <integer>, counters: <integer>, traffic: <integer>";
+    "next: text | null, totals: {awake: integer, dormant: integer}, "
+    "spaces_elsewhere: <[text]>, next_elsewhere: text | null, "
+    "devices: <integer>, counters: <integer>, traffic: <integer>";
 
 json report_status(Request& request) {
   const Server& server = request.session.server;
@@ -68,38 +89,43 @@ json report_status(Request& request) {
   const StorageStatus storage = node.storage_status();
   const NetworkStatus network = node.network_status();
   json spaces = json::array();
-  for (const SpaceStatus& space : node.status()) spaces.push_back(space_json(space));
-  return {{"name", node.name()},
-          {"cluster", server.options().cluster},
-          {"version", REJOIN_VERSION},
-          {"pid", ::getpid()},
-          {"listen", node.listen_endpoint()},
-          {"directory", node.directory()},
-          {"metrics", server.metrics_address()},
-          {"http", server.http_url()},
-          {"redis", server.redis_address()},
-          {"set_aside_store", node.set_aside_store()},
-          {"storage_error", storage.error},
-          {"storage",
-           {{"commits", storage.commits},
-            {"bytes", storage.bytes},
-            {"writing_ms", storage.writing.count() / 1000},
-            {"unwritten_ms", storage.unwritten.count() / 1000},
-            {"file_bytes", storage.file_bytes}}},
-          {"wrong_clocks", network.wrong_clocks},
-          {"repaired_clocks", network.repaired_clocks},
-          {"links_down", network.links_down},
-          {"keys_unchecked", network.keys_unchecked},
-          {"refused", network.refused},
-          {"spaces", std::move(spaces)},
-          {"spaces_elsewhere", network.spaces_elsewhere},
-          {"devices", device_summary(node.devices())},
-          {"counters", counters_json(node.counters(), core_counter_fields)},
-          {"traffic", counters_json(node.traffic(), traffic_counter_fields)}};
+  const SpaceQuery query = space_query(request);
+  json next = visit_spaces(node, query,
+                           [&](const SpaceStatus& space) { spaces.push_back(space_json(space)); });
+  json status{{"name", node.name()},
+              {"cluster", server.options().cluster},
+              {"version", REJOIN_VERSION},
+              {"pid", ::getpid()},
+              {"listen", node.listen_endpoint()},
+              {"directory", node.directory()},
+              {"metrics", server.metrics_address()},
+              {"http", server.http_url()},
+              {"redis", server.redis_address()},
+              {"set_aside_store", node.set_aside_store()},
+              {"storage_error", storage.error},
+              {"storage",
+               {{"commits", storage.commits},
+                {"bytes", storage.bytes},
+                {"writing_ms", storage.writing.count() / 1000},
+                {"unwritten_ms", storage.unwritten.count() / 1000},
+                {"file_bytes", storage.file_bytes}}},
+              {"wrong_clocks", network.wrong_clocks},
+              {"repaired_clocks", network.repaired_clocks},
+              {"links_down", network.links_down},
+              {"keys_unchecked", network.keys_unchecked},
+              {"refused", network.refused},
+              {"spaces", std::move(spaces)},
+              {"next", std::move(next)},
+              {"totals", totals_json(node.space_counts())},
+              {"devices", device_summary(node.devices())},
+              {"counters", counters_json(node.counters(), core_counter_fields)},
+              {"traffic", counters_json(node.traffic(), traffic_counter_fields)}};
+  add_spaces_elsewhere(network, query, status);
+  return status;
 }
 
 Response say_hello(Request& request) {
-  constexpr int protocol = 6;  // grows when commands, request fields or operations are added
+  constexpr int protocol = 7;  // grows when commands, request fields or operations are added
   return json{{"protocol", protocol},
               {"version", REJOIN_VERSION},
               {"name", request.node().name()},
@@ -198,7 +224,7 @@ json hold_store_files(Request& request) {
   for (const StoreFile& file : held->files())
     files.push_back({{"name", file.name}, {"bytes", file.bytes}});
   json ephemeral = json::array();
-  for (const auto& [name, space] : request.node().spaces()) {
+  for (const auto& [name, space] : request.node().awake_spaces()) {
     if (!space.durable) ephemeral.push_back(name);
   }
   return {{"name", request.node().name()},
@@ -219,7 +245,7 @@ std::vector<Command> node_commands() {
       {"hello", Needs::token, "Return the node's name and version", "",
        "protocol: integer, version: text, name: text, pid: integer, time_ms: integer", say_hello},
       {"status", Needs::operate, "Show the node's spaces and the replication state of its peers",
-       "", status_fields, blocking<report_status>},
+       declared::space_page, status_fields, blocking<report_status>},
       {"traffic", Needs::operate, "Show message and byte counters", "", traffic, count_traffic},
       {"metrics", Needs::operate, "Return the metrics in Prometheus text format", "", "text: text",
        blocking<report_metrics>},

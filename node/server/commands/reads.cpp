@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "rejoin/crdt/types/map_walk.h"
+#include "server/commands/space_pages.h"
 #include "server/commands/table.h"
 #include "server/reads/reading.h"
 
@@ -11,13 +12,29 @@ namespace {
 
 using nlohmann::json;
 
-Response list_spaces(Request& request) {
-  json all = json::array();
-  for (const auto& [name, options] : request.node().spaces()) {
-    if (request.session.caller && !request.session.caller->reaches_space(name)) continue;
-    all.push_back({{"name", name}, {"durable", options.durable}});
+// Null unless the caller's rule covers all spaces: the totals would reveal the others.
+json totals_for(const NodeHandle& node, const Caller* caller) {
+  if (caller && std::ranges::count(caller->rule().spaces, "*") == 0) return {};
+  SpaceCounts counts = node.space_counts();
+  if (caller && !caller->reaches_space(members_space) && lists_members_space(node)) --counts.awake;
+  return totals_json(counts);
+}
+
+json list_spaces(Request& request) {
+  const Caller* caller = request.session.caller.get();
+  SpaceQuery query = space_query(request);
+  if (caller) {
+    query.patterns = caller->rule().spaces;
+    query.is_visible = [caller](const std::string& name) { return caller->reaches_space(name); };
   }
-  return json{{"spaces", std::move(all)}};
+  json spaces = json::array();
+  json next = visit_spaces(request.node(), query, [&](const SpaceStatus& space) {
+    spaces.push_back(
+        {{"name", space.name}, {"durable", space.durable}, {"dormant", space.dormant}});
+  });
+  return {{"spaces", std::move(spaces)},
+          {"next", std::move(next)},
+          {"totals", totals_for(request.node(), caller)}};
 }
 
 Response list_children(Request& request) {
@@ -145,8 +162,10 @@ Response begin_watch(Request& request) {
 std::vector<Command> read_commands() {
   using namespace declared;
   return {
-      {"spaces", Needs::token, "List the open spaces", "",
-       "spaces: [{name: text, durable: boolean}]", list_spaces},
+      {"spaces", Needs::token, "List the open spaces", space_page,
+       "spaces: [{name: text, durable: boolean, dormant: boolean}], next: text | null, "
+       "totals: {awake: integer, dormant: integer} | null",
+       blocking<list_spaces>},
       {"children", Needs::read, "List the names and types of a map's children",
        path + "prefix: text = '', after?: text",
        "children: [{name: text, type: text}], more: boolean", list_children},

@@ -30,7 +30,7 @@ struct Command {
 
   const Field* takes(std::string_view field) const { return request.find(field); }
   bool only_reads() const {
-    return needs <= Needs::read || name == "devices" || name == "held" ||
+    return needs <= Needs::read || name == "devices" || name == "held" || name == "status" ||
            (needs == Needs::operate && request.fields().empty());
   }
 };
@@ -46,6 +46,8 @@ Response blocking(Request& request) {
 namespace declared {
 inline const std::string path = "space: text, path: path = '/', ";
 inline const std::string limit = "limit: integer = 100, ";
+inline const std::string space_page =
+    "prefix: text = '', after?: text, limit: integer = 1000, awake: boolean = false";
 inline const std::string timeout = "timeout_ms: integer = 10000, ";
 inline const std::string commit = "author: text = '', note: text = '', wait?: safety, " + timeout;
 inline const std::string committed = "dot: dot | null, token: token, ";

@@ -7,6 +7,8 @@ from collections.abc import Callable, Iterator, Set
 from typing import Any
 
 from rejoin._data.paths import escape
+from rejoin._link.status import space_status, status_page
+from rejoin._link.transport import run_steps
 from rejoin._link.wire import Json
 from rejoin.errors import InvalidArgument, NotFound, OutOfRange, Timeout, Unsupported
 
@@ -31,13 +33,19 @@ class Handover:
 
     def run(self) -> None:
         """Raises `Timeout`, and remains a member, unless peers have stored everything."""
-        status = self._ask("status")
-        for space in status["spaces"]:
+        for space in self._spaces():
             if space["clock"]:
                 self._replicate(space["name"], "its writes")
-        for space in status["spaces"]:
+        for space in self._spaces():
             self._transfer_rights(space["name"])
-        self._leave(status["name"])
+        self._leave(self._ask("hello")["name"])
+
+    def _spaces(self) -> Iterator[Json]:
+        after = ""
+        while after is not None:
+            page = run_steps(status_page(after=after), self._call)
+            yield from page["spaces"]
+            after = page["next"]
 
     def _replicate(self, space: str, what: str) -> str:
         """Wait until a peer has everything in the space on disk, and return its name."""
@@ -159,7 +167,7 @@ class Handover:
     def _peers(self, space: str) -> list[Json]:
         """The reachable members that replicate the space. Those that this node dials come first."""
         members = self._members()
-        peers = next(s["peers"] for s in self._ask("status")["spaces"] if s["name"] == space)
+        peers = run_steps(space_status(space), self._call)["peers"]
         usable = [p for p in peers if p["alive"] and p["carries"] and p["name"] in members]
         return sorted(usable, key=lambda peer: peer["name"] not in self._dialled)
 

@@ -9,6 +9,7 @@ from typing import Any, TypeVar
 import rejoin
 from rejoin import Steps
 from rejoin._adapters import checked_space
+from rejoin._link.status import space_status
 
 Json = dict[str, Any]
 T = TypeVar("T")
@@ -72,12 +73,12 @@ class Requests:
             return absent
         wait = {"command": "wait_receipt", "space": self.space, "timeout_ms": timeout_ms}
         yield {"command": "token", "space": self.space}  # opens it after a restart
-        here = yield from self._status()
+        here = yield from space_status(self.space)
         names = {each["name"] for each in members}  # a node that has left is still listed as a peer
         for name in (p["name"] for p in here["peers"] if p["carries"] and p["name"] in names):
             try:
                 yield {**wait, "token": here["token"], "wait": {"peer": name}}
-                now = yield from self._status()
+                now = yield from space_status(self.space)
                 if now["node"] != here["node"]:
                     raise rejoin.Unavailable(
                         "nothing was pruned, because the requests reached different nodes; "
@@ -91,11 +92,6 @@ class Requests:
             except rejoin.Timeout:
                 return [name]
         return []
-
-    def _status(self) -> Steps[Json]:
-        status = yield {"command": "status"}
-        space: Json = next(space for space in status["spaces"] if space["name"] == self.space)
-        return {**space, "node": status["name"]}
 
 
 def small_batches(parts: Iterable[T]) -> Iterator[list[T]]:

@@ -38,6 +38,18 @@
   expr: max by (space) (rejoin_space_touches{SELECTOR})
   legend: "{{space}}"
   unit: short
+- title: Awake spaces
+  expr: rejoin_spaces_awake{SELECTOR}
+  legend: "{{pod}}"
+  unit: short
+- title: Dormant spaces
+  expr: rejoin_spaces_dormant{SELECTOR}
+  legend: "{{pod}}"
+  unit: short
+- title: Spaces woken
+  expr: rate(rejoin_spaces_woken_total{SELECTOR}[$__rate_interval])
+  legend: "{{pod}}"
+  unit: ops
 - title: Traffic to peers
   expr: rate(rejoin_network_sent_bytes_total{SELECTOR}[$__rate_interval])
   legend: "{{pod}}"

@@ -170,7 +170,7 @@ async function catchUp(space: Space): Promise<string[]> {
   if (absent.length) return absent.map((member) => member.name);
   let node: string | undefined;
   const status = async () => {
-    const { name, spaces } = await space.client.call("status", {});
+    const { name, spaces } = await space.client.statusPage({ prefix: space.name, limit: 1 });
     if (name === (node ??= name)) return spaces.find((each) => each.name === space.name)!;
     const advice = "connect to one node's own URL instead of a load balancer";
     throw new Unavailable("unavailable", `nothing was pruned, because the requests reached different nodes; ${advice}`);

@@ -1,0 +1,32 @@
+#include "engine/monitoring/monitored_spaces.h"
+
+#include <set>
+#include <string>
+#include <utility>
+
+#include "engine/runtime.h"
+#include "engine/shown_spaces.h"
+
+namespace rejoin::node {
+
+MonitoredSpaces monitored_spaces(Runtime& runtime) {
+  constexpr std::size_t monitored_max = 1000;
+  const std::size_t total = runtime.core().ask(
+      [](const Core& core) { return shown_awake_count(core) + core.dormant_count(); });
+  if (total <= monitored_max) {
+    if (auto all = runtime.status_after("", monitored_max)) return {*std::move(all), true};
+  }
+  std::vector<SpaceStatus> spaces = runtime.awake_status();
+  std::set<std::string> seen;
+  for (const SpaceStatus& space : spaces) seen.insert(space.name);
+  std::size_t looked_up = 0;
+  for (const SpaceConfig& listed : runtime.options().spaces) {
+    if (seen.contains(listed.name)) continue;
+    if (++looked_up > monitored_max) break;
+    SpaceStatus status = runtime.status(listed.name);
+    if (status.durable) spaces.push_back(std::move(status));  // or else it was removed
+  }
+  return {std::move(spaces), false};
+}
+
+}  // namespace rejoin::node
