@@ -73,8 +73,11 @@ export class Client {
   }
 
   /** Yields the open spaces that the token may access, sorted by name. It fetches them in pages, and wakes none. */
-  async *spaces(request: PageRequest = {}, options?: CallOptions): AsyncGenerator<Responses["spaces"]["spaces"][number]> {
-    for (let after: string | null = request.after ?? ""; after !== null; ) {
+  async *spaces(
+    request: PageRequest = {},
+    options?: CallOptions,
+  ): AsyncGenerator<Responses["spaces"]["spaces"][number]> {
+    for (let after: string | null = request.after ?? ""; after !== null;) {
       const page: Responses["spaces"] = await this.spacesPage({ ...request, after }, options);
       yield* page.spaces;
       after = page.next;
