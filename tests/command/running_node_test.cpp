@@ -431,7 +431,7 @@ TEST_F(RunningNodeTest, children_are_named_by_the_map_they_are_in) {
     EXPECT_FALSE(node.try_call({{"command", "children"}, {"space", "s"}, {"path", path}})) << path;
   }
   EXPECT_EQ(node.call({{"command", "spaces"}})["spaces"],
-            json({{{"name", "s"}, {"durable", true}}}));
+            json({{{"name", "s"}, {"durable", true}, {"dormant", false}}}));
 }
 
 // ---- systemd ----

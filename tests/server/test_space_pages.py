@@ -159,11 +159,11 @@ def test_few_spaces_keep_their_series_while_dormant(folder: Path) -> None:
         a.dial(b)
         a.ask("apply", space="listed", ops=[put("/k", 1)], wait={"peer": "b"}, timeout_ms=60_000)
         b.kill()
-        create_spaces(a, ["x", "y"])
+        create_spaces(a, TENANTS[:130])
         wait_for_dormancy(a)
         wait_until(lambda: samples(a, "rejoin_peer_up") == {'{peer="b"}': 0}, "the peer's timeout")
         lags = samples(a, "rejoin_peer_lag_writes")
-        assert all(lags[f'{{space="{name}",peer="b"}}'] > 0 for name in "xy")
+        assert all(lags[f'{{space="{name}",peer="b"}}'] > 0 for name in TENANTS[:130])
 
 
 def test_health_names_only_a_few_unacknowledged_spaces(folder: Path) -> None:

@@ -45,8 +45,8 @@ void find_storage_flaws(Runtime& runtime, std::vector<std::string>& out) {
   }
 }
 
-void find_peer_flaws(Runtime& runtime, std::vector<std::string>& out) {
-  const std::vector<SpaceStatus> spaces = monitored_spaces(runtime).spaces;
+void find_peer_flaws(Runtime& runtime, const std::vector<SpaceStatus>& spaces,
+                     std::vector<std::string>& out) {
   const LagAges::Ages ages = runtime.lag_ages(spaces);
   std::set<std::string> silent;
   bool any_alive = false;
@@ -143,6 +143,10 @@ LagAges::Ages LagAges::look(const std::vector<SpaceStatus>& spaces, std::chrono:
 }
 
 std::vector<std::string> flaws_of(Runtime& runtime) {
+  return flaws_of(runtime, monitored_spaces(runtime).spaces);
+}
+
+std::vector<std::string> flaws_of(Runtime& runtime, const std::vector<SpaceStatus>& spaces) {
   std::vector<std::string> out;
   if (!runtime.network().responds(answer_wait)) {
     out.push_back("the network thread has not responded for " + seconds_text(answer_wait));
@@ -154,7 +158,7 @@ std::vector<std::string> flaws_of(Runtime& runtime) {
     out.push_back("the state diverged from a peer with an equal clock " +
                   std::to_string(divergences) + " times; see the log for the space and peer");
   }
-  find_peer_flaws(runtime, out);
+  find_peer_flaws(runtime, spaces, out);
   std::ranges::move(runtime.core().ask(&Core::peer_problems, time_now()), std::back_inserter(out));
   find_key_flaws(runtime, out);
   std::ranges::move(runtime.listener_report().get().problems, std::back_inserter(out));

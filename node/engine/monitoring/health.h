@@ -54,6 +54,8 @@ class ListenerReport {
 // One sentence for each reason why the node is not healthy. Waits for its network thread, for a
 // while.
 std::vector<std::string> flaws_of(Runtime& runtime);
+// The same, for a caller that already has the monitored_spaces().
+std::vector<std::string> flaws_of(Runtime& runtime, const std::vector<SpaceStatus>& spaces);
 // What one should know of others, or of what was wrong a while ago.
 std::vector<std::string> remarks_of(Runtime& runtime);
 

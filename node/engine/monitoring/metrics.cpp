@@ -261,13 +261,14 @@ void add_backups(Families& out, Runtime& runtime) {
 }
 
 std::vector<MetricFamily> collect(Runtime& runtime) {
+  const MonitoredSpaces monitored = monitored_spaces(runtime);
   Families out;
   out.begin("rejoin_node_info", "Always 1. The labels give the node's name, cluster and version.")
       .add(1, {{"name", runtime.options().name},
                {"cluster", runtime.options().cluster},
                {"version", REJOIN_VERSION}});
   out.add("rejoin_unhealthy", "Number of failing health checks; `rejoin health` lists them.",
-          static_cast<double>(flaws_of(runtime).size()));
+          static_cast<double>(flaws_of(runtime, monitored.spaces).size()));
   out.add(core_counter_fields, runtime.core().ask(&Core::counters));
   out.add(traffic_counter_fields, runtime.network().traffic());
   add_kinds(out, runtime.network().sent(), "rejoin_sent_messages_total",
@@ -283,7 +284,6 @@ std::vector<MetricFamily> collect(Runtime& runtime) {
 
   add_storage(out, runtime);
   add_cache(out, runtime);
-  const MonitoredSpaces monitored = monitored_spaces(runtime);
   add_space_counts(out, runtime);
   add_spaces(out, runtime, monitored);
   out.add("rejoin_spaces_filling",
