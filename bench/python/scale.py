@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
-from many_spaces import measure_spaces
+from million_spaces import measure_spaces
 from real_nodes import Node, build_program, put
 from recorded import FILE_FORMAT, SPACE, Sessions, read_turns
 

@@ -4,13 +4,14 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import many_spaces
 import pytest
 from fleet import DURABLE, Fleet
 from real_nodes import PATIENCE, PROGRAM, put, wait_until
 
 import rejoin
 
-SLEEPY = 'dormant_after_ms = 50\nawake_spaces_max = 1\nexchange_interval_ms = 100\n'
+SLEEPY = many_spaces.DORMANCY + "exchange_interval_ms = 100\n"
 CARRY = '[[carry]]\nspaces = "t*"\n'
 
 
@@ -28,7 +29,7 @@ def pair(fleet, keys=""):
 
 def wait_for_dormancy(*nodes):
     for node in nodes:
-        wait_until(lambda n=node: all(s["dormant"] for s in n.ask("status")["spaces"]), "dormancy")
+        many_spaces.wait_for_dormancy(node)
 
 
 def create(node, count, ops=None):

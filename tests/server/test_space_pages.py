@@ -145,11 +145,12 @@ def test_spaces_elsewhere_are_paged(folder: Path) -> None:
         assert "t-0500: a" in run(b.socket, "status", "--space", "t-0500").stdout
 
 
-def test_many_spaces_share_a_label(node: Node) -> None:
+def test_of_many_dormant_spaces_only_the_configured_ones_have_series(node: Node) -> None:
     assert samples(node, "rejoin_spaces_awake") == {"": TOTALS["awake"]}
     assert samples(node, "rejoin_spaces_dormant") == {"": TOTALS["dormant"]}
     writes = samples(node, "rejoin_space_writes")
-    assert writes.keys() == {f'{{space="{name}"}}' for name in ("*", "listed", "rejoin.members")}
+    awake = {space["name"] for space in node.ask("spaces", awake=True)["spaces"]}
+    assert writes.keys() == {f'{{space="{name}"}}' for name in {"listed", *awake}}
     assert writes['{space="listed"}'] > 0
 
 

@@ -1,18 +1,18 @@
 """A node with dormant spaces, beside release 0.2.0 and on its way back to it."""
 
 from fleet import DURABLE
+from many_spaces import DORMANCY, wait_for_dormancy
 from real_nodes import put, wait_until
 
-SLEEPY = "dormant_after_ms = 50\nawake_spaces_max = 1\n"
 CARRY = '[[carry]]\nspaces = "t*"\n'
 
 
 def with_dormant_spaces(fleet, count):
-    node = fleet.add("new", SLEEPY, space=CARRY)
+    node = fleet.add("new", DORMANCY, space=CARRY)
     for number in range(count):
         node.ask("open", space=f"t{number}")
         node.ask("apply", space=f"t{number}", ops=[put("/n", number)])
-    wait_until(lambda: all(one["dormant"] for one in node.ask("status")["spaces"]), "dormancy")
+    wait_for_dormancy(node)
     return node
 
 
@@ -33,7 +33,7 @@ def test_the_store_is_converted_for_a_downgrade(fleet, third_release):
     before = node.hashes()
     node.stop()
     sleepy = node.config_file.read_text()
-    node.config_file.write_text(sleepy.replace(SLEEPY, ""))
+    node.config_file.write_text(sleepy.replace(DORMANCY, ""))
     assert "format 6" in node.refusal(program=third_release)
     assert node.run("--downgrade", "--store-format", "5").returncode == 0
     program = node.program
@@ -44,5 +44,5 @@ def test_the_store_is_converted_for_a_downgrade(fleet, third_release):
     node.stop()
     node.config_file.write_text(sleepy)
     node.start_as(program)
-    wait_until(lambda: all(one["dormant"] for one in node.ask("status")["spaces"]), "dormancy")
+    wait_for_dormancy(node)
     assert node.hashes() == after

@@ -143,7 +143,7 @@ LagAges::Ages LagAges::look(const std::vector<SpaceStatus>& spaces, std::chrono:
 }
 
 std::vector<std::string> flaws_of(Runtime& runtime) {
-  return flaws_of(runtime, monitored_spaces(runtime).spaces);
+  return flaws_of(runtime, monitored_spaces(runtime));
 }
 
 std::vector<std::string> flaws_of(Runtime& runtime, const std::vector<SpaceStatus>& spaces) {

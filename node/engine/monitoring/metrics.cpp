@@ -119,20 +119,17 @@ void add_space_counts(Families& out, Runtime& runtime) {
           static_cast<double>(core->dormant_count()));
 }
 
-void add_spaces(Families& out, Runtime& runtime, const MonitoredSpaces& monitored) {
-  const std::vector<SpaceStatus>& spaces = monitored.spaces;
-  // To bound the number of series on a hub, which has a space for each device, and on any other
-  // node with many spaces, those that the configuration does not list share a label.
-  const bool labels_all = monitored.is_complete && runtime.options().devices.empty();
-  std::set<std::string> configured;
-  for (const SpaceConfig& space : runtime.options().spaces) configured.insert(space.name);
-  const auto space_label = [&](const std::string& space) -> std::string {
-    return labels_all || configured.contains(space) || is_system_space(space) ? space : "*";
-  };
+// A hub has a space for each device, so those that its configuration does not list share a label.
+std::string space_label(const NodeOptions& options, const std::string& space) {
+  const bool is_listed = std::ranges::count(options.spaces, space, &SpaceConfig::name) > 0;
+  return options.devices.empty() || is_listed || is_system_space(space) ? space : "*";
+}
+
+void add_spaces(Families& out, Runtime& runtime, const std::vector<SpaceStatus>& spaces) {
   const auto each = [&](const char* name, const char* meaning, const auto& value_of) {
     std::map<std::string, double> sums;
     for (const SpaceStatus& space : spaces) {
-      sums[space_label(space.name)] += static_cast<double>(value_of(space));
+      sums[space_label(runtime.options(), space.name)] += static_cast<double>(value_of(space));
     }
     auto family = out.begin(name, meaning);
     for (const auto& [label, sum] : sums) family.add(sum, {{"space", label}});
@@ -155,7 +152,7 @@ void add_spaces(Families& out, Runtime& runtime, const MonitoredSpaces& monitore
                        "Writes on this node that the peer is not known to have, per space.");
   std::map<std::pair<std::string, std::string>, double> lags, ages;  // by space and peer
   for (const SpaceStatus& space : spaces) {
-    const std::string label = space_label(space.name);
+    const std::string label = space_label(runtime.options(), space.name);
     for (const PeerStatus& peer : space.peers)
       lags[{label, peer.name}] += static_cast<double>(peer.lag);
   }
@@ -166,7 +163,7 @@ void add_spaces(Families& out, Runtime& runtime, const MonitoredSpaces& monitore
                 "How long the peer has been missing a write that this node has, measured from the "
                 "first health check or scrape that saw it. Absent if the peer is up to date.");
   for (const auto& [where, age] : runtime.lag_ages(spaces)) {
-    double& oldest = ages[{space_label(where.first), where.second}];
+    double& oldest = ages[{space_label(runtime.options(), where.first), where.second}];
     oldest = std::max(oldest, seconds(age));
   }
   for (const auto& [where, age] : ages)
@@ -261,14 +258,14 @@ void add_backups(Families& out, Runtime& runtime) {
 }
 
 std::vector<MetricFamily> collect(Runtime& runtime) {
-  const MonitoredSpaces monitored = monitored_spaces(runtime);
+  const std::vector<SpaceStatus> spaces = monitored_spaces(runtime);
   Families out;
   out.begin("rejoin_node_info", "Always 1. The labels give the node's name, cluster and version.")
       .add(1, {{"name", runtime.options().name},
                {"cluster", runtime.options().cluster},
                {"version", REJOIN_VERSION}});
   out.add("rejoin_unhealthy", "Number of failing health checks; `rejoin health` lists them.",
-          static_cast<double>(flaws_of(runtime, monitored.spaces).size()));
+          static_cast<double>(flaws_of(runtime, spaces).size()));
   out.add(core_counter_fields, runtime.core().ask(&Core::counters));
   out.add(traffic_counter_fields, runtime.network().traffic());
   add_kinds(out, runtime.network().sent(), "rejoin_sent_messages_total",
@@ -285,11 +282,11 @@ std::vector<MetricFamily> collect(Runtime& runtime) {
   add_storage(out, runtime);
   add_cache(out, runtime);
   add_space_counts(out, runtime);
-  add_spaces(out, runtime, monitored);
+  add_spaces(out, runtime, spaces);
   out.add("rejoin_spaces_filling",
           "Spaces that started empty and are being filled from a reachable peer.",
           static_cast<double>(runtime.fills().filling(*runtime.core().read()).size()));
-  add_peers(out, monitored.spaces);
+  add_peers(out, spaces);
   add_members(out, runtime);
   add_devices(out, runtime);
   add_backups(out, runtime);

@@ -28,11 +28,11 @@ Result<std::vector<SpaceStatus>> all_spaces(const Runtime& runtime) {
 
 }  // namespace
 
-MonitoredSpaces monitored_spaces(Runtime& runtime) {
+std::vector<SpaceStatus> monitored_spaces(Runtime& runtime) {
   const std::size_t total = runtime.core().ask(
       [](const Core& core) { return shown_awake_count(core) + core.dormant_count(); });
   if (total <= monitored_max) {
-    if (auto all = all_spaces(runtime)) return {*std::move(all), true};
+    if (auto all = all_spaces(runtime)) return *std::move(all);
   }
   std::vector<SpaceStatus> spaces = runtime.awake_status();
   std::set<std::string> seen;
@@ -44,7 +44,7 @@ MonitoredSpaces monitored_spaces(Runtime& runtime) {
     SpaceStatus status = runtime.status(listed.name);
     if (status.durable) spaces.push_back(std::move(status));  // or else it was removed
   }
-  return {std::move(spaces), false};
+  return spaces;
 }
 
 }  // namespace rejoin::node

@@ -9,13 +9,7 @@ namespace rejoin::node {
 
 class Runtime;
 
-struct MonitoredSpaces {
-  std::vector<SpaceStatus> spaces;
-  // False on a node with many spaces. Then `spaces` has only the awake ones, and the dormant ones
-  // that the configuration lists.
-  bool is_complete = false;
-};
-
-MonitoredSpaces monitored_spaces(Runtime& runtime);
+// All spaces or, if there are many, the awake ones and those that the configuration lists.
+std::vector<SpaceStatus> monitored_spaces(Runtime& runtime);
 
 }  // namespace rejoin::node

@@ -8,6 +8,7 @@ import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
+from typing import Any
 
 from real_nodes import Node, put, wait_until
 
@@ -48,6 +49,14 @@ def wait_for_quiet(node: Node) -> None:
         time.sleep(5)
 
 
+def all_spaces(node: Node) -> Iterator[dict[str, Any]]:
+    after: str | None = ""
+    while after is not None:
+        page = node.ask("status", after=after)
+        yield from page["spaces"]
+        after = page["next"]
+
+
 class Pair:
     def __init__(self, folder: Path, count: int) -> None:
         folder.mkdir()
@@ -78,6 +87,13 @@ class Pair:
 
     def verify(self) -> None:
         """Compares the hashes of all spaces, which wakes none."""
+        written = 0
+        for ours, theirs in zip(all_spaces(self.a), all_spaces(self.b), strict=True):
+            if (ours["name"], ours["hash"]) != (theirs["name"], theirs["hash"]):
+                raise SystemExit(f"the nodes differ in {ours['name']}")
+            written += ours["name"].startswith("tenant-") and theirs["cells"] > 0
+        if written != self.count:
+            raise SystemExit(f"the nodes have only {written:,} written spaces")
 
     def first_reads(self) -> list[float]:
         millis = []
@@ -90,7 +106,7 @@ class Pair:
         return sorted(millis)
 
     def repair_one(self) -> int:
-        """Both nodes restart, so neither remembers which space differs. Counts the handshake too."""
+        """Both nodes restart, so neither knows which space differs. The handshake counts too."""
         space = name_of(self.count // 2)
         self.b.stop()
         self.a.ask("apply", space=space, ops=[put("/repair", 1)], wait={"durable": True})
@@ -171,4 +187,6 @@ def measure_spaces(folder: Path, count: int, is_peer_late: bool, idle_seconds: f
         print(f"  finding and repairing one space: {many.repair_one():,} bytes")
         millis = many.first_reads()
         print(f"  first read: median {statistics.median(millis):.2f} ms", end=", ")
-        print(f"99th percentile {millis[len(millis) * 99 // 100]:.2f} ms, longest {millis[-1]:.2f} ms")
+        print(
+            f"99th percentile {millis[len(millis) * 99 // 100]:.2f} ms, longest {millis[-1]:.2f} ms"
+        )
