@@ -6,10 +6,12 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "command.h"
-#include "rejoin/node/history.h"
+#include "rejoin/node/audit.h"
+#include "rejoin/node/core.h"
 #include "rejoin/node/time_text.h"
 
 namespace rejoin::command {
@@ -57,56 +59,60 @@ Result<ExpectedHeads> read_heads(const std::string& file) {
   return expected;
 }
 
-// The application's spaces, then the system's: all chains are verified, compared and noted.
-Result<std::vector<node::AuditedSpace>> audit_all(const std::string& directory,
-                                                  const ExpectedHeads& expected = {}) {
-  auto audited = node::audit_store(directory, expected);
-  if (!audited) return audited.error();
-  std::ranges::move(audited->system_spaces, std::back_inserter(audited->spaces));
-  return std::move(audited->spaces);
-}
-
 // Of what both have: a member that is behind is not yet wrong.
-ExpectedHeads heads_up_to(const std::vector<node::AuditedSpace>& theirs,
-                          const std::vector<node::AuditedSpace>& ours) {
+ExpectedHeads heads_up_to(const ExpectedHeads& theirs, const ExpectedHeads& ours) {
   ExpectedHeads expected;
-  for (const node::AuditedSpace& their : theirs) {
-    for (const node::AuditedSpace& our : ours) {
-      if (our.name != their.name) continue;
-      for (const auto& [replica, head] : their.heads) {
-        const auto here = our.heads.find(replica);
-        if (here != our.heads.end() && head.last <= here->second.last) {
-          expected[their.name][replica] = head;
-        }
+  for (const auto& [space, their_heads] : theirs) {
+    const auto our = ours.find(space);
+    if (our == ours.end()) continue;
+    for (const auto& [replica, head] : their_heads) {
+      const auto here = our->second.find(replica);
+      if (here != our->second.end() && head.last <= here->second.last) {
+        expected[space][replica] = head;
       }
     }
   }
   return expected;
 }
 
-int print(const std::string& directory, const std::vector<node::AuditedSpace>& spaces,
-          const std::string& head = "") {
-  bool broken = false;
-  std::cout << head;
-  for (const node::AuditedSpace& space : spaces) {
-    std::uint64_t missing = 0;
-    for (const MissingWrites& writes : space.missing) {
-      missing += writes.last - writes.first + 1;
-    }
-    std::cout << "space " << space.name << ": " << space.events << " events";
-    if (space.start) std::cout << " since " << node::time_text(space.start->time.millis());
-    if (missing > 0) std::cout << ", " << missing << " writes received without their events";
-    if (space.redacted > 0) {
-      std::cout << "; " << space.redacted << " of them redacted by erasure requests";
-    }
-    std::cout << "; " << (space.broken.empty() ? "all hash chains are intact" : "BROKEN") << "\n";
-    if (!space.broken.empty()) std::cout << "  " << space.broken << "\n";
-    if (!space.heads_left.empty()) {
-      std::cout << "  " << space.heads_left.size()
-                << " recorded heads are older than the retained history and cannot be compared\n";
-    }
-    broken = broken || !space.broken.empty();
+void print(const node::AuditedSpace& space) {
+  std::uint64_t missing = 0;
+  for (const MissingWrites& writes : space.missing) {
+    missing += writes.last - writes.first + 1;
   }
+  std::cout << "space " << space.name << ": " << space.events << " events";
+  if (space.start) std::cout << " since " << node::time_text(space.start->time.millis());
+  if (missing > 0) std::cout << ", " << missing << " writes received without their events";
+  if (space.redacted > 0) {
+    std::cout << "; " << space.redacted << " of them redacted by erasure requests";
+  }
+  std::cout << "; " << (space.broken.empty() ? "all hash chains are intact" : "BROKEN") << "\n";
+  if (!space.broken.empty()) std::cout << "  " << space.broken << "\n";
+  if (!space.heads_left.empty()) {
+    std::cout << "  " << space.heads_left.size()
+              << " recorded heads are older than the retained history and cannot be compared\n";
+  }
+}
+
+// Prints the application's spaces, then the system's. `found`, unless null, gets their heads.
+int verify(const std::string& directory, const ExpectedHeads& expected, std::string title,
+           ExpectedHeads* found) {
+  bool broken = false;
+  std::vector<node::AuditedSpace> system_spaces;
+  const Status audited = node::audit_each(directory, expected, [&](node::AuditedSpace& space) {
+    std::cout << std::exchange(title, {});
+    broken = broken || !space.broken.empty();
+    if (found != nullptr) (*found)[space.name] = space.heads;
+    if (node::is_system_space(space.name)) {
+      system_spaces.push_back(std::move(space));
+    } else {
+      print(space);
+    }
+    return Status();
+  });
+  if (!audited) return fail(audited.error());
+  std::cout << title;
+  for (const node::AuditedSpace& space : system_spaces) print(space);
   std::cout.flush();
   return broken ? fail(directory + ": history verification failed") : exit_done;
 }
@@ -118,38 +124,42 @@ int run_verify(const AuditOptions& options) {
     if (!read) return fail(read.error());
     expected = *std::move(read);
   }
-  auto ours = audit_all(options.directory, expected);
-  if (!ours) return fail(ours.error());
-  // Whose histories the lines are about, where there are two.
-  const auto of = [&](const std::string& directory) {
-    return options.against.empty() ? "" : directory + ":\n";
-  };
-  const int code = print(options.directory, *ours, of(options.directory));
-  if (code != exit_done || options.against.empty()) return code;
-  auto theirs = audit_all(options.against);
-  if (!theirs) return fail(theirs.error());
-  if (const int other = print(options.against, *theirs, of(options.against)); other != exit_done) {
-    return other;
-  }
+  const std::string& here = options.directory;
+  const std::string& there = options.against;
+  if (there.empty()) return verify(here, expected, "", nullptr);
+  ExpectedHeads ours;
+  ExpectedHeads theirs;
+  int code = verify(here, expected, here + ":\n", &ours);
+  if (code == exit_done) code = verify(there, {}, there + ":\n", &theirs);
   // Both ways: each may be the one that is behind.
-  ours = audit_all(options.directory, heads_up_to(*theirs, *ours));
-  if (!ours) return fail(ours.error());
-  auto again = audit_all(options.against, heads_up_to(*ours, *theirs));
-  if (!again) return fail(again.error());
-  const int compared = print(options.directory, *ours, "compared, " + of(options.directory));
-  if (compared != exit_done) return compared;
-  return print(options.against, *again, "compared, " + of(options.against));
+  const auto compare = [](const std::string& directory, const ExpectedHeads& heads) {
+    return verify(directory, heads, "compared, " + directory + ":\n", nullptr);
+  };
+  if (code == exit_done) code = compare(here, heads_up_to(theirs, ours));
+  if (code == exit_done) code = compare(there, heads_up_to(ours, theirs));
+  return code;
 }
 
+// After a failure the output is empty or, if it is long, an unterminated object.
 int run_heads(const AuditOptions& options) {
-  auto audited = audit_all(options.directory);
-  if (!audited) return fail(audited.error());
-  json out = json::object();
-  for (const node::AuditedSpace& space : *audited) {
-    if (!space.broken.empty()) return fail("space " + space.name + ": " + space.broken);
-    out[space.name] = heads_json(space.heads);
-  }
-  std::cout << out.dump(2) << std::endl;
+  constexpr std::size_t held_bytes_max = 1U << 20;
+  std::string held;
+  bool is_first = true;
+  std::string broken;
+  const auto add = [&](const node::AuditedSpace& space) -> Status {
+    if (!space.broken.empty()) {
+      broken = "space " + space.name + ": " + space.broken;
+      return make_error(ErrorCode::corrupt, broken);
+    }
+    const std::string one = json::object({{space.name, heads_json(space.heads)}}).dump(2);
+    held += std::exchange(is_first, false) ? '{' : ',';
+    held += one.substr(1, one.size() - std::string_view("{\n}").size());
+    if (held.size() > held_bytes_max) std::cout << std::exchange(held, {});
+    return {};
+  };
+  const Status audited = node::audit_each(options.directory, {}, add);
+  if (!audited) return broken.empty() ? fail(audited.error()) : fail(broken);
+  std::cout << held << (is_first ? "{}" : "\n}") << std::endl;
   return exit_done;
 }
 

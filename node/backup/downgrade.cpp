@@ -104,7 +104,7 @@ Status prepare_downgrade(const std::string& directory) {
         find_sorted_set(space.document).value_or(Path()), "space " + space.name,
         "remove it while all members are running and wait for garbage collection, or restore a "
         "backup from before the upgrade");
-    if (known && *archive && (*archive)->has_space(space.name)) {
+    if (known && *archive) {
       known = check_history_for_downgrade(**archive, space.name, check_no_sorted_set);
     }
     if (!known) return known;
@@ -131,7 +131,8 @@ Status downgrade_to_format_2(const std::string& directory) {
   // Checkpoints take the place of the logs, so that cells are all there is to be read.
   PersistBatch batch;
   for (StoredSpace& space : *spaces) {
-    const bool is_archived = archive && archive->has_space(space.name);
+    REJOIN_TRY_ASSIGN(const bool is_archived,
+                      archive ? archive->load(space.name) : Result<bool>(false));
     batch.checkpoints.push_back(checkpoint_of(space, is_archived));
     if (auto known = check_cells_for_downgrade(space); !known) return known;
     if (!is_archived) continue;

@@ -21,6 +21,7 @@
 #include "base/time_now.h"
 #include "history/archive/archive.h"
 #include "platform/unix_socket.h"
+#include "rejoin/node/audit.h"
 #include "rejoin/node/backup.h"
 #include "rejoin/node/core.h"
 #include "rejoin/node/history.h"
@@ -256,14 +257,11 @@ Result<std::vector<RestoredSpace>> adopt_store(const std::string& folder, bool b
 
 Status verify_histories(const std::string& folder) {
   if (!may_exist(history::archive_path(folder))) return {};
-  const auto audited = audit(folder);
-  if (!audited) return audited.error();
-  for (const AuditedSpace& space : *audited) {
-    if (space.broken.empty()) continue;
+  return audit_each(folder, {}, [](const AuditedSpace& space) -> Status {
+    if (space.broken.empty()) return {};
     return make_error(ErrorCode::corrupt, "its history fails verification: " + space.broken,
                       "space " + space.name);
-  }
-  return {};
+  });
 }
 
 // The database last: as long as it is missing, there is no store.

@@ -93,12 +93,12 @@ Status DiskThread::write_now(const PersistBatch& batch) {
       log_.write({log_error, "history_not_deleted",
                   "cannot delete the history: " + cleared.error().to_string(), space});
     }
-    const auto skipped = history::keep(*archive, batch);
-    if (!skipped) return skipped.error();
-    if (*skipped) node_.events_missing();
+    REJOIN_TRY(history::keep(*archive, batch));
   }
   if (auto written = storage_->write(batch); !written) return written;
-  if (archive) archive->confirm();
+  if (!archive) return {};
+  archive->confirm();
+  node_.archived(batch);
   return {};
 }
 

@@ -24,7 +24,7 @@ class DiskThread {
  public:
   struct Node {
     std::function<std::shared_ptr<history::Archive>()> archive;  // null: no space has a history
-    std::function<void()> events_missing;  // a batch brought writes without their events
+    std::function<void(const PersistBatch&)> archived;  // the archive and the store have it
     std::function<void(std::uint64_t ticket, const Status& outcome)> written;
   };
   DiskThread(std::string directory, LogQueue& log, Node node);

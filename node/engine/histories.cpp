@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ctime>
 #include <filesystem>
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -13,9 +14,28 @@
 namespace rejoin::node {
 namespace {
 
+Error with_advice(Error damage) {
+  damage.message +=
+      ". Restore a backup, or move history.db* elsewhere: the node then starts with its current "
+      "state and fetches the history from other members";
+  return damage;
+}
+
+using Micros = history::Upkeep::Micros;
+
 bool keeps_history(const Core& core, const std::string& space) {
   const std::optional<SpaceOptions> options = core.space_options(space);
   return options && options->history->is_kept();
+}
+
+// A window ages by the trusted time, which can lag behind the wall clock.
+void wake_for_window(Core& core, const std::string& space, history::Archive::WindowDue due) {
+  if (!core.is_awake(space)) return;
+  if (due.needs_whole_checkpoint && keeps_history(core, space)) due.move = HybridTime();
+  if (!due.move) return;
+  const Now now = time_now();
+  const std::uint64_t millis = due.move->millis();
+  core.wake_by(space, now.wall_millis + (millis - std::min(millis, core.trusted_millis(now))));
 }
 
 }  // namespace
@@ -49,36 +69,53 @@ Status Histories::open(bool make, bool in_doubt) {
 }
 
 Status Histories::take_up(std::vector<StoredSpace>& stored, bool in_doubt) {
-  Status outcome = open(false, in_doubt);
-  for (StoredSpace& space : stored) {
-    if (outcome) outcome = resume(space);
-  }
-  if (outcome || outcome.error().code != ErrorCode::corrupt) return outcome;
-  close();
-  Error damage = outcome.error();
-  if (!in_doubt) {
-    damage.message +=
-        ". Restore a backup, or move history.db* elsewhere: the node then starts with its current "
-        "state and fetches the history from other members";
-    return damage;
-  }
-  // Files of different times, as a copy of a running node's directory may have them.
-  auto moved = history::set_aside_archive(options_.directory,
-                                          static_cast<std::uint64_t>(std::time(nullptr)));
-  if (!moved) return moved.error();
-  for (StoredSpace& space : stored) space.history = false;
-  log_.write({log_error, "history_set_aside",
-              "the history files are inconsistent (" + damage.to_string() + "); moved to " +
-                  *moved +
-                  "; the state is intact, and the history will be fetched from other members"});
+  recovery_ = Recovery{in_doubt};
+  REJOIN_TRY(defer_damage(open(false, in_doubt)));
+  for (StoredSpace& space : stored) REJOIN_TRY(resume(space));
   return {};
 }
 
 Status Histories::resume(StoredSpace& space) {
   const std::shared_ptr<history::Archive> held = archive();
-  if (!held || !held->has_space(space.name)) return {};
-  space.history = held->policy(space.name);
-  return history::begin(*held, space);
+  if (!held) return {};
+  const auto begin = [&]() -> Status {
+    REJOIN_TRY_ASSIGN(const bool has_history, held->load(space.name));
+    if (!has_history) return {};
+    REJOIN_TRY(history::begin(*held, space));
+    space.history = held->policy(space.name);
+    if (recovery_) recovery_->resumed.push_back(space.name);
+    return {};
+  };
+  const Status begun = begin();
+  if (!begun) held->unload(space.name);
+  return defer_damage(begun);
+}
+
+// During recovery, the remaining spaces are loaded without their history.
+Status Histories::defer_damage(Status outcome) {
+  if (outcome || outcome.error().code != ErrorCode::corrupt) return outcome;
+  if (!recovery_) return with_advice(outcome.error());
+  recovery_->damage = outcome.error();
+  close();
+  return {};
+}
+
+Status Histories::finish_recovery(Core& core) {
+  const Recovery recovery = std::exchange(recovery_, std::nullopt).value_or(Recovery());
+  if (!recovery.damage) return {};
+  if (!recovery.in_doubt) return with_advice(*recovery.damage);
+  // Files of different times, as a copy of a running node's directory may have them.
+  auto moved = history::set_aside_archive(options_.directory,
+                                          static_cast<std::uint64_t>(std::time(nullptr)));
+  if (!moved) return moved.error();
+  for (const std::string& space : recovery.resumed) {
+    REJOIN_TRY(core.open_space(space, SpaceOptions{true, HistoryPolicy::none()}, time_now()));
+  }
+  log_.write({log_error, "history_set_aside",
+              "the history files are inconsistent (" + recovery.damage->to_string() +
+                  "); moved to " + *moved +
+                  "; the state is intact, and the history will be fetched from other members"});
+  return {};
 }
 
 Status Histories::keep(const std::string& space, const HistoryPolicy& policy,
@@ -109,9 +146,20 @@ history::Upkeep::Node Histories::node() {
   };
   node.send = [this](HistoryMessage message) {
     const auto core = core_.move();
+    const std::string space = std::visit([](const auto& body) { return body.space; }, message.body);
     core->send_history(std::move(message));
     core.publish(true);
+    return core->pin(space);
   };
+  node.set_deadline = [this](const std::string& space, std::optional<Micros> pause) {
+    const auto due = archive()->window_due(space);
+    const auto core = core_.move();
+    wake_for_window(*core, space, due);
+    if (!pause || !keeps_history(*core, space)) return;
+    const auto millis = std::chrono::ceil<std::chrono::milliseconds>(*pause).count();
+    core->wake_by(space, time_now().wall_millis + static_cast<std::uint64_t>(millis));
+  };
+  node.dormant_after = options_.dormant_after;
   node.trusted_millis = [this] { return core_.ask(&Core::trusted_millis, time_now()); };
   node.checkpoint = [this](const std::string& space, bool whole) {
     const auto core = core_.move();
@@ -123,16 +171,62 @@ history::Upkeep::Node Histories::node() {
   return node;
 }
 
-void Histories::look_again() {
-  const std::lock_guard guard(mutex_);
-  if (!archive_) return;
-  if (upkeep_) return upkeep_->look_again();
-  upkeep_ = std::make_unique<history::Upkeep>(*archive_, node());
+void Histories::start(const Core& core) {
+  {
+    const std::lock_guard guard(mutex_);
+    wants_upkeep_ = true;
+    if (archive_) upkeep_ = std::make_unique<history::Upkeep>(*archive_, node());
+  }
+  for (const std::string& space : core.awake_spaces()) look_again(core, space);
 }
 
-void Histories::ask_again() {
+void Histories::look_again(const Core& core, const std::string& space) { look(core, space, false); }
+
+void Histories::woken(const Core& core, const std::string& space) { look(core, space, true); }
+
+void Histories::look(const Core& core, const std::string& space, bool has_woken) {
+  const std::shared_ptr<history::Archive> held = archive();
+  if (!held || !core.is_awake(space)) return;
+  const bool has_work = held->needs_upkeep(space).value_or(true);  // the upkeep logs the error
   const std::lock_guard guard(mutex_);
-  if (upkeep_) upkeep_->look_again();
+  if (!wants_upkeep_) return;
+  if (!upkeep_) upkeep_ = std::make_unique<history::Upkeep>(*held, node());
+  if (has_work) upkeep_->look_again(space, core.pin(space), has_woken);
+}
+
+void Histories::release(const Core& core, const std::string& space) {
+  const std::shared_ptr<history::Archive> held = archive();
+  if (!held || core.is_awake(space)) return;
+  held->unload(space);
+  const std::lock_guard guard(mutex_);
+  if (upkeep_) upkeep_->forget(space);
+}
+
+// A checkpoint is often the last step before a space becomes dormant, and a pin would postpone
+// that. So its window only gets a deadline.
+void Histories::note_written(const PersistBatch& batch) {
+  const std::shared_ptr<history::Archive> held = archive();
+  std::set<std::string> with_gaps;
+  for (const auto* records : {&batch.superseded, &batch.log}) {
+    for (const LogRecord& record : *records) {
+      if (record.archived && record.kind == RecordKind::delta) with_gaps.insert(record.space);
+    }
+  }
+  std::vector<std::pair<std::string, history::Archive::WindowDue>> windows;
+  for (const CheckpointRecord& checkpoint : batch.checkpoints) {
+    const auto due = held->window_due(checkpoint.space);
+    if (due.move || due.needs_whole_checkpoint) windows.emplace_back(checkpoint.space, due);
+  }
+  if (with_gaps.empty() && windows.empty() && batch.dropped.empty()) return;
+  const auto core = core_.move();
+  for (const std::string& space : batch.dropped) release(*core, space);
+  for (const std::string& space : with_gaps) look_again(*core, space);
+  for (const auto& [space, due] : windows) wake_for_window(*core, space, due);
+}
+
+void Histories::ask_again(const std::string& space) {
+  const std::lock_guard guard(mutex_);
+  if (upkeep_) upkeep_->look_again(space, nullptr, false);
 }
 
 void Histories::receive(Core& core, std::vector<HistoryMessage> messages) {
@@ -150,6 +244,7 @@ void Histories::receive(Core& core, std::vector<HistoryMessage> messages) {
 void Histories::end_upkeep() {
   std::unique_ptr<history::Upkeep> ended;  // its thread ends without the lock
   const std::lock_guard guard(mutex_);
+  wants_upkeep_ = false;
   ended.swap(upkeep_);
 }
 

@@ -26,6 +26,9 @@ class Histories {
   // much is kept of each. `in_doubt`: they may not fit each other.
   Status take_up(std::vector<StoredSpace>& stored, bool in_doubt);
   Status resume(StoredSpace& space);  // the same for one that is loaded later
+  // Call it when the core has opened its catalog. Damage that was found until then fails the start,
+  // or quarantines the archive if the store is in doubt.
+  Status finish_recovery(Core& core);
   // Keeps so much of a space from now on. `before`: what it has that was not kept; nothing where it
   // is kept already.
   Status keep(const std::string& space, const HistoryPolicy& policy,
@@ -34,10 +37,19 @@ class Histories {
   // There once a space keeps its history, until close(): it is closed when nobody holds it any
   // more.
   std::shared_ptr<history::Archive> archive() const;
+  // Wakes a space, which fits its history to the store, and keeps both in memory.
+  Result<SpacePin> pin(const std::string& space) { return core_.pin(space); }
 
-  // Events may be missing now, or a policy is another. Others are asked from the first call on.
-  void look_again();
-  void ask_again();  // the same, but only while the upkeep runs
+  // The next four need the core's lock. Peers are asked and answered from start() on.
+  void start(const Core& core);
+  // Events of an awake space may be missing now, or its policy has changed.
+  void look_again(const Core& core, const std::string& space);
+  void woken(const Core& core, const std::string& space);
+  void release(const Core& core, const std::string& space);  // unless it is awake again
+
+  // When the archive and the store have a batch, and before the core learns that.
+  void note_written(const PersistBatch& batch);
+  void ask_again(const std::string& space);  // for missing events; the caller has pinned it
   // With the core's lock held. Who keeps no history says so at once, and need not be waited for.
   void receive(Core& core, std::vector<HistoryMessage> messages);
 
@@ -47,13 +59,24 @@ class Histories {
 
  private:
   Status open(bool make, bool in_doubt = false);
+  Status defer_damage(Status outcome);
   history::Upkeep::Node node();
+  void look(const Core& core, const std::string& space, bool has_woken);
 
   const NodeOptions& options_;
   SharedCore& core_;
   LogQueue& log_;
 
+  // From take_up() to finish_recovery(), when no other thread runs.
+  struct Recovery {
+    bool in_doubt = false;
+    std::optional<Error> damage = {};
+    std::vector<std::string> resumed = {};
+  };
+  std::optional<Recovery> recovery_;
+
   mutable std::mutex mutex_;
+  bool wants_upkeep_ = false;
   std::shared_ptr<history::Archive> archive_;
   std::unique_ptr<history::Upkeep> upkeep_;
 };

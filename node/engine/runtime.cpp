@@ -56,7 +56,7 @@ Status Runtime::open_space(const std::string& name, SpaceOptions options) {
   if (auto opened = core->open_space(name, options, time_now()); !opened) return opened;
   if (has_started_) {
     if (!known) fills_.opened(name, is_elsewhere);
-    histories_.look_again();
+    histories_.look_again(*core, name);
     core.publish(true);
   }
   return {};
@@ -391,7 +391,7 @@ void Runtime::note_opened(const std::string& space) {
     log_.write({log_error, "history_refused",
                 "cannot keep the history of " + space + ": " + kept.error().to_string(), space});
   } else {
-    histories_.look_again();
+    histories_.look_again(core_.locked(), space);
   }
 }
 

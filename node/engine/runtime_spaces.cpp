@@ -89,10 +89,14 @@ void Runtime::take_removed(const SharedCore::Mover& core) {
 
 void Runtime::take_dormancy(const SharedCore::Mover& core) {
   for (const SuspendedSpace& space : core->take_suspended()) {
+    histories_.release(*core, space.name);
     waits_.forget(space.name);
     fills_.removed(space.name);
   }
-  for (const std::string& space : core->take_woken()) fills_.woken(*core, space);
+  for (const std::string& space : core->take_woken()) {
+    histories_.woken(*core, space);
+    fills_.woken(*core, space);
+  }
 }
 
 void Runtime::note_written(const SharedCore::Mover& core) {

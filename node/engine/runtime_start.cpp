@@ -74,7 +74,7 @@ Runtime::Runtime(NodeOptions options, DecrementCheck check_decrement)
       histories_(options_, core_, log_),
       disk_(options_.directory, log_,
             {.archive = [this] { return histories_.archive(); },
-             .events_missing = [this] { histories_.look_again(); },
+             .archived = [this](const PersistBatch& batch) { histories_.note_written(batch); },
              .written =
                  [this](std::uint64_t ticket, const Status& outcome) {
                    const auto core = core_.move();
@@ -134,7 +134,7 @@ Status Runtime::start() {
     member_changes_.begin(*core);
     has_started_ = true;
     for (const std::string& name : core->awake_spaces()) tell_observer(core, name, {});
-    histories_.look_again();
+    histories_.start(*core);
     attachments_.start(*core);
     for (const std::string& name : core->awake_spaces()) look_for_erasures(core, name);
   }
@@ -221,6 +221,7 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
   if (const Status opened = core->open_catalog(!doubt.empty(), time_now()); !opened)
     return opened.error().code == ErrorCode::corrupt ? damaged_store(opened.error())
                                                      : opened.error();
+  REJOIN_TRY(histories_.finish_recovery(*core));
   cache->load_bytes_max = limits.load_bytes_max;
   core->trim_cache();
   give_back_spare_memory();

@@ -91,12 +91,16 @@ Status write_undo(Transaction& transaction, history::Undoable& found, SpaceHisto
 // ---- Without waiting ----
 
 Result<SpaceHistory> Space::open_history() const {
+  REJOIN_TRY_ASSIGN(SpacePin awake, runtime_->histories().pin(name_));
   const auto core = runtime_->core().read();
   if (core.is_closing()) return node_stopped();
   const auto options = core->space_options(name_);
   auto archive = runtime_->histories().archive();
   if (archive && options && options->history && options->history->is_kept()) {
-    return SpaceHistory(*this, runtime_, std::move(archive));
+    // The history stays in memory while its space is awake, so the pointer owns the pin, too.
+    const auto both =
+        std::make_shared<std::pair<decltype(archive), SpacePin>>(archive, std::move(awake));
+    return SpaceHistory(*this, runtime_, {both, archive.get()});
   }
   return make_error(ErrorCode::invalid_argument,
                     "the space keeps no history; set history = \"full\" or \"window\" for it in "
@@ -113,7 +117,7 @@ bool SpaceHistory::is_backfilling() const { return archive_->is_backfilling(spac
 
 bool SpaceHistory::request_missing(const Error& error) const {
   if (!history::is_due_to_gap(error) || space_.status().peers.empty()) return false;
-  runtime_.without_lock().histories().ask_again();
+  runtime_.without_lock().histories().ask_again(space_.name());
   return true;
 }
 

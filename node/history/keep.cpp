@@ -19,11 +19,12 @@ Status begin(Archive& archive, const std::string& space, const Clock& clock) {
   return {};
 }
 
-Result<bool> keep(Archive& archive, const PersistBatch& batch) {
-  bool skipped = false;
+Status keep(Archive& archive, const PersistBatch& batch) {
   for (const auto* records : {&batch.superseded, &batch.log}) {
     for (const LogRecord& record : *records) {
       if (!record.archived) continue;
+      REJOIN_TRY_ASSIGN(const bool has_history, archive.load(record.space));
+      if (!has_history) continue;  // the archive was quarantined after the record was made
       if (record.kind == RecordKind::event) {
         archive.add(record.space, Event::decode(record.bytes).value());
       } else if (record.kind == RecordKind::delta) {
@@ -31,18 +32,18 @@ Result<bool> keep(Archive& archive, const PersistBatch& batch) {
         Clock brought = delta.clock;
         brought.join(delta.retired);
         archive.skip(record.space, brought);
-        skipped = true;
       }
     }
   }
   for (const CheckpointRecord& checkpoint : batch.checkpoints) {
     // Also where history was turned off since.
-    if (!archive.has_space(checkpoint.space)) continue;
+    REJOIN_TRY_ASSIGN(const bool has_history, archive.load(checkpoint.space));
+    if (!has_history) continue;
     if (auto stored = archive.store_all(checkpoint.space, &checkpoint); !stored)
       return stored.error();
   }
   if (auto stored = archive.store(); !stored) return stored.error();
-  return skipped;
+  return archive.sync();
 }
 
 }  // namespace rejoin::node::history

@@ -17,8 +17,8 @@ Status begin(Archive& archive, const StoredSpace& stored);
 Status begin(Archive& archive, const std::string& space, const Clock& clock);
 
 // What a batch brings to the spaces that keep their history. Before the storage has it: the batch
-// may let the log go that has it otherwise. One that comes again brings nothing new. True when some
-// of it came without events. Archive::confirm() is for when the storage has it.
-Result<bool> keep(Archive& archive, const PersistBatch& batch);
+// may let the log go that has it otherwise. One that comes again brings nothing new. It syncs at
+// most once. Archive::confirm() is for when the storage has it.
+Status keep(Archive& archive, const PersistBatch& batch);
 
 }  // namespace rejoin::node::history

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "backup/restore.h"
+#include "base/may_exist.h"
+#include "history/archive/archive.h"
 #include "rejoin/node/s3_backup.h"
 #include "rejoin/node/time_text.h"
 #include "s3/format/loaders.h"
@@ -44,8 +46,11 @@ class Download {
         sqlite3_vfs_find(nullptr), sqlite::database_path(staging_), manifest.dump.position, layout);
     if (!store) return std::move(store).error();
     DumpLoader loader(**store, history::archive_path(staging_), staging_, files_);
-    const Status loaded = download(folder_, manifest, loader, hooks_);
-    return loaded ? (*store)->finish() : loaded;
+    REJOIN_TRY(download(folder_, manifest, loader, hooks_));
+    REJOIN_TRY((*store)->finish());
+    // A dump has no indexes, and opening the history builds them.
+    if (may_exist(history::archive_path(staging_))) REJOIN_TRY(history::Archive::open({staging_}));
+    return {};
   }
 
   // It also adds the attachments of the later backup, to which the events may refer.

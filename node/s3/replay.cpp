@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "backup/restore.h"
@@ -10,29 +11,87 @@
 #include "rejoin/crdt/delta.h"
 #include "rejoin/node/core.h"
 #include "rejoin/node/sqlite_storage.h"
+#include "s3/catalog_repair.h"
 
 namespace rejoin::node::s3 {
 namespace {
 
 constexpr std::size_t events_per_batch = 4096;
 
-Result<std::unique_ptr<history::Archive>> open_later_history(const std::string& directory,
-                                                             const LogCollector& log) {
-  auto archive = history::Archive::open({directory});
-  if (!archive) return archive;
-  for (const LogRecord& record : log.records()) {
-    if (!(*archive)->has_space(record.space)) continue;
+// The store to which the events are appended.
+class EarlierStore {
+ public:
+  explicit EarlierStore(std::string directory) : directory_(std::move(directory)) {}
+
+  Status open() {
+    REJOIN_TRY_ASSIGN(storage_,
+                      SqliteStorage::open({.directory = directory_, .loads_on_demand = true}));
+    const auto cache = std::make_shared<CellCache>();
+    REJOIN_TRY_ASSIGN(const auto spaces, storage_->load_paged(cache));
+    for (const StoredSpace& space : spaces) {
+      if (!is_system_space(space.name)) loaded_[space.name] = space.document.clock_with_retired();
+    }
+    if (!loaded_.empty() || !storage_->cell_store()) return {};
+    REJOIN_TRY_ASSIGN(catalog_, CatalogRepair::open(*storage_, cache));
+    return {};
+  }
+
+  // Nothing if there is no such space.
+  Result<std::optional<Clock>> clock_of(const std::string& space) const {
+    std::optional<Clock> clock;
+    if (catalog_) {
+      REJOIN_TRY_ASSIGN(const auto stored, storage_->cell_store()->load_space(space));
+      if (stored) clock = stored->document.clock_with_retired();
+    } else if (const auto found = loaded_.find(space); found != loaded_.end()) {
+      clock = found->second;
+    }
+    return clock;
+  }
+
+  // Without an entry in the history, the node would not archive the replayed events.
+  Status add_space(const std::string& space, const HistoryPolicy& policy) {
+    if (!archive_) {
+      REJOIN_TRY_ASSIGN(archive_, history::Archive::open({directory_}));
+    }
+    REJOIN_TRY(archive_->begin(space, {}));
+    REJOIN_TRY(archive_->set_policy(space, policy));
+    archive_->unload(space);
+    PersistBatch batch;
+    batch.spaces.push_back({space, backup::drawn_id()});
+    return write(space, batch);
+  }
+
+  Status write(const std::string& space, const PersistBatch& batch) {
+    if (catalog_) REJOIN_TRY(catalog_->mark_awake(space));
+    return storage_->write(batch);
+  }
+
+  Status close() {
+    if (catalog_) REJOIN_TRY(catalog_->finish());
+    catalog_.reset();
+    if (archive_) REJOIN_TRY(archive_->sync());
+    return storage_->close();
+  }
+
+ private:
+  const std::string directory_;
+  std::unique_ptr<SqliteStorage> storage_;
+  std::map<std::string, Clock> loaded_;     // if the storage has returned all spaces
+  std::unique_ptr<CatalogRepair> catalog_;  // otherwise
+  std::unique_ptr<history::Archive> archive_;
+};
+
+Status add_log(history::Archive& archive, std::span<const LogRecord> log) {
+  for (const LogRecord& record : log) {
     if (record.kind == RecordKind::event) {
-      const auto event = Event::decode(record.bytes);
-      if (!event) return event.error();
-      (*archive)->add(record.space, *event);
+      REJOIN_TRY_ASSIGN(const EventPtr event, Event::decode(record.bytes));
+      archive.add(record.space, event);
     } else if (record.kind == RecordKind::delta) {
-      const auto delta = Delta::decode(record.bytes);
-      if (!delta) return delta.error();
-      (*archive)->skip(record.space, delta->clock);
+      REJOIN_TRY_ASSIGN(const Delta delta, Delta::decode(record.bytes));
+      archive.skip(record.space, delta.clock);
     }
   }
-  return archive;
+  return {};
 }
 
 Error cannot_replay(const std::string& space, const std::string& why) {
@@ -43,7 +102,7 @@ Error cannot_replay(const std::string& space, const std::string& why) {
 }
 
 Status append_events(const history::Archive& later, const std::string& space, Clock cursor,
-                     const Clock& version, SqliteStorage& storage) {
+                     const Clock& version, EarlierStore& store) {
   while (true) {
     const auto feed = history::feed(later, space, cursor, events_per_batch, {});
     if (!feed || feed->steps.empty()) return feed;
@@ -59,29 +118,19 @@ Status append_events(const history::Archive& later, const std::string& space, Cl
       }
       batch.log.push_back({space, RecordKind::event, step.event->encoded()});
     }
-    if (auto written = batch.empty() ? Status() : storage.write(batch); !written) return written;
+    if (!batch.empty()) REJOIN_TRY(store.write(space, batch));
     cursor = feed->steps.back().cursor;
   }
 }
 
-// Without an entry in the history, the node would not archive the replayed events.
-Status add_space(const std::string& directory, const std::string& space,
-                 const HistoryPolicy& policy, SqliteStorage& storage) {
-  auto archive = history::Archive::open({directory});
-  if (!archive) return std::move(archive).error();
-  Status status = (*archive)->begin(space, {});
-  if (status) status = (*archive)->set_policy(space, policy);
-  PersistBatch batch;
-  batch.spaces.push_back({space, backup::drawn_id()});
-  return status ? storage.write(batch) : status;
-}
-
-Result<std::map<std::string, Clock>> load_clocks(SqliteStorage& storage) {
-  const auto spaces = storage.load_paged(std::make_shared<CellCache>());
-  if (!spaces) return spaces.error();
-  std::map<std::string, Clock> clocks;
-  for (const StoredSpace& space : *spaces) clocks[space.name] = space.document.clock_with_retired();
-  return clocks;
+Status replay_space(const history::Archive& later, const std::string& space,
+                    std::uint64_t at_millis, EarlierStore& store) {
+  const auto version =
+      history::version_until(later, space, HybridTime::from_millis(at_millis, 0xFFFF));
+  if (!version) return cannot_replay(space, version.error().message);
+  REJOIN_TRY_ASSIGN(const std::optional<Clock> stored, store.clock_of(space));
+  if (!stored) REJOIN_TRY(store.add_space(space, later.policy(space)));
+  return append_events(later, space, stored.value_or(Clock()), *version, store);
 }
 
 }  // namespace
@@ -92,8 +141,13 @@ Status LogCollector::space(const sqlite::SpaceRow& row) {
 }
 
 Status LogCollector::record(std::int64_t space, RecordKind kind, std::string_view bytes) {
-  records_.push_back({names_.at(space), kind, std::string(bytes)});
+  records_[space].push_back({names_.at(space), kind, std::string(bytes)});
   return {};
+}
+
+std::span<const LogRecord> LogCollector::records_of(std::int64_t space) const {
+  const auto found = records_.find(space);
+  return found == records_.end() ? std::span<const LogRecord>() : found->second;
 }
 
 Result<std::vector<std::string>> replay_until(const std::string& directory,
@@ -102,31 +156,19 @@ Result<std::vector<std::string>> replay_until(const std::string& directory,
                                               std::uint64_t at_millis) {
   std::vector<std::string> replayed;
   if (!may_exist(history::archive_path(later_directory))) return replayed;
-  const auto later = open_later_history(later_directory, later_log);
-  if (!later) return later.error();
-  const auto storage = SqliteStorage::open({.directory = directory});
-  if (!storage) return storage.error();
-  auto clocks = load_clocks(**storage);
-  if (!clocks) return std::move(clocks).error();
-
+  REJOIN_TRY_ASSIGN(const auto later, history::Archive::open({later_directory}));
+  EarlierStore store(directory);
+  REJOIN_TRY(store.open());
   for (const auto& [id, space] : later_log.names()) {
-    const HistoryPolicy policy = (*later)->policy(space);
-    if (!policy.is_kept() || is_system_space(space)) continue;
-    const auto version =
-        history::version_until(**later, space, HybridTime::from_millis(at_millis, 0xFFFF));
-    if (!version) return cannot_replay(space, version.error().message);
-    Status status =
-        clocks->contains(space) ? Status() : add_space(directory, space, policy, **storage);
-    if (status) status = append_events(**later, space, (*clocks)[space], *version, **storage);
-    if (!status) return std::move(status).error();
+    if (is_system_space(space)) continue;
+    REJOIN_TRY_ASSIGN(const bool has_history, later->load(space));
+    if (!has_history) continue;
+    REJOIN_TRY(add_log(*later, later_log.records_of(id)));
+    REJOIN_TRY(replay_space(*later, space, at_millis, store));
+    later->unload(space);
     replayed.push_back(space);
   }
-  if (!replayed.empty()) {  // the catalog describes the spaces as they were before
-    PersistBatch batch;
-    batch.dropped.emplace_back(catalog_space);
-    REJOIN_TRY((*storage)->write(batch));
-  }
-  if (auto closed = (*storage)->close(); !closed) return std::move(closed).error();
+  REJOIN_TRY(store.close());
   return replayed;
 }
 

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -20,11 +21,11 @@ class LogCollector final : public sqlite::ScanVisitor {
   Status record(std::int64_t space, RecordKind kind, std::string_view bytes) override;
 
   const std::map<std::int64_t, std::string>& names() const { return names_; }
-  const std::vector<LogRecord>& records() const { return records_; }
+  std::span<const LogRecord> records_of(std::int64_t space) const;
 
  private:
   std::map<std::int64_t, std::string> names_;
-  std::vector<LogRecord> records_;
+  std::map<std::int64_t, std::vector<LogRecord>> records_;
 };
 
 // `directory` has the earlier store, or none. `later_directory` has the later history, or none.

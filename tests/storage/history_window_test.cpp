@@ -75,6 +75,7 @@ class Keeper {
     rows_ = peer.rows;
     const Status stored = archive_->store_all(space, &record);
     require(stored.ok(), stored.ok() ? "" : stored.error().to_string());
+    require(archive_->sync().ok(), "the archive cannot be synced");
     archive_->confirm();
   }
 
@@ -109,6 +110,7 @@ class Keeper {
     const Status begun = archive_->begin(space, clock, header);
     require(begun.ok(), begun.ok() ? "" : begun.error().to_string());
     require(archive_->set_policy(space, policy_).ok(), "no policy can be set");
+    require(archive_->sync().ok(), "the archive cannot be synced");
     skip(clock);
     rows_ = peer.rows;
     known_ = peer.model.known;

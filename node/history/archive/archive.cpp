@@ -17,14 +17,12 @@ Archive::~Archive() = default;
 Result<std::unique_ptr<Archive>> Archive::open(ArchiveOptions options) {
   auto file = ArchiveFile::open(options);
   if (!file.ok()) return std::move(file).error();
-  auto spaces = load_spaces(**file);
-  if (!spaces.ok()) return std::move(spaces).error();
-  if (!options.read_only) {
-    if (auto loaded = load_erasures(**file, *spaces); !loaded.ok()) return loaded.error();
-  }
+  REJOIN_TRY(restore_last_chunk(**file));
   std::unique_ptr<Archive> archive(new Archive(std::move(options)));
   archive->file_ = *std::move(file);
-  archive->spaces_ = *std::move(spaces);
+  if (archive->options_.read_only) return archive;
+  REJOIN_TRY_ASSIGN(const auto erasing, spaces_with_open_erasures(*archive->file_));
+  for (const std::string& space : erasing) REJOIN_TRY(archive->find(space));
   return archive;
 }
 
@@ -43,16 +41,11 @@ void Archive::release_file() {
   hold_.end();
 }
 
-ArchivedSpace* Archive::find(const std::string& space) const {
-  const auto found = spaces_.find(space);
-  return found == spaces_.end() ? nullptr : found->second.get();
-}
-
 // ---- Writing ----
 
 void Archive::add(const std::string& space, const EventPtr& event) {
   const std::lock_guard guard(mutex_);
-  ArchivedSpace* known = find(space);
+  ArchivedSpace* known = find_and_keep(space).value_or(nullptr);
   REJOIN_ASSERT(known != nullptr);
   known->add(event);
   grown_.notify_all();
@@ -60,7 +53,7 @@ void Archive::add(const std::string& space, const EventPtr& event) {
 
 void Archive::skip(const std::string& space, const Clock& clock, bool placed) {
   const std::lock_guard guard(mutex_);
-  ArchivedSpace* known = find(space);
+  ArchivedSpace* known = find_and_keep(space).value_or(nullptr);
   REJOIN_ASSERT(known != nullptr);
   for (const auto& [replica, sequence] : clock) known->skip({replica, sequence}, placed);
   grown_.notify_all();
@@ -83,15 +76,31 @@ Status Archive::store() {
   return {};
 }
 
+Status Archive::store_gaps(const std::string& space) {
+  const std::lock_guard guard(mutex_);
+  ArchivedSpace* known = find_kept(space);
+  if (known == nullptr || known->new_gaps.empty()) return {};
+  return write_chunks(*file_, *known, false);
+}
+
 Status Archive::store_all(const std::string& space, const CheckpointRecord* checkpoint) {
   const std::lock_guard guard(mutex_);
-  ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(ArchivedSpace* const known, find_and_keep(space));
   REJOIN_ASSERT(known != nullptr);
-  if (auto status = write_chunks(*file_, *known, true); !status.ok()) return status;
-  if (checkpoint != nullptr) {
-    if (auto status = put_state(*file_, *known, *checkpoint); !status.ok()) return status;
-  }
-  return sqlite::sync_log(file_->connection->handle());
+  needs_sync_ = true;
+  REJOIN_TRY(write_chunks(*file_, *known, true));
+  return checkpoint == nullptr ? Status() : put_state(*file_, *known, *checkpoint);
+}
+
+Status Archive::sync() {
+  const std::lock_guard guard(mutex_);
+  return sync_locked();
+}
+
+Status Archive::sync_locked() {
+  if (needs_sync_) REJOIN_TRY(sqlite::sync_log(file_->connection->handle()));
+  needs_sync_ = false;
+  return {};
 }
 
 void Archive::confirm() {
@@ -101,6 +110,7 @@ void Archive::confirm() {
 
 // Nothing changes in memory unless all of it is written.
 Status write_chunks(ArchiveFile& file, ArchivedSpace& space, bool all) {
+  if (space.newest.empty() && space.new_gaps.empty()) return {};
   std::size_t begin = 0;
   ChunkId next = file.last_chunk + 1;
   ChangedWriters writers(space);

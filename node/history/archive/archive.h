@@ -3,8 +3,8 @@
 //
 // Events are kept in chunks of some 16, compressed together: reading one decompresses a few
 // kilobytes. Beside them, for each chunk: the places that it touches, by hash, and for each writer
-// up to where it leads and the link of the writer's hash chain there (chain.h). docs/internals/formats.md has
-// the tables, docs/concepts/history.md what is made of them.
+// up to where it leads and the link of the writer's hash chain there (chain.h).
+// docs/internals/formats.md has the tables, docs/concepts/history.md what is made of them.
 //
 // Two designs were weighed. A row an event needs no decompression, but its bytes and those of the
 // B-tree around it are 1.3 times those of the events; a block of hundreds in columns
@@ -22,6 +22,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -73,10 +74,19 @@ class Archive {
   Archive(const Archive&) = delete;
   Archive& operator=(const Archive&) = delete;
 
+  // ---- Spaces in memory ----
+  // Keeps a space in memory until unload(), as begin(), add() and skip() do. False if it has no
+  // history here. Other functions read a space when they need it, and those that cannot return an
+  // error treat one that is unreadable as absent.
+  Result<bool> load(const std::string& space);
+  // Discards what is not stored, as a crash would. begin() must precede the next write.
+  void unload(const std::string& space);
+  std::size_t loaded_count() const;
+
   // ---- Writing ----
   // Before anything else of a space: what is here beyond `clock` was never acknowledged, and goes.
-  // That the space keeps a history is durable then. `header`: the hash of that of the storage's
-  // last checkpoint (StoredSpace::header), where it is known.
+  // That the space keeps a history is durable then, or after sync() if `clock` is empty. `header`:
+  // the hash of that of the storage's last checkpoint (StoredSpace::header), where it is known.
   Status begin(const std::string& space, const Clock& clock,
                const std::optional<StateHash>& header = std::nullopt);
   // An event that was applied; nothing when it is here already. What lies between it and the last
@@ -87,15 +97,20 @@ class Archive {
   void skip(const std::string& space, const Clock& clock, bool placed = true);
   // Writes what makes up whole chunks.
   Status store();
-  // Writes everything of a space, durably; with the checkpoint that lets the storage forget it.
+  // Writes the gaps of a space, so that holes() returns them.
+  Status store_gaps(const std::string& space);
+  // Writes everything of a space; with the checkpoint that lets the storage forget it.
   Status store_all(const std::string& space, const CheckpointRecord* checkpoint = nullptr);
+  // Makes durable what begin(), set_policy(), store_all() and clear() have written, if anything.
+  Status sync();
   // The storage has taken what this was told before.
   void confirm();
-  // Deletes all events and states of a space, durably. Its policy stays.
+  // Deletes all events and states of a space. Its policy stays.
   Status clear(const std::string& space);
 
   // ---- Reading ----
-  std::vector<std::string> spaces() const;
+  // The first `count` names that are greater than `after`, in byte order.
+  Result<std::vector<std::string>> space_names(const std::string& after, std::size_t count) const;
   bool has_space(const std::string& space) const;
   HistoryPolicy policy(const std::string& space) const;  // where there is no space: none
   // Where the history begins; nothing: with the space.
@@ -179,12 +194,23 @@ class Archive {
   Status fill(const std::string& space, ChunkId hole, const std::vector<EventPtr>& events);
   // Computes some of the links anew that come behind what was filled. False when none is stale.
   Result<bool> renew_links(const std::string& space);
+  // Records that no peer could fill the holes at the wall time `now`. Returns for how long that has
+  // been so, across restarts. The time begins again when the number of missing writes changes.
+  Result<std::chrono::milliseconds> note_unfilled(const std::string& space, HybridTime now);
+  // Whether it has a window, a gap or a stale link.
+  Result<bool> needs_upkeep(const std::string& space) const;
 
   // ---- A window ----
   // How much of a space is kept from now on. Nothing of what is here goes at once.
   Status set_policy(const std::string& space, const HistoryPolicy& policy);
   // Lets go some of what is older than the window. False when nothing of that is left.
   Result<bool> move_window(const std::string& space, HybridTime now);
+  // What the window of a loaded space still needs if nothing more is written.
+  struct WindowDue {
+    std::optional<HybridTime> move;  // when it has to move next; zero: already
+    bool needs_whole_checkpoint = false;
+  };
+  WindowDue window_due(const std::string& space) const;
   // Stores the clocks that earlier releases expect for every writer before a window.
   Status downgrade();
   // A window moves from one checkpoint of the storage to another. Whether it needs one now.
@@ -235,7 +261,13 @@ class Archive {
   // `is_done` is called with the lock held.
   bool wait_until(std::chrono::milliseconds timeout, const std::function<bool()>& is_done) const;
   explicit Archive(ArchiveOptions options);
-  ArchivedSpace* find(const std::string& space) const;
+  // Null if it has no history here. The pointer is valid until the next call of one of these.
+  Result<ArchivedSpace*> find(const std::string& space) const;
+  ArchivedSpace* find_readable(const std::string& space) const;
+  Result<ArchivedSpace*> find_and_keep(const std::string& space);
+  ArchivedSpace* find_kept(const std::string& space) const;  // never reads
+  void evict(const std::string& space) const;
+  Status sync_locked();
 
   const ArchiveOptions options_;
   mutable std::mutex mutex_;
@@ -244,7 +276,9 @@ class Archive {
   bool waits_ended_ = false;
   sqlite::FileHold hold_;
   std::unique_ptr<ArchiveFile> file_;
-  std::map<std::string, std::unique_ptr<ArchivedSpace>, std::less<>> spaces_;
+  bool needs_sync_ = false;
+  mutable std::map<std::string, std::unique_ptr<ArchivedSpace>, std::less<>> spaces_;
+  mutable std::deque<std::string> last_read_;  // these stay in memory without being kept
 };
 
 }  // namespace rejoin::node::history

@@ -85,10 +85,16 @@ Status erase_from(ArchiveFile& file, ArchivedSpace& space, ChunkId from) {
 
 }  // namespace
 
-Status load_erasures(ArchiveFile& file, ArchivedSpaces& spaces) {
-  auto query = file.connection->prepare(
-      "SELECT space, id, depth, place, version, time, next FROM erasures ORDER BY space, id");
-  if (!query.ok()) return std::move(query).error();
+Result<std::vector<std::string>> spaces_with_open_erasures(ArchiveFile& file) {
+  REJOIN_TRY_ASSIGN(
+      sqlite::Statement query,
+      file.connection->prepare("SELECT name FROM spaces WHERE id IN "
+                               "(SELECT space FROM erasures WHERE next IS NOT NULL)"));
+  return ArchiveFile::read_names(query);
+}
+
+Status read_erasures(ArchiveFile& file, ArchivedSpace& space) {
+  sqlite::Statement* const query = &file.statements->erasures.bind(1, space.id);
   while (true) {
     auto row = query->step();
     if (!row.ok()) return std::move(row).error();
@@ -99,16 +105,15 @@ Status load_erasures(ArchiveFile& file, ArchivedSpaces& spaces) {
     erasure.place.depth = static_cast<std::size_t>(query->integer(2));
     const std::string_view digest = query->bytes(3);
     auto version = Clock::decode(query->bytes(4));
-    const auto space = std::ranges::find_if(
-        spaces, [&](const auto& entry) { return entry.second->id == query->integer(0); });
-    if (digest.size() != sizeof(Digest) || !version.ok() || space == spaces.end()) {
+    if (digest.size() != sizeof(Digest) || !version.ok()) {
+      query->reset();
       return file.connection->corrupt("erasure " + erasure.id + " of the history is damaged");
     }
     std::ranges::copy(digest, erasure.place.digest.bytes.begin());
     erasure.version = *std::move(version);
     erasure.time = HybridTime{static_cast<std::uint64_t>(query->integer(5))};
     if (!query->is_null(6)) open.next = query->integer(6);
-    space->second->add(std::move(open));
+    space.add(std::move(open));
   }
 }
 
@@ -149,13 +154,13 @@ Result<EventPtr> without_erased(const ArchivedSpace& space, const EventPtr& even
 
 bool Archive::knows_erasure(const std::string& space, const std::string& id) const {
   const std::lock_guard guard(mutex_);
-  const ArchivedSpace* known = find(space);
-  return known == nullptr || known->erasures.contains(id);
+  const Result<ArchivedSpace*> known = find(space);  // begin_erasure() reports a failure
+  return known.ok() && (*known == nullptr || (*known)->erasures.contains(id));
 }
 
 Status Archive::begin_erasure(const std::string& space, const Erasure& erasure) {
   const std::lock_guard guard(mutex_);
-  ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(ArchivedSpace* const known, find(space));
   if (known == nullptr || known->erasures.contains(erasure.id)) return {};
   auto put = file_->connection->prepare("INSERT INTO erasures VALUES(?, ?, ?, ?, ?, ?, 0)");
   if (!put.ok()) return std::move(put).error();
@@ -189,10 +194,8 @@ Result<bool> Archive::erase_some() {
 
 Status Archive::finish_erasures() {
   const std::lock_guard guard(mutex_);
-  const bool any = std::ranges::any_of(spaces_, [](const auto& entry) {
-    return std::ranges::any_of(entry.second->erasures,
-                               [](const auto& erasure) { return erasure.second.next.has_value(); });
-  });
+  const bool any = std::ranges::any_of(
+      spaces_, [](const auto& entry) { return entry.second->has_open_erasure(); });
   if (!any) return {};
   hold_.end();
   if (auto status = file_->connection->scrub(); !status.ok()) return status;
@@ -203,6 +206,7 @@ Status Archive::finish_erasures() {
   for (const auto& [name, space] : spaces_) {
     for (auto& [id, open] : space->erasures) open.next.reset();
   }
+  std::erase_if(spaces_, [](const auto& entry) { return !entry.second->is_kept; });
   return {};
 }
 

@@ -163,7 +163,7 @@ Result<bool> renew_links_of(ArchiveFile& file, ArchivedSpace& space, ArchivedWri
 Result<std::vector<Archive::Hole>> Archive::holes(const std::string& space) const {
   const std::lock_guard guard(mutex_);
   std::vector<Hole> holes;
-  const ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
   if (known == nullptr) return holes;
   auto gaps = file_->placed_gaps(*known);
   if (!gaps.ok()) return std::move(gaps).error();
@@ -184,7 +184,7 @@ Result<std::vector<EventPtr>> Archive::give(const std::string& space,
                                             std::size_t bytes_max) const {
   const std::lock_guard guard(mutex_);
   std::vector<EventPtr> given;
-  const ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
   if (known == nullptr) return given;
   const auto overlaps = [&](const Gap& gap) {
     return std::ranges::any_of(missing, [&](const Gap& wanted) {
@@ -248,7 +248,7 @@ Result<std::vector<EventPtr>> Archive::give(const std::string& space,
 
 Status Archive::fill(const std::string& space, ChunkId hole, const std::vector<EventPtr>& given) {
   const std::lock_guard guard(mutex_);
-  ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(ArchivedSpace* const known, find(space));
   REJOIN_ASSERT(known != nullptr);
   std::vector<EventPtr> events;
   for (const EventPtr& event : given) {
@@ -322,7 +322,7 @@ Status Archive::fill(const std::string& space, ChunkId hole, const std::vector<E
 
 Result<bool> Archive::renew_links(const std::string& space) {
   const std::lock_guard guard(mutex_);
-  ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(ArchivedSpace* const known, find(space));
   if (known == nullptr) return false;
   for (auto& [replica, writer] : known->writers) {
     auto old = file_->stale(writer);
@@ -330,6 +330,43 @@ Result<bool> Archive::renew_links(const std::string& space) {
     if (*old) return renew_links_of(*file_, *known, writer, **old);
   }
   return false;
+}
+
+// ---- Asking again ----
+
+Result<std::chrono::milliseconds> Archive::note_unfilled(const std::string& space, HybridTime now) {
+  using std::chrono::milliseconds;
+  const std::lock_guard guard(mutex_);
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
+  if (known == nullptr) return milliseconds(0);
+  REJOIN_TRY_ASSIGN(const std::vector<PlacedGap> gaps, file_->placed_gaps(*known));
+  Sequence count = 0;
+  for (const PlacedGap& placed : gaps) count += placed.gap.last - placed.gap.first + 1;
+  const auto missing = static_cast<std::int64_t>(count);
+  const auto millis = static_cast<std::int64_t>(now.millis());
+  sqlite::Statement get;
+  sqlite::Statement put;
+  REJOIN_TRY(file_->connection->prepare_all(
+      {{&get, "SELECT since FROM unfilled WHERE space = ? AND missing = ? AND since <= ?"},
+       {&put, "REPLACE INTO unfilled VALUES(?, ?, ?)"}}));
+  REJOIN_TRY_ASSIGN(const bool is_noted,
+                    get.bind(1, known->id).bind(2, missing).bind(3, millis).step());
+  if (is_noted) return milliseconds(millis - std::max<std::int64_t>(get.integer(0), 0));
+  REJOIN_TRY(put.bind(1, known->id).bind(2, missing).bind(3, millis).run());
+  return milliseconds(0);
+}
+
+Result<bool> Archive::needs_upkeep(const std::string& space) const {
+  const std::lock_guard guard(mutex_);
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
+  if (known == nullptr) return false;
+  if (known->policy.is_window() || known->gaps_asked < known->gaps_found) return true;
+  for (const auto& [replica, writer] : known->writers) {
+    REJOIN_TRY_ASSIGN(const std::optional<Stale> stale, file_->stale(writer));
+    if (stale) return true;
+  }
+  REJOIN_TRY_ASSIGN(const std::vector<PlacedGap> gaps, file_->placed_gaps(*known));
+  return !gaps.empty();
 }
 
 }  // namespace rejoin::node::history

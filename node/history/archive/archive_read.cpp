@@ -23,22 +23,10 @@ std::vector<EventPtr> events_of(const std::vector<LinkedEvent>& linked) {
 
 }  // namespace
 
-std::vector<std::string> Archive::spaces() const {
-  const std::lock_guard guard(mutex_);
-  std::vector<std::string> names;
-  for (const auto& [name, space] : spaces_) names.push_back(name);
-  return names;
-}
-
-bool Archive::has_space(const std::string& space) const {
-  const std::lock_guard guard(mutex_);
-  return find(space) != nullptr;
-}
-
 Clock Archive::clock(const std::string& space) const {
   const std::lock_guard guard(mutex_);
   Clock clock;
-  if (const ArchivedSpace* known = find(space)) {
+  if (const ArchivedSpace* known = find_readable(space)) {
     for (const auto& [replica, writer] : known->writers) {
       if (writer.last > 0) clock.set(replica, writer.last);
     }
@@ -49,7 +37,7 @@ Clock Archive::clock(const std::string& space) const {
 Result<std::vector<Gap>> Archive::gaps(const std::string& space) const {
   const std::lock_guard guard(mutex_);
   std::vector<Gap> gaps;
-  const ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
   if (known == nullptr) return gaps;
   auto written = file_->placed_gaps(*known);
   if (!written.ok()) return std::move(written).error();
@@ -62,7 +50,7 @@ Result<Archive::Places> Archive::touching(const std::string& space, std::span<co
                                           ChunkId from) const {
   const std::lock_guard guard(mutex_);
   Places places;
-  const ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
   if (known == nullptr) return places;
   std::set<std::int64_t> numbers;
   for (const Path& place : wanted) {
@@ -83,7 +71,7 @@ Result<Archive::Ground> Archive::ground(const std::string& space, std::span<cons
                                         const Clock& version) const {
   const std::lock_guard guard(mutex_);
   Ground ground;
-  const ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
   if (known == nullptr) return ground;
   const State* last = nullptr;
   for (const State& state : known->states) {
@@ -99,7 +87,7 @@ Result<Archive::Places> Archive::beyond(const std::string& space, const Clock& c
                                         std::int64_t chunks_max) const {
   const std::lock_guard guard(mutex_);
   Places places;
-  const ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
   if (known == nullptr) return places;
   auto from = file_->first_chunk_beyond(*known, clock);
   if (!from.ok()) return std::move(from).error();
@@ -118,7 +106,7 @@ Result<Archive::Places> Archive::beyond(const std::string& space, const Clock& c
 Result<std::vector<EventPtr>> Archive::chunk(const std::string& space, ChunkId id) const {
   const auto read = [&]() -> Result<std::string> {
     const std::lock_guard guard(mutex_);
-    const ArchivedSpace* known = find(space);
+    REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
     if (known != nullptr && id < known->first_chunk()) {
       return make_error(ErrorCode::expired,
                         "these events have since left the history window; repeat the query",
@@ -146,7 +134,7 @@ void Archive::wait_beyond(const std::string& space, const Clock& clock,
                           std::chrono::milliseconds timeout) const {
   if (timeout.count() <= 0) return;
   wait_until(timeout, [&] {
-    const ArchivedSpace* known = find(space);
+    const ArchivedSpace* known = find_readable(space);
     return known == nullptr || std::ranges::any_of(known->writers, [&](const auto& entry) {
              return entry.second.last > clock.get(entry.first);
            });
@@ -155,25 +143,25 @@ void Archive::wait_beyond(const std::string& space, const Clock& clock,
 
 std::uint64_t Archive::gaps_found(const std::string& space) const {
   const std::lock_guard guard(mutex_);
-  const ArchivedSpace* known = find(space);
+  const ArchivedSpace* known = find_readable(space);
   return known == nullptr ? 0 : known->gaps_found;
 }
 
 void Archive::note_gaps_asked(const std::string& space, std::uint64_t found) {
   const std::lock_guard guard(mutex_);
-  if (ArchivedSpace* known = find(space)) known->gaps_asked = found;
+  if (ArchivedSpace* known = find_readable(space)) known->gaps_asked = found;
   grown_.notify_all();
 }
 
 bool Archive::is_backfilling(const std::string& space) const {
   const std::lock_guard guard(mutex_);
-  const ArchivedSpace* known = find(space);
+  const ArchivedSpace* known = find_readable(space);
   return known != nullptr && known->gaps_asked < known->gaps_found;
 }
 
 bool Archive::wait_for_backfill(const std::string& space, std::chrono::milliseconds timeout) const {
   return wait_until(timeout, [&] {
-    const ArchivedSpace* known = find(space);
+    const ArchivedSpace* known = find_readable(space);
     return known == nullptr || known->gaps_asked >= known->gaps_found;
   });
 }
@@ -194,7 +182,7 @@ Result<EventPtr> Archive::event(const std::string& space, const Dot& dot) const 
   EventPtr newest;
   const auto read = [&]() -> Result<std::string> {
     const std::lock_guard guard(mutex_);
-    const ArchivedSpace* known = find(space);
+    REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
     if (known == nullptr) return std::string();
     const auto writer = known->writers.find(dot.replica);
     if (writer == known->writers.end() || dot.sequence <= writer->second.cut.last) {
@@ -219,7 +207,7 @@ Result<EventPtr> Archive::event(const std::string& space, const Dot& dot) const 
 Result<Sequence> Archive::last_until(const std::string& space, const ReplicaId& replica,
                                      HybridTime time) const {
   const std::lock_guard guard(mutex_);
-  const ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
   if (known == nullptr) return Sequence{0};
   const auto found = known->writers.find(replica);
   if (found == known->writers.end()) return Sequence{0};
@@ -251,7 +239,7 @@ Result<Sequence> Archive::last_until(const std::string& space, const ReplicaId& 
 Result<Clock> Archive::seen(const std::string& space, const ReplicaId& replica,
                             Sequence last) const {
   const std::lock_guard guard(mutex_);
-  const ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
   if (known == nullptr) return Clock();
   const auto writer = known->writers.find(replica);
   if (writer == known->writers.end()) return Clock();
@@ -263,7 +251,8 @@ Result<Heads> Archive::heads(const std::string& space) const {
   auto missing = gaps(space);
   if (!missing.ok()) return std::move(missing).error();
   const std::lock_guard guard(mutex_);
-  if (const ArchivedSpace* known = find(space)) {
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
+  if (known != nullptr) {
     for (const auto& [replica, writer] : known->writers) {
       const bool whole =
           !writer.cut.anew && std::none_of(missing->begin(), missing->end(),

@@ -1,4 +1,4 @@
-// What a start finds in an archive.
+// Reading a space from the file, and fitting it to the store.
 #include <algorithm>
 #include <limits>
 #include <optional>
@@ -7,10 +7,26 @@
 #include "history/archive/archived_space.h"
 #include "history/archive/file/archive_file.h"
 #include "rejoin/crdt/assert.h"
-#include "storage/tail.h"
 
 namespace rejoin::node::history {
 namespace {
+
+Status read_writers(ArchiveFile& file, ArchivedSpace& space) {
+  sqlite::Statement& row = file.statements->writers.bind(1, space.id);
+  while (true) {
+    REJOIN_TRY_ASSIGN(const bool exists, row.step());
+    if (!exists) return {};
+    const std::string_view replica = row.bytes(1);
+    if (replica.size() != sizeof(ReplicaId)) {
+      row.reset();
+      return file.connection->corrupt("a writer record in the history is damaged");
+    }
+    ArchivedWriter writer;
+    writer.id = row.integer(0);
+    std::copy(replica.begin(), replica.end(), writer.replica.bytes.begin());
+    space.writers.emplace(writer.replica, std::move(writer));
+  }
+}
 
 // How far the writers are, from their last spans and gaps.
 Status restore_writers(ArchiveFile& file, ArchivedSpace& space) {
@@ -166,99 +182,74 @@ Status drop_all(ArchiveFile& file, ArchivedSpace& space) {
 
 }  // namespace
 
-Result<ArchivedSpaces> load_spaces(ArchiveFile& file) {
-  auto last = file.connection->query_integer("SELECT max(id) FROM chunks");
-  if (!last.ok()) return std::move(last).error();
-  auto reserved = file.connection->query_integer("SELECT max(chunk) FROM gaps");
-  if (!reserved.ok()) return std::move(reserved).error();
+Status restore_last_chunk(ArchiveFile& file) {
+  sqlite::Connection& connection = *file.connection;
+  REJOIN_TRY_ASSIGN(const ChunkId last, connection.query_integer("SELECT max(id) FROM chunks"));
+  REJOIN_TRY_ASSIGN(const ChunkId gap, connection.query_integer("SELECT max(chunk) FROM gaps"));
   // All events may have left that were before a state.
-  auto before = file.connection->query_integer("SELECT max(chunk) - 1 FROM states");
-  if (!before.ok()) return std::move(before).error();
-  file.last_chunk = std::max({*last, *reserved > 0 ? *reserved + chunks_reserved : 0, *before});
-  auto spaces = file.connection->prepare(
-      "SELECT id, name, age, bytes, begins, swept FROM spaces ORDER BY id");
-  if (!spaces.ok()) return std::move(spaces).error();
-  ArchivedSpaces loaded;
-  std::map<std::int64_t, ArchivedSpace*> by_id;
-  while (true) {
-    auto row = spaces->step();
-    if (!row.ok()) return std::move(row).error();
-    if (!*row) break;
-    auto space = std::make_unique<ArchivedSpace>();
-    space->id = spaces->integer(0);
-    space->name = spaces->bytes(1);
-    const std::int64_t age = spaces->integer(2);
-    const std::int64_t bytes = spaces->integer(3);
-    if (age > 0 || bytes > 0) {
-      space->policy =
-          HistoryPolicy::window(std::chrono::milliseconds(age), static_cast<std::uint64_t>(bytes));
-    }
-    const std::int64_t begins = spaces->integer(4);
-    if (begins != spaces->integer(5)) space->swept_to.emplace();
-    auto states = file.states->load(space->id);
-    if (!states.ok()) return std::move(states).error();
-    space->states = *std::move(states);
-    space->begins_later = begins != 0;
-    if (begins != 0 && (space->states.empty() || space->states.front().number != begins)) {
-      return file.connection->corrupt("the initial state of the history is missing");
-    }
-    by_id[space->id] = space.get();
-    const std::string name = space->name;
-    if (!loaded.emplace(name, std::move(space)).second) {
-      return file.connection->corrupt("two spaces of the history have the name " + name);
-    }
+  REJOIN_TRY_ASSIGN(const ChunkId state, connection.query_integer("SELECT max(chunk) FROM states"));
+  file.last_chunk = std::max({last, gap > 0 ? gap + chunks_reserved : 0, state - 1});
+  return {};
+}
+
+Result<std::unique_ptr<ArchivedSpace>> read_space(ArchiveFile& file, const std::string& name) {
+  sqlite::Statement& row = file.statements->space;
+  REJOIN_TRY_ASSIGN(const bool exists, row.bind_text(1, name).step());
+  if (!exists) return std::unique_ptr<ArchivedSpace>();
+  auto space = std::make_unique<ArchivedSpace>();
+  space->id = row.integer(0);
+  space->name = name;
+  const std::int64_t age = row.integer(1);
+  const std::int64_t bytes = row.integer(2);
+  if (age > 0 || bytes > 0) {
+    space->policy =
+        HistoryPolicy::window(std::chrono::milliseconds(age), static_cast<std::uint64_t>(bytes));
   }
-  auto writers = file.connection->prepare("SELECT id, space, replica FROM writers ORDER BY id");
-  if (!writers.ok()) return std::move(writers).error();
-  while (true) {
-    auto row = writers->step();
-    if (!row.ok()) return std::move(row).error();
-    if (!*row) break;
-    const std::string_view replica = writers->bytes(2);
-    const auto space = by_id.find(writers->integer(1));
-    if (replica.size() != sizeof(ReplicaId) || space == by_id.end()) {
-      return file.connection->corrupt("a writer record in the history is damaged");
-    }
-    ArchivedWriter writer;
-    writer.id = writers->integer(0);
-    std::copy(replica.begin(), replica.end(), writer.replica.bytes.begin());
-    space->second->writers.emplace(writer.replica, std::move(writer));
+  const std::int64_t begins = row.integer(3);
+  if (begins != row.integer(4)) space->swept_to.emplace();
+  REJOIN_TRY_ASSIGN(const bool is_doubled, row.step());
+  row.reset();
+  if (is_doubled) {
+    return file.connection->corrupt("two spaces of the history have the name " + name);
   }
-  for (auto& [name, space] : loaded) {
-    if (auto status = restore(file, *space); !status.ok()) return std::move(status).error();
+  REJOIN_TRY_ASSIGN(space->states, file.states->load(space->id));
+  space->begins_later = begins != 0;
+  if (begins != 0 && (space->states.empty() || space->states.front().number != begins)) {
+    return file.connection->corrupt("the initial state of the history is missing");
   }
-  return loaded;
+  REJOIN_TRY(read_writers(file, *space));
+  REJOIN_TRY(restore(file, *space));
+  return space;
 }
 
 Status Archive::clear(const std::string& space) {
   const std::lock_guard guard(mutex_);
-  ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(ArchivedSpace* const known, find(space));
   if (known == nullptr) return {};
   known->newest.clear();
   known->newest_links.clear();
   known->newest_bytes = 0;
   known->new_gaps.clear();
-  if (auto status = drop_all(*file_, *known); !status.ok()) return status;
-  return sqlite::sync_log(file_->connection->handle());
+  needs_sync_ = true;
+  return drop_all(*file_, *known);
 }
 
 Status Archive::begin(const std::string& space, const Clock& clock,
                       const std::optional<StateHash>& header) {
   const std::lock_guard guard(mutex_);
-  ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(ArchivedSpace* const known, find_and_keep(space));
   if (known == nullptr) {
     auto made = std::make_unique<ArchivedSpace>();
-    made->id = static_cast<std::int64_t>(spaces_.size()) + 1;
     made->name = space;
+    made->is_kept = true;
     made->is_followed = clock.empty();
-    if (auto status = file_->statements->put_space.bind(1, made->id).bind_text(2, space).run();
-        !status.ok()) {
-      return status;
-    }
+    REJOIN_TRY(file_->statements->put_space.bind_text(1, space).run());
+    made->id = sqlite3_last_insert_rowid(file_->connection->handle());
     spaces_.emplace(space, std::move(made));
     // Before anything of it is acknowledged: whoever starts without it does not know that the log's
-    // events belong here.
-    return sqlite::sync_log(file_->connection->handle());
+    // events belong here. A new space is synced with its first batch.
+    needs_sync_ = true;
+    return clock.empty() ? Status() : sync_locked();
   }
   // What came before history was turned off.
   if (auto status = write_chunks(*file_, *known, true); !status.ok()) return status;

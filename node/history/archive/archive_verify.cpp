@@ -90,7 +90,7 @@ Result<Archive::Verified> Archive::verify(const std::string& space, const Heads&
   };
 
   const std::lock_guard guard(mutex_);
-  const ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
   if (known == nullptr) return verified;
   for (const auto& [replica, writer] : known->writers) {
     auto found = file_->stale(writer);

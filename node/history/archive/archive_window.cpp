@@ -126,21 +126,37 @@ Result<bool> drop_left(ArchiveFile& file, ArchivedSpace& space) {
   return true;
 }
 
+std::optional<HybridTime> next_move(const ArchivedSpace& space) {
+  if ((space.begins_later && space.swept_to) || space.next_base() != nullptr) return HybridTime();
+  const auto age = static_cast<std::uint64_t>(space.policy.age.count());
+  if (age == 0) return std::nullopt;
+  const Clock trimmed = space.begins_later ? space.states.front().clock : Clock();
+  std::optional<HybridTime> oldest;
+  for (const State& state : space.states) {
+    if (!trimmed.includes(state.clock)) oldest = std::min(oldest.value_or(state.time), state.time);
+  }
+  if (!oldest) return std::nullopt;
+  // The window begins at a whole millisecond, and the state may lie within it.
+  const HybridTime latest{std::numeric_limits<std::uint64_t>::max()};
+  return HybridTime::from_millis(std::min(oldest->millis() + age + 1, latest.millis()));
+}
+
 }  // namespace
 
 // ---- What is kept ----
 
 HistoryPolicy Archive::policy(const std::string& space) const {
   const std::lock_guard guard(mutex_);
-  const ArchivedSpace* known = find(space);
+  const ArchivedSpace* known = find_readable(space);
   return known == nullptr ? HistoryPolicy(false) : known->policy;
 }
 
 Status Archive::set_policy(const std::string& space, const HistoryPolicy& policy) {
   const std::lock_guard guard(mutex_);
-  ArchivedSpace* known = find(space);
+  REJOIN_TRY_ASSIGN(ArchivedSpace* const known, find(space));
   REJOIN_ASSERT(known != nullptr && policy.is_kept());
   if (known->policy == policy) return {};
+  needs_sync_ = true;
   auto status = file_->statements->set_policy.bind(1, policy.age.count())
                     .bind(2, static_cast<std::int64_t>(policy.bytes))
                     .bind(3, known->id)
@@ -151,7 +167,7 @@ Status Archive::set_policy(const std::string& space, const HistoryPolicy& policy
 
 std::optional<HistoryStart> Archive::start(const std::string& space) const {
   const std::lock_guard guard(mutex_);
-  const ArchivedSpace* known = find(space);
+  const ArchivedSpace* known = find_readable(space);
   if (known == nullptr || !known->begins_later) return std::nullopt;
   return HistoryStart{known->states.front().clock, known->states.front().time};
 }
@@ -169,7 +185,7 @@ Status Archive::downgrade() {
 
 Archive::Checkpoint Archive::wanted_checkpoint(const std::string& space, HybridTime now) const {
   const std::lock_guard guard(mutex_);
-  const ArchivedSpace* known = find(space);
+  const ArchivedSpace* known = find_kept(space);
   if (known == nullptr || !known->policy.is_window()) return Checkpoint::none;
   if (!known->is_followed) return Checkpoint::whole;
   const State* last = known->states.empty() ? nullptr : &known->states.back();
@@ -228,9 +244,16 @@ Status put_state(ArchiveFile& file, ArchivedSpace& space, const CheckpointRecord
 
 // ---- Letting go ----
 
+Archive::WindowDue Archive::window_due(const std::string& name) const {
+  const std::lock_guard guard(mutex_);
+  const ArchivedSpace* space = find_kept(name);
+  if (space == nullptr) return {};
+  return {next_move(*space), space->policy.is_window() && !space->is_followed};
+}
+
 Result<bool> Archive::move_window(const std::string& name, HybridTime now) {
   const std::lock_guard guard(mutex_);
-  ArchivedSpace* space = find(name);
+  ArchivedSpace* space = find_kept(name);
   if (space == nullptr) return false;
   const auto age = static_cast<std::uint64_t>(space->policy.age.count());
   space->window_begins = HybridTime::from_millis(now.millis() - std::min(age, now.millis()));

@@ -41,6 +41,11 @@ void ArchivedSpace::skip(const Dot& last, bool placed) {
   ++gaps_found;
 }
 
+bool ArchivedSpace::has_open_erasure() const {
+  return std::ranges::any_of(erasures,
+                             [](const auto& entry) { return entry.second.next.has_value(); });
+}
+
 ChunkId ArchivedSpace::first_chunk() const { return begins_later ? states.front().chunk : 0; }
 
 const State* ArchivedSpace::next_base() const {

@@ -22,8 +22,8 @@ inline constexpr int steps_a_window = 8;  // a state is kept in each
 // What has left of a writer's chain.
 struct Cut {
   Sequence last = 0;
-  Digest link;                  // after that
-  bool anew = false;            // something was missing before it, so that others have other links
+  Digest link;        // after that
+  bool anew = false;  // something was missing before it, so that others have other links
   // What had left, too, and the writer had not seen. Only when read; unset if that is everything.
   std::optional<Clock> unseen;
 };
@@ -78,13 +78,14 @@ using Links = std::map<Dot, Digest>;  // by the event's id
 struct ArchivedSpace {
   std::int64_t id = 0;
   std::string name;
+  bool is_kept = false;  // in memory, until Archive::unload()
   std::map<ReplicaId, ArchivedWriter> writers;
   // Events that are in no chunk yet, and gaps that are not written.
   std::vector<LinkedEvent> newest;
   Links newest_links;
   std::size_t newest_bytes = 0;
   std::vector<NewGap> new_gaps;  // in order
-  std::uint64_t gaps_found = 0;  // since the archive was opened
+  std::uint64_t gaps_found = 0;  // since it was loaded
   std::uint64_t gaps_asked = 0;  // of these, so many were requested from every reachable peer
 
   HistoryPolicy policy = true;
@@ -110,6 +111,7 @@ struct ArchivedSpace {
   void add(const EventPtr& event);
   void skip(const Dot& last, bool placed);
   void add(OpenErasure open);
+  bool has_open_erasure() const;
   ChunkId first_chunk() const;
   // The latest state that the window can be trimmed to, or null if there is nothing to trim. The
   // events before it are too old, or exceed the size limit while those after it fill 7/8 of it.
@@ -144,13 +146,13 @@ class ChangedWriters {
   std::map<ReplicaId, ArchivedWriter> changed_;
 };
 
-using ArchivedSpaces = std::map<std::string, std::unique_ptr<ArchivedSpace>, std::less<>>;
-
 struct ArchiveFile;
 
-// What is in the file, without erasures, which only writers need.
-Result<ArchivedSpaces> load_spaces(ArchiveFile& file);
-Status load_erasures(ArchiveFile& file, ArchivedSpaces& spaces);
+Status restore_last_chunk(ArchiveFile& file);
+// Null if the file has no such space. Without erasures, which only writers need.
+Result<std::unique_ptr<ArchivedSpace>> read_space(ArchiveFile& file, const std::string& name);
+Status read_erasures(ArchiveFile& file, ArchivedSpace& space);
+Result<std::vector<std::string>> spaces_with_open_erasures(ArchiveFile& file);
 // Events in memory become chunks: whole ones, or all. Nothing changes in memory unless all of it is
 // written.
 Status write_chunks(ArchiveFile& file, ArchivedSpace& space, bool all);

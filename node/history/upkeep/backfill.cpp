@@ -12,17 +12,23 @@ using std::chrono::seconds;
 constexpr Micros answer_within = seconds(10);
 // The question, or the answer, may be lost: it is asked once more meanwhile.
 constexpr Micros repeat_after = seconds(2);
-// Between rounds in which nobody had anything.
-constexpr Micros first_pause = seconds(1);
-constexpr Micros longest_pause = seconds(300);
 
 }  // namespace
 
-Backfill::Backfill(Archive& archive, std::string space)
-    : archive_(archive), space_(std::move(space)), pause_(first_pause) {}
+Backfill::Backfill(Archive& archive, std::string space, Micros longest_pause)
+    : archive_(archive),
+      space_(std::move(space)),
+      longest_pause_(longest_pause),
+      pause_(first_pause) {}
+
+void Backfill::pause_for(Micros pause, Micros now) {
+  pause_ = std::clamp(pause, pause_, longest_pause_);
+  due_ = std::max(due_, now + pause_);
+}
 
 void Backfill::look_again() {
   due_ = Micros{0};
+  has_ended_round_ = false;
   pause_ = first_pause;
 }
 
@@ -30,6 +36,7 @@ Result<std::optional<HistoryMessage>> Backfill::work(const std::vector<std::stri
                                                      Micros now) {
   const std::optional<HistoryMessage> nothing;
   due_ = now;
+  has_ended_round_ = false;
   if (links_may_be_stale_) {
     auto more = archive_.renew_links(space_);
     if (!more.ok()) return std::move(more).error();
@@ -65,7 +72,8 @@ Result<std::optional<HistoryMessage>> Backfill::work(const std::vector<std::stri
   archive_.note_gaps_asked(space_, gaps_found);
   asked_in_vain_.clear();
   due_ = holes->empty() ? Micros::max() : now + pause_;
-  pause_ = std::min(2 * pause_, longest_pause);
+  pause_ = std::min(2 * pause_, longest_pause_);
+  has_ended_round_ = true;
   return nothing;
 }
 

@@ -19,8 +19,12 @@ class Backfill {
  public:
   using Micros = std::chrono::microseconds;
 
+  // Between rounds in which nobody had anything.
+  static constexpr Micros first_pause = std::chrono::seconds(1);
+  static constexpr Micros usual_longest_pause = std::chrono::seconds(300);
+
   // `space` of this archive.
-  Backfill(Archive& archive, std::string space);
+  Backfill(Archive& archive, std::string space, Micros longest_pause = usual_longest_pause);
 
   // Does a bounded part of what there is to do; the question that is to be sent now, if any.
   // `peers`: whom one can ask.
@@ -28,6 +32,12 @@ class Backfill {
   // When work() wants to be called next; Micros::max() when never, until something is missing
   // again.
   Micros due() const { return due_; }
+  // Whether work() has asked all peers for all holes, and now pauses or is done.
+  bool has_ended_round() const { return has_ended_round_; }
+  bool is_asking() const { return asked_.has_value(); }
+  bool has_fresh_question() const { return asked_ && !asked_->was_repeated; }  // not overdue
+  // Extends the pause after a round, up to the longest one.
+  void pause_for(Micros pause, Micros now);
   // There may be new gaps.
   void look_again();
   // An answer. `malformed` when it is none to what was asked.
@@ -44,7 +54,9 @@ class Backfill {
 
   Archive& archive_;
   const std::string space_;
+  const Micros longest_pause_;
   Micros due_{0};
+  bool has_ended_round_ = false;
   bool links_may_be_stale_ = true;
   std::optional<Question> asked_;
   std::map<Dot, std::set<std::string>> asked_in_vain_;  // by the end of a hole's first gap

@@ -1,5 +1,6 @@
 #include "history/upkeep/upkeep.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -11,6 +12,15 @@ namespace {
 constexpr std::size_t inbox_max = 64;
 constexpr std::size_t answer_bytes_max = 256u << 10;
 constexpr std::chrono::seconds pause_after_trouble{10};
+constexpr std::chrono::hours sleep_after_trouble{1};
+// The answers must fit into the inbox, beside the questions of peers.
+constexpr std::size_t questions_max = inbox_max / 2;
+// Further spaces may become dormant while they wait for their turn.
+constexpr std::size_t pinned_waiting_max = 256;
+constexpr std::chrono::seconds sleep_while_waiting{10};
+// Each question counts as a use of the space, which can sleep only in a pause this much longer than
+// `dormant_after`.
+constexpr int dormancy_periods_per_pause = 3;
 
 std::chrono::microseconds now() {
   return std::chrono::duration_cast<std::chrono::microseconds>(
@@ -47,19 +57,28 @@ void Upkeep::receive(std::vector<HistoryMessage> messages) {
   wanted_.notify_one();
 }
 
-void Upkeep::look_again() {
+void Upkeep::look_again(const std::string& space, SpacePin pin, bool has_woken) {
   const std::lock_guard guard(mutex_);
-  look_again_ = true;
+  std::optional<Request>& request = requests_[space];
+  if (!pin && request) pin = std::move(request->pin);
+  request = Request{std::move(pin), has_woken};
+  wanted_.notify_one();
+}
+
+void Upkeep::forget(const std::string& space) {
+  const std::lock_guard guard(mutex_);
+  requests_[space].reset();
   wanted_.notify_one();
 }
 
 void Upkeep::run() {
-  Micros due{0};
+  Micros due = Micros::max();
   while (true) {
     std::deque<HistoryMessage> messages;
+    Requests requests;
     {
       std::unique_lock lock(mutex_);
-      const auto wanted = [&] { return ends_ || look_again_ || !inbox_.empty(); };
+      const auto wanted = [&] { return ends_ || !requests_.empty() || !inbox_.empty(); };
       if (due == Micros::max()) {
         wanted_.wait(lock, wanted);
       } else {
@@ -67,14 +86,9 @@ void Upkeep::run() {
       }
       if (ends_) return;
       messages.swap(inbox_);
-      if (std::exchange(look_again_, false)) {
-        for (const std::string& space : archive_.spaces()) {
-          Space& known = spaces_.try_emplace(space, archive_, space).first->second;
-          known.backfill.look_again();
-          known.window.look_again();
-        }
-      }
+      requests.swap(requests_);
     }
+    take_requests(std::move(requests));
     for (const HistoryMessage& message : messages) {
       if (const auto* want = std::get_if<transport::WantHistory>(&message.body)) {
         answer(message.peer, *want);
@@ -83,6 +97,25 @@ void Upkeep::run() {
       }
     }
     due = work();
+  }
+}
+
+void Upkeep::take_requests(Requests requests) {
+  const Micros longest_pause =
+      std::max(Backfill::usual_longest_pause, dormancy_periods_per_pause * node_.dormant_after);
+  for (auto& [name, request] : requests) {
+    Space& space = spaces_.try_emplace(name, archive_, name, longest_pause).first->second;
+    schedule(name, space, request ? now() : Micros::max());
+    if (!request) {
+      asking_.erase(name);
+      waiting_.erase(name);
+      spaces_.erase(name);
+      continue;
+    }
+    if (request->pin) space.pin = std::move(request->pin);
+    space.has_woken = request->has_woken;
+    space.backfill.look_again();
+    space.window.look_again();
   }
 }
 
@@ -101,35 +134,104 @@ void Upkeep::take(const std::string& peer, const transport::History& history) {
   if (auto taken = space->second.backfill.take(peer, history, now()); !taken.ok()) {
     say("history_not_taken", history.space, peer, taken.error());
   }
+  schedule(space->first, space->second, now());
 }
 
+void Upkeep::schedule(const std::string& name, Space& space, Micros due) {
+  agenda_.erase({std::exchange(space.due, due), name});
+  if (due != Micros::max()) agenda_.emplace(due, name);
+}
+
+// Each space that is due gets one bounded step.
 Upkeep::Micros Upkeep::work() {
-  Micros due = Micros::max();
-  for (auto& [name, space] : spaces_) due = std::min(due, work(name, space));
-  return due;
+  const auto step = [&](const std::string& name) {
+    Space& space = spaces_.at(name);
+    schedule(name, space, work(name, space));
+    if (!space.backfill.has_fresh_question()) asking_.erase(name);
+    if (space.due == Micros::max() && !waiting_.contains(name)) spaces_.erase(name);
+  };
+  const Micros begun = now();
+  std::vector<std::string> due;
+  for (auto next = agenda_.begin(); next != agenda_.end() && next->first <= begun; ++next) {
+    due.push_back(next->second);
+  }
+  std::ranges::for_each(due, step);
+  while (!waiting_.empty() && asking_.size() < questions_max) {
+    step(waiting_.extract(waiting_.begin()).value());
+  }
+  return agenda_.empty() ? Micros::max() : agenda_.begin()->first;
 }
 
 Upkeep::Micros Upkeep::work(const std::string& name, Space& space) {
-  if (space.window.due() <= now()) {
-    const HybridTime trusted = HybridTime::from_millis(node_.trusted_millis());
-    const auto wanted = space.window.work(now(), wall_time(), trusted);
-    if (!wanted.ok()) {
-      say("history_window_stays", name, "", wanted.error());
-      return now() + pause_after_trouble;
-    }
-    if (*wanted != Archive::Checkpoint::none) {
-      node_.checkpoint(name, *wanted == Archive::Checkpoint::whole);
-    }
+  const auto give_up = [&](const char* event, const Error& error) {
+    say(event, name, "", error);
+    asking_.erase(name);
+    waiting_.erase(name);
+    unpin(name, space, sleep_after_trouble);
+    return now() + pause_after_trouble;
+  };
+  if (auto moved = move_window(name, space); !moved) {
+    return give_up("history_window_stays", moved.error());
   }
-  if (space.backfill.due() <= now()) {
-    auto question = space.backfill.work(node_.peers(name), now());
-    if (!question.ok()) {
-      say("history_not_filled", name, "", question.error());
-      return now() + pause_after_trouble;
-    }
-    if (*question) node_.send(**std::move(question));
+  const Result<bool> has_turn = take_turn(name, space);
+  if (!has_turn) return give_up("history_not_filled", has_turn.error());
+  if (!*has_turn) return space.window.due();
+  if (auto asked = backfill(name, space); !asked) {
+    return give_up("history_not_filled", asked.error());
+  }
+  if (space.backfill.has_ended_round() && space.window.due() > now()) {
+    unpin(name, space, space.retry);
   }
   return std::min(space.window.due(), space.backfill.due());
+}
+
+Status Upkeep::move_window(const std::string& name, Space& space) {
+  if (space.window.due() > now()) return {};
+  const HybridTime trusted = HybridTime::from_millis(node_.trusted_millis());
+  REJOIN_TRY_ASSIGN(const auto wanted, space.window.work(now(), wall_time(), trusted));
+  if (wanted != Archive::Checkpoint::none) {
+    node_.checkpoint(name, wanted == Archive::Checkpoint::whole);
+  }
+  return {};
+}
+
+// False if the space has to wait, because too many others are asking.
+Result<bool> Upkeep::take_turn(const std::string& name, Space& space) {
+  waiting_.erase(name);
+  if (space.backfill.due() > now()) return true;
+  REJOIN_TRY(archive_.store_gaps(name));
+  if (asking_.size() < questions_max || asking_.contains(name) || space.backfill.is_asking()) {
+    return true;
+  }
+  REJOIN_TRY_ASSIGN(const auto holes, archive_.holes(name));
+  if (holes.empty()) return true;
+  if (waiting_.size() >= pinned_waiting_max) unpin(name, space, sleep_while_waiting);
+  waiting_.insert(name);
+  return false;
+}
+
+// Holes that no peer fills are asked for again after as long as they have been unfilled, so a
+// dormant space wakes for them ever more rarely.
+Status Upkeep::backfill(const std::string& name, Space& space) {
+  if (space.backfill.due() > now()) return {};
+  const std::vector<std::string> peers = node_.peers(name);
+  REJOIN_TRY_ASSIGN(auto question, space.backfill.work(peers, now()));
+  if (question) {
+    space.pin = node_.send(*std::move(question));
+    asking_.insert(name);
+  }
+  space.retry.reset();
+  if (!space.backfill.has_ended_round() || space.backfill.due() == Micros::max()) return {};
+  REJOIN_TRY_ASSIGN(const Micros unfilled, archive_.note_unfilled(name, wall_time()));
+  space.retry = std::max(unfilled, Backfill::first_pause);
+  if (space.has_woken && !peers.empty()) space.backfill.pause_for(unfilled, now());
+  return {};
+}
+
+// A space that is not pinned has a deadline already, and only the earliest one counts.
+void Upkeep::unpin(const std::string& name, Space& space, std::optional<Micros> pause) {
+  if (space.pin) node_.set_deadline(name, pause);
+  space.pin.reset();
 }
 
 void Upkeep::say(const char* event, const std::string& space, const std::string& peer,

@@ -36,6 +36,26 @@ constexpr const char* schema_of_erasures =
     "CREATE TABLE erasures(space INTEGER, id TEXT, depth INTEGER, place BLOB, version BLOB, time "
     "INTEGER, next INTEGER, PRIMARY KEY(space, id)) WITHOUT ROWID;";
 
+// Release 0.2.0 ignores these, so they do not change the format. Its files lack them, and a backup
+// in S3 lacks the indexes.
+constexpr const char* additions =
+    "CREATE TABLE IF NOT EXISTS unfilled(space INTEGER PRIMARY KEY, missing INTEGER, since "
+    "INTEGER);"
+    "CREATE INDEX IF NOT EXISTS spaces_by_name ON spaces(name);"
+    "CREATE INDEX IF NOT EXISTS writers_by_space ON writers(space);"
+    "CREATE INDEX IF NOT EXISTS gaps_by_chunk ON gaps(chunk);"
+    "CREATE INDEX IF NOT EXISTS states_by_chunk ON states(chunk);"
+    "CREATE INDEX IF NOT EXISTS open_erasures ON erasures(space) WHERE next IS NOT NULL;";
+
+// For a file that must not change. A temporary table hides the stored one of the same name.
+constexpr const char* indexed_copies =
+    "PRAGMA query_only=OFF;"
+    "CREATE TEMP TABLE spaces AS SELECT * FROM main.spaces;"
+    "CREATE TEMP TABLE writers AS SELECT * FROM main.writers;"
+    "CREATE INDEX temp.spaces_by_name ON spaces(name);"
+    "CREATE INDEX temp.writers_by_space ON writers(space);"
+    "PRAGMA query_only=ON";
+
 sqlite3_vfs* vfs_of(const ArchiveOptions& options) {
   return sqlite3_vfs_find(options.vfs.empty() ? nullptr : options.vfs.c_str());
 }
@@ -71,7 +91,8 @@ Status fit_files(const ArchiveOptions& options) {
 Result<std::unique_ptr<ArchiveFile>> ArchiveFile::open(const ArchiveOptions& options) {
   auto file = std::make_unique<ArchiveFile>();
   if (auto connected = file->connect(options); !connected.ok()) return std::move(connected).error();
-  if (auto prepared = file->prepare(); !prepared.ok()) return std::move(prepared).error();
+  REJOIN_TRY(file->add_indexes(options.read_only));
+  REJOIN_TRY(file->prepare(options.read_only));
   file->resize_cache();
   if (options.read_only) return file;
   // The database and its log may be new. SQLite ignores a failure of its own directory sync.
@@ -110,7 +131,7 @@ Status ArchiveFile::connect(const ArchiveOptions& options) {
     settings.push_back("PRAGMA query_only=ON");
   } else {
     // What the last commits before a crash have written may be gone afterwards: the store's log has
-    // it still. store_all() syncs.
+    // it still. Archive::sync() syncs.
     settings.insert(settings.end(), {"PRAGMA journal_mode=WAL", "PRAGMA synchronous=NORMAL"});
   }
   for (const char* setting : settings) {
@@ -126,7 +147,7 @@ Status ArchiveFile::connect(const ArchiveOptions& options) {
     const std::string sql =
         "BEGIN IMMEDIATE;PRAGMA application_id=" + std::to_string(application_id) +
         ";PRAGMA user_version=" + std::to_string(format_version) + ";" + schema + States::schema +
-        schema_of_erasures + "COMMIT";
+        schema_of_erasures + additions + "COMMIT";
     return connection->execute(sql.c_str());
   }
   if (*id != application_id) return connection->corrupt("this is not a Rejoin history database");
@@ -149,14 +170,27 @@ Status ArchiveFile::connect(const ArchiveOptions& options) {
   return {};
 }
 
-Status ArchiveFile::prepare() {
+Status ArchiveFile::add_indexes(bool read_only) {
+  REJOIN_TRY_ASSIGN(
+      const std::int64_t has_last,
+      connection->query_integer("SELECT count(*) FROM sqlite_schema WHERE name = 'open_erasures'"));
+  if (has_last > 0) return {};
+  if (read_only) return connection->execute(indexed_copies);
+  const Status added = in_transaction([&] { return connection->execute(additions); });
+  // A node must start on a full disk. Without indexes it is only slower.
+  return !added && added.error().code == ErrorCode::disk_full ? Status() : added;
+}
+
+Status ArchiveFile::prepare(bool read_only) {
   auto opened = States::open(*connection);
   if (!opened.ok()) return std::move(opened).error();
   states = *std::move(opened);
   statements = std::make_unique<ArchiveStatements>();
   ArchiveStatements& s = *statements;
   const std::pair<sqlite::Statement*, const char*> wanted[] = {
-      {&s.put_space, "INSERT INTO spaces VALUES(?, ?, 0, 0, 0, 0)"},
+      {&s.space, "SELECT id, age, bytes, begins, swept FROM spaces WHERE name = ?"},
+      {&s.writers, "SELECT id, replica FROM writers WHERE space = ? ORDER BY id"},
+      {&s.put_space, "INSERT INTO spaces VALUES(NULL, ?, 0, 0, 0, 0)"},
       {&s.set_policy, "UPDATE spaces SET age = ?, bytes = ? WHERE id = ?"},
       {&s.set_base, "UPDATE spaces SET begins = ? WHERE id = ?"},
       {&s.set_swept, "UPDATE spaces SET swept = ? WHERE id = ?"},
@@ -206,7 +240,19 @@ Status ArchiveFile::prepare() {
     if (!prepared.ok()) return std::move(prepared).error();
     *statement = *std::move(prepared);
   }
-  return {};
+  if (read_only) return {};  // the file may have no table of erasures
+  return connection->prepare_all(
+      {{&s.erasures,
+        "SELECT space, id, depth, place, version, time, next FROM erasures WHERE space = ?"}});
+}
+
+Result<std::vector<std::string>> ArchiveFile::read_names(sqlite::Statement& query) {
+  std::vector<std::string> names;
+  while (true) {
+    REJOIN_TRY_ASSIGN(const bool exists, query.step());
+    if (!exists) return names;
+    names.emplace_back(query.bytes(0));
+  }
 }
 
 Status ArchiveFile::in_transaction(const std::function<Status()>& write) {

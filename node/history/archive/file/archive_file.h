@@ -16,7 +16,7 @@ namespace rejoin::node::history {
 struct ArchiveStatements {
   sqlite::Statement put_space, put_writer, put_chunk, put_span, put_gap, put_touched, put_stale;
   sqlite::Statement last_span, last_gap, spans, gaps, stale, chunk, touched, is_touched, seen_span;
-  sqlite::Statement span_until;
+  sqlite::Statement span_until, space, writers, erasures;
   sqlite::Statement drop_chunk, drop_span, drop_gap, drop_touched, drop_stale;
   sqlite::Statement change_chunk, change_span, narrow_gap, move_gaps;
   sqlite::Statement set_policy, set_base, set_swept, put_cut, drop_cut, cut, last_before;
@@ -33,6 +33,9 @@ struct ArchiveFile {
 
   // Undone where `write` fails.
   Status in_transaction(const std::function<Status()>& write);
+
+  // The first column of all rows.
+  static Result<std::vector<std::string>> read_names(sqlite::Statement& query);
 
   // ---- Chunks ----
   Result<std::string> read_bytes(ChunkId id) const;
@@ -76,7 +79,8 @@ struct ArchiveFile {
 
  private:
   Status connect(const ArchiveOptions& options);
-  Status prepare();
+  Status add_indexes(bool read_only);
+  Status prepare(bool read_only);
   void resize_cache();
 
   std::size_t cache_bytes_max_ = 0;
