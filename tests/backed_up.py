@@ -5,7 +5,9 @@ import random
 import re
 import shutil
 import subprocess
+import time
 from base64 import b64encode
+from datetime import datetime, timezone
 from pathlib import Path
 
 from fake_s3 import ACCESS_KEY, BUCKET, SECRET_KEY
@@ -14,6 +16,14 @@ from real_nodes import PATIENCE, PROGRAM, Node, wait_until
 URL = f"s3://{BUCKET}/prod"
 SPACE = '[[spaces]]\nname = "s"\n'
 WITH_HISTORY = SPACE + 'history = "full"\n'
+
+
+def now():
+    """Returns a time that is after every earlier write, and before every later one."""
+    millis = time.time_ns() // 1_000_000 + 1
+    wait_until(lambda: time.time_ns() // 1_000_000 > millis + 1)
+    seconds = datetime.fromtimestamp(millis // 1000, timezone.utc)
+    return f"{seconds:%Y-%m-%dT%H:%M:%S}.{millis % 1000:03}Z"
 
 
 def fake_clock(setting):

@@ -1,20 +1,9 @@
 """Restoring to a point in time, and seeding new nodes."""
 
-import time
-from datetime import datetime, timezone
-
 import attached
 import pytest
-from backed_up import SPACE, URL, WITH_HISTORY, write_sessions
+from backed_up import SPACE, URL, WITH_HISTORY, now, write_sessions
 from real_nodes import put, wait_until
-
-
-def now():
-    """Returns a time that is after every earlier write, and before every later one."""
-    millis = time.time_ns() // 1_000_000 + 1
-    wait_until(lambda: time.time_ns() // 1_000_000 > millis + 1)
-    seconds = datetime.fromtimestamp(millis // 1000, timezone.utc)
-    return f"{seconds:%Y-%m-%dT%H:%M:%S}.{millis % 1000:03}Z"
 
 
 def test_every_point_in_time_is_restored_with_the_writes_of_all_nodes(make_node):

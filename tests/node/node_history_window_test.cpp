@@ -7,6 +7,7 @@
 #include "nodes.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/admin_client.h"
+#include "rejoin/node/core.h"
 #include "rejoin/node/inspect.h"
 #include "temp_directory.h"
 
@@ -147,6 +148,36 @@ TEST(NodeHistoryWindow, is_configured_by_days_and_bytes) {
     const auto refused = options(history);
     ASSERT_FALSE(refused) << history;
     EXPECT_THAT(refused.error().to_string(), HasSubstr(message));
+  }
+}
+
+TEST(NodeHistoryWindow, moves_while_its_space_is_dormant) {
+  for (const bool restarts : {false, true}) {
+    TempDirectory directory;
+    NodeOptions options = quick_options("a", directory.path());
+    options.dormant_after = milliseconds(20);
+    options.awake_spaces_max = 1;
+    std::optional<Node> node = must(Node::open(options));
+    Clock written;
+    {
+      const SpaceOptions window{true, HistoryPolicy::window(milliseconds(1000))};
+      Space space = must(node->open_space("s", window));
+      written = put(space, "k", 1).token().clock();
+    }
+    ASSERT_TRUE(eventually([&] { return node->counters().spaces_suspended > 0; }));
+    if (restarts) {
+      node.reset();
+      node = must(Node::open(options));
+    }
+    // Only the wake for the window can follow the first suspension.
+    ASSERT_TRUE(
+        eventually([&] { return node->counters().spaces_suspended >= (restarts ? 1 : 2); }));
+    node.reset();
+    const std::vector<AuditedSpace> audited = must(audit(directory.path()));
+    ASSERT_THAT(audited, SizeIs(1));
+    EXPECT_EQ(audited[0].broken, "");
+    EXPECT_EQ(audited[0].events, 0u);
+    EXPECT_TRUE(audited[0].start && audited[0].start->clock.includes(written));
   }
 }
 
