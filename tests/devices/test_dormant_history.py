@@ -1,7 +1,6 @@
 """The history of dormant spaces, on real nodes."""
 
 import json
-import re
 import shutil
 import subprocess
 from collections.abc import Iterable
@@ -138,7 +137,7 @@ def test_content_is_erased_from_the_history_of_a_dormant_space(tmp_path: Path) -
         node.ask("delete_space", space="t2")
         node.stop()
     audited = rejoin("audit", "verify", node.directory)
-    assert re.search(r"space t1: .* 3 of them redacted", audited)
+    assert "space t1: 5 events; 4 of them redacted" in audited  # three writes and their removal
     assert "space t2: 0 events" in audited
 
 
@@ -162,7 +161,9 @@ def test_damage_in_the_history_of_a_space_that_the_catalog_loads(
             refusal = subprocess.run(command, capture_output=True, text=True, timeout=60).stderr
             assert "move history.db* elsewhere" in refusal and "set_aside" not in refusal
             return
-        shutil.copytree(node.directory.rename(tmp_path / "original"), node.directory, ignore=sockets)
+        shutil.copytree(
+            node.directory.rename(tmp_path / "original"), node.directory, ignore=sockets
+        )
         node.start()
         assert "the history files are inconsistent" in node.log()
         assert len(list(node.directory.glob("history.db.corrupt-*"))) == 1

@@ -198,7 +198,7 @@ json hold_store_files(Request& request) {
   for (const StoreFile& file : held->files())
     files.push_back({{"name", file.name}, {"bytes", file.bytes}});
   json ephemeral = json::array();
-  for (const auto& [name, space] : request.node().spaces()) {
+  for (const auto& [name, space] : request.node().awake_spaces()) {
     if (!space.durable) ephemeral.push_back(name);
   }
   return {{"name", request.node().name()},
