@@ -159,7 +159,7 @@ int run_heads(const AuditOptions& options) {
   };
   const Status audited = node::audit_each(options.directory, {}, add);
   if (!audited) return broken.empty() ? fail(audited.error()) : fail(broken);
-  std::cout << held << (is_first ? "{}" : "\n}") << std::endl;
+  std::cout << held << (is_first ? "{}\n" : "\n}\n") << std::flush;
   return exit_done;
 }
 

@@ -25,7 +25,7 @@ using Micros = history::Upkeep::Micros;
 
 bool keeps_history(const Core& core, const std::string& space) {
   const std::optional<SpaceOptions> options = core.space_options(space);
-  return options && options->history->is_kept();
+  return options && options->history && options->history->is_kept();
 }
 
 // A window ages by the trusted time, which can lag behind the wall clock.
