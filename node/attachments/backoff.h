@@ -8,6 +8,8 @@
 
 namespace rejoin::node::attachments {
 
+inline constexpr Micros backoff_max = std::chrono::hours(1);
+
 class Backoff {
  public:
   explicit Backoff(Micros first) : first_(first), pause_(first) {}
@@ -18,7 +20,13 @@ class Backoff {
   void start(Micros now) {
     if (due_ != never) return;
     due_ = now + pause_;
-    pause_ = std::min<Micros>(2 * pause_, std::chrono::hours(1));
+    pause_ = std::min(2 * pause_, backoff_max);
+  }
+  // Continues a backoff that began before the space was dormant.
+  void postpone(Micros now, Micros pause) {
+    if (due_ == never) return;
+    due_ = std::max(due_, now + pause);
+    pause_ = std::max(pause_, pause);
   }
   // Something has changed, so the next attempt may succeed.
   void reset(Micros now) {

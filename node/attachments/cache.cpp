@@ -12,8 +12,19 @@ constexpr std::size_t peers_asked_max = 3;
 
 }  // namespace
 
-void Cache::changed() {
+void Cache::try_again_soon() {
+  const CoreOptions& options = holdings_.options();
   timer_.reset(holdings_.now());
+  busy_until_ = holdings_.now() + options.exchange_interval + options.peer_timeout;
+}
+
+void Cache::postpone(Micros pause) {
+  timer_.postpone(holdings_.now(), pause);
+  busy_until_ = {};
+}
+
+void Cache::changed() {
+  try_again_soon();
   if (is_overfull()) timer_.start(holdings_.now());
 }
 
@@ -31,7 +42,7 @@ void Cache::tick() {
   for (const auto& [reference, item] : holdings_.items()) {
     if (item.copy == Holdings::Copy::none) continue;
     if (is_in_use(reference, item)) {
-      timer_.reset(holdings_.now());
+      try_again_soon();
     } else {
       unused.emplace_back(std::max(item.used_at, item.checked_at), reference);
     }
@@ -43,7 +54,7 @@ void Cache::tick() {
     if (left <= holdings_.rule().cache_bytes) break;
     left -= reference.size;
     Holdings::Item& item = holdings_.items().at(reference);
-    if (item.checked_at <= item.used_at) timer_.reset(holdings_.now());  // others await their turn
+    if (item.checked_at <= item.used_at) try_again_soon();  // others await their turn
     try_to_evict(reference, item);
   }
   timer_.start(holdings_.now());

@@ -24,17 +24,22 @@ class Cache {
 
   void tick();
   Micros deadline() const { return timer_.due(); }
-
- private:
+  // Whether some copy has yet to get its chance of eviction.
+  bool is_busy() const { return is_overfull() && holdings_.now() < busy_until_; }
+  void postpone(Micros pause);
   bool is_overfull() const {
     return holdings_.rule().on_demand && holdings_.bytes() > holdings_.rule().cache_bytes;
   }
+
+ private:
+  void try_again_soon();
   bool is_in_use(const Reference& reference, const Holdings::Item& item) const;
   void try_to_evict(const Reference& reference, Holdings::Item& item);
 
   Holdings& holdings_;
   Fetcher& fetcher_;
   Backoff timer_;
+  Micros busy_until_{0};
 };
 
 }  // namespace rejoin::node::attachments

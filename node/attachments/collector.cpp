@@ -10,14 +10,50 @@ constexpr int looks_per_forget_after = 8;
 constexpr int sweeps_per_step = 256;
 constexpr Micros step_pause = std::chrono::milliseconds(2);  // leaves the node's lock to others
 
+Micros scan_pause(const CoreOptions& options) {
+  return std::max<Micros>(options.forget_after / looks_per_forget_after, options.exchange_interval);
+}
+
+// Never 0.
+std::uint64_t process_id(const CoreOptions& options) {
+  return hash_bytes(std::to_string(options.random_seed[0]), options.random_seed[1]).low | 1U;
+}
+
 }  // namespace
+
+void schedule_scan(Core& core, const std::string& space, Now now) {
+  core.wake_by(space, wall_after(now.wall_millis, scan_pause(core.options())));
+}
 
 Collector::Collector(Holdings& holdings, Fetcher& fetcher)
     : holdings_(holdings), fetcher_(fetcher), due_(holdings.now() + pause()) {}
 
-Micros Collector::pause() const {
-  const CoreOptions& options = holdings_.options();
-  return std::max<Micros>(options.forget_after / looks_per_forget_after, options.exchange_interval);
+Micros Collector::pause() const { return scan_pause(holdings_.options()); }
+
+void Collector::restore(const Schedule& schedule, std::uint64_t wall) {
+  scanned_ = schedule.scanned;
+  has_mark_ = schedule.marked_by == process_id(holdings_.options());
+  if (schedule.scan_at != 0)
+    due_ = std::min(due_, holdings_.now() + time_until(schedule.scan_at, wall, pause()));
+}
+
+Result<std::optional<std::uint64_t>> Collector::save(Schedule& schedule, const StateHash& state,
+                                                     std::uint64_t wall) {
+  if (!has_resumed_) REJOIN_TRY(resume());
+  schedule.scanned = found_by_ ? StateHash() : scanned_;
+  schedule.marked_by = found_by_ ? process_id(holdings_.options()) : 0;
+  if (!found_by_ && (holdings_.items().empty() || state == scanned_))
+    return std::optional<std::uint64_t>();
+  // A scan that is overdue waits for a backup.
+  const Micros left = due_ > holdings_.now() ? due_ - holdings_.now() : pause();
+  // Rounding errors must not cause a write.
+  const Micros stored = time_until(schedule.scan_at, wall, 2 * pause());
+  if (stored == Micros{0} || std::chrono::abs(stored - left) > pause() / looks_per_forget_after)
+    schedule.scan_at = wall_after(wall, left);
+  // The history may keep the candidates for ever.
+  const bool is_slow = found_by_ && awaits_only_history_;
+  return std::optional(is_slow ? wall_after(wall, looks_per_forget_after * pause())
+                               : schedule.scan_at);
 }
 
 void Collector::erase(const Reference& reference) {
@@ -50,20 +86,23 @@ void Collector::tick() {
 }
 
 void Collector::warn(const char* problem, const Status& status) const {
-  if (status || status.error().code == ErrorCode::closed) return;
+  if (status || is_end_of_space(status.error())) return;
   holdings_.host().log(
       {log_warn, "attachment_waits", problem + status.error().to_string(), holdings_.space()});
 }
 
 Status Collector::set_stability_mark() const {
-  return holdings_.host().with_core(
+  return holdings_.with_space(
       [&](Core& core, Now now) { core.set_stability_mark(holdings_.space(), now); });
 }
 
 // After a restart, the wait for the history window continues, and that for stability begins again.
+// After dormancy, both continue.
 Status Collector::resume() {
   found_by_ = load_candidates(holdings_);
-  Status resumed = found_by_ ? set_stability_mark() : discard_candidates(holdings_);
+  Status resumed;
+  if (!found_by_) resumed = discard_candidates(holdings_);
+  if (found_by_ && !has_mark_) resumed = set_stability_mark();
   has_resumed_ = resumed.ok();
   return resumed;
 }
@@ -71,18 +110,16 @@ Status Collector::resume() {
 Status Collector::begin_pass() {
   if (holdings_.items().empty() && erased_.empty() && !found_by_) return {};
   const std::string& space = holdings_.space();
-  Host& host = holdings_.host();
-  const bool is_in_history = found_by_ && host.has_history_before(space, found_by_->ended);
-  // A fetch can outlast the last change of the space.
-  const bool has_unswept = std::ranges::any_of(
-      holdings_.items(), [](const auto& item) { return !item.second.is_referenced; });
-  return host.with_core([&](Core& core, Now /*now*/) {
-    if (!core.has_space(space)) return;
+  const bool is_in_history =
+      found_by_ && holdings_.host().has_history_before(space, found_by_->ended);
+  return holdings_.with_space([&](Core& core, Now /*now*/) {
     const Document& document = core.document(space);
+    awaits_only_history_ = is_in_history && core.is_mark_stable(space);
+    // The state covers the items, because a fetch can outlast the last change of the space.
     const bool renews = found_by_ ? core.is_mark_stable(space) && !is_in_history
-                                  : has_unswept || document.fingerprint() != scanned_;
+                                  : holdings_.state(document) != scanned_;
     if (!renews && erased_.empty()) return;
-    if (renews) scanned_ = document.fingerprint();
+    if (renews) scanned_ = holdings_.state(document);
     for (auto& [reference, item] : holdings_.items()) item.is_referenced = false;
     pass_ = Pass{ValueScan({}, std::string(attachments_map)), document.clock_with_retired(),
                  std::exchange(erased_, {}), renews};
@@ -140,9 +177,8 @@ Result<bool> Collector::delete_unless_renewed(const Reference& reference) {
   const std::string& space = holdings_.space();
   bool is_garbage = false;
   Status removed;
-  const Status ran = holdings_.host().with_core([&](Core& core, Now now) {
-    is_garbage = found_by_ && core.has_space(space) &&
-                 is_entry_within(core.document(space), reference, found_by_->began);
+  const Status ran = holdings_.with_space([&](Core& core, Now now) {
+    is_garbage = found_by_ && is_entry_within(core.document(space), reference, found_by_->began);
     if (!is_garbage || core.is_read_only(space)) return;
     const auto remove = [&](Transaction& transaction) {
       return remove_entry(transaction, reference);
@@ -170,6 +206,7 @@ Status Collector::end_pass(const Pass& pass) {
     found_by_.reset();
     saved = discard_candidates(holdings_);
   }
+  if (pass.renews_candidates) has_saved_ = saved.ok();
   warn("a restart may delay the deletion of unreferenced attachments: ", saved);
   pass_.reset();
   return {};

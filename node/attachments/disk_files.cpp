@@ -68,14 +68,6 @@ DiskFiles::DiskFiles(const std::string& directory, std::string_view space)
 
 bool DiskFiles::exist() const { return may_exist(folder_); }
 
-Status DiskFiles::mark_removed() const {
-  if (!has_any_files(directory_)) return {};
-  const std::string marker = folder_ + std::string(marker_suffix);
-  const Descriptor file(::open(marker.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
-  if (file.get() < 0) return file_error("remove", folder_, errno);
-  return sync_directory(top_path(directory_));
-}
-
 Status DiskFiles::remove_all() const { return remove_folder(folder_); }
 
 Status DiskFiles::make_folder() const {

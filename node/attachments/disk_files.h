@@ -16,8 +16,6 @@ class DiskFiles final : public Files {
   DiskFiles(const std::string& directory, std::string_view space);
 
   bool exist() const;
-  // Records durably that the space was removed, for finish_removals() at the next start.
-  Status mark_removed() const;
   Status remove_all() const;
 
   Result<std::vector<std::string>> list() override;
@@ -36,8 +34,8 @@ class DiskFiles final : public Files {
   std::string folder_;
 };
 
-// Deletes the files of the marked spaces that are not open, and then the markers. A space that is
-// merely not open keeps its files: after the store was quarantined, they may be the only copies.
+// Earlier releases mark a removed space with a file beside its folder. This deletes the files of
+// the marked spaces that are not open, and then the markers.
 Status finish_removals(const std::string& directory, const std::vector<std::string>& open_spaces);
 bool has_any_files(const std::string& directory);
 // The complete attachments of all spaces, with names that are relative to the directory.

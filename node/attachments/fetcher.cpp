@@ -99,7 +99,7 @@ void Fetcher::retry_stalled() {
   const Micros now = holdings_.now();
   if (look_at_ <= now) {
     std::vector<AttachmentPeer> peers;
-    (void)holdings_.host().with_core(
+    (void)holdings_.with_space(
         [&](Core& core, Now /*now*/) { peers = core.attachment_peers(holdings_.space()); });
     const bool has_new_member = std::ranges::any_of(peers, [&](const AttachmentPeer& peer) {
       return peer.may_write && std::ranges::find(peers_, peer) == peers_.end();

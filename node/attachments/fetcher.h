@@ -37,6 +37,9 @@ class Fetcher {
   Requests receive(const std::string& peer, const Reference& reference, const Message& message);
   void tick();
   Micros deadline() const;
+  bool is_busy() const { return !active_.empty() || !queued_.empty(); }
+  bool wants_any() const { return !wanted_.empty(); }
+  void postpone(Micros pause) { retry_.postpone(holdings_.now(), pause); }
 
  private:
   static constexpr std::uint8_t hops_max = 3;

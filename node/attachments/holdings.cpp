@@ -33,13 +33,19 @@ Status Holdings::load() {
 
 // ---- The node ----
 
-Status Holdings::read(const std::function<void(const Document&)>& look) const {
+Status Holdings::with_space(const std::function<void(Core&, Now)>& work) const {
   Status found;
-  const Status ran = host_.with_core([&](Core& core, Now /*now*/) {
-    if (core.has_space(space_)) return look(core.document(space_));
-    found = make_error(ErrorCode::not_found, "the space was removed", space_);
+  const Status ran = host_.with_core([&](Core& core, Now now) {
+    if (!core.is_awake(space_)) found = core.wake(space_, now);
+    if (found) work(core, now);
   });
+  if (!found && found.error().code == ErrorCode::not_found)
+    return make_error(ErrorCode::not_found, "the space was removed", space_);
   return ran ? found : ran;
+}
+
+Status Holdings::read(const std::function<void(const Document&)>& look) const {
+  return with_space([&](Core& core, Now /*now*/) { look(core.document(space_)); });
 }
 
 Status Holdings::write(const std::function<Status(Transaction&)>& change) const {
@@ -62,7 +68,7 @@ std::vector<AttachmentPeer> Holdings::sources(const Reference& reference,
                                               const CatalogEntry& entry) const {
   std::vector<AttachmentPeer> peers;
   bool is_device = false;
-  (void)host_.with_core([&](Core& core, Now /*now*/) {
+  (void)with_space([&](Core& core, Now /*now*/) {
     peers = core.attachment_peers(space_);
     is_device = core.grant() != nullptr;
   });
@@ -82,7 +88,7 @@ std::vector<AttachmentPeer> Holdings::sources(const Reference& reference,
 void Holdings::send(const std::string& peer, const Reference& reference, Message message) const {
   message.space = space_;
   message.reference = file_name(reference);
-  (void)host_.with_core([&](Core& core, Now now) {
+  (void)with_space([&](Core& core, Now now) {
     core.send_attachment({peer, std::move(message)}, now);
   });
 }
@@ -101,6 +107,12 @@ bool Holdings::is_damaged(const Reference& reference) const {
 
 void Holdings::use(const Reference& reference) {
   if (const auto item = items_.find(reference); item != items_.end()) item->second.used_at = now();
+}
+
+StateHash Holdings::state(const Document& document) const {
+  StateHash sum = document.fingerprint();
+  for (const auto& [reference, item] : items_) sum += hash_bytes(reference.key.view());
+  return sum;
 }
 
 void Holdings::set_copy(const Reference& reference, Copy copy) {

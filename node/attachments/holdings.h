@@ -44,6 +44,8 @@ class Holdings {
   const AttachmentRule& rule() const { return rule_; }
   Files& files() const { return *files_; }
 
+  // Runs `work` with the space awake. `not_found` if it was removed.
+  Status with_space(const std::function<void(Core&, Now)>& work) const;
   Status read(const std::function<void(const Document&)>& look) const;
   // Does nothing in a space that is read-only on this node.
   Status write(const std::function<Status(Transaction&)>& change) const;
@@ -60,6 +62,8 @@ class Holdings {
   bool is_damaged(const Reference& reference) const;
   std::uint64_t bytes() const { return bytes_; }  // a partial copy counts in full
   void use(const Reference& reference);
+  // Changes with every write to the space, and with the set of items.
+  StateHash state(const Document& document) const;
 
   void note_partial(const Reference& reference) { set_copy(reference, Copy::partial); }
   // Makes a synced file the complete copy.

@@ -53,6 +53,12 @@ void Responder::forget(const Holdings& holdings) {
   }
 }
 
+bool Responder::is_serving(const Holdings& holdings) const {
+  return std::ranges::any_of(links_, [&](const auto& link) {
+    return std::ranges::count(link.second.jobs, &holdings, &Job::holdings) > 0;
+  });
+}
+
 std::vector<std::string> Responder::tick() {
   if (deadline() > host_.now()) return {};
   bool has_sent = false;

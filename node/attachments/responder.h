@@ -21,6 +21,7 @@ class Responder {
   void request(const std::string& peer, Holdings& holdings, const Reference& reference,
                const Message& message);
   void forget(const Holdings& holdings);
+  bool is_serving(const Holdings& holdings) const;
 
   // Returns the spaces in which it has found a damaged copy.
   std::vector<std::string> tick();

@@ -43,15 +43,19 @@ void Service::notify(const std::function<void(Inbox&)>& add) {
   if (!thread_.joinable()) thread_ = transport::background_thread([this] { run(); });
 }
 
-void Service::changed(const std::string& space, const Path& path) {
-  notify([&](Inbox& inbox) { inbox.changes[space].insert(path); });
+void Service::changed(const std::string& space, const Path& path, SpacePin pin) {
+  notify([&](Inbox& inbox) {
+    Changes& changes = inbox.changes[space];
+    changes.paths.insert(path);
+    changes.pin = std::move(pin);
+  });
 }
 
-void Service::receive(AttachmentMessage message) {
+void Service::receive(AttachmentMessage message, SpacePin pin) {
   notify([&](Inbox& inbox) {
     if (inbox.message_bytes >= inbox_bytes_max) return;
     inbox.message_bytes += message.body.bytes.size() + message_overhead;
-    inbox.messages.push_back(std::move(message));
+    inbox.messages.emplace_back(std::move(message), std::move(pin));
   });
 }
 
@@ -90,16 +94,17 @@ Status Service::wait(const std::string& space, std::chrono::steady_clock::time_p
 }
 
 void Service::take_changes() {
-  std::map<std::string, std::set<Path>> changes;
+  std::map<std::string, Changes> changes;
   {
     const std::lock_guard guard(inbox_mutex_);
     changes.swap(inbox_.changes);
   }
-  for (const auto& [name, paths] : changes) {
-    const Status opened = sync_.with_space(name, [&paths = paths](SpaceSync& space) {
+  for (const auto& [name, change] : changes) {
+    const Status opened = sync_.with_space(name, [&paths = change.paths](SpaceSync& space) {
       for (const Path& path : paths) space.changed(path);
     });
-    if (!opened) host_.log({log_warn, "attachment_waits", opened.error().to_string(), name});
+    if (!opened && !is_end_of_space(opened.error()))
+      host_.log({log_warn, "attachment_waits", opened.error().to_string(), name});
   }
 }
 
@@ -109,11 +114,11 @@ void Service::step() {
   turn.unlock();
   take_changes();
   std::unique_lock inbox_lock(inbox_mutex_);
-  const std::vector<AttachmentMessage> messages = std::exchange(inbox_.messages, {});
+  const auto messages = std::exchange(inbox_.messages, {});
   const std::vector<std::function<void(Sync&)>> jobs = std::exchange(inbox_.jobs, {});
   inbox_.message_bytes = 0;
   inbox_lock.unlock();
-  for (const AttachmentMessage& message : messages) sync_.receive(message);
+  for (const auto& [message, pin] : messages) sync_.receive(message);
   for (const auto& job : jobs) job(sync_);
   sync_.tick();
   due_ = sync_.deadline();

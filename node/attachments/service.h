@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "attachments/sync.h"
@@ -26,8 +27,9 @@ class Service {
 
   // ---- These return at once, and may be called under the core's lock ----
 
-  void changed(const std::string& space, const Path& path);
-  void receive(AttachmentMessage message);
+  // The pin is held until the thread has handled the input.
+  void changed(const std::string& space, const Path& path, SpacePin pin);
+  void receive(AttachmentMessage message, SpacePin pin);
   void post(std::function<void(Sync&)> job);
 
   // ---- These wait for the thread's current step; `closed` once it has stopped ----
@@ -38,9 +40,13 @@ class Service {
               const std::function<bool(SpaceSync&)>& test);
 
  private:
+  struct Changes {
+    std::set<Path> paths;
+    SpacePin pin;
+  };
   struct Inbox {
-    std::map<std::string, std::set<Path>> changes;
-    std::vector<AttachmentMessage> messages;
+    std::map<std::string, Changes> changes;
+    std::vector<std::pair<AttachmentMessage, SpacePin>> messages;
     std::size_t message_bytes = 0;
     std::vector<std::function<void(Sync&)>> jobs;
   };

@@ -16,6 +16,7 @@ SpaceSync::SpaceSync(Host& host, const CoreOptions& options, const std::string& 
                      AttachmentRule rule)
     : holdings_(host, options, space, std::move(rule)) {
   holdings_.on_change = [this](const Reference& reference) { outdated_.insert(reference); };
+  schedule_ = load_schedule(holdings_.files());
 }
 
 // ---- The catalog ----
@@ -57,14 +58,16 @@ Status SpaceSync::follow_entry(const Reference& reference) {
   const Result<CatalogEntry> entry = holdings_.entry(reference);
   if (!entry) return entry.error();
   const Holdings::Copy copy = holdings_.copy_of(reference);
+  const std::string& self = holdings_.options().name;
+  const bool is_complete = copy == Holdings::Copy::complete;
+  unshared_.erase(reference);
+  if (is_complete && entry->exists && !entry->lists_other_than(self)) unshared_.insert(reference);
   if (!entry->exists) {
     fetcher_.unwant(reference);
     if (copy == Holdings::Copy::none) holdings_.items().erase(reference);
     return {};
   }
   Holdings::Item& item = holdings_.items()[reference];
-  const std::string& self = holdings_.options().name;
-  const bool is_complete = copy == Holdings::Copy::complete;
   const bool fetches_all = !holdings_.rule().on_demand;
   if (entry->is_erased) {
     fetcher_.cancel(reference);
@@ -154,6 +157,7 @@ void SpaceSync::tick() {
   if (follow_at_ <= now && (list_from_ || !outdated_.empty()) && !follow_catalog()) {
     follow_at_ = now + holdings_.options().exchange_interval;
   }
+  if (!is_listed_ && (follow_at_ > now || (!list_from_ && outdated_.empty()))) resume();
   fetcher_.tick();
   cache_.tick();
   if (may_collect()) collector_.tick();
@@ -162,6 +166,73 @@ void SpaceSync::tick() {
 Micros SpaceSync::deadline() const {
   return std::min({list_from_ || !outdated_.empty() ? follow_at_ : never, fetcher_.deadline(),
                    cache_.deadline(), may_collect() ? collector_.deadline() : never});
+}
+
+// ---- Dormancy ----
+
+// Requests wake the space on the peer too. If each wake ended the backoff, two nodes could keep
+// waking each other.
+void SpaceSync::resume() {
+  is_listed_ = true;
+  (void)holdings_.with_space([&](Core& core, Now now) {
+    collector_.restore(schedule_, now.wall_millis);
+    if (holdings_.state(core.document(holdings_.space())) != schedule_.stalled)
+      resumes_backoff_ = false;
+    if (resumes_backoff_ && now.wall_millis < schedule_.retry_at)
+      cache_.postpone(time_until(schedule_.retry_at, now.wall_millis, backoff_max));
+  });
+}
+
+void SpaceSync::retry() {
+  resumes_backoff_ = false;
+  schedule_.stalled = {};
+  changed(Path());
+}
+
+bool SpaceSync::is_busy() const {
+  return !is_listed_ || list_from_ || !outdated_.empty() || fetcher_.is_busy() ||
+         cache_.is_busy() || collector_.is_busy();
+}
+
+// The pause is as long as the space has not changed.
+std::uint64_t SpaceSync::plan_retry(Schedule& schedule, const StateHash& state,
+                                    std::uint64_t wall) const {
+  const bool is_new = std::exchange(schedule.stalled, state) != state;
+  if (is_new || wall < schedule.stalled_since) {
+    schedule.stalled_since = wall;
+  } else if (wall < schedule.retry_at && schedule.retry_at <= wall_after(wall, backoff_max)) {
+    return schedule.retry_at;
+  }
+  const Micros stalled_for = time_until(wall, schedule.stalled_since, backoff_max);
+  return schedule.retry_at =
+             wall_after(wall, std::max(stalled_for, holdings_.options().exchange_interval));
+}
+
+Status SpaceSync::rest() {
+  const std::string& space = holdings_.space();
+  StateHash state;
+  std::uint64_t wall = 0;
+  REJOIN_TRY(holdings_.with_space([&](Core& core, Now now) {
+    state = holdings_.state(core.document(space));
+    wall = now.wall_millis;
+  }));
+  Schedule next = schedule_;
+  REJOIN_TRY_ASSIGN(std::optional<std::uint64_t> wake_at, collector_.save(next, state, wall));
+  if (fetcher_.wants_any() || cache_.is_overfull()) {
+    const std::uint64_t retry_at = plan_retry(next, state, wall);
+    wake_at = std::min(wake_at.value_or(retry_at), retry_at);
+    if (std::exchange(resumes_backoff_, false)) {
+      fetcher_.postpone(time_until(retry_at, wall, backoff_max));
+      cache_.postpone(time_until(retry_at, wall, backoff_max));
+    }
+  }
+  if (next != schedule_) REJOIN_TRY(save_schedule(holdings_.files(), next));
+  schedule_ = next;
+  const Backlog backlog{fetcher_.wants_any(), !unshared_.empty()};
+  if (backlog != backlog_) REJOIN_TRY(holdings_.host().store_backlog(space, backlog));
+  backlog_ = backlog;
+  if (!wake_at) return {};
+  return holdings_.with_space([&](Core& core, Now /*now*/) { core.wake_by(space, *wake_at); });
 }
 
 }  // namespace rejoin::node::attachments

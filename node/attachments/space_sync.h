@@ -10,6 +10,7 @@
 #include "attachments/fetcher.h"
 #include "attachments/holdings.h"
 #include "attachments/responder.h"
+#include "attachments/schedule.h"
 
 namespace rejoin::node::attachments {
 
@@ -35,8 +36,19 @@ class SpaceSync {
   void tick();
   Micros deadline() const;
 
+  // ---- Dormancy ----
+
+  bool is_busy() const;
+  // Prepares a space that is not busy for dormancy: stores the schedule and the backlog, and tells
+  // the core when to wake the space.
+  Status rest();
+  // A peer has connected, so the backoff of missing content begins again.
+  void retry();
+
  private:
-  bool may_collect() const { return !is_frozen_ || collector_.is_erasing(); }
+  bool may_collect() const { return is_listed_ && (!is_frozen_ || collector_.is_erasing()); }
+  void resume();
+  std::uint64_t plan_retry(Schedule& schedule, const StateHash& state, std::uint64_t wall) const;
   Status follow_catalog();
   Status follow_entry(const Reference& reference);
 
@@ -49,6 +61,12 @@ class SpaceSync {
   std::set<Reference> outdated_;               // their entries or copies have changed
   Micros follow_at_{0};
   bool is_frozen_ = false;
+  bool is_listed_ = false;        // the catalog has been read once
+  std::set<Reference> unshared_;  // only this node holds them
+
+  Schedule schedule_;               // as it is stored
+  std::optional<Backlog> backlog_;  // likewise; unknown until the first rest()
+  bool resumes_backoff_ = true;
 };
 
 }  // namespace rejoin::node::attachments

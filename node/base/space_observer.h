@@ -1,11 +1,12 @@
 // The hooks by which an optional feature keeps data that it derives from the spaces.
 #pragma once
 
+#include <functional>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "rejoin/crdt/document.h"
+#include "rejoin/node/core.h"
 
 namespace rejoin::node {
 
@@ -13,11 +14,23 @@ class SpaceObserver {
  public:
   virtual ~SpaceObserver() = default;
 
-  // Runs under the node's lock, after every change and once for each space at the start. `paths`
-  // is complete only while it returns true for this space. It may throw LoadError.
-  virtual bool changed(const std::string& space, const Document& document,
+  // ---- Under the node's lock ----
+
+  // Wakes a space, and keeps it awake. It must be called without the node's lock.
+  using Pin = std::function<Result<SpacePin>(const std::string& space)>;
+  virtual void attach(const Core& core, Pin pin) = 0;  // once, before all other calls
+  // A dormant space has woken. changed() follows, unless the space is removed at once.
+  virtual void loaded(const Core& core, const std::string& space) = 0;
+  // Runs after every change, and once for each space that is awake at the start. `paths` is
+  // complete only while it returns true for this space. It may throw LoadError.
+  virtual bool changed(const Core& core, const std::string& space,
                        const std::vector<Path>& paths) = 0;
-  virtual void removed(const std::string& space) = 0;  // under the node's lock
+  // A space for which changed() has returned true has become dormant.
+  virtual void suspended(const std::string& space, const Document& document) = 0;
+  virtual void removed(const std::string& space) = 0;
+
+  // ---- Without it ----
+
   // Returns when none of its files contains what has been erased in these spaces.
   virtual Status wait_for_erasures(const std::set<std::string>& spaces) = 0;
   // The node accepts no more writes, but can still be read. Ends all waits.

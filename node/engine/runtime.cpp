@@ -109,12 +109,12 @@ Result<Committed> Runtime::transact_awake(const SharedCore::Mover& core, const s
   return committed;
 }
 
-Status Runtime::follow_attachments(const std::string& space) {
-  if (Status usable = attachments_.check_space(space); !usable) return usable;
+Result<SpacePin> Runtime::follow_attachments(const std::string& space) {
+  REJOIN_TRY(attachments_.check_space(space));
   const auto core = core_.move();
   REJOIN_TRY(core.wake(space));
   attachments_.follow(*core, space);
-  return {};
+  return core->pin(space);
 }
 
 void Runtime::flush() {
@@ -346,6 +346,7 @@ void Runtime::take_notices(const SharedCore::Mover& core) {
       case Notice::Kind::peer_up:
         // Devices are in the hubs' registry instead.
         if (!permissions_of(options_.devices, notice.peer)) contacts_.known().up(notice.peer, now);
+        if (!permissions_of(options_.devices, notice.peer)) attachments_.peer_connected();
         break;
       case Notice::Kind::peer_down:
         contacts_.known().down(notice.peer, now);
@@ -368,9 +369,9 @@ void Runtime::tell_observer(const SharedCore::Mover& core, const std::string& sp
                             const std::vector<Path>& paths) {
   if (!observer_ || !has_started_ || !core->is_awake(space)) return;
   log_load_failure(space, catch_load_error([&] {
-                     if (!observer_->changed(space, core->document(space), paths)) {
+                     if (!observer_->changed(*core, space, paths)) {
                        observed_.erase(space);
-                     } else if (observed_.try_emplace(space, core->pin(space)).second) {
+                     } else if (observed_.insert(space).second) {
                        core->track_changes(space, true);
                      }
                    }));

@@ -155,7 +155,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   void end_sync_window(std::chrono::milliseconds patience);
   Histories& histories() { return histories_; }
   NodeAttachments& attachments() { return attachments_; }
-  Status follow_attachments(const std::string& space);
+  Result<SpacePin> follow_attachments(const std::string& space);
   void sync_now();  // ends the sync window without waiting
   PeerChanges& peers() { return peer_changes_; }
   // Set before any other thread can ask for it. Null in a build without REJOIN_S3.
@@ -251,8 +251,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
 
   // Under the core's lock.
   RightsAnswers answers_;
-  RightsAnswers handovers_;                   // rules that last until the next answer_requests()
-  std::map<std::string, SpacePin> observed_;  // spaces whose changed paths the observer needs
+  RightsAnswers handovers_;         // rules that last until the next answer_requests()
+  std::set<std::string> observed_;  // spaces whose changed paths the observer needs
   bool has_started_ = false;
   std::set<std::string> still_stored_;  // removed spaces, until a batch has deleted them
   std::vector<std::string> deleting_;   // by the batch in flight

@@ -91,8 +91,14 @@ void Runtime::take_dormancy(const SharedCore::Mover& core) {
   for (const SuspendedSpace& space : core->take_suspended()) {
     waits_.forget(space.name);
     fills_.removed(space.name);
+    attachments_.suspended(space.name);
+    if (observed_.erase(space.name) > 0) observer_->suspended(space.name, *space.document);
   }
-  for (const std::string& space : core->take_woken()) fills_.woken(*core, space);
+  for (const std::string& space : core->take_woken()) {
+    fills_.woken(*core, space);
+    if (has_started_) attachments_.loaded(*core, space);
+    if (has_started_ && observer_) observer_->loaded(*core, space);
+  }
 }
 
 void Runtime::note_written(const SharedCore::Mover& core) {

@@ -133,6 +133,7 @@ Status Runtime::start() {
     join_cluster(*core, advertised_endpoint(options_, network_.listen_endpoint()), time_now());
     member_changes_.begin(*core);
     has_started_ = true;
+    if (observer_) observer_->attach(*core, std::bind_front(&SharedCore::pin, &core_));
     for (const std::string& name : core->awake_spaces()) tell_observer(core, name, {});
     histories_.look_again();
     attachments_.start(*core);

@@ -168,7 +168,12 @@ IndexFile& Index::file() {
 }
 
 void Index::write(const std::function<void()>& changes) {
-  for (const std::int64_t row : file().transact(changes)) graph_.remove(row);
+  const auto all_changes = [&] {
+    if (!stored_state_.empty()) file().set("state", "");
+    changes();
+  };
+  for (const std::int64_t row : file().transact(all_changes)) graph_.remove(row);
+  stored_state_.clear();
 }
 
 bool Index::begin_round(const Space& space, const Round& round) {
@@ -182,12 +187,9 @@ bool Index::begin_round(const Space& space, const Round& round) {
     } catch (const OtherFormat&) {
       IndexFile::remove(path_);
     }
-    const std::string state = file().setting("state");
-    if (state.empty() || state != round.first_state) subtrees.insert("");
-    write([&] {
-      file().set("state", "");
-      if (file().setting("erasures").empty()) file().set("erasures", round.erasures);
-    });
+    stored_state_ = file().setting("state");
+    if (stored_state_.empty() || stored_state_ != round.first_state) subtrees.insert("");
+    if (file().setting("erasures").empty()) write([&] { file().set("erasures", round.erasures); });
     has_begun_ = true;
   }
   spans_.clear();
@@ -203,7 +205,7 @@ bool Index::continue_round(const Space& space) {
   const Access access(*this);
   if (!walk_) return true;
   Walk& walk = *walk_;
-  write([&] {
+  const auto advance = [&] {
     while ((!spans_.empty() || !walk.is_done()) && !access.should_end()) {
       if (spans_.empty()) {
         walk.advance(space, spans_);
@@ -211,7 +213,8 @@ bool Index::continue_round(const Space& space) {
         spans_.pop_front();
       }
     }
-  });
+  };
+  if (!spans_.empty() || !walk.is_done()) write(advance);
   if (!spans_.empty() || !walk.is_done()) return false;
   if (erasures_to_scrub_) {
     file().scrub();
@@ -310,7 +313,7 @@ bool Index::try_close() {
 
 void Index::close_for_good(const std::string& state) {
   const Access access(*this);
-  if (has_begun_ && is_durable_ && !state.empty()) {
+  if (has_begun_ && is_durable_ && !state.empty() && state != stored_state_) {
     (void)attempt([&] {  // otherwise the next start checks all items
       file().is_cancelled = [] { return false; };
       file().set("state", state);
@@ -326,6 +329,7 @@ void Index::discard() {
   file_.reset();
   graph_.clear();
   walk_.reset();
+  stored_state_.clear();
   has_begun_ = false;
   needs_graph_ = false;
   if (!path_.empty()) IndexFile::remove(path_);

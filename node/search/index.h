@@ -78,6 +78,7 @@ class Index {
   std::unique_ptr<IndexFile> file_;
   VectorGraph graph_;
   std::chrono::steady_clock::time_point deadline_;  // of the statements of the current Access
+  std::string stored_state_;  // the file matches it; the first write clears it
   bool is_durable_ = false;
   bool has_begun_ = false;
   bool is_closed_ = false;

@@ -2,7 +2,6 @@
 #include "search/indexer.h"
 
 #include <algorithm>
-#include <filesystem>
 
 #include "base/search_files.h"
 #include "rejoin/crdt/expiry.h"
@@ -17,6 +16,7 @@ namespace {
 // Unless a query waits, changes are collected for so long and then indexed together.
 constexpr std::chrono::milliseconds indexing_delay{200};
 constexpr std::chrono::milliseconds indexing_at_stop{250};
+constexpr std::chrono::seconds opening_wait_max{1};
 
 // Equal for two documents only if they show the same.
 std::string state_of(const Document& document) {
@@ -43,6 +43,14 @@ void throw_if_set(const std::optional<Error>& error) {
   if (error) throw Failure(*error);
 }
 
+std::set<std::string> files_of(const std::map<std::string, Indexer::EntryPtr>& entries) {
+  std::set<std::string> paths;
+  for (const auto& [name, entry] : entries) {
+    if (entry->index) paths.insert(entry->index->path());
+  }
+  return paths;
+}
+
 // Replaces the deepest keys by their parents.
 void coarsen(std::set<std::string>& keys) {
   std::ptrdiff_t depth = 0;
@@ -59,44 +67,41 @@ void coarsen(std::set<std::string>& keys) {
 }  // namespace
 
 Indexer::Indexer(const std::string& directory, std::uint64_t memory_max)
-    : directory_(directory.empty() ? "" : search_directory(directory)), resources_(memory_max) {}
+    : directory_(directory.empty() ? "" : search_directory(directory)),
+      files_(directory),
+      resources_(memory_max) {}
 
 void Indexer::start(const NodeHandle& node, std::function<void(LogEntry)> log) {
   const std::lock_guard guard(mutex_);
   node_ = node;
   log_ = std::move(log);
   remove_unused_files();
-  if (!active_.empty() || !retired_.empty()) wake();
+  if (!active_.empty() || !chores_.empty()) wake();
   has_progressed_.notify_all();
 }
 
 void Indexer::remove_unused_files() {
-  namespace fs = std::filesystem;
-  std::set<std::string> used;
-  for (const auto& [space, followed] : spaces_) {
-    for (const auto& [name, entry] : followed.entries) {
-      if (entry->index) used.insert({entry->index->path(), entry->index->path() + "-wal"});
-    }
-  }
-  std::error_code code;
-  for (fs::directory_iterator file(directory_, code), end; !code && file != end;
-       file.increment(code)) {
-    if (std::error_code ignored; !used.contains(file->path())) fs::remove(file->path(), ignored);
-  }
+  const Status removed = attempt([&] {
+    files_.finish_removals();
+    if (!knows_all_spaces_) return;
+    std::map<std::string, std::set<std::string>> used;
+    for (const auto& [space, followed] : spaces_) used[space] = files_of(followed.entries);
+    files_.remove_all_except(used);
+  });
+  if (removed) return;
+  deletion_error_ = removed.error();
+  log_({log_error, "index_failed", removed.error().to_string()});
 }
 
 void Indexer::stop() {
   std::unique_lock lock(mutex_);
   if (is_stopped_) return;
   // An index that is up to date needs no check at the next start.
-  const auto is_idle = [](const EntryPtr& entry) {
-    return !entry->next_since && !entry->running_since;
-  };
   if (thread_.joinable()) {
     for (const EntryPtr& entry : active_) entry->due = {};
     has_work_.notify_one();
     has_progressed_.wait_for(lock, indexing_at_stop,
-                             [&] { return std::ranges::all_of(active_, is_idle); });
+                             [&] { return std::ranges::all_of(active_, &Entry::is_idle); });
   }
   is_stopped_ = resources_.is_stopping = true;
   has_work_.notify_one();
@@ -105,6 +110,7 @@ void Indexer::stop() {
   if (thread_.joinable()) thread_.join();
 
   lock.lock();
+  while (node_ && !chores_.empty()) do_chore(lock);
   const std::optional<NodeHandle> node = std::exchange(node_, std::nullopt);
   log_ = nullptr;
   const std::map<std::string, Followed> spaces = std::exchange(spaces_, {});
@@ -117,7 +123,7 @@ void Indexer::stop() {
     // That read may have let something expire, which changed() then reports here.
     for (const auto& [index, entry] : followed.entries) {
       lock.lock();
-      const bool is_current = is_idle(entry) && !entry->is_damaged && !missed_.contains(name);
+      const bool is_current = entry->is_idle() && !entry->is_damaged && !missed_.contains(name);
       lock.unlock();
       if (entry->index) entry->index->close_for_good(is_current ? state : "");
     }
@@ -126,8 +132,24 @@ void Indexer::stop() {
 
 // ---- Under the node's lock ----
 
-bool Indexer::changed(const std::string& space, const Document& document,
-                      const std::vector<Path>& paths) {
+void Indexer::attach(const Core& core, Pin pin) {
+  const std::lock_guard guard(mutex_);
+  pin_ = std::move(pin);
+  knows_all_spaces_ = core.dormant_count() == 0;
+  for (const std::string& space : core.awake_spaces()) note_loaded(space);
+}
+
+void Indexer::loaded(const Core& core, const std::string& space) {
+  const std::lock_guard guard(mutex_);
+  if (!is_stopped_ && core.is_awake(space)) note_loaded(space);
+}
+
+// A crash may have left it with files that no definition uses.
+void Indexer::note_loaded(const std::string& space) {
+  if (files_.has_any(space)) spaces_.try_emplace(space);
+}
+
+bool Indexer::changed(const Core& core, const std::string& space, const std::vector<Path>& paths) {
   const std::lock_guard guard(mutex_);
   if (is_stopped_) {
     missed_.insert(space);
@@ -135,7 +157,7 @@ bool Indexer::changed(const std::string& space, const Document& document,
   }
   auto found = spaces_.find(space);
   if (found == spaces_.end()) {
-    if (!document.root().contains(indexes_map, Type::map)) return false;
+    if (!core.document(space).root().contains(indexes_map, Type::map)) return false;
     found = spaces_.try_emplace(space).first;
   }
   Followed& followed = found->second;
@@ -146,16 +168,19 @@ bool Indexer::changed(const std::string& space, const Document& document,
   }
   followed.is_unread = followed.is_unread || std::ranges::any_of(paths, may_change_definitions);
   // If the definitions cannot be loaded, the next change tries again.
-  if (followed.is_unread &&
-      catch_load_error([&] { read_definitions(space, document, followed); })) {
+  if (followed.is_unread && catch_load_error([&] { read_definitions(core, space, followed); })) {
     followed.is_unread = false;
-    if (followed.entries.empty()) spaces_.erase(found);
   }
-  return spaces_.contains(space);
+  for (const auto& [name, entry] : followed.entries) {
+    if (!entry->pin && !entry->is_idle()) entry->pin = core.pin(space);
+  }
+  if (followed.is_unread || !followed.entries.empty()) return true;
+  spaces_.erase(found);
+  return false;
 }
 
-void Indexer::read_definitions(const std::string& space, const Document& document,
-                               Followed& followed) {
+void Indexer::read_definitions(const Core& core, const std::string& space, Followed& followed) {
+  const Document& document = core.document(space);
   const MapView definitions = document.root().map(indexes_map);
   std::map<std::string, std::string> texts;
   for (const Child& child : children_from(definitions, "", "", 2 * indexes_max)) {
@@ -163,12 +188,13 @@ void Indexer::read_definitions(const std::string& space, const Document& documen
     texts[child.name] = text.contents().substr(0, definition_bytes_max);
   }
   const std::string erasures = erasures_of(document);
+  const std::string state = state_of(document);
   const bool has_new_erasures = std::exchange(followed.erasures, erasures) != erasures;
 
   std::erase_if(followed.entries, [&](const auto& named) {
     const auto text = texts.find(named.first);
     const bool is_gone = text == texts.end() || text->second != named.second->text;
-    if (is_gone) retire(named.second);
+    if (is_gone) discard(named.second);
     return is_gone;
   });
   for (const auto& [name, text] : texts) {
@@ -176,11 +202,16 @@ void Indexer::read_definitions(const std::string& space, const Document& documen
     const bool is_new = !entry;
     if (is_new) {
       entry = make_entry(space, name, text);
-      entry->next.first_state = state_of(document);
+      entry->next.first_state = state;
+      entry->needs_listing = core.space_options(space).value_or(SpaceOptions()).durable;
     }
     entry->next.erasures = erasures;
     if (entry->index && (is_new || has_new_erasures)) note(entry, std::nullopt);
   }
+  if (!files_.has_any(space)) return;
+  add_chore({space,
+             [this, space, used = files_of(followed.entries)] { files_.keep_only(space, used); },
+             core.pin(space)});
 }
 
 Indexer::EntryPtr Indexer::make_entry(const std::string& space, const std::string& name,
@@ -213,20 +244,53 @@ void Indexer::note(const EntryPtr& entry, std::optional<std::string> subtree) {
   wake();
 }
 
+// An index that records the state of its space needs no check when the space wakes.
+void Indexer::suspended(const std::string& space, const Document& document) {
+  const std::lock_guard guard(mutex_);
+  const auto followed = spaces_.extract(space);
+  if (!followed) return;
+  std::string state;
+  (void)catch_load_error([&] { state = state_of(document); });
+  for (const auto& [name, entry] : followed.mapped().entries) {
+    if (entry->is_damaged) discard(entry);
+    if (entry->is_damaged || !entry->index) continue;
+    const std::string matched = entry->is_idle() && !missed_.contains(space) ? state : "";
+    retire(entry);
+    add_chore({space, [closed = entry, matched] { closed->index->close_for_good(matched); }});
+  }
+}
+
 void Indexer::removed(const std::string& space) {
   const std::lock_guard guard(mutex_);
-  const auto found = spaces_.find(space);
-  if (found == spaces_.end()) return;
-  for (const auto& [name, entry] : found->second.entries) retire(entry);
-  spaces_.erase(found);
+  const auto followed = spaces_.extract(space);
+  if (followed) {
+    for (const auto& [name, entry] : followed.mapped().entries) discard(entry);
+  }
+  if (!files_.has_any(space) && !followed) return;
+  // It must be on disk before the store forgets the space. Without it, the chore still runs.
+  if (files_.has_any(space)) (void)attempt([&] { files_.begin_removal(space); });
+  add_chore({space, [this, space] { files_.finish_removal(space); }});
 }
 
 void Indexer::retire(const EntryPtr& entry) {
   entry->is_retired = true;
+  entry->pin.reset();
   active_.erase(entry);
   open_.remove(entry);
-  if (entry->index) retired_.push_back(entry);
   has_progressed_.notify_all();
+}
+
+void Indexer::discard(const EntryPtr& entry) {
+  retire(entry);
+  if (!entry->index) return;
+  add_chore({entry->space, [entry] {
+               entry->index->close_for_good("");
+               entry->index->discard();
+             }});
+}
+
+void Indexer::add_chore(Chore chore) {
+  chores_.push_back(std::move(chore));
   wake();
 }
 
@@ -241,10 +305,10 @@ void Indexer::wake() {
 
 Status Indexer::wait_for_erasures(const std::set<std::string>& spaces) {
   std::unique_lock lock(mutex_);
-  for (;; has_progressed_.wait(lock)) {
+  for (const std::uint64_t chores = chores_done_ + chores_.size();; has_progressed_.wait(lock)) {
     if (is_stopped_) return make_error(ErrorCode::closed, "the node stops");
     if (deletion_error_) return *deletion_error_;
-    bool is_done = node_ && retired_.empty();
+    bool is_done = node_ && chores_done_ >= chores;
     for (const std::string& space : spaces) {
       const auto followed = spaces_.find(space);
       if (followed == spaces_.end()) continue;
@@ -259,12 +323,17 @@ Status Indexer::wait_for_erasures(const std::set<std::string>& spaces) {
   }
 }
 
-Space Indexer::space(const std::string& name) {
-  std::unique_lock lock(mutex_);
+NodeHandle Indexer::node() {
+  const std::lock_guard guard(mutex_);
   if (!node_ || is_stopped_) fail(ErrorCode::closed, "the node has stopped");
-  const NodeHandle node = *node_;
-  lock.unlock();
-  return must(node.space(name));
+  return *node_;
+}
+
+Space Indexer::space(const std::string& name) { return must(node().space(name)); }
+
+SpacePin Indexer::pin(const std::string& space) {
+  const NodeHandle keeps_alive = node();
+  return must(pin_(space));
 }
 
 std::vector<Indexer::EntryPtr> Indexer::entries(const std::string& space) {
@@ -304,6 +373,19 @@ bool Indexer::wait(const EntryPtr& entry, TimePoint until, TimePoint deadline) {
   throw_if_set(entry->error);
   if (is_stopped_) fail(ErrorCode::closed, "the node has stopped");
   return false;
+}
+
+void Indexer::wait_until_open(const std::vector<EntryPtr>& entries) {
+  std::unique_lock lock(mutex_);
+  const auto is_open = [&](const EntryPtr& entry) {
+    return !entry->index || entry->last_turn != TimePoint() || entry->is_retired || is_stopped_;
+  };
+  if (std::ranges::all_of(entries, is_open)) return;
+  for (const EntryPtr& entry : entries) ++entry->waiters;
+  has_work_.notify_one();
+  has_progressed_.wait_for(lock, opening_wait_max,
+                           [&] { return std::ranges::all_of(entries, is_open); });
+  for (const EntryPtr& entry : entries) --entry->waiters;
 }
 
 IndexStatus Indexer::status(const EntryPtr& entry) {

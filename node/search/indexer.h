@@ -1,5 +1,5 @@
-// Follows the index definitions and changes of all spaces, and runs the thread that updates the
-// indexes. The thread starts with the first definition.
+// Follows the index definitions and changes of all awake spaces, and runs the thread that updates
+// the indexes. The thread starts with the first definition.
 #pragma once
 
 #include <chrono>
@@ -19,6 +19,7 @@
 #include "base/space_observer.h"
 #include "rejoin/node/node_handle.h"
 #include "search/index.h"
+#include "search/space_files.h"
 
 namespace rejoin::node::search {
 
@@ -49,11 +50,14 @@ class Indexer final : public SpaceObserver {
     std::chrono::milliseconds retry_pause{0};
     std::optional<Error> error = {};
     std::string scrubbed = {};  // the erasures that the file is known to be free of
+    SpacePin pin = {};          // while changes wait
     int waiters = 0;
+    bool needs_listing = false;  // in SpaceFiles; only the thread uses it
     bool is_built = false;
     bool is_damaged = false;
     bool is_retired = false;
 
+    bool is_idle() const { return !next_since && !running_since; }
     bool is_behind(TimePoint until) const {
       return !is_built || running_since.value_or(next_since.value_or(TimePoint::max())) <= until;
     }
@@ -65,21 +69,27 @@ class Indexer final : public SpaceObserver {
   Indexer(const Indexer&) = delete;
   Indexer& operator=(const Indexer&) = delete;
 
-  // Call it when all stored spaces have been reported to changed().
+  // Call it when all awake spaces have been reported to changed().
   void start(const NodeHandle& node, std::function<void(LogEntry)> log);
 
-  bool changed(const std::string& space, const Document& document,
-               const std::vector<Path>& paths) override;
+  void attach(const Core& core, Pin pin) override;
+  void loaded(const Core& core, const std::string& space) override;
+  bool changed(const Core& core, const std::string& space, const std::vector<Path>& paths) override;
+  void suspended(const std::string& space, const Document& document) override;
   void removed(const std::string& space) override;
   Status wait_for_erasures(const std::set<std::string>& spaces) override;
   void stop() override;
 
   // The rest throws Failure.
   Space space(const std::string& name);
+  // Only a space that is awake has entries.
+  SpacePin pin(const std::string& space);
   std::vector<EntryPtr> entries(const std::string& space);
   EntryPtr entry(const std::string& space, const std::string& name);
   // Returns false if changes that were noted before `until` are not indexed by the deadline.
   bool wait(const EntryPtr& entry, TimePoint until, TimePoint deadline);
+  // Waits briefly until the index is opened, so that one that has just woken does not look empty.
+  void wait_until_open(const std::vector<EntryPtr>& entries);
   bool is_behind(const Entry& entry, TimePoint until);
   IndexStatus status(const EntryPtr& entry);
   // Runs `work` on the entry's index, and then does the maintenance that it has caused.
@@ -91,22 +101,34 @@ class Indexer final : public SpaceObserver {
     std::string erasures;
     bool is_unread = true;  // the definitions or the erasures must be read again
   };
+  // File operations run in order and before any round, because a new index may have the same file
+  // as one that is retired.
+  struct Chore {
+    std::string space;
+    std::function<void()> run;
+    SpacePin pin = {};  // after a crash, the space is then loaded and the chore is repeated
+  };
 
-  void read_definitions(const std::string& space, const Document& document, Followed& followed);
+  void note_loaded(const std::string& space);
+  void read_definitions(const Core& core, const std::string& space, Followed& followed);
   EntryPtr make_entry(const std::string& space, const std::string& name, const std::string& text);
   void note(const EntryPtr& entry, std::optional<std::string> subtree);
   void retire(const EntryPtr& entry);
+  void discard(const EntryPtr& entry);
+  void add_chore(Chore chore);
+  NodeHandle node();
   void wake();
   void remove_unused_files();
   void note_open(const EntryPtr& entry);
 
   void run();
-  void delete_retired(std::unique_lock<std::mutex>& lock);
+  void do_chore(std::unique_lock<std::mutex>& lock);
   void work_on(const EntryPtr& entry);
   void run_round(Entry& entry);
   void recover(const EntryPtr& entry, const Error& error, bool is_damage);
 
   const std::string directory_;  // empty: the node has none
+  const SpaceFiles files_;
   Resources resources_;
 
   std::mutex mutex_;
@@ -114,9 +136,12 @@ class Indexer final : public SpaceObserver {
   std::condition_variable has_progressed_;
   std::optional<NodeHandle> node_;  // between start() and stop()
   std::function<void(LogEntry)> log_;
+  Pin pin_;
+  bool knows_all_spaces_ = false;  // none was dormant at the start
   std::map<std::string, Followed> spaces_;
-  std::set<EntryPtr> active_;    // that may have work
-  std::list<EntryPtr> retired_;  // whose files are yet to be deleted
+  std::set<EntryPtr> active_;  // that may have work
+  std::list<Chore> chores_;
+  std::uint64_t chores_done_ = 0;
   std::optional<Error> deletion_error_;
   std::list<EntryPtr> open_;  // the most recently used first
   bool is_stopped_ = false;

@@ -28,9 +28,8 @@ Moment turn_due(const Indexer::EntryPtr& entry) {
 void Indexer::run() {
   std::unique_lock lock(mutex_);
   while (!is_stopped_) {
-    // A new index may have the same file as one that is retired.
-    if (!retired_.empty()) {
-      delete_retired(lock);
+    if (!chores_.empty()) {
+      do_chore(lock);
       continue;
     }
     std::erase_if(active_, [](const EntryPtr& entry) { return turn_due(entry) == Moment::max(); });
@@ -47,19 +46,20 @@ void Indexer::run() {
     work_on(entry);
     lock.lock();
     entry->last_turn = std::chrono::steady_clock::now();
+    if (entry->is_idle()) entry->pin.reset();
     has_progressed_.notify_all();
   }
 }
 
-void Indexer::delete_retired(std::unique_lock<std::mutex>& lock) {
-  const EntryPtr entry = retired_.front();
+void Indexer::do_chore(std::unique_lock<std::mutex>& lock) {
+  const Chore& chore = chores_.front();
   lock.unlock();
-  entry->index->close_for_good("");
-  const Status deleted = attempt([&] { entry->index->discard(); });
-  if (!deleted) log_({log_error, "index_failed", deleted.error().to_string(), entry->space});
+  const Status done = attempt(chore.run);
+  if (!done) log_({log_error, "index_failed", done.error().to_string(), chore.space});
   lock.lock();
-  if (!deleted) deletion_error_ = deleted.error();  // the next start tries again
-  retired_.pop_front();
+  if (!done) deletion_error_ = done.error();  // the next start or wake tries again
+  chores_.pop_front();
+  ++chores_done_;
   has_progressed_.notify_all();
 }
 
@@ -88,6 +88,8 @@ void Indexer::run_round(Entry& entry) {
     const bool is_damaged = std::exchange(entry.is_damaged, false);
     lock.unlock();
     if (is_damaged) throw Damage(make_error(ErrorCode::corrupt, "a search found the file damaged"));
+    if (entry.needs_listing) files_.add(entry.space, entry.index->path());
+    entry.needs_listing = false;
     const bool is_clean = entry.index->begin_round(open_space, entry.running);
     lock.lock();
     if (is_clean) entry.scrubbed = entry.running.erasures;

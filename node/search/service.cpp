@@ -65,8 +65,10 @@ Result<Receipt> Service::drop_index(const std::string& space, const std::string&
 
 Result<std::vector<IndexStatus>> Service::indexes(const std::string& space) {
   return attempt([&] {
+    const SpacePin awake = indexer_.pin(space);
     indexer_.space(space).flush();
     const std::vector<Indexer::EntryPtr> entries = indexer_.entries(space);
+    indexer_.wait_until_open(entries);
     std::vector<IndexStatus> all;
     all.reserve(entries.size());
     for (const Indexer::EntryPtr& entry : entries) all.push_back(indexer_.status(entry));
@@ -90,6 +92,7 @@ Indexer::EntryPtr Service::current_entry(const std::string& space, const std::st
 Status Service::wait_for_index(const std::string& space, const std::string& index,
                                std::chrono::milliseconds timeout, std::optional<TimePoint> until) {
   return attempt([&] {
+    const SpacePin awake = indexer_.pin(space);
     Space open_space = indexer_.space(space);
     (void)current_entry(space, index, timeout, until ? *until : publish_changes(open_space));
   });
@@ -98,6 +101,7 @@ Status Service::wait_for_index(const std::string& space, const std::string& inde
 Result<SearchPage> Service::find(const std::string& space, const std::string& index,
                                  const SearchQuery& query) {
   return attempt([&] {
+    const SpacePin awake = indexer_.pin(space);
     Space open_space = indexer_.space(space);
     const TimePoint began = std::chrono::steady_clock::now();
     if (query.after) must(open_space.wait_for(*query.after, query.timeout));
@@ -105,6 +109,7 @@ Result<SearchPage> Service::find(const std::string& space, const std::string& in
     const auto left = query.timeout - std::chrono::floor<std::chrono::milliseconds>(now - began);
     const Indexer::EntryPtr entry =
         query.allow_stale ? indexer_.entry(space, index) : current_entry(space, index, left, now);
+    indexer_.wait_until_open({entry});
     const bool is_behind = query.allow_stale && indexer_.is_behind(*entry, now);
     const bool is_unbuilt = indexer_.is_behind(*entry, TimePoint::min());
     SearchPage page;

@@ -21,7 +21,7 @@ Deadline deadline_after(std::chrono::milliseconds timeout) {
 // Runs `work` on the attachment protocol's state of the space.
 Status with_attachments(Runtime& runtime, const std::string& space,
                         const std::function<Status(attachments::SpaceSync&)>& work) {
-  if (Status usable = runtime.follow_attachments(space); !usable) return usable;
+  REJOIN_TRY_ASSIGN(const SpacePin awake, runtime.follow_attachments(space));
   return runtime.attachments().service().call([&](attachments::Sync& sync) {
     Status done;
     const Status opened = sync.with_space(space, [&](auto& open) { done = work(open); });
@@ -33,7 +33,7 @@ Status with_attachments(Runtime& runtime, const std::string& space,
 Result<AttachmentStatus> await_status(
     Runtime& runtime, const std::string& space, const AttachmentReference& reference, bool fetches,
     Deadline deadline, const std::function<bool(const AttachmentStatus&)>& is_enough) {
-  if (Status usable = runtime.follow_attachments(space); !usable) return usable.error();
+  REJOIN_TRY_ASSIGN(const SpacePin awake, runtime.follow_attachments(space));
   Result<AttachmentStatus> status = AttachmentStatus();
   const Status waited = runtime.attachments().service().wait(space, deadline, [&](auto& sync) {
     status = sync.status(reference, fetches);
@@ -68,11 +68,15 @@ Error absence_of(const AttachmentReference& reference, const AttachmentStatus& s
 // ---- AttachmentWriter ----
 
 struct AttachmentWriter::Impl {
-  Impl(RuntimePointer node, const std::string& name, std::uint64_t number)
-      : runtime(std::move(node)), space(name), upload(runtime->attachments().files(name), number) {}
+  Impl(RuntimePointer node, const std::string& name, SpacePin pin, std::uint64_t number)
+      : runtime(std::move(node)),
+        space(name),
+        awake(std::move(pin)),
+        upload(runtime->attachments().files(name), number) {}
 
   RuntimePointer runtime;
   std::string space;
+  SpacePin awake;
   attachments::Upload upload;
 };
 
@@ -112,11 +116,14 @@ Result<AttachmentWriter> Attachments::create() const {
   if (runtime_->core().ask(&Core::is_read_only, space_)) {
     return make_error(ErrorCode::invalid_argument, "the space is read-only on this device", space_);
   }
-  // Opening the space removes the files of interrupted uploads, so it must come first.
+  // Opening the space removes the files of interrupted uploads, so it must come first, and the
+  // space must stay open.
+  REJOIN_TRY_ASSIGN(SpacePin awake, runtime_->follow_attachments(space_));
   const Status opened =
       with_attachments(*runtime_, space_, [](auto& /*sync*/) { return Status(); });
   if (!opened) return opened.error();
-  return AttachmentWriter(std::make_unique<AttachmentWriter::Impl>(runtime_, space_, ++uploads));
+  return AttachmentWriter(
+      std::make_unique<AttachmentWriter::Impl>(runtime_, space_, std::move(awake), ++uploads));
 }
 
 Result<AttachmentReference> Attachments::add(std::string_view content) const {

@@ -14,6 +14,8 @@ namespace {
 using attachments::SpaceSync;
 using attachments::Sync;
 
+constexpr std::size_t dormant_unshared_max = 256;
+
 std::vector<AttachmentRule> attachment_rules(const NodeOptions& options) {
   std::vector<AttachmentRule> rules = options.attachments;
   rules.push_back({.on_demand = options.metered});
@@ -27,6 +29,11 @@ bool can_have_attachments(const Core& core, const std::string& space) {
 
 void log_failure(LogQueue& log, const Status& removal, const std::string& space) {
   if (!removal) log.write({log_warn, "attachment_waits", removal.error().to_string(), space});
+}
+
+Status set_listed(const SpaceList& list, const std::string& space, bool is_listed) {
+  if (!is_listed) return list.remove(space);
+  return list.contains(space) ? Status() : list.add(space);
 }
 
 }  // namespace
@@ -61,6 +68,16 @@ bool NodeAttachments::has_history_before(const std::string& space, const Clock& 
   return !start || !start->clock.includes(clock);
 }
 
+Status NodeAttachments::store_backlog(const std::string& space, attachments::Backlog backlog) {
+  REJOIN_TRY(set_listed(missing_, space, backlog.has_missing));
+  return set_listed(unshared_, space, backlog.has_unshared);
+}
+
+Status NodeAttachments::remove_files(const std::string& space) {
+  REJOIN_TRY(attachments::DiskFiles(directory_, space).remove_all());
+  return store_backlog(space, {});
+}
+
 Status NodeAttachments::check_space(const std::string& space) const {
   const auto core = core_.read();
   if (core.is_closing()) return node_stopped();
@@ -75,33 +92,49 @@ Status NodeAttachments::check_space(const std::string& space) const {
 
 // ---- With the core's lock held ----
 
-void NodeAttachments::start(Core& core) {
-  const bool has_files = attachments::has_any_files(directory_);
-  if (has_files) log_failure(log_, attachments::finish_removals(directory_, core.spaces()), "");
-  for (const std::string& space : core.awake_spaces()) {
-    if (has_files && attachments::DiskFiles(directory_, space).exist()) follow(core, space);
-    changed(core, space, {});
+// A space that is merely not open keeps its files: after the store was quarantined, they may be the
+// only copies.
+Status NodeAttachments::finish_removals(const Core& core) {
+  REJOIN_TRY_ASSIGN(const auto spaces, removed_.spaces());
+  for (const std::string& space : spaces) {
+    if (!core.has_space(space)) REJOIN_TRY(remove_files(space));
+    REJOIN_TRY(removed_.remove(space));
   }
+  // No space is dormant at the first start after an upgrade.
+  if (core.dormant_count() > 0 || !attachments::has_any_files(directory_)) return {};
+  return attachments::finish_removals(directory_, core.awake_spaces());
+}
+
+void NodeAttachments::start(Core& core) {
+  log_failure(log_, finish_removals(core), "");
+  for (const std::string& space : core.awake_spaces()) loaded(core, space);
+}
+
+void NodeAttachments::loaded(Core& core, const std::string& space) {
+  if (follows(space) || !core.is_awake(space) || directory_.empty()) return;
+  if (attachments::DiskFiles(directory_, space).exist()) follow(core, space);
+  changed(core, space, {});
 }
 
 void NodeAttachments::follow(Core& core, const std::string& space) {
-  if (!can_have_attachments(core, space) || !followed_.try_emplace(space, core.pin(space)).second)
-    return;
+  if (!can_have_attachments(core, space) || !followed_.insert(space).second) return;
   core.track_changes(space, true);
-  service_.changed(space, Path());
+  service_.changed(space, Path(), core.pin(space));
 }
 
 void NodeAttachments::changed(Core& core, const std::string& space,
                               const std::vector<Path>& paths) {
   if (follows(space)) {
+    if (!paths.empty()) attachments::schedule_scan(core, space, time_now());
     for (const Path& path : paths) {
-      if (attachments::affects_catalog(path)) service_.changed(space, path);
+      if (attachments::affects_catalog(path)) service_.changed(space, path, core.pin(space));
     }
   } else if (core.is_awake(space)) {
-    // Runtime logs a failure to load the root, and the next change tries again.
-    (void)catch_load_error([&] {
+    const Status read = catch_load_error([&] {
       if (attachments::has_catalog(core.document(space))) follow(core, space);
     });
+    // Runtime logs a failure to load the root. The next change or wake tries again.
+    if (!read) attachments::schedule_scan(core, space, time_now());
   }
 }
 
@@ -109,36 +142,56 @@ void NodeAttachments::take_messages(Core& core) {
   using Kind = transport::Attachment::Kind;
   for (AttachmentMessage& message : core.take_attachments()) {
     transport::Attachment& body = message.body;
+    loaded(core, body.space);  // the message may have woken it
     if (follows(body.space)) {
-      service_.receive(std::move(message));
+      SpacePin pin = core.pin(body.space);
+      service_.receive(std::move(message), std::move(pin));
     } else if (body.kind == Kind::request || body.kind == Kind::retry) {
       core.send_attachment({message.peer, {body.space, body.reference, Kind::missing}}, time_now());
     }
   }
 }
 
+void NodeAttachments::suspended(const std::string& space) {
+  if (followed_.erase(space) > 0)
+    service_.post([space](Sync& sync) { sync.close_if_dormant(space); });
+}
+
 void NodeAttachments::removed(const std::string& space) {
-  if (followed_.erase(space) == 0) return;
-  // The marker must be on disk before the store forgets the space. It remains until the next start,
+  const bool was_followed = followed_.erase(space) > 0;
+  if (!was_followed && (directory_.empty() || !attachments::DiskFiles(directory_, space).exist()))
+    return;
+  // The entry must be on disk before the store forgets the space. It remains until the next start,
   // because an unfinished upload can create the folder again.
-  log_failure(log_, attachments::DiskFiles(directory_, space).mark_removed(), space);
+  log_failure(log_, removed_.add(space), space);
   service_.post([this, space](Sync& sync) {
     sync.close(space);
-    log_failure(log_, attachments::DiskFiles(directory_, space).remove_all(), space);
+    log_failure(log_, remove_files(space), space);
+  });
+}
+
+void NodeAttachments::peer_connected() {
+  if (!attachments::has_any_files(directory_)) return;
+  service_.post([this](Sync& sync) {
+    const Result<std::vector<std::string>> spaces = missing_.spaces();
+    if (spaces) sync.retry(*spaces);
+    log_failure(log_, spaces, "");
   });
 }
 
 // ---- Without it ----
 
-bool NodeAttachments::is_followed(const std::string& space) const {
+Result<SpacePin> NodeAttachments::pin_if_followed(const std::string& space) const {
+  REJOIN_TRY_ASSIGN(SpacePin pin, core_.pin(space));
   const auto core = core_.read();
-  return follows(space);
+  return follows(space) ? pin : nullptr;
 }
 
 Result<std::set<attachments::Reference>> NodeAttachments::former_references(
     const Space& space, const Path& path) const {
   std::set<attachments::Reference> references;
-  if (!is_followed(space.name())) return references;
+  REJOIN_TRY_ASSIGN(const SpacePin pin, pin_if_followed(space.name()));
+  if (!pin) return references;
   const Result<SpaceHistory> history = space.open_history();
   if (!history) return references;
   const auto note = [&](std::string_view bytes) {
@@ -159,7 +212,8 @@ Result<std::set<attachments::Reference>> NodeAttachments::former_references(
 
 Status NodeAttachments::finish_erasures(const std::set<std::string>& spaces) {
   for (const std::string& space : spaces) {
-    if (!is_followed(space)) continue;
+    REJOIN_TRY_ASSIGN(const SpacePin pin, pin_if_followed(space));
+    if (!pin) continue;
     Status done = service_.wait(space, std::chrono::steady_clock::time_point::max(),
                                 [](SpaceSync& sync) { return !sync.is_erasing(); });
     if (!done) return done;
@@ -168,7 +222,8 @@ Status NodeAttachments::finish_erasures(const std::set<std::string>& spaces) {
 }
 
 Status NodeAttachments::check_drop(const std::string& space, const std::string& peer) {
-  if (!is_followed(space)) return {};
+  REJOIN_TRY_ASSIGN(const SpacePin pin, pin_if_followed(space));
+  if (!pin) return {};
   std::size_t at_risk = 0;
   const auto count = [&](SpaceSync& sync) {
     attachments::Holdings& holdings = sync.holdings();
@@ -185,6 +240,24 @@ Status NodeAttachments::check_drop(const std::string& space, const std::string& 
                         " of the space's attachments; let '" + peer +
                         "' fetch all attachments first; nothing was dropped",
                     space);
+}
+
+Result<std::set<std::string>> NodeAttachments::unshared_spaces() {
+  std::set<std::string> awake;
+  {
+    const auto core = core_.read();
+    awake = followed_;
+  }
+  // The list is up to date for dormant spaces only.
+  REJOIN_TRY_ASSIGN(const auto listed, unshared_.spaces(awake.size() + dormant_unshared_max));
+  std::set<std::string> spaces;
+  for (const std::string& space : listed) {
+    if (!awake.contains(space) && core_.ask(&Core::has_space, space)) spaces.insert(space);
+  }
+  for (const std::string& space : awake) {
+    if (!check_drop(space, "")) spaces.insert(space);
+  }
+  return spaces;
 }
 
 Result<std::vector<StoreFile>> NodeAttachments::hold_files() {

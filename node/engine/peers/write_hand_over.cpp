@@ -28,14 +28,15 @@ bool WriteHandOver::may_leave() const {
 
 bool WriteHandOver::advance_attachments() {
   if (!may_leave()) return true;
-  attachments_left_.clear();
-  bool is_awaited = false;
-  for (const std::string& space : runtime_.core().ask(&Core::awake_spaces)) {
-    if (runtime_.attachments().check_drop(space, "")) continue;
-    attachments_left_.push_back(space);
-    is_awaited = is_awaited || is_any_connected(runtime_.core().ask(&Core::heard, space));
+  const Result<std::set<std::string>> spaces = runtime_.attachments().unshared_spaces();
+  if (!spaces) {
+    attachments_left_ = {"some spaces (" + spaces.error().to_string() + ")"};
+    return false;
   }
-  return !is_awaited;
+  attachments_left_.assign(spaces->begin(), spaces->end());
+  return std::ranges::none_of(attachments_left_, [&](const std::string& space) {
+    return is_any_connected(runtime_.core().ask(&Core::heard, space));
+  });
 }
 
 bool WriteHandOver::advance() {

@@ -238,6 +238,7 @@ std::string AttachmentClients::unsettled(AttachmentNode& node,
   bool can_evict = false;
   const Result<std::vector<std::string>> files = node.disk()->list();
   for (std::string file : *files) {
+    if (file == attached::schedule_file) continue;
     if (file.ends_with(attached::partial_suffix))
       file.resize(file.size() - attached::partial_suffix.size());
     const Reference reference = attached::parse_file_name(file).value_or(Reference());

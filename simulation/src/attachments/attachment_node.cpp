@@ -9,13 +9,39 @@ namespace rejoin::simulation {
 void AttachmentNode::start() {
   timer_at_ = Duration::max();
   (void)with_core([&](node::Core& core, node::Now now) {
-    (void)core.open_space(attachment_space, {}, now);
-    pin_ = core.pin(attachment_space);
-    core.track_changes(attachment_space, true);
+    if (!core.has_space(attachment_space)) (void)core.open_space(attachment_space, {}, now);
     sync_ = std::make_unique<node::attachments::Sync>(static_cast<Host&>(*this), core.options(),
                                                       std::vector{rule_});
   });
-  changed(Path());
+  followed_.reset();
+  poll_dormancy();
+}
+
+// Does what the runtime does when the core reports that the space has woken or become dormant.
+void AttachmentNode::follow_dormancy() {
+  if (!followed_.expired()) return;
+  node::Core& core = machine_.core();
+  if (!core.is_awake(attachment_space)) {
+    sync_->close_if_dormant(attachment_space);
+    return;
+  }
+  const node::SpacePin pin = core.pin(attachment_space);
+  followed_ = pin;
+  core.track_changes(attachment_space, true);
+  (void)sync_->with_space(attachment_space, [](SpaceSync& space) { space.changed(Path()); });
+  set_timer();
+}
+
+// It looks so often that the space cannot wake and become dormant again in between.
+void AttachmentNode::poll_dormancy() {
+  if (!machine_.paused()) follow_dormancy();
+  const node::CoreOptions& options = machine_.core().options();
+  const bool may_sleep = options.dormant_after > Duration(0) && machine_.core().cache() != nullptr;
+  if (!may_sleep && !followed_.expired()) return;
+  const Duration pause = std::min(options.dormant_after, options.exchange_interval / 10) / 2;
+  cluster_.after(std::max<Duration>(pause, std::chrono::milliseconds(1)), [this, life = life_] {
+    if (life == life_) poll_dormancy();
+  });
 }
 
 void AttachmentNode::crash(bool keeps_disk, Random& random) {
@@ -29,11 +55,15 @@ void AttachmentNode::receive(const node::AttachmentMessage& message) {
 }
 
 void AttachmentNode::changed(const Path& path) {
+  node::attachments::schedule_scan(machine_.core(), attachment_space, machine_.local_now());
   if (!node::attachments::affects_catalog(path)) return;
-  later({}, [this, path] { with_space([&](SpaceSync& space) { space.changed(path); }); });
+  later({}, [this, path, pin = machine_.core().pin(attachment_space)] {
+    with_space([&](SpaceSync& space) { space.changed(path); });
+  });
 }
 
 void AttachmentNode::with_space(const std::function<void(SpaceSync&)>& work) {
+  follow_dormancy();
   (void)sync_->with_space(attachment_space, work);
   set_timer();
 }
@@ -60,6 +90,7 @@ void AttachmentNode::later(Duration delay, std::function<void()> action) {
   cluster_.after(delay, [this, life = life_, action = std::move(action)] {
     if (life != life_ || sync_ == nullptr) return;
     if (machine_.paused()) return later(std::chrono::milliseconds(50), action);
+    follow_dormancy();
     action();
     set_timer();
   });

@@ -49,13 +49,15 @@ class AttachmentNode final : node::attachments::Host {
   // Runs it as an action of its own, unless the process ends first.
   void later(Duration delay, std::function<void()> action);
   void set_timer();
+  void follow_dormancy();
+  void poll_dormancy();
 
   Cluster& cluster_;
   simulation::Host& machine_;
   const node::AttachmentRule rule_;
   const std::shared_ptr<MemoryFiles> files_ = std::make_shared<MemoryFiles>();
   std::unique_ptr<node::attachments::Sync> sync_;
-  node::SpacePin pin_;
+  std::weak_ptr<const void> followed_;  // a pin; it expires when the space becomes dormant
   std::uint64_t life_ = 0;
   Duration timer_at_ = Duration::max();  // by the machine's clock
 };
