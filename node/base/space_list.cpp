@@ -63,6 +63,15 @@ Status SpaceList::add(const std::string& space, std::string_view note) const {
   return replace_file(path_of(space), bytes.append(note), Readers::owner);
 }
 
+Status SpaceList::add_unsynced(const std::string& space) const {
+  if (folder_.empty()) return {};
+  if (!may_exist(folder_)) REJOIN_TRY(make_list_folder(folder_));
+  std::string bytes;
+  Writer(bytes).bytes(space);
+  std::ofstream file(path_of(space), std::ios::binary);
+  return file << bytes << std::flush ? Status() : list_error("write", folder_, errno);
+}
+
 Status SpaceList::remove(const std::string& space) const {
   std::error_code failed;
   if (!folder_.empty()) fs::remove(path_of(space), failed);

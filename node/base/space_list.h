@@ -21,7 +21,8 @@ class SpaceList {
   bool contains(const std::string& space) const;
   // The note is replaced. Both are durable on return.
   Status add(const std::string& space, std::string_view note = {}) const;
-  // A power loss may undo it.
+  // A power loss may undo these two.
+  Status add_unsynced(const std::string& space) const;
   Status remove(const std::string& space) const;
   Result<std::string> note(const std::string& space) const;  // empty if it is not listed
   Result<std::vector<std::string>> spaces(std::size_t most = SIZE_MAX) const;  // in any order

@@ -69,6 +69,7 @@ void coarsen(std::set<std::string>& keys) {
 Indexer::Indexer(const std::string& directory, std::uint64_t memory_max)
     : directory_(directory.empty() ? "" : search_directory(directory)),
       files_(directory),
+      behind_(directory, "search-behind"),
       resources_(memory_max) {}
 
 void Indexer::start(const NodeHandle& node, std::function<void(LogEntry)> log) {
@@ -76,7 +77,8 @@ void Indexer::start(const NodeHandle& node, std::function<void(LogEntry)> log) {
   node_ = node;
   log_ = std::move(log);
   remove_unused_files();
-  if (!active_.empty() || !chores_.empty()) wake();
+  has_behind_ = !behind_.spaces(1).value_or(std::vector<std::string>()).empty();
+  if (!active_.empty() || !chores_.empty() || has_behind_) wake();
   has_progressed_.notify_all();
 }
 
@@ -171,8 +173,10 @@ bool Indexer::changed(const Core& core, const std::string& space, const std::vec
   if (followed.is_unread && catch_load_error([&] { read_definitions(core, space, followed); })) {
     followed.is_unread = false;
   }
+  // At the start, the files of an earlier release must be listed before a space becomes dormant.
+  const bool may_pin = !node_ || active_.size() <= pinning_indexes_max;
   for (const auto& [name, entry] : followed.entries) {
-    if (!entry->pin && !entry->is_idle()) entry->pin = core.pin(space);
+    if (may_pin && !entry->pin && !entry->is_idle()) entry->pin = core.pin(space);
   }
   if (followed.is_unread || !followed.entries.empty()) return true;
   spaces_.erase(found);
@@ -251,13 +255,19 @@ void Indexer::suspended(const std::string& space, const Document& document) {
   if (!followed) return;
   std::string state;
   (void)catch_load_error([&] { state = state_of(document); });
+  bool is_behind = false;
   for (const auto& [name, entry] : followed.mapped().entries) {
+    is_behind = is_behind || !entry->is_idle();
     if (entry->is_damaged) discard(entry);
     if (entry->is_damaged || !entry->index) continue;
     const std::string matched = entry->is_idle() && !missed_.contains(space) ? state : "";
     retire(entry);
     add_chore({space, [closed = entry, matched] { closed->index->close_for_good(matched); }});
   }
+  if (!is_behind) return;
+  has_behind_ = true;
+  // If it fails, the indexes catch up at the next use of the space.
+  add_chore({space, [this, space] { (void)behind_.add_unsynced(space); }});
 }
 
 void Indexer::removed(const std::string& space) {

@@ -25,6 +25,9 @@ namespace rejoin::node::search {
 
 inline constexpr std::size_t indexes_max = 32;  // of one space
 inline constexpr std::size_t definition_bytes_max = 16U << 10;
+// If more indexes have work, their spaces may become dormant, and are woken again later. Otherwise
+// writes that outpace the indexer would keep any number of spaces in memory.
+inline constexpr std::size_t pinning_indexes_max = 128;
 
 // Thread-safe. Locks are taken in this order: an index, the node, the indexer.
 class Indexer final : public SpaceObserver {
@@ -50,7 +53,7 @@ class Indexer final : public SpaceObserver {
     std::chrono::milliseconds retry_pause{0};
     std::optional<Error> error = {};
     std::string scrubbed = {};  // the erasures that the file is known to be free of
-    SpacePin pin = {};          // while changes wait
+    SpacePin pin = {};          // while changes wait, unless too many indexes have work
     int waiters = 0;
     bool needs_listing = false;  // in SpaceFiles; only the thread uses it
     bool is_built = false;
@@ -123,12 +126,14 @@ class Indexer final : public SpaceObserver {
 
   void run();
   void do_chore(std::unique_lock<std::mutex>& lock);
+  void wake_behind();
   void work_on(const EntryPtr& entry);
   void run_round(Entry& entry);
   void recover(const EntryPtr& entry, const Error& error, bool is_damage);
 
   const std::string directory_;  // empty: the node has none
   const SpaceFiles files_;
+  const SpaceList behind_;  // dormant spaces whose indexes have work
   Resources resources_;
 
   std::mutex mutex_;
@@ -140,6 +145,7 @@ class Indexer final : public SpaceObserver {
   bool knows_all_spaces_ = false;  // none was dormant at the start
   std::map<std::string, Followed> spaces_;
   std::set<EntryPtr> active_;  // that may have work
+  bool has_behind_ = false;
   std::list<Chore> chores_;
   std::uint64_t chores_done_ = 0;
   std::optional<Error> deletion_error_;

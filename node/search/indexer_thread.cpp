@@ -33,6 +33,12 @@ void Indexer::run() {
       continue;
     }
     std::erase_if(active_, [](const EntryPtr& entry) { return turn_due(entry) == Moment::max(); });
+    if (active_.size() <= pinning_indexes_max / 4 && std::exchange(has_behind_, false)) {
+      lock.unlock();
+      wake_behind();
+      lock.lock();
+      continue;
+    }
     if (active_.empty()) {
       has_work_.wait(lock);
       continue;
@@ -61,6 +67,21 @@ void Indexer::do_chore(std::unique_lock<std::mutex>& lock) {
   chores_.pop_front();
   ++chores_done_;
   has_progressed_.notify_all();
+}
+
+void Indexer::wake_behind() {
+  const Status woken = attempt([&] {
+    const std::vector<std::string> spaces = must(behind_.spaces(pinning_indexes_max / 2));
+    const NodeHandle keeps_alive = node();
+    for (const std::string& space : spaces) {
+      (void)pin_(space);  // a space that cannot be loaded catches up when it can
+      must(behind_.remove(space));
+    }
+    const std::lock_guard guard(mutex_);
+    has_behind_ = has_behind_ || !spaces.empty();
+  });
+  if (!woken && woken.error().code != ErrorCode::closed)
+    log_({log_error, "index_failed", woken.error().to_string()});
 }
 
 void Indexer::work_on(const EntryPtr& entry) {

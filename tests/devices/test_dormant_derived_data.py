@@ -125,6 +125,21 @@ def test_a_search_includes_the_writes_that_woke_the_space(fleet, end):
             assert find(node, "apple", after=token) == [f"/n/{n}" for n in range(number + 1)]
 
 
+def test_indexes_that_fell_behind_catch_up_without_a_search(fleet):
+    a = add(fleet, "a", SLEEPY + "exchange_interval_ms = 100\n")
+    spaces = [f"many{n}" for n in range(20)]
+    for space in spaces:
+        a.ask("open", space=space)
+    a.loaded += len(spaces)
+    for space in spaces:
+        for n in range(30):
+            a.ask("create_index", space=space, index=f"i{n}", definition=DEFINITION)
+    wait_until(lambda: (a.directory / "lists/search-behind").exists(), "a backlog")
+    wait_until(lambda: len(list(a.directory.glob("rejoin.search/*.db"))) == 600, "all indexes")
+    assert len(open_index_files(a)) < 64
+    close_indexes(a)
+
+
 def test_expired_items_leave_the_index_of_a_dormant_space(fleet):
     a = add(fleet, "a")
     create_index(a)
