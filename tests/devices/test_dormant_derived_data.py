@@ -74,7 +74,7 @@ def close_indexes(node):
 
 
 def indexed_items(node):
-    """Reads a copy, so that the node can open the file at any time. None if that is inconsistent."""
+    """Reads a copy, which does not lock the file. None if the copy is inconsistent."""
     copy = node.directory.parent / "copy.db"
     copy.write_bytes(next(node.directory.glob("rejoin.search/*.db")).read_bytes())
     with contextlib.suppress(sqlite3.Error), contextlib.closing(sqlite3.connect(copy)) as database:
@@ -261,7 +261,9 @@ def test_a_dormant_space_is_not_dropped_with_the_only_copy(fleet):
     a, b = add(fleet, "a"), add(fleet, "b", rules=ON_DEMAND)
     upload(a, content(1), "/file", "t")
     sleep(a, b)
-    assert "only this node holds 1" in a.answer("drop_space", space="t", peer="b")["error"]["message"]
+    assert (
+        "only this node holds 1" in a.answer("drop_space", space="t", peer="b")["error"]["message"]
+    )
 
 
 def test_a_backup_contains_the_attachments_of_a_dormant_space(fleet):
