@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <map>
+#include <system_error>
 
 #include "base/owner_only.h"
 #include "search/failure.h"
@@ -159,7 +160,11 @@ Index::Index(const IndexDefinition& definition, std::string path, Resources& res
 IndexFile& Index::file() {
   if (is_closed_) fail(ErrorCode::closed, "the index was dropped or replaced, or the node stopped");
   if (file_) return *file_;
-  if (is_durable_) must(make_private_directory(std::filesystem::path(path_).parent_path()));
+  // make_private_directory() lists the folder, which holds the files of all spaces.
+  const std::string folder = std::filesystem::path(path_).parent_path();
+  std::error_code unknown;
+  if (is_durable_ && (!std::filesystem::is_directory(folder, unknown) || others_can_enter(folder)))
+    must(make_private_directory(folder));
   file_ = std::make_unique<IndexFile>(is_durable_ ? path_ : "", layout_, resources_.cache_bytes);
   file_->is_cancelled = [this] {
     return resources_.is_stopping || steady_clock::now() > deadline_;
