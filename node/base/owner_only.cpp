@@ -67,7 +67,8 @@ Status make_private_directory(const std::string& directory) {
       continue;
     }
     take_from_others(entry->path());
-    std::error_code inner;  // a store that was set aside is a directory
+    if (name == "rejoin.search") continue;  // it has files for each space
+    std::error_code inner;                  // a store that was set aside is a directory
     for (fs::directory_iterator file(entry->path(), inner); !inner && file != end;
          file.increment(inner)) {
       take_from_others(file->path());

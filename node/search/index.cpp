@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <map>
+#include <system_error>
 
 #include "base/owner_only.h"
 #include "search/failure.h"
@@ -159,7 +160,11 @@ Index::Index(const IndexDefinition& definition, std::string path, Resources& res
 IndexFile& Index::file() {
   if (is_closed_) fail(ErrorCode::closed, "the index was dropped or replaced, or the node stopped");
   if (file_) return *file_;
-  if (is_durable_) must(make_private_directory(std::filesystem::path(path_).parent_path()));
+  // make_private_directory() lists the folder, which holds the files of all spaces.
+  const std::string folder = std::filesystem::path(path_).parent_path();
+  std::error_code unknown;
+  if (is_durable_ && (!std::filesystem::is_directory(folder, unknown) || others_can_enter(folder)))
+    must(make_private_directory(folder));
   file_ = std::make_unique<IndexFile>(is_durable_ ? path_ : "", layout_, resources_.cache_bytes);
   file_->is_cancelled = [this] {
     return resources_.is_stopping || steady_clock::now() > deadline_;
@@ -168,7 +173,12 @@ IndexFile& Index::file() {
 }
 
 void Index::write(const std::function<void()>& changes) {
-  for (const std::int64_t row : file().transact(changes)) graph_.remove(row);
+  const auto all_changes = [&] {
+    if (!stored_state_.empty()) file().set("state", "");
+    changes();
+  };
+  for (const std::int64_t row : file().transact(all_changes)) graph_.remove(row);
+  stored_state_.clear();
 }
 
 bool Index::begin_round(const Space& space, const Round& round) {
@@ -182,12 +192,9 @@ bool Index::begin_round(const Space& space, const Round& round) {
     } catch (const OtherFormat&) {
       IndexFile::remove(path_);
     }
-    const std::string state = file().setting("state");
-    if (state.empty() || state != round.first_state) subtrees.insert("");
-    write([&] {
-      file().set("state", "");
-      if (file().setting("erasures").empty()) file().set("erasures", round.erasures);
-    });
+    stored_state_ = file().setting("state");
+    if (stored_state_.empty() || stored_state_ != round.first_state) subtrees.insert("");
+    if (file().setting("erasures").empty()) write([&] { file().set("erasures", round.erasures); });
     has_begun_ = true;
   }
   spans_.clear();
@@ -203,7 +210,7 @@ bool Index::continue_round(const Space& space) {
   const Access access(*this);
   if (!walk_) return true;
   Walk& walk = *walk_;
-  write([&] {
+  const auto advance = [&] {
     while ((!spans_.empty() || !walk.is_done()) && !access.should_end()) {
       if (spans_.empty()) {
         walk.advance(space, spans_);
@@ -211,7 +218,8 @@ bool Index::continue_round(const Space& space) {
         spans_.pop_front();
       }
     }
-  });
+  };
+  if (!spans_.empty() || !walk.is_done()) write(advance);
   if (!spans_.empty() || !walk.is_done()) return false;
   if (erasures_to_scrub_) {
     file().scrub();
@@ -310,7 +318,7 @@ bool Index::try_close() {
 
 void Index::close_for_good(const std::string& state) {
   const Access access(*this);
-  if (has_begun_ && is_durable_ && !state.empty()) {
+  if (has_begun_ && is_durable_ && !state.empty() && state != stored_state_) {
     (void)attempt([&] {  // otherwise the next start checks all items
       file().is_cancelled = [] { return false; };
       file().set("state", state);
@@ -326,6 +334,7 @@ void Index::discard() {
   file_.reset();
   graph_.clear();
   walk_.reset();
+  stored_state_.clear();
   has_begun_ = false;
   needs_graph_ = false;
   if (!path_.empty()) IndexFile::remove(path_);

@@ -49,6 +49,7 @@ struct OpenSpace {
   struct Use {
     std::atomic<bool> is_recent = true;
     const SpacePin pin = std::make_shared<char>();
+    Micros pinned_since = never;
     Micros changed_at{0};
     std::optional<std::uint64_t> wake_by_millis;
   } use = {};

@@ -40,17 +40,19 @@ bool Dormancy::is_congested() const {
                             most + std::max(turns_per_pass, most / 2);
 }
 
+Micros Dormancy::shortest_turn() const {
+  return std::min(options().dormant_after,
+                  std::max(Micros{1}, options().exchange_interval / turns_per_interval));
+}
+
 // When the first resident is to be examined.
 Micros Dormancy::next_turn() const {
   const auto& residents = uses_.catalog.residents;
   const std::size_t most = options().awake_spaces_max;
   if (!is_enabled_ || residents.size() <= most / always_awake_parts) return never;
   const std::size_t slack = has_more_turns_ ? most / eviction_batch_parts : 0;
-  const Micros soon =
-      std::min(options().dormant_after,
-               std::max(Micros{1}, options().exchange_interval / turns_per_interval));
   return residents.front().since +
-         (residents.size() > most - slack ? soon : options().dormant_after);
+         (residents.size() > most - slack ? shortest_turn() : options().dormant_after);
 }
 
 Micros Dormancy::next_wake() const {
@@ -70,7 +72,7 @@ Micros Dormancy::deadline() const {
       has_more_turns_ || uses_.catalog.residents.size() > options().awake_spaces_max;
   const Micros pause = is_urgent ? pause_between_passes
                                  : std::min(options().exchange_interval, options().dormant_after);
-  const Micros unpin_at = pinned_.empty() ? never : pinned_.front().since + options().dormant_after;
+  const Micros unpin_at = pinned_.empty() ? never : pinned_.begin()->first;
   return std::min(
       {drain_at_, next_wake(), std::max(std::min(next_turn(), unpin_at), last_pass_at_ + pause)});
 }
@@ -83,14 +85,15 @@ void Dormancy::tick() {
   last_pass_at_ = now();
   has_more_turns_ = true;
   for (std::size_t turns = 0; has_more_turns_ && turns < turns_per_pass; ++turns) {
-    const bool has_pinned =
-        !pinned_.empty() && pinned_.front().since + options().dormant_after <= now();
-    has_more_turns_ = has_pinned || next_turn() <= now();
-    if (!has_more_turns_) break;
-    auto& queue = has_pinned ? pinned_ : residents;
-    const SpaceId id = queue.front().space;
-    queue.pop_front();
-    examine(id);
+    if (!pinned_.empty() && pinned_.begin()->first <= now()) {
+      examine(pinned_.extract(pinned_.begin()).mapped());
+    } else if (next_turn() <= now()) {
+      const SpaceId id = residents.front().space;
+      residents.pop_front();
+      examine(id);
+    } else {
+      has_more_turns_ = false;
+    }
   }
   if (next_wake() <= now()) wake_due();
 }
@@ -102,12 +105,21 @@ bool Dormancy::is_writing(const OpenSpace& space) const {
   return space.awaits_batch || log.in_flight || log.barrier > uses_.log.durable();
 }
 
+// Most pins are brief, so the pause between turns starts short and doubles.
+void Dormancy::defer_pinned(OpenSpace& space) {
+  Micros& since = space.use.pinned_since;
+  since = std::min(since, now());
+  const Micros pause = std::clamp(now() - since, shortest_turn(), options().dormant_after);
+  pinned_.emplace(now() + pause, space.replica.id);
+}
+
 void Dormancy::examine(SpaceId id) {
   OpenSpace* space = uses_.catalog.find(id);
   if (space == nullptr) return;
   Driver& driver = uses_.driver;
   if (space->use.pin.use_count() > 1 || !space->replica.devices.empty())
-    return pinned_.push_back({id, now()});
+    return defer_pinned(*space);
+  space->use.pinned_since = never;
   const auto is_busy = [&] {
     return uses_.loads.is_loading(*space) || driver.ask(*space, suspension::is_busy);
   };

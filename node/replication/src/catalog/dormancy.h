@@ -4,7 +4,7 @@
 // Eviction is by second chance: a space that was used since its last turn gets another.
 #pragma once
 
-#include <deque>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -39,7 +39,9 @@ class Dormancy : Part {
   std::vector<SuspendedSpace> take() { return std::exchange(suspended_, {}); }
 
  private:
+  Micros shortest_turn() const;
   Micros next_turn() const;
+  void defer_pinned(OpenSpace& space);
   Micros next_wake() const;
   void examine(SpaceId id);
   bool is_writing(const OpenSpace& space) const;
@@ -49,8 +51,9 @@ class Dormancy : Part {
 
   const Uses uses_;
   bool is_enabled_ = false;
-  std::deque<Catalog::Resident> pinned_;  // these do not count against `awake_spaces_max`
-  std::vector<SpaceId> draining_;         // their checkpoint is being written
+  // By the time of their next turn. They do not count against `awake_spaces_max`.
+  std::multimap<Micros, SpaceId> pinned_;
+  std::vector<SpaceId> draining_;  // their checkpoint is being written
   Micros drain_at_ = never;
   Micros last_pass_at_ = now();
   bool has_more_turns_ = false;  // the last pass ended early
