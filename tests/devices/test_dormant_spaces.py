@@ -67,10 +67,10 @@ def test_a_wait_and_a_watch_outlast_dormancy(fleet):
         b.start()
         waiting.result()
         wait_for_dormancy(a, b)
-        with client.space("s").watch("/second") as changes:
+        with client.space("s").watch("second", timeout=PATIENCE) as changes:
             create(a, 20)  # they would displace it
             b.write(put("/second", 2))
-            assert next(iter(changes))
+            assert next(changes).value == 2
     wait_for_dormancy(a)
 
 
