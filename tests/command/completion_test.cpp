@@ -60,7 +60,9 @@ TEST(Completion, offers_sub_commands_and_options) {
               AllOf(Contains("node"), Contains("get"), Contains("sim"), Not(Contains("complete"))));
   EXPECT_THAT(offered("rejoin me"), ElementsAre("members", "metrics"));
   EXPECT_THAT(offered("rejoin sim s"), ElementsAre("shrink", "<files>"));
-  EXPECT_THAT(offered("rejoin status --"), ElementsAre("--config", "--help", "--json", "--socket"));
+  EXPECT_THAT(offered("rejoin status --"),
+              ElementsAre("--after", "--awake", "--config", "--help", "--json", "--limit",
+                          "--prefix", "--socket", "--space"));
   EXPECT_THAT(offered("rejoin get --config x --js"), IsEmpty());
   EXPECT_THAT(offered("rejoin completion "), ElementsAre("bash"));
   EXPECT_THAT(offered("rejoin frobnicate x --"), Contains("--version"));

@@ -7,6 +7,7 @@
 #include "dormant_cluster.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/types/bounded_counter.h"
+#include "rejoin/crdt/types/log.h"
 
 namespace rejoin::node::dormant_spaces_test {
 
@@ -332,6 +333,20 @@ TEST_F(DormantSpaces, garbage_is_collected_and_then_the_space_stays_dormant) {
   run_for(minutes(30));
   EXPECT_EQ(woken("a"), settled);
   for (const char* name : {"a", "b", "c"}) EXPECT_FALSE(read(name, "t").remembers_removals());
+}
+
+TEST_F(DormantSpaces, a_log_without_removals_has_no_deadline) {
+  configure({"a", "b"});
+  for (const char* name : {"a", "b"}) {
+    machines[name].options.forget_after = defaults::forget_after;
+    start(name);
+  }
+  for (int turn = 0; turn < 3; ++turn)
+    ASSERT_TRUE(
+        write("a", "t", [&](Transaction& t) { return t.root().log("turns").append(turn); }));
+  ASSERT_TRUE(falls_asleep());
+  run_for(hours(4));
+  EXPECT_EQ(woken("a") + woken("b"), 0U);
 }
 
 TEST_F(DormantSpaces, a_round_continues_when_a_member_returns) {

@@ -99,7 +99,7 @@ Result<std::vector<node::StoredSpace>> ModelDisk::load_paged(
     return make_error(ErrorCode::io, "the simulated disk cannot be read");
   }
   cells_ = cache ? std::make_shared<Cells>(*this, cache) : nullptr;
-  if (!cache || !loads_on_demand_) spaces_.erase(node::catalog_space);  // it would go stale
+  has_unused_catalog_ = (!cache || !loads_on_demand_) && spaces_.contains(node::catalog_space);
   auto stored = open(cache);
   uncertain_ = stored.ok() && crashed_ && luck_().chance(options_.uncertain_after_crash);
   if (!stored.ok()) return stored;
@@ -141,6 +141,13 @@ Status ModelDisk::write(const node::PersistBatch& batch) {
   if (has(DiskFault::refuses_writes)) {
     return luck_().coin() ? make_error(ErrorCode::disk_full, "the simulated disk is full")
                           : make_error(ErrorCode::io, "the simulated disk rejected the write");
+  }
+  if (std::exchange(has_unused_catalog_, false)) {  // it would go stale
+    REJOIN_TRY(write({.spaces = {},
+                      .log = {},
+                      .checkpoints = {},
+                      .superseded = {},
+                      .dropped = {node::catalog_space}}));
   }
   if (auto status = keep(batch); !status.ok()) return status;
   if (unsynced_) unsynced_->since.push_back(batch);

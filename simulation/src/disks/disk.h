@@ -151,6 +151,7 @@ class ModelDisk : public Disk {
   Spaces spaces_;
   std::optional<Unsynced> unsynced_;
   bool crashed_ = false;
+  bool has_unused_catalog_ = false;
   std::optional<std::uint64_t> reads_left_;  // until one fails
   std::shared_ptr<Cells> cells_;             // of the running process
 };

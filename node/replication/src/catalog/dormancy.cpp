@@ -105,8 +105,13 @@ bool Dormancy::is_writing(const OpenSpace& space) const {
   return space.awaits_batch || log.in_flight || log.barrier > uses_.log.durable();
 }
 
+void Dormancy::keep_awake(OpenSpace& space) {
+  if (space.replica.garbage.is_unloading) uses_.driver.run(space, suspension::cancel);
+}
+
 // Most pins are brief, so the pause between turns starts short and doubles.
 void Dormancy::defer_pinned(OpenSpace& space) {
+  keep_awake(space);
   Micros& since = space.use.pinned_since;
   since = std::min(since, now());
   const Micros pause = std::clamp(now() - since, shortest_turn(), options().dormant_after);
@@ -128,8 +133,9 @@ void Dormancy::examine(SpaceId id) {
   if (is_idle && is_writing(*space)) return draining_.push_back(id);
   const bool has_outputs =
       space->awaits_flush || space->has_progressed || driver.has_cluster_effects();
-  if (!is_idle || has_outputs || is_busy()) return uses_.catalog.residents.push_back({id, now()});
-  suspend(*space);
+  if (is_idle && !has_outputs && !is_busy()) return suspend(*space);
+  keep_awake(*space);
+  uses_.catalog.residents.push_back({id, now()});
 }
 
 DormantRow Dormancy::make_row(Step& step, const OpenSpace& space) const {

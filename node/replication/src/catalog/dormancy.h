@@ -41,6 +41,7 @@ class Dormancy : Part {
  private:
   Micros shortest_turn() const;
   Micros next_turn() const;
+  void keep_awake(OpenSpace& space);
   void defer_pinned(OpenSpace& space);
   Micros next_wake() const;
   void examine(SpaceId id);

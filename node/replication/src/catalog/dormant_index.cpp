@@ -158,11 +158,14 @@ void DormantIndex::put(DormantRow& row) {
   FieldWriter(bytes, time_offset_)(row);
   cells_.put(key_of(row_kind, position_of(row.name), row.name), std::move(bytes));
   if (row.due != never) {
-    cells_.put(key_of(uptime_kind, (row.due + time_offset_).count(), row.name), present);
+    const std::uint64_t uptime = (row.due + time_offset_).count();
+    cells_.put(key_of(uptime_kind, uptime, row.name), present);
+    first_uptime_ = std::min(first_uptime_, uptime);
     next_due_ = std::min(next_due_, row.due);
   }
   if (row.due_millis) {
     cells_.put(key_of(wall_time_kind, *row.due_millis, row.name), present);
+    first_millis_ = std::min(first_millis_, *row.due_millis);
     next_due_millis_ = std::min(next_due_millis_.value_or(UINT64_MAX), *row.due_millis);
   }
 }
@@ -209,18 +212,21 @@ void DormantIndex::unmark(const std::string& name) {
 Result<std::vector<std::string>> DormantIndex::take_due(std::size_t count) {
   std::vector<std::string> names;
   // Returns the first deadline that was not taken.
-  const auto take = [&](const char* kind,
+  const auto take = [&](const char* kind, std::uint64_t& first,
                         std::uint64_t until) -> Result<std::optional<std::uint64_t>> {
     std::optional<std::uint64_t> next;
-    REJOIN_TRY(cells_.scan(kind, kind, [&](std::string_view key, std::string_view) {
+    bool is_first = true;
+    REJOIN_TRY(cells_.scan(kind, key_of(kind, first), [&](std::string_view key, std::string_view) {
+      if (std::exchange(is_first, false)) first = number_in(key);
       if (number_in(key) > until || names.size() >= count) next = number_in(key);
       if (!next) names.push_back(name_in(key));
       return !next;
     }));
     return next;
   };
-  REJOIN_TRY_ASSIGN(const auto uptime, take(uptime_kind, (now() + time_offset_).count()));
-  REJOIN_TRY_ASSIGN(next_due_millis_, take(wall_time_kind, wall_millis()));
+  REJOIN_TRY_ASSIGN(const auto uptime,
+                    take(uptime_kind, first_uptime_, (now() + time_offset_).count()));
+  REJOIN_TRY_ASSIGN(next_due_millis_, take(wall_time_kind, first_millis_, wall_millis()));
   next_due_ = uptime ? Micros(*uptime) - time_offset_ : never;
   if (!names.empty()) next_due_ = now();
   return names;

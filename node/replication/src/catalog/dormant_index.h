@@ -111,6 +111,9 @@ class DormantIndex : Part {
   bool has_stored_rights_ = false;
   Micros next_due_ = never;
   std::optional<std::uint64_t> next_due_millis_;
+  // No deadline is earlier. A scan from the start would have to skip all that were erased recently.
+  std::uint64_t first_uptime_ = 0;
+  std::uint64_t first_millis_ = 0;
   bool needs_batch_ = false;
   bool is_new_ = false;        // the next batch creates the stored catalog
   bool is_replacing_ = false;  // the batch in flight does

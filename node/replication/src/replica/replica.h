@@ -160,6 +160,8 @@ class Replica {
     Clock mark;             // Core::set_stability_mark()
     bool is_new = false;    // there may be garbage within the stable clock
     bool has_unused_ids = false;
+    // It is about to become dormant. As in an evicted cell, only removals then count as garbage.
+    bool is_unloading = false;
     Micros retire_at = never;
     Micros retired_at{-1};
   } garbage;

@@ -24,8 +24,9 @@ bool awaits_stability(const Step& step) {
   const Clock& stable = garbage.stable.clock();
   // Adopters may have garbage that this node has already collected, or never had.
   return !step.options().members.empty() &&
-         (step.document.remembers_removals() || step.document.remembers_elements() ||
-          garbage.has_unused_ids || !stable.includes(garbage.mark) ||
+         (step.document.remembers_removals() ||
+          (step.document.remembers_elements() && !garbage.is_unloading) || garbage.has_unused_ids ||
+          !stable.includes(garbage.mark) ||
           (has_adopters(step) && !stable.includes(step.document.clock())));
 }
 

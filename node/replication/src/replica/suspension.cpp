@@ -75,8 +75,10 @@ void restore_clocks(Step& step, const Peer& peer, const PeerMemo::Partial& known
   progress.expect_takeover({});
   progress.learn(known.applied, step.document);
   progress.learn_durable(known.durable, step.document);
+  // They count as sent long ago, or a replica that wakes briefly would never resend them.
+  const Micros timeout = step.node.peers.resend_after(peer);
   for (const auto& [writer, last] : known.sent)
-    progress.delivery.mark_sent({writer, last}, step.now(), step.node.peers.resend_after(peer));
+    progress.delivery.mark_sent({writer, last}, step.now() - 2 * timeout, timeout);
 }
 
 // A dormant replica could neither relay nor resend them.
@@ -115,15 +117,23 @@ bool is_busy(const Step& step) {
 
 void prepare(Step& step) {
   Replica& replica = step.replica;
-  for (Micros* due : {&replica.garbage.retire_at, &replica.garbage.review_at, &replica.round.due}) {
-    if (*due != never) *due = step.now();
-  }
+  const auto run_now = [&](Micros& due) {
+    if (due != never) due = step.now();
+  };
+  replica.garbage.is_unloading = true;
+  replica.garbage.review_at = step.now();
+  run_now(replica.garbage.retire_at);
   for (const Peer& peer : step.node.peers.all()) {
-    Progress* progress = replica.find(peer);
-    if (progress && progress->acks.due_at != never) progress->acks.due_at = step.now();
+    if (Progress* progress = replica.find(peer)) run_now(progress->acks.due_at);
   }
   machine::tick(step);
+  run_now(replica.round.due);  // the review may have cancelled the next round
+  machine::tick(step);
   if (replica.log.bytes > 0 || step.document.dirty_count() > 0) step.checkpoint();
+}
+
+void cancel(Step& step) {
+  if (std::exchange(step.replica.garbage.is_unloading, false)) schedule::collection(step);
 }
 
 bool is_waiting(const Step& step) {

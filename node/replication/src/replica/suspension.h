@@ -17,6 +17,7 @@ namespace rejoin::node::suspension {
 bool is_busy(const Step& step);
 // Runs the maintenance that only a rate limit delays, and requests a checkpoint if one is needed.
 void prepare(Step& step);
+void cancel(Step& step);  // it stays in memory after all
 // Whether it waits for peers or members, so that it must wake even if it has no deadline.
 bool is_waiting(const Step& step);
 
