@@ -165,7 +165,7 @@ def test_damage_in_the_history_of_a_space_that_the_catalog_loads(
             node.directory.rename(tmp_path / "original"), node.directory, ignore=sockets
         )
         node.start()
-        assert "the history files are inconsistent" in node.log()
+        wait_until(lambda: "the history files are inconsistent" in node.log(), "the warning")
         assert len(list(node.directory.glob("history.db.corrupt-*"))) == 1
         assert node.hashes() == hashes
         for name in NAMES:

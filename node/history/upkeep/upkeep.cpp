@@ -163,21 +163,25 @@ Upkeep::Micros Upkeep::work() {
 }
 
 Upkeep::Micros Upkeep::work(const std::string& name, Space& space) {
-  const auto give_up = [&](const char* event, const Error& error) {
-    say(event, name, "", error);
+  const auto give_up = [&] {
     asking_.erase(name);
     waiting_.erase(name);
     unpin(name, space, sleep_after_trouble);
     return now() + pause_after_trouble;
   };
   if (auto moved = move_window(name, space); !moved) {
-    return give_up("history_window_stays", moved.error());
+    say("history_window_stays", name, "", moved.error());
+    return give_up();
   }
   const Result<bool> has_turn = take_turn(name, space);
-  if (!has_turn) return give_up("history_not_filled", has_turn.error());
+  if (!has_turn) {
+    say("history_not_filled", name, "", has_turn.error());
+    return give_up();
+  }
   if (!*has_turn) return space.window.due();
   if (auto asked = backfill(name, space); !asked) {
-    return give_up("history_not_filled", asked.error());
+    say("history_not_filled", name, "", asked.error());
+    return give_up();
   }
   if (space.backfill.has_ended_round() && space.window.due() > now()) {
     unpin(name, space, space.retry);
