@@ -75,7 +75,7 @@ class Node:
     def _answers(self) -> bool:
         assert self.process and self.process.poll() is None, self.log()
         try:
-            return bool(self.ask("hello"))
+            return bool(self.answer("hello"))  # release 0.1.0 answers with an error
         except OSError:
             return False
 
