@@ -46,7 +46,7 @@ Status Runtime::open_space(const std::string& name, SpaceOptions options) {
   if (Status available = core->check_available(name); !available) return available;
   REJOIN_TRY(core.wake(name));
   const std::optional<SpaceOptions> known = core->space_options(name);
-  const bool is_kept = known && known->history->is_kept();
+  const bool is_kept = known && known->history.value_or(HistoryPolicy::none()).is_kept();
   if (options.history && options.history->is_kept() && options.durable) {
     std::optional<Clock> before;
     if (!is_kept) before = known ? core->document(name).clock_with_retired() : Clock();
@@ -195,7 +195,7 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
         outcome = decrement.give_up(commit);
       }
       if (!outcome) core->sync_now();  // its request is to leave
-      core.publish(!core->space_options(space)->durable);
+      core.publish(!core->space_options(space).value_or(SpaceOptions()).durable);
       if (outcome) return *std::move(outcome);
 
       until = std::min(deadline, std::chrono::steady_clock::time_point(decrement.look_again()));

@@ -69,7 +69,7 @@ void resume_writer(Step& step, Volatile& saved) {
   if (saved.inheritance) restore_inheritance(step.document, *std::move(saved.inheritance));
 }
 
-void restore_clocks(Step& step, const Peer& peer, const PeerMemo::Partial& known) {
+void restore_clocks(Step& step, const Peer& peer, const PartialCopy& known) {
   if (known.state == Progress::State::streaming) step.advance(peer, Progress::Input::report);
   Progress& progress = step.progress(peer);
   progress.expect_takeover({});

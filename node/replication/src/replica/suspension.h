@@ -21,22 +21,23 @@ void cancel(Step& step);  // it stays in memory after all
 // Whether it waits for peers or members, so that it must wake even if it has no deadline.
 bool is_waiting(const Step& step);
 
+// What further events can build on, at a peer that stores only a part of the replica.
+struct PartialCopy {
+  Progress::State state = Progress::State::unknown;
+  Clock applied;
+  Clock durable;
+  Clock sent;
+
+  template <class Codec>
+  void transcode(Codec& codec) {
+    codec(state, applied, durable, sent);
+  }
+};
+
 // What is kept of a Progress. It holds only in the same epoch of the peer.
 struct PeerMemo {
-  std::optional<Progress::State> copy;  // if it stores all of the replica, or none
-  // Otherwise, what further events can build on.
-  struct Partial {
-    Progress::State state = Progress::State::unknown;
-    Clock applied;
-    Clock durable;
-    Clock sent;
-
-    template <class Codec>
-    void transcode(Codec& codec) {
-      codec(state, applied, durable, sent);
-    }
-  };
-  std::optional<Partial> partial = {};
+  std::optional<Progress::State> copy;      // if it stores all of the replica, or none
+  std::optional<PartialCopy> partial = {};  // otherwise
   Micros absent_since = never;
   bool is_in_round = false;
   bool knows_round = false;  // this replica's tally
