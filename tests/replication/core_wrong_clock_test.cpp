@@ -222,6 +222,28 @@ TEST_F(WrongClock, a_device_confirms_the_downtime_of_its_hub) {
   EXPECT_EQ(doubt_of("hub").what, "");
 }
 
+TEST_F(WrongClock, late_heartbeats_do_not_make_a_node_repeat_its_vote) {
+  w.add_mesh({"a", "b", "c", "down"}, [](CoreOptions& options) {
+    options.members = {"a", "b", "c", "down"};
+    options.idle_interval = seconds(0);
+    options.badge = Badge{.store = hash_bytes(options.name).low, .cluster = 1};
+  });
+  w.crash("down");
+  set_clock("b", -hours(1));
+  set_clock("c", hours(1));
+  restart("a", hours(2));
+  w.run_for(seconds(10));
+  ASSERT_TRUE(put("c", "x", seconds(1)));
+  w.run_for(minutes(1));
+  const std::uint64_t votes = w.core("a").counters().events_committed;
+  ASSERT_GT(votes, 0U);
+  w.cut("a", "c");
+  w.run_for(w.machine("a").options.peer_timeout + seconds(2));
+  w.heal();
+  w.run_for(minutes(1));
+  EXPECT_EQ(w.core("a").counters().events_committed, votes);
+}
+
 TEST_F(WrongClock, a_node_that_is_behind_counts_from_the_time_of_its_peer) {
   add_hub_and_shop();
   for (const std::string node : {"shop", "hub"}) {

@@ -145,6 +145,31 @@ TEST_F(DormantSpaces, rights_are_usable_on_waking_also_after_a_restart) {
   EXPECT_TRUE(spend("a", 8));
 }
 
+TEST_F(DormantSpaces, inherited_rights_that_were_not_used_yet_outlast_dormancy) {
+  start_all({"a", "b"});
+  ASSERT_TRUE(add_rights("a", 10));
+  ASSERT_TRUE(falls_asleep());
+  start("a");
+  run_for(seconds(10));
+  put("a", "t", 1);
+  ASSERT_TRUE(falls_asleep());
+  stop("b");
+  EXPECT_TRUE(spend("a", 10));
+}
+
+TEST_F(DormantSpaces, ids_are_retired_although_the_space_sleeps_between_writes) {
+  configure({"a", "b", "c"});
+  for (auto& [name, machine] : machines) machine.options.dormant_after = milliseconds(100);
+  for (const char* name : {"a", "b", "c"}) start(name);
+  for (int i = 0; i < 8; ++i) {
+    start("a");
+    run_for(seconds(10));
+    put("a", "t", i);
+    run_for(minutes(3));
+  }
+  for (const char* name : {"a", "b", "c"}) EXPECT_LE(status(name, "t").clock.size(), 3U) << name;
+}
+
 TEST_F(DormantSpaces, waking_does_not_confirm_the_rights_of_a_restarted_node) {
   start_all({"a", "b"});
   ASSERT_TRUE(add_rights("a", 10));
@@ -250,8 +275,8 @@ TEST_F(DormantSpaces, a_space_that_the_peer_has_not_fetched_is_not_counted_as_st
   ASSERT_TRUE(falls_asleep());
   machines["b"].options.carried.clear();
   start("b");
-  for (int i = 0; i < 100; ++i) {
-    run_for(milliseconds(50));
+  for (int i = 0; i < 5000; ++i) {
+    run_for(milliseconds(1));
     const PeerStatus peer = status("a", "t7").peers.at(0);
     ASSERT_TRUE(peer.durable.empty());
   }
@@ -290,6 +315,23 @@ TEST_F(DormantSpaces, an_earlier_release_is_sent_a_digest_of_each) {
   ASSERT_TRUE(run_until([&] { return core("b").dormant_count() == 600; }));
   EXPECT_EQ(read("b", "t599").root().reg("k").get(), Value(599));
   EXPECT_FALSE(bytes_sent.contains("range"));
+}
+
+TEST_F(DormantSpaces, a_new_device_gets_the_dormant_spaces_that_its_rule_matches) {
+  configure({"hub", "shop"});
+  for (auto& [name, machine] : machines) {
+    machine.options.overlay.emplace().leaf = name == "shop";
+    machine.options.takes_rebases = true;
+    machine.options.members = {};
+    machine.options.peers =
+        name == "shop" ? std::vector<std::string>{"hub"} : std::vector<std::string>{};
+  }
+  machines["hub"].options.devices = {{.names = "shop", .read = {"t*"}}};
+  start("hub");
+  create("hub", 3);
+  ASSERT_TRUE(run_until([&] { return core("hub").dormant_count() == 3; }));
+  start("shop");
+  EXPECT_TRUE(run_until([&] { return core("shop").has_space("t2"); }));
 }
 
 TEST_F(DormantSpaces, a_stop_waits_until_a_peer_has_the_dormant_spaces) {
@@ -361,6 +403,29 @@ TEST_F(DormantSpaces, a_round_continues_when_a_member_returns) {
   machines["b"].is_cut_off = false;
   run_for(minutes(5));
   for (const char* name : {"a", "b"}) EXPECT_FALSE(read(name, "t").remembers_removals());
+}
+
+TEST_F(DormantSpaces, a_member_that_missed_the_end_of_a_round_collects_when_it_returns) {
+  for (int cut_after = 0; cut_after < 8; ++cut_after) {
+    machines.clear();
+    configure({"a", "b"});
+    machines["b"].options.dormant_after = seconds(1);
+    machines["a"].options.dormant_after = hours(1);
+    for (const char* name : {"a", "b"}) start(name);
+    put("a", "t", 1);
+    ASSERT_TRUE(remove_key("a"));
+    run_for(seconds(30));
+    for (int messages = 0; messages <= cut_after; ++messages) {
+      run_until([&, before = bytes_sent["census"]] { return bytes_sent["census"] > before; },
+                seconds(30));
+    }
+    machines["b"].is_cut_off = true;
+    run_for(minutes(1));
+    machines["b"].is_cut_off = false;
+    EXPECT_TRUE(run_until([&] { return status("b", "t").touches == 0; })) << cut_after;
+    run_for(minutes(1));
+    EXPECT_FALSE(read("b", "t").remembers_removals()) << cut_after;
+  }
 }
 
 TEST_F(DormantSpaces, a_deletion_removes_a_dormant_space) {

@@ -75,6 +75,21 @@ void restore_inheritance(Document& document, Clock inheritance) {
   ViewAccess::store(document.root())->writers.restore_inheritance(std::move(inheritance));
 }
 
+Clock depended_on(const Document& document) {
+  Clock ids;
+  for (const auto& [id, last] : document.clock()) {
+    if (document.is_depended_on(id)) ids.set(id, last);
+  }
+  return ids;
+}
+
+void restore_depended_on(Document& document, const Clock& ids) {
+  Writers& writers = ViewAccess::store(document.root())->writers;
+  for (const auto& [id, last] : ids) {
+    if (const ReplicaIndex r = writers.find(id); r != Writers::none) writers[r].depended_on = last;
+  }
+}
+
 LatentMemory latent_memory(const Document& document) {
   NodeTree& tree = ViewAccess::store(document.root())->tree;
   return {tree.pool().bytes_saved(), (tree.pool().size() - tree.size()) * sizeof(Node)};

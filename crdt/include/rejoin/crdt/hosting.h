@@ -68,6 +68,9 @@ void become_successor(Document& document, const ReplicaId& successor);
 // a document restores it when it loads the document again.
 std::optional<Clock> inheritance(const Document& document);
 void restore_inheritance(Document& document, Clock inheritance);
+// The same for the ids for which Document::is_depended_on() holds, with their last writes.
+Clock depended_on(const Document& document);
+void restore_depended_on(Document& document, const Clock& ids);
 
 // Estimates, in bytes. O(cells / 64).
 struct LatentMemory {

@@ -154,13 +154,12 @@ DormantRow Dormancy::make_row(Step& step, const OpenSpace& space) const {
                  .touches = document.touch_count(),
                  .links = {},
                  .memo = suspension::save(step, uses_.dormant.time_offset())};
-  const bool polls =
-      row.due == never ? suspension::is_waiting(step) : row.due <= now() + options().dormant_after;
-  if (polls) {
+  const bool is_due_soon = row.due <= now() + options().dormant_after;
+  if (is_due_soon || suspension::is_waiting(step)) {
     const Micros backoff =
         std::max(backoff_min_intervals * options().exchange_interval,
                  std::min(now() - row.changed_at, options().forget_after / backoff_max_parts));
-    row.due = std::max(row.due == never ? now() : row.due, now() + backoff);
+    row.due = std::max(is_due_soon ? row.due : now(), now() + backoff);
   }
   if (const std::optional<WallTime> expiry = replica.expiry.next) {
     const auto millis =
@@ -169,8 +168,7 @@ DormantRow Dormancy::make_row(Step& step, const OpenSpace& space) const {
   }
   for (const Peer& peer : uses_.peers.all()) {
     const suspension::PeerMemo memo = suspension::save_peer(step, peer);
-    if (memo.copy || memo.partial || memo.is_in_round || memo.knows_round)
-      row.links.push_back({peer.slot, peer.epoch, memo});
+    if (!memo.is_empty()) row.links.push_back({peer.slot, peer.epoch, memo});
   }
   return row;
 }

@@ -1,8 +1,8 @@
 #include "replica/collection.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "rejoin/crdt/hosting.h"
@@ -36,14 +36,16 @@ Micros grace_period(const Step& step) {
 
 // ---- Replica ids ----
 
-// The ids under which this node and its peers write, as far as their reports say.
-std::set<ReplicaId> reported_ids(const Step& step) {
-  std::set<ReplicaId> ids{step.document.self()};
+// The ids under which this node and its peers write, as far as their reports say, and whether each
+// is a member's.
+std::map<ReplicaId, bool> reported_ids(const Step& step) {
+  const Roster& roster = step.node.members.roster;
+  std::map<ReplicaId, bool> ids{{step.document.self(), roster.self.has_value()}};
   for (const Peer& peer : step.node.peers.all()) {
-    const bool counts =
-        peer.alive || (peer.incarnation != 0 && step.node.members.roster.place_of(peer.name));
+    const bool is_member = roster.place_of(peer.name).has_value();
+    const bool counts = peer.alive || (peer.incarnation != 0 && is_member);
     const Progress* progress = step.replica.find(peer);
-    if (counts && progress && !progress->writer.is_nil()) ids.insert(progress->writer);
+    if (counts && progress && !progress->writer.is_nil()) ids[progress->writer] |= is_member;
   }
   return ids;
 }
@@ -72,7 +74,7 @@ void retire_ids(Step& step) {
   const bool follows_hub = step.is_device() && step.replica.kind != Replica::Kind::members;
   if (follows_hub || member_count == 0) return;
 
-  const std::set<ReplicaId> reported = reported_ids(step);
+  const std::map<ReplicaId, bool> reported = reported_ids(step);
   const auto is_unreported = [&](const auto& entry) { return !reported.contains(entry.first); };
   const auto unreported =
       static_cast<std::size_t>(std::ranges::count_if(document.clock(), is_unreported));
@@ -84,10 +86,11 @@ void retire_ids(Step& step) {
                        step.node.peers.all().empty() && document.clock().size() > lone_ids_max;
   Clock unused;
   bool others_wait = false;
-  std::size_t in_use = 0;
+  std::size_t in_use = 0;  // by members
   for (const auto& [id, last] : document.clock()) {
-    const bool is_in_use = reported.contains(id) || rounds::is_in_use(step, id);
-    in_use += is_in_use ? 1 : 0;
+    const auto report = reported.find(id);
+    const bool is_in_use = report != reported.end() || rounds::is_in_use(step, id);
+    in_use += is_in_use && (report == reported.end() || report->second) ? 1 : 0;
     if (is_in_use || !document.is_depended_on(id)) continue;
     const bool is_stable = knows_writers && garbage.stable.clock().get(id) == last;
     const bool is_own =

@@ -21,10 +21,11 @@ struct Lasting {
   StableClock stable;
   Clock mark;
   Micros ask_at = never;
+  Clock depended_on;  // only these ids can be retired
 
   template <class Codec>
   void transcode(Codec& codec) {
-    codec(stable, mark, ask_at);
+    codec(stable, mark, ask_at, depended_on);
   }
 };
 
@@ -138,14 +139,19 @@ void cancel(Step& step) {
 
 bool is_waiting(const Step& step) {
   const Replica& replica = step.replica;
-  const auto may_wait_for_tally = [&](const Peer& peer) {
-    return peer.incarnation != 0 && step.node.members.roster.place_of(peer.name) &&
-           replica.is_shared_with(peer) && !save_peer(step, peer).knows_round;
+  const auto is_uninformed = [&](const Peer& peer) {
+    if (peer.incarnation == 0 || !step.node.members.roster.place_of(peer.name) ||
+        !replica.is_shared_with(peer)) {
+      return false;
+    }
+    const PeerMemo memo = save_peer(step, peer);
+    return memo.awaits_announcement || (replica.round.number > 0 && !memo.knows_round);
   };
-  return schedule::awaits_stability(step) || step.document.remembers_removals() ||
+  const bool has_garbage = schedule::awaits_stability(step) || step.document.remembers_removals();
+  const bool misses_member = replica.garbage.away_at != never;
+  return (has_garbage && replica.deadline == never) || misses_member ||
          !replica.round.tally.is_over() ||
-         (replica.round.number > 0 &&
-          std::ranges::any_of(step.node.peers.all(), may_wait_for_tally));
+         std::ranges::any_of(step.node.peers.all(), is_uninformed);
 }
 
 PeerMemo save_peer(const Step& step, const Peer& peer) {
@@ -156,6 +162,8 @@ PeerMemo save_peer(const Step& step, const Peer& peer) {
   const Replica::Round& round = step.replica.round;
   memo.is_in_round = round.number > 0 && progress->round.number == round.number;
   memo.knows_round = round.number > 0 && progress->round.known_version == round.version;
+  memo.awaits_announcement = progress->reports.announce_at != never;
+  memo.was_greeted = progress->reports.was_greeted;
   if (progress->is(absent)) memo.absent_since = progress->round.absent_since;
   const bool takes_events = !progress->is(opaque) && !progress->must_take_over(step.document);
   if (progress->is(absent) ||
@@ -170,7 +178,8 @@ PeerMemo save_peer(const Step& step, const Peer& peer) {
 
 std::string save(Step& step, Micros time_offset) {
   const Replica& replica = step.replica;
-  Lasting lasting{replica.garbage.stable, replica.garbage.mark, replica.garbage.ask_at};
+  Lasting lasting{replica.garbage.stable, replica.garbage.mark, replica.garbage.ask_at,
+                  depended_on(step.document)};
   Volatile rest{replica.writer,
                 {replica.writer.confirmed_by.begin(), replica.writer.confirmed_by.end()},
                 inheritance(step.document),
@@ -193,6 +202,7 @@ void resume(Step& step, StoredSpace& stored, const Memo& memo) {
     replica.garbage.stable = std::move(lasting.stable);
     replica.garbage.mark = std::move(lasting.mark);
     replica.garbage.ask_at = lasting.ask_at;
+    restore_depended_on(step.document, lasting.depended_on);
     replica.garbage.is_new = !replica.garbage.stable.clock().empty();
   }
   if (reader.ok() && memo.is_of_this_process) {
@@ -218,6 +228,8 @@ void resume_peer(Step& step, const Peer& peer, const PeerMemo& memo) {
       round.version;  // so that it is repeated, with a request for a reply
   if (memo.knows_round) progress.round.known_version = round.version;
   if (memo.is_in_round) progress.round.number = round.number;
+  progress.reports.was_greeted = memo.was_greeted;
+  if (memo.awaits_announcement) step.wake_by(progress.reports.announce_at = step.now());
   if (memo.copy == absent) {
     peer_reports::on_absence(step, peer);
     progress.round.absent_since = std::min(memo.absent_since, step.now());

@@ -18,7 +18,7 @@ bool is_busy(const Step& step);
 // Runs the maintenance that only a rate limit delays, and requests a checkpoint if one is needed.
 void prepare(Step& step);
 void cancel(Step& step);  // it stays in memory after all
-// Whether it waits for peers or members, so that it must wake even if it has no deadline.
+// Whether it waits for peers or members, so that it must wake even if no deadline is near.
 bool is_waiting(const Step& step);
 
 // What further events can build on, at a peer that stores only a part of the replica.
@@ -40,11 +40,18 @@ struct PeerMemo {
   std::optional<PartialCopy> partial = {};  // otherwise
   Micros absent_since = never;
   bool is_in_round = false;
-  bool knows_round = false;  // this replica's tally
+  bool knows_round = false;          // this replica's tally
+  bool awaits_announcement = false;  // of retired ids
+  bool was_greeted = false;
+
+  bool is_empty() const {
+    return !copy && !partial && !is_in_round && !knows_round && !awaits_announcement &&
+           !was_greeted;
+  }
 
   template <class Codec>
   void transcode(Codec& codec) {
-    codec(copy, partial, absent_since, is_in_round, knows_round);
+    codec(copy, partial, absent_since, is_in_round, knows_round, awaits_announcement, was_greeted);
   }
 };
 PeerMemo save_peer(const Step& step, const Peer& peer);

@@ -9,6 +9,9 @@ namespace {
 constexpr Micros record_interval_min = std::chrono::minutes(10);
 // Replacing a file wears flash memory more than the fsync at the end of a window.
 constexpr int sync_windows_per_record = 60;
+// A peer's clock counts for so many peer timeouts of silence. If a late heartbeat changed the
+// majority, the trusted time would jump, and the node would withdraw and repeat its expiry votes.
+constexpr int timeouts_of_evidence = 2;
 
 ClockBase nth_earliest(std::vector<ClockBase>& clocks, std::size_t index) {
   const auto nth = clocks.begin() + static_cast<std::ptrdiff_t>(index);
@@ -34,7 +37,8 @@ std::optional<PeerTimes> Timekeeper::summarize_peers() const {
   std::vector<ClockBase> clocks;
   const auto add = [&](const Peer& peer) {
     const Peer::WallClock& clock = peer.clock;
-    const bool is_connected = peer.alive || now() - clock.stated_at < options().peer_timeout;
+    const Micros silence = now() - std::max(clock.stated_at, peer.last_heard);
+    const bool is_connected = peer.alive || silence < timeouts_of_evidence * options().peer_timeout;
     // After a jump of this node's clock, all peers are asked again.
     if (clock.own && is_connected && time_.is_same_time(*clock.own, own)) {
       clocks.push_back(clock.stated);
