@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "merging_site.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/held_writes.h"
 #include "rejoin/crdt/transaction.h"
@@ -48,6 +49,7 @@ struct Fleet {
   }
   // Returns the number of held writes.
   std::size_t come_back() {
+    const std::string by_copy = state_after_rebase_on_copy();
     const Delta upstream = hub.whole();
     Rebase rebase(device, upstream);
     write(device, [&](Transaction& t) { return rebase.withdraw(t); });
@@ -57,12 +59,27 @@ struct Fleet {
       write(device,
             [&](Transaction& t) { return Status(held = rebase.restore(t, "device", seconds(1))); });
     }
+    EXPECT_TRUE(by_copy == device.canonical_state());
     EXPECT_TRUE(hub.join(device.delta_since(hub.clock())).ok());
     EXPECT_EQ(hub.clock(), device.clock());
     EXPECT_EQ(hub.hash(), device.hash());
     EXPECT_TRUE(hub.check_invariants().ok());
     EXPECT_TRUE(device.check_invariants().ok());
     return held ? *held : 0;
+  }
+
+  std::string state_after_rebase_on_copy() const {
+    const auto site = paged_like(device, 600);
+    set_time(site->document, now);
+    const StagedCopy copy = stage_copy(paged_like(hub, 600)->document, "", 10'000, [] {});
+    const auto merge = MergeRun{.is_rebase = true}(*site, copy).value();
+    for (Rebase& rebase = *merge->rebase();
+         !rebase.is_restored() && !testing::Test::HasFailure();) {
+      write(site->document,
+            [&](Transaction& t) { return Status(rebase.restore(t, "device", seconds(1))); });
+    }
+    EXPECT_TRUE(site->document.check_invariants().ok());
+    return site->document.canonical_state();
   }
 
   WallTime now{seconds(1'000)};

@@ -67,6 +67,22 @@ def test_a_node_serves_more_than_its_memory_and_fills_a_peer_across_restarts(fle
         check_items(node)
 
 
+def test_expiry_times_take_no_memory_while_a_peer_is_down(fleet: Fleet) -> None:
+    node, peer = fleet.add("node", SMALL), fleet.add("peer", SMALL)
+    fleet.meet()
+    peer.kill()
+    for first in range(0, 60_000, 200):
+        paths = [f"/cache/{n}" for n in range(first, first + 200)]
+        expiries = ({"op": "expire", "path": path, "in_ms": 2000} for path in paths)
+        node.write(*(put(path, "v" * 100) for path in paths), *expiries, wait=DURABLE)
+    node.write(put("/kept", 1), wait=DURABLE)
+    node.kill()
+    node.start()
+    peer.start()
+    wait_until(lambda: node.space()["cells"] == peer.space()["cells"] == 1, "the removal")
+    assert max(node.memory("VmHWM"), peer.memory("VmHWM")) < BOUND
+
+
 def test_a_small_node_follows_a_removal_that_it_cannot_load(fleet: Fleet) -> None:
     cloud = fleet.add("cloud", "exchange_interval_ms = 100")
     load(cloud, 2500)

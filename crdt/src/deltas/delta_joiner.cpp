@@ -117,6 +117,17 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
   for (const NodeIndex index : joining.below_lists) {
     if (cells_.is_below_orphan(index)) cells_.drop(index);
   }
+  take_clocks(delta, *retired, {std::move(floor), std::move(element_floor), std::move(forgotten)});
+  store_.written.insert_sorted(std::move(joining.items));
+  store_.written.compact_all_stale();
+  cells_.sweep();
+  free_unused_numbers(store_);
+  return Applied::applied;
+}
+
+void DeltaJoiner::take_clocks(const Delta& delta, const Clock& retired_there,
+                              Writers::Floors floors) {
+  auto& [floor, element_floor, forgotten] = floors;
   // Subtree removals within the sender's floor came without records, so they have pinned nothing.
   for (const auto& [id, sequence] : floor) {
     if (sequence > writers_.seen(id)) element_floor.advance({id, sequence});
@@ -127,7 +138,7 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
   writers_.floors.elements.join(element_floor);
   // What only they leave out of their clock lies within their floors; what is left out here has no
   // place in any.
-  for (const auto& [id, sequence] : *retired) {
+  for (const auto& [id, sequence] : retired_there) {
     if (writers_.clock().get(id) == 0) continue;
     if (!floor.empty()) writers_.floors.any.advance({id, sequence});
     if (!element_floor.empty()) writers_.floors.elements.advance({id, sequence});
@@ -138,11 +149,32 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
     writers_.floors.elements.set(id, 0);
   }
   writers_.adopt_retired(delta.retired);
-  store_.written.insert_sorted(std::move(joining.items));
+}
+
+void DeltaJoiner::begin_part(const Clock& ours, const Clock& theirs,
+                             std::vector<StalePart>* stale_parts) {
+  stale_parts_ = stale_parts;
+  part_ = Joining{true, writers_.dense(ours), writers_.dense(theirs), {}, {}, {}};
+}
+
+void DeltaJoiner::join_in_part(NodeIndex index, DecodedCell& cell) {
+  REJOIN_ASSERT(part_.has_value());
+  if (!cells_.is_below_orphan(index)) join_cell(index, cell, *part_);
+}
+
+void DeltaJoiner::join_in_part(SubtreeRemoval removal, const Clock& retired_there,
+                               const Clock& forgotten_there) {
+  REJOIN_ASSERT(part_.has_value());
+  if (cells_.is_below_orphan(removal.node)) return;
+  part_->items.push_back({removal.dot.replica, {removal.dot.sequence, tree_.ref(removal.node)}});
+  SubtreeRemover(store_).add_record(std::move(removal), retired_there, forgotten_there);
+}
+
+void DeltaJoiner::end_part() {
+  REJOIN_ASSERT(part_.has_value());
+  store_.written.insert_sorted(std::move(part_->items));
   store_.written.compact_all_stale();
   cells_.sweep();
-  free_unused_numbers(store_);
-  return Applied::applied;
 }
 
 Status DeltaJoiner::load(FunctionRef<void()> loading) {

@@ -1,6 +1,7 @@
 // Taking in what another replica sent as cells: the causal join.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "deltas/decoded_body.h"
@@ -32,6 +33,18 @@ class DeltaJoiner : StoreWorker {
     stale_parts_ = &stale_parts;
     return join(delta);
   }
+
+  // Takes over the clock and the retired ids of `delta`. `retired_there` are those of its sender.
+  void take_clocks(const Delta& delta, const Clock& retired_there, Writers::Floors floors);
+
+  // Joins a part of a state, after take_clocks(). `ours` is what was seen here without that state.
+  // No replica number may be added before end_part(). `stale_parts` is null except in a rebase.
+  void begin_part(const Clock& ours, const Clock& theirs, std::vector<StalePart>* stale_parts);
+  // `cell` is all that the sender has at this node. A list must come before the cells below it.
+  void join_in_part(NodeIndex index, DecodedCell& cell);
+  void join_in_part(SubtreeRemoval removal, const Clock& retired_there,
+                    const Clock& forgotten_there);
+  void end_part();
 
  private:
   // What a join has to remember until its end.
@@ -65,6 +78,7 @@ class DeltaJoiner : StoreWorker {
                        const std::vector<Sequence>& seen);
   void adopt_sequence(NodeIndex index, DecodedSequence& decoded, Joining& joining);
 
+  std::optional<Joining> part_;
   std::vector<StalePart>* stale_parts_ = nullptr;  // null except in a rebase
 };
 

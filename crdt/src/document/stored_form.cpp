@@ -33,14 +33,40 @@ NodeIndex load_path(Store& store, const std::vector<Step>& steps) {
 
 Error unparsable_header() { return make_error(ErrorCode::corrupt, "the header cannot be parsed"); }
 
-Status read_writers(Store& store, Reader& in) {
+Status read_writers(Writers& writers, Reader& in) {
   const std::uint8_t format = in.u8();
   if (in.ok() && format != header_format && format != header_format_without_retired) {
     return make_error(ErrorCode::unsupported_version, "header format " + std::to_string(format) +
                                                           ", this build reads up to " +
                                                           std::to_string(header_format));
   }
-  return store.writers.decode(in, format == header_format) ? Status() : unparsable_header();
+  return writers.decode(in, format == header_format) ? Status() : unparsable_header();
+}
+
+Result<std::vector<StoredHeader::Removal>> read_removals(const Writers& writers, Reader& in) {
+  std::vector<StoredHeader::Removal> removals;
+  for (std::uint64_t n = in.varint_at_most(in.remaining()); n > 0 && in.ok(); --n) {
+    StoredHeader::Removal& removal = removals.emplace_back();
+    removal.key = in.bytes(in.remaining());
+    const std::uint64_t replica = in.varint();
+    removal.dot.sequence = in.varint_at_most(limits::sequence_max);
+    removal.keep_self = in.varint_at_most(1) != 0;
+    Result<Clock> clock = Clock::decode(in);
+    if (!in.ok() || !clock.ok() || !decode_stored_key(removal.key, removal.steps) ||
+        replica >= writers.size()) {
+      return unparsable_header();
+    }
+    removal.dot.replica = static_cast<ReplicaIndex>(replica);
+    removal.clock = std::move(*clock);
+    // A removal is a write within the clock, of what had been seen by then.
+    if (removal.dot.sequence == 0 || removal.dot.sequence > writers[removal.dot.replica].clock ||
+        !writers.includes(removal.clock) ||
+        !is_container(removal.steps.empty() ? Type::map : removal.steps.back().type)) {
+      return unparsable_header();
+    }
+  }
+  if (!in.ok() || !in.at_end()) return unparsable_header();
+  return removals;
 }
 
 }  // namespace
@@ -104,7 +130,15 @@ std::string header_of(const Store& store) {
 
 Status load_writers(Store& store, std::string_view header) {
   Reader in(header);
-  return read_writers(store, in);
+  return read_writers(store.writers, in);
+}
+
+Result<StoredHeader> StoredHeader::decode(std::string_view bytes) {
+  StoredHeader header;
+  Reader in(bytes);
+  REJOIN_TRY(read_writers(header.writers, in));
+  REJOIN_TRY_ASSIGN(header.removals, read_removals(header.writers, in));
+  return header;
 }
 
 Status load_header(Store& store, std::string_view bytes) {
@@ -113,37 +147,16 @@ Status load_header(Store& store, std::string_view bytes) {
 
 Status load_header(Store& store, std::string_view bytes, const std::function<void()>& open_cells) {
   REJOIN_ASSERT(store.writers.clock().empty() && store.tree.size() == 1);
-  const auto corrupt = unparsable_header;
   Reader in(bytes);
-  if (Status read = read_writers(store, in); !read.ok()) return read;
+  REJOIN_TRY(read_writers(store.writers, in));
   open_cells();
-  for (std::uint64_t n = in.varint_at_most(in.remaining()); n > 0 && in.ok(); --n) {
-    std::vector<Step> steps;
-    const std::string_view key = in.bytes(in.remaining());
-    SubtreeRemoval removal{};
-    const std::uint64_t replica = in.varint();
-    removal.dot.sequence = in.varint_at_most(limits::sequence_max);
-    removal.keep_self = in.varint_at_most(1) != 0;
-    Result<Clock> clock = Clock::decode(in);
-    if (!in.ok() || !clock.ok() || !decode_stored_key(key, steps) ||
-        replica >= store.writers.size()) {
-      return corrupt();
-    }
-    removal.dot.replica = static_cast<ReplicaIndex>(replica);
-    removal.clock = std::move(*clock);
-    // A removal is a write within the clock, of what had been seen by then.
-    const Sequence known = store.writers[removal.dot.replica].clock;
-    if (removal.dot.sequence == 0 || removal.dot.sequence > known ||
-        !store.writers.includes(removal.clock) ||
-        !is_container(steps.empty() ? Type::map : steps.back().type)) {
-      return corrupt();
-    }
-    removal.node = load_path(store, steps);
+  REJOIN_TRY_ASSIGN(auto removals, read_removals(store.writers, in));
+  for (StoredHeader::Removal& removal : removals) {
+    const NodeIndex node = load_path(store, removal.steps);
     store.writers[removal.dot.replica].index.push_back(
-        {removal.dot.sequence, store.tree.ref(removal.node)});
-    store.cells.add_removal(std::move(removal));
+        {removal.dot.sequence, store.tree.ref(node)});
+    store.cells.add_removal({removal.dot, node, std::move(removal.clock), removal.keep_self});
   }
-  if (!in.ok() || !in.at_end()) return corrupt();
   return {};
 }
 
@@ -155,29 +168,33 @@ Status load_cell(Store& store, std::string_view key, std::string_view bytes) {
   return placed;
 }
 
-Status place_cell(Store& store, std::string_view key, std::string_view bytes,
-                  WriteIndex::NewItems& items) {
-  const auto corrupt = [&](const char* what) {
-    return make_error(ErrorCode::corrupt, std::string("stored cell: ") + what);
-  };
-  std::vector<Step> steps;
-  if (!decode_stored_key(key, steps)) return corrupt("its key cannot be parsed");
+Status decode_stored_cell(std::string_view key, std::string_view bytes, const Writers& writers,
+                          std::vector<Step>& steps, DecodedCell& cell) {
+  if (!decode_stored_key(key, steps)) {
+    return make_error(ErrorCode::corrupt, "stored cell: its key cannot be parsed");
+  }
   const Type type = steps.empty() ? Type::map : steps.back().type;
   const Type parent = steps.size() < 2 ? Type::map : steps[steps.size() - 2].type;
-  DecodedCell cell;
   Reader in(bytes);
-  CellReaders column{in, in, in, in, store.writers.size(), {}};
+  CellReaders column{in, in, in, in, writers.size(), {}};
   if (!decode_cell(column, type, parent, cell) || !decode_pins(column, type, cell.sequence)) {
-    return make_error(ErrorCode::corrupt, "stored cell cannot be parsed",
-                      Path(std::move(steps)).to_string());
+    return make_error(ErrorCode::corrupt, "stored cell cannot be parsed", Path(steps).to_string());
   }
   bool beyond = false;
-  cell.for_each_dot([&](ReplicaIndex& r, Sequence s) { beyond |= s > store.writers[r].clock; });
-  if (beyond) {
-    return make_error(ErrorCode::corrupt,
-                      "stored cell contains a write that the stored clock does not cover",
-                      Path(std::move(steps)).to_string());
-  }
+  cell.for_each_dot([&](ReplicaIndex& r, Sequence s) { beyond |= s > writers[r].clock; });
+  if (!beyond) return {};
+  return make_error(ErrorCode::corrupt,
+                    "stored cell contains a write that the stored clock does not cover",
+                    Path(steps).to_string());
+}
+
+Status place_cell(Store& store, std::string_view key, std::string_view bytes,
+                  WriteIndex::NewItems& items) {
+  std::vector<Step> steps;
+  DecodedCell cell;
+  REJOIN_TRY(decode_stored_cell(key, bytes, store.writers, steps, cell));
+  const Type type = steps.empty() ? Type::map : steps.back().type;
+  const Type parent = steps.size() < 2 ? Type::map : steps[steps.size() - 2].type;
   const NodeIndex index = load_path(store, steps);
   Node& n = store.tree.node(index);
   if (n.stored) {
@@ -213,7 +230,7 @@ Status place_cell(Store& store, std::string_view key, std::string_view bytes,
   }
   store.cells.hash += store.cells.cell_hash(n);
   store.tree.count_live(index, false, store.tree.is_live(n));
-  store.expiries.tell(index);
+  store.expiries.note_loaded(index);
   return {};
 }
 

@@ -1,10 +1,13 @@
-// A document as the disk keeps it: a header, and a record for each cell. docs/internals/formats.md has both.
+// A document as the disk keeps it: a header, and a record for each cell. docs/internals/formats.md
+// has both.
 #pragma once
 
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "cells/cell_codec.h"
 #include "rejoin/crdt/document.h"
 #include "store/store.h"
 #include "store/write_index.h"
@@ -15,6 +18,26 @@ std::string header_of(const Store& store);
 // The cells that changed since the last time.
 void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& sink);
 void make_all_dirty(Store& store);
+
+// A header apart from any document. Replica numbers are those of `writers`.
+struct StoredHeader {
+  struct Removal {
+    std::string key;
+    std::vector<Step> steps;
+    LocalDot dot;
+    Clock clock;
+    bool keep_self = false;
+  };
+
+  Writers writers{ReplicaId()};
+  std::vector<Removal> removals;
+
+  static Result<StoredHeader> decode(std::string_view bytes);
+};
+// Fills `steps` and `cell`. Replica numbers are those of `writers`, whose clock must cover the
+// cell.
+Status decode_stored_cell(std::string_view key, std::string_view bytes, const Writers& writers,
+                          std::vector<Step>& steps, DecodedCell& cell);
 
 // Into a document that is new: the header first, then all cells in any order, then the end.
 Status load_header(Store& store, std::string_view bytes);

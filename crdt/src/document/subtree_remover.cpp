@@ -32,15 +32,26 @@ std::vector<Sequence> first_removable_writes(const NodeTree& tree, const Writers
   return firsts;
 }
 
-void SubtreeRemover::remove(SubtreeRemoval removal, const Clock& retired_there,
-                            const Clock& forgotten_there) {
-  const std::vector<Sequence> clock = writers_.dense(removal.clock);
-  // The record omits retired ids, so it does not replace their tombstones.
+// The record omits retired ids, so it does not replace their tombstones.
+void SubtreeRemover::omit_retired(SubtreeRemoval& removal, const Clock& retired_there,
+                                  const Clock& forgotten_there) const {
   for (const auto& [id, sequence] : std::exchange(removal.clock, {})) {
     const bool is_omitted = may_omit(id, writers_.retired(), writers_.floors.forgotten) ||
                             may_omit(id, retired_there, forgotten_there);
     if (!is_omitted || id == writers_.id(removal.dot.replica)) removal.clock.set(id, sequence);
   }
+}
+
+void SubtreeRemover::add_record(SubtreeRemoval removal, const Clock& retired_there,
+                                const Clock& forgotten_there) {
+  omit_retired(removal, retired_there, forgotten_there);
+  cells_.add_removal(std::move(removal));
+}
+
+void SubtreeRemover::remove(SubtreeRemoval removal, const Clock& retired_there,
+                            const Clock& forgotten_there) {
+  const std::vector<Sequence> clock = writers_.dense(removal.clock);
+  omit_retired(removal, retired_there, forgotten_there);
   std::vector<std::uint64_t> known;
   remove_below(removal.node, removal, clock, known);
   drop_subsumed(removal, std::move(known));
@@ -87,6 +98,8 @@ void SubtreeRemover::remove_below(NodeIndex index, const SubtreeRemoval& removal
       cells_.erase_entries(index, seen);
     }
   }
+  // A partial copy must contain the cells that survive, even if it is already past them.
+  if (store_.pager && has_content(n)) cells_.mark_dirty(index);
   if (!n.extra) return;
   known.insert(known.end(), n.extra->removals.begin(), n.extra->removals.end());
   with_existing_sequence(n, [&](auto& sequence) {

@@ -32,11 +32,15 @@ class SubtreeRemover : StoreWorker {
   // The clocks are those of a delta's sender, which may have added ids that the remover never saw.
   void remove(SubtreeRemoval removal, const Clock& retired_there = {},
               const Clock& forgotten_there = {});
+  // Only keeps the record. The caller joins every cell of the subtree with the sender's.
+  void add_record(SubtreeRemoval removal, const Clock& retired_there, const Clock& forgotten_there);
   // For elements that a delta shows as removed: any removal at or above their sequence may have
   // taken them.
   void pin_for_removals_above(NodeIndex index, const std::vector<ElementRange>& removed);
 
  private:
+  void omit_retired(SubtreeRemoval& removal, const Clock& retired_there,
+                    const Clock& forgotten_there) const;
   void pin(NodeIndex index, LocalDot removal, const std::vector<ElementRange>& removed);
   // `known` gets the records of removals at the node and below.
   void remove_below(NodeIndex index, const SubtreeRemoval& removal,

@@ -14,7 +14,33 @@
 namespace rejoin {
 namespace {
 
-constexpr std::size_t collected_at_once_max = 1000;
+// Limits the work and the memory of one step of a sweep.
+class SweepBudget {
+ public:
+  explicit SweepBudget(const Store& store) : cache_(store.pager ? &store.pager->cache() : nullptr) {
+    if (cache_ == nullptr) return;
+    records_ = std::clamp(cache_->bytes_max / cache_bytes_per_record, records_min, records_max);
+    loaded_max_ = cache_->loaded_bytes + std::min(cache_->bytes_max, cache_->load_bytes_max) / 4;
+  }
+
+  // Whether one more record may be examined.
+  bool take() {
+    const bool has_loaded_much = cache_ != nullptr && cache_->loaded_bytes > loaded_max_;
+    if (taken_ >= records_ || (taken_ >= records_min && has_loaded_much)) return false;
+    ++taken_;
+    return true;
+  }
+
+ private:
+  static constexpr std::size_t records_min = 4;
+  static constexpr std::size_t records_max = 1000;
+  static constexpr std::size_t cache_bytes_per_record = 4096;
+
+  const CellCache* cache_;
+  std::size_t records_ = records_max;
+  std::size_t loaded_max_ = 0;
+  std::size_t taken_ = 0;
+};
 
 struct ExpiryVote {
   std::int64_t passed = 0;
@@ -48,6 +74,7 @@ class ExpiryCollector : StoreWorker {
   ExpiryCollector(MapRef root, const ExpiryMembers& members)
       : StoreWorker(*ViewAccess::store(root)),
         expiries_(store_.expiries),
+        sweep_(expiries_.sweep()),
         timetable_(store_),
         votes_(root.map(expiry_map)),
         members_(members) {
@@ -60,16 +87,39 @@ class ExpiryCollector : StoreWorker {
   }
 
   Result<ExpiryCollection> run() {
-    if (bring_back()) return ExpiryCollection{0, true};
-    const std::vector<NodeIndex> records = agreed_records();
-    for (const NodeIndex record : records) {
-      if (Status done = timetable_.collect(record); !done) return done.error();
-    }
-    if (records.size() == collected_at_once_max) return ExpiryCollection{0, true};
-    return members_.votes ? vote() : ExpiryCollection();
+    Result<bool> is_over = sweep_.has_passed_copies ? true : sweep_copies();
+    if (is_over && *is_over) is_over = sweep_due_records();
+    if (!is_over) return is_over.error();
+    if (!*is_over) return ExpiryCollection{0, true};
+    const std::size_t kept = std::exchange(sweep_, {}).kept;
+    expiries_.index().refresh();
+    REJOIN_TRY_ASSIGN(const std::size_t waiting, members_.votes ? vote() : std::size_t{0});
+    return ExpiryCollection{waiting + kept, false};
   }
 
  private:
+  // The part of a range that the sweep has not examined yet.
+  ExpiryIndex::Scan resume(ExpiryIndex::Range range) const {
+    range.from = std::max(range.from, sweep_.position + '\0');
+    return {expiries_.index(), std::move(range)};
+  }
+
+  // Returns false and writes nothing if the writes exceed a limit of the transaction or of memory.
+  Result<bool> write_if_it_fits(FunctionRef<Status()> write) {
+    const std::size_t savepoint = store_.writes.savepoint();
+    Status written;
+    try {
+      written = write();
+    } catch (const LoadError& failure) {
+      if (failure.error().code != ErrorCode::limit_exceeded) throw;
+      written = failure.error();
+    }
+    if (written) return true;
+    if (written.error().code != ErrorCode::limit_exceeded) return written.error();
+    store_.writes.rollback_to(savepoint);
+    return false;
+  }
+
   Clock dots_of(NodeIndex record) const {
     Clock dots;
     for (const Entry& entry : std::get<Entries>(tree_.node(record).cell)) {
@@ -90,23 +140,42 @@ class ExpiryCollector : StoreWorker {
     return expiries_.trusted_now() - latest < members_.patience.count();
   }
 
-  // Only who set it aside does, so that it comes back once. True when anything did.
-  bool bring_back() {
-    std::vector<std::pair<std::int64_t, NodeIndex>> own;
-    for (const auto& [mirror, record] : expiries_.copies()) {
-      const Result<Dot> by = Dot::parse(tree_.node(record).key.contents());
-      const bool is_own = by && by->replica.is_kin_of(writers_.self());
-      if (is_own && timetable_.was_too_early(record)) {
-        own.emplace_back(timetable_.lifetime_of_copy(record).since, record);
+  // Only who set it aside brings it back, so that it comes back once.
+  bool must_bring_back(NodeIndex record) const {
+    if (record == no_node) return false;
+    const Result<Dot> by = Dot::parse(tree_.node(record).key.contents());
+    return by && by->replica.is_kin_of(writers_.self()) && timetable_.was_too_early(record);
+  }
+
+  // Brings back copies, the newest first, because each goes under the later ones. Returns true if
+  // all are examined, and this call has brought none back.
+  Result<bool> sweep_copies() {
+    const bool is_first_step = sweep_.position.empty();
+    bool has_brought_back = false;
+    SweepBudget budget(store_);
+    ExpiryIndex::Scan scan = resume(ExpiryIndex::all_copies());
+    std::size_t kept = 0;
+    for (std::string key; expiries_.index().has_copies() && scan.next(key); ++kept) {
+      if (!budget.take()) {
+        sweep_.kept += kept;
+        return false;
       }
+      const NodeIndex record = expiries_.record_of(key);
+      if (must_bring_back(record)) {
+        // The renewal may have arrived after the sweep had passed newer copies.
+        if (!std::exchange(sweep_.has_found_early_copy, true) && !is_first_step) {
+          sweep_.position.clear();
+          return false;
+        }
+        REJOIN_TRY_ASSIGN(const bool fits,
+                          write_if_it_fits([&] { return timetable_.bring_back(record); }));
+        if (!fits && has_brought_back) return false;  // it may fit into an empty transaction
+        has_brought_back |= fits;
+      }
+      sweep_.position = std::move(key);
     }
-    std::ranges::sort(own, std::greater());  // each goes under the later ones
-    std::size_t count = 0;
-    for (const auto& [until, record] : own) {
-      // One that does not fit into this transaction stays for the next.
-      if (timetable_.bring_back(record) && ++count == collected_at_once_max) break;
-    }
-    return count > 0;
+    sweep_ = {.has_passed_copies = !has_brought_back, .kept = sweep_.kept};
+    return !has_brought_back;
   }
 
   // What all others have voted for; no clock where there are none.
@@ -128,79 +197,137 @@ class ExpiryCollector : StoreWorker {
     return {passed, seen};
   }
 
-  std::vector<NodeIndex> agreed_records() {
-    std::vector<NodeIndex> records;
-    if (!members_.are_complete) return records;
+  // Removes what all members agree has expired. Returns true if all of that is examined.
+  Result<bool> sweep_due_records() {
+    if (!members_.are_complete) return true;
     const auto [passed, seen] = common_vote();
     const std::int64_t trusted = std::min(passed, expiries_.trusted_now());
     const std::int64_t steady_since = expiries_.doubt().steady_since.time_since_epoch().count();
-    const Expiries::ByTime& all = expiries_.by_time();
-    for (auto at = all.begin(); at != all.end() && records.size() < collected_at_once_max;) {
-      const auto [due, record] = *at++;
-      if (due > passed) break;
+    const auto is_agreed = [&, passed = passed, &seen = seen](std::int64_t due, NodeIndex record) {
       // Beyond the trusted time, only a TTL that this node has seen run from start to end counts.
-      if (due > trusted && due <= steady_since) {
-        at = all.upper_bound({steady_since, no_node});
-        continue;
+      if (due > trusted && timetable_.first_set_at(record) < steady_since) return false;
+      if (seen && !seen->includes(dots_of(record))) return false;
+      return !awaits_dependents(due, record) &&
+             !is_needed(record, due > trusted ? passed : trusted);
+    };
+    SweepBudget budget(store_);
+    bool has_collected = false;
+    std::size_t kept = 0;
+    const std::int64_t steady_from = std::max(trusted, std::min(steady_since, passed)) + 1;
+    for (const auto& range :
+         {ExpiryIndex::due_within(0, trusted), ExpiryIndex::due_within(steady_from, passed)}) {
+      ExpiryIndex::Scan scan = resume(range);
+      for (std::string key; scan.next(key); sweep_.position = std::move(key)) {
+        if (!budget.take()) {
+          sweep_.kept += kept;
+          return false;
+        }
+        const NodeIndex record = expiries_.record_of(key);
+        if (record == no_node || !is_agreed(ExpiryIndex::due_in(key), record)) {
+          ++kept;
+          continue;
+        }
+        REJOIN_TRY_ASSIGN(const bool fits,
+                          write_if_it_fits([&] { return timetable_.collect(record); }));
+        if (!fits && has_collected) return false;  // it may fit into an empty transaction
+        has_collected |= fits;
       }
-      if (due > trusted && timetable_.first_set_at(record) < steady_since) continue;
-      if (seen && !seen->includes(dots_of(record))) continue;
-      if (awaits_dependents(due, record)) continue;
-      if (!is_needed(record, due > trusted ? passed : trusted)) records.push_back(record);
     }
-    return records;
+    return true;
   }
 
   // A copy that may come back; and an endless expiry beside one, which may be what says so.
   bool is_needed(NodeIndex record, std::int64_t passed) const {
     if (expiries_.is_of_copy(record)) return timetable_.lifetime_of_copy(record).until > passed;
     return expiries_.until(record) == Lifetime::endless &&
-           !expiries_.copies_at(tree_.node(record).parent).empty();
+           !expiries_.copies_at(tree_.node(record).parent, 0, 1).empty();
   }
 
-  Result<ExpiryCollection> vote() {
-    ExpiryCollection outcome;
-    ExpiryVote vote{0, {}, members_.lacking};
+  // Adds the records that are due to the vote, and counts them. Returns false if they are too many.
+  bool add_due_records(ExpiryVote& vote, std::size_t& waiting) const {
     const std::int64_t now = expiries_.trusted_now();
-    for (const auto& [due, record] : expiries_.by_time()) {
-      if (due > now) break;
-      if (awaits_dependents(due, record)) continue;
+    SweepBudget budget(store_);
+    ExpiryIndex::Scan scan(expiries_.index(), ExpiryIndex::due_within(0, now));
+    for (std::string key; scan.next(key);) {
+      if (!budget.take()) return false;
+      const std::int64_t due = ExpiryIndex::due_in(key);
+      const NodeIndex record = expiries_.record_of(key);
+      if (record == no_node || awaits_dependents(due, record)) continue;
       const std::int64_t time =
           expiries_.is_of_copy(record) ? timetable_.lifetime_of_copy(record).until : due;
       if (time <= now) vote.passed = std::max(vote.passed, time);
       vote.seen.join(dots_of(record));
-      ++outcome.waiting;
+      ++waiting;
+    }
+    return true;
+  }
+
+  // Covers all records that are due without reading them. The time of the previous vote is kept
+  // while no other record is due, so that an idle member stops voting.
+  void add_all_records(ExpiryVote& vote, std::int64_t voted) const {
+    std::int64_t passed = expiries_.trusted_now();
+    if (dependents_) {
+      passed = std::min(passed, std::max(dependents_->passed, passed - members_.patience.count()));
+    }
+    const ExpiryIndex& index = expiries_.index();
+    if (voted <= passed && index.first_in(ExpiryIndex::due_within(voted + 1, passed)).empty()) {
+      passed = voted;
+    }
+    vote.passed = std::max(vote.passed, passed);
+    // It may include writes that were rolled back.
+    for (const auto& [id, last] : index.writes()) {
+      if (const Sequence seen = std::min(last, writers_.seen(id))) vote.seen.advance({id, seen});
+    }
+  }
+
+  // Returns how many records are known to wait.
+  Result<std::size_t> vote() {
+    std::size_t waiting = 0;
+    if (!expiries_.has_records()) {
+      REJOIN_TRY(drop_votes([](const std::string&) { return true; }));
+      REJOIN_TRY(votes_.clear());
+      return waiting;
     }
     RegisterRef own = votes_.reg(members_.self);
     const ExpiryVote before = ExpiryVote::of(own);
-    const bool stands = vote.passed <= before.passed && before.passed <= now &&
+    ExpiryVote vote{0, {}, members_.lacking};
+    const bool are_few = add_due_records(vote, waiting);
+    if (!are_few) add_all_records(vote, before.passed);
+    const bool stands = vote.passed <= before.passed && before.passed <= expiries_.trusted_now() &&
                         before.seen.includes(vote.seen) && before.lacking == vote.lacking;
-    Status done;
-    if (expiries_.by_time().empty()) {
-      done = votes_.clear();
-    } else if (!stands) {
-      done = outcome.waiting == 0 ? own.clear() : own.set(vote.encoded());
-    }
-    if (done && !stands) done = drop_votes_of_strangers();
-    if (!done) return done.error();
-    return outcome;
+    if (stands) return waiting;
+    REJOIN_TRY(are_few && waiting == 0 ? own.clear() : own.set(vote.encoded()));
+    REJOIN_TRY(drop_votes_of_strangers());
+    return waiting;
   }
 
   // Those that are too old to count for anything, should they be members elsewhere.
   Status drop_votes_of_strangers() {
     std::set<std::string> others(members_.others.begin(), members_.others.end());
     others.insert(members_.dependents.begin(), members_.dependents.end());
-    for (const Child& child : votes_.children()) {
-      if (child.type != Type::reg || child.name == members_.self || others.contains(child.name))
-        continue;
-      RegisterRef cell = votes_.reg(child.name);
-      if (ExpiryVote::of(cell).passed >= expiries_.by_time().begin()->first) continue;
-      if (Status done = cell.clear(); !done) return done;
+    return drop_votes([&](const std::string& name) {
+      return name != members_.self && !others.contains(name) &&
+             ExpiryVote::of(votes_.reg(name)).passed < expiries_.index().first_due();
+    });
+  }
+
+  // Neither loads nor removes the other children of their map, which may be many.
+  Status drop_votes(FunctionRef<bool(const std::string&)> is_dropped) {
+    const NodeIndex map = ViewAccess::held_node(votes_);
+    if (tree_.node(map).partial) store_.pager->load_children_of_type(map, Type::reg);
+    std::set<std::string> names;
+    tree_.for_each_resident_child(map, [&](NodeIndex child) {
+      const Node& node = tree_.node(child);
+      if (node.type == Type::reg && node.live > 0) names.emplace(node.key.contents());
+    });
+    for (const std::string& name : names) {
+      if (is_dropped(name)) REJOIN_TRY(votes_.reg(name).clear());
     }
     return {};
   }
 
-  const Expiries& expiries_;
+  Expiries& expiries_;
+  Expiries::Sweep& sweep_;
   Timetable timetable_;
   MapRef votes_;
   const ExpiryMembers& members_;
@@ -211,10 +338,15 @@ class ExpiryCollector : StoreWorker {
 
 bool awaits_collection(const Document& document, const std::string& self) {
   const Expiries& expiries = ViewAccess::store(document.root())->expiries;
-  const MapView votes = document.root().map(expiry_map);
-  if (expiries.by_time().empty()) return votes.exists();
-  if (expiries.is_any_due() || !expiries.copies().empty()) return true;
-  return votes.contains(self, Type::reg) && ExpiryVote::of(votes.reg(self)).passed > expiries.now();
+  if (expiries.is_any_due() || expiries.index().has_copies()) return true;
+  bool awaits = true;  // if the votes cannot be loaded
+  (void)catch_load_error([&] {
+    const MapView votes = document.root().map(expiry_map);
+    awaits = expiries.has_records() ? votes.contains(self, Type::reg) &&
+                                          ExpiryVote::of(votes.reg(self)).passed > expiries.now()
+                                    : votes.exists();
+  });
+  return awaits;
 }
 
 Result<ExpiryCollection> collect_expired(Transaction& transaction, const ExpiryMembers& members) {

@@ -79,19 +79,15 @@ bool set_time(Document& document, WallTime now) {
   return store.expiries.set_time(now.time_since_epoch().count());
 }
 
-bool has_expiries(const Document& document) {
-  return !expiries_of(document.root()).by_time().empty();
-}
+bool has_expiries(const Document& document) { return expiries_of(document.root()).has_records(); }
 
 bool has_due_expiries(const Document& document) {
   return expiries_of(document.root()).is_any_due();
 }
 
 std::optional<WallTime> next_expiry(const Document& document) {
-  const auto root = document.root();
-  const Expiries& expiries = expiries_of(root);
-  const auto next = expiries.by_time().upper_bound({expiries.now(), no_node});
-  return next == expiries.by_time().end() ? std::nullopt : std::optional(wall_time(next->first));
+  const std::int64_t next = expiries_of(document.root()).next_due();
+  return next == ExpiryIndex::never ? std::nullopt : std::optional(wall_time(next));
 }
 
 }  // namespace rejoin

@@ -1,6 +1,7 @@
 #include "expiry/timetable.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "expiry/copy.h"
 #include "rejoin/crdt/reserved.h"
@@ -44,14 +45,24 @@ std::string Timetable::name_of(NodeIndex record) const {
   return std::string(tree_.node(record).key.contents());
 }
 
-std::vector<NodeIndex> Timetable::records_below(NodeIndex mirror) const {
-  std::vector<NodeIndex> records, maps{mirror};
-  for (std::size_t i = 0; i < maps.size(); ++i) {
-    tree_.for_each_child(maps[i], [&](NodeIndex child) {
+// Does not load the records of copies, of which one name may have any number.
+std::vector<NodeIndex> Timetable::mirrors_below(NodeIndex mirror) const {
+  std::vector<NodeIndex> mirrors{mirror};
+  for (std::size_t i = 0; i < mirrors.size(); ++i) {
+    if (tree_.node(mirrors[i]).partial) store_.pager->load_children_of_type(mirrors[i], Type::map);
+    tree_.for_each_resident_child(mirrors[i], [&](NodeIndex child) {
       const Node& node = tree_.node(child);
-      if (node.live > 0 && node.type == Type::map) maps.push_back(child);
-      if (node.live > 0 && node.type == expiry_record_type) records.push_back(child);
+      if (node.live > 0 && node.type == Type::map) mirrors.push_back(child);
     });
+  }
+  return mirrors;
+}
+
+std::vector<NodeIndex> Timetable::expiries_of(const std::vector<NodeIndex>& mirrors) const {
+  std::vector<NodeIndex> records;
+  for (const NodeIndex mirror : mirrors) {
+    const NodeIndex record = expiries_.record_at(mirror);
+    if (record != no_node && tree_.node(record).live > 0) records.push_back(record);
   }
   return records;
 }
@@ -87,8 +98,8 @@ Status Timetable::copy_named(const Path& path, NodeIndex from_top, NodeIndex to_
 
 // Those below a mirror, not its own.
 Status Timetable::copy_expiries(NodeIndex mirror, NodeIndex to_top, bool of_vacant_names) {
-  for (const NodeIndex record : records_below(mirror)) {
-    if (tree_.node(record).parent == mirror || !name_of(record).empty()) continue;
+  for (const NodeIndex record : expiries_of(mirrors_below(mirror))) {
+    if (tree_.node(record).parent == mirror) continue;
     const Path path = expiries_.mirrored_path(tree_.node(record).parent);
     if (of_vacant_names && !expiries_.named(path).empty()) continue;
     Lifetime latest{0, 0};
@@ -138,7 +149,8 @@ std::int64_t Timetable::first_set_at(NodeIndex record) const {
   std::int64_t first = Lifetime::endless;
   for (const Entry& entry : std::get<Entries>(tree_.node(record).cell)) {
     const Lifetime lifetime = Lifetime::of(entry.value);
-    first = std::min(first, expiries_.is_of_copy(record) ? lifetime.original_since : lifetime.since);
+    first =
+        std::min(first, expiries_.is_of_copy(record) ? lifetime.original_since : lifetime.since);
   }
   return first;
 }
@@ -150,7 +162,9 @@ bool Timetable::was_too_early(NodeIndex record) const {
 
 // Before an expiry is replaced: the copies that it renews stay renewed.
 Status Timetable::note_renewals(NodeIndex mirror) {
-  for (const NodeIndex record : expiries_.copies_at(mirror)) {
+  const NodeIndex expiry = expiries_.record_at(mirror);
+  if (expiry == no_node || tree_.node(expiry).live == 0) return {};
+  for (const NodeIndex record : expiries_.copies_at(mirror, first_set_at(expiry) + 1)) {
     const Lifetime copy = lifetime_of_copy(record);
     if (copy.until == expiries_.until(record)) continue;
     if (Status done = write(mirror, name_of(record), copy); !done) return done;
@@ -192,9 +206,10 @@ Status Timetable::remove_record(NodeIndex record) {
 Status Timetable::remove_expired(NodeIndex mirror) {
   if (Status done = remove_named(expiries_.mirrored_path(mirror), NodeTree::root); !done)
     return done;
-  std::vector<NodeIndex> records = records_below(mirror);
-  const auto is_of_copy = [&](NodeIndex record) { return expiries_.is_of_copy(record); };
-  if (std::erase_if(records, is_of_copy) == 0 && records.size() > 1) records = {mirror};
+  const std::vector<NodeIndex> mirrors = mirrors_below(mirror);
+  std::vector<NodeIndex> records = expiries_of(mirrors);
+  const auto has_copy = [&](NodeIndex map) { return !expiries_.copies_at(map, 0, 1).empty(); };
+  if (records.size() > 1 && std::ranges::none_of(mirrors, has_copy)) records = {mirror};
   for (const NodeIndex record : records) {
     if (Status done = remove_cells(store_, record); !done) return done;
   }
@@ -207,7 +222,7 @@ Status Timetable::collect(NodeIndex record) {
 }
 
 Status Timetable::forget(const Path& path, bool below_alone) {
-  if (expiries_.by_time().empty() || path.is_root()) return {};
+  if (!expiries_.has_records() || path.is_root()) return {};
   const auto is_map = [](const Step& step) { return step.type == Type::map; };
   if (!std::all_of(path.steps().begin(), path.steps().end() - 1, is_map)) return {};
 
@@ -223,9 +238,11 @@ Status Timetable::forget(const Path& path, bool below_alone) {
   }
   if (mirror != no_node) {
     const bool name_stays = below_alone || !expiries_.named(path).empty();
-    for (const NodeIndex record : records_below(mirror)) {
-      const bool is_below = tree_.node(record).parent != mirror && path.type() == Type::map;
-      if (is_below || !name_stays) gone.push_back(record);
+    for (const NodeIndex map : mirrors_below(mirror)) {
+      const bool is_below = map != mirror && path.type() == Type::map;
+      if (!is_below && name_stays) continue;
+      std::ranges::copy(expiries_.copies_at(map), std::back_inserter(gone));
+      gone.push_back(expiries_.record_at(map));
     }
   }
   for (const NodeIndex node : gone) {

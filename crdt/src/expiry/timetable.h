@@ -37,7 +37,8 @@ class Timetable : StoreWorker {
  private:
   NodeIndex mirror_root(std::string_view name);
   NodeIndex make_maps(NodeIndex top, const Path& path);
-  std::vector<NodeIndex> records_below(NodeIndex mirror) const;  // and at it
+  std::vector<NodeIndex> mirrors_below(NodeIndex mirror) const;                     // and itself
+  std::vector<NodeIndex> expiries_of(const std::vector<NodeIndex>& mirrors) const;  // the records
   std::string name_of(NodeIndex record) const;
   Status write(NodeIndex mirror, std::string_view name, const Lifetime& lifetime);
   Status note_renewals(NodeIndex mirror);

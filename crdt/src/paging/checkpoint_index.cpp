@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "store/expiry_index.h"
+
 namespace rejoin {
 
 namespace {
@@ -37,7 +39,7 @@ std::optional<std::string> CheckpointIndex::read_entry(const std::string& key) c
 void CheckpointIndex::checkpoint(const std::string& header, const StoredCells& dirty_cells,
                                  const RootSummary& totals, StoredCells& index_cells) {
   REJOIN_ASSERT(!pending_);
-  root_.header = hash_bytes(header);
+  root_.header = totals.header;
   root_.state = totals.state;
   root_.live = totals.live;
   root_.touches = totals.touches;
@@ -55,7 +57,8 @@ void CheckpointIndex::checkpoint(const std::string& header, const StoredCells& d
   append_journal(header, dirty_cells, index_cells);
 
   for (const auto& [key, bytes] : index_cells) {
-    if (key.starts_with('\0') && !bytes.empty()) pending_entries_[key] = bytes;
+    const bool is_entry = key.starts_with('\0') && !key.starts_with(ExpiryIndex::prefix);
+    if (is_entry && !bytes.empty()) pending_entries_[key] = bytes;
   }
   index_cells.push_back(root_.cell());
   pending_ = {root_.journal.end - 1, root_.link, header};

@@ -62,12 +62,13 @@ class CheckpointIndex {
     std::string header;  // empty: there is none
   };
   struct CopyPosition;
+  class PageWriter;
 
   std::optional<std::string> read_entry(const std::string& key) const;
   void append_journal(const std::string& header, const StoredCells& dirty_cells,
                       StoredCells& index_cells);
   bool descends_from(std::uint64_t checkpoint, std::uint64_t link) const;
-  bool copy_changes(CopyPosition& position, CopyPage& page, std::size_t& bytes_left) const;
+  bool copy_changes(CopyPosition& position, PageWriter& page) const;
 
   CellSource& source_;
   const Writers& writers_;

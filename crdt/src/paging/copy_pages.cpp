@@ -6,7 +6,9 @@
 
 #include "cells/packing.h"
 #include "paging/pager.h"
+#include "paging/partial_copy.h"
 #include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/reserved.h"
 #include "store/store.h"
 #include "types/view_access.h"
 
@@ -47,15 +49,34 @@ struct CheckpointIndex::CopyPosition {
   }
 };
 
-namespace {
+class CheckpointIndex::PageWriter {
+ public:
+  // `partial` is null for a complete copy.
+  PageWriter(CopyPage& page, std::size_t bytes, const PartialCopy* partial)
+      : page_(page), bytes_left_(std::max<std::size_t>(bytes, 1)), partial_(partial) {}
 
-void add_to_page(CopyPage& page, std::string_view key, std::string_view bytes,
-                 std::size_t& bytes_left) {
-  page.cells.push_back({std::string(key), std::string(bytes)});
-  bytes_left -= std::min(bytes_left, sizeof(Document::StoredCell) + key.size() + bytes.size());
-}
+  bool is_full() const { return bytes_left_ == 0; }
+  // `was_passed`: an earlier page may have had the cell.
+  void add(std::string_view key, std::string_view bytes, bool was_passed) {
+    std::size_t cost = sizeof(Document::StoredCell) + key.size() + bytes.size();
+    if (partial_ == nullptr || partial_->contains(key, bytes)) {
+      page_.cells.push_back({std::string(key), std::string(bytes)});
+    } else if (was_passed && !is_index_key(key)) {
+      page_.cells.push_back({std::string(key), {}});
+    } else {
+      cost /= skipped_pages_per_page;
+    }
+    bytes_left_ -= std::min(bytes_left_, cost);
+  }
 
-// What `copy` lacks of `document`, with the ids that `document` has retired.
+ private:
+  static constexpr std::size_t skipped_pages_per_page = 8;  // bounds the time of one request
+
+  CopyPage& page_;
+  std::size_t bytes_left_;
+  const PartialCopy* partial_;
+};
+
 Delta difference(const Document& document, const Document& copy) {
   Delta delta;
   if (copy.includes(document.clock_with_retired())) {
@@ -72,8 +93,6 @@ Delta difference(const Document& document, const Document& copy) {
   return delta;
 }
 
-}  // namespace
-
 // False for a checkpoint that was lost with the disk's last writes, or by a restore.
 bool CheckpointIndex::descends_from(std::uint64_t checkpoint, std::uint64_t link) const {
   if (checkpoint > durable_.number) return pending_ && pending_->link == link;
@@ -83,8 +102,7 @@ bool CheckpointIndex::descends_from(std::uint64_t checkpoint, std::uint64_t link
 }
 
 // Returns false if the journal does not lead from the position to the last checkpoint.
-bool CheckpointIndex::copy_changes(CopyPosition& position, CopyPage& page,
-                                   std::size_t& bytes_left) const {
+bool CheckpointIndex::copy_changes(CopyPosition& position, PageWriter& page) const {
   while (position.checkpoint < durable_.number) {
     const std::string entry_key = JournalEntry::key(position.checkpoint + 1);
     const std::optional<std::string> encoded = read_cell(source_, entry_key);
@@ -93,10 +111,10 @@ bool CheckpointIndex::copy_changes(CopyPosition& position, CopyPage& page,
     if (entry.previous_link != position.link) return false;
     entry.keys.push_back(entry_key);
     for (; position.repeated < entry.keys.size(); ++position.repeated) {
-      if (bytes_left == 0) return true;
+      if (page.is_full()) return true;
       const std::string& key = entry.keys[position.repeated];
       if (!position.is_at_end && key >= position.cursor) continue;
-      add_to_page(page, key, read_cell(source_, key).value_or(""), bytes_left);
+      page.add(key, read_cell(source_, key).value_or(""), true);
     }
     ++position.checkpoint;
     position.link = hash_bytes(*encoded).low;
@@ -111,11 +129,21 @@ Result<CopyPage> CheckpointIndex::copy_page(const std::string& after, std::size_
   }
   CopyPage page;
   page.after = after;
-  std::size_t bytes_left = std::max<std::size_t>(bytes, 1);
-  const std::optional<CopyPosition> asked = CopyPosition::decode(after);
+  std::string_view in_cells = after;
+  const std::optional<Clock> base = PartialCopy::take_base(in_cells);
+  std::optional<PartialCopy> partial;
+  if (base) {
+    REJOIN_TRY_ASSIGN(StoredHeader header, StoredHeader::decode(durable_.header));
+    if (!partial.emplace(std::move(header), *base).is_possible()) {
+      partial.reset();
+      in_cells = {};
+    }
+  }
+  PageWriter out(page, bytes, partial ? &*partial : nullptr);
+  const std::optional<CopyPosition> asked = CopyPosition::decode(in_cells);
   CopyPosition position = asked.value_or(CopyPosition());
   if (!asked || !descends_from(position.newest, position.newest_link) ||
-      !copy_changes(position, page, bytes_left)) {
+      !copy_changes(position, out)) {
     page.restarts = true;
     page.cells.clear();
     position = {durable_.number, durable_.link};
@@ -125,9 +153,9 @@ Result<CopyPage> CheckpointIndex::copy_page(const std::string& after, std::size_
     position.is_at_end = true;
     scan_cells(source_, std::string(position.cursor),
                [&](std::string_view key, std::string_view content) {
-                 position.is_at_end = bytes_left > 0;
+                 position.is_at_end = !out.is_full();
                  position.cursor = key;
-                 if (position.is_at_end) add_to_page(page, key, content, bytes_left);
+                 if (position.is_at_end) out.add(key, content, false);
                  return position.is_at_end;
                });
   }
@@ -139,11 +167,26 @@ Result<CopyPage> CheckpointIndex::copy_page(const std::string& after, std::size_
   position.newest_link = newest.link;
   if (position.checkpoint == durable_.number && position.is_at_end &&
       newest.link == durable_.link) {
-    page.cells.push_back({summary_key({}), root});
+    if (!partial) page.cells.push_back({summary_key({}), root});
     page.header = durable_.header;
   }
-  page.position = position.encoded();
+  page.position =
+      base && partial ? PartialCopy::position(*base, position.encoded()) : position.encoded();
   return page;
+}
+
+void CopyPage::drop_expiry_index() {
+  std::string expiries;
+  Writer out(expiries);
+  encode(Step{Type::map, expiry_map}, out);
+  std::erase_if(cells, [&](const Document::StoredCell& cell) {
+    return cell.key.starts_with(ExpiryIndex::prefix) ||
+           (cell.key.starts_with(expiries) && is_index_key(cell.key));
+  });
+  if (header.empty()) return;
+  RootSummary root = RootSummary::decode(cells.back().bytes);
+  root.header = RootSummary::hash_of(header, false);
+  cells.back() = root.cell();
 }
 
 std::string CopyPage::encoded() const {

@@ -85,8 +85,11 @@ StoredCells Pager::checkpoint(const std::string& header, const StoredCells& dirt
   for (const NodeRef& ref : std::exchange(unsaved_, {})) {
     if (const NodeIndex top = tree_.resolve(ref); top != no_node) save_unit(top, cells);
   }
+  ExpiryIndex& expiries = store_.expiries.index();
+  if (expiries.is_stored()) expiries.save(cells);
   index_.checkpoint(header, dirty_cells,
-                    {.state = store_.cells.hash,
+                    {.header = RootSummary::hash_of(header, expiries.is_stored()),
+                     .state = store_.cells.hash,
                      .live = tree_.node(NodeTree::root).live,
                      .touches = store_.cells.touch_count(),
                      .content_bytes = total_content_,
@@ -126,14 +129,16 @@ void Pager::save_unit(NodeIndex top, StoredCells& summaries) {
   if (top == NodeTree::root) return;
   saving_.push_back(tree_.ref(top));
 
-  const bool may_split =
-      node.type == Type::map && !node.split && !is_expiry_map(node.parent, {node.type, node.key});
+  const bool may_split = node.type == Type::map && !node.split;
   const std::uint32_t drift = std::max(node.live, unit.live) - std::min(node.live, unit.live);
   if (may_split || unit.size.nodes <= measured_nodes_max || drift > unit.live / 8) {
     resize(unit, measure(top));
     unit.live = node.live;
   }
   if (may_split && node.first_child != no_node && unit.size.bytes() > cache_->unit_bytes_max) {
+    if (is_unindexed_expiry_map(node.parent, {node.type, node.key})) {
+      store_.expiries.index().start_storing(*source_);
+    }
     node.split = true;
     resize(unit, measure(top));
     tree_.for_each_resident_child(top, [&](NodeIndex child) { save_unit(child, summaries); });
@@ -143,6 +148,7 @@ void Pager::save_unit(NodeIndex top, StoredCells& summaries) {
 
 void Pager::confirm_checkpoint() {
   if (!index_.confirm()) return;
+  if (store_.expiries.index().is_stored()) store_.expiries.index().confirm();
   std::erase_if(deleted_, [&](const auto& cell) { return cell.second <= index_.durable(); });
   for (const NodeRef& ref : std::exchange(saving_, {})) {
     if (const NodeIndex top = tree_.resolve(ref); top != no_node) enqueue(top);
@@ -153,7 +159,7 @@ void Pager::confirm_checkpoint() {
 
 void Pager::enqueue(NodeIndex top) {
   const Node& node = tree_.node(top);
-  if (top == NodeTree::root || is_expiry_map(node.parent, {node.type, node.key})) return;
+  if (top == NodeTree::root || is_unindexed_expiry_map(node.parent, {node.type, node.key})) return;
   if (!std::exchange(units_[top].is_queued, true)) queue_.push_back(tree_.ref(top));
 }
 
@@ -220,6 +226,7 @@ void Pager::drop_nodes(NodeIndex index) {
   if (!absent_.empty()) absence_slot(node.path_hash).reset();
   set_partial(index, false);
   store_.memos.drop(index);
+  store_.expiries.note_evicted(index);
   tree_.unlink(index);
   ++dropped_nodes_;
 }

@@ -26,8 +26,7 @@ std::size_t group_length(std::string_view key) {
 class IndexBuilder {
  public:
   IndexBuilder(std::string_view header, const Paging& paging) : header_(header), paging_(paging) {
-    root_.header = hash_bytes(header);
-    root_.link = root_.header.low;
+    root_.link = hash_bytes(header).low;
   }
 
   bool is_done() const { return is_done_; }
@@ -50,8 +49,11 @@ class IndexBuilder {
     root_.touches += part.cells.touch_count();
     root_.had_bounded_counter |= part.tree.had_bounded_counter();
     GarbageEntry::append(part.writers.clock(), std::move(garbage), root_.garbage, out_);
+    add_expiries(part.expiries.index());
     if (is_done_) {
       while (!maps_.empty()) close_map();
+      root_.header = RootSummary::hash_of(header_, is_expiry_map_split_);
+      if (is_expiry_map_split_) out_.push_back(ExpiryIndex::writes_cell(expiry_writes_));
       out_.push_back(root_.cell());
     }
     return std::exchange(out_, {});
@@ -66,21 +68,38 @@ class IndexBuilder {
     bool has_children = false;
   };
 
+  bool is_split(const OpenMap& map) const {
+    return map.has_children && map.bytes > paging_.cache->unit_bytes_max;
+  }
+
+  // Their index is stored only if their map turns out to be split.
+  void add_expiries(ExpiryIndex& of_part) {
+    expiry_writes_.join(of_part.writes());
+    of_part.save(expiry_cells_);
+    if (!is_expiry_map_split_) return;
+    for (Document::StoredCell& cell : std::exchange(expiry_cells_, {})) {
+      out_.push_back(std::move(cell));
+    }
+  }
+
   StoredCells read_part() {
     StoredCells cells;
     std::size_t bytes = 0;
     is_done_ = true;
     scan_cells(*paging_.source, std::string(cursor_),
                [&](std::string_view key, std::string_view content) {
-                 if (is_index_key(key)) {
-                   out_.push_back({std::string(key), {}});  // of an outdated index
-                   return true;
-                 }
                  const std::string_view group = key.substr(0, group_length(key));
-                 if (bytes >= indexed_bytes_per_part && !cells.back().key.starts_with(group)) {
+                 const bool is_in_group =
+                     !group.empty() && !cells.empty() && cells.back().key.starts_with(group);
+                 if (bytes >= indexed_bytes_per_part && !is_in_group) {
                    cursor_ = key;
                    is_done_ = false;
                    return false;
+                 }
+                 if (is_index_key(key)) {
+                   out_.push_back({std::string(key), {}});  // of an outdated index
+                   bytes += key.size() + sizeof(Document::StoredCell);
+                   return true;
                  }
                  cells.push_back({std::string(key), std::string(content)});
                  bytes += content.size() + node_overhead_bytes;
@@ -97,14 +116,14 @@ class IndexBuilder {
     }
     std::vector<Step> steps;
     decode_stored_key(key, steps);
-    const bool may_split = !steps.empty() && steps.front().key.contents() != expiry_map;
+    const bool is_of_expiries = !steps.empty() && steps.front() == Step{Type::map, expiry_map};
     const Node& node = part.tree.node(part.tree.find(Path(std::move(steps))));
     const std::size_t content = content_size(node);
     root_.content_bytes += content;
 
     while (!maps_.empty() && !key.starts_with(maps_.back().key)) close_map();
     for (std::size_t at = maps_.empty() ? 0 : maps_.back().key.size();
-         may_split && at < key.size() && key[at] == static_cast<char>(Type::map);) {
+         at < key.size() && key[at] == static_cast<char>(Type::map);) {
       at += step_length(std::string_view(key).substr(at));
       maps_.push_back({key.substr(0, at)});
     }
@@ -113,14 +132,13 @@ class IndexBuilder {
       map.bytes += content + node_overhead_bytes;
       map.has_children |= map.key.size() < key.size();
     }
+    is_expiry_map_split_ |= is_of_expiries && is_split(maps_.front());
     return has_garbage(node);
   }
 
   void close_map() {
     OpenMap& map = maps_.back();
-    if (map.has_children && map.bytes > paging_.cache->unit_bytes_max) {
-      out_.push_back(summary_cell(std::move(map.key), map.live));
-    }
+    if (is_split(map)) out_.push_back(summary_cell(std::move(map.key), map.live));
     maps_.pop_back();
   }
 
@@ -128,6 +146,9 @@ class IndexBuilder {
   const Paging& paging_;
   RootSummary root_;
   std::vector<OpenMap> maps_;
+  bool is_expiry_map_split_ = false;
+  StoredCells expiry_cells_;
+  Clock expiry_writes_;
   std::string cursor_;
   bool is_done_ = false;
   std::size_t cells_in_part_ = 0;

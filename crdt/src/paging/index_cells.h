@@ -41,7 +41,7 @@ struct EntryRange {
 
 // The summary of the root.
 struct RootSummary {
-  StateHash header = {};  // the index is valid only with this header
+  StateHash header = {};  // hash_of() the only header with which the index is valid
   StateHash state = {};
   std::uint64_t live = 0;
   std::uint64_t touches = 0;
@@ -54,6 +54,14 @@ struct RootSummary {
   std::uint64_t link = 0;            // a hash of all entries so far
   EntryRange garbage = {};
 
+  // Release 0.2.0 does not maintain an index of expiries. The other hash makes it rebuild the
+  // index.
+  static StateHash hash_of(std::string_view header, bool indexes_expiries) {
+    return indexes_expiries ? hash_bytes(header, 1) : hash_bytes(header);
+  }
+  bool describes(std::string_view bytes) const {
+    return header == hash_of(bytes, false) || header == hash_of(bytes, true);
+  }
   Document::StoredCell cell() const;
   static RootSummary decode(std::string_view bytes);
 };

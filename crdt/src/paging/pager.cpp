@@ -70,13 +70,15 @@ void Pager::open(const RootSummary& root, std::string_view header) {
   unindexed_ = index_.saved_clock();
   total_content_ = root.content_bytes;
   if (root.had_bounded_counter) tree_.note_bounded_counter();
+  ExpiryIndex& expiries = store_.expiries.index();
+  if (root.header == RootSummary::hash_of(header, true)) expiries.open(*source_);
   const StoredCells cells = read_unit({});
   if (Status built = build(NodeTree::root, without_summary(cells)); !built) fail(built.error());
   store_.cells.hash = root.state;
   store_.cells.set_touch_count(root.touches);
   tree_.node(NodeTree::root).live = static_cast<std::uint32_t>(root.live);
   set_partial(NodeTree::root, true);
-  load(NodeTree::root, {Type::map, Value(expiry_map)});
+  if (!expiries.is_stored()) load(NodeTree::root, {Type::map, Value(expiry_map)});
 }
 
 void Pager::preload() {
@@ -160,7 +162,7 @@ NodeIndex Pager::add_unit(NodeIndex parent, const Step& step,
                           std::span<const Document::StoredCell> cells) {
   if (cells.empty()) return no_node;
   const bool is_split = without_summary(cells).size() < cells.size();
-  if (is_split && (step.type != Type::map || is_expiry_map(parent, step))) {
+  if (is_split && (step.type != Type::map || is_unindexed_expiry_map(parent, step))) {
     fail(make_error(ErrorCode::corrupt, "the index has a summary of a unit that is not a map"));
   }
   const NodeIndex top = tree_.add_child(parent, step.type, step.key);
@@ -181,6 +183,7 @@ NodeIndex Pager::add_unit(NodeIndex parent, const Step& step,
   cache_->loaded_bytes += unit.size.bytes();
   ++cache_->loads;
   enqueue(top);
+  if (loaded_in_visit_ != nullptr) loaded_in_visit_->push_back(tree_.ref(top));
   recount();
   return top;
 }
@@ -226,14 +229,15 @@ std::optional<Pager::Absence>& Pager::absence_slot(const StateHash& path_hash) {
 }
 
 bool Pager::is_known_absent(NodeIndex parent, const Step& step, const StateHash& hash) {
-  if (is_expiry_map(parent, step)) return true;
+  if (is_unindexed_expiry_map(parent, step)) return true;
   const std::optional<Absence>& absence = absence_slot(hash);
   return absence && tree_.resolve(absence->parent) == parent && absence->step == step;
 }
 
-// Expiry times are consulted on every access, so they are always in memory.
-bool Pager::is_expiry_map(NodeIndex parent, const Step& step) const {
-  return parent == NodeTree::root && step.type == Type::map && step.key.contents() == expiry_map;
+// Until the map of expiries is first split, their index is built from it, so it stays in memory.
+bool Pager::is_unindexed_expiry_map(NodeIndex parent, const Step& step) const {
+  return parent == NodeTree::root && step.type == Type::map && step.key.contents() == expiry_map &&
+         !store_.expiries.index().is_stored();
 }
 
 // ---- On demand ----
@@ -252,6 +256,15 @@ void Pager::load_children(NodeIndex parent) {
   });
   set_partial(parent, false);
   tree_.doom(parent);
+}
+
+void Pager::load_children_of_type(NodeIndex parent, Type type) {
+  const std::string prefix = stored_key(tree_, parent);
+  const std::string group = prefix + static_cast<char>(type);
+  for (auto key = next_child(prefix, group); key && key->starts_with(group);
+       key = next_child(prefix, key_after(*key))) {
+    tree_.find_child(parent, type, decode_child_step(key->substr(prefix.size())).key);
+  }
 }
 
 void Pager::load_below(NodeIndex index) {
@@ -321,13 +334,27 @@ void Pager::visit_evicted(NodeIndex parent, std::string_view from,
         tree_.find_resident_child(parent, head.step.type, head.step.key) != no_node) {
       continue;
     }
-    const std::size_t loaded_before = cache_->loaded_bytes;
-    const NodeIndex child = load(parent, head.step);
-    if (child == no_node) continue;
-    visit(child);
-    unload(child);
-    cache_->loaded_bytes = loaded_before;
+    visit_briefly(parent, head.step, visit);
   }
+}
+
+// Afterwards, unloads the child and its mirror in the timetable, if the visit has loaded that.
+void Pager::visit_briefly(NodeIndex parent, const Step& step, FunctionRef<void(NodeIndex)> visit) {
+  const std::size_t loaded_before = cache_->loaded_bytes;
+  std::vector<NodeRef> loaded;
+  auto* const outer = std::exchange(loaded_in_visit_, &loaded);
+  try {
+    if (const NodeIndex child = load(parent, step); child != no_node) visit(child);
+  } catch (...) {
+    loaded_in_visit_ = outer;
+    throw;
+  }
+  loaded_in_visit_ = outer;
+  for (const NodeRef& ref : loaded) {
+    const NodeIndex top = tree_.resolve(ref);
+    if (top != no_node && tree_.node(top).key == step.key) unload(top);
+  }
+  cache_->loaded_bytes = loaded_before;
 }
 
 // ---- For deltas ----

@@ -45,13 +45,14 @@ class Pager final : public ChildLoader {
 
   // ---- Loading (pager.cpp) ----
 
-  // Call it when the writers of `header` have been decoded.
+  // Call it when the writers of `header` have been decoded. `root` must describe that header.
   void open(const RootSummary& root, std::string_view header);
   void preload();
 
   NodeIndex load_child(NodeIndex parent, Type type, const Value& key,
                        const StateHash& hash) override;
   void load_children(NodeIndex parent) override;
+  void load_children_of_type(NodeIndex parent, Type type);
   void load_below(NodeIndex index);
   // The node of a stored key; no_node if there is none, or if it is an index key.
   NodeIndex load_key(std::string_view key);
@@ -125,13 +126,14 @@ class Pager final : public ChildLoader {
   Status build(NodeIndex top, std::span<const Document::StoredCell> cells);
   // The partial map at which a path leaves the resident nodes, and the next step.
   std::optional<std::pair<NodeIndex, Step>> first_missing(std::span<const Step> steps);
+  void visit_briefly(NodeIndex parent, const Step& step, FunctionRef<void(NodeIndex)> visit);
   bool has_deleted_below(std::string_view key) const;
   [[noreturn]] void fail(Error error) const;
   void set_partial(NodeIndex map, bool is_partial);
   std::optional<Absence>& absence_slot(const StateHash& path_hash);
   bool is_known_absent(NodeIndex parent, const Step& step, const StateHash& hash);
 
-  bool is_expiry_map(NodeIndex parent, const Step& step) const;
+  bool is_unindexed_expiry_map(NodeIndex parent, const Step& step) const;
   Size measure(NodeIndex top) const;
   void resize(Unit& unit, Size size);
   void save_unit(NodeIndex top, StoredCells& summaries);
@@ -166,6 +168,7 @@ class Pager final : public ChildLoader {
   std::size_t dropped_nodes_ = 0;  // since drop_stale_references()
   StateHash loaded_hash_;          // of all cells that were loaded
   bool is_building_ = false;
+  std::vector<NodeRef>* loaded_in_visit_ = nullptr;
 };
 
 }  // namespace rejoin

@@ -32,7 +32,7 @@ Status open_paged(Document& document, std::string_view header, const Paging& pag
   const Status read = catch_load_error([&] {
     const std::optional<std::string> summary = read_cell(*paging.source, summary_key({}));
     const RootSummary root = summary ? RootSummary::decode(*summary) : RootSummary();
-    if (!summary || root.header != hash_bytes(header)) {
+    if (!summary || !root.describes(header)) {
       opened = make_error(ErrorCode::not_found, "the stored cells have no index");
       return;
     }

@@ -5,6 +5,7 @@
 #include "nodes/node_paths.h"
 #include "paging/pager.h"
 #include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/reserved.h"
 #include "store/store.h"
 #include "types/view_access.h"
 
@@ -85,7 +86,13 @@ void Prefetch::add(const Document& document, std::span<const Step> steps) {
 }
 
 void Prefetch::add(const Document& document, const Path& path) {
-  if (has_evicted(document)) add(document, std::span(path.steps()));
+  if (!has_evicted(document)) return;
+  add(document, std::span(path.steps()));
+  const Expiries& expiries = ViewAccess::store(document.root())->expiries;
+  if (!expiries.index().is_stored() || !expiries.is_any_due()) return;
+  std::vector<Step> mirror{{Type::map, expiry_map}, {Type::map, timetable_name}};
+  for (const Step& step : path.steps()) mirror.push_back({Type::map, step.key});
+  add(document, std::span<const Step>(mirror));
 }
 
 void Prefetch::add(const Document& document, const Event& event) {

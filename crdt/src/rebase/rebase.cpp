@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -54,6 +55,7 @@ class Rebase::Impl : StoreWorker {
   const Clock& upstream_clock() const { return known_; }
 
   bool has_insertions() {
+    if (examined_sequences_) return !examined_sequences_->empty();
     const std::vector<Sequence> known = writers_.dense(known_);
     return std::ranges::any_of(DeltaWriter(store_).touched_since(known), [&](NodeIndex cell) {
       const Node& node = tree_.node(cell);
@@ -61,23 +63,45 @@ class Rebase::Impl : StoreWorker {
     });
   }
 
+  std::vector<Path> examine(const std::vector<Path>& unsent) {
+    const Expiries::Suspension as_held(store_.expiries);
+    const std::vector<Sequence> known = writers_.dense(known_);
+    std::map<Path, NodeIndex> cells;
+    for (const Path& path : unsent) {
+      if (const NodeIndex cell = tree_.find(path); cell != no_node) cells.emplace(path, cell);
+    }
+    note_unsent(cells, known);
+    if (!examined_sequences_) examined_sequences_.emplace();
+    std::vector<Path> sequences;
+    for (const auto& [path, cell] : cells) {
+      const Node& node = tree_.node(cell);
+      if (!has_element_within(node, known) || !has_element_beyond(node, known)) continue;
+      examined_sequences_->insert(sequences.emplace_back(path));
+    }
+    return sequences;
+  }
+
+  void note_stale_part(const Path& counter, const ReplicaId& replica) {
+    stale_parts_.push_back({counter, replica});
+  }
+  void note_joined() { has_joined_ = true; }
+
   Status withdraw() {
     const Expiries::Suspension as_held(store_.expiries);
     const std::vector<Sequence> known = writers_.dense(known_);
     // In the order of their paths, so that the result does not depend on what was in memory.
     std::map<Path, NodeIndex> unsent;
-    for (const NodeIndex cell : DeltaWriter(store_).touched_since(known)) {
-      unsent.emplace(tree_.path_of(cell), cell);
+    if (examined_sequences_) {
+      std::ranges::stable_sort(in_elements_, {}, &Origin::path);
+      std::ranges::sort(set_elements_);
+      for (const Path& path : *examined_sequences_)
+        unsent.emplace(path, tree_.find_or_create(path));
+    } else {
+      for (const NodeIndex cell : DeltaWriter(store_).touched_since(known)) {
+        unsent.emplace(tree_.path_of(cell), cell);
+      }
+      note_unsent(unsent, known);
     }
-    const Reinsertions reinserted(store_);
-    for (const auto& [path, cell] : unsent) {
-      note_removals(path, cell, known, reinserted);
-      note_expiring_entries(path, cell);
-      note_writes_in_elements(path, cell);
-      const Node& node = tree_.node(cell);
-      if (node.type == Type::element && tree_.removal_wins(node)) set_elements_.push_back(path);
-    }
-    std::erase_if(expiring_, [&](const Path& entry) { return !has_known_part(entry); });
 
     for (const auto& [path, cell] : unsent) {
       if (!has_element_within(tree_.node(cell), known)) continue;
@@ -119,6 +143,21 @@ class Rebase::Impl : StoreWorker {
  private:
   Store& scratch() { return *ViewAccess::store(scratch_.root()); }
 
+  void note_unsent(const std::map<Path, NodeIndex>& unsent, const std::vector<Sequence>& known) {
+    const Reinsertions reinserted(store_);
+    std::set<Path> expiring;
+    for (const auto& [path, cell] : unsent) note_expiring_entries(path, cell, expiring);
+    std::erase_if(expiring, [&](const Path& entry) { return !has_known_part(entry); });
+    // Nothing is loaded from here on, so a failure has noted nothing.
+    expiring_.merge(expiring);
+    for (const auto& [path, cell] : unsent) {
+      note_removals(path, cell, known, reinserted);
+      note_writes_in_elements(path, cell);
+      const Node& node = tree_.node(cell);
+      if (node.type == Type::element && tree_.removal_wins(node)) set_elements_.push_back(path);
+    }
+  }
+
   Status settle_other_writes(std::chrono::milliseconds shared_for, SplitWrites& writes) {
     Status done = writes.offer([&] { return remove_reinserted(); });
     if (done && shared_for.count() > 0) {
@@ -140,7 +179,7 @@ class Rebase::Impl : StoreWorker {
 
   // ---- Entries that expire ----
 
-  void note_expiring_entries(const Path& path, NodeIndex cell) {
+  void note_expiring_entries(const Path& path, NodeIndex cell, std::set<Path>& expiring) const {
     const Expiries& expiries = store_.expiries;
     if (tree_.node(cell).live == 0) return;
     NodeIndex mirror = expiries.timetable();
@@ -148,13 +187,13 @@ class Rebase::Impl : StoreWorker {
       const bool is_renewal = path.depth() > mirror_depth + 1 &&
                               path.starts_with(Path().map(expiry_map).map(timetable_name)) &&
                               expiries.record_at(tree_.node(cell).parent) == cell;
-      if (is_renewal) expiring_.insert(expiries.mirrored_path(tree_.node(cell).parent));
+      if (is_renewal) expiring.insert(expiries.mirrored_path(tree_.node(cell).parent));
       return;
     }
     const Path entry = enclosing_entry(path);
     for (const Step& step : entry.steps()) {
       mirror = expiries.below(mirror, step.key);
-      if (expiries.record_at(mirror) != no_node) expiring_.insert(expiries.mirrored_path(mirror));
+      if (expiries.record_at(mirror) != no_node) expiring.insert(expiries.mirrored_path(mirror));
     }
   }
 
@@ -377,6 +416,7 @@ class Rebase::Impl : StoreWorker {
   const Delta& upstream_;
   Clock known_;  // to the upstream replica, with its retired ids
   Document scratch_;
+  std::optional<std::set<Path>> examined_sequences_;  // with known and unsent elements
   std::vector<WithdrawnElements> sequences_;
   std::set<Path> expiring_;  // entries that have both unsent writes and known parts
   std::vector<Origin> in_elements_;
@@ -407,6 +447,16 @@ const Clock& Rebase::upstream_clock() const { return impl_->upstream_clock(); }
 bool Rebase::has_insertions() const { return impl_->has_insertions(); }
 
 Status Rebase::withdraw(Transaction& /*transaction*/) { return impl_->withdraw(); }
+
+std::vector<Path> Rebase::examine(const std::vector<Path>& unsent) {
+  return impl_->examine(unsent);
+}
+
+void Rebase::note_stale_part(const Path& counter, const ReplicaId& replica) {
+  impl_->note_stale_part(counter, replica);
+}
+
+void Rebase::note_joined() { impl_->note_joined(); }
 
 bool Rebase::is_restored() const { return impl_->is_restored(); }
 

@@ -2,11 +2,16 @@
 
 #include <algorithm>
 
+#include "nodes/node_paths.h"
 #include "paging/pager.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/reserved.h"
 
 namespace rejoin {
+
+namespace {
+constexpr std::int64_t retry_after_millis = 100;
+}  // namespace
 
 Value Lifetime::encoded() const {
   std::string bytes;
@@ -41,8 +46,8 @@ NodeIndex Expiries::record_at(NodeIndex mirror) const {
 }
 
 std::int64_t Expiries::until(NodeIndex record) const {
-  const auto found = until_.find(record);
-  return found == until_.end() ? Lifetime::endless : found->second;
+  const auto found = indexed_.find(record);
+  return found == indexed_.end() ? Lifetime::endless : found->second.until;
 }
 
 Path Expiries::mirrored_path(NodeIndex mirror) const {
@@ -62,17 +67,41 @@ std::vector<NodeIndex> Expiries::named(const Path& path, NodeIndex top) const {
 
 // ---- The index ----
 
-std::vector<NodeIndex> Expiries::copies_at(NodeIndex mirror) const {
+NodeIndex Expiries::record_of(std::string_view key) const {
+  std::vector<Step> steps;
+  NodeIndex record = decode_stored_key(ExpiryIndex::path_in(key), steps) ? timetable() : no_node;
+  for (const Step& step : steps) {
+    if (record != no_node) record = tree_.find_child(record, step.type, step.key);
+  }
+  const auto found = indexed_.find(record);
+  if (found == indexed_.end()) return no_node;
+  bool is_current = false;
+  for_each_key(record, found->second, [&](const std::string& own) { is_current |= own == key; });
+  return is_current ? record : no_node;
+}
+
+std::vector<NodeIndex> Expiries::copies_at(NodeIndex mirror, std::int64_t from,
+                                           std::size_t count_max) const {
   std::vector<NodeIndex> records;
-  for (auto at = copies_.lower_bound({mirror, 0}); at != copies_.end() && at->first == mirror;
-       ++at) {
-    records.push_back(at->second);
+  if (!index_.has_copies()) return records;
+  const Node& map = tree_.node(mirror);
+  const NodeIndex child = map.first_child;
+  const bool has_several =
+      map.partial || (child != no_node && tree_.node(child).next_sibling != no_node);
+  if (!has_several && !is_of_copy(child)) return records;
+  ExpiryIndex::Scan scan(index_, {ExpiryIndex::by_mirror(map.path_hash, from),
+                                  ExpiryIndex::by_mirror(map.path_hash, -1)});
+  for (std::string key; records.size() < count_max && scan.next(key);) {
+    const NodeIndex record = record_of(key);
+    if (record != no_node && tree_.node(record).parent == mirror) records.push_back(record);
   }
   return records;
 }
 
 bool Expiries::is_record(NodeIndex index) const {
-  const NodeIndex table = timetable();
+  const NodeIndex map = tree_.find_resident_child(NodeTree::root, Type::map, expiry_map);
+  const NodeIndex table =
+      map == no_node ? no_node : tree_.find_resident_child(map, Type::map, timetable_name);
   if (table == no_node || tree_.node(index).key == Value(timetable_name)) return false;
   for (NodeIndex i = tree_.node(index).parent; i != NodeTree::root; i = tree_.node(i).parent) {
     const Node& node = tree_.node(i);
@@ -82,36 +111,84 @@ bool Expiries::is_record(NodeIndex index) const {
   return false;
 }
 
+std::optional<Expiries::Indexed> Expiries::read_record(NodeIndex record) const {
+  const Node& node = tree_.node(record);
+  std::optional<Indexed> indexed;
+  for (const Entry& entry : std::get<Entries>(node.cell)) {
+    const Lifetime lifetime = Lifetime::of(entry.value);
+    if (!indexed) indexed.emplace();
+    indexed->until = std::max(indexed->until, lifetime.until);
+    if (!node.key.contents().empty()) indexed->since = std::max(indexed->since, lifetime.since);
+  }
+  return indexed;
+}
+
+template <class Visit>
+void Expiries::for_each_key(NodeIndex record, const Indexed& indexed, Visit visit) const {
+  const Node& node = tree_.node(record);
+  const std::string key = stored_key(tree_, record);
+  std::string_view path = key;
+  for (std::size_t i = 0; i < mirror_depth; ++i) path.remove_prefix(step_length(path));
+  visit(ExpiryIndex::by_time(indexed.until == Lifetime::endless ? 0 : indexed.until, path));
+  if (node.key.contents().empty()) return;
+  const Result<Dot> made_by = Dot::parse(node.key.contents());
+  visit(ExpiryIndex::by_age(indexed.since, made_by ? made_by->sequence : 0, path));
+  visit(ExpiryIndex::by_mirror(tree_.node(node.parent).path_hash, indexed.until, path));
+}
+
+void Expiries::note_loaded(NodeIndex index) {
+  if (!index_.is_stored()) return tell(index);
+  if (tree_.node(index).type != expiry_record_type || !is_record(index)) return;
+  if (const std::optional<Indexed> indexed = read_record(index)) indexed_[index] = *indexed;
+}
+
 void Expiries::index_record(NodeIndex index) {
   if (!is_record(index)) return;
-  const auto due = [&] { return until(index) == Lifetime::endless ? 0 : until(index); };
-  const bool had_passed = until(index) <= now_;
-  by_time_.erase({due(), index});
-  until_.erase(index);
-  copies_.erase({tree_.node(index).parent, index});
   const Node& record = tree_.node(index);
   for (const Entry& entry : std::get<Entries>(record.cell)) {
-    until_[index] = std::max(until_[index], Lifetime::of(entry.value).until);
+    index_.note_write(writers_.to_dot(entry.dot()));
   }
-  if (until_.contains(index)) {
-    by_time_.emplace(due(), index);
-    if (!record.key.contents().empty()) copies_.emplace(record.parent, index);
+  const bool had_passed = until(index) <= now_;
+  const std::optional<Indexed> indexed = read_record(index);
+  if (const auto before = indexed_.find(index); before != indexed_.end()) {
+    for_each_key(index, before->second, [&](const std::string& key) { index_.erase(key); });
+    indexed_.erase(before);
   }
-  if (had_passed != (until(index) <= now_)) tell_readers(index);
+  if (indexed) {
+    indexed_[index] = *indexed;
+    for_each_key(index, *indexed, [&](const std::string& key) { index_.insert(key); });
+  }
+  if (had_passed != (until(index) <= now_) && record.key.contents().empty()) {
+    tell_readers(mirrored_path(record.parent));
+  }
 }
 
 bool Expiries::set_time(std::int64_t now) {
   const std::int64_t before =
       std::exchange(now_, std::clamp<std::int64_t>(now, 0, Lifetime::time_max));
-  const auto first = by_time_.upper_bound({std::min(before, now_), no_node});
-  const auto end = by_time_.upper_bound({std::max(before, now_), no_node});
-  for (auto passed = first; passed != end; ++passed) tell_readers(passed->second);
-  return first != end;
+  const bool may_pass = now_ < before || index_.next_due() <= now_;
+  if (now_ != before) index_.set_time(now_);
+  bool has_passed = false;
+  const auto tell_of_passed = [&] {
+    ExpiryIndex::Scan scan(
+        index_, ExpiryIndex::due_within(std::min(before, now_) + 1, std::max(before, now_)));
+    for (std::string key; scan.next(key); has_passed = true) {
+      std::vector<Step> steps;
+      if (!decode_stored_key(ExpiryIndex::path_in(key), steps) || steps.size() < 2) continue;
+      if (steps.back().key.contents().empty()) tell_readers(Path(std::move(steps)).parent());
+    }
+  };
+  if (may_pass && !catch_load_error(tell_of_passed)) {  // anything may have expired
+    memos_.invalidate_all();
+    changed_.add(NodeTree::root);
+    has_passed = true;
+  }
+  retry_at_.reset();
+  if (!catch_load_error([&] { index_.refresh(); })) retry_at_ = now_ + retry_after_millis;
+  return has_passed || retry_at_.has_value();
 }
 
-void Expiries::tell_readers(NodeIndex record) {
-  if (!tree_.node(record).key.contents().empty()) return;
-  const Path path = mirrored_path(tree_.node(record).parent);
+void Expiries::tell_readers(const Path& path) {
   // This may run in the middle of a change, which must not fail. So nothing is loaded: the partial
   // map above an evicted name stands for it.
   NodeIndex map = NodeTree::root;

@@ -2,14 +2,14 @@
 //
 // The timetable, /rejoin.expiry/at, mirrors each name that expires as a map. A multi-value register
 // there is a record: under the empty name the expiry, under another one of a copy that was set
-// aside (docs/internals/formats.md). This is an index of the records by time, and answers readers.
+// aside (docs/internals/formats.md). This keeps the records indexed, and answers readers.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <optional>
-#include <set>
+#include <string>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
@@ -18,7 +18,9 @@
 #include "nodes/node_tree.h"
 #include "rejoin/crdt/clock_doubt.h"
 #include "store/changed_nodes.h"
+#include "store/expiry_index.h"
 #include "store/memos.h"
+#include "store/writers.h"
 
 namespace rejoin {
 
@@ -42,12 +44,16 @@ class Pager;
 
 class Expiries {
  public:
-  Expiries(NodeTree& tree, Memos& memos, ChangedNodes& changed)
-      : tree_(tree), memos_(memos), changed_(changed) {}
+  Expiries(NodeTree& tree, const Writers& writers, Memos& memos, ChangedNodes& changed)
+      : tree_(tree), writers_(writers), memos_(memos), changed_(changed) {}
 
-  // After a cell was changed or loaded.
+  // After a cell was changed.
   void tell(NodeIndex index) {
     if (tree_.node(index).type == expiry_record_type) index_record(index);
+  }
+  void note_loaded(NodeIndex index);
+  void note_evicted(NodeIndex index) {
+    if (tree_.node(index).type == expiry_record_type) indexed_.erase(index);
   }
   void set_pager(Pager* pager) { pager_ = pager; }
   std::int64_t now() const { return now_; }
@@ -55,10 +61,12 @@ class Expiries {
   const ClockDoubt& doubt() const { return doubt_; }
   void set_doubt(const ClockDoubt& doubt) { doubt_ = doubt; }
   // The time that is known to have passed. Only this one may cause a deletion.
-  std::int64_t trusted_now() const { return std::max<std::int64_t>(0, now_ - doubt_.ahead.count()); }
+  std::int64_t trusted_now() const {
+    return std::max<std::int64_t>(0, now_ - doubt_.ahead.count());
+  }
 
   // ---- What is shown. O(1) while nothing is due, else O(depth) ----
-  bool is_any_due() const { return !by_time_.empty() && by_time_.begin()->first <= now_; }
+  bool is_any_due() const { return index_.first_due() <= now_; }
   bool has_expired(NodeIndex index) const { return expired_at(index) != no_node; }
   // The mirror of the uppermost name at or above a node that has expired, or no_node.
   NodeIndex expired_at(NodeIndex index) const { return hides() ? descend(index).expired : no_node; }
@@ -89,18 +97,35 @@ class Expiries {
   // The nodes that have the last name of a path, below `top`, and hold something.
   std::vector<NodeIndex> named(const Path& path, NodeIndex top = NodeTree::root) const;
 
-  // Records by when they are due. An endless one is at once: it goes when all have seen it.
-  using ByTime = std::set<std::pair<std::int64_t, NodeIndex>>;
-  const ByTime& by_time() const { return by_time_; }
-  // The records of copies, each behind its mirror.
-  using Copies = std::set<std::pair<NodeIndex, NodeIndex>>;
-  const Copies& copies() const { return copies_; }
-  std::vector<NodeIndex> copies_at(NodeIndex mirror) const;
+  // ---- The index. An endless record is due at once: it goes when all have seen it ----
+  ExpiryIndex& index() { return index_; }
+  const ExpiryIndex& index() const { return index_; }
+  bool has_records() const { return index_.first_due() != ExpiryIndex::never; }
+  // When set_time() must be called next; ExpiryIndex::never if there is no such time.
+  std::int64_t next_due() const { return retry_at_.value_or(index_.next_due()); }
+  NodeIndex record_of(std::string_view key) const;  // no_node if the key is out of date
+  // The records of the copies at a mirror that expire at `from` or later.
+  std::vector<NodeIndex> copies_at(NodeIndex mirror, std::int64_t from = 0,
+                                   std::size_t count_max = SIZE_MAX) const;
   bool is_of_copy(NodeIndex record) const {
-    return record != no_node && copies_.contains({tree_.node(record).parent, record});
+    return indexed_.contains(record) && !tree_.node(record).key.contents().empty();
   }
 
+  // Where collect_expired() continues. It examines the copies, and then the records that are due.
+  struct Sweep {
+    bool has_passed_copies = false;
+    bool has_found_early_copy = false;
+    std::string position = {};  // the last key that was examined
+    std::size_t kept = 0;       // records that earlier calls examined and left
+  };
+  Sweep& sweep() { return sweep_; }
+
  private:
+  // What the keys of a record were made of.
+  struct Indexed {
+    std::int64_t until = 0;
+    std::int64_t since = 0;  // 0 unless it is of a copy
+  };
   struct Descent {
     NodeIndex mirror;
     NodeIndex expired;
@@ -110,19 +135,24 @@ class Expiries {
   bool shows_despite_expiries(NodeIndex index) const;
   bool shows_below(NodeIndex index, NodeIndex mirror) const;
   bool is_record(NodeIndex index) const;
+  std::optional<Indexed> read_record(NodeIndex record) const;
+  template <class Visit>
+  void for_each_key(NodeIndex record, const Indexed& indexed, Visit visit) const;
   void index_record(NodeIndex index);
-  void tell_readers(NodeIndex record);
+  void tell_readers(const Path& path);
 
   NodeTree& tree_;
+  const Writers& writers_;
   Memos& memos_;
   ChangedNodes& changed_;
   Pager* pager_ = nullptr;
   std::int64_t now_ = 0;
   ClockDoubt doubt_;
   int suspensions_ = 0;
-  ByTime by_time_;
-  std::unordered_map<NodeIndex, std::int64_t> until_;  // looked up, never iterated
-  Copies copies_;
+  ExpiryIndex index_;
+  std::unordered_map<NodeIndex, Indexed> indexed_;  // those in memory; looked up, never iterated
+  std::optional<std::int64_t> retry_at_;            // the last attempt to read the index has failed
+  Sweep sweep_;
 };
 
 }  // namespace rejoin

@@ -1,5 +1,5 @@
-// A document: its parts, each with what it alone knows. docs/internals/kernel.md explains the design and what
-// it was chosen against.
+// A document: its parts, each with what it alone knows. docs/internals/kernel.md explains the
+// design and what it was chosen against.
 //
 // Cost a cell: one Node (136 bytes, one entry in place), 12 to 24 bytes of hash table, and 16
 // bytes of index an entry. A write costs one table look-up a new path step, two entry hashes, and
@@ -28,13 +28,13 @@ class Store {
   Store(const Store&) = delete;
   Store& operator=(const Store&) = delete;
 
-  Writers writers;                          // who wrote, and what was seen of them
-  NodeTree tree;                            // where things are
-  WriteIndex written{tree, writers};        // who wrote where
-  Memos memos{tree};                        // what was worked out of them
-  ChangedNodes changed{tree};               // for watchers
-  UndoLog undo;                             // of the open transaction
-  Expiries expiries{tree, memos, changed};  // what is held, and not shown
+  Writers writers;                                   // who wrote, and what was seen of them
+  NodeTree tree;                                     // where things are
+  WriteIndex written{tree, writers};                 // who wrote where
+  Memos memos{tree};                                 // what was worked out of them
+  ChangedNodes changed{tree};                        // for watchers
+  UndoLog undo;                                      // of the open transaction
+  Expiries expiries{tree, writers, memos, changed};  // what is held, and not shown
   Cells cells{tree, writers, memos, changed, undo, expiries};  // what is there
   LocalWrites writes{*this};                                   // how this replica changes it
 

@@ -140,7 +140,7 @@ Status MapRef::remove(std::string_view name, Type type) {
   if (!i.ok()) return i.error();
   const NodeIndex target = store_->tree.find_child(*i, type, Value(name));
   if (Status removed = remove_cells(*store_, target); !removed.ok()) return removed;
-  if (store_->expiries.by_time().empty()) return {};
+  if (!store_->expiries.has_records()) return {};
   return timetable.forget(path().child(type, name), false);
 }
 

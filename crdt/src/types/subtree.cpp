@@ -68,7 +68,7 @@ std::optional<WallTime> expiry_of_name(const MapView& map, std::string_view name
   const NodeIndex parent = ViewAccess::node(map);
   if (parent == no_node) return std::nullopt;
   const Expiries& expiries = ViewAccess::store(map)->expiries;
-  if (expiries.by_time().empty()) return std::nullopt;
+  if (!expiries.has_records()) return std::nullopt;
   NodeIndex mirror = expiries.timetable();
   const Path path = map.path();
   for (const Step& step : path.steps()) mirror = expiries.below(mirror, step.key);

@@ -37,11 +37,13 @@ struct ExpiryMembers {
   bool votes = true;  // false: nobody counts this replica's vote, so it writes none
 };
 struct ExpiryCollection {
-  std::size_t waiting = 0;  // expiries that have passed here, and wait for others
-  bool has_more = false;    // than one transaction should take: call again
+  // Expiries that have passed here, and wait for others. Of very many, those that were examined.
+  std::size_t waiting = 0;
+  bool has_more = false;  // than one transaction should take: call again
 };
 // Brings back what this replica set aside too early, removes what all members agree has expired,
-// and says what has expired here. Writes nothing when nothing is new. O(waiting + what it moves).
+// and says what has expired here. Writes nothing when nothing is new. One call examines a
+// bounded number of expiries.
 Result<ExpiryCollection> collect_expired(Transaction& transaction, const ExpiryMembers& members);
 
 }  // namespace rejoin

@@ -86,7 +86,7 @@ struct Paging {
 
 // For an empty document of which nothing is stored.
 void start_paging(Document& document, const Paging& paging);
-// Loads the header, the root and the expiry times into an empty document. `not_found` if the source
+// Loads the header and the root into an empty document. `not_found` if the source
 // has no index for this header. `predecessor` is a document that this one is about to replace,
 // and whose CellHandles must remain valid.
 Status open_paged(Document& document, std::string_view header, const Paging& paging,
@@ -180,6 +180,8 @@ struct CopyPage {
   std::string position;  // of the next page
   std::string header;    // of the checkpoint; empty except in the last page
 
+  // For release 0.2.0, which keeps all expiry times in memory. Only for a result of copy_page().
+  void drop_expiry_index();
   std::string encoded() const;
   static Result<CopyPage> decode(std::string_view bytes);
 };

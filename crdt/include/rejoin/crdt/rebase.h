@@ -8,6 +8,7 @@
 #include <chrono>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/transaction.h"
@@ -47,6 +48,13 @@ class Rebase {
   bool is_restored() const;
 
  private:
+  // A CopyMerge examines the cells with unsent writes a few at a time, and replaces join().
+  friend class CopyMerge;
+  // Returns the sequences that withdraw() will change.
+  std::vector<Path> examine(const std::vector<Path>& unsent);
+  void note_stale_part(const Path& counter, const ReplicaId& replica);
+  void note_joined();
+
   class Impl;
   std::unique_ptr<Impl> impl_;
 };

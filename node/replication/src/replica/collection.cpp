@@ -316,6 +316,7 @@ bool is_held_up_by(const Step& step, const std::string& member) {
 
 Micros tick(Step& step) {
   Replica::Garbage& garbage = step.replica.garbage;
+  if (step.replica.copy.merge) return never;
   if (garbage.retire_at <= step.now()) retire_ids(step);
   if (review_due(garbage) <= step.now()) {
     collect(step);

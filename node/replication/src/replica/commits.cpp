@@ -28,6 +28,10 @@ Status check_writable(const Step& step) {
                       "the hub's [[devices]] rule",
                       space);
   }
+  if (const Replica::Merge* merge = step.replica.copy.merge.get();
+      merge && merge->is_rebase && merge->phase >= Replica::Merge::Phase::joining) {
+    return make_error(ErrorCode::busy, "offline writes are being rebased; try again later", space);
+  }
   if (!step.is_log_full()) return {};
   return make_error(ErrorCode::busy, "too many commits are waiting for the disk; try again later",
                     space);
@@ -89,9 +93,15 @@ Result<Committed> transact(Step& step, const std::string& author, const std::str
 
 Result<Committed> commit(Step& step, const std::string& author, const std::string& note,
                          const Write& write) {
-  Document& document = step.document;
   writer::prepare_write(step);
   expiry::tell_time(step);
+  REJOIN_TRY_ASSIGN(Written written, write_to(step, step.document, author, note, write));
+  record_written(step, written);
+  return Committed{std::move(written.event), step.document.clock()};
+}
+
+Result<Written> write_to(Step& step, Document& document, const std::string& author,
+                         const std::string& note, const Write& write) {
   const Dot retired{document.self(), document.retired().get(document.self())};
   EventPtr event;
   {
@@ -108,11 +118,13 @@ Result<Committed> commit(Step& step, const std::string& author, const std::strin
     }
     event = transaction.commit();
   }
-  if (event) {
-    if (step.is_counted()) ++step.counters().events_committed;
-    record(step, event, retired, step.replica.durable);
-  }
-  return Committed{std::move(event), document.clock()};
+  return Written{std::move(event), retired};
+}
+
+void record_written(Step& step, const Written& written) {
+  if (!written.event) return;
+  if (step.is_counted()) ++step.counters().events_committed;
+  record(step, written.event, written.retired, step.replica.durable);
 }
 
 // It may leave before it is durable, because repeating the write produces the same event.

@@ -16,6 +16,15 @@ Result<Committed> transact(Step& step, const std::string& author, const std::str
 // The same for a write that must not be refused, and whose author and note are valid.
 Result<Committed> commit(Step& step, const std::string& author, const std::string& note,
                          const Write& write);
+// The two halves of commit(), for a document that replaces the replica's in between. It must have
+// the identity that the replica has after writer::prepare_write().
+struct Written {
+  EventPtr event;  // null if nothing was written
+  Dot retired;     // the writer's entry among the retired ids before the event
+};
+Result<Written> write_to(Step& step, Document& document, const std::string& author,
+                         const std::string& note, const Write& write);
+void record_written(Step& step, const Written& written);
 // Commits an event that every node derives alike (Core::take_up).
 Result<Committed> take_up(Step& step, const EventPtr& event);
 

@@ -18,6 +18,10 @@ using Kind = transport::Copy::Kind;
 
 // More than any key, and little enough to be sent back in a request.
 constexpr std::size_t position_bytes_max = transport::message_bytes_max / 2;
+// Each request of a partial copy contains the receiver's clock.
+constexpr std::size_t first_position_bytes_max = 64U << 10;
+// An index cell of the staged space: IncomingCopy::bytes.
+constexpr std::string_view staged_bytes_key("\0cb", 3);
 
 void send(Step& step, const Peer& peer, Kind kind, const std::string& position = {}) {
   step.send(peer, transport::Copy{step.replica.name, kind, position});
@@ -42,12 +46,15 @@ Position checkpoint_if_behind(Step& step) {
 // A request that cannot be served now is repeated by the receiver.
 void send_page(Step& step, const Peer& peer, const std::string& position) {
   Progress& progress = step.progress(peer);
-  if (!staleness::may_send_writes(step, peer, true) || progress.is_sending()) return;
+  if (!staleness::may_send_writes(step, peer, true)) return;
+  progress.reconciliation.outgoing.reset();
+  progress.transfer.backoff = progress.transfer.next_at = Micros{0};
+  progress.copy.copies_until = step.now() + 2 * step.node.peers.resend_after(peer);
+  if (progress.is_sending()) return;
   const Position current_at =
       progress.copy.current_at ? *progress.copy.current_at : checkpoint_if_behind(step);
   progress.copy.current_at = current_at;
-  const Result<CopyPage> page =
-      copy_page(step.document, position, page_bytes(step.options(), peer));
+  Result<CopyPage> page = copy_page(step.document, position, page_bytes(step.options(), peer));
   if (!page) {
     if (page.error().code == ErrorCode::not_found) return step.checkpoint();
     return step.load_failed(step.replica.name, page.error());
@@ -56,7 +63,9 @@ void send_page(Step& step, const Peer& peer, const std::string& position) {
     // An earlier checkpoint could give a new member only a part of the stable writes.
     if (!step.is_durable(current_at)) return;
     progress.copy.current_at.reset();
+    progress.copy.copies_until = {};
   }
+  if (peer.policy.level < transport::ProtocolLevel::ranges) page->drop_expiry_index();
   transfers::start_page(step, peer, page_format + page->encoded());
   step.wake_by(step.now());
 }
@@ -66,38 +75,82 @@ Replica::IncomingCopy staged_progress(const Step& step) {
   Replica::IncomingCopy progress;
   const auto source = step.context().paged.store->cells_of(staging_name(step.replica.name));
   (void)source->scan(progress_key, [&](std::string_view key, std::string_view bytes) {
-    if (key != progress_key) return false;
     Reader in(bytes);
+    if (key == staged_bytes_key) progress.bytes = in.varint();
+    if (key != progress_key) return false;
     progress.peer = in.bytes(in.remaining());
     progress.position = in.raw(in.remaining());
-    return false;
+    return true;
   });
   return progress;
 }
 
-// A copy bypasses the limits of a device, and joins the local writes without a rebase.
 bool takes_copy_from(const Step& step, const Peer& peer) {
-  if (!peer.policy.primary || !peer.policy.trusted) return false;
+  const LinkPolicy& policy = peer.policy;
   const Progress* progress = step.replica.find(peer);
-  return staleness::is_level(step, peer) || (progress && progress->has(step.document.clock())) ||
-         step.is_read_only();
+  if (!policy.primary || (progress && progress->staleness.is_stale)) return false;
+  // A device of release 0.2.0 would upload all of its cells.
+  const bool may_upload =
+      policy.may_write(step.replica.name) && policy.level >= transport::ProtocolLevel::ranges;
+  if (!policy.trusted && !may_upload) return false;
+  if (staleness::is_level(step, peer) || staleness::wants_rebase(step, peer)) return true;
+  return policy.trusted &&
+         ((progress && progress->has(step.document.clock())) || step.is_read_only());
+}
+
+// A small replica asks a trusted peer for a complete copy, which it can adopt without a merge.
+std::string first_position(const Step& step, const Peer& peer) {
+  const bool is_small = total_bytes(step.document) <= step.options().delta_bytes_max;
+  if (peer.policy.level < transport::ProtocolLevel::ranges || (is_small && peer.policy.trusted) ||
+      !staleness::is_level(step, peer) || !step.replica.copy.repair_from.empty()) {
+    return {};
+  }
+  std::string position = partial_copy_position(step.document);
+  return position.size() <= first_position_bytes_max ? position : std::string();
+}
+
+void drop_merge(Step& step) {
+  Replica::Copy& state = step.replica.copy;
+  if (!std::exchange(state.merge, nullptr)) return;
+  step.append_now(DropRecord{duplicate_name(step.replica.name)});
+  step.effects.joins_batch = true;
+  state.staged_at = step.node.log.next();
+  step.wake_by(step.now());  // garbage collection has waited
+}
+
+// Returns false if an untrusted peer has staged more than its space may hold.
+bool admits_page(Step& step, const Peer& peer, Replica::IncomingCopy& incoming, CopyPage& page) {
+  if (peer.policy.trusted) return true;
+  if (page.restarts) incoming.bytes = 0;
+  for (const auto& [key, bytes] : page.cells) incoming.bytes += key.size() + bytes.size();
+  Document::StoredCell& staged = page.cells.emplace_back();
+  staged.key = staged_bytes_key;
+  Writer(staged.bytes).varint(incoming.bytes);
+  if (incoming.bytes + page.header.size() <= peer.policy.permissions.space_bytes_max) return true;
+  step.tell_link(peer, LinkEffect::Kind::denial, {},
+                 "a copy of '" + step.replica.name + "' beyond space_bytes_max");
+  step.progress(peer).copy.refused_until = step.now() + step.options().transfer_timeout;
+  return false;
 }
 
 Micros request_next_page(Step& step) {
   Replica::Copy& state = step.replica.copy;
-  if (!state.incoming || !step.is_durable(state.staged_at)) return never;
+  const bool needs_page = state.merge ? state.merge->phase == Replica::Merge::Phase::confirming
+                                      : step.is_durable(state.staged_at);
+  if (!state.incoming || !needs_page) return never;
   Replica::IncomingCopy& incoming = *state.incoming;
-  incoming.header.clear();  // its sender has left or restarted while the last page was written
+  // Its sender has left or restarted while the last page was written.
+  if (!state.merge) incoming.header.clear();
   const Peer* peer = step.node.peers.find(incoming.peer);
   const bool is_receiving = peer && step.progress(*peer).transfer.incoming;
   const bool has_stalled =
       step.now() - incoming.progress_at >= step.options().peer_timeout && !is_receiving;
-  if (!peer || !peer->alive || has_stalled) {
-    state.incoming.reset();  // the next offer resumes it
+  if (!peer || (!peer->alive && !state.merge) || has_stalled) {
+    interrupt(step);
     return never;
   }
   if (incoming.request_at <= step.now()) {
-    if (!is_receiving) send(step, *peer, Kind::request, incoming.position);
+    if (!is_receiving && peer->alive) send(step, *peer, Kind::request, incoming.position);
     incoming.request_at = step.now() + step.node.peers.resend_after(*peer);
   }
   return incoming.request_at;
@@ -113,6 +166,7 @@ bool offer_if_needed(Step& step, const Peer& peer, const Clock& reported, bool n
   Progress::Copy& state = step.progress(peer).copy;
   if (!peer.policy.takes_copies || !is_paged(document) || step.now() < state.refused_until)
     return false;
+  if (step.now() < state.copies_until) return true;
   const std::size_t limit =
       std::min(reported.empty() ? options.copy_from_bytes : SIZE_MAX, options.delta_bytes_max);
   if (total_bytes(document) <= limit) return false;
@@ -128,8 +182,8 @@ bool offer_if_needed(Step& step, const Peer& peer, const Clock& reported, bool n
 void on_message(Step& step, const Peer& peer, const transport::Copy& message, bool has_slot) {
   if (message.kind == Kind::refusal) {
     step.progress(peer).copy.refused_until = step.now() + step.options().transfer_timeout;
-    std::optional<Replica::IncomingCopy>& incoming = step.replica.copy.incoming;
-    if (incoming && incoming->peer == peer.name) incoming.reset();
+    const std::optional<Replica::IncomingCopy>& incoming = step.replica.copy.incoming;
+    if (incoming && incoming->peer == peer.name && incoming->header.empty()) interrupt(step);
   } else if (!is_paged(step.document) ||
              (message.kind == Kind::offer && !takes_copy_from(step, peer))) {
     send(step, peer, Kind::refusal);
@@ -142,13 +196,13 @@ void on_message(Step& step, const Peer& peer, const transport::Copy& message, bo
 
 // ---- Receiving ----
 
-void request(Step& step, const Peer& peer) {
+bool request(Step& step, const Peer& peer) {
   Replica::Copy& state = step.replica.copy;
   if (!peer.policy.takes_copies || !takes_copy_from(step, peer) || !is_paged(step.document) ||
       state.incoming ||
       step.now() < std::max(state.retry_at, step.progress(peer).copy.refused_until) ||
       !step.is_durable(state.staged_at)) {
-    return;
+    return state.incoming.has_value();
   }
   Replica::IncomingCopy incoming = staged_progress(step);
   if (incoming.peer == peer.name) {
@@ -156,13 +210,40 @@ void request(Step& step, const Peer& peer) {
   } else {
     // After a restart, the sender of the staged pages gets time to come back.
     const bool may_return = step.now() - step.context().started_at < step.options().peer_timeout;
-    if (!incoming.peer.empty() && may_return) return;
-    incoming = {peer.name};
+    if (!incoming.peer.empty() && may_return) return false;
+    incoming = {peer.name, first_position(step, peer)};
+    incoming.is_at_start = true;
   }
   incoming.progress_at = incoming.request_at = step.now();
   state.incoming = std::move(incoming);
   step.doubt(peer);  // if the offer was late, the next agreement ends the copy
   step.wake_by(step.now());
+  return true;
+}
+
+void request_complete(Step& step) {
+  drop_merge(step);
+  std::optional<Replica::IncomingCopy>& incoming = step.replica.copy.incoming;
+  if (!incoming) return;
+  incoming = Replica::IncomingCopy{std::string(incoming->peer)};
+  incoming->is_at_start = true;
+  incoming->progress_at = incoming->request_at = step.now();
+}
+
+void request_confirmation(Step& step) {
+  std::optional<Replica::IncomingCopy>& incoming = step.replica.copy.incoming;
+  if (incoming) incoming->progress_at = incoming->request_at = step.now();
+}
+
+void stage(Step& step, const std::string& name, StoredCells cells, bool restarts) {
+  if (restarts) {
+    step.append_now(DropRecord{name});
+    step.append_now(SpaceRecord{name, step.document.self()});
+  }
+  step.append_now(CellsRecord{name, std::move(cells)});
+  step.effects.joins_batch = true;  // so that it learns when they are durable
+  step.replica.copy.may_be_staged = true;
+  step.replica.copy.staged_at = step.node.log.next();
 }
 
 Status repair(Step& step, const Peer& peer) {
@@ -192,10 +273,17 @@ void on_page(Step& step, const Peer& peer, std::string_view bytes) {
   if (!page) return step.malformed(peer, page.error().message);
   if (page->position.size() > position_bytes_max)
     return step.malformed(peer, "the position in a copy is too long");
-  if (page->after != incoming.position || !incoming.header.empty()) return;  // a duplicate
-  if (incoming.position.empty() && !page->restarts) {
+  if (page->after != incoming.position) return;  // a duplicate
+  if (state.merge && state.merge->phase == Replica::Merge::Phase::confirming) {
+    state.merge->phase = Replica::Merge::Phase::confirmed;
+    step.wake_by(step.now());
+  }
+  if (!incoming.header.empty()) return;
+  if (incoming.is_at_start && !page->restarts) {
     return step.malformed(peer, "a copy does not begin with its first page");
   }
+  if (!admits_page(step, peer, incoming, *page)) return discard(step);
+  incoming.is_at_start = false;
   incoming.position = std::move(page->position);
   incoming.header = std::move(page->header);
   incoming.incarnation = peer.incarnation;
@@ -205,16 +293,7 @@ void on_page(Step& step, const Peer& peer, std::string_view bytes) {
   Writer out(progress.bytes);
   out.bytes(peer.name);
   out.raw(incoming.position);
-
-  const std::string staging = staging_name(step.replica.name);
-  if (page->restarts) {
-    step.append_now(DropRecord{staging});
-    step.append_now(SpaceRecord{staging, step.document.self()});
-  }
-  step.append_now(CellsRecord{staging, std::move(page->cells)});
-  step.effects.joins_batch = true;  // so that it learns when the page is durable
-  state.may_be_staged = true;
-  state.staged_at = step.node.log.next();
+  stage(step, staging_name(step.replica.name), std::move(page->cells), page->restarts);
 }
 
 void on_agreement(Step& step, const Peer& peer) {
@@ -226,21 +305,19 @@ void on_agreement(Step& step, const Peer& peer) {
   if (sender.empty() || sender == peer.name || is_abandoned) discard(step);
 }
 
-void discard(Step& step) {
-  Replica::Copy& state = step.replica.copy;
-  if (!is_paged(step.document) || !std::exchange(state.may_be_staged, false)) return;
-  state.incoming.reset();
-  if (step.is_durable(state.staged_at) && staged_progress(step).peer.empty()) return;
-  step.append_now(DropRecord{staging_name(step.replica.name)});
-  state.staged_at = step.node.log.next();
+void interrupt(Step& step) {
+  drop_merge(step);
+  step.replica.copy.incoming.reset();
 }
 
-const Peer* completed_by(const Step& step) {
-  const Replica::Copy& state = step.replica.copy;
-  if (!state.incoming || state.incoming->header.empty() || !step.is_durable(state.staged_at))
-    return nullptr;
-  const Peer* peer = step.node.peers.find(state.incoming->peer);
-  return peer && peer->incarnation == state.incoming->incarnation ? peer : nullptr;
+void discard(Step& step) {
+  Replica::Copy& state = step.replica.copy;
+  interrupt(step);
+  if (!is_paged(step.document) || !std::exchange(state.may_be_staged, false)) return;
+  if (step.is_durable(state.staged_at) && staged_progress(step).peer.empty()) return;
+  step.append_now(DropRecord{staging_name(step.replica.name)});
+  step.append_now(DropRecord{duplicate_name(step.replica.name)});  // a crash may have left it
+  state.staged_at = step.node.log.next();
 }
 
 Micros tick(Step& step) {

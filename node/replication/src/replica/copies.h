@@ -2,7 +2,7 @@
 // (docs/internals/larger-than-memory.md, "Copies").
 //
 // The receiver requests one page at a time, and stages the pages beside its own cells. It then
-// joins its own writes into the copy, and switches to it in one commit (merge.h).
+// takes them in with one commit (adoption.h).
 #pragma once
 
 #include <string>
@@ -17,6 +17,11 @@ inline constexpr char page_format = 65;
 // An index cell of the staged space: the sender's name, and the position of the next page.
 inline constexpr std::string_view progress_key("\0c", 2);
 
+// Where the replica's own cells are staged for a merge.
+inline std::string duplicate_name(const std::string& space) {
+  return staging_name(staging_name(space));
+}
+
 // ---- Sending ----
 // Offers a copy if a peer that has `reported` needs one. `needs_whole`: no delta can help it.
 bool offer_if_needed(Step& step, const Peer& peer, const Clock& reported, bool needs_whole);
@@ -24,8 +29,13 @@ bool offer_if_needed(Step& step, const Peer& peer, const Clock& reported, bool n
 void on_message(Step& step, const Peer& peer, const transport::Copy& message, bool has_slot);
 
 // ---- Receiving ----
-// Starts or resumes a copy from this peer, unless one is under way.
-void request(Step& step, const Peer& peer);
+// Starts or resumes a copy from this peer, unless one is under way. Returns whether one is now.
+bool request(Step& step, const Peer& peer);
+// For the copy that is under way: starts again with all cells, or asks for any one more page.
+void request_complete(Step& step);
+void request_confirmation(Step& step);
+// `restarts`: earlier cells are dropped. The replica's next tick after the batch may read them.
+void stage(Step& step, const std::string& name, StoredCells cells, bool restarts);
 // Requests a copy, although the peer may have no new writes, until one is adopted.
 Status repair(Step& step, const Peer& peer);
 // Returns whether an error of Document::apply() or join() is due to this node's store, and not to
@@ -34,10 +44,10 @@ bool handle_load_error(Step& step, const Peer& peer, const Error& error);
 void on_page(Step& step, const Peer& peer, std::string_view bytes);
 // Discards the pages of a peer that has nothing more to give.
 void on_agreement(Step& step, const Peer& peer);
-// Ends a copy that is under way, and deletes the pages of any.
+// Ends a copy that is under way. The next request resumes it.
+void interrupt(Step& step);
+// The same, and deletes the pages of any.
 void discard(Step& step);
-// The sender, if all pages are staged and durable; otherwise null.
-const Peer* completed_by(const Step& step);
 
 Micros tick(Step& step);  // returns when it is due again
 

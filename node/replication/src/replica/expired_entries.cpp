@@ -54,11 +54,12 @@ void vote_and_remove(Step& step) {
   const Micros pause =
       step.options().exchange_interval * (1 + std::ssize(members.others) / voters_per_interval) +
       pause_per_waiting_entry * static_cast<std::int64_t>(outcome.waiting);
-  state.collect_from = step.now() + (committed && outcome.has_more ? pause_between_batches : pause);
+  state.is_sweeping = committed && outcome.has_more;
+  state.collect_from = step.now() + (state.is_sweeping ? pause_between_batches : pause);
   // A fleet has thousands of spaces that may wait for days.
   const Micros patience =
       step.is_device() ? step.own_grant().patience : step.node.members.device_patience;
-  if (committed && !committed->event)
+  if (committed && !committed->event && !state.is_sweeping)
     state.rest_until = step.now() + std::min(patience / passes_per_patience, rest_max);
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "rejoin/crdt/hosting.h"
+#include "replica/adoption.h"
 #include "replica/collection.h"
 #include "replica/copies.h"
 #include "replica/currency.h"
@@ -130,7 +131,7 @@ void tick(Step& step) {
   Replica& replica = step.replica;
   Micros next = reports::expire_waiting_events(step);
   if (replica.copy.incoming || !replica.copy.repair_from.empty()) {
-    merge::adopt_copy_if_complete(step);
+    adoption::tick(step);
     next = std::min(next, copies::tick(step));
   }
   if (replica.expiry.collect_at <= step.now()) expired_entries::visit(step);

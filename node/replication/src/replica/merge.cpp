@@ -22,43 +22,10 @@ namespace rejoin::node::merge {
 
 namespace {
 
-constexpr char rebase_author[] = "rejoin.rebase";
 // For so long, the removals of an absent sibling or of a restored backup still reach the elements
 // that were inserted again.
 constexpr int shared_for_patiences = 100;
 constexpr int commit_attempts = 3;  // if reading from the disk fails
-
-// The document has taken in `delta`, which had `bytes` in transit. `before` includes retired ids.
-void note_joined(Step& step, const Peer& peer, const Delta& delta, std::size_t bytes,
-                 const Clock& before) {
-  Replica& replica = step.replica;
-  Progress& progress = step.progress(peer);
-  if (!delta.retired.empty()) retired_ids::note_retired(step, {});
-  progress.learn(delta.clock, step.document);
-  ++step.counters().deltas_joined;
-  for (const Clock* brought : {&delta.clock, &delta.retired}) {
-    for (const auto& [writer, sequence] : *brought) {
-      if (sequence > before.get(writer)) replica.recent.forget(writer);
-    }
-  }
-  if (replica.durable) {
-    // A checkpoint in the same batch replaces the record, so a large one is not even encoded.
-    const bool is_replaced = !delta.parts.empty() && bytes >= step.options().checkpoint_log_bytes &&
-                             !replica.history.is_kept();
-    if (is_replaced) step.checkpoint();
-    step.append(RecordKind::delta, is_replaced ? std::string() : delta.encoded());
-    if (!delta.retired.empty()) step.raise_retired_barrier();
-  }
-  progress.acks.is_wanted = true;
-  step.effects.needs_flush |= !replica.durable;
-  step.note_state();
-  events::apply_waiting(step);
-  // What came as a delta cannot be relayed as events.
-  for (const Peer& other : step.audience()) {
-    if (!other.alive || other.slot == peer.slot) continue;
-    step.tell_link(other, LinkEffect::Kind::sync_by, step.now() + step.options().relay_delay);
-  }
-}
 
 // `join` is Document::join() or its equivalent in a rebase. Returns whether the delta was applied.
 bool join_with(Step& step, const Peer& peer, const Delta& delta, std::size_t bytes,
@@ -99,24 +66,12 @@ bool commit_for_rebase(Step& step, const Peer& peer, const char* note,
 
 // Withdraws the insertions that `upstream` lacks. Returns null if there can be no rebase now.
 std::unique_ptr<Rebase> begin_rebase(Step& step, const Peer& peer, const Delta& upstream) {
-  // A state that lacks some of these arrived late. A rebase on it would repeat their insertions.
-  Clock shared = step.document.clock();
-  shared.meet(step.progress(peer).applied());
   for (int attempt = 0; attempt < commit_attempts; ++attempt) {
     // Even a failed commit can change the replica id, which decides whether a rebase is possible.
     auto rebase = std::make_unique<Rebase>(step.document, upstream);
-    const bool is_late = !rebase->upstream_clock().includes(shared);
-    if (!rebase->is_possible() || is_late) {
-      reports::ask_again(step, peer);
-      break;
-    }
-    if (!staleness::may_withdraw(step, peer, rebase->upstream_clock()) &&
-        rebase->has_insertions()) {
-      step.progress(peer).staleness.deferred_at = step.now();
-      break;
-    }
+    if (!may_rebase(step, peer, *rebase)) break;
     const auto withdraw = [&](Transaction& transaction) { return rebase->withdraw(transaction); };
-    if (commit_for_rebase(step, peer, "withdraws offline insertions", withdraw)) return rebase;
+    if (commit_for_rebase(step, peer, withdrawal_note, withdraw)) return rebase;
   }
   return nullptr;
 }
@@ -135,14 +90,79 @@ void rebase_on(Step& step, const Peer& peer, const Delta& upstream, std::size_t 
     });
   });
   if (!merged) step.load_failed(replica.name, merged.error(), peer.name);
+  end_rebase(step, peer, *rebase, unsent, has_joined);
+}
 
+// Whether the unsent writes are too many for a rebase in memory.
+bool has_large_backlog(const Step& step, const Delta& upstream) {
+  const std::size_t limit = step.options().delta_bytes_max;
+  std::size_t bytes = 0;
+  if (!is_paged(step.document) || total_bytes(step.document) <= limit) return false;
+  Clock known = upstream.clock;
+  known.meet(step.document.clock());
+  (void)catch_load_error([&] { bytes = backlog_bytes(step.document, known, limit); });
+  return bytes > limit;
+}
+
+}  // namespace
+
+void note_joined(Step& step, const Peer& peer, const Delta& delta, std::size_t bytes,
+                 const Clock& before) {
+  Replica& replica = step.replica;
+  Progress& progress = step.progress(peer);
+  if (!delta.retired.empty()) retired_ids::note_retired(step, {});
+  progress.learn(delta.clock, step.document);
+  ++step.counters().deltas_joined;
+  for (const Clock* brought : {&delta.clock, &delta.retired}) {
+    for (const auto& [writer, sequence] : *brought) {
+      if (sequence > before.get(writer)) replica.recent.forget(writer);
+    }
+  }
+  if (replica.durable) {
+    // A checkpoint in the same batch replaces the record, so a large one is not even encoded.
+    const bool is_replaced = !delta.parts.empty() && bytes >= step.options().checkpoint_log_bytes &&
+                             !replica.history.is_kept();
+    if (is_replaced) step.checkpoint();
+    step.append(RecordKind::delta, is_replaced ? std::string() : delta.encoded());
+    if (!delta.retired.empty()) step.raise_retired_barrier();
+  }
+  progress.acks.is_wanted = true;
+  step.effects.needs_flush |= !replica.durable;
+  step.note_state();
+  events::apply_waiting(step);
+  // What came as a delta cannot be relayed as events.
+  for (const Peer& other : step.audience()) {
+    if (!other.alive || other.slot == peer.slot) continue;
+    step.tell_link(other, LinkEffect::Kind::sync_by, step.now() + step.options().relay_delay);
+  }
+}
+
+bool may_rebase(Step& step, const Peer& peer, const Rebase& rebase) {
+  // A state that lacks some of these arrived late. A rebase on it would repeat their insertions.
+  Clock shared = step.document.clock();
+  shared.meet(step.progress(peer).applied());
+  const bool is_late = !rebase.upstream_clock().includes(shared);
+  if (!rebase.is_possible() || is_late) {
+    reports::ask_again(step, peer);
+    return false;
+  }
+  if (!staleness::may_withdraw(step, peer, rebase.upstream_clock()) && rebase.has_insertions()) {
+    step.progress(peer).staleness.deferred_at = step.now();
+    return false;
+  }
+  return true;
+}
+
+void end_rebase(Step& step, const Peer& peer, Rebase& rebase, const Clock& unsent,
+                bool has_joined) {
+  Replica& replica = step.replica;
   Result<std::size_t> held = std::size_t{0};
   const std::chrono::milliseconds shared_for(shared_for_patiences *
                                              staleness::whole_millis(peer.policy.patience));
   const auto restore = [&](Transaction& transaction) {
-    return Status(held = rebase->restore(transaction, step.options().name, shared_for));
+    return Status(held = rebase.restore(transaction, step.options().name, shared_for));
   };
-  for (int failures = 0; failures < commit_attempts && !rebase->is_restored();) {
+  for (int failures = 0; failures < commit_attempts && !rebase.is_restored();) {
     failures = commit_for_rebase(step, peer, "restores offline writes", restore) ? 0 : failures + 1;
   }
   // Peers must get the result as cells, and a restart must not replay the delta as a plain join.
@@ -154,60 +174,9 @@ void rebase_on(Step& step, const Peer& peer, const Delta& upstream, std::size_t 
   if (has_joined) currency::on_rebased(step, peer);
 }
 
-// ---- Copies ----
-
-// The staged cells replace those of the space, whose document has adopted them.
-void log_adoption(Step& step) {
-  Replica& replica = step.replica;
-  step.append_now(MoveRecord{staging_name(replica.name), replica.name});
-  step.append_now(SpaceRecord{replica.name, step.document.self(), step.context().clock.last()});
-  step.append_now(CellsRecord{replica.name, {{std::string(copies::progress_key), {}}}});
-  step.checkpoint();
-  replica.log.was_replaced = true;
-  replica.copy.repair_from.clear();
-  replica.copy.may_be_staged = false;
-  replica.copy.staged_at = step.node.log.next();
-}
-
-void adopt(Step& step, const Peer& peer, const std::string& header) {
-  Document& document = step.document;
-  const PagedStorage& paged = step.context().paged;
-  Document copy(document.self());
-  Status status =
-      open_paged(copy, header,
-                 {paged.store->cells_of(staging_name(step.replica.name)), paged.cache}, &document);
-  Delta brought;
-  brought.scope = Delta::Scope::whole;
-  brought.clock = copy.clock();
-  brought.retired = copy.retired();
-  brought.retired_hash = copy.retired_hash();
-  if (status && !writer::accepts_claim(step, peer, copy.seen(document.self())))
-    return copies::discard(step);
-  const bool is_rebase = !staleness::is_level(step, peer);
-  if (status && is_rebase && !copy.includes(document.clock()) && !step.is_read_only()) {
-    return copies::discard(step);
-  }
-  const Clock before = document.clock_with_retired();
-  if (status) status = adopt_copy(document, std::move(copy));
-  if (!status) {
-    step.load_failed(step.replica.name, status.error());
-    const ErrorCode code = status.error().code;
-    if (code != ErrorCode::io)
-      step.replica.copy.retry_at = step.now() + step.options().peer_timeout;
-    if (code != ErrorCode::io && code != ErrorCode::limit_exceeded) copies::discard(step);
-    return;
-  }
-  ++step.counters().copies_adopted;
-  log_adoption(step);
-  step.replica.catch_up.asked_until = step.now();
-  note_joined(step, peer, brought, 0, before);
-  is_rebase ? currency::on_rebased(step, peer) : reports::ask_again(step, peer);
-}
-
-}  // namespace
-
 void on_transfer(Step& step, const Peer& peer, std::string bytes) {
   if (bytes.starts_with(copies::page_format)) return copies::on_page(step, peer, bytes);
+  if (step.replica.copy.merge) return;
   if (peer.policy.trusted) step.replica.catch_up.asked_until = step.now();  // the next peer's turn
   const std::size_t size = bytes.size();
   Result<Delta> delta = Delta::decode(std::move(bytes));
@@ -222,6 +191,7 @@ void on_transfer(Step& step, const Peer& peer, std::string bytes) {
   }
   const bool rebases = staleness::wants_rebase(step, peer) && delta->scope != Delta::Scope::since;
   if (!rebases && (!staleness::is_level(step, peer) || has_nothing_new(step, peer, *delta))) return;
+  if (rebases && has_large_backlog(step, *delta) && copies::request(step, peer)) return;
   Room& room = step.context().room;
   if (!room.take(step.replica.name, *delta)) {
     if (!room.is_exhausted()) copies::request(step, peer);
@@ -232,13 +202,6 @@ void on_transfer(Step& step, const Peer& peer, std::string bytes) {
   }
   if (rebases) return rebase_on(step, peer, *delta, size);
   join_with(step, peer, *delta, size, [&] { return step.document.join(*delta); });
-}
-
-void adopt_copy_if_complete(Step& step) {
-  const Peer* peer = copies::completed_by(step);
-  if (peer == nullptr) return;
-  const auto complete = std::exchange(step.replica.copy.incoming, std::nullopt);
-  if (complete) adopt(step, *peer, complete->header);
 }
 
 }  // namespace rejoin::node::merge

@@ -152,6 +152,7 @@ class Progress {
   struct Copy {
     Micros refused_until{0};
     Micros offer_at{0};
+    Micros copies_until{0};              // it is fetching pages, so it needs no other transfer
     std::optional<Position> current_at;  // the last page waits until this is durable
   } copy;
 

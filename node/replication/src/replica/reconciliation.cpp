@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "replica/copies.h"
 #include "replica/reports.h"
 #include "replica/staleness.h"
 #include "replica/transfers.h"
@@ -48,6 +49,13 @@ void send_cells(Step& step, const Peer& peer, const transport::SketchAnswer& ans
                                       then->clock, progress.may_lack_retired(step.document));
   if (!delta) return start(step, peer);  // more was collected in the meantime
   transfers::start(step, peer, *std::move(delta));
+}
+
+// A comparison keeps a hash of each cell in memory.
+bool is_too_large(const Step& step) {
+  constexpr std::size_t bytes_per_cell = 128;
+  const CellCache* cache = step.context().paged.cache.get();
+  return cache != nullptr && step.document.cell_count() > cache->load_bytes_max / bytes_per_cell;
 }
 
 bool needs_nothing(const Step& step, const Peer& peer, const Clock& theirs,
@@ -128,6 +136,7 @@ void on_sketch(Step& step, const Peer& peer, const transport::Sketch& message) {
   if (!writer::accepts_claim(step, peer, message.clock.get(step.document.self()))) return;
   // The sender keeps a transfer slot until this replica's digest shows that it needs nothing.
   if (needs_nothing(step, peer, message.clock, message.retired)) return step.doubt(peer);
+  if (step.replica.copy.merge || (is_too_large(step) && copies::request(step, peer))) return;
   std::unique_ptr<IncomingReconciliation>& compared = step.progress(peer).reconciliation.incoming;
   if (!compared || compared->id != message.comparison) {
     if (message.from != 0 || !step.limit(peer, "compare ", step.options().exchange_interval / 2))

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "peers/peer.h"
+#include "rejoin/crdt/copy_merge.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/expiry.h"
 #include "replica/progress.h"
@@ -110,7 +111,7 @@ class Replica {
     Micros expire_waiting_at = never;
   } catch_up;
 
-  // ---- copies.h ----
+  // ---- copies.h, adoption.h ----
   struct IncomingCopy {
     std::string peer;
     std::string position = {};      // of the next page
@@ -118,10 +119,23 @@ class Replica {
     std::uint64_t incarnation = 0;  // of the process that sent the header
     Micros progress_at{0};
     Micros request_at{0};
+    bool is_at_start = false;  // no page has arrived
+    std::uint64_t bytes = 0;   // that an untrusted peer has staged
+  };
+  // While there is one, the replica takes no writes of others and collects no garbage.
+  struct Merge {
+    enum class Phase : std::uint8_t { duplicating, opening, joining, confirming, confirmed };
+    Phase phase = Phase::duplicating;
+    std::unique_ptr<CopyMerge> join;
+    bool is_rebase = false;
+    int failed_reads = 0;  // in a row
+    std::string position;  // of the duplicate's next page
+    std::string header;    // from its last page
   };
   struct Copy {
     std::optional<IncomingCopy> incoming;
-    Position staged_at = 0;  // the staged cells can be read when this is durable
+    std::unique_ptr<Merge> merge;  // of `incoming`, when all of its pages are staged
+    Position staged_at = 0;        // the staged cells can be read when this is durable
     bool may_be_staged = true;
     Micros retry_at{0};  // after a failure
     std::string repair_from;
@@ -168,7 +182,8 @@ class Replica {
 
   // ---- expiry.h ----
   struct Expiry {
-    bool is_active = false;  // the space has expiries, or expired entries to remove
+    bool is_active = false;    // the space has expiries, or expired entries to remove
+    bool is_sweeping = false;  // the last pass had more to examine
     std::optional<WallTime> next;
     Micros collect_from{0};
     Micros rest_until{0};  // unless the space changes, or another entry expires

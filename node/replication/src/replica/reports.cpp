@@ -26,7 +26,8 @@ transport::Currency currency_for(Step& step, const Peer& peer) {
   }
   currency.needs_rebase = staleness::wants_rebase(step, peer);
   std::optional<staleness::Millis>& asked_at = progress.staleness.asked_at;
-  const bool is_under_way = progress.transfer.incoming || progress.reconciliation.incoming;
+  const bool is_under_way =
+      progress.transfer.incoming || progress.reconciliation.incoming || step.replica.copy.incoming;
   if (!currency.needs_rebase || !asked_at || !is_under_way) {
     asked_at = currency.needs_rebase ? staleness::synced_at(step, peer) : std::nullopt;
   }
@@ -69,9 +70,10 @@ void send(Step& step, const Peer& peer, bool want_reply, bool gap) {
   progress.reports.is_deferred =
       !gap && is_deferred(step, step.node.log, peer, replica.log.barrier);
   if (progress.reports.is_deferred) step.tell_link(peer, LinkEffect::Kind::defer_round);
-  // A report makes the peer send again what did not fit.
-  if (progress.reports.is_deferred || (step.context().room.is_short(replica.name) &&
-                                       !step.limit(peer, "no room ", pause_without_room))) {
+  // A report makes the peer send again what was refused.
+  if (progress.reports.is_deferred || replica.copy.merge ||
+      (step.context().room.is_short(replica.name) &&
+       !step.limit(peer, "no room ", pause_without_room))) {
     progress.reports.asked_at = Micros{-1};
     return;
   }

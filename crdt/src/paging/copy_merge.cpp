@@ -1,0 +1,333 @@
+// The duplicate takes over the copy's clock first, and then joins its cells in key order. Each cell
+// is joined once, against `ours_`: the clock that the document has without the copy.
+#include "rejoin/crdt/copy_merge.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "deltas/delta_joiner.h"
+#include "nodes/node_paths.h"
+#include "paging/partial_copy.h"
+#include "types/view_access.h"
+
+namespace rejoin {
+
+namespace {
+
+// The root's cell comes first, then the index, and then all other cells.
+constexpr std::string_view first_index_key("\0", 1);
+constexpr std::string_view first_child_key = "\1";
+constexpr std::string_view end_of_keys = "\xff";
+constexpr std::size_t loaded_bytes_per_byte = 2;
+
+Store& store_in(const Document& document) { return *ViewAccess::store(document.root()); }
+
+std::string end_of_subtree(const std::string& key) {
+  return key.empty() ? std::string(end_of_keys) : key_after(key);
+}
+
+// Visits the cells from `from` up to `end`. If `bytes` run out before, `end` becomes the next key.
+void scan_part(CellSource& source, const std::string& from, std::string& end, std::size_t& bytes,
+               FunctionRef<void(std::string_view, std::string_view)> visit) {
+  scan_cells(source, from, [&](std::string_view key, std::string_view content) {
+    if (key >= end) return false;
+    if (bytes == 0) {
+      end = key;
+      return false;
+    }
+    bytes -= std::min(bytes, node_overhead_bytes + key.size() + content.size());
+    if (!is_index_key(key)) visit(key, content);
+    return true;
+  });
+}
+
+}  // namespace
+
+std::string partial_copy_position(const Document& receiver) {
+  Clock base;
+  for (const KnownWriter& writer : store_in(receiver).writers) {
+    if (writer.clock > 0) base.set(writer.id, writer.clock);
+  }
+  return PartialCopy::position(base, {});
+}
+
+class CopyMerge::Impl {
+ public:
+  Impl(StoredHeader header, std::optional<Clock> base, std::shared_ptr<CellSource> cells)
+      : header_(std::move(header)),
+        base_(std::move(base)),
+        cells_(std::move(cells)),
+        theirs_(header_.writers.clock()) {
+    theirs_.join(header_.writers.retired());
+    state_.scope = Delta::Scope::whole;
+    state_.clock = header_.writers.clock();
+    if (base_) return;
+    state_.retired = header_.writers.retired();
+    state_.retired_hash = header_.writers.retired_hash();
+  }
+
+  const Delta& state() const { return state_; }
+  bool is_complete() const { return !base_; }
+  bool is_done() const { return is_done_; }
+  Document& result() { return result_; }
+  Rebase* rebase() { return rebase_.get(); }
+
+  bool is_enough_for(const Document& document) const {
+    return !base_ || (document.includes(*base_) && document.includes(header_.writers.retired()) &&
+                      document.includes(header_.writers.floors.any));
+  }
+
+  bool has_followed(const Document& document) const { return ours_.includes(document.clock()); }
+
+  void begin(const Document& document, Document duplicate, bool is_rebase) {
+    result_ = std::move(duplicate);
+    join_own(difference(document, result_));
+    ours_ = document.clock_with_retired();
+    std::erase_if(header_.removals, [&](const StoredHeader::Removal& removal) {
+      return ours_.includes(header_.writers.to_dot(removal.dot));
+    });
+    std::ranges::stable_sort(header_.removals, {}, &StoredHeader::Removal::key);
+    if (is_complete()) complete_.add({});
+    for (const StoredHeader::Removal& removal : header_.removals) complete_.add(removal.key);
+    is_examining_ = is_rebase;
+    if (!is_rebase) return take_clocks();
+    REJOIN_ASSERT(is_complete());
+    rebase_ = std::make_unique<Rebase>(result_, state_);
+  }
+
+  void advance(const Document& document, std::size_t bytes) {
+    confirm_checkpoint(result_);
+    evict(result_, SIZE_MAX);
+    if (cursor_ < end_of_keys) {
+      const std::string end(cursor_.empty() ? first_index_key : end_of_keys);
+      is_examining_ ? examine(end, bytes) : join(end, bytes);
+      if (cursor_ == first_index_key) cursor_ = first_child_key;
+    }
+    if (is_examining_ && cursor_ >= end_of_keys) {
+      is_examining_ = false;
+      cursor_.clear();
+      take_clocks();
+    }
+    follow(document);
+    is_done_ = cursor_ >= end_of_keys;
+  }
+
+  StoredCells checkpoint() {
+    StoredCells cells;
+    result_.take_dirty([&](Document::StoredCell cell) { cells.push_back(std::move(cell)); });
+    // Without a header it can be neither opened nor copied: its clock is ahead of its cells.
+    for (Document::StoredCell& cell : take_index_changes(result_, "", cells)) {
+      cells.push_back(std::move(cell));
+    }
+    return cells;
+  }
+
+  void join_withdrawn() {
+    ours_.set(result_.self(), result_.seen(result_.self()));
+    const Subtrees withdrawn = std::exchange(withdrawn_, {});
+    for (const std::string& key : withdrawn.roots()) {
+      cursor_ = key;
+      join(end_of_subtree(key), SIZE_MAX / 4);
+    }
+    rebase_->note_joined();
+  }
+
+ private:
+  // What one key of a part stands for.
+  struct Item {
+    std::string theirs;  // empty if the copy has no such cell
+    std::vector<const StoredHeader::Removal*> removals;
+  };
+  using Part = std::map<std::string, Item, std::less<>>;
+
+  Store& store() const { return store_in(result_); }
+  CellSource& own_cells() const { return *store().pager->source(); }
+
+  void take_clocks() {
+    Writers::Floors floors = header_.writers.floors;
+    if (!is_complete()) floors.any = floors.elements = {};
+    DeltaJoiner(store()).take_clocks(state_, header_.writers.retired(), std::move(floors));
+  }
+
+  // ---- Following the document ----
+
+  void join_own(const Delta& delta) {
+    const Result<Applied> joined = result_.join(delta);
+    if (!joined) throw LoadError(joined.error());
+    REJOIN_ASSERT(*joined != Applied::missing);
+  }
+
+  // The duplicate's clock already includes the copy's writes, so it would ignore them here.
+  void follow(const Document& document) {
+    store().writers.take_identity(store_in(document).writers);
+    if (has_followed(document)) return;
+    const bool has_taken_theirs = std::ranges::any_of(theirs_, [&](const auto& entry) {
+      const Sequence before = ours_.get(entry.first);
+      return entry.second > before && document.seen(entry.first) > before;
+    });
+    if (has_taken_theirs || rebase_) {
+      throw LoadError(make_error(ErrorCode::busy, "the space has changed during a merge"));
+    }
+    Delta delta = document.delta_since(ours_);
+    delta.retired = document.retired();
+    join_own(delta);
+    ours_ = document.clock_with_retired();
+  }
+
+  // ---- Before a rebase ----
+
+  void examine(std::string end, std::size_t bytes) {
+    const Writers& writers = store().writers;
+    const std::vector<Sequence> known = writers.dense(theirs_);
+    std::vector<Path> unsent;
+    scan_part(own_cells(), cursor_, end, bytes, [&](std::string_view key, std::string_view cell) {
+      std::vector<Step> steps;
+      if (has_writes_beyond(key, cell, writers, known) && decode_stored_key(key, steps)) {
+        unsent.emplace_back(std::move(steps));
+      }
+    });
+    for (const Path& sequence : rebase_->examine(unsent)) {
+      withdrawn_.add(stored_key(store().tree, store().tree.find(sequence)));
+    }
+    cursor_ = std::move(end);
+  }
+
+  // ---- Joining ----
+
+  // It may have keys beyond `end`, which it lowers to keep the part small.
+  Part read_part(const std::string& from, std::string& end, std::size_t bytes) const {
+    Part part;
+    const auto& removals = header_.removals;
+    auto removal = std::ranges::lower_bound(removals, from, {}, &StoredHeader::Removal::key);
+    for (; removal != removals.end() && removal->key < end; ++removal) {
+      if (part.size() > bytes / node_overhead_bytes && !part.contains(removal->key)) {
+        end = removal->key;
+      } else {
+        part[removal->key].removals.push_back(&*removal);
+      }
+    }
+    std::size_t bytes_left = bytes;
+    scan_part(*cells_, from, end, bytes_left, [&](std::string_view key, std::string_view cell) {
+      part[std::string(key)].theirs = cell;
+    });
+
+    bytes_left = bytes;
+    auto root = complete_.roots().upper_bound(from);
+    if (complete_.contains(from)) --root;
+    for (; root != complete_.roots().end() && *root < end; ++root) {
+      const std::string limit = std::min(end, end_of_subtree(*root));
+      std::string reached = limit;
+      scan_part(
+          own_cells(), std::max(from, *root), reached, bytes_left,
+          [&](std::string_view key, std::string_view) { part.try_emplace(std::string(key)); });
+      if (reached < limit) end = reached;
+    }
+    return part;
+  }
+
+  // An item is joined whole or not at all, because it loads its node first.
+  void join(std::string end, std::size_t bytes) {
+    const Part part = read_part(cursor_, end, bytes);
+    std::vector<ReplicaIndex> numbers;
+    for (const KnownWriter& writer : header_.writers) {
+      numbers.push_back(writer.clock == 0 ? Writers::none : store().writers.intern(writer.id));
+    }
+    const CellCache& cache = store().pager->cache();
+    const std::size_t loaded_max = cache.loaded_bytes + loaded_bytes_per_byte * bytes;
+    std::vector<DeltaJoiner::StalePart> stale_parts;
+    DeltaJoiner joiner(store());
+    joiner.begin_part(ours_, theirs_, rebase_ ? &stale_parts : nullptr);
+    Status joined;
+    for (auto item = part.begin(); item != part.end() && item->first < end; ++item) {
+      const bool is_full = cache.loaded_bytes > loaded_max;
+      if (!is_full && !withdrawn_.contains(item->first)) {
+        joined = catch_load_error([&] { join_item(joiner, item->first, item->second, numbers); });
+      }
+      if (is_full || !joined) end = item->first;
+    }
+    cursor_ = std::move(end);
+    joiner.end_part();
+    for (const auto& [counter, replica] : stale_parts) rebase_->note_stale_part(counter, replica);
+    if (!joined) throw LoadError(joined.error());
+  }
+
+  void join_item(DeltaJoiner& joiner, const std::string& key, const Item& item,
+                 const std::vector<ReplicaIndex>& numbers) {
+    const Writers& theirs = header_.writers;
+    std::vector<Step> steps;
+    DecodedCell cell;
+    if (item.theirs.empty()) {
+      if (!decode_stored_key(key, steps)) throw_corrupt("the key of a cell cannot be parsed");
+    } else if (Status read = decode_stored_cell(key, item.theirs, theirs, steps, cell); !read) {
+      throw LoadError(make_error(ErrorCode::malformed, "copy: " + read.error().message));
+    }
+    cell.sequence.pins.clear();  // as after a delta, they follow from the removals
+    cell.for_each_dot([&](ReplicaIndex& replica, Sequence) { replica = numbers[replica]; });
+    const NodeIndex index = store().tree.find_or_create(Path(std::move(steps)));
+    for (const StoredHeader::Removal* removal : item.removals) {
+      const LocalDot dot{numbers[removal->dot.replica], removal->dot.sequence};
+      joiner.join_in_part({dot, index, removal->clock, removal->keep_self}, theirs.retired(),
+                          theirs.floors.forgotten);
+    }
+    joiner.join_in_part(index, cell);
+  }
+
+  StoredHeader header_;              // after begin(), with only the new removals, sorted by key
+  const std::optional<Clock> base_;  // of a partial copy
+  const std::shared_ptr<CellSource> cells_;
+  Clock theirs_;  // with retired ids, as is the next
+  Clock ours_;
+  Delta state_;
+  Subtrees complete_;   // the copy has all of the sender's cells in these
+  Subtrees withdrawn_;  // sequences that are joined only after Rebase::withdraw()
+  Document result_{ReplicaId()};
+  std::unique_ptr<Rebase> rebase_;
+  bool is_examining_ = false;
+  bool is_done_ = false;
+  std::string cursor_;  // the cells before it are examined, or joined
+};
+
+CopyMerge::CopyMerge(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+CopyMerge::~CopyMerge() = default;
+
+Result<std::unique_ptr<CopyMerge>> CopyMerge::create(std::string_view header,
+                                                     std::string_view position,
+                                                     std::shared_ptr<CellSource> cells) {
+  Result<StoredHeader> decoded = StoredHeader::decode(header);
+  if (!decoded) return make_error(ErrorCode::malformed, "copy: " + decoded.error().message);
+  return std::unique_ptr<CopyMerge>(new CopyMerge(std::make_unique<Impl>(
+      *std::move(decoded), PartialCopy::take_base(position), std::move(cells))));
+}
+
+const Delta& CopyMerge::state() const { return impl_->state(); }
+bool CopyMerge::is_complete() const { return impl_->is_complete(); }
+bool CopyMerge::is_done() const { return impl_->is_done(); }
+StoredCells CopyMerge::checkpoint() { return impl_->checkpoint(); }
+Document& CopyMerge::result() { return impl_->result(); }
+Rebase* CopyMerge::rebase() { return impl_->rebase(); }
+
+bool CopyMerge::is_enough_for(const Document& document) const {
+  return impl_->is_enough_for(document);
+}
+
+bool CopyMerge::has_followed(const Document& document) const {
+  return impl_->has_followed(document);
+}
+
+Status CopyMerge::begin(const Document& document, Document duplicate, bool is_rebase) {
+  return catch_load_error([&] { impl_->begin(document, std::move(duplicate), is_rebase); });
+}
+
+Status CopyMerge::advance(const Document& document, std::size_t bytes) {
+  return catch_load_error([&] { impl_->advance(document, std::max<std::size_t>(bytes, 1)); });
+}
+
+Status CopyMerge::join_withdrawn() {
+  return catch_load_error([&] { impl_->join_withdrawn(); });
+}
+
+}  // namespace rejoin

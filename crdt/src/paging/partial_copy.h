@@ -1,0 +1,53 @@
+// A partial copy has only what a replica with a given clock lacks: the cells with later writes, and
+// all cells below a later subtree removal. It has no index.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "document/stored_form.h"
+
+namespace rejoin {
+
+// Subtrees, by their stored keys.
+class Subtrees {
+ public:
+  void add(const std::string& key);
+  bool contains(std::string_view key) const;
+  const std::set<std::string, std::less<>>& roots() const { return roots_; }  // not nested
+
+ private:
+  std::set<std::string, std::less<>> roots_;
+};
+
+// What `copy` lacks of `document`, with the ids that `document` has retired (copy_pages.cpp).
+Delta difference(const Document& document, const Document& copy);
+
+// `base` is a clock by replica number. A cell that cannot be parsed counts as having such writes.
+bool has_writes_beyond(std::string_view key, std::string_view bytes, const Writers& writers,
+                       const std::vector<Sequence>& base);
+
+class PartialCopy {
+ public:
+  PartialCopy(StoredHeader header, const Clock& base);
+
+  // False if tombstones that the base lacks were collected.
+  bool is_possible() const { return is_possible_; }
+  bool contains(std::string_view key, std::string_view bytes) const;
+
+  // The position of a partial copy is the base, and the position in the cells.
+  static std::string position(const Clock& base, std::string_view in_cells);
+  // Removes the base from a position, and returns it. Unset for a position of a complete copy.
+  static std::optional<Clock> take_base(std::string_view& position);
+
+ private:
+  Writers writers_;
+  std::vector<Sequence> base_;
+  Subtrees removed_;
+  bool is_possible_;
+};
+
+}  // namespace rejoin

@@ -1,0 +1,229 @@
+#include "replica/adoption.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "rejoin/crdt/copy_merge.h"
+#include "replica/commits.h"
+#include "replica/copies.h"
+#include "replica/currency.h"
+#include "replica/merge.h"
+#include "replica/reports.h"
+#include "replica/retired_ids.h"
+#include "replica/staleness.h"
+#include "replica/writer.h"
+
+namespace rejoin::node::adoption {
+
+namespace {
+
+using Phase = Replica::Merge::Phase;
+
+constexpr int failed_reads_max = 8;
+
+Result<Document> open_staged(const Step& step, const std::string& name, const std::string& header) {
+  const PagedStorage& paged = step.context().paged;
+  Document copy(step.document.self());
+  REJOIN_TRY(open_paged(copy, header, {paged.store->cells_of(name), paged.cache}, &step.document));
+  return copy;
+}
+
+// Replaces the document by `copy`, and its cells by those that are staged under `name`.
+Status replace_by(Step& step, Document copy, const std::string& name) {
+  Replica& replica = step.replica;
+  const StateHash retired = step.document.retired_hash();
+  REJOIN_TRY(adopt_copy(step.document, std::move(copy)));
+  if (step.document.retired_hash() != retired) retired_ids::note_retired(step, {});
+  ++step.counters().copies_adopted;
+  step.append_now(MoveRecord{name, replica.name});
+  step.append_now(SpaceRecord{replica.name, step.document.self(), step.context().clock.last()});
+  step.append_now(CellsRecord{replica.name, {{std::string(copies::progress_key), {}}}});
+  step.checkpoint();
+  replica.log.was_replaced = true;
+  replica.copy.incoming.reset();
+  replica.copy.repair_from.clear();
+  replica.copy.may_be_staged = false;
+  replica.copy.staged_at = step.node.log.next();
+  replica.catch_up.asked_until = step.now();
+  return {};
+}
+
+void fail(Step& step, const Peer& peer, const Error& error) {
+  const ErrorCode code = error.code;
+  if (code == ErrorCode::malformed) {
+    step.malformed(peer, error.message);
+  } else if (code != ErrorCode::busy) {
+    step.load_failed(step.replica.name, error);
+  }
+  const bool may_pass = code == ErrorCode::io || code == ErrorCode::busy;
+  if (!may_pass) step.replica.copy.retry_at = step.now() + step.options().peer_timeout;
+  may_pass || code == ErrorCode::limit_exceeded ? copies::interrupt(step) : copies::discard(step);
+}
+
+// ---- Adopting ----
+
+bool can_adopt(const Step& step, const Peer& peer, const CopyMerge& copy, bool is_rebase) {
+  if (!peer.policy.trusted || !copy.is_complete()) return false;
+  const Document& document = step.document;
+  Clock theirs = copy.state().clock;
+  theirs.join(copy.state().retired);
+  if (theirs.includes(document.clock()) || step.is_read_only()) return true;
+  if (is_rebase) return false;
+  const std::size_t limit = step.options().delta_bytes_max;
+  std::size_t own_bytes = 0;
+  theirs.meet(document.clock());
+  (void)catch_load_error([&] { own_bytes = backlog_bytes(document, theirs, limit); });
+  return own_bytes <= limit || !step.replica.copy.repair_from.empty();
+}
+
+Status adopt(Step& step, const Peer& peer, const std::string& header, const Delta& state,
+             bool is_rebase) {
+  const std::string name = staging_name(step.replica.name);
+  const Clock before = step.document.clock_with_retired();
+  REJOIN_TRY_ASSIGN(Document copy, open_staged(step, name, header));
+  // Its journal lacks the cells that survive a subtree removal, which a partial copy relies on.
+  if (peer.policy.level < transport::ProtocolLevel::ranges) REJOIN_TRY(forget_deleted_keys(copy));
+  REJOIN_TRY(replace_by(step, std::move(copy), name));
+  step.append_now(
+      DropRecord{copies::duplicate_name(step.replica.name)});  // a crash may have left it
+  merge::note_joined(step, peer, state, 0, before);
+  is_rebase ? currency::on_rebased(step, peer) : reports::ask_again(step, peer);
+  return {};
+}
+
+// ---- Merging ----
+
+Status duplicate(Step& step, Replica::Merge& merge) {
+  const std::string name = copies::duplicate_name(step.replica.name);
+  REJOIN_TRY_ASSIGN(CopyPage page,
+                    copy_page(step.document, merge.position, step.options().part_bytes));
+  merge.position = std::move(page.position);
+  merge.header = std::move(page.header);
+  if (!merge.header.empty()) merge.phase = Phase::opening;
+  copies::stage(step, name, std::move(page.cells), page.restarts);
+  return {};
+}
+
+Status end_merge(Step& step, const Peer& peer, Replica::Merge& merge) {
+  CopyMerge& join = *merge.join;
+  Rebase* const rebase = join.rebase();
+  commits::Written withdrawal;
+  if (rebase != nullptr) {
+    if (!staleness::wants_rebase(step, peer))
+      return make_error(ErrorCode::busy, "it is not this node's turn to rebase");
+    if (!merge::may_rebase(step, peer, *rebase))
+      return make_error(ErrorCode::busy, "the copy lacks writes that were shared");
+    const auto withdraw = [&](Transaction& transaction) { return rebase->withdraw(transaction); };
+    REJOIN_TRY_ASSIGN(withdrawal, commits::write_to(step, join.result(), merge::rebase_author,
+                                                    merge::withdrawal_note, withdraw));
+    REJOIN_TRY(join.join_withdrawn());
+  }
+  const std::string& space = step.replica.name;
+  const Clock before = step.document.clock_with_retired();
+  const Clock unsent = step.document.clock().beyond(join.state().clock);
+  REJOIN_TRY(replace_by(step, std::move(join.result()), copies::duplicate_name(space)));
+  const std::unique_ptr<Replica::Merge> ended = std::move(step.replica.copy.merge);
+  step.append_now(DropRecord{staging_name(space)});
+  commits::record_written(step, withdrawal);
+  merge::note_joined(step, peer, join.state(), 0, before);
+  if (rebase != nullptr) {
+    merge::end_rebase(step, peer, *rebase, unsent, true);
+  } else {
+    reports::ask_again(step, peer);
+  }
+  return {};
+}
+
+Status advance(Step& step, Replica::Merge& merge) {
+  if (merge.phase == Phase::duplicating) return duplicate(step, merge);
+  if (merge.is_rebase) writer::prepare_write(step);
+  if (merge.phase != Phase::opening)
+    return merge.join->advance(step.document, step.options().part_bytes);
+  const std::string name = copies::duplicate_name(step.replica.name);
+  REJOIN_TRY_ASSIGN(Document opened, open_staged(step, name, merge.header));
+  REJOIN_TRY(merge.join->begin(step.document, std::move(opened), merge.is_rebase));
+  merge.phase = Phase::joining;
+  return {};
+}
+
+Status continue_merge(Step& step, const Peer& peer, Replica::Merge& merge) {
+  if (merge.is_rebase == staleness::is_level(step, peer) || step.progress(peer).staleness.is_stale)
+    return make_error(ErrorCode::busy, "one of the replicas has become stale or current");
+  CopyMerge& join = *merge.join;
+  if (merge.phase == Phase::confirming && join.has_followed(step.document)) return {};
+  Status advanced = advance(step, merge);
+  merge.failed_reads = advanced ? 0 : merge.failed_reads + 1;
+  if (!advanced &&
+      (advanced.error().code != ErrorCode::io || merge.failed_reads > failed_reads_max))
+    return advanced;
+  if (!advanced) step.load_failed(step.replica.name, advanced.error());
+
+  if (merge.phase == Phase::joining && join.is_done()) {
+    // A leaf that has become stale may withdraw the writes that it has sent. It then sends no page.
+    const bool may_become_stale = peer.policy.patience != never && !merge.is_rebase;
+    merge.phase = may_become_stale ? Phase::confirming : Phase::confirmed;
+    if (may_become_stale) copies::request_confirmation(step);
+  }
+  if (advanced && merge.phase == Phase::confirmed) return end_merge(step, peer, merge);
+  // Even without cells, so that the next tick follows the batch.
+  copies::stage(step, copies::duplicate_name(step.replica.name),
+                merge.phase >= Phase::joining ? join.checkpoint() : StoredCells(), false);
+  return {};
+}
+
+// ---- Choosing ----
+
+Status begin(Step& step, const Peer& peer, const Replica::IncomingCopy& incoming) {
+  Replica::Copy& state = step.replica.copy;
+  const auto cells = step.context().paged.store->cells_of(staging_name(step.replica.name));
+  REJOIN_TRY_ASSIGN(auto copy, CopyMerge::create(incoming.header, incoming.position, cells));
+  const ReplicaId self = step.document.self();
+  const Delta& theirs = copy->state();
+  if (!writer::accepts_claim(step, peer,
+                             std::max(theirs.clock.get(self), theirs.retired.get(self)))) {
+    copies::discard(step);
+    return {};
+  }
+  const bool is_rebase = !staleness::is_level(step, peer);
+  const bool is_repair = !state.repair_from.empty();
+  if (!copy->is_enough_for(step.document) || (!copy->is_complete() && (is_rebase || is_repair))) {
+    copies::request_complete(step);
+    return {};
+  }
+  if (can_adopt(step, peer, *copy, is_rebase)) {
+    Status adopted = adopt(step, peer, incoming.header, theirs, is_rebase);
+    if (adopted || adopted.error().code != ErrorCode::limit_exceeded || is_repair) return adopted;
+  }
+  if (is_rebase && !staleness::wants_rebase(step, peer))
+    return make_error(ErrorCode::busy, "the rebase must wait");
+  state.merge = std::make_unique<Replica::Merge>();
+  state.merge->join = std::move(copy);
+  state.merge->is_rebase = is_rebase;
+  step.checkpoint();  // the duplicate reproduces this one, or a later one
+  copies::stage(step, copies::duplicate_name(step.replica.name), {}, true);
+  return {};
+}
+
+}  // namespace
+
+void tick(Step& step) {
+  Replica::Copy& state = step.replica.copy;
+  if (!state.incoming || state.incoming->header.empty() || !step.is_durable(state.staged_at))
+    return;
+  const Peer* peer = step.node.peers.find(state.incoming->peer);
+  if (peer == nullptr || peer->incarnation != state.incoming->incarnation) {
+    if (state.merge) copies::interrupt(step);
+    return;
+  }
+  const Status done = state.merge ? continue_merge(step, *peer, *state.merge)
+                                  : begin(step, *peer, Replica::IncomingCopy(*state.incoming));
+  if (done) return;
+  // A complete copy replaces a value that is too large to be loaded, which a merge cannot.
+  const bool can_avoid = done.error().code == ErrorCode::limit_exceeded && peer->policy.trusted &&
+                         state.merge && !state.merge->join->is_complete();
+  can_avoid ? copies::request_complete(step) : fail(step, *peer, done.error());
+}
+
+}  // namespace rejoin::node::adoption
