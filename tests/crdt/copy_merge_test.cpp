@@ -72,6 +72,7 @@ void expect_merge_equals_join(const std::vector<Action>& actions) {
   receiver->restart();
   RC_ASSERT(receiver->document.clock_with_retired() == expected.clock_with_retired());
   RC_ASSERT(receiver->document.hash() == expected.hash());
+  RC_ASSERT(receiver->document.retired() == expected.retired());
   RC_ASSERT(passed_on.join(receiver->document).ok());
   RC_ASSERT(passed_on.hash() == expected.hash());
   RC_ASSERT(visible(receiver->document) == visible(expected));

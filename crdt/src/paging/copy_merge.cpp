@@ -64,7 +64,6 @@ class CopyMerge::Impl {
     theirs_.join(header_.writers.retired());
     state_.scope = Delta::Scope::whole;
     state_.clock = header_.writers.clock();
-    if (base_) return;
     state_.retired = header_.writers.retired();
     state_.retired_hash = header_.writers.retired_hash();
   }

@@ -29,7 +29,7 @@ class CopyMerge {
   CopyMerge(const CopyMerge&) = delete;
   CopyMerge& operator=(const CopyMerge&) = delete;
 
-  // The sender's clock and, of a complete copy, its retired ids. It has no body.
+  // The sender's clock and retired ids. It has no body.
   const Delta& state() const;
   bool is_complete() const;
   // False for a partial copy that leaves out something that the document lacks.
