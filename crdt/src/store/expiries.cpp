@@ -76,7 +76,8 @@ NodeIndex Expiries::record_of(std::string_view key) const {
   const auto found = indexed_.find(record);
   if (found == indexed_.end()) return no_node;
   bool is_current = false;
-  for_each_key(record, found->second, [&](const std::string& own) { is_current |= own == key; });
+  for_each_key(record, ExpiryIndex::path_in(key), found->second,
+               [&](const std::string& own) { is_current |= own == key; });
   return is_current ? record : no_node;
 }
 
@@ -123,12 +124,17 @@ std::optional<Expiries::Indexed> Expiries::read_record(NodeIndex record) const {
   return indexed;
 }
 
+std::string Expiries::path_below_timetable(NodeIndex record) const {
+  std::string key = stored_key(tree_, record);
+  const std::size_t first = step_length(key);
+  key.erase(0, first + step_length(std::string_view(key).substr(first)));
+  return key;
+}
+
 template <class Visit>
-void Expiries::for_each_key(NodeIndex record, const Indexed& indexed, Visit visit) const {
+void Expiries::for_each_key(NodeIndex record, std::string_view path, const Indexed& indexed,
+                            Visit visit) const {
   const Node& node = tree_.node(record);
-  const std::string key = stored_key(tree_, record);
-  std::string_view path = key;
-  for (std::size_t i = 0; i < mirror_depth; ++i) path.remove_prefix(step_length(path));
   visit(ExpiryIndex::by_time(indexed.until == Lifetime::endless ? 0 : indexed.until, path));
   if (node.key.contents().empty()) return;
   const Result<Dot> made_by = Dot::parse(node.key.contents());
@@ -150,13 +156,14 @@ void Expiries::index_record(NodeIndex index) {
   }
   const bool had_passed = until(index) <= now_;
   const std::optional<Indexed> indexed = read_record(index);
+  const std::string path = path_below_timetable(index);
   if (const auto before = indexed_.find(index); before != indexed_.end()) {
-    for_each_key(index, before->second, [&](const std::string& key) { index_.erase(key); });
+    for_each_key(index, path, before->second, [&](const std::string& key) { index_.erase(key); });
     indexed_.erase(before);
   }
   if (indexed) {
     indexed_[index] = *indexed;
-    for_each_key(index, *indexed, [&](const std::string& key) { index_.insert(key); });
+    for_each_key(index, path, *indexed, [&](const std::string& key) { index_.insert(key); });
   }
   if (had_passed != (until(index) <= now_) && record.key.contents().empty()) {
     tell_readers(mirrored_path(record.parent));

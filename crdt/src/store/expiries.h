@@ -137,7 +137,9 @@ class Expiries {
   bool is_record(NodeIndex index) const;
   std::optional<Indexed> read_record(NodeIndex record) const;
   template <class Visit>
-  void for_each_key(NodeIndex record, const Indexed& indexed, Visit visit) const;
+  void for_each_key(NodeIndex record, std::string_view path, const Indexed& indexed,
+                    Visit visit) const;
+  std::string path_below_timetable(NodeIndex record) const;
   void index_record(NodeIndex index);
   void tell_readers(const Path& path);
 

@@ -66,7 +66,7 @@ ExpiryIndex::Range ExpiryIndex::all_copies() {
 
 // ---- Reading ----
 
-std::deque<std::string> ExpiryIndex::read(const Range& range, std::size_t count) const {
+std::vector<std::string> ExpiryIndex::read(const Range& range, std::size_t count) const {
   std::vector<std::string> stored;
   if (is_stored()) {
     scan_cells(*source_, range.from, [&](std::string_view key, std::string_view) {
@@ -81,7 +81,8 @@ std::deque<std::string> ExpiryIndex::read(const Range& range, std::size_t count)
        at != changes_.end() && at->first < end && added.size() < count; ++at) {
     if (at->second.is_present) added.push_back(at->first);
   }
-  std::deque<std::string> keys;
+  if (stored.empty()) return added;
+  std::vector<std::string> keys;
   std::ranges::merge(stored, added, std::back_inserter(keys));
   keys.resize(std::min(keys.size(), count));
   return keys;
@@ -91,15 +92,16 @@ bool ExpiryIndex::Scan::next(std::string& key) {
   if (batch_.empty() && rest_.from < rest_.end) {
     batch_ = index_.read(rest_, keys_per_batch);
     rest_.from = batch_.size() < keys_per_batch ? rest_.end : batch_.back() + '\0';
+    std::ranges::reverse(batch_);
   }
   if (batch_.empty()) return false;
-  key = std::move(batch_.front());
-  batch_.pop_front();
+  key = std::move(batch_.back());
+  batch_.pop_back();
   return true;
 }
 
 std::string ExpiryIndex::first_in(const Range& range) const {
-  std::deque<std::string> keys = read(range, 1);
+  std::vector<std::string> keys = read(range, 1);
   return keys.empty() ? std::string() : std::move(keys.front());
 }
 
@@ -141,7 +143,14 @@ void ExpiryIndex::set_time(std::int64_t now) {
 void ExpiryIndex::refresh() {
   for (Least* least : {&first_, &next_, &first_copy_}) {
     if (!least->is_stale) continue;
-    least->key = first_in({least->key, least->range.end});
+    if (is_stored()) {
+      least->key = first_in({least->key, least->range.end});
+    } else {  // then all changes are insertions
+      const auto next = changes_.lower_bound(least->key);
+      least->key = next != changes_.end() && next->first < least->range.end
+                       ? std::string_view(next->first)
+                       : std::string_view();
+    }
     least->is_stale = false;
     first_due_ = due_in(first_.key);
   }

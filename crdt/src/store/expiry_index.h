@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <limits>
 #include <map>
 #include <string>
@@ -50,7 +49,7 @@ class ExpiryIndex {
    private:
     const ExpiryIndex& index_;
     Range rest_;
-    std::deque<std::string> batch_;
+    std::vector<std::string> batch_;  // the next key is last
   };
   std::string first_in(const Range& range) const;  // empty if there is none
 
@@ -88,7 +87,7 @@ class ExpiryIndex {
     bool is_stale = false;  // then no key of the range is less than `key`
   };
 
-  std::deque<std::string> read(const Range& range, std::size_t count) const;
+  std::vector<std::string> read(const Range& range, std::size_t count) const;
 
   CellSource* source_ = nullptr;
   std::map<std::string, Change, std::less<>> changes_;
