@@ -183,7 +183,8 @@ void on_message(Step& step, const Peer& peer, const transport::Copy& message, bo
   if (message.kind == Kind::refusal) {
     step.progress(peer).copy.refused_until = step.now() + step.options().transfer_timeout;
     const std::optional<Replica::IncomingCopy>& incoming = step.replica.copy.incoming;
-    if (incoming && incoming->peer == peer.name && incoming->header.empty()) interrupt(step);
+    if (incoming && incoming->peer == peer.name && peer.policy.primary && incoming->header.empty())
+      interrupt(step);
   } else if (!is_paged(step.document) ||
              (message.kind == Kind::offer && !takes_copy_from(step, peer))) {
     send(step, peer, Kind::refusal);
@@ -302,7 +303,8 @@ void on_agreement(Step& step, const Peer& peer) {
   const std::string sender = state.incoming ? state.incoming->peer : staged_progress(step).peer;
   const PeerTable& peers = step.node.peers;
   const bool is_abandoned = !state.incoming && peers.is_away(peers.find(sender));
-  if (sender.empty() || sender == peer.name || is_abandoned) discard(step);
+  const bool is_sender = sender == peer.name && peer.policy.primary;  // its twin has the same name
+  if (sender.empty() || is_sender || is_abandoned) discard(step);
 }
 
 void interrupt(Step& step) {
