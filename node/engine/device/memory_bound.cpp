@@ -6,6 +6,7 @@
 #include "engine/monitoring/log.h"
 #include "platform/spare_memory.h"
 #include "platform/system.h"
+#include "platform/transient_memory.h"
 #include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/node/history.h"
@@ -17,6 +18,7 @@ namespace {
 // come. The rest is for what takes memory for a moment: checkpoints, snapshots, transfers.
 constexpr std::size_t full_for_callers = 10;
 constexpr std::size_t full_for_peers = 11;
+constexpr std::size_t full_during_snapshot = 12;
 constexpr std::size_t transfers_up_to = 14;
 constexpr std::size_t reusable_max = 1;
 constexpr std::size_t uncounted_cache_max = 2;
@@ -62,10 +64,13 @@ void fit_to_memory(std::size_t memory_max, SqliteOptions& store) {
   store.vacuum_bytes_min = std::min(store.vacuum_bytes_min, store.vacuum_bytes_max);
 }
 
-bool MemoryBound::is_full() const { return used_ > max_ / 16 * full_for_callers; }
+bool MemoryBound::is_full() const {
+  return used_ > max_ / 16 * (excuses_snapshot_ ? full_during_snapshot : full_for_callers);
+}
 
 void MemoryBound::measure(const Core& core) {
   const bool was_full = is_full();
+  excuses_snapshot_ = !was_full && TransientMemory::is_in_use();
   used_ = excess(platform::resident_memory().all + latent_, reusable_);
   if (is_full() && !was_full) surveyed_at_ = {};  // the cache may have grown since the survey
   const auto now = std::chrono::steady_clock::now();

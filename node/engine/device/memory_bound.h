@@ -54,6 +54,7 @@ class MemoryBound {
   std::map<std::string, Rewritten> rewritten_;
   std::uint64_t deltas_joined_ = 0;  // at the last checkpoint
   bool writes_history_ = false;      // its buffers need the margin that the cache would get
+  bool excuses_snapshot_ = false;    // its buffers are part of the reserve
   bool has_warned_ = false;
   std::chrono::steady_clock::time_point warned_at_;
 };

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "platform/spare_memory.h"
+#include "platform/transient_memory.h"
 #include "storage/changes.h"
 #include "storage/disk_store.h"
 #include "storage/snapshot/snapshot.h"
@@ -176,6 +177,7 @@ void DiskStore::begin_snapshot(bool is_urgent) {
   if (log_->file_begins_at() <= snapshot_commits_) log_->turn();
   const bool beside = has_real_files(vfs_);
   const auto write = [directory = options_.directory, vfs = vfs_, job, beside] {
+    const TransientMemory buffers;
     auto written = write_snapshot(directory, vfs, job);
     if (!beside) return written;
     give_back_memory_of_thread(4 * commit_bytes(directory));
