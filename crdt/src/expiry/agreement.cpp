@@ -86,7 +86,21 @@ class ExpiryCollector : StoreWorker {
     }
   }
 
+  // After a failure the transaction is rolled back, so the sweep must examine its records again.
   Result<ExpiryCollection> run() {
+    const Expiries::Sweep before = sweep_;
+    try {
+      Result<ExpiryCollection> outcome = take_step();
+      if (!outcome) sweep_ = before;
+      return outcome;
+    } catch (const LoadError&) {
+      sweep_ = before;
+      throw;
+    }
+  }
+
+ private:
+  Result<ExpiryCollection> take_step() {
     Result<bool> is_over = sweep_.has_passed_copies ? true : sweep_copies();
     if (is_over && *is_over) is_over = sweep_due_records();
     if (!is_over) return is_over.error();
@@ -97,7 +111,6 @@ class ExpiryCollector : StoreWorker {
     return ExpiryCollection{waiting + kept, false};
   }
 
- private:
   // The part of a range that the sweep has not examined yet.
   ExpiryIndex::Scan resume(ExpiryIndex::Range range) const {
     range.from = std::max(range.from, sweep_.position + '\0');

@@ -112,9 +112,12 @@ void Faults::start() {
 
 void Faults::schedule(Recurring& recurring) {
   queue_.after(recurring.random.exponential(recurring.every), [this, &recurring] {
-    if (healed_) return;
-    strike(recurring);
-    schedule(recurring);
+    const std::size_t before = struck_.size();
+    if (!healed_) {
+      strike(recurring);
+      schedule(recurring);
+    }
+    if (struck_.size() == before) ++misses_;
   });
 }
 

@@ -49,6 +49,8 @@ class Faults {
   const std::array<std::uint64_t, fault_kinds>& counts() const { return counts_; }
   // Every fault so far, as a scenario would state it.
   const std::vector<PlannedFault>& struck() const { return struck_; }
+  // The steps in which a random fault was due, but did not strike.
+  std::uint64_t misses() const { return misses_; }
 
  private:
   // A random fault of this run: how often, on average, and a generator of its own.
@@ -113,6 +115,7 @@ class Faults {
   bool awaits_clock_correction_ = false;
   std::array<std::uint64_t, fault_kinds> counts_{};
   std::vector<PlannedFault> struck_;
+  std::uint64_t misses_ = 0;
 };
 
 }  // namespace rejoin::simulation

@@ -76,9 +76,13 @@ void World::step() {
     place_->step = result_.steps + 1;
     place_->now = queue_.now();
   }
+  const std::uint64_t misses = faults_->misses();
   action();
   ++result_.steps;
-  if (result_.steps % scenario_.deep_check_every == 0 && !failed()) checks_.look(false);
+  // A deep check fills the caches, so it must come at the same step if the faults are planned.
+  const bool is_counted = faults_->misses() == misses;
+  if (is_counted && (result_.steps - misses) % scenario_.deep_check_every == 0 && !failed())
+    checks_.look(false);
   if (place_ != nullptr) place_->messages = network_->counters().sent;
   if (progress_ && result_.steps % steps_a_progress == 0) progress_(now());
   const auto asked = std::max<std::uint64_t>(result_.commits, result_.client_steps.size());
