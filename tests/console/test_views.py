@@ -274,11 +274,10 @@ def test_a_name_is_taken_by_a_value_of_any_type(node: Node, page: Page, visit: V
 
 
 def test_a_node_without_memory_is_told_what_to_do(node: Node, page: Page, visit: Visit) -> None:
-    for ops in ballast():
-        node.ask("apply", space="plain", ops=ops, wait={"durable": True}, timeout_ms=60_000)
     node.stop()
     node.configure('memory_max = "40MB"\n' + config())
-    node.start()
+    with ballast():
+        node.start()
     visit("cluster")
     expect(page.locator(".alarm", has_text="memory_max")).to_contain_text("Reads continue")
 

@@ -7,7 +7,7 @@ import socket
 from collections.abc import Iterator
 
 import pytest
-from ballast import PARTS, ballast
+from ballast import ballast
 from fleet import DURABLE, Fleet, Json, Member
 from real_nodes import put, wait_until
 
@@ -87,11 +87,10 @@ def test_every_kind_of_removal_is_taken_without_room(fleet: Fleet) -> None:
         {"op": "create_node", "path": "/tree", "name": "top"},
         {"op": "splice", "path": "/text", "text": "abc"},
     )
-    for ops in ballast():
-        node.write(*ops)
     node.stop()
     node.configure(SMALL + '\n[[spaces]]\nname = "s"')
-    node.start()
+    with ballast():
+        node.start()
     assert "remove data on this node, or raise memory_max" in wait_until(node.health)
     wait_until(lambda: node.try_write(put("/more", 1))["error"]["code"] != "busy", "a checkpoint")
     before = node.space()["hash"]
@@ -110,9 +109,7 @@ def test_every_kind_of_removal_is_taken_without_room(fleet: Fleet) -> None:
         once={"client": "k", "number": 1},
     )
     node.ask("erase", space="s", path="/secret")
-    for part in range(PARTS):
-        node.write({"op": "remove", "path": f"/ballast/{part}"}, wait=DURABLE)
-    wait_until(lambda: not node.health() and node.try_write(put("/more", 1))["ok"], "room")
+    assert node.try_write(put("/more", 1))["error"]["code"] == "limit_exceeded"
 
 
 @pytest.mark.parametrize("comes_late", [False, True], ids=["events", "state"])

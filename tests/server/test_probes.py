@@ -58,12 +58,10 @@ def test_a_partitioned_node_is_ready_although_it_is_unhealthy(folder):
 
 def test_a_node_at_its_memory_limit_is_alive_but_not_ready(folder):
     with Node(folder, "a", CONFIG) as node:
-        for ops in ballast():
-            node.ask("apply", space="s", ops=ops, wait={"durable": True}, timeout_ms=60_000)
         node.stop()
         node.configure('memory_max = "40MB"\n' + CONFIG)
-        client = Client(node.start())
-        # It is busy until its first checkpoint is written.
+        with ballast():
+            client = Client(node.start())
         wait_until(lambda: client.post("apply", space="s", ops=[put("/more", 1)]).status == 413)
         assert probe(client) == (200, 503)
 

@@ -29,10 +29,8 @@ async def test_reads_and_removals_are_not_refused(tmp_path, ttl, open_node):
             await session.add_items([{"content": "only"}])
         for key in KEY, SUBAGENT:
             await store.append(key, [{"type": "user", "uuid": "u"}])
-        for ops in ballast():
-            node.run(node.space("ballast").apply(ops))
 
-    with open_node(tmp_path, memory_max="48MB") as node:
+    with ballast(), open_node(tmp_path, memory_max="48MB") as node:
         store, long, last, other = adapters(node, ttl)
         with pytest.raises(rejoin.LimitExceeded):
             await long.replace_items([{"content": "summary"}])

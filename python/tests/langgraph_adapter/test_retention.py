@@ -91,10 +91,8 @@ def test_a_full_node_reads_and_cleans_up(tmp_path, chat_on, open_node):
         deleted.say("one")
         for number in range(300):
             store.put(user, str(number), {"number": number})
-        for ops in ballast():
-            node.run(node.space("ballast").apply(ops))
 
-    with open_node(tmp_path, memory_max="48MB") as node:
+    with ballast(), open_node(tmp_path, memory_max="48MB") as node:
         space = node.space("threads")
         saver, store = RejoinSaver(space, ttl=3600), RejoinStore(space, ttl={"default_ttl": 60})
         pruned, undone = (chat_on(saver, name) for name in names[:2])

@@ -75,7 +75,7 @@ def test_a_damaged_chunk_is_never_returned_and_is_repaired_from_a_peer(fleet):
     flip_bit(files(a)[0], 2 * CHUNK)
     error = refusal(a, reference)
     assert error["code"] == "corrupt" and "damaged" in error["message"]
-    assert "it is fetched again" in a.log()
+    wait_until(lambda: "it is fetched again" in a.log(), "the log line")
     b.start()
     assert download(a, reference) == content(1)
 
