@@ -115,7 +115,13 @@ Status prepare_downgrade(const std::string& directory) {
 Status convert_files(const std::string& directory, std::int64_t format) {
   auto store = sqlite::DiskStore::open({.directory = directory});
   if (!store) return store.error();
-  return (*store)->downgrade(format);
+  REJOIN_TRY((*store)->downgrade(format));
+  // After the store, whose next checkpoint would otherwise rely on segments in the history.
+  if (!may_exist(history::archive_path(directory))) return {};
+  REJOIN_TRY_ASSIGN(
+      const auto archive,
+      history::Archive::open({.directory = directory, .in_doubt = !(*store)->doubt().empty()}));
+  return archive->join_sequences();
 }
 
 Status downgrade_to_format_2(const std::string& directory) {

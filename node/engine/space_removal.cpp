@@ -1,5 +1,6 @@
 // Removing a subtree that may not fit into memory.
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -7,6 +8,7 @@
 #include "base/named_path.h"
 #include "engine/runtime.h"
 #include "rejoin/crdt/reserved.h"
+#include "rejoin/crdt/types/large_values.h"
 #include "rejoin/crdt/types/map_walk.h"
 
 namespace rejoin::node {
@@ -26,11 +28,16 @@ class StepwiseRemoval {
 
   // Throws LoadError.
   Status remove(const Path& path) {
-    if (path.type() != Type::map) return commit(std::span(&path, 1));
-    if (Status emptied = remove_children(path); !emptied) return emptied;
-    // Removing the map's own cell loads the tombstones below it. If they are too many, it stays.
-    Status removed = commit(std::span(&path, 1));
-    return !removed && removed.error().code == ErrorCode::limit_exceeded ? Status() : removed;
+    if (path.type() == Type::map) REJOIN_TRY(remove_children(path));
+    std::string position;
+    for (bool is_gone = false; !is_gone;) {
+      REJOIN_TRY(commit(std::span(&path, 1),
+                        [&](MapRef parent, std::string_view name, Type type) -> Status {
+                          REJOIN_TRY_ASSIGN(is_gone, remove_part(parent, name, type, position));
+                          return {};
+                        }));
+    }
+    return {};
   }
 
   const Receipt& receipt() const { return receipt_; }
@@ -54,21 +61,22 @@ class StepwiseRemoval {
   }
 
   Status remove_some(std::span<const Path> paths) {
-    Status removed = commit(paths);
+    Status removed = commit(paths, [](MapRef parent, std::string_view name, Type type) {
+      return parent.remove(name, type);
+    });
     if (removed || removed.error().code != ErrorCode::limit_exceeded) return removed;
-    if (paths.size() == 1)
-      return paths.front().type() == Type::map ? remove(paths.front()) : removed;
+    if (paths.size() == 1) return remove(paths.front());
     removed = remove_some(paths.first(paths.size() / 2));
     return removed ? remove_some(paths.subspan(paths.size() / 2)) : removed;
   }
 
-  Status commit(std::span<const Path> paths) {
+  Status commit(std::span<const Path> paths,
+                const std::function<Status(MapRef, std::string_view, Type)>& remove_child) {
     if (Status ready = wait_for_collection(); !ready) return ready;
     auto committed = space_.transact(paths, options_, [&](Transaction& transaction) -> Status {
       for (const Path& path : paths) {
-        MapRef parent = transaction.root().at(path.parent());
-        Status removed = parent.remove(path.steps().back().key.contents(), path.type());
-        if (!removed) return removed;
+        REJOIN_TRY(remove_child(transaction.root().at(path.parent()),
+                                path.steps().back().key.contents(), path.type()));
       }
       return {};
     });

@@ -41,7 +41,7 @@ class Download {
 
   Status write_store(const Manifest& manifest) const {
     sqlite::Layout layout = restored_layout;
-    if (manifest.dump.has_catalog) layout.format = sqlite::catalog_format_version;
+    if (manifest.dump.needs_format_6) layout.format = sqlite::catalog_format_version;
     auto store = sqlite::SnapshotWriter::open(
         sqlite3_vfs_find(nullptr), sqlite::database_path(staging_), manifest.dump.position, layout);
     if (!store) return std::move(store).error();

@@ -487,10 +487,15 @@ Status DiskStore::acknowledge(bool sync, bool closed) {
 
 namespace {
 
-bool creates_catalog(const PersistBatch& batch) {
+bool needs_format_6(const PersistBatch& batch) {
+  const auto has_new_key = [](const StoredCells& cells) {
+    return std::ranges::any_of(cells, is_unknown_to_earlier_release, &Document::StoredCell::key);
+  };
   const auto is_catalog = [](const std::string& name) { return name == catalog_space; };
   return std::ranges::any_of(batch.spaces, is_catalog, &SpaceRecord::space) ||
-         std::ranges::any_of(batch.moved, is_catalog, &MoveRecord::to);
+         std::ranges::any_of(batch.moved, is_catalog, &MoveRecord::to) ||
+         std::ranges::any_of(batch.checkpoints, has_new_key, &CheckpointRecord::dirty_cells) ||
+         std::ranges::any_of(batch.cells, has_new_key, &CellsRecord::cells);
 }
 
 void update_names(SpaceNames& names, const PersistBatch& batch) {
@@ -575,8 +580,8 @@ Status DiskStore::write(const PersistBatch& batch) {
   const bool drops_space = !std::ranges::all_of(batch.dropped, is_auxiliary_name);
   end_snapshot(drops_space || is_snapshot_overdue());
   if (damage_) return *damage_;
-  if (format_ != catalog_format_version && creates_catalog(batch)) {
-    if (auto converted = convert_for_catalog(); !converted.ok()) return converted;
+  if (format_ != catalog_format_version && needs_format_6(batch)) {
+    if (auto converted = convert_to_format_6(); !converted.ok()) return converted;
   }
   if (auto known = check(batch); !known.ok()) return known;
   auto status = append(batch);

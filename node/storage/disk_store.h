@@ -108,7 +108,7 @@ class DiskStore {
   Status go_on(const FoundCommits& found);
   Status end_write_ahead_log();
   void migrate();
-  Status convert_for_catalog();
+  Status convert_to_format_6();
   Status drop_unused_catalog(const PersistBatch& next);
   Status downgrade_to_format_2();
   Error explain_damage(Error damage) const;
@@ -127,9 +127,11 @@ class DiskStore {
     std::size_t unread_file = commit_files;  // of commits; the snapshot has all of them
     std::shared_ptr<CellReader> reader = {};
     std::function<void()> on_cell = {};  // that is written to a new file
+    bool is_downgrade = false;           // it omits the index and the catalog, and joins segments
 
     bool is_in_place(std::int64_t format, std::uint64_t bytes) const {
-      return format >= format_version && format <= layout.format && bytes > replaced_bytes_max;
+      return !is_downgrade && format >= format_version && format <= layout.format &&
+             bytes > replaced_bytes_max;
     }
   };
   SnapshotJob next_snapshot(std::int64_t format) const;

@@ -324,8 +324,7 @@ TEST_F(ManyExpiries, a_copy_for_an_earlier_release_has_them_in_one_unit) {
   const auto staged = std::make_shared<MapSource>();
   CopyPage page;
   while (page.header.empty()) {
-    page = copy_page(site.document, page.position, 50'000).value();
-    page.drop_expiry_index();
+    page = copy_page_for_earlier_release(site.document, page.position, 50'000).value();
     staged->write(page.cells);
   }
   EXPECT_TRUE(indexed_expiries(*staged).empty());

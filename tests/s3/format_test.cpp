@@ -182,10 +182,10 @@ TEST_F(S3Format, a_manifest_is_valid_or_refused) {
   newer.replace(newer.find("\"format\":1"), 10, "\"format\":3");
   EXPECT_EQ(Manifest::decode(newer).error().code, ErrorCode::unsupported_version);
   Manifest with_catalog = manifest;
-  with_catalog.dump.has_catalog = true;
+  with_catalog.dump.needs_format_6 = true;
   with_catalog.about.unlisted_spaces = 2;
   EXPECT_NE(with_catalog.encode().find("\"format\":2"), std::string::npos);
-  EXPECT_TRUE(Manifest::decode(with_catalog.encode())->dump.has_catalog);
+  EXPECT_TRUE(Manifest::decode(with_catalog.encode())->dump.needs_format_6);
   EXPECT_EQ(Manifest::decode(with_catalog.encode())->about.space_count(), 3u);
   for (int round = 0; round < 2000; ++round) {
     const auto decoded = Manifest::decode(mutated(text));

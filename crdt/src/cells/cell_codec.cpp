@@ -1,6 +1,7 @@
 #include "cells/cell_codec.h"
 
 #include <algorithm>
+#include <iterator>
 #include <type_traits>
 
 #include "cells/effect.h"
@@ -66,29 +67,12 @@ Removals as_long_as_can_be(Removals removals) {
   return longest;
 }
 
-template <class Tree>
-void encode_sequence(const Tree& sequence, Type type, const Writers& writers,
-                     const std::vector<Sequence>* base, const Numbering& number, CellWriters& out,
-                     bool alike) {
+// `holder_of` is called for each holder in order.
+template <class Piece, class HolderOf>
+void encode_pieces(const std::vector<Piece>& pieces, const Removals& removals,
+                   const std::vector<ElementPin>& pins, Type type, HolderOf holder_of,
+                   const Numbering& number, CellWriters& out, bool alike) {
   const auto put_dot = [&](ReplicaIndex replica, Sequence dot) { out.dot(number(replica), dot); };
-  std::vector<typename Tree::Piece> pieces;
-  const auto take_piece = [&](const auto& piece) { pieces.push_back(piece); };
-  if (base == nullptr) {
-    sequence.for_each_piece(take_piece);
-  } else {
-    sequence.for_each_piece_since(*base, take_piece);
-  }
-  std::vector<std::pair<ReplicaIndex, SequenceRemoval>> removals;
-  sequence.removals().for_each_since(
-      base == nullptr ? std::vector<Sequence>(writers.size(), 0) : *base,
-      [&](ReplicaIndex replica, const SequenceRemoval& removal) {
-        removals.push_back({replica, removal});
-      });
-  if (alike) {
-    std::stable_sort(removals.begin(), removals.end(),
-                     [&](const auto& a, const auto& b) { return writers.less(a.first, b.first); });
-    removals = as_long_as_can_be(std::move(removals));
-  }
   // Where a piece ends depends on how the sequence came to be, but for this.
   std::vector<std::size_t> ends;
   for (std::size_t i = 0; i < pieces.size(); ++i) {
@@ -138,13 +122,10 @@ void encode_sequence(const Tree& sequence, Type type, const Writers& writers,
       if (type == Type::text) out.ids.varint(units == count ? 0 : units);
       for (const auto& part : together) encode_content(part.content, out.contents);
     }
-    if constexpr (std::is_same_v<Tree, ListSequence>) {
-      for (std::uint64_t i = 0; piece.holder && i < count; ++i) {
-        const ElementId id = piece.id.plus(i);
-        const ElementId named = piece.live ? sequence.holder(id).element : sequence.dropped_for(id);
-        put_dot(named.replica, named.sequence);
-        if (piece.live) out.time(sequence.holder(id).stamp);
-      }
+    for (std::uint64_t i = 0; piece.holder && i < count; ++i) {
+      const ListSequence::Holder held = holder_of(piece.id.plus(i), piece.live);
+      put_dot(held.element.replica, held.element.sequence);
+      if (piece.live) out.time(held.stamp);
     }
     // The next piece of this replica, and what stands beside it, are near its end.
     last = piece.id.plus(count - 1);
@@ -157,12 +138,62 @@ void encode_sequence(const Tree& sequence, Type type, const Writers& writers,
     put_dot(removal.target.replica, removal.target.sequence);
     out.ids.varint(removal.count << 1 | (removal.descending ? 1 : 0));
   }
-  if (base != nullptr) return;
-  for (const ElementPin& pin : sequence.removals().pins()) {
+  for (const ElementPin& pin : pins) {
     put_dot(pin.remover, pin.by);
     put_dot(pin.range.id.replica, pin.range.id.sequence);
     out.ids.varint(pin.range.count);
   }
+}
+
+template <class Tree>
+void encode_sequence(const Tree& sequence, Type type, const Writers& writers,
+                     const std::vector<Sequence>* base, const Numbering& number, CellWriters& out,
+                     bool alike) {
+  std::vector<typename Tree::Piece> pieces;
+  const auto take_piece = [&](const auto& piece) { pieces.push_back(piece); };
+  if (base == nullptr) {
+    sequence.for_each_piece(take_piece);
+  } else {
+    sequence.for_each_piece_since(*base, take_piece);
+  }
+  std::vector<std::pair<ReplicaIndex, SequenceRemoval>> removals;
+  sequence.removals().for_each_since(
+      base == nullptr ? std::vector<Sequence>(writers.size(), 0) : *base,
+      [&](ReplicaIndex replica, const SequenceRemoval& removal) {
+        removals.push_back({replica, removal});
+      });
+  if (alike) {
+    std::stable_sort(removals.begin(), removals.end(),
+                     [&](const auto& a, const auto& b) { return writers.less(a.first, b.first); });
+    removals = as_long_as_can_be(std::move(removals));
+  }
+  const auto holder_of = [&](ElementId id, bool is_live) {
+    if constexpr (std::is_same_v<Tree, ListSequence>) {
+      return sequence.stored_holder(id, is_live);
+    } else {
+      return ListSequence::Holder();
+    }
+  };
+  encode_pieces(pieces, removals,
+                base == nullptr ? sequence.removals().pins() : std::vector<ElementPin>(), type,
+                holder_of, number, out, alike);
+}
+
+template <class Tree>
+void encode_decoded(const DecodedSequence& sequence, Type type, CellWriters& out) {
+  std::vector<typename Tree::Piece> pieces;
+  pieces.reserve(sequence.pieces.size());
+  for (const auto& piece : sequence.pieces) pieces.push_back(sequence.view<Tree>(piece));
+  auto holder = sequence.holders.begin();
+  encode_pieces(
+      pieces, sequence.removals, sequence.pins, type, [&](ElementId, bool) { return *holder++; },
+      [](ReplicaIndex replica) { return std::uint64_t{replica}; }, out, false);
+}
+
+template <class Piece>
+DecodedSequence::Piece decoded_piece(const Piece& piece, std::size_t begin, std::size_t holders) {
+  return {piece.id,     piece.count,   piece.left, piece.right,          piece.live, piece.away,
+          piece.holder, piece.settled, begin,      piece.content.size(), holders};
 }
 
 void decode_content(CellReaders& in, Type type, std::size_t at, DecodedSequence& out) {
@@ -311,6 +342,41 @@ void encode_cell(const Node& n, const Writers& writers, const std::vector<Sequen
   if (written) return;
   out.shapes.varint(0);
   out.shapes.varint(0);
+}
+
+void encode_cell(const DecodedCell& cell, Type type, CellWriters& out) {
+  out.shapes.varint(cell.touches.size());
+  for (const LocalDot& touch : cell.touches) out.dot(touch.replica, touch.sequence);
+  out.shapes.varint(cell.entries.size());
+  for (const Entry& entry : cell.entries) {
+    out.dot(entry.replica, entry.sequence);
+    out.time(entry.time.value);
+    entry.value.encode(out.contents);
+  }
+  type == Type::text ? encode_decoded<TextSequence>(cell.sequence, type, out)
+                     : encode_decoded<ListSequence>(cell.sequence, type, out);
+}
+
+void DecodedSequence::add(const TextSequence::Piece& piece) {
+  pieces.push_back(decoded_piece(piece, text.size(), holders.size()));
+  text += piece.content;
+}
+
+void DecodedSequence::add(const ListSequence::Piece& piece) {
+  pieces.push_back(decoded_piece(piece, values.size(), holders.size()));
+  values.insert(values.end(), piece.content.begin(), piece.content.end());
+}
+
+void DecodedSequence::append(DecodedSequence other) {
+  for (Piece piece : other.pieces) {
+    piece.begin += text.size() + values.size();
+    piece.holders += holders.size();
+    pieces.push_back(piece);
+  }
+  text += other.text;
+  std::ranges::move(other.values, std::back_inserter(values));
+  holders.insert(holders.end(), other.holders.begin(), other.holders.end());
+  removals.insert(removals.end(), other.removals.begin(), other.removals.end());
 }
 
 bool decode_cell(CellReaders& in, Type type, Type parent, DecodedCell& out) {

@@ -4,6 +4,7 @@
 #include <functional>
 #include <span>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -91,8 +92,25 @@ struct DecodedSequence {
   std::string text;           // and of a text
   // What each holds; of one that was dropped, what for.
   std::vector<ListSequence::Holder> holders;
-  std::vector<std::pair<ReplicaIndex, SequenceRemoval>> removals;
+  SequenceRemovals removals;
   std::vector<ElementPin> pins;  // only in stored cells
+
+  // A piece as a `Tree`, which is a list or a text, takes it.
+  template <class Tree>
+  typename Tree::Piece view(const Piece& piece) const {
+    typename Tree::Piece viewed{piece.id,   piece.count,  piece.left,    piece.right, piece.live,
+                                piece.away, piece.holder, piece.settled, {}};
+    if constexpr (std::is_same_v<Tree, TextSequence>) {
+      viewed.content = std::string_view(text).substr(piece.begin, piece.units);
+    } else {
+      viewed.content = std::span(values).subspan(piece.begin, piece.units);
+    }
+    return viewed;
+  }
+  // The caller adds the piece's holders.
+  void add(const TextSequence::Piece& piece);
+  void add(const ListSequence::Piece& piece);
+  void append(DecodedSequence other);
 };
 
 // A cell that came as bytes. Replica numbers are those of the bytes until they are translated.
@@ -101,6 +119,9 @@ struct DecodedCell {
   Entries entries;
   CounterEntries counters;
   DecodedSequence sequence;
+  // Of a stored sequence that has segments, or of a directory of them.
+  std::vector<SegmentEntry> segments;
+  std::uint64_t last_segment = 0;  // the greatest number that the sequence has used
 
   // Calls `visit` with every replica number in it, as a reference, and its greatest sequence there.
   template <class Visit>
@@ -125,6 +146,7 @@ struct DecodedCell {
       visit(pin.remover, pin.by);
       visit(pin.range.id.replica, pin.range.id.sequence + (pin.range.count - 1));
     }
+    for (SegmentEntry& segment : segments) segment.summary.for_each_dot(visit);
   }
 };
 
@@ -134,6 +156,8 @@ struct DecodedCell {
 using Numbering = std::function<std::uint64_t(ReplicaIndex)>;
 void encode_cell(const Node& node, const Writers& writers, const std::vector<Sequence>* base,
                  const Numbering& number, CellWriters& out, bool alike = false);
+// The same for all of a list, log or text that is not in a document, without its segments.
+void encode_cell(const DecodedCell& cell, Type type, CellWriters& out);
 // False when it does not parse. Replica numbers are left as they are.
 bool decode_cell(CellReaders& in, Type type, Type parent, DecodedCell& out);
 // The rest of a stored cell, after decode_cell(). False when it does not parse.

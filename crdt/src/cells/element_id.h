@@ -25,6 +25,7 @@ struct ElementId {
 struct ElementRange {
   ElementId id;
   std::uint64_t count;
+  ElementId end() const { return id.plus(count); }
 };
 
 }  // namespace rejoin

@@ -10,6 +10,7 @@
 #include "document/subtree_remover.h"
 #include "rebase/reinsertions.h"
 #include "rejoin/crdt/assert.h"
+#include "segments/segments.h"
 
 namespace rejoin {
 
@@ -43,8 +44,9 @@ std::vector<ElementRange> removed_beyond(const DecodedSequence& decoded,
 bool has_element_within(const Node& node, const std::vector<Sequence>& clock) {
   bool has = false;
   with_existing_sequence(node, [&](const auto& sequence) {
-    sequence.for_each_piece(
+    sequence.for_each_resident_piece(
         [&](const auto& piece) { has = has || piece.id.sequence <= clock[piece.id.replica]; });
+    sequence.for_each_stub([&](const auto& stub) { has = has || stub.has_element_within(clock); });
   });
   return has;
 }
@@ -52,7 +54,9 @@ bool has_element_within(const Node& node, const std::vector<Sequence>& clock) {
 bool has_element_beyond(const Node& node, const std::vector<Sequence>& clock) {
   bool has = false;
   with_existing_sequence(node, [&](const auto& sequence) {
-    sequence.for_each_piece([&](const auto& piece) { has = has || is_beyond(piece, clock); });
+    const auto check = [&](const auto& piece) { has = has || is_beyond(piece, clock); };
+    sequence.for_each_resident_piece(check);
+    sequence.for_each_stub([&](const auto& stub) { std::ranges::for_each(stub.elements, check); });
   });
   return has;
 }
@@ -80,7 +84,8 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
     Result<DecodedBody> decoded = decode_body(body, may_forget, seen_there);
     if (!decoded.ok()) return std::move(decoded).error();
     named.insert(named.end(), decoded->table.begin(), decoded->table.end());
-    if (Status loaded = load([&] { load_targets(*decoded); }); !loaded.ok()) return loaded.error();
+    if (Status loaded = load([&] { load_targets(*decoded, delta, seen_there); }); !loaded.ok())
+      return loaded.error();
     if (bodies.size() == 1) whole = *std::move(decoded);
   }
   if (may_forget) {
@@ -89,6 +94,7 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
   }
 
   // From here on nothing fails.
+  const SegmentCache::Scope preloaded(store_.segment_cache(), SegmentCache::Mode::preloaded);
   for (const ReplicaId& id : named) writers_.intern(id);
   for (const auto& [id, sequence] : delta.clock) writers_.intern(id);
   Joining joining{may_forget, {}, {}, {}, {}, {}};
@@ -157,9 +163,14 @@ void DeltaJoiner::begin_part(const Clock& ours, const Clock& theirs,
   part_ = Joining{true, writers_.dense(ours), writers_.dense(theirs), {}, {}, {}};
 }
 
-void DeltaJoiner::join_in_part(NodeIndex index, DecodedCell& cell) {
+void DeltaJoiner::join_in_part(NodeIndex index, DecodedCell& cell, bool has_all_elements) {
   REJOIN_ASSERT(part_.has_value());
-  if (!cells_.is_below_orphan(index)) join_cell(index, cell, *part_);
+  if (cells_.is_below_orphan(index)) return;
+  load_for_join(store_, index, cell.sequence, part_->ours);
+  if (has_all_elements) load_judged_elements(index, part_->theirs);
+  const SegmentCache::Scope preloaded(store_.segment_cache(), SegmentCache::Mode::preloaded);
+  part_->complete = has_all_elements;
+  join_cell(index, cell, *part_);
 }
 
 void DeltaJoiner::join_in_part(SubtreeRemoval removal, const Clock& retired_there,
@@ -183,22 +194,63 @@ Status DeltaJoiner::load(FunctionRef<void()> loading) {
   return loaded;
 }
 
-void DeltaJoiner::load_targets(const DecodedBody& body) {
+void DeltaJoiner::load_targets(const DecodedBody& body, const Delta& delta,
+                               const SeenThere& seen_there) {
   std::vector<NodeIndex> path{NodeTree::root};
   const auto walk = [&](const PathRest& rest) {
     path.resize(rest.shared + 1);
     for (const Step& step : rest.steps) {
       path.push_back(tree_.find_or_create_child(path.back(), step.type, step.key));
+      (void)cells_.is_orphan(path.back());  // loads the element
     }
     return path.back();
   };
   for (const DecodedBody::Removal& removal : body.removals) {
     const NodeIndex index = walk(removal.path);
     if (removal.dot.sequence > writers_.seen(body.table[removal.dot.replica])) {
-      store_.pager->load_below(index);
+      store_.pager->load_for_removal(index, writers_.dense(removal.clock));
+      if (const std::vector<Sequence> unbased = unbased_of(delta); !unbased.empty()) {
+        store_.pager->load_for_removal(index, unbased);
+      }
     }
   }
-  for (const DecodedBody::NamedCell& named : body.cells) walk(named.path);
+  std::vector<NodeIndex> logs;
+  std::vector<DotRange> reinserted;
+  for (const DecodedBody::NamedCell& named : body.cells) {
+    const NodeIndex index = walk(named.path);
+    const Node& node = tree_.node(index);
+    if (Reinsertions::is_record(store_, index)) {
+      if (const auto ids = Reinsertions::old_ids(node.key, named.cell.entries))
+        reinserted.push_back(*ids);
+    }
+    if (!has_stubs(node)) continue;
+    if (node.type == Type::log) logs.push_back(index);
+    DecodedCell cell = named.cell;
+    cell.for_each_dot([&](ReplicaIndex& r, Sequence) { r = writers_.intern(body.table[r]); });
+    std::vector<Sequence> ours, theirs;
+    for (const KnownWriter& writer : writers_) {
+      ours.push_back(writer.clock);
+      theirs.push_back(seen_there(writer.id));
+    }
+    load_for_join(store_, index, cell.sequence, ours);
+    if (delta.scope == Delta::Scope::since) theirs = unbased_of(delta);
+    if (!theirs.empty()) load_judged_elements(index, theirs);
+  }
+  for (const NodeIndex log : logs) {
+    for (const DotRange& ids : reinserted) {
+      tree_.node(log).extra->list->load_elements({writers_.to_element(ids.first), ids.count});
+    }
+  }
+}
+
+// The sender may have removed the elements that it has seen. A rebase replaces all of them.
+void DeltaJoiner::load_judged_elements(NodeIndex index, const std::vector<Sequence>& theirs) {
+  const bool adopts = stale_parts_ && has_element_within(tree_.node(index), theirs);
+  with_existing_sequence(tree_.node(index), [&](const auto& sequence) {
+    sequence.load_where([&](const SegmentSummary& stub) {
+      return adopts || stub.has_living_element_within(theirs);
+    });
+  });
 }
 
 // A cell that the delta does not name changes only if the sender has seen one of its writes.
@@ -213,16 +265,16 @@ void DeltaJoiner::load_judged(const Delta& delta, const SeenThere& seen_there) {
   store_.pager->load_matching(NodeTree::root, [&](NodeIndex index) {
     const Node& node = tree_.node(index);
     if (delta.scope == Delta::Scope::cells) {
-      return std::ranges::binary_search(judged, node.path_hash.low);
+      const bool is_judged = std::ranges::binary_search(judged, node.path_hash.low);
+      if (is_judged) load_judged_elements(index, theirs);
+      return is_judged;
     }
-    bool is_seen = false;
+    load_judged_elements(index, theirs);
+    bool is_seen = has_element_within(node, theirs);
     const auto check = [&](const auto& write) {
       is_seen |= write.sequence <= theirs[write.replica];
     };
     std::visit([&](const auto& entries) { std::ranges::for_each(entries, check); }, node.cell);
-    with_existing_sequence(node, [&](const auto& sequence) {
-      sequence.for_each_piece([&](const auto& piece) { check(piece.id); });
-    });
     return is_seen;
   });
 }
@@ -352,8 +404,8 @@ void DeltaJoiner::join_cell(NodeIndex index, DecodedCell& cell, Joining& joining
       std::get<Entries>(tree_.node(index).cell).push_back(std::move(t));
     }
     const bool adopts =
-        stale_parts_ ||
-        (joining.complete && is_superseded(tree_.node(index), cell.sequence, ours, theirs));
+        joining.complete &&
+        (stale_parts_ || is_superseded(tree_.node(index), cell.sequence, ours, theirs));
     if (adopts && has_element_within(tree_.node(index), theirs)) {
       adopt_sequence(index, cell.sequence, joining);
     } else if (!cell.sequence.pieces.empty() || !cell.sequence.removals.empty()) {
@@ -431,6 +483,9 @@ void DeltaJoiner::adopt_sequence(NodeIndex index, DecodedSequence& decoded, Join
     pins = sequence.removals().pins();
     cells_.hash -= sequence.hash(cells_.context_of(index));
   });
+  if (Segments* segments = Segments::of(tree_.node(index))) {
+    for (std::string& key : segments->dissolve()) cells_.note_deleted(std::move(key));
+  }
   tree_.node(index).extra->list.reset();
   tree_.node(index).extra->text.reset();
   store_.memos.begin_anew(index);
@@ -455,7 +510,7 @@ void DeltaJoiner::remove_unlisted(NodeIndex index, std::vector<ElementRange> ali
             [](const ElementRange& a, const ElementRange& b) { return a.id < b.id; });
   std::vector<ElementRange> gone;
   with_existing_sequence(tree_.node(index), [&](const auto& sequence) {
-    sequence.for_each_piece([&](const auto& piece) {
+    sequence.for_each_resident_piece([&](const auto& piece) {
       if (!is_living_element(piece)) return;
       const ReplicaIndex replica = piece.id.replica;
       Sequence from = piece.id.sequence;

@@ -40,8 +40,9 @@ class DeltaJoiner : StoreWorker {
   // Joins a part of a state, after take_clocks(). `ours` is what was seen here without that state.
   // No replica number may be added before end_part(). `stale_parts` is null except in a rebase.
   void begin_part(const Clock& ours, const Clock& theirs, std::vector<StalePart>* stale_parts);
-  // `cell` is all that the sender has at this node. A list must come before the cells below it.
-  void join_in_part(NodeIndex index, DecodedCell& cell);
+  // `cell` is all that the sender has at this node, except perhaps for elements that are here. A
+  // list must come before the cells below it. Throws LoadError before it changes anything.
+  void join_in_part(NodeIndex index, DecodedCell& cell, bool has_all_elements);
   void join_in_part(SubtreeRemoval removal, const Clock& retired_there,
                     const Clock& forgotten_there);
   void end_part();
@@ -64,7 +65,8 @@ class DeltaJoiner : StoreWorker {
   };
   // These bring all that the join changes into memory, so that it cannot fail halfway.
   Status load(FunctionRef<void()> loading);
-  void load_targets(const DecodedBody& body);
+  void load_targets(const DecodedBody& body, const Delta& delta, const SeenThere& seen_there);
+  void load_judged_elements(NodeIndex index, const std::vector<Sequence>& theirs);
   void load_judged(const Delta& delta, const SeenThere& seen_there);
   std::vector<Sequence> unbased_of(const Delta& delta) const;
   void join_body(DecodedBody& body, const Clock& retired_there, Joining& joining);

@@ -177,7 +177,10 @@ std::size_t DeltaWriter::bytes_estimate(const std::vector<Sequence>& since) cons
       for (const Entry& e : std::get<Entries>(n.cell)) bytes += 20 + e.value.contents().size();
     }
     with_existing_sequence(n, [&](const auto& sequence) {
-      sequence.for_each_piece_since(since, [&](const auto& piece) {
+      sequence.for_each_stub([&](const SegmentSummary& stub) {
+        if (!stub.has_element_within(since)) bytes += stub.bytes;
+      });
+      sequence.for_each_resident_piece_since(since, [&](const auto& piece) {
         bytes += 16 + content_bytes(piece.content) + (piece.holder ? piece.count * 24 : 0);
       });
       sequence.removals().for_each_since(since, [&](ReplicaIndex, const auto&) { bytes += 12; });

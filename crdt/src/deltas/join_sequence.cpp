@@ -8,39 +8,12 @@
 #include <type_traits>
 #include <utility>
 
+#include "segments/rehearsal.h"
 #include "sequence/sequence_blocks.h"
 
 namespace rejoin {
 
 namespace {
-
-// Visits the numbers of pieces so that each comes after the others that hold its origins.
-template <class Pieces, class Visit>
-void for_each_after_origins(const Pieces& pieces, Visit visit) {
-  const PieceIndex<Pieces> index(pieces);
-  enum class State : char { fresh, waiting, done };
-  std::vector<State> states(pieces.size(), State::fresh);
-  std::vector<std::size_t> stack;
-  for (std::size_t i = 0; i < pieces.size(); ++i) {
-    if (states[i] == State::fresh) stack.push_back(i);
-    while (!stack.empty()) {
-      const std::size_t top = stack.back();
-      if (states[top] == State::fresh) {
-        states[top] = State::waiting;
-        for (const ElementId origin : {pieces[top].left, pieces[top].right}) {
-          const std::optional<std::size_t> other = index.find(origin);
-          // A circle comes from no honest writer; it is broken where it closes.
-          if (other && states[*other] == State::fresh) stack.push_back(*other);
-        }
-        continue;
-      }
-      stack.pop_back();
-      if (states[top] == State::done) continue;
-      states[top] = State::done;
-      visit(top);
-    }
-  }
-}
 
 // The first element of each block, by its root.
 template <class Tree>
@@ -75,6 +48,39 @@ std::vector<ElementId> successors_in(const Tree& sequence,
 
 }  // namespace
 
+void load_for_join(Store& store, NodeIndex index, const DecodedSequence& decoded,
+                   const std::vector<Sequence>& ours) {
+  const Node& node = store.tree.node(index);
+  with_existing_sequence(node, [&](const auto& sequence) {
+    const auto is_new = [&](ElementId id) { return id.sequence > ours[id.replica]; };
+    const auto is_placed_by_block = [&](const DecodedSequence::Piece& piece) {
+      return piece.settled && is_new(piece.last());
+    };
+    if (std::ranges::any_of(decoded.pieces, is_placed_by_block)) {
+      return sequence.load_where([](const SegmentSummary&) { return true; });
+    }
+    Rehearsal rehearsal;
+    for_each_after_origins(decoded.pieces, [&](std::size_t i) {
+      const DecodedSequence::Piece& piece = decoded.pieces[i];
+      if (!is_new(piece.last())) return;
+      const Sequence first = std::max(piece.id.sequence, ours[piece.id.replica] + 1);
+      const ElementId id{piece.id.replica, first};
+      const ElementId left = id == piece.id ? piece.left : ElementId{id.replica, first - 1};
+      rehearsal.insert(node, store.cells.context_of(index), {id, piece.last().sequence - first + 1},
+                       left, piece.right);
+      for (std::uint64_t k = 0; piece.holder && k < piece.count; ++k) {
+        sequence.load_elements({decoded.holders[piece.holders + k].element, 1});
+      }
+    });
+    for (auto [replica, removal] : decoded.removals) {
+      if (!is_new({replica, removal.by + (removal.count - 1)})) continue;
+      if (removal.by <= ours[replica])
+        removal = removal.without_first(ours[replica] - removal.by + 1);
+      sequence.load_elements({removal.first(), removal.count});
+    }
+  });
+}
+
 void join_sequence(Store& store, NodeIndex index, DecodedSequence& decoded,
                    const std::vector<Sequence>& ours, WriteIndex::NewItems& items) {
   // One index item says up to which dot a replica wrote here.
@@ -91,18 +97,9 @@ void join_sequence(Store& store, NodeIndex index, DecodedSequence& decoded,
   const SequenceContext context = store.cells.context_of(index);
   with_sequence(store.tree.node(index), [&](auto& sequence) {
     using Tree = std::remove_cvref_t<decltype(sequence)>;
-    const auto content_of = [&](const DecodedSequence::Piece& piece) {
-      if constexpr (std::is_same_v<Tree, TextSequence>) {
-        return std::string_view(decoded.text).substr(piece.begin, piece.units);
-      } else {
-        return std::span<const Value>(decoded.values).subspan(piece.begin, piece.units);
-      }
-    };
     // What is not known yet of a piece.
     const auto part_of = [&](const DecodedSequence::Piece& piece) {
-      typename Tree::Piece part{piece.id,     piece.count,   piece.left,
-                                piece.right,  piece.live,    piece.away,
-                                piece.holder, piece.settled, content_of(piece)};
+      auto part = decoded.view<Tree>(piece);
       if (piece.id.sequence <= ours[piece.id.replica]) {
         const Sequence known = ours[piece.id.replica] - piece.id.sequence + 1;
         part = Tree::rest_of(part, std::min(known, piece.count));
@@ -154,7 +151,9 @@ void join_sequence(Store& store, NodeIndex index, DecodedSequence& decoded,
     }
     if (!sequence.empty() || !sequence.load(context, parts, store.cells.hash)) {
       moved.clear();
-      const auto is_settled = [](const DecodedSequence::Piece& piece) { return piece.settled; };
+      const auto is_settled = [&](const DecodedSequence::Piece& piece) {
+        return piece.settled && piece.last().sequence > ours[piece.id.replica];
+      };
       if (std::any_of(decoded.pieces.begin(), decoded.pieces.end(), is_settled)) {
         // The whole of a sequence. Blocks of which nothing is here come as they are: not all of
         // their elements have origins any more by which their places could be found.

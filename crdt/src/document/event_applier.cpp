@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/container/small_vector.hpp>
+#include <map>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -48,6 +49,7 @@ Result<Applied> EventApplier::apply(const Event& event) {
       return std::move(loaded).error();
     }
   }
+  const SegmentCache::Scope preloaded(store_.segment_cache(), SegmentCache::Mode::preloaded);
   apply_effects(event, {}, [](const Effect&) { return true; });
   for (const auto& [id, sequence] : event.dependencies()) {
     const ReplicaIndex replica = writers_.find(id);
@@ -60,13 +62,50 @@ Result<Applied> EventApplier::apply(const Event& event) {
 void EventApplier::load_targets(const Event& event) {
   EventEffects effects(event);
   std::vector<NodeIndex> path{NodeTree::root};
+  std::map<NodeIndex, Rehearsal> rehearsals;
   for (Effect effect; effects.next(effect);) {
     path.resize(effect.shared + 1);
     for (const Step& step : effect.steps) {
       path.push_back(tree_.find_or_create_child(path.back(), step.type, step.key));
+      (void)cells_.is_orphan(path.back());  // loads the element
     }
-    if (effect.kind == EffectKind::remove_subtree) store_.pager->load_below(path.back());
+    const NodeIndex index = path.back();
+    if (effect.kind == EffectKind::remove_subtree) {
+      Clock clock;
+      for (const EventDot& dot : effect.dots) {
+        if (dot.sequence == 0) continue;
+        clock.advance(
+            {dot.replica == 0 ? event.writer() : event.replicas_[dot.replica - 1], dot.sequence});
+      }
+      store_.pager->load_for_removal(index, writers_.dense(clock));
+    } else if (has_stubs(tree_.node(index))) {
+      load_elements(event, effect, index, rehearsals[index]);
+    }
   }
+}
+
+void EventApplier::load_elements(const Event& event, const Effect& effect, NodeIndex index,
+                                 Rehearsal& rehearsal) {
+  const ReplicaIndex writer = writers_.intern(event.writer());
+  const auto id = [&](EventDot dot) -> ElementId {
+    if (dot.sequence == 0) return {};
+    return {dot.replica == 0 ? writer : writers_.find(event.replicas_[dot.replica - 1]),
+            dot.sequence};
+  };
+  const Node& node = tree_.node(index);
+  const bool is_move = effect.kind == EffectKind::list_move;
+  if (is_move || effect.kind == EffectKind::list_insert || effect.kind == EffectKind::text_insert) {
+    rehearsal.insert(node, cells_.context_of(index), {{writer, effect.first}, effect.count},
+                     id(effect.left), id(effect.right));
+  }
+  with_existing_sequence(node, [&](const auto& sequence) {
+    if (is_move) sequence.load_elements({id(effect.element), 1});
+    if (effect.kind != EffectKind::sequence_remove) return;
+    for (const Effect::Range& range : effect.ranges) {
+      const SequenceRemoval removal{0, id(range.target), range.count, range.descending};
+      sequence.load_elements({removal.first(), range.count});
+    }
+  });
 }
 
 void EventApplier::replay(const Event& event, std::span<const Path> places) {

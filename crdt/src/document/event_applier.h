@@ -6,6 +6,7 @@
 
 #include "cells/effect.h"
 #include "rejoin/crdt/event.h"
+#include "segments/rehearsal.h"
 #include "store/store.h"
 #include "values/function_ref.h"
 
@@ -29,6 +30,8 @@ class EventApplier : StoreWorker {
   struct Context;
   // Brings all that the event changes into memory, so that applying it cannot fail.
   void load_targets(const Event& event);
+  void load_elements(const Event& event, const Effect& effect, NodeIndex index,
+                     Rehearsal& rehearsal);
 
   // Those at, below and above these places alone, where there are any.
   template <class IsWanted>

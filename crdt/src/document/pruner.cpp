@@ -154,6 +154,8 @@ std::uint64_t Pruner::forget_elements(const Clock& stable) {
       const auto forgotten = sequence.forget_elements(clock, kept, std::move(named));
       pending = forgotten.pending || n.awaits_prune;
       any = any || forgotten.elements > 0 || forgotten.origins;
+      // Evicted segments rely on what their neighbours have settled.
+      if (forgotten.origins && sequence.loader() != nullptr) cells_.mark_dirty(index);
       if (forgotten.elements == 0) return;
       if (n.type == Type::text) store_.memos.begin_anew(index);
       gone += forgotten.elements;

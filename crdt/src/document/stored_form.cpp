@@ -10,6 +10,8 @@
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/limits.h"
+#include "segments/segment_codec.h"
+#include "segments/segments.h"
 
 namespace rejoin {
 
@@ -23,8 +25,9 @@ NodeIndex load_path(Store& store, const std::vector<Step>& steps) {
   NodeIndex index = NodeTree::root;
   for (const Step& step : steps) {
     const std::size_t before = store.tree.size();
+    const bool has_segments = Segments::of(store.tree.node(index)) != nullptr;  // not loaded yet
     index = store.tree.find_or_create_child(index, step.type, step.key);
-    if (store.tree.size() > before && store.cells.is_orphan(index)) {
+    if (store.tree.size() > before && !has_segments && store.cells.is_orphan(index)) {
       store.maybe_orphans.push_back(index);
     }
   }
@@ -69,13 +72,64 @@ Result<std::vector<StoredHeader::Removal>> read_removals(const Writers& writers,
   return removals;
 }
 
+bool needs_segments(const Store& store, NodeIndex index) {
+  const Node& node = store.tree.node(index);
+  if (!store.pager || !store.segments) return false;
+  // A sequence in an element of a list may be dropped without being loaded.
+  for (NodeIndex above = node.parent; above != no_node; above = store.tree.node(above).parent) {
+    if (store.tree.node(above).type != Type::map) return false;
+  }
+  return content_size(node) > store.segments->unsegmented_bytes_max() + sequence_overhead_bytes;
+}
+
+// Returns the head of a sequence that is stored in segments, and nothing for any other cell.
+std::optional<std::string> save_segments(Store& store, NodeIndex index,
+                                         const Segments::Sink& sink) {
+  Node& node = store.tree.node(index);
+  if (!is_sequence(node.type) || !store.segments) return std::nullopt;
+  Segments* segments = Segments::of(node);
+  if (segments == nullptr) {
+    if (!needs_segments(store, index)) return std::nullopt;
+    segments = &Segments::begin(*store.segments, node, stored_key(store.tree, index));
+  }
+  std::optional<DecodedCell> head = segments->save(store.pager->index().next_checkpoint(), sink);
+  if (!head) {
+    for (std::string& key : segments->dissolve()) sink({std::move(key), {}});
+    store.tree.doom(index);
+    return std::nullopt;
+  }
+  head->touches = node.extra->touches;
+  head->entries = std::get<Entries>(node.cell);
+  return encode_stored_sequence(*head, node.type);
+}
+
+Status place_unjoined(Store& store) {
+  StoredCells cells = std::exchange(store.unjoined, {});
+  for (const Document::StoredCell& cell : cells) {
+    if (is_segment_key(cell.key)) store.stale_segments.insert(cell.key);
+  }
+  REJOIN_TRY(join_segments(cells));
+  WriteIndex::NewItems items;
+  for (const auto& [key, bytes] : cells) REJOIN_TRY(place_cell(store, key, bytes, items));
+  for (const auto& [replica, item] : items) store.writers[replica].index.push_back(item);
+  return {};
+}
+
 }  // namespace
 
 void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& sink) {
   REJOIN_ASSERT(!store.undo.is_open());
-  const auto deleted = [&](std::string key) { sink({std::move(key), {}}); };
+  const auto replace = [&](std::string key, std::string bytes) {
+    auto stale = store.stale_segments.upper_bound(key);
+    while (stale != store.stale_segments.end() && without_segment(*stale) == key) {
+      sink({std::move(store.stale_segments.extract(stale++).value()), {}});
+    }
+    sink({std::move(key), std::move(bytes)});
+  };
+  const auto deleted = [&](std::string key) { replace(std::move(key), {}); };
   store.cells.take_dirty(deleted, [&](NodeIndex index) {
     Node& n = store.tree.node(index);
+    std::optional<std::string> head = save_segments(store, index, sink);
     if (!has_content(n)) {
       if (!std::exchange(n.stored, false)) return;
       if (store.pager) store.pager->note_deleted(stored_key(store.tree, index));
@@ -84,13 +138,14 @@ void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& s
     if (store.pager && has_garbage(n)) {
       store.pager->index().note_garbage(stored_key(store.tree, index));
     }
+    n.stored = true;
+    if (head) return sink({stored_key(store.tree, index), *std::move(head)});
     std::string bytes;
     Writer out(bytes);
     CellWriters column{out, out, out, out, {}};
     const auto number = [](ReplicaIndex r) { return std::uint64_t{r}; };
     encode_cell(n, store.writers, nullptr, number, column);
-    n.stored = true;
-    sink({stored_key(store.tree, index), std::move(bytes)});
+    replace(stored_key(store.tree, index), std::move(bytes));
   });
 }
 
@@ -108,6 +163,7 @@ std::string_view cell_for_earlier_release(std::string_view key, std::string_view
 void make_all_dirty(Store& store) {
   if (store.pager) store.pager->load_below(NodeTree::root);
   store.tree.for_each([&](NodeIndex index) {
+    if (Segments* segments = Segments::of(store.tree.node(index))) segments->mark_all_changed();
     if (has_content(store.tree.node(index))) store.cells.mark_dirty(index);
   });
 }
@@ -162,6 +218,10 @@ Status load_header(Store& store, std::string_view bytes, const std::function<voi
 
 Status load_cell(Store& store, std::string_view key, std::string_view bytes) {
   store.tree.set_loading(true);
+  if (lists_segments(bytes) || is_segment_key(key)) {
+    store.unjoined.push_back({std::string(key), std::string(bytes)});
+    return {};
+  }
   WriteIndex::NewItems items;
   Status placed = place_cell(store, key, bytes, items);
   for (const auto& [replica, item] : items) store.writers[replica].index.push_back(item);
@@ -170,14 +230,12 @@ Status load_cell(Store& store, std::string_view key, std::string_view bytes) {
 
 Status decode_stored_cell(std::string_view key, std::string_view bytes, const Writers& writers,
                           std::vector<Step>& steps, DecodedCell& cell) {
-  if (!decode_stored_key(key, steps)) {
+  if (!decode_stored_key(without_segment(key), steps)) {
     return make_error(ErrorCode::corrupt, "stored cell: its key cannot be parsed");
   }
   const Type type = steps.empty() ? Type::map : steps.back().type;
   const Type parent = steps.size() < 2 ? Type::map : steps[steps.size() - 2].type;
-  Reader in(bytes);
-  CellReaders column{in, in, in, in, writers.size(), {}};
-  if (!decode_cell(column, type, parent, cell) || !decode_pins(column, type, cell.sequence)) {
+  if (!parse_stored_cell(bytes, type, parent, writers.size(), cell)) {
     return make_error(ErrorCode::corrupt, "stored cell cannot be parsed", Path(steps).to_string());
   }
   bool beyond = false;
@@ -223,7 +281,15 @@ Status place_cell(Store& store, std::string_view key, std::string_view bytes,
     }
     n.cell = std::move(cell.entries);
   }
-  if (!cell.sequence.pieces.empty() || !cell.sequence.removals.empty()) {
+  if (!cell.segments.empty()) {
+    const auto is_map = [](const Step& step) { return step.type == Type::map; };
+    if (!store.segments || !std::all_of(steps.begin(), steps.end() - 1, is_map)) {
+      return make_error(ErrorCode::corrupt, "stored cell cannot have segments");
+    }
+    if (!cell.sequence.removals.empty()) store.cells.remember_for_prune(index);
+    REJOIN_TRY(
+        catch_load_error([&] { Segments::open(*store.segments, n, std::string(key), cell); }));
+  } else if (!cell.sequence.pieces.empty() || !cell.sequence.removals.empty()) {
     join_sequence(store, index, cell.sequence, std::vector<Sequence>(store.writers.size(), 0),
                   items);
     store.cells.remember_for_settling(index);
@@ -235,6 +301,7 @@ Status place_cell(Store& store, std::string_view key, std::string_view bytes,
 }
 
 void finish_loading_place(Store& store) {
+  (void)place_unjoined(store);  // the state hash shows what is missing
   store.tree.set_loading(false);
   store.written.sort();
   // What our last event depended on is not stored: the next one names all of it.
@@ -242,6 +309,7 @@ void finish_loading_place(Store& store) {
 }
 
 Status finish_load(Store& store) {
+  REJOIN_TRY(place_unjoined(store));
   finish_loading_place(store);
   return check_orphans(store);
 }

@@ -23,8 +23,13 @@ std::vector<Sequence> first_removable_writes(const NodeTree& tree, const Writers
     }
     with_existing_sequence(node, [&](const auto& sequence) {
       if (sequence.live_count() == 0) return;
-      sequence.for_each_piece([&](const auto& piece) {
+      sequence.for_each_resident_piece([&](const auto& piece) {
         if (is_living_element(piece)) note(piece.id);
+      });
+      sequence.for_each_stub([&](const SegmentSummary& stub) {
+        for (const SegmentSummary::Writes& of : stub.writes) {
+          if (of.first_living != 0) note(ElementId{of.replica, of.first_living});
+        }
       });
     });
   };
@@ -108,7 +113,7 @@ void SubtreeRemover::remove_below(NodeIndex index, const SubtreeRemoval& removal
     Cells::Change change(cells_, index);
     cells_.remember_for_prune(index);
     std::vector<ElementRange> seen_ones;
-    sequence.for_each_piece([&](const auto& piece) {
+    sequence.for_each_resident_piece([&](const auto& piece) {
       const Sequence up_to = clock[piece.id.replica];
       if (!is_living_element(piece) || piece.id.sequence > up_to) return;
       seen_ones.push_back({piece.id, std::min(piece.count, up_to - piece.id.sequence + 1)});

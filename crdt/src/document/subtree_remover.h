@@ -29,7 +29,8 @@ class SubtreeRemover : StoreWorker {
  public:
   using StoreWorker::StoreWorker;
 
-  // The clocks are those of a delta's sender, which may have added ids that the remover never saw.
+  // The live elements of the subtree must be loaded. The clocks are those of a delta's sender,
+  // which may have added ids that the remover never saw.
   void remove(SubtreeRemoval removal, const Clock& retired_there = {},
               const Clock& forgotten_there = {});
   // Only keeps the record. The caller joins every cell of the subtree with the sender's.

@@ -8,6 +8,7 @@
 #include "cells/effect.h"
 #include "nodes/node_paths.h"
 #include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/paging.h"
 #include "rejoin/crdt/reserved.h"
 
 namespace rejoin {
@@ -106,7 +107,7 @@ bool HiddenPlace::covers(std::span<const Step> steps) const {
 }
 
 bool HiddenPlace::covers_key(std::string_view key) const {
-  if (std::vector<Step> steps; decode_stored_key(key, steps)) {
+  if (std::vector<Step> steps; decode_stored_key(without_segment(key), steps)) {
     for (const Path& place : mirrored_places(steps, depth)) {
       if (covers(place.steps())) return true;
     }

@@ -10,8 +10,11 @@ bool is_empty(const Node& n) {
     return false;
   }
   if (!n.extra) return true;
-  return n.extra->touches.empty() && n.extra->removals.empty() &&
-         (!n.extra->list || n.extra->list->empty()) && (!n.extra->text || n.extra->text->empty());
+  const auto is_vacant = [](const auto& sequence) {
+    return !sequence || (sequence->empty() && sequence->loader() == nullptr);
+  };
+  return n.extra->touches.empty() && n.extra->removals.empty() && is_vacant(n.extra->list) &&
+         is_vacant(n.extra->text);
 }
 
 bool has_content(const Node& n) {

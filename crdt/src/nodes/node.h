@@ -87,6 +87,13 @@ void with_existing_sequence(const Node& node, Use use) {
   }
 }
 
+// Whether it is a sequence with segments that are not loaded.
+inline bool has_stubs(const Node& node) {
+  bool has = false;
+  with_existing_sequence(node, [&](const auto& sequence) { has = sequence.is_partial(); });
+  return has;
+}
+
 // Keeps room for what comes now and then, not for what a large import needed once.
 template <class T>
 void clear_and_free(std::vector<T>& list) {

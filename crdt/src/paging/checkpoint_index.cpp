@@ -93,8 +93,9 @@ void CheckpointIndex::append_journal(const std::string& header, const StoredCell
   if (is_kept) {
     for (const auto& [key, bytes] : dirty_cells) {
       entry.keys.push_back(key);
-      entry.bytes += node_overhead_bytes + bytes.size();
+      if (!is_segment_key(key)) entry.bytes += node_overhead_bytes + bytes.size();
     }
+    entry.bytes += segment_bytes_;
     for (const auto& [key, bytes] : index_cells) entry.keys.push_back(key);
     std::ranges::sort(entry.keys);
     root_.journal_keys += weight;

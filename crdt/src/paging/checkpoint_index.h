@@ -41,6 +41,8 @@ class CheckpointIndex {
   // Returns false if some of them were dropped, or if `visit` returned false.
   bool for_each_entry_since(const std::vector<Sequence>& since,
                             FunctionRef<bool(JournalEntry&)> visit) const;
+  // The segments in the next checkpoint take so much memory.
+  void note_segments(std::size_t bytes) { segment_bytes_ = bytes; }
   void note_renumbering();
   void clear_journal() { is_journal_void_ = true; }
   Result<CopyPage> copy_page(const std::string& position, std::size_t bytes) const;
@@ -49,6 +51,7 @@ class CheckpointIndex {
 
   void note_garbage(std::string key) { garbage_keys_.push_back(std::move(key)); }
   bool has_garbage() const { return collected_end_ < root_.garbage.end; }
+  EntryRange garbage() const { return {collected_end_, root_.garbage.end}; }
   std::size_t collected_count() const { return collected_end_ - root_.garbage.first; }
   // The keys of the first entry, if `stable` includes its clock.
   std::optional<std::vector<std::string>> ripe_garbage(const Clock& stable) const;
@@ -80,6 +83,7 @@ class CheckpointIndex {
   std::map<std::string, std::string> pending_entries_;  // that the source may not show yet
   std::vector<Sequence> saved_clock_;
   bool is_journal_void_ = false;
+  std::size_t segment_bytes_ = 0;
 
   std::uint64_t collected_end_ = 1;
   std::vector<std::string> garbage_keys_;

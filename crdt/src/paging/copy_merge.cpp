@@ -5,12 +5,17 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "deltas/delta_joiner.h"
 #include "nodes/node_paths.h"
 #include "paging/partial_copy.h"
+#include "rebase/reinsertions.h"
+#include "segments/segment_codec.h"
+#include "segments/segments.h"
+#include "segments/sequence_merge.h"
 #include "types/view_access.h"
 
 namespace rejoin {
@@ -32,7 +37,7 @@ std::string end_of_subtree(const std::string& key) {
 // Visits the cells from `from` up to `end`. If `bytes` run out before, `end` becomes the next key.
 void scan_part(CellSource& source, const std::string& from, std::string& end, std::size_t& bytes,
                FunctionRef<void(std::string_view, std::string_view)> visit) {
-  scan_cells(source, from, [&](std::string_view key, std::string_view content) {
+  scan_without_segments(source, from, [&](std::string_view key, std::string_view content) {
     if (key >= end) return false;
     if (bytes == 0) {
       end = key;
@@ -101,7 +106,8 @@ class CopyMerge::Impl {
     confirm_checkpoint(result_);
     evict(result_, SIZE_MAX);
     if (cursor_ < end_of_keys) {
-      const std::string end(cursor_.empty() ? first_index_key : end_of_keys);
+      std::string end(cursor_.empty() ? first_index_key : end_of_keys);
+      if (sequence_) end = cursor_ + '\0';
       is_examining_ ? examine(end, bytes) : join(end, bytes);
       if (cursor_ == first_index_key) cursor_ = first_child_key;
     }
@@ -227,12 +233,11 @@ class CopyMerge::Impl {
     return part;
   }
 
-  // An item is joined whole or not at all, because it loads its node first.
   void join(std::string end, std::size_t bytes) {
     const Part part = read_part(cursor_, end, bytes);
-    std::vector<ReplicaIndex> numbers;
+    numbers_.clear();
     for (const KnownWriter& writer : header_.writers) {
-      numbers.push_back(writer.clock == 0 ? Writers::none : store().writers.intern(writer.id));
+      numbers_.push_back(writer.clock == 0 ? Writers::none : store().writers.intern(writer.id));
     }
     const CellCache& cache = store().pager->cache();
     const std::size_t loaded_max = cache.loaded_bytes + loaded_bytes_per_byte * bytes;
@@ -241,11 +246,12 @@ class CopyMerge::Impl {
     joiner.begin_part(ours_, theirs_, rebase_ ? &stale_parts : nullptr);
     Status joined;
     for (auto item = part.begin(); item != part.end() && item->first < end; ++item) {
-      const bool is_full = cache.loaded_bytes > loaded_max;
-      if (!is_full && !withdrawn_.contains(item->first)) {
-        joined = catch_load_error([&] { join_item(joiner, item->first, item->second, numbers); });
+      bool is_done = cache.loaded_bytes <= loaded_max;
+      if (is_done && !withdrawn_.contains(item->first)) {
+        joined = catch_load_error(
+            [&] { is_done = join_item(joiner, item->first, item->second, bytes); });
       }
-      if (is_full || !joined) end = item->first;
+      if (!is_done || !joined) end = item->first;
     }
     cursor_ = std::move(end);
     joiner.end_part();
@@ -253,25 +259,113 @@ class CopyMerge::Impl {
     if (!joined) throw LoadError(joined.error());
   }
 
-  void join_item(DeltaJoiner& joiner, const std::string& key, const Item& item,
-                 const std::vector<ReplicaIndex>& numbers) {
-    const Writers& theirs = header_.writers;
-    std::vector<Step> steps;
+  // With the replica numbers of the duplicate.
+  DecodedCell decode(std::string_view key, std::string_view bytes, std::vector<Step>& steps) const {
     DecodedCell cell;
-    if (item.theirs.empty()) {
-      if (!decode_stored_key(key, steps)) throw_corrupt("the key of a cell cannot be parsed");
-    } else if (Status read = decode_stored_cell(key, item.theirs, theirs, steps, cell); !read) {
+    if (Status read = decode_stored_cell(key, bytes, header_.writers, steps, cell); !read) {
       throw LoadError(make_error(ErrorCode::malformed, "copy: " + read.error().message));
     }
     cell.sequence.pins.clear();  // as after a delta, they follow from the removals
-    cell.for_each_dot([&](ReplicaIndex& replica, Sequence) { replica = numbers[replica]; });
+    cell.for_each_dot([&](ReplicaIndex& replica, Sequence) { replica = numbers_[replica]; });
+    return cell;
+  }
+
+  // Returns false if a long sequence needs more steps. After a failure, it may be called again.
+  bool join_item(DeltaJoiner& joiner, const std::string& key, const Item& item, std::size_t bytes) {
+    const Writers& theirs = header_.writers;
+    std::vector<Step> steps;
+    DecodedCell cell;
+    if (!item.theirs.empty()) {
+      cell = decode(key, item.theirs, steps);
+    } else if (!decode_stored_key(key, steps)) {
+      throw_corrupt("the key of a cell cannot be parsed");
+    }
     const NodeIndex index = store().tree.find_or_create(Path(std::move(steps)));
     for (const StoredHeader::Removal* removal : item.removals) {
-      const LocalDot dot{numbers[removal->dot.replica], removal->dot.sequence};
+      if (!added_removals_.insert(removal).second) continue;
+      const LocalDot dot{numbers_[removal->dot.replica], removal->dot.sequence};
       joiner.join_in_part({dot, index, removal->clock, removal->keep_self}, theirs.retired(),
                           theirs.floors.forgotten);
     }
-    joiner.join_in_part(index, cell);
+    bool has_all_elements = true;
+    if (sequence_ || !cell.segments.empty() || Segments::of(store().tree.node(index)) != nullptr) {
+      const SequenceMerge::Terms terms = terms_for(key, cell);
+      if (!sequence_) begin_sequence(key, index, terms, cell);
+      has_all_elements = terms.is_complete && !sequence_;
+      if (sequence_) {
+        if (!sequence_->advance(store(), index, terms, bytes)) return false;
+        cell.sequence = {};
+      }
+    }
+    joiner.join_in_part(index, cell, has_all_elements);
+    sequence_.reset();
+    added_removals_.clear();
+    return true;
+  }
+
+  // ---- Long sequences ----
+
+  SequenceMerge::Terms terms_for(const std::string& key, const DecodedCell& head) const {
+    const Writers& writers = store().writers;
+    const Writers& theirs = header_.writers;
+    const bool has_floor =
+        ours_.includes(theirs.floors.elements) && ours_.includes(theirs.retired());
+    return {.ours = writers.dense(ours_),
+            .theirs = writers.dense(theirs_),
+            .collected = writers.dense(theirs.floors.elements),
+            .is_complete = head.segments.empty() || complete_.contains(key),
+            .may_have_settled = is_complete() && !has_floor,
+            .is_rebase = rebase_ != nullptr};
+  }
+
+  // Starts a merge in steps, or else gives `cell` the elements that are to be joined in memory.
+  void begin_sequence(const std::string& key, NodeIndex index, const SequenceMerge::Terms& terms,
+                      DecodedCell& cell) {
+    StoredSequence copy(cell, [this, key](std::uint64_t number) {
+      const std::string segment = segment_key(key, number);
+      std::vector<Step> steps;
+      return decode(segment, read_cell(*cells_, segment).value_or(""), steps);
+    });
+    const Node& node = store().tree.node(index);
+    if (const auto method = SequenceMerge::choose(node, copy, terms)) {
+      const bool needs_records = node.type == Type::log && !terms.is_complete;
+      sequence_ = std::make_unique<SequenceMerge>(
+          std::move(copy), *method, terms,
+          needs_records ? reinserted() : std::vector<ElementRange>());
+      return;
+    }
+    const auto is_needed = [&](const SegmentSummary& part) {
+      return terms.is_complete || part.has_write_beyond(terms.ours);
+    };
+    const std::size_t bytes_max = store().pager->cache().load_bytes_max;
+    std::size_t bytes = 0;
+    copy.for_each_segment(is_needed,
+                          [&](const SegmentEntry& part) { bytes += part.summary.bytes; });
+    if (bytes > bytes_max) throw LoadError(too_much_to_load(bytes_max));
+    cell = copy.joined(is_needed);
+  }
+
+  // A rebase removes the old entries of a log only by its records.
+  std::vector<ElementRange> reinserted() const {
+    std::string prefix;
+    Writer out(prefix);
+    const Path map = Reinsertions::path();
+    for (const Step& step : map.steps()) encode(step, out);
+    std::vector<ElementRange> ranges;
+    scan_without_segments(*cells_, prefix, [&](std::string_view key, std::string_view bytes) {
+      if (!key.starts_with(prefix)) return false;
+      std::vector<Step> steps;
+      DecodedCell cell;
+      if (!decode_stored_cell(key, bytes, header_.writers, steps, cell)) return true;
+      const auto ids = Reinsertions::old_ids(steps.back().key, cell.entries);
+      const Sequence seen = ids ? ours_.get(ids->first.replica) : 0;
+      if (ids && ids->first.sequence <= seen) {
+        ranges.push_back({store().writers.to_element(ids->first),
+                          std::min(ids->count, seen - ids->first.sequence + 1)});
+      }
+      return true;
+    });
+    return ranges;
   }
 
   StoredHeader header_;              // after begin(), with only the new removals, sorted by key
@@ -284,6 +378,10 @@ class CopyMerge::Impl {
   Subtrees withdrawn_;  // sequences that are joined only after Rebase::withdraw()
   Document result_{ReplicaId()};
   std::unique_ptr<Rebase> rebase_;
+  std::vector<ReplicaIndex> numbers_;  // in the duplicate, by those of the copy
+  // Of the cell at the cursor, if its join has begun.
+  std::unique_ptr<SequenceMerge> sequence_;
+  std::set<const StoredHeader::Removal*> added_removals_;
   bool is_examining_ = false;
   bool is_done_ = false;
   std::string cursor_;  // the cells before it are examined, or joined

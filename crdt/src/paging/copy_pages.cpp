@@ -8,7 +8,6 @@
 #include "paging/pager.h"
 #include "paging/partial_copy.h"
 #include "rejoin/crdt/codec.h"
-#include "rejoin/crdt/reserved.h"
 #include "store/store.h"
 #include "types/view_access.h"
 
@@ -173,20 +172,6 @@ Result<CopyPage> CheckpointIndex::copy_page(const std::string& after, std::size_
   page.position =
       base && partial ? PartialCopy::position(*base, position.encoded()) : position.encoded();
   return page;
-}
-
-void CopyPage::drop_expiry_index() {
-  std::string expiries;
-  Writer out(expiries);
-  encode(Step{Type::map, expiry_map}, out);
-  std::erase_if(cells, [&](const Document::StoredCell& cell) {
-    return cell.key.starts_with(ExpiryIndex::prefix) ||
-           (cell.key.starts_with(expiries) && is_index_key(cell.key));
-  });
-  if (header.empty()) return;
-  RootSummary root = RootSummary::decode(cells.back().bytes);
-  root.header = RootSummary::hash_of(header, false);
-  cells.back() = root.cell();
 }
 
 std::string CopyPage::encoded() const {

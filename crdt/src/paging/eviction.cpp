@@ -3,6 +3,7 @@
 
 #include "nodes/node_paths.h"
 #include "paging/pager.h"
+#include "segments/segments.h"
 #include "store/store.h"
 
 namespace rejoin {
@@ -57,12 +58,13 @@ void Pager::recount() {
 }
 
 Pager::Size Pager::measure(NodeIndex top) const {
-  Size size{content_size(tree_.node(top)), 1};
+  Size size{content_size(tree_.node(top)), 1, Segments::of(tree_.node(top)) != nullptr};
   if (tree_.node(top).split) return size;
   tree_.for_each_resident_child(top, [&](NodeIndex child) {
     const Size below = measure(child);
     size.content += below.content;
     size.nodes += below.nodes;
+    size.has_segments |= below.has_segments;
   });
   return size;
 }
@@ -85,6 +87,10 @@ StoredCells Pager::checkpoint(const std::string& header, const StoredCells& dirt
   for (const NodeRef& ref : std::exchange(unsaved_, {})) {
     if (const NodeIndex top = tree_.resolve(ref); top != no_node) save_unit(top, cells);
   }
+  const SegmentCache::Saved segments = segments_.take_saved();
+  total_content_ += segments.added;
+  total_content_ -= std::min(total_content_, segments.removed);
+  index_.note_segments(segments.written);
   ExpiryIndex& expiries = store_.expiries.index();
   if (expiries.is_stored()) expiries.save(cells);
   index_.checkpoint(header, dirty_cells,
@@ -129,13 +135,15 @@ void Pager::save_unit(NodeIndex top, StoredCells& summaries) {
   if (top == NodeTree::root) return;
   saving_.push_back(tree_.ref(top));
 
-  const bool may_split = node.type == Type::map && !node.split;
+  const bool may_split = can_split(node.type) && !node.split;
   const std::uint32_t drift = std::max(node.live, unit.live) - std::min(node.live, unit.live);
-  if (may_split || unit.size.nodes <= measured_nodes_max || drift > unit.live / 8) {
+  if ((may_split && node.type == Type::map) || unit.size.nodes <= measured_nodes_max ||
+      drift > unit.live / 8) {
     resize(unit, measure(top));
     unit.live = node.live;
   }
-  if (may_split && node.first_child != no_node && unit.size.bytes() > cache_->unit_bytes_max) {
+  if (may_split && node.first_child != no_node &&
+      (unit.size.bytes() > unsplit_bytes_max(node.type, *cache_) || unit.size.has_segments)) {
     if (is_unindexed_expiry_map(node.parent, {node.type, node.key})) {
       store_.expiries.index().start_storing(*source_);
     }
@@ -148,6 +156,7 @@ void Pager::save_unit(NodeIndex top, StoredCells& summaries) {
 
 void Pager::confirm_checkpoint() {
   if (!index_.confirm()) return;
+  segments_.confirm(index_.durable());
   if (store_.expiries.index().is_stored()) store_.expiries.index().confirm();
   std::erase_if(deleted_, [&](const auto& cell) { return cell.second <= index_.durable(); });
   for (const NodeRef& ref : std::exchange(saving_, {})) {
@@ -176,10 +185,20 @@ Pager::Pin Pager::pin_of(NodeIndex index) const {
   return pin;
 }
 
-// A unit that must stay leaves the queue. What releases it enqueues it again.
+// Segments go first if they take more than the units do.
 std::size_t Pager::evict(std::size_t bytes) {
   REJOIN_ASSERT(!store_.undo.is_open());
   store_.cells.sweep();
+  const std::size_t before = resident_bytes();
+  const auto missing = [&] { return bytes - std::min(bytes, before - resident_bytes()); };
+  if (segments_.bytes() > counted_bytes_) segments_.evict(bytes);
+  evict_units(missing());
+  segments_.evict(missing());
+  return before - resident_bytes();
+}
+
+// A unit that must stay leaves the queue. What releases it enqueues it again.
+void Pager::evict_units(std::size_t bytes) {
   const std::size_t before = counted_bytes_;
   std::vector<NodeIndex> unreported;
   while (!queue_.empty() && before - counted_bytes_ < bytes) {
@@ -202,12 +221,16 @@ std::size_t Pager::evict(std::size_t bytes) {
   }
   for (const NodeIndex top : unreported) enqueue(top);
   drop_stale_references();
-  return before - counted_bytes_;
 }
 
 void Pager::unload(NodeIndex top) {
   const NodeIndex parent = tree_.node(top).parent;
   set_partial(parent, true);
+  const StateHash& place = tree_.node(parent).path_hash;
+  const auto first_live = first_live_names_.find({place.low, place.high});
+  if (first_live != first_live_names_.end() && tree_.node(top).live > 0) {
+    first_live->second = std::min(first_live->second, std::string(tree_.node(top).key.contents()));
+  }
   drop_nodes(top);
   if (tree_.node(parent).first_child == no_node) enqueue(parent);
   while (!queue_.empty() && tree_.resolve(queue_.back()) == no_node) queue_.pop_back();

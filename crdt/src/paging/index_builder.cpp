@@ -3,6 +3,7 @@
 #include "nodes/node_paths.h"
 #include "paging/index_cells.h"
 #include "rejoin/crdt/reserved.h"
+#include "segments/segments.h"
 #include "store/store.h"
 
 namespace rejoin {
@@ -11,14 +12,14 @@ namespace {
 
 constexpr std::size_t indexed_bytes_per_part = 1u << 20;
 
-// The length of the leading steps of `key` that lead through maps to the first other type. Cells
-// that share them depend on each other, and are verified together.
+// The length of the leading steps of `key` that lead through maps and sets to the first other type.
+// Cells that share them depend on each other, and are verified together.
 std::size_t group_length(std::string_view key) {
   std::size_t at = 0;
   while (const std::size_t length = step_length(key.substr(at))) {
-    const bool is_map = key[at] == static_cast<char>(Type::map);
+    const auto type = static_cast<Type>(key[at]);
     at += length;
-    if (!is_map) break;
+    if (!can_split(type)) break;
   }
   return at;
 }
@@ -37,6 +38,8 @@ class IndexBuilder {
   StoredCells next_part() {
     Store part{ReplicaId()};
     if (Status loaded = load_writers(part, header_); !loaded) throw LoadError(loaded.error());
+    part.segments.emplace(paging_, part.writers, part.memos);
+    const SegmentCache::Scope streaming(&*part.segments, SegmentCache::Mode::streaming);
     std::vector<std::string> garbage;
     const StoredCells cells = read_part();
     cells_in_part_ = cells.size();
@@ -60,16 +63,17 @@ class IndexBuilder {
   }
 
  private:
-  // A map above the current cell.
+  // A map or set above the current cell.
   struct OpenMap {
     std::string key;
+    Type type;
     std::uint64_t live = 0;
     std::size_t bytes = 0;
     bool has_children = false;
   };
 
   bool is_split(const OpenMap& map) const {
-    return map.has_children && map.bytes > paging_.cache->unit_bytes_max;
+    return map.has_children && map.bytes > unsplit_bytes_max(map.type, *paging_.cache);
   }
 
   // Their index is stored only if their map turns out to be split.
@@ -86,25 +90,25 @@ class IndexBuilder {
     StoredCells cells;
     std::size_t bytes = 0;
     is_done_ = true;
-    scan_cells(*paging_.source, std::string(cursor_),
-               [&](std::string_view key, std::string_view content) {
-                 const std::string_view group = key.substr(0, group_length(key));
-                 const bool is_in_group =
-                     !group.empty() && !cells.empty() && cells.back().key.starts_with(group);
-                 if (bytes >= indexed_bytes_per_part && !is_in_group) {
-                   cursor_ = key;
-                   is_done_ = false;
-                   return false;
-                 }
-                 if (is_index_key(key)) {
-                   out_.push_back({std::string(key), {}});  // of an outdated index
-                   bytes += key.size() + sizeof(Document::StoredCell);
-                   return true;
-                 }
-                 cells.push_back({std::string(key), std::string(content)});
-                 bytes += content.size() + node_overhead_bytes;
-                 return true;
-               });
+    scan_without_segments(
+        *paging_.source, std::string(cursor_), [&](std::string_view key, std::string_view content) {
+          const std::string_view group = key.substr(0, group_length(key));
+          const bool is_in_group =
+              !group.empty() && !cells.empty() && cells.back().key.starts_with(group);
+          if (bytes >= indexed_bytes_per_part && !is_in_group) {
+            cursor_ = key;
+            is_done_ = false;
+            return false;
+          }
+          if (is_index_key(key)) {
+            out_.push_back({std::string(key), {}});  // of an outdated index
+            bytes += key.size() + sizeof(Document::StoredCell);
+            return true;
+          }
+          cells.push_back({std::string(key), std::string(content)});
+          bytes += content.size() + node_overhead_bytes;
+          return true;
+        });
     return cells;
   }
 
@@ -117,15 +121,24 @@ class IndexBuilder {
     std::vector<Step> steps;
     decode_stored_key(key, steps);
     const bool is_of_expiries = !steps.empty() && steps.front() == Step{Type::map, expiry_map};
-    const Node& node = part.tree.node(part.tree.find(Path(std::move(steps))));
-    const std::size_t content = content_size(node);
+    const NodeIndex index = part.tree.find(Path(std::move(steps)));
+    const Node& node = part.tree.node(index);
+    std::size_t content = content_size(node);
+    if (Segments* segments = Segments::of(node)) {
+      content += segments->summary().bytes;
+      with_existing_sequence(node, [&](const auto& sequence) {
+        part.cells.hash += sequence.hash(part.cells.context_of(index));
+      });
+      segments->evict();
+    }
     root_.content_bytes += content;
 
     while (!maps_.empty() && !key.starts_with(maps_.back().key)) close_map();
     for (std::size_t at = maps_.empty() ? 0 : maps_.back().key.size();
-         at < key.size() && key[at] == static_cast<char>(Type::map);) {
+         at < key.size() && can_split(static_cast<Type>(key[at]));) {
+      const auto type = static_cast<Type>(key[at]);
       at += step_length(std::string_view(key).substr(at));
-      maps_.push_back({key.substr(0, at)});
+      maps_.push_back({key.substr(0, at), type});
     }
     for (OpenMap& map : maps_) {
       map.live += part.tree.is_live(node) ? 1 : 0;

@@ -1,17 +1,19 @@
 #include "paging/index_cells.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/limits.h"
+#include "segments/segment_codec.h"
+#include "segments/segments.h"
+#include "segments/summaries.h"
 
 namespace rejoin {
 
 namespace {
 
 constexpr std::uint64_t queue_entries_max = std::uint64_t{1} << 24;
-constexpr std::size_t sequence_overhead_bytes = 512;
-constexpr std::size_t heap_overhead_bytes = 24;
 
 // Big-endian, so that keys sort by number.
 std::string entry_key(char queue, std::uint64_t number) {
@@ -41,14 +43,6 @@ std::vector<std::string> read_sorted_keys(Reader& in) {
   return keys;
 }
 
-std::size_t size_in_memory(std::string_view text) { return text.size(); }
-
-std::size_t size_in_memory(std::span<const Value> values) {
-  std::size_t bytes = values.size() * (sizeof(Value) + heap_overhead_bytes);
-  for (const Value& value : values) bytes += value.contents().size();
-  return bytes;
-}
-
 }  // namespace
 
 std::size_t step_length(std::string_view key) {
@@ -63,6 +57,17 @@ bool is_index_key(std::string_view key) {
   return key.starts_with('\0');
 }
 
+bool is_unknown_to_earlier_release(std::string_view key) {
+  if (is_segment_key(key)) return true;
+  if (!key.ends_with('\0') || key.starts_with('\0')) return false;
+  auto type = Type::map;
+  while (const std::size_t length = step_length(key)) {
+    type = static_cast<Type>(key.front());
+    key.remove_prefix(length);
+  }
+  return !key.empty() && type != Type::map;  // the summary of a set
+}
+
 std::string key_after(std::string prefix) {
   while (prefix.back() == '\xff') prefix.pop_back();
   prefix.back() = static_cast<char>(static_cast<std::uint8_t>(prefix.back()) + 1);
@@ -73,6 +78,37 @@ void scan_cells(CellSource& source, std::string_view from, const CellSource::Vis
   if (Status scanned = source.scan(from, visit); !scanned) {
     throw LoadError(std::move(scanned).error());
   }
+}
+
+Status scan_without_segments(ScanFrom scan, std::string_view from,
+                             const CellSource::Visitor& visit) {
+  std::string resumed;
+  const CellSource::Visitor skip = [&](std::string_view key, std::string_view bytes) {
+    const std::string_view sequence = without_segment(key);
+    if (sequence.size() == key.size()) return visit(key, bytes);
+    resumed = std::string(sequence) + '\1';
+    return false;
+  };
+  Status scanned = scan(from, skip);
+  while (scanned && !resumed.empty()) scanned = scan(std::exchange(resumed, {}), skip);
+  return scanned;
+}
+
+void scan_without_segments(CellSource& source, std::string_view from,
+                           const CellSource::Visitor& visit) {
+  const auto scan = [&](std::string_view key, const CellSource::Visitor& visitor) {
+    return source.scan(key, visitor);
+  };
+  if (Status scanned = scan_without_segments(scan, from, visit); !scanned) {
+    throw LoadError(std::move(scanned).error());
+  }
+}
+
+Error too_much_to_load(std::size_t bytes_max) {
+  return make_error(ErrorCode::limit_exceeded,
+                    "the operation needs more than " + std::to_string(bytes_max) +
+                        " bytes of stored data in memory at once; split it into smaller ones, or "
+                        "raise memory_max");
 }
 
 std::optional<std::string> read_cell(CellSource& source, std::string_view key) {
@@ -95,12 +131,18 @@ std::size_t content_size(const Node& node) {
   }
   with_existing_sequence(node, [&](const auto& sequence) {
     if (!sequence.empty()) bytes += sequence_overhead_bytes;
-    sequence.for_each_piece([&](const auto& piece) { bytes += size_in_memory(piece.content); });
+    if (sequence.loader() != nullptr) return;
+    sequence.for_each_piece(
+        [&](const auto& piece) { bytes += run_bytes + size_in_memory(piece.content); });
+    sequence.removals().for_each([&](ReplicaIndex, const auto&) { bytes += removal_bytes; });
   });
   return bytes;
 }
 
 bool has_garbage(const Node& node) {
+  if (const Segments* segments = Segments::of(node)) {
+    return node.awaits_prune || segments->has_garbage();
+  }
   if (node.awaits_prune || !node.awaits_settling) return node.awaits_prune;
   bool has_removed = false;
   with_existing_sequence(node, [&](const auto& sequence) {

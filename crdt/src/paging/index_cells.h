@@ -10,6 +10,7 @@
 
 #include "nodes/node.h"
 #include "rejoin/crdt/paging.h"
+#include "values/function_ref.h"
 
 namespace rejoin {
 
@@ -20,14 +21,33 @@ std::string key_after(std::string prefix);
 
 // These throw LoadError.
 void scan_cells(CellSource& source, std::string_view from, const CellSource::Visitor& visit);
+// Skips the segments of sequences. `scan` reads from a key on.
+using ScanFrom = FunctionRef<Status(std::string_view from, const CellSource::Visitor&)>;
+Status scan_without_segments(ScanFrom scan, std::string_view from,
+                             const CellSource::Visitor& visit);
+void scan_without_segments(CellSource& source, std::string_view from,
+                           const CellSource::Visitor& visit);
 std::optional<std::string> read_cell(CellSource& source, std::string_view key);
 [[noreturn]] void throw_corrupt(const std::string& what);
+Error too_much_to_load(std::size_t bytes_max);
 
-// The memory of a node without its content, and an estimate of that content.
+// The memory of a node without its content, and an estimate of that content without segments.
 inline constexpr std::size_t node_overhead_bytes = sizeof(Node) + 40;
+inline constexpr std::size_t sequence_overhead_bytes = 512;
 std::size_t content_size(const Node& node);
 // Whether garbage collection will shrink the cell.
 bool has_garbage(const Node& node);
+
+// The size beyond which a node of this type is split, if it ever is. Most reads of a set need all
+// of its elements, so it stays whole for longer.
+inline std::size_t unsplit_bytes_max(Type type, const CellCache& cache) {
+  constexpr std::size_t units_per_set = 32;
+  if (type == Type::map) return cache.unit_bytes_max;
+  const bool is_set =
+      type == Type::set || type == Type::remove_wins_set || type == Type::sorted_set;
+  return is_set ? units_per_set * cache.unit_bytes_max : SIZE_MAX;
+}
+inline bool can_split(Type type) { return unsplit_bytes_max(type, {}) != SIZE_MAX; }
 
 // A split map has a summary, between its own cell and its children: its number of live cells.
 std::string summary_key(std::string map_key);

@@ -14,11 +14,13 @@ namespace rejoin {
 namespace {
 
 constexpr std::size_t absence_slots = 256;
+constexpr std::size_t passed_tombstones_min = 4;
+constexpr std::size_t first_live_names_max = 1024;
 constexpr char least_type = 1;
 
-Step decode_child_step(std::string_view bytes) {
+Step decode_child_step(std::string_view bytes, Type parent = Type::map) {
   Reader in(bytes);
-  Step step = decode_step(in, Type::map);
+  Step step = decode_step(in, parent);
   if (!in.ok()) throw_corrupt("the key of a cell cannot be parsed");
   return step;
 }
@@ -35,7 +37,8 @@ bool has_writes_since(const Node& node, const std::vector<Sequence>& since) {
   std::visit(check, node.cell);
   if (node.extra) check(node.extra->touches);
   with_existing_sequence(node, [&](const auto& sequence) {
-    sequence.for_each_piece_since(since, [&](const auto&) { found = true; });
+    sequence.for_each_resident_piece_since(since, [&](const auto&) { found = true; });
+    sequence.for_each_stub([&](const auto& stub) { found |= stub.has_write_beyond(since); });
     sequence.removals().for_each_since(since, [&](ReplicaIndex, const auto&) { found = true; });
   });
   return found;
@@ -48,7 +51,8 @@ Pager::Pager(Store& store, const Paging& paging)
       tree_(store.tree),
       source_(paging.source),
       cache_(paging.cache),
-      index_(*source_, store.writers, cache_->journal_keys_min) {
+      index_(*source_, store.writers, cache_->journal_keys_min),
+      segments_(store.segments.emplace(paging, store.writers, store.memos)) {
   tree_.set_loader(this);
   store_.cells.set_pager(this);
   store_.expiries.set_pager(this);
@@ -67,6 +71,7 @@ std::size_t Pager::total_bytes() const {
 
 void Pager::open(const RootSummary& root, std::string_view header) {
   index_.open(root, header);
+  segments_.confirm(index_.durable());
   unindexed_ = index_.saved_clock();
   total_content_ = root.content_bytes;
   if (root.had_bounded_counter) tree_.note_bounded_counter();
@@ -83,6 +88,11 @@ void Pager::open(const RootSummary& root, std::string_view header) {
 
 void Pager::preload() {
   load_below(NodeTree::root);
+  tree_.for_each([&](NodeIndex index) {
+    with_existing_sequence(tree_.node(index), [&](const auto& sequence) {
+      if (sequence.loader()) loaded_hash_ += sequence.hash(store_.cells.context_of(index));
+    });
+  });
   if (loaded_hash_ != store_.cells.hash) {
     throw_corrupt("its cells hash to " + loaded_hash_.to_string() +
                   ", but the checkpoint recorded the state hash " + store_.cells.hash.to_string());
@@ -91,27 +101,25 @@ void Pager::preload() {
 
 // ---- Reading the source ----
 
-Status read_unit(FunctionRef<Status(const CellSource::Visitor&)> scan, std::string_view key,
-                 StoredCells& cells, std::size_t& bytes, std::size_t bytes_max) {
+Status read_unit(ScanFrom scan, std::string_view key, StoredCells& cells, std::size_t& bytes,
+                 std::size_t bytes_max) {
   bool fits = true;
-  Status scanned = scan([&](std::string_view found, std::string_view content) {
-    if (!found.starts_with(key)) return false;
-    cells.push_back({std::string(found), std::string(content)});
-    if (found.size() == key.size() + 1 && found.back() == '\0') return false;  // the summary
-    bytes += content.size() + node_overhead_bytes;
-    fits = bytes <= bytes_max;
-    return fits;
-  });
-  if (!scanned || fits) return scanned;
-  return make_error(ErrorCode::limit_exceeded,
-                    "the operation needs more than " + std::to_string(bytes_max) +
-                        " bytes of stored data in memory at once; split it into smaller ones, or "
-                        "raise memory_max");
+  Status scanned =
+      scan_without_segments(scan, key, [&](std::string_view found, std::string_view content) {
+        if (!found.starts_with(key)) return false;
+        cells.push_back({std::string(found), std::string(content)});
+        if (found.size() == key.size() + 1 && found.back() == '\0') return false;  // the summary
+        bytes += content.size() + node_overhead_bytes;
+        fits = bytes <= bytes_max;
+        return fits;
+      });
+  return !scanned || fits ? scanned : too_much_to_load(bytes_max);
 }
 
 StoredCells Pager::read_unit(const std::string& key) const {
-  const auto scan = [&](const CellSource::Visitor& visit) {
-    return source_->scan(key, [&](std::string_view found, std::string_view content) {
+  const auto scan = [&](std::string_view from, const CellSource::Visitor& visit) {
+    if (!from.starts_with(key)) return Status();
+    return source_->scan(from, [&](std::string_view found, std::string_view content) {
       return deleted_.contains(found) ? found.starts_with(key) : visit(found, content);
     });
   };
@@ -140,8 +148,19 @@ void Pager::for_each_stored_child(NodeIndex parent, FunctionRef<void(const Step&
   const std::string prefix = stored_key(tree_, parent);
   for (auto child = next_child(prefix, prefix + least_type); child;
        child = next_child(prefix, key_after(*child))) {
-    visit(decode_child_step(std::string_view(*child).substr(prefix.size())));
+    visit(
+        decode_child_step(std::string_view(*child).substr(prefix.size()), tree_.node(parent).type));
   }
+}
+
+std::optional<std::pair<Step, std::string>> Pager::stored_child(NodeIndex parent,
+                                                                std::string_view from) const {
+  const std::string prefix = stored_key(tree_, parent);
+  const std::string first = prefix + least_type;
+  std::optional<std::string> key = next_child(prefix, std::max<std::string_view>(from, first));
+  if (!key) return std::nullopt;
+  Step step = decode_child_step(key->substr(prefix.size()), tree_.node(parent).type);
+  return std::pair(std::move(step), *std::move(key));
 }
 
 void Pager::fail(Error error) const {
@@ -162,8 +181,8 @@ NodeIndex Pager::add_unit(NodeIndex parent, const Step& step,
                           std::span<const Document::StoredCell> cells) {
   if (cells.empty()) return no_node;
   const bool is_split = without_summary(cells).size() < cells.size();
-  if (is_split && (step.type != Type::map || is_unindexed_expiry_map(parent, step))) {
-    fail(make_error(ErrorCode::corrupt, "the index has a summary of a unit that is not a map"));
+  if (is_split && (!can_split(step.type) || is_unindexed_expiry_map(parent, step))) {
+    fail(make_error(ErrorCode::corrupt, "the index has a summary of a unit that cannot be split"));
   }
   const NodeIndex top = tree_.add_child(parent, step.type, step.key);
   if (Status built = build(top, without_summary(cells)); !built) {
@@ -268,8 +287,20 @@ void Pager::load_children_of_type(NodeIndex parent, Type type) {
 }
 
 void Pager::load_below(NodeIndex index) {
-  if (!has_evicted() || !tree_.node(index).split) return;
-  tree_.for_each_child(index, [&](NodeIndex child) { load_below(child); });
+  load_below(index, [](const SegmentSummary&) { return true; });
+}
+
+void Pager::load_for_removal(NodeIndex index, const std::vector<Sequence>& clock) {
+  load_below(index,
+             [&](const SegmentSummary& stub) { return stub.has_living_element_within(clock); });
+}
+
+void Pager::load_below(NodeIndex index, FunctionRef<bool(const SegmentSummary&)> is_wanted) {
+  if (!has_evicted()) return;
+  const Node& node = tree_.node(index);
+  with_existing_sequence(node, [&](const auto& sequence) { sequence.load_where(is_wanted); });
+  if (!node.split && (node.type != Type::map || !segments_.has_stubs())) return;
+  tree_.for_each_child(index, [&](NodeIndex child) { load_below(child, is_wanted); });
 }
 
 NodeIndex Pager::load_key(std::string_view key) {
@@ -304,6 +335,12 @@ void Pager::visit_evicted(NodeIndex parent, std::string_view from,
                           FunctionRef<void(NodeIndex)> visit) {
   if (!tree_.node(parent).partial) return;
   const std::string prefix = stored_key(tree_, parent);
+  const std::pair place(tree_.node(parent).path_hash.low, tree_.node(parent).path_hash.high);
+  const auto known = first_live_names_.find(place);
+  const std::string first_live = known == first_live_names_.end() ? "" : known->second;
+  bool is_before_live = from <= first_live;
+  from = std::max<std::string_view>(from, first_live);
+  std::size_t passed = 0;
   struct Head {
     Step step;
     std::string key;
@@ -334,7 +371,13 @@ void Pager::visit_evicted(NodeIndex parent, std::string_view from,
         tree_.find_resident_child(parent, head.step.type, head.step.key) != no_node) {
       continue;
     }
-    visit_briefly(parent, head.step, visit);
+    visit_briefly(parent, head.step, [&](NodeIndex child) {
+      is_before_live &= tree_.node(child).live == 0;
+      if (tree_.node(child).live > 0) visit(child);
+    });
+    if (!is_before_live || ++passed < passed_tombstones_min) continue;
+    if (first_live_names_.size() > first_live_names_max) first_live_names_.clear();
+    first_live_names_[place] = name;
   }
 }
 

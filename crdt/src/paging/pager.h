@@ -1,8 +1,8 @@
 // Loads and evicts the subtrees of a paged document (docs/internals/larger-than-memory.md).
 //
-// The root, and each large map below maps, is split: each of its children is a unit, which is
-// loaded and evicted as a whole. A split map with evicted children is partial. The state hash and
-// the counts of live cells and tombstones always include what is evicted.
+// The root, and each large map or set below maps, is split: each of its children is a unit, which
+// is loaded and evicted as a whole. A split map with evicted children is partial. The state hash
+// and the counts of live cells and tombstones always include what is evicted.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,9 @@
 
 #include "nodes/node_tree.h"
 #include "paging/checkpoint_index.h"
+#include "paging/garbage_sweep.h"
 #include "paging/pool_allocator.h"
+#include "segments/segment_cache.h"
 #include "values/function_ref.h"
 
 namespace rejoin {
@@ -24,8 +26,8 @@ class Store;
 
 // Appends the cells of the unit at `key` to `cells`, up to its summary if it is a split map, and
 // adds their memory to `bytes`. `limit_exceeded` if that comes to more than `bytes_max`.
-Status read_unit(FunctionRef<Status(const CellSource::Visitor&)> scan, std::string_view key,
-                 StoredCells& cells, std::size_t& bytes, std::size_t bytes_max);
+Status read_unit(ScanFrom scan, std::string_view key, StoredCells& cells, std::size_t& bytes,
+                 std::size_t bytes_max);
 
 // Functions that load throw LoadError, and leave the state unchanged.
 class Pager final : public ChildLoader {
@@ -36,11 +38,12 @@ class Pager final : public ChildLoader {
   Pager& operator=(const Pager&) = delete;
 
   CheckpointIndex& index() { return index_; }
+  GarbageSweep& garbage() { return garbage_; }
   const std::shared_ptr<CellSource>& source() const { return source_; }
-  const CellCache& cache() const { return *cache_; }
-  bool has_evicted() const { return partial_maps_ > 0; }
+  CellCache& cache() const { return *cache_; }
+  bool has_evicted() const { return partial_maps_ > 0 || segments_.has_stubs(); }
   bool has_unsaved() const { return !unsaved_.empty(); }
-  std::size_t resident_bytes() const { return counted_bytes_; }
+  std::size_t resident_bytes() const { return counted_bytes_ + segments_.bytes(); }
   std::size_t total_bytes() const;
 
   // ---- Loading (pager.cpp) ----
@@ -54,13 +57,19 @@ class Pager final : public ChildLoader {
   void load_children(NodeIndex parent) override;
   void load_children_of_type(NodeIndex parent, Type type);
   void load_below(NodeIndex index);
+  // The same, but of sequences only the elements that a removal with this clock takes.
+  void load_for_removal(NodeIndex index, const std::vector<Sequence>& clock);
+  // The first stored child of a split node whose key is not less than `from`, and its key.
+  std::optional<std::pair<Step, std::string>> stored_child(NodeIndex parent,
+                                                           std::string_view from) const;
   // The node of a stored key; no_node if there is none, or if it is an index key.
   NodeIndex load_key(std::string_view key);
   // Shows every node at and below `index` to `is_wanted`. A unit that was evicted stays in memory
   // only if one of its nodes is wanted.
   bool load_matching(NodeIndex index, FunctionRef<bool(NodeIndex)> is_wanted);
-  // Visits the evicted children of a map whose names are not less than `from`, by name and type,
-  // up to the first stored name for which `is_end` holds. Each is in memory only during its visit.
+  // Visits the live evicted children of a map whose names are not less than `from`, by name and
+  // type, up to the first stored name for which `is_end` holds. Each is in memory only during its
+  // visit.
   void visit_evicted(NodeIndex parent, std::string_view from,
                      FunctionRef<bool(std::string_view)> is_end,
                      FunctionRef<void(NodeIndex)> visit);
@@ -95,6 +104,7 @@ class Pager final : public ChildLoader {
   struct Size {
     std::size_t content = 0;
     std::size_t nodes = 0;
+    bool has_segments = false;  // which the SegmentCache counts
 
     std::size_t bytes() const { return content + nodes * node_overhead_bytes; }
   };
@@ -121,6 +131,7 @@ class Pager final : public ChildLoader {
   std::optional<std::string> next_child(const std::string& parent_key, std::string_view from) const;
   void for_each_stored_child(NodeIndex parent, FunctionRef<void(const Step&)> visit) const;
   NodeIndex load(NodeIndex parent, const Step& step);
+  void load_below(NodeIndex index, FunctionRef<bool(const SegmentSummary&)> is_wanted);
   NodeIndex add_unit(NodeIndex parent, const Step& step,
                      std::span<const Document::StoredCell> cells);
   Status build(NodeIndex top, std::span<const Document::StoredCell> cells);
@@ -141,6 +152,7 @@ class Pager final : public ChildLoader {
   void enqueue(NodeIndex top);
   enum class Pin : std::uint8_t { none, until_reported, until_changed };
   Pin pin_of(NodeIndex index) const;
+  void evict_units(std::size_t bytes);
   void unload(NodeIndex top);
   void drop_nodes(NodeIndex index);
   void drop_stale_references();
@@ -150,6 +162,8 @@ class Pager final : public ChildLoader {
   const std::shared_ptr<CellSource> source_;
   const std::shared_ptr<CellCache> cache_;
   CheckpointIndex index_;
+  SegmentCache& segments_;
+  GarbageSweep garbage_;
 
   Units units_;                // looked up, never iterated
   std::deque<NodeRef> queue_;  // candidates for eviction, in CLOCK order
@@ -159,7 +173,10 @@ class Pager final : public ChildLoader {
   std::map<std::string, std::uint64_t, std::less<>> deleted_;
   std::vector<std::string> deleted_summaries_;
   std::vector<std::optional<Absence>> absent_;  // a direct-mapped cache
-  std::vector<Sequence> unindexed_;             // by replica number
+  // By the path hash of a map: no evicted child with a lesser name is live. A queue that is kept in
+  // a map would otherwise pass all of its tombstones on every read.
+  std::map<std::pair<std::uint64_t, std::uint64_t>, std::string> first_live_names_;
+  std::vector<Sequence> unindexed_;  // by replica number
 
   std::size_t partial_maps_ = 0;
   std::size_t resident_content_ = 0;

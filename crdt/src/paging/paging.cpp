@@ -81,27 +81,7 @@ std::size_t resident_bytes(const Document& document) { return pager_of(document)
 std::size_t evict(Document& document, std::size_t bytes) { return pager_of(document).evict(bytes); }
 
 Result<bool> load_garbage(Document& document, const Clock& stable) {
-  Store& store = store_of(document);
-  Pager& pager = pager_of(document);
-  constexpr std::size_t cells_per_call = 256;
-  std::size_t count = 0;
-  const Status loaded = catch_load_error([&] {
-    while (count < cells_per_call) {
-      const auto keys = pager.index().ripe_garbage(stable);
-      if (!keys) return;
-      for (const std::string& key : *keys) {
-        const NodeIndex index = pager.load_key(key);
-        if (index == no_node) continue;
-        store.cells.remember_for_prune(index);
-        if (is_sequence(store.tree.node(index).type)) store.cells.remember_for_settling(index);
-      }
-      pager.index().pop_garbage();
-      count += 1 + keys->size();
-    }
-  });
-  // What was loaded before a failure must be collected now: its entries have left the queue.
-  if (!loaded && count == 0) return loaded.error();
-  return count > 0;
+  return pager_of(document).garbage().load(store_of(document), stable);
 }
 
 std::size_t total_bytes(const Document& document) { return pager_of(document).total_bytes(); }

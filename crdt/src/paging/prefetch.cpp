@@ -111,8 +111,9 @@ Status Prefetch::read(bool may_wait) {
   std::size_t total = 0;
   for (auto& [key, unit] : units_) {
     if (total > bytes_max_) break;
-    const auto scan = [&, &key = key](const CellSource::Visitor& visit) {
-      return may_wait ? source_->scan(key, visit) : source_->scan_cached(key, visit);
+    const auto scan = [&, &key = key](std::string_view from, const CellSource::Visitor& visit) {
+      if (!from.starts_with(key)) return Status();
+      return may_wait ? source_->scan(from, visit) : source_->scan_cached(from, visit);
     };
     StoredCells cells;
     std::size_t bytes = 0;

@@ -146,7 +146,15 @@ class Rebase::Impl : StoreWorker {
   void note_unsent(const std::map<Path, NodeIndex>& unsent, const std::vector<Sequence>& known) {
     const Reinsertions reinserted(store_);
     std::set<Path> expiring;
-    for (const auto& [path, cell] : unsent) note_expiring_entries(path, cell, expiring);
+    for (const auto& [path, cell] : unsent) {
+      note_expiring_entries(path, cell, expiring);
+      with_existing_sequence(tree_.node(cell), [&](const auto& sequence) {
+        sequence.load_where([&](const SegmentSummary& stub) {
+          const ElementCounts& counts = stub.outline.counts;
+          return counts.live < counts.total && stub.has_write_beyond(known);
+        });
+      });
+    }
     std::erase_if(expiring, [&](const Path& entry) { return !has_known_part(entry); });
     // Nothing is loaded from here on, so a failure has noted nothing.
     expiring_.merge(expiring);
@@ -225,8 +233,11 @@ class Rebase::Impl : StoreWorker {
       for (const Entry& entry : std::get<Entries>(node.cell)) check(entry.replica, entry.sequence);
     }
     with_existing_sequence(node, [&](const auto& sequence) {
-      sequence.for_each_piece([&](const auto& piece) {
+      sequence.for_each_resident_piece([&](const auto& piece) {
         if (piece.live || piece.away) check(piece.id.replica, piece.id.sequence);
+      });
+      sequence.for_each_stub([&](const SegmentSummary& stub) {
+        has = has || stub.has_living_element_within(writers_.dense(known_));
       });
     });
     tree_.for_each_child(cell, [&](NodeIndex child) { has = has || has_known_write(child); });

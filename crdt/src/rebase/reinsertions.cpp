@@ -13,12 +13,10 @@ namespace {
 
 constexpr char reinsertions_map[] = "reinserted";
 
-Path reinsertions_path() { return Path().map(held_map).map(reinsertions_map); }
-
 // The registers of the records, by the name of their first old id.
 std::vector<NodeIndex> reinsertion_cells(Store& store) {
   std::vector<NodeIndex> cells;
-  const NodeIndex map = store.tree.find(reinsertions_path());
+  const NodeIndex map = store.tree.find(Reinsertions::path());
   if (map == no_node) return cells;
   store.tree.for_each_child(map, [&](NodeIndex child) {
     const Node& node = store.tree.node(child);
@@ -31,8 +29,8 @@ std::vector<NodeIndex> reinsertion_cells(Store& store) {
 
 }  // namespace
 
-std::optional<Reinsertions::Record> Reinsertions::decode(const Node& cell, const Entry& entry) {
-  const Result<Dot> first = Dot::parse(cell.key.contents());
+std::optional<Reinsertions::Record> Reinsertions::decode(const Value& name, const Entry& entry) {
+  const Result<Dot> first = Dot::parse(name.contents());
   Reader in(entry.value.contents());
   const std::uint64_t count = in.varint();
   const Result<Dot> first_new = Dot::parse(in.bytes(in.remaining()));
@@ -43,7 +41,7 @@ std::optional<Reinsertions::Record> Reinsertions::decode(const Node& cell, const
 Reinsertions::Reinsertions(Store& store) {
   for (const NodeIndex cell : reinsertion_cells(store)) {
     for (const Entry& entry : std::get<Entries>(store.tree.node(cell).cell)) {
-      const std::optional<Record> record = decode(store.tree.node(cell), entry);
+      const std::optional<Record> record = decode(store.tree.node(cell).key, entry);
       if (!record) continue;
       records_.push_back(*record);
       longest_ = std::max(longest_, record->old_ids.count);
@@ -52,22 +50,33 @@ Reinsertions::Reinsertions(Store& store) {
   std::ranges::sort(records_, {}, [](const Record& record) { return record.old_ids.first; });
 }
 
-std::optional<DotRange> Reinsertions::new_record_in(const Store& store, NodeIndex cell,
-                                                    const std::vector<Sequence>& seen) {
+Path Reinsertions::path() { return Path().map(held_map).map(reinsertions_map); }
+
+bool Reinsertions::is_record(const Store& store, NodeIndex cell) {
   const Node& node = store.tree.node(cell);
-  if (node.type != Type::reg || store.tree.node(node.parent).type != Type::map) return std::nullopt;
+  if (node.type != Type::reg || store.tree.node(node.parent).type != Type::map) return false;
   const Value& parent = store.tree.node(node.parent).key;
-  if (!parent.is_string() || parent.as_string() != reinsertions_map ||
-      store.tree.path_of(node.parent) != reinsertions_path()) {
-    return std::nullopt;
-  }
+  return parent.is_string() && parent.as_string() == reinsertions_map &&
+         store.tree.path_of(node.parent) == path();
+}
+
+std::optional<DotRange> Reinsertions::old_ids(const Value& name, const Entries& entries) {
   std::optional<DotRange> longest;
-  for (const Entry& entry : std::get<Entries>(node.cell)) {
-    if (entry.sequence <= seen[entry.replica]) continue;
-    const std::optional<Record> record = decode(node, entry);
+  for (const Entry& entry : entries) {
+    const std::optional<Record> record = decode(name, entry);
     if (record && (!longest || record->old_ids.count > longest->count)) longest = record->old_ids;
   }
   return longest;
+}
+
+std::optional<DotRange> Reinsertions::new_record_in(const Store& store, NodeIndex cell,
+                                                    const std::vector<Sequence>& seen) {
+  if (!is_record(store, cell)) return std::nullopt;
+  Entries unseen;
+  for (const Entry& entry : std::get<Entries>(store.tree.node(cell).cell)) {
+    if (entry.sequence > seen[entry.replica]) unseen.push_back(entry);
+  }
+  return old_ids(store.tree.node(cell).key, unseen);
 }
 
 std::vector<Dot> Reinsertions::direct_copies_of(const Dot& old_id) const {
@@ -105,7 +114,7 @@ Status Reinsertions::record(Store& store, const DotRange& old_ids, const Dot& fi
   out.varint(old_ids.count);
   out.bytes(first_new_id.full_name());
   const NodeIndex cell = store.tree.find_or_create(
-      reinsertions_path().child(Type::reg, Value(old_ids.first.full_name())));
+      Reinsertions::path().child(Type::reg, Value(old_ids.first.full_name())));
   if (Status fits = store.writes.check_writable(cell); !fits) return fits;
   store.writes.put(cell, Value::bytes(bytes));
   return {};

@@ -24,6 +24,10 @@ class Reinsertions {
   // The ids that the element was given, by one rebase or by several in a row.
   std::vector<Dot> copies_of(const Dot& old_id) const;
 
+  static Path path();  // of the map that has the records
+  static bool is_record(const Store& store, NodeIndex cell);
+  // The longest range in these entries of a record.
+  static std::optional<DotRange> old_ids(const Value& name, const Entries& entries);
   // The old ids of the cell's record, if it has one beyond `seen`, a clock by number.
   static std::optional<DotRange> new_record_in(const Store& store, NodeIndex cell,
                                                const std::vector<Sequence>& seen);
@@ -37,7 +41,7 @@ class Reinsertions {
     DotRange old_ids;
     Dot first_new_id;
   };
-  static std::optional<Record> decode(const Node& cell, const Entry& entry);
+  static std::optional<Record> decode(const Value& name, const Entry& entry);
   std::vector<Dot> direct_copies_of(const Dot& old_id) const;
 
   std::vector<Record> records_;  // by their first old id

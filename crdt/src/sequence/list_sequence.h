@@ -19,6 +19,7 @@
 
 namespace rejoin {
 
+extern template class RunFinder<std::vector<Value>>;
 extern template class RunTree<std::vector<Value>>;
 extern template class Sequenced<std::vector<Value>>;
 
@@ -32,7 +33,7 @@ class ListSequence : public Sequenced<std::vector<Value>> {
   // ---- Reading ----
   bool has_moves() const { return !moves_->holders.empty(); }
   // Whether its pieces are all that there is to it.
-  bool is_plain() const { return !moves_ && removals().empty(); }
+  bool is_plain() const { return !moves_ && removals().empty() && loader() == nullptr; }
   // Which element is seen at a live element of the sequence: itself, or the one that it holds.
   ElementId element_at(ElementId id) const;
   // As that of a sequence, where the element is seen; where it was inserted if it was removed.
@@ -47,6 +48,10 @@ class ListSequence : public Sequenced<std::vector<Value>> {
   const Holder& holder(ElementId id) const { return moves_->holders.at(id); }
   // Of one that was dropped: the holder that is greater, or the element that was removed.
   ElementId dropped_for(ElementId id) const { return moves_->dropped.at(id).reason; }
+  // Either of these, as it is stored.
+  Holder stored_holder(ElementId id, bool is_live) const {
+    return is_live ? holder(id) : Holder{dropped_for(id)};
+  }
   // The stamp of a move of this element at `time`; 0 when none is left that is greater.
   std::uint64_t next_stamp(ElementId element, std::uint64_t time) const;
   StateHash hash(const SequenceContext& context) const;
@@ -69,6 +74,9 @@ class ListSequence : public Sequenced<std::vector<Value>> {
   void erase(ElementId id, std::uint64_t count);
   void restore(ElementId id, std::uint64_t count, Slice content);
 
+  // Of a holder that is loaded as one that counts.
+  void count_in(ElementId id, const Holder& holder);
+
   const char* check(const std::vector<Sequence>& clock) const;
 
  private:
@@ -76,7 +84,6 @@ class ListSequence : public Sequenced<std::vector<Value>> {
     Holder holder;  // for undo, where it counted
     ElementId reason;
   };
-  void count_in(ElementId id, const Holder& holder);
   StateHash drop(const SequenceContext& context, ElementId id, ElementId reason, Visit visit);
 
   struct Moves {

@@ -26,6 +26,40 @@ bool meet(const ElementRanges& ranges, ElementId first, Sequence last) {
   return id.replica == first.replica && id.sequence + count > first.sequence;
 }
 
+void unite(std::vector<ElementRange>& ranges) {
+  std::ranges::sort(ranges, {}, &ElementRange::id);
+  std::size_t count = 0;
+  for (const ElementRange& range : ranges) {
+    if (count == 0 || ranges[count - 1].end() < range.id) {
+      ranges[count++] = range;
+    } else if (ElementRange& last = ranges[count - 1]; last.end() < range.end()) {
+      last.count = range.end().sequence - last.id.sequence;
+    }
+  }
+  ranges.resize(count);
+}
+
+ElementRanges without(const ElementRanges& ranges, std::vector<ElementRange> excluded) {
+  unite(excluded);
+  ElementRanges rest;
+  for (auto [id, count] : ranges) {
+    const ElementId end = id.plus(count);
+    auto next = std::ranges::upper_bound(excluded, id, {}, &ElementRange::end);
+    for (; next != excluded.end() && next->id < end; ++next) {
+      if (id < next->id) rest.emplace_back(id, next->id.sequence - id.sequence);
+      id = next->end();
+    }
+    if (id < end) rest.emplace_back(id, end.sequence - id.sequence);
+  }
+  return rest;
+}
+
+std::uint64_t count_removed(const SequenceRemovals& removals) {
+  std::uint64_t count = 0;
+  for (const auto& [replica, removal] : removals) count += removal.count;
+  return count;
+}
+
 RemovalNotes::RemovalsOf& RemovalNotes::find_or_add(std::uint32_t replica) {
   const auto it = std::ranges::find(removals_, replica, &RemovalsOf::replica);
   return it != removals_.end() ? *it : removals_.emplace_back(RemovalsOf{replica, {}, {}});
@@ -41,6 +75,29 @@ void RemovalNotes::note(std::uint32_t replica, const SequenceRemoval& removal) {
   removals.insert(std::lower_bound(removals.begin(), removals.end(), removal.by,
                                    [](const SequenceRemoval& r, Sequence by) { return r.by < by; }),
                   removal);
+}
+
+void RemovalNotes::note_all(SequenceRemovals removals) {
+  std::ranges::sort(removals, {}, [](const auto& of) { return std::pair(of.first, of.second.by); });
+  for (auto next = removals.begin(); next != removals.end();) {
+    const std::uint32_t replica = next->first;
+    std::vector<SequenceRemoval>& known = find_or_add(replica).removals;
+    const auto before = std::ssize(known);
+    for (; next != removals.end() && next->first == replica; ++next) known.push_back(next->second);
+    std::ranges::inplace_merge(known, known.begin() + before, {}, &SequenceRemoval::by);
+  }
+}
+
+void RemovalNotes::for_each(
+    FunctionRef<void(std::uint32_t replica, const SequenceRemoval&)> visit) const {
+  for (const RemovalsOf& of : removals_) {
+    for (const SequenceRemoval& removal : of.removals) visit(of.replica, removal);
+  }
+}
+
+void RemovalNotes::clear_removals() {
+  for (RemovalsOf& of : removals_) of.removals = std::vector<SequenceRemoval>();
+  std::erase_if(removals_, [](const RemovalsOf& of) { return of.pins.empty(); });
 }
 
 void RemovalNotes::pin(const ElementPin& added) {

@@ -21,6 +21,13 @@ struct SequenceRemoval {
     const ElementId rest{target.replica, descending ? target.sequence - n : target.sequence + n};
     return {by + n, rest, count - n, descending && count - n > 1};
   }
+  // The removals of those of its elements that are among `ids`, which must be a part of them.
+  SequenceRemoval of(ElementRange ids) const {
+    const ElementId from = descending ? ids.id.plus(ids.count - 1) : ids.id;
+    const Sequence skipped =
+        descending ? target.sequence - from.sequence : from.sequence - target.sequence;
+    return {by + skipped, from, ids.count, descending && ids.count > 1};
+  }
   // The first of the elements in ascending order.
   ElementId first() const {
     return descending ? ElementId{target.replica, target.sequence - (count - 1)} : target;
@@ -43,10 +50,19 @@ using ElementRanges = std::vector<std::pair<ElementId, std::uint64_t>>;
 // Whether any of these has an element from `first` up to a sequence of the same replica.
 bool meet(const ElementRanges& ranges, ElementId first, Sequence last);
 
+// Sorts ranges, and joins those that overlap or touch.
+void unite(std::vector<ElementRange>& ranges);
+ElementRanges without(const ElementRanges& ranges, std::vector<ElementRange> excluded);
+
+// Each with the replica that made it.
+using SequenceRemovals = std::vector<std::pair<std::uint32_t, SequenceRemoval>>;
+std::uint64_t count_removed(const SequenceRemovals& removals);
+
 class RemovalNotes {
  public:
   bool empty() const { return removals_.empty(); }
   void note(std::uint32_t replica, const SequenceRemoval& removal);
+  void note_all(SequenceRemovals removals);  // in any order
   // Consecutive pins of one removal merge into one range for each writer.
   void pin(const ElementPin& added);
   std::vector<ElementPin> pins() const;
@@ -56,6 +72,8 @@ class RemovalNotes {
   void for_each_since(
       const std::vector<Sequence>& base,
       FunctionRef<void(std::uint32_t replica, const SequenceRemoval& removal)> visit) const;
+  void for_each(FunctionRef<void(std::uint32_t replica, const SequenceRemoval&)> visit) const;
+  void clear_removals();  // but not the pins
   ElementRanges elements() const;
 
   // Forgets those that `stable` includes.

@@ -29,17 +29,22 @@ class Sequenced : public RunTree<Buffer> {
   using Tree::cursor_;
   using Tree::edge_leaf;
   using Tree::find;
+  using Tree::find_rank;
   using Tree::go_to_live;
   using Tree::index_;
+  using Tree::leaf_at;
   using Tree::live_before;
   using Tree::live_from;
+  using Tree::loader_;
   using Tree::merge_with_next;
   using Tree::next_id;
+  using Tree::place_behind;
   using Tree::put_run;
   using Tree::rank;
   using Tree::rebuild;
   using Tree::root_sums_;
   using Tree::run_of;
+  using Tree::sums_of;
   using Tree::unpruned_;
   using typename Tree::Leaf;
   using typename Tree::Place;
@@ -88,6 +93,14 @@ class Sequenced : public RunTree<Buffer> {
   StateHash integrate_before(const SequenceContext& context, const Piece& piece, ElementId next) {
     return put_piece(context, find(next), piece);
   }
+  // Inserts a piece directly behind `before`, which is here or is the beginning.
+  StateHash integrate_behind(const SequenceContext& context, const Piece& piece, ElementId before) {
+    return put_piece(context, behind(before), piece);
+  }
+  // Loads what integrate() will need for an insertion, and returns how many of the present elements
+  // it will follow. A right origin that is yet to be inserted is given by that number.
+  std::size_t rehearse(const SequenceContext& context, Piece piece,
+                       std::optional<std::size_t> new_right) const;
   // Fills an empty sequence with stored pieces: they are stored in their order. False, and it stays
   // empty, when two of them name one element. O(n log n) in pieces.
   bool load(const SequenceContext& context, std::span<const Piece> pieces, StateHash& hash);
@@ -115,6 +128,12 @@ class Sequenced : public RunTree<Buffer> {
   };
   Forgotten forget_elements(const std::vector<Sequence>& stable, Kept kept,
                             std::vector<ElementId> named);
+  // Loads segments that forget_elements() may shrink, from left to right until `is_full`.
+  // `remaining` counts the elements that are still to be examined, and is 0 in the end.
+  void load_garbage(const std::vector<Sequence>& stable, std::size_t& remaining,
+                    FunctionRef<bool()> is_full) const;
+  // Settles elements that are here, as another replica has done.
+  void settle_in_block(ElementRange ids, ElementId root);
   // Nothing is here of replicas that are not among these, by number.
   void keep_replicas(const std::vector<bool>& used) {
     index_.keep_replicas(used);
@@ -129,8 +148,18 @@ class Sequenced : public RunTree<Buffer> {
   void clear_holder(ElementId id);
 
  private:
-  // Where a piece goes, between its origins and `at`, the place behind the left one.
-  Place place_in_order(const SequenceContext& context, const Piece& piece, Place at) const;
+  // In the scan for a piece's place, positions are doubled: the beginning is 0, the element with
+  // rank r is 2r + 2, and one that is yet to be inserted before it is 2r + 1.
+  std::size_t position(ElementId id, std::size_t if_absent) const;
+  std::size_t end_position() const { return 2 * root_sums_.total + 2; }
+  Place behind(ElementId id) const;  // at the beginning if it is not here
+  // Where a piece goes. It replaces origins that are not valid.
+  Place place_of(const SequenceContext& context, Piece& piece) const;
+  // How many elements come before a piece whose origins have these positions.
+  std::size_t rank_in_order(const SequenceContext& context, const Piece& piece, std::size_t left,
+                            std::size_t right) const;
+  std::size_t skip_earlier_blocks(const SequenceContext& context, const Piece& piece,
+                                  std::size_t right) const;
   StateHash put_piece(const SequenceContext& context, const Place& place, const Piece& piece);
   StateHash remove_piece(const SequenceContext& context, const Place& place, std::uint32_t count,
                          Visit visit);

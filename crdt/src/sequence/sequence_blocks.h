@@ -37,6 +37,34 @@ class PieceIndex {
   std::vector<std::size_t> by_id_;
 };
 
+// Visits the numbers of pieces so that each comes after the others that hold its origins.
+template <class Pieces, class Visit>
+void for_each_after_origins(const Pieces& pieces, Visit visit) {
+  const PieceIndex<Pieces> index(pieces);
+  enum class State : char { fresh, waiting, done };
+  std::vector<State> states(pieces.size(), State::fresh);
+  std::vector<std::size_t> stack;
+  for (std::size_t i = 0; i < pieces.size(); ++i) {
+    if (states[i] == State::fresh) stack.push_back(i);
+    while (!stack.empty()) {
+      const std::size_t top = stack.back();
+      if (states[top] == State::fresh) {
+        states[top] = State::waiting;
+        for (const ElementId origin : {pieces[top].left, pieces[top].right}) {
+          const std::optional<std::size_t> other = index.find(origin);
+          // A circle comes from no honest writer; it is broken where it closes.
+          if (other && states[*other] == State::fresh) stack.push_back(*other);
+        }
+        continue;
+      }
+      stack.pop_back();
+      if (states[top] == State::done) continue;
+      states[top] = State::done;
+      visit(top);
+    }
+  }
+}
+
 // The root of each piece's block. Every element descends, by left origins or else by right ones,
 // from a root: one whose origins are the beginning and the end. What descends from a root stands
 // together. `pieces` are all of a sequence, in order. O(n log n).

@@ -5,62 +5,15 @@
 #include <iterator>
 
 #include "rejoin/crdt/assert.h"
-#include "sequence/runs/run_tree_edit.h"
-#include "sequence/sequence.h"
+#include "sequence/sequence_order.h"
 
 namespace rejoin {
-
-// ---- Order ----
-
-template <class Buffer>
-auto Sequenced<Buffer>::place_in_order(const SequenceContext& context, const Piece& piece,
-                                       Place at) const -> Place {
-  // Positions shifted by one, so that the beginning is 0 and an element with rank r is r + 1.
-  const std::size_t end = root_sums_.total + 1;
-  const auto position = [&](ElementId id, std::size_t boundary) {
-    if (id.is_boundary()) return boundary;
-    const Place place = find(id);
-    return place.leaf == nullptr ? boundary : rank(place) + 1;
-  };
-  const std::size_t left = position(piece.left, 0);
-  const std::size_t right = position(piece.right, end);
-  Place destination = at;
-  bool scanning = false;
-  for (std::size_t i = left;;) {
-    if (!scanning) destination = at;
-    if (i + 1 == end || i + 1 == right) return destination;
-    while (at.slot >= at.leaf->count || at.offset == at.leaf->runs[at.slot].length) {
-      if (at.slot + 1 < at.leaf->count) {
-        at = {at.leaf, at.slot + 1, 0};
-      } else {
-        at = {at.leaf->next, 0, 0};
-      }
-    }
-    const Run& run = at.leaf->runs[at.slot];
-    // What is settled stands where the root of its block does.
-    const ElementId other = run.settled ? run.left : run.id(at.offset);
-    const ElementId other_left = run.settled ? ElementId{} : run.left_of(at.offset);
-    const std::size_t other_left_position =
-        other_left == piece.left ? left : position(other_left, 0);
-    if (other_left_position < left) return destination;
-    if (other_left_position == left) {
-      // A sibling. (The elements of a run behind its first, like others, are below a sibling.)
-      const std::size_t other_right = run.right == piece.right ? right : position(run.right, end);
-      const bool first = context.less(piece.id, other);
-      if (other_right == right && first) return destination;
-      scanning = other_right < right;
-    }
-    const std::size_t step = std::min<std::size_t>(run.length - at.offset, right - 1 - i);
-    i += step;
-    at.offset += static_cast<std::uint32_t>(step);
-  }
-}
 
 template <class Buffer>
 StateHash Sequenced<Buffer>::hash(const SequenceContext& context) const {
   StateHash sum;
   ElementId before;
-  for_each_piece([&](const Piece& piece) {
+  this->stream_pieces([&](const Piece& piece) {
     if (!piece.live) return;
     sum += hash_between<Buffer>(context, before, {}, piece.id, piece.count, piece.content);
     before = piece.id.plus(piece.count - 1);
@@ -74,7 +27,7 @@ template <class Buffer>
 auto Sequenced<Buffer>::gap_at(std::size_t index) -> Gap {
   Gap gap;
   if (index == 0) {
-    gap.place = {edge_leaf(false), 0, 0};
+    gap.place = place_behind(0);
   } else {
     gap.place = go_to_live(index - 1);
     const Run& run = gap.place.leaf->runs[gap.place.slot];
@@ -116,17 +69,8 @@ StateHash Sequenced<Buffer>::insert(const SequenceContext& context, const Gap& g
 
 template <class Buffer>
 StateHash Sequenced<Buffer>::integrate(const SequenceContext& context, Piece piece) {
-  const Place left = find(piece.left);
-  if (left.leaf == nullptr) piece.left = {};
-  const Place at = left.leaf == nullptr ? Place{edge_leaf(false), 0, 0}
-                                        : Place{left.leaf, left.slot, left.offset + 1};
-  // Nearly always nothing is concurrent here.
-  if (next_id(at) == piece.right) return put_piece(context, at, piece);
-  const Place right = find(piece.right);
-  if (right.leaf == nullptr || (left.leaf != nullptr && rank(left) >= rank(right))) {
-    piece.right = {};
-  }
-  return put_piece(context, place_in_order(context, piece, at), piece);
+  const Place place = place_of(context, piece);
+  return put_piece(context, place, piece);
 }
 
 template <class Buffer>
@@ -139,7 +83,7 @@ StateHash Sequenced<Buffer>::integrate_in_block(const SequenceContext& context, 
     Piece as_root = piece;
     as_root.id = root;
     as_root.left = as_root.right = {};
-    at = place_in_order(context, as_root, {edge_leaf(false), 0, 0});
+    at = place_behind(rank_in_order(context, as_root, 0, end_position()));
   }
   return put_piece(context, at, piece);
 }
@@ -220,6 +164,7 @@ StateHash Sequenced<Buffer>::remove_ids(const SequenceContext& context, ElementI
     id.sequence += absent(id, end - id.sequence);
     if (id.sequence >= end) break;
     const Place place = find(id);
+    place.leaf->note_change();  // the removal is stored with its elements
     const Run& run = place.leaf->runs[place.slot];
     const auto n = static_cast<std::uint32_t>(
         std::min<std::uint64_t>(end - id.sequence, run.length - place.offset));
@@ -240,6 +185,18 @@ StateHash Sequenced<Buffer>::remove_ids(const SequenceContext& context, ElementI
 template <class Buffer>
 void Sequenced<Buffer>::set_away(ElementId id, bool away) {
   change_state(id, [&](Run& run) { run.away = away; });
+}
+
+template <class Buffer>
+void Sequenced<Buffer>::settle_in_block(ElementRange ids, ElementId root) {
+  for (std::uint64_t done = 0, count = 0; done < ids.count; done += count) {
+    count = ids.count - done;
+    const Place place = this->isolate(ids.id.plus(done), count);
+    Run& run = place.leaf->runs[place.slot];
+    run.left = root;
+    run.right = {};
+    run.settled = true;
+  }
 }
 
 template <class Buffer>

@@ -49,7 +49,12 @@ auto Sequenced<Buffer>::forgettable(const std::vector<Sequence>& stable, Kept ke
     gap.clear();
   };
   ElementId block;
+  std::vector<ElementRange> stored_origins;
   for (const Leaf* leaf = edge_leaf(false); leaf != nullptr; leaf = leaf->next) {
+    if (leaf->is_stub()) {
+      end_gap();
+      std::ranges::copy(leaf->segment->summary.origins, std::back_inserter(stored_origins));
+    }
     for (std::size_t s = 0; s < leaf->count; ++s) {
       const Run& run = leaf->runs[s];
       // Who has not heard of its move sees what is away as live.
@@ -71,7 +76,8 @@ auto Sequenced<Buffer>::forgettable(const std::vector<Sequence>& stable, Kept ke
     }
   }
   end_gap();
-  return gone;
+  // Stubs keep their origins, even if they are stable, until they are loaded and settled.
+  return stored_origins.empty() ? gone : without(gone, std::move(stored_origins));
 }
 
 template <class Buffer>
@@ -85,7 +91,17 @@ bool Sequenced<Buffer>::settle(const std::vector<Sequence>& stable, bool& pendin
   };
   std::vector<Origins> all;
   bool any = false;
+  // A stub stands for three pieces without elements, which tell the blocks at its ends.
+  constexpr std::size_t pieces_per_stub = 3;
+  const auto add_stub = [&](const Outline& stub) {
+    const ElementId some = stub.first;
+    for (const ElementId block : {stub.first_block, stub.last_block}) {
+      all.push_back({{}, 0, stub.has_anchor() ? block : some, {}, stub.has_anchor()});
+    }
+    all.push_back({{}, 0, stub.opens_block ? ElementId{} : some, some, false});
+  };
   for (const Leaf* leaf = edge_leaf(false); leaf != nullptr; leaf = leaf->next) {
+    if (leaf->is_stub()) add_stub(leaf->outline());
     for (std::size_t r = 0; r < leaf->count; ++r) {
       const Run& run = leaf->runs[r];
       const bool is_stable = run.is_within(stable);
@@ -98,9 +114,11 @@ bool Sequenced<Buffer>::settle(const std::vector<Sequence>& stable, bool& pendin
   const std::vector<ElementId> roots = block_roots(all);
   auto root = roots.begin();
   for (Leaf* leaf = edge_leaf(false); leaf != nullptr; leaf = leaf->next) {
+    if (leaf->is_stub()) root += pieces_per_stub;
     for (std::size_t r = 0; r < leaf->count; ++r, ++root) {
       Run& run = leaf->runs[r];
       if (!run.is_within(stable)) continue;
+      if (!run.settled) leaf->note_change();
       run.left = *root;
       run.right = {};
       run.settled = true;
@@ -114,7 +132,8 @@ bool Sequenced<Buffer>::settle(const std::vector<Sequence>& stable, bool& pendin
 template <class Buffer>
 auto Sequenced<Buffer>::forget_elements(const std::vector<Sequence>& stable, Kept kept,
                                         std::vector<ElementId> named) -> Forgotten {
-  if (!unpruned_) return {};
+  // Settling alone is not worth rewriting segments.
+  if (!unpruned_ || (loader_ && root_sums_.live == root_sums_.total)) return {};
   for (const Leaf* leaf = edge_leaf(false); leaf != nullptr; leaf = leaf->next) {
     for (std::size_t s = 0; s < leaf->count; ++s) {
       const Run& run = leaf->runs[s];
@@ -136,6 +155,39 @@ auto Sequenced<Buffer>::forget_elements(const std::vector<Sequence>& stable, Kep
   }
   if (elements > 0) rebuild();
   return {elements, settled, later};
+}
+
+template <class Buffer>
+void Sequenced<Buffer>::load_garbage(const std::vector<Sequence>& stable, std::size_t& remaining,
+                                     FunctionRef<bool()> is_full) const {
+  const auto is_ripe_stub = [&](const Leaf* leaf) {
+    if (!leaf->is_stub()) return false;
+    const SegmentSummary& stub = leaf->segment->summary;
+    return leaf->segment->is_directory ? stub.has_element_within(stable)
+                                       : !stub.has_write_beyond(stable);
+  };
+  const auto is_removed = [](const Run& run) { return !run.live && !run.away; };
+  const auto have_gap_between = [&](const Leaf* a, const Leaf* b) {
+    return (a->is_stub() ? a->outline().ends_removed : is_removed(a->runs[a->count - 1])) &&
+           (b->is_stub() ? b->outline().starts_removed : is_removed(b->runs[0]));
+  };
+  remaining = root_sums_.live == root_sums_.total ? 0 : std::min(remaining, root_sums_.total);
+  while (remaining > 0) {
+    const std::size_t rank = root_sums_.total - remaining;
+    std::size_t offset = rank;
+    const Leaf* leaf = leaf_at(offset);
+    std::size_t before_rank = rank - offset - 1;
+    const Leaf* before = rank == offset ? nullptr : leaf_at(before_rank);
+    const bool continues_gap = before != nullptr && have_gap_between(before, leaf);
+    if (is_ripe_stub(leaf) && (continues_gap || leaf->outline().has_garbage)) {
+      loader_->load(*leaf->segment);
+    } else if (continues_gap && !leaf->is_stub() && is_ripe_stub(before)) {
+      loader_->load(*before->segment);
+    } else {
+      remaining -= sums_of(leaf).total - offset;
+      if (is_full()) return;
+    }
+  }
 }
 
 }  // namespace rejoin

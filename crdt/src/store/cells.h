@@ -134,6 +134,7 @@ class Cells {
   // ---- What the disk is to hear of ----
 
   std::size_t dirty_count() const { return dirty_.size() + deleted_keys_.size(); }
+  void note_deleted(std::string key) { deleted_keys_.push_back(std::move(key)); }
   // Calls deleted(key) for cells that are gone, then changed(index) for the others.
   template <class Deleted, class Changed>
   void take_dirty(Deleted deleted, Changed changed);

@@ -7,6 +7,9 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "nodes/node_tree.h"
@@ -28,6 +31,9 @@ class Store {
   Store(const Store&) = delete;
   Store& operator=(const Store&) = delete;
 
+  // Of a paged document. It must outlive the sequences.
+  std::optional<SegmentCache> segments;
+
   Writers writers;                                   // who wrote, and what was seen of them
   NodeTree tree;                                     // where things are
   WriteIndex written{tree, writers};                 // who wrote where
@@ -40,9 +46,14 @@ class Store {
 
   // While it is loaded: nodes below a list that did not have their element when they came.
   std::vector<NodeIndex> maybe_orphans;
+  // While a document that is not paged is loaded: heads and segments. Afterwards: the segments
+  // that the next change of their sequence deletes.
+  StoredCells unjoined;
+  std::set<std::string> stale_segments;
 
   std::unique_ptr<Pager> pager;  // null unless the document is paged
   bool has_evicted() const { return pager && pager->has_evicted(); }
+  SegmentCache* segment_cache() { return segments ? &*segments : nullptr; }
 };
 
 // Base of those who do one kind of work on a document: what they have at hand.

@@ -3,6 +3,7 @@
 #include "expiry/copy.h"
 #include "expiry/timetable.h"
 #include "paging/index_cells.h"
+#include "segments/segments.h"
 #include "types/view_access.h"
 #include "values/function_ref.h"
 
@@ -51,6 +52,8 @@ std::size_t memory_of_child(const MapView& map, std::string_view name, Type type
   std::size_t bytes = 0;
   visit_shown(map, name, type, [&](const Store& store, NodeIndex index) {
     bytes += node_overhead_bytes + content_size(store.tree.node(index));
+    const Segments* segments = Segments::of(store.tree.node(index));
+    if (segments != nullptr) bytes += segments->summary().bytes;
   });
   return bytes;
 }

@@ -11,7 +11,7 @@ namespace rejoin {
 
 class ValueScan::Page {
  public:
-  Page(const Store& store, const Visitor& visit, std::string_view skipped)
+  Page(Store& store, const Visitor& visit, std::string_view skipped)
       : store_(store), visit_(visit), skipped_(skipped) {}
 
   // Returns the positions that are left at and below `at`.
@@ -28,6 +28,8 @@ class ValueScan::Page {
 
  private:
   static constexpr std::size_t children_max = 512;
+  static constexpr std::size_t text_part_bytes = 1U << 20;
+  static constexpr std::size_t text_overlap_bytes = 4096;
   static constexpr std::uint32_t small_cells_max = 4096;
 
   std::string_view name_of(NodeIndex child) const { return store_.tree.node(child).key.contents(); }
@@ -79,18 +81,23 @@ class ValueScan::Page {
     }
     std::string text;
     with_existing_sequence(node, [&](const auto& sequence) {
-      sequence.for_each_live(0, sequence.live_count(), [&](const auto& piece) {
+      const SegmentCache::Scope streaming(sequence.is_partial() ? store_.segment_cache() : nullptr,
+                                          SegmentCache::Mode::streaming);
+      sequence.stream_pieces([&](const auto& piece) {
         if constexpr (requires { piece.content[0].is_null(); }) {
-          for (std::uint64_t i = 0; i < piece.count; ++i) visit_(piece.content[i].contents());
+          for (const Value& value : piece.content) visit_(value.contents());
         } else {
           text += std::string_view(piece.content);
+          if (text.size() < text_part_bytes) return;
+          visit_(text);
+          text.erase(0, text.size() - text_overlap_bytes);
         }
       });
     });
     if (!text.empty()) visit_(text);
   }
 
-  const Store& store_;
+  Store& store_;
   const Visitor& visit_;
   std::string_view skipped_;
   std::vector<Position> left_;

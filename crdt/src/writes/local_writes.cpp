@@ -282,6 +282,9 @@ Clock LocalWrites::removal_clock(NodeIndex index, bool keep_self) {
 }
 
 void LocalWrites::remove_subtree(NodeIndex index, bool keep_self) {
+  if (store_.has_evicted()) {
+    store_.pager->load_for_removal(index, std::vector(writers_.size(), limits::sequence_max));
+  }
   // A counter's entry cannot be split by a clock: what is removed of it is said explicitly.
   std::vector<NodeIndex> counters;
   const std::function<void(NodeIndex)> collect = [&](NodeIndex i) {
@@ -294,7 +297,25 @@ void LocalWrites::remove_subtree(NodeIndex index, bool keep_self) {
   // An open effect names its ids when it is closed.
   settle();
   close_sequence_effect();
-  Clock clock = removal_clock(index, keep_self);
+  write_removal(index, keep_self, removal_clock(index, keep_self));
+}
+
+// A writer's entries are in the order of their dots, so a clock can name the first ones.
+bool LocalWrites::remove_first_entries(NodeIndex log, std::size_t count) {
+  settle();
+  close_sequence_effect();
+  if (event_->writes > 0)
+    return false;  // the clock must include the dots that earlier effects name
+  Clock clock;
+  tree_.node(log).extra->list->for_each_live(0, count, [&](const ListSequence::Piece& piece) {
+    clock.advance({writers_.id(piece.id.replica), piece.id.sequence + (piece.count - 1)});
+  });
+  if (store_.has_evicted()) store_.pager->load_for_removal(log, writers_.dense(clock));
+  write_removal(log, true, std::move(clock));
+  return true;
+}
+
+void LocalWrites::write_removal(NodeIndex index, bool keep_self, Clock clock) {
   const Sequence sequence = begin_write(EffectKind::remove_subtree, index);
   Writer out(event_->effects);
   out.varint(keep_self ? 1 : 0);

@@ -75,6 +75,8 @@ class LocalWrites {
   bool counter_would_overflow(NodeIndex index, std::int64_t amount) const;
   void counter_reset(NodeIndex index, std::optional<ReplicaIndex> only = std::nullopt);
   void remove_subtree(NodeIndex index, bool keep_self);
+  // Returns false, and does nothing, unless it is the first write of its transaction.
+  bool remove_first_entries(NodeIndex log, std::size_t count);
 
   // ---- Sequences (sequence_writes.cpp) ----
   void list_insert(NodeIndex index, std::size_t at, std::span<const Value> values);
@@ -103,6 +105,7 @@ class LocalWrites {
 
  private:
   Clock removal_clock(NodeIndex index, bool keep_self);
+  void write_removal(NodeIndex index, bool keep_self, Clock clock);
   static std::size_t encoded_bytes_max(std::span<const Value> values);
   bool has_room_for(std::size_t bytes) const;
   Error too_large(NodeIndex index) const;
@@ -125,6 +128,7 @@ class LocalWrites {
   void sequence_insert(NodeIndex index, std::size_t at, std::size_t count,
                        typename Sequenced<Buffer>::Slice content);
   void do_sequence_remove(NodeIndex index, std::size_t at, std::size_t count);
+  void load_for_edit(NodeIndex index, std::size_t at, std::size_t removed);
   // Adds an edit to those that wait, after what waits elsewhere, or has no room for it, is done.
   template <class Buffer, class Edit>
   void let_wait(NodeIndex index, Edit edit);

@@ -80,6 +80,20 @@ void LocalWrites::sequence_insert(NodeIndex index, std::size_t at, std::size_t c
   cells_.hash += sequence.insert(cells_.context_of(index), gap, id, count, content);
 }
 
+// An edit that waits must not fail later. Earlier ones are done first, because they shift indexes.
+void LocalWrites::load_for_edit(NodeIndex index, std::size_t at, std::size_t removed) {
+  const Node& node = tree_.node(index);
+  with_existing_sequence(node, [&](auto& sequence) {
+    if (!sequence.is_partial()) return;
+    settle();
+    if (removed > 0) {
+      sequence.for_each_live(at, removed, [](const auto&) {});
+    } else {
+      node.type == Type::log ? sequence.gap_at_end() : sequence.gap_at(at);
+    }
+  });
+}
+
 template <class Buffer, class Edit>
 void LocalWrites::let_wait(NodeIndex index, Edit edit) {
   Hunks<Buffer>& waiting = event_->waiting<Buffer>();
@@ -95,6 +109,7 @@ void LocalWrites::let_wait(NodeIndex index, Edit edit) {
 }
 
 void LocalWrites::list_insert(NodeIndex index, std::size_t at, std::span<const Value> values) {
+  load_for_edit(index, at, 0);
   let_wait<std::vector<Value>>(
       index, [&](auto& edits) { return edits.insert(at, values.size(), values); });
   waiting_size_ += values.size();
@@ -111,10 +126,10 @@ bool LocalWrites::list_move(NodeIndex index, std::size_t from, std::size_t to) {
   const std::uint64_t time = event_->options.time.value;
   holder.stamp = list.next_stamp(holder.element, time);
   if (holder.stamp < time) return false;
+  const auto gap = list.gap_at(from < to ? to + 1 : to);
   const ElementId id{writers_.own(), begin_write(EffectKind::list_move, index)};
   cells_.save_cell(index);
   cells_.remember_for_prune(index);
-  const auto gap = list.gap_at(from < to ? to + 1 : to);
   Writer out(event_->effects);
   encode_origins(gap.left, gap.right, out);
   encode_dot({holder.element.replica, holder.element.sequence}, out);
@@ -150,6 +165,7 @@ NodeIndex LocalWrites::list_in_element(NodeIndex map) {
 void LocalWrites::text_insert(NodeIndex index, std::size_t at, std::string_view text,
                               std::size_t count) {
   if (is_marked(index) && event_->texts.removed() > 0) settle();
+  load_for_edit(index, at, 0);
   let_wait<std::string>(index, [&](auto& edits) { return edits.insert(at, count, text); });
   waiting_size_ += count;
 }
@@ -165,6 +181,7 @@ bool LocalWrites::type_on(NodeRef text, std::size_t at, char ascii) {
 
 void LocalWrites::sequence_remove(NodeIndex index, std::size_t at, std::size_t count) {
   if (is_marked(index) && event_->texts.inserted() > 0) settle();
+  load_for_edit(index, at, count);
   const auto remove = [&](auto& edits) { return edits.remove(at, count); };
   if (tree_.node(index).type == Type::text) {
     let_wait<std::string>(index, remove);

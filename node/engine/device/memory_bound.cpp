@@ -31,6 +31,7 @@ constexpr std::size_t notable_checkpoint_parts = 256;
 
 constexpr std::chrono::milliseconds survey_interval{1000};
 constexpr std::chrono::milliseconds survey_interval_when_full{100};
+constexpr std::chrono::seconds drain_time{5};
 constexpr std::chrono::seconds warning_stands_for{5};
 
 std::string whole_megabytes(std::size_t bytes) {
@@ -64,17 +65,19 @@ void fit_to_memory(std::size_t memory_max, SqliteOptions& store) {
   store.vacuum_bytes_min = std::min(store.vacuum_bytes_min, store.vacuum_bytes_max);
 }
 
-bool MemoryBound::is_full() const {
+bool MemoryBound::is_full() const { return is_over() && !is_draining_; }
+
+bool MemoryBound::is_over() const {
   return used_ > max_ / 16 * (excuses_snapshot_ ? full_during_snapshot : full_for_callers);
 }
 
-void MemoryBound::measure(const Core& core) {
-  const bool was_full = is_full();
-  excuses_snapshot_ = !was_full && TransientMemory::is_in_use();
+void MemoryBound::measure_use(const Core& core) {
+  const bool was_over = is_over();
+  excuses_snapshot_ = !was_over && TransientMemory::is_in_use();
   used_ = excess(platform::resident_memory().all + latent_, reusable_);
-  if (is_full() && !was_full) surveyed_at_ = {};  // the cache may have grown since the survey
+  if (is_over() && !was_over) surveyed_at_ = {};  // the cache may have grown since the survey
   const auto now = std::chrono::steady_clock::now();
-  if (now - surveyed_at_ < (is_full() ? survey_interval_when_full : survey_interval)) return;
+  if (now - surveyed_at_ < (is_over() ? survey_interval_when_full : survey_interval)) return;
   surveyed_at_ = now;
   latent_ = reusable_ = 0;
   for (const std::string& space : core.awake_spaces()) {
@@ -88,7 +91,7 @@ void MemoryBound::measure(const Core& core) {
     latent_ += rewritten_copies * excess(last.bytes, max_ / 32);
   }
   used_ = platform::resident_memory().all + latent_;
-  if (is_full()) {
+  if (is_over()) {
     // Removals leave gaps in pages that cannot be given back.
     give_back_spare_memory();
     const auto resident = platform::resident_memory();
@@ -107,10 +110,21 @@ void MemoryBound::measure(const Core& core) {
   used_ = excess(used_, reusable_);
 }
 
+// Writes to durable spaces leave memory at a checkpoint, so writers are first asked to wait.
+void MemoryBound::measure(const Core& core) {
+  measure_use(core);
+  const auto now = std::chrono::steady_clock::now();
+  if (!is_over() && now < writes_cells_until_) drains_until_ = now + drain_time;
+  is_draining_ = now < drains_until_;
+}
+
 Status MemoryBound::check_room(const Core& core) {
   if (max_ == 0) return {};
   measure(core);
-  if (!is_full()) return {};
+  if (!is_over()) return {};
+  if (is_draining_) {
+    return make_error(ErrorCode::busy, "writes arrive faster than they leave memory; retry");
+  }
   const std::string refusal = flaw(core);
   tell(refusal);
   return make_error(ErrorCode::limit_exceeded, refusal);
@@ -136,6 +150,7 @@ void MemoryBound::tell(const std::string& refusal) {
 
 void MemoryBound::note_batch(const Core& core, const PersistBatch& batch) {
   if (max_ == 0 || batch.checkpoints.empty()) return;
+  writes_cells_until_ = std::chrono::steady_clock::now() + drain_time;
   for (const CheckpointRecord& checkpoint : batch.checkpoints) {
     writes_history_ = writes_history_ || checkpoint.archived;
   }
@@ -146,7 +161,8 @@ void MemoryBound::note_batch(const Core& core, const PersistBatch& batch) {
     if (checkpoint.whole) continue;
     std::size_t bytes = 0;
     for (const Document::StoredCell& cell : checkpoint.dirty_cells) {
-      if (cell.bytes.size() >= large_cell_bytes) bytes += cell.bytes.size();
+      if (cell.bytes.size() >= large_cell_bytes && !is_segment_key(cell.key))
+        bytes += cell.bytes.size();
     }
     if (bytes >= max_ / notable_checkpoint_parts) {
       rewritten_[checkpoint.space] = {bytes, core.document(checkpoint.space).cell_count()};

@@ -24,7 +24,7 @@ class MemoryBound {
  public:
   MemoryBound(std::size_t memory_max, LogQueue& log) : max_(memory_max), log_(log) {}
 
-  // Whether callers may add anything now; `limit_exceeded` says why not.
+  // Whether callers may add anything now; `busy` or `limit_exceeded` says why not.
   Status check_room(const Core& core);
   // Tells the core how much room there is for what peers send, and the log what has changed.
   void look(Core& core);
@@ -38,6 +38,8 @@ class MemoryBound {
   bool is_full() const;
 
  private:
+  bool is_over() const;  // the share of callers
+  void measure_use(const Core& core);
   void measure(const Core& core);
   void tell(const std::string& refusal);  // the log, where that is news
 
@@ -47,6 +49,9 @@ class MemoryBound {
   std::size_t latent_ = 0;    // to unpack all cells, and to write the next checkpoints
   std::size_t reusable_ = 0;  // resident, but free
   std::chrono::steady_clock::time_point surveyed_at_;  // when these two were found
+  std::chrono::steady_clock::time_point writes_cells_until_;  // soon after a checkpoint
+  std::chrono::steady_clock::time_point drains_until_;
+  bool is_draining_ = false;
   struct Rewritten {
     std::size_t bytes;  // of large cells in a space's last checkpoint
     std::size_t cells;  // that the space had then

@@ -172,6 +172,14 @@ std::optional<HistoryStart> Archive::start(const std::string& space) const {
   return HistoryStart{known->states.front().clock, known->states.front().time};
 }
 
+Status Archive::join_sequences() {
+  const std::lock_guard guard(mutex_);
+  REJOIN_TRY(file_->connection->execute("PRAGMA synchronous=FULL;BEGIN IMMEDIATE"));
+  const Status joined = file_->states->join_sequences();
+  const Status ended = file_->connection->execute(joined ? "COMMIT" : "ROLLBACK");
+  return joined ? ended : joined;
+}
+
 Status Archive::downgrade() {
   const std::lock_guard guard(mutex_);
   return file_->connection->execute(

@@ -4,6 +4,7 @@
 
 #include "redis/collections/collection.h"
 #include "redis/collections/commands.h"
+#include "rejoin/crdt/types/large_values.h"
 
 namespace rejoin::node::redis {
 
@@ -201,12 +202,26 @@ void ltrim(Call& call) {
   const std::int64_t start = call.integer(2);
   const std::int64_t stop = call.integer(3);
   const Key key = call.key(call[1], KeyType::list);
-  call.reply().ok();
-  if (!key.exists()) return;
+  Progress progress = call.take_progress();
+  if (!key.exists()) return call.reply().ok();
   ListRef list = call.write().list(key.name());
-  const Positions kept = Positions::of_indexes(start, stop, list.size());
-  check(list.remove(kept.last, list.size() - kept.last));
-  check(list.remove(0, kept.first));
+  // Between the steps of a long trim, these are the elements that remain to be removed at each end.
+  std::size_t& front = progress.count;
+  std::size_t& back = progress.argument;
+  if (front + back == 0) {
+    const Positions kept = Positions::of_indexes(start, stop, list.size());
+    front = kept.first;
+    back = list.size() - kept.last;
+  }
+  for (std::size_t* end : {&back, &front}) {
+    *end = std::min(*end, list.size());
+    const std::size_t at = end == &back ? list.size() - back : 0;
+    const std::size_t count = removable_at_once(list, at, *end);
+    check(list.remove(at, count));
+    *end -= count;
+  }
+  if (front + back > 0 && list.size() > 0) return call.continue_from(std::move(progress));
+  call.reply().ok();
   list_changed(call, key, "ltrim");
 }
 

@@ -1,6 +1,10 @@
 #include "redis/collections/stream.h"
 
+#include <algorithm>
 #include <charconv>
+
+#include "rejoin/crdt/types/large_values.h"
+#include "rejoin/crdt/types/map_walk.h"
 
 namespace rejoin::node::redis {
 
@@ -29,8 +33,14 @@ std::string padded(StreamId id) {
 }
 
 // Other interfaces can write anything, which then reads as 0-0.
-StreamId id_at_start_of(const Value& text) {
-  return StreamId::parse(text.contents().substr(0, padded_id_size)).value_or(StreamId());
+StreamId id_at_start_of(std::string_view text) {
+  return StreamId::parse(text.substr(0, padded_id_size)).value_or(StreamId());
+}
+
+__extension__ using Wide = unsigned __int128;
+Wide wide(StreamId id) { return Wide{id.millis} << 64 | id.sequence; }
+StreamId narrow(Wide id) {
+  return {static_cast<std::uint64_t>(id >> 64), static_cast<std::uint64_t>(id)};
 }
 
 // Netstrings, as in "4:role,4:user,".
@@ -81,10 +91,16 @@ std::optional<StreamId> StreamId::previous() const {
 }
 
 StreamView::StreamView(const MapView& stream)
-    : stream_(stream), order_(stream.map(stream_entries), Type::reg) {}
+    : stream_(stream),
+      entries_(stream.map(stream_entries)),
+      order_(entries_, Type::reg),
+      is_paged_(is_read_in_pages(entries_)) {}
+
+std::size_t StreamView::size() const { return is_paged_ ? cells_below(entries_) : order_.size(); }
 
 StreamId StreamView::last_id() const {
-  return id_at_start_of(stream_.reg(stream_marker, Type::max_register).get().value_or(Value()));
+  const Value last = stream_.reg(stream_marker, Type::max_register).get().value_or(Value());
+  return id_at_start_of(last.contents());
 }
 
 Positions StreamView::between(StreamId min, StreamId max) const {
@@ -93,11 +109,70 @@ Positions StreamView::between(StreamId min, StreamId max) const {
   return {order_.lower_bound(padded(min)), end ? order_.lower_bound(padded(*end)) : size()};
 }
 
-std::vector<StreamEntry> StreamView::entries(Positions positions) const {
-  const MapView all = stream_.map(stream_entries);
-  std::vector<StreamEntry> found;
+EntryNames StreamView::names_at(Positions positions) const {
+  EntryNames names;
   for (const Value& name : order_.range(positions.first, positions.last)) {
-    const Value words = all.reg(name.contents()).get().value_or(Value());
+    names.emplace_back(name.contents());
+  }
+  return names;
+}
+
+EntryNames StreamView::first(StreamId min, StreamId max, std::size_t count) const {
+  if (!is_paged_) {
+    const Positions all = between(min, max);
+    return names_at({all.first, all.first + std::min(count, all.size())});
+  }
+  constexpr std::size_t page_names_max = 256;
+  const std::string end = padded(max) + '\xff';
+  EntryNames names;
+  std::string from = padded(min);
+  for (std::size_t page_names = 2; names.size() < count; page_names *= 2) {
+    page_names = std::min({page_names, page_names_max, count - names.size()});
+    const std::vector<Child> page = children_from(entries_, "", from, page_names);
+    for (const Child& child : page) {
+      if (child.name > end) return names;
+      if (child.type == Type::reg) names.push_back(child.name);
+    }
+    if (page.size() < page_names) break;
+    from = page.back().name + '\0';
+  }
+  return names;
+}
+
+// The store is read only forwards. So this reads windows of growing size, from the end.
+EntryNames StreamView::last(StreamId min, StreamId max, std::size_t count) const {
+  if (!is_paged_) {
+    const Positions all = between(min, max);
+    return names_at({all.last - std::min(count, all.size()), all.last});
+  }
+  constexpr std::size_t surplus_max = 64;  // of a window, which is otherwise halved
+  const std::size_t window_max = std::max(count, count + surplus_max);
+  const Wide lowest = wide(min);
+  Wide end = wide(std::min(max, last_id()));
+  EntryNames names;
+  for (Wide width = Wide{1} << 64; names.size() < count && lowest <= end;) {
+    const Wide begin = end - std::min(width - 1, end - lowest);
+    const EntryNames window =
+        first(narrow(begin), narrow(end), begin == end ? SIZE_MAX : window_max);
+    if (window.size() == window_max && begin < end) {
+      // The last of these is a better lower bound than half of the window.
+      width = std::max<Wide>(
+          std::min((end - begin + 1) / 2, end - wide(id_at_start_of(window.back()))), 1);
+      continue;
+    }
+    const auto taken = static_cast<std::ptrdiff_t>(std::min(window.size(), count - names.size()));
+    names.insert(names.begin(), window.end() - taken, window.end());
+    if (begin == lowest) break;
+    end = begin - 1;
+    width = std::max(width, width * 2);
+  }
+  return names;
+}
+
+std::vector<StreamEntry> StreamView::entries(const EntryNames& names) const {
+  std::vector<StreamEntry> found;
+  for (const std::string& name : names) {
+    const Value words = entries_.reg(name).get().value_or(Value());
     found.push_back({id_at_start_of(name), split_words(words.contents())});
   }
   return found;
@@ -111,11 +186,8 @@ void append_entry(MapRef stream, StreamId id, std::span<const std::string_view> 
             .set(to_value(join_words(words))));
 }
 
-void remove_entries(MapRef stream, Positions positions) {
-  MapRef all = stream.map(stream_entries);
-  for (const Value& name : KeyOrder(all, Type::reg).range(positions.first, positions.last)) {
-    check(all.reg(name.contents()).clear());
-  }
+void remove_entry(MapRef stream, std::string_view name) {
+  check(stream.map(stream_entries).reg(name).clear());
 }
 
 void set_last_id(MapRef stream, StreamId id) {

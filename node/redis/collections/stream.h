@@ -35,24 +35,34 @@ struct StreamEntry {
   std::vector<std::string> words;  // fields and values alternate
 };
 
-// Entries are addressed by their position in the order of IDs.
+using EntryNames = std::vector<std::string>;
+
+// A stream that may not fit into memory is read by names, and any other through an index of ranks.
 class StreamView {
  public:
   explicit StreamView(const MapView& stream);
 
   StreamId last_id() const;  // also of an entry that has been deleted
-  std::size_t size() const { return order_.size(); }
-  Positions between(StreamId min, StreamId max) const;  // inclusive
-  std::vector<StreamEntry> entries(Positions positions) const;
+  bool is_paged() const { return is_paged_; }
+  std::size_t size() const;
+  // The first or last `count` entries with IDs from `min` to `max`, in the order of their IDs.
+  EntryNames first(StreamId min, StreamId max, std::size_t count = SIZE_MAX) const;
+  EntryNames last(StreamId min, StreamId max, std::size_t count) const;
+  std::vector<StreamEntry> entries(const EntryNames& names) const;
 
  private:
+  Positions between(StreamId min, StreamId max) const;
+  EntryNames names_at(Positions positions) const;
+
   MapView stream_;
+  MapView entries_;
   KeyOrder order_;
+  bool is_paged_;
 };
 
 // These throw WriteError.
 void append_entry(MapRef stream, StreamId id, std::span<const std::string_view> words);
-void remove_entries(MapRef stream, Positions positions);
+void remove_entry(MapRef stream, std::string_view name);
 void set_last_id(MapRef stream, StreamId id);
 
 }  // namespace rejoin::node::redis

@@ -3,6 +3,7 @@
 
 #include "redis/collections/commands.h"
 #include "redis/collections/stream.h"
+#include "rejoin/crdt/types/large_values.h"
 
 namespace rejoin::node::redis {
 
@@ -71,22 +72,30 @@ class Trimming {
     }
   }
 
-  // Returns the number of entries that it removed.
-  std::size_t apply(Call& call, const Key& key) const {
-    if (!is_wanted()) return 0;
+  // Adds the entries that it removes to `removed`. Returns false if it needs another step.
+  bool apply(Call& call, const Key& key, std::size_t& removed) const {
+    if (!is_wanted()) return true;
     const StreamView stream(call.read().map(key.name()));
-    std::size_t count = min_id_ ? stream.between(*min_id_, StreamId::max()).first
-                                : stream.size() - std::min(stream.size(), max_length_.value_or(0));
+    std::size_t count = stream.size() - std::min(stream.size(), max_length_.value_or(0));
     const std::size_t limit = limit_.value_or(is_approximate_ ? default_limit : 0);
-    if (limit > 0) count = std::min(count, limit);
-    if (count == 0) return 0;
-    remove_entries(call.write().map(key.name()), {0, count});
-    call.changed(key, EventClass::stream, "xtrim");
-    return count;
+    if (limit > 0) count = std::min(count, limit - removed);
+    const std::optional<StreamId> max = min_id_ ? min_id_->previous() : StreamId::max();
+    const std::size_t step = stream.is_paged() ? std::min(count, entries_per_step) : count;
+    const EntryNames names = max ? stream.first({}, *max, step) : EntryNames();
+    for (const std::string& name : names) {
+      remove_entry(call.write().map(key.name()), name);
+      ++removed;
+      if (stream.is_paged() && has_loaded_enough(call.read()) && &name != &names.back())
+        return false;
+    }
+    if (names.size() == step && step < count) return false;
+    if (removed > 0) call.changed(key, EventClass::stream, "xtrim");
+    return true;
   }
 
  private:
   static constexpr std::size_t default_limit = 10'000;
+  static constexpr std::size_t entries_per_step = 1024;
 
   bool is_wanted() const { return max_length_ || min_id_; }
 
@@ -102,7 +111,11 @@ void xtrim(Call& call) {
     if (!trimming.parse_option(call, i)) fail_syntax();
   }
   trimming.check_options(true);
-  call.reply().count(trimming.apply(call, call.key(call[1], KeyType::stream)));
+  Progress progress = call.take_progress();
+  if (!trimming.apply(call, call.key(call[1], KeyType::stream), progress.count)) {
+    return call.continue_from(std::move(progress));
+  }
+  call.reply().count(progress.count);
 }
 
 void xdel(Call& call) {
@@ -113,8 +126,8 @@ void xdel(Call& call) {
   const MapRef stream = call.write().map(key.name());
   std::size_t removed = 0;
   for (const StreamId id : ids) {
-    const Positions found = StreamView(stream).between(id, id);
-    remove_entries(stream, found);
+    const EntryNames found = StreamView(stream).first(id, id);
+    for (const std::string& name : found) remove_entry(stream, name);
     removed += found.size();
   }
   if (removed > 0) call.changed(key, EventClass::stream, "xdel");
@@ -169,13 +182,17 @@ void xadd(Call& call) {
   if (requested.is_zero()) fail("ERR The ID specified in XADD must be greater than 0-0");
 
   const Key key = call.key(call[1], KeyType::stream);
-  if (!key.exists() && !creates) return call.reply().null();
-  const StreamId last = StreamView(call.read().map(key.name())).last_id();
-  const StreamId id = requested.after(last, call.now_ms());
-  append_entry(call.write().map(key.name()), id, words);
-  call.changed(key, EventClass::stream, "xadd");
-  trimming.apply(call, key);
-  call.reply().bulk(id.to_string());
+  Progress progress = call.take_progress();
+  if (progress.output.empty()) {
+    if (!key.exists() && !creates) return call.reply().null();
+    const StreamId last = StreamView(call.read().map(key.name())).last_id();
+    const StreamId id = requested.after(last, call.now_ms());
+    append_entry(call.write().map(key.name()), id, words);
+    call.changed(key, EventClass::stream, "xadd");
+    progress.output = id.to_string();
+  }
+  if (!trimming.apply(call, key, progress.count)) return call.continue_from(std::move(progress));
+  call.reply().bulk(progress.output);
 }
 
 // The statistics that its options set are only used by consumer groups, and are not stored.
@@ -191,7 +208,8 @@ void xsetid(Call& call) {
   const Key key = call.key(call[1], KeyType::stream);
   if (!key.exists()) fail("ERR no such key");
   const StreamView stream(call.read().map(key.name()));
-  if (stream.between({}, id).last < stream.size()) {
+  const std::optional<StreamId> next = id.next();
+  if (next && !stream.first(*next, StreamId::max(), 1).empty()) {
     fail("ERR The ID specified in XSETID is smaller than the target stream top item");
   }
   set_last_id(call.write().map(key.name()), id);
@@ -227,10 +245,8 @@ void xrange(Call& call) {
   }
   const StreamView stream = stream_at(call, call[1]);
   if (count == 0 && call.key(call[1]).exists()) return call.reply().null_array();
-  const Positions all = stream.between(min, max);
-  count = std::min(count, all.size());
-  const std::size_t first = Reversed ? all.last - count : all.first;
-  std::vector<StreamEntry> entries = stream.entries({first, first + count});
+  std::vector<StreamEntry> entries =
+      stream.entries(Reversed ? stream.last(min, max, count) : stream.first(min, max, count));
   if (Reversed) std::ranges::reverse(entries);
   reply_entries(call, entries);
 }
@@ -287,9 +303,8 @@ void xread(Call& call) {
     if (id == "$") id = stream.last_id().to_string();
     const StreamId seen = to_stream_id(id);
     if (seen >= stream.last_id()) continue;
-    const std::size_t first = stream.between({}, seen).last;
-    const std::size_t count = std::min(read.count, stream.size() - first);
-    if (count > 0) found.emplace_back(read.keys[i], stream.entries({first, first + count}));
+    const EntryNames names = stream.first(seen.next().value_or(seen), StreamId::max(), read.count);
+    if (!names.empty()) found.emplace_back(read.keys[i], stream.entries(names));
   }
   if (found.empty()) {
     if (!read.timeout) return call.reply().null_array();

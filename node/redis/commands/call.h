@@ -69,6 +69,8 @@ struct Progress {
   std::string position = {};
   std::size_t count = 0;
   std::string output = {};
+  std::size_t argument = 0;
+  std::string within_key = {};  // for Call::remove_in_steps()
 };
 
 // Handlers run under the node's lock, in a transaction that other clients' commands may share. A
@@ -106,6 +108,9 @@ class Call : public Arguments {
   void clear(const Key& key);
   // The same, and reports the event "del". Also for a collection that has become empty.
   void remove(const Key& key);
+  // The same in steps, if the key is too large for one. Returns false if the command must continue
+  // with this `position`, which is empty before and after a key.
+  bool remove_in_steps(const Key& key, std::string& position);
   void remove_all_keys();
 
   std::optional<std::int64_t> expiry_ms(const Key& key) const;

@@ -6,6 +6,8 @@
 #include "redis/collections/collection.h"
 #include "redis/commands/scan.h"
 #include "redis/commands/table.h"
+#include "rejoin/crdt/types/large_values.h"
+#include "rejoin/crdt/types/map_walk.h"
 #include "rejoin/crdt/types/subtree.h"
 
 namespace rejoin::node::redis {
@@ -127,10 +129,24 @@ void hstrlen(Call& call) {
 
 void hlen(Call& call) {
   const MapView hash = hash_argument(call);
-  std::size_t count = 0;
-  for_each_child(hash,
-                 [&](std::string_view name, Type type) { count += is_field(hash, name, type); });
-  call.reply().count(count);
+  Progress progress = call.take_progress();
+  if (progress.position.empty() && !is_read_in_pages(hash)) {
+    for_each_child(hash, [&](std::string_view name, Type type) {
+      progress.count += is_field(hash, name, type);
+    });
+    return call.reply().count(progress.count);
+  }
+  constexpr std::size_t page_fields = 1024;
+  const std::vector<Child> page = children_from(hash, "", progress.position, page_fields);
+  for (const Child& child : page) {
+    // The next page begins with all types of the last name.
+    if (page.size() == page_fields && child.name == page.back().name) {
+      progress.position = child.name;
+      return call.continue_from(std::move(progress));
+    }
+    progress.count += is_field(hash, child.name, child.type);
+  }
+  call.reply().count(progress.count);
 }
 
 // HGETALL, HKEYS and HVALS, in the same order on every node.

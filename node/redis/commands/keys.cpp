@@ -10,14 +10,15 @@ namespace rejoin::node::redis {
 namespace {
 
 void del(Call& call) {
-  std::size_t removed = 0;
-  for (const std::string_view bytes : call.from(1)) {
-    const Key key = call.key(bytes);
-    if (!key.exists()) continue;
-    call.remove(key);
-    ++removed;
+  Progress progress = call.take_progress();
+  for (; progress.argument + 1 < call.size(); ++progress.argument) {
+    const Key key = call.key(call[progress.argument + 1]);
+    if (progress.within_key.empty() && key.exists()) ++progress.count;
+    if (!call.remove_in_steps(key, progress.within_key)) {
+      return call.continue_from(std::move(progress));
+    }
   }
-  call.reply().count(removed);
+  call.reply().count(progress.count);
 }
 
 void count_existing(Call& call) {

@@ -6,6 +6,7 @@
 #include "redis/commands/scan.h"
 #include "redis/commands/table.h"
 #include "redis/protocol/glob.h"
+#include "rejoin/crdt/types/large_values.h"
 #include "rejoin/crdt/types/map_walk.h"
 #include "rejoin/crdt/types/subtree.h"
 
@@ -166,9 +167,14 @@ void flush_keys(Call& call) {
   constexpr std::size_t step_keys = 256;
   Progress progress = call.take_progress();
   KeyPage page = list_keys(call, "", progress.position, step_keys);
+  if (!progress.within_key.empty()) page = {{progress.position}, progress.position};
   for (std::string& name : page.names) {
-    const std::string bytes = bytes_of_name(std::move(name));
-    if (const Key key = call.key(bytes); key.exists()) call.remove(key);
+    const bool is_full =
+        progress.within_key.empty() && &name != page.names.data() && has_loaded_enough(call.read());
+    if (is_full || !call.remove_in_steps(call.key(bytes_of_name(name)), progress.within_key)) {
+      page.next = std::move(name);
+      break;
+    }
   }
   if (!continues_after(call, page, progress)) call.reply().ok();
 }

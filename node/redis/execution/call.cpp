@@ -4,6 +4,7 @@
 
 #include "redis/execution/batch.h"
 #include "rejoin/crdt/clock_doubt.h"
+#include "rejoin/crdt/types/large_values.h"
 #include "rejoin/crdt/types/subtree.h"
 
 namespace rejoin::node::redis {
@@ -122,6 +123,28 @@ void Call::clear(const Key& key) {
 void Call::remove(const Key& key) {
   clear(key);
   changed(key, EventClass::generic, "del");
+}
+
+// The position begins with the type, because the key can vanish before its last step.
+bool Call::remove_in_steps(const Key& key, std::string& position) {
+  if (position.empty() && !key.exists()) return true;
+  const Type type = position.empty() ? key.cell_type() : static_cast<Type>(position.front());
+  position.erase(0, 1);
+  const Result<bool> is_gone = remove_part(write(), key.name(), type, position);
+  check(is_gone);
+  if (!*is_gone) {
+    position.insert(position.begin(), static_cast<char>(type));
+    return false;
+  }
+  position.clear();
+  for (const StoredType& stored : stored_types) {
+    if (stored.cell != type && read().contains(key.name(), stored.cell)) {
+      check(write().remove(key.name(), stored.cell));
+    }
+  }
+  created_ = key.bytes();  // it is not new, even if it no longer exists
+  changed(key, EventClass::generic, "del");
+  return true;
 }
 
 void Call::remove_all_keys() {

@@ -100,7 +100,7 @@ class StoreDumper final : public sqlite::ScanVisitor {
 
   Status space(const sqlite::SpaceRow& row) override {
     backup::describe_space(row.name, about_);
-    has_catalog_ |= row.name == catalog_space;
+    needs_format_6_ |= row.name == catalog_space;
     Writer out = begin(RowKind::space, row.id);
     out.bytes(row.name);
     out.replica(row.replica);
@@ -110,6 +110,7 @@ class StoreDumper final : public sqlite::ScanVisitor {
     return rows_.end();
   }
   Status cell(std::int64_t space, std::string_view key, std::string_view bytes) override {
+    needs_format_6_ |= is_unknown_to_earlier_release(key);
     Writer out = begin(RowKind::cell, space);
     rows_.key += key;
     out.bytes(key);
@@ -123,7 +124,7 @@ class StoreDumper final : public sqlite::ScanVisitor {
     out.raw(bytes);
     return rows_.end();
   }
-  bool has_catalog() const { return has_catalog_; }
+  bool needs_format_6() const { return needs_format_6_; }
 
  private:
   Writer begin(RowKind kind, std::int64_t space) {
@@ -135,7 +136,7 @@ class StoreDumper final : public sqlite::ScanVisitor {
 
   RowSink& rows_;
   Backup& about_;
-  bool has_catalog_ = false;
+  bool needs_format_6_ = false;
   std::map<std::int64_t, std::int64_t> records_;
 };
 
@@ -298,7 +299,7 @@ Result<DumpSummary> write_dump(const std::string& directory, const std::vector<S
   if (status) status = rows.end();
   if (!status) return std::move(status).error();
   DumpSummary summary = rows.summary(*position);
-  summary.has_catalog = store.has_catalog();
+  summary.needs_format_6 = store.needs_format_6();
   return summary;
 }
 

@@ -15,7 +15,7 @@ namespace {
 
 constexpr int manifest_format = 1;
 // Release 0.2.0 must not restore a catalog, which it would not keep up to date.
-constexpr int manifest_format_with_catalog = 2;
+constexpr int manifest_format_for_store_6 = 2;
 constexpr std::size_t id_part_bytes = 4;
 
 }  // namespace
@@ -57,7 +57,7 @@ std::string Manifest::encode() const {
     listed.push_back(
         {{"id", layer.id.to_string()}, {"objects", layer.objects}, {"bytes", layer.bytes}});
   }
-  const int format = dump.has_catalog ? manifest_format_with_catalog : manifest_format;
+  const int format = dump.needs_format_6 ? manifest_format_for_store_6 : manifest_format;
   nlohmann::json fields{{"format", format},
                         {"node", about.node},
                         {"cluster", about.cluster},
@@ -79,11 +79,11 @@ Result<Manifest> Manifest::decode(const std::string& text) {
   try {
     const auto fields = nlohmann::json::parse(text);
     const int format = fields.at("format");
-    if (format != manifest_format && format != manifest_format_with_catalog) {
+    if (format != manifest_format && format != manifest_format_for_store_6) {
       return make_error(ErrorCode::unsupported_version,
                         "the backup has format " + std::to_string(format) +
                             ", but this release reads formats up to " +
-                            std::to_string(manifest_format_with_catalog));
+                            std::to_string(manifest_format_for_store_6));
     }
     Manifest manifest;
     for (const auto& layer : fields.at("layers")) {
@@ -104,7 +104,7 @@ Result<Manifest> Manifest::decode(const std::string& text) {
     manifest.dump = {
         fields.at("dump_bytes"), fields.at("dump_hash"), {fields.at("commits"), fields.at("link")}};
     manifest.about.unlisted_spaces = fields.value("unlisted_spaces", std::uint64_t{0});
-    manifest.dump.has_catalog = format == manifest_format_with_catalog;
+    manifest.dump.needs_format_6 = format == manifest_format_for_store_6;
     return manifest;
   } catch (const nlohmann::json::exception&) {
     return invalid;

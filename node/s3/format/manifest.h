@@ -39,7 +39,7 @@ struct DumpSummary {
   std::uint64_t bytes = 0;
   std::string hash;  // of its rows
   sqlite::Position position;
-  bool has_catalog = false;
+  bool needs_format_6 = false;
 };
 
 struct Manifest {

@@ -32,8 +32,8 @@ void DiskStore::migrate() {
   note(write_snapshot_now(job));
 }
 
-// Release 0.2.0 must refuse the store before the first commit of a catalog is durable.
-Status DiskStore::convert_for_catalog() {
+// Release 0.2.0 must refuse the store before the first commit of a catalog or a segment is durable.
+Status DiskStore::convert_to_format_6() {
   release();
   if (auto status = write_snapshot_now(next_snapshot(catalog_format_version)); !status) {
     return status;
@@ -45,14 +45,10 @@ Status DiskStore::convert_for_catalog() {
 Status DiskStore::downgrade(std::int64_t format) {
   if (auto status = ensure_loaded(); !status.ok()) return status;
   if (format == format_version && wanted_format() == format_version) return close();
-  if (format == format_version) {  // older formats omit the catalog like a staged copy
-    PersistBatch batch;
-    batch.dropped.emplace_back(catalog_space);
-    if (auto status = write(batch); !status.ok()) return status;
-  }
   end_snapshot(true);
   if (reader_) std::exchange(reader_, nullptr)->close();
-  const SnapshotJob job = next_snapshot(std::max(format, last_version_without_blocks));
+  SnapshotJob job = next_snapshot(std::max(format, last_version_without_blocks));
+  job.is_downgrade = true;
   if (auto status = write_snapshot_now(job); !status.ok()) return status;
   if (auto status = log_->clear(); !status.ok()) return status;
   loaded_ = false;

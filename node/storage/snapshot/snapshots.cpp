@@ -29,15 +29,18 @@ constexpr std::size_t block_bytes_min = 256;
 constexpr std::size_t blocks_per_snapshot_min = 64;  // that its commits would fill
 
 Status replace_snapshot(sqlite3_vfs* vfs, const std::string& path, const FoundCommits& found,
-                        const Layout& layout, const std::function<void()>& on_cell) {
+                        const Layout& layout, bool is_downgrade,
+                        const std::function<void()>& on_cell) {
   auto connection = open_without_journal(vfs, path);
   if (!connection.ok()) return std::move(connection).error();
   if (Status set = (*connection)->execute(use_sequential_cache); !set) return set;
   auto writer = SnapshotWriter::open(vfs, path, found.last, layout);
   if (!writer.ok()) return std::move(writer).error();
   (*writer)->on_cell = on_cell;
-  UnpagedVisitor unpaged(**writer);
-  ScanVisitor& visitor = has_blocks(layout.format) ? static_cast<ScanVisitor&>(**writer) : unpaged;
+  SegmentJoiner joiner(**writer);
+  UnpagedVisitor unpaged(joiner);
+  const bool is_paged = has_blocks(layout.format) && !is_downgrade;
+  ScanVisitor& visitor = is_paged ? static_cast<ScanVisitor&>(**writer) : unpaged;
   const Status status = scan_changed(**connection, found, visitor);
   connection->reset();
   return status.ok() ? (*writer)->finish() : status;
@@ -99,7 +102,8 @@ Status DiskStore::apply_commits(const std::string& directory, sqlite3_vfs* vfs,
   let_readers_in([&] {
     status = read_commits();
     if (status && !is_in_place)
-      status = replace_snapshot(vfs, connection.path(), found, job.layout, job.on_cell);
+      status = replace_snapshot(vfs, connection.path(), found, job.layout, job.is_downgrade,
+                                job.on_cell);
   });
   if (!status || !is_in_place) return status;
   const auto updated =

@@ -67,12 +67,12 @@ Status catch_load_error(const Work& work) {
 struct CellCache {
   std::size_t bytes_max = std::size_t{128} << 20;  // the host evicts down to this
   std::size_t load_bytes_max = SIZE_MAX;           // that one operation may load
-  std::size_t unit_bytes_max = 64u << 10;          // the children of a larger map load separately
+  std::size_t unit_bytes_max = 64u << 10;          // a larger map or sequence loads in parts
   std::size_t journal_keys_min = 256;
 
   std::size_t bytes = 0;         // an estimate of what is in memory
   std::size_t loaded_bytes = 0;  // by the current operation; the host resets it
-  std::size_t partial_maps = 0;  // that have evicted children; 0: no read can load anything
+  std::size_t partial_maps = 0;  // or sequences, with evicted parts; 0: no read can load anything
   std::uint64_t loads = 0;
   std::uint64_t evictions = 0;
 };
@@ -101,6 +101,18 @@ Status build_index(std::string_view header, const std::optional<StateHash>& hash
                    const Paging& paging, const WriteIndexPart& write);
 // Index cells are stored among a document's cells. Document::load_cell() does not accept them.
 bool is_index_key(std::string_view key);
+
+// ---- Segments ----
+
+// A paged document stores a long list, log or text as a head, which lists segments, and those
+// segments. Document::load_cell() accepts them, but earlier releases do not.
+bool lists_segments(std::string_view bytes);
+bool is_segment_key(std::string_view key);
+std::string_view without_segment(std::string_view key);  // the key of its sequence, or itself
+// Whether release 0.2.0 would take a store with this key for damaged.
+bool is_unknown_to_earlier_release(std::string_view key);
+// Replaces each head among `cells` by one cell with all of its elements, and removes the segments.
+Status join_segments(StoredCells& cells);
 
 // ---- Loading ahead ----
 
@@ -180,8 +192,6 @@ struct CopyPage {
   std::string position;  // of the next page
   std::string header;    // of the checkpoint; empty except in the last page
 
-  // For release 0.2.0, which keeps all expiry times in memory. Only for a result of copy_page().
-  void drop_expiry_index();
   std::string encoded() const;
   static Result<CopyPage> decode(std::string_view bytes);
 };
@@ -189,6 +199,10 @@ struct CopyPage {
 // `position` is empty for the first page. `not_found` before the first checkpoint.
 Result<CopyPage> copy_page(const Document& document, const std::string& position,
                            std::size_t bytes);
+// The same for release 0.2.0, which has no segments, split sets or stored index of expiry times.
+// `busy` if it must be asked for again.
+Result<CopyPage> copy_page_for_earlier_release(const Document& document,
+                                               const std::string& position, std::size_t bytes);
 // Joins a complete copy, opened with open_paged(), into `document`. It costs what `document` has
 // and the copy lacks, and `document` then uses the copy's source. A failure changes only `copy`.
 Status adopt_copy(Document& document, Document copy);

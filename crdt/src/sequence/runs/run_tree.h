@@ -4,16 +4,21 @@
 // Elements that one replica typed on are kept as one run. Runs stand in the leaves of a B+tree
 // whose inner nodes count elements; contents stand beside them, one buffer a leaf; an index finds
 // an element's leaf by its id. A local edit costs O(log n), near the last one less.
+//
+// If the sequence has segments (segment.h), whatever reads runs loads them, and may throw
+// LoadError.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <vector>
 
 #include "sequence/runs/id_index.h"
 #include "sequence/runs/run.h"
+#include "sequence/runs/segment.h"
 #include "values/function_ref.h"
 
 namespace rejoin {
@@ -47,6 +52,7 @@ class RunFinder {
   RunFinder& operator=(const RunFinder&) = delete;
 
   std::size_t live_count() const { return root_sums_.live; }
+  std::size_t total_count() const { return root_sums_.total; }
   bool empty() const { return root_sums_.total == 0; }
   std::size_t extent() const { return root_sums_.extent; }  // bytes of text, number of values
   std::size_t utf16_count() const { return root_sums_.live + root_sums_.wide; }
@@ -55,6 +61,8 @@ class RunFinder {
   void for_each_live(std::size_t index, std::size_t count, Visit visit) const;
   // All pieces in order.
   void for_each_piece(Visit visit) const;
+  // The same, with only one leaf at a time in memory while the segments are streamed.
+  void stream_pieces(Visit visit) const;
   // The pieces beyond `base` (by replica index), in order. Costs in proportion to their leaves.
   void for_each_piece_since(const std::vector<Sequence>& base, Visit visit) const;
   // How many of [id, id + count) are absent before the first that is here.
@@ -71,6 +79,26 @@ class RunFinder {
     bool live;  // the element itself
   };
   std::optional<Standing> standing(ElementId id) const;
+
+  // ---- Segments ----
+  using IsWanted = FunctionRef<bool(const SegmentSummary&)>;
+  SegmentLoader* loader() const { return loader_.get(); }  // null if it has no segments
+  bool is_partial() const { return loader_ && loader_->is_partial(); }
+  void load_where(IsWanted is_wanted) const;
+  void load_elements(ElementRange ids) const;
+  // The piece from an element on, up to the end of its run, but at most `count` elements.
+  std::optional<Piece> piece_at(ElementId id, std::uint64_t count) const;
+  // These load nothing.
+  void for_each_stub(FunctionRef<void(const SegmentSummary&)> visit) const;
+  void for_each_resident_piece(Visit visit) const;
+  void for_each_resident_piece_since(const std::vector<Sequence>& base, Visit visit) const;
+  void for_each_piece_in(const Segment& segment, Visit visit) const;
+  std::uint64_t absent_in_memory(ElementId id, std::uint64_t count) const;
+  // Divides the ids into parts, each with its segment, or with null if it is not in memory.
+  void for_each_segment_of(ElementRange ids, FunctionRef<void(Segment*, ElementRange)> visit) const;
+  // Visits the pieces from a rank to the end of their segment, unless that is a stub that is not
+  // wanted. Returns the rank after it.
+  std::size_t visit_segment_at(std::size_t rank, IsWanted is_wanted, Visit visit) const;
 
   // What is wrong, or null. Every id must be within `clock`.
   const char* check(const std::vector<Sequence>& clock) const;
@@ -90,30 +118,13 @@ class RunFinder {
     std::uint16_t count = 0;
     bool is_leaf = false;
   };
-  struct Sums {
-    std::size_t live = 0;
-    std::size_t total = 0;
-    std::size_t extent = 0;
-    std::size_t wide = 0;  // live elements that are two units of UTF-16
-    Sums& operator+=(const Sums& other) {
-      live += other.live;
-      total += other.total;
-      extent += other.extent;
-      wide += other.wide;
-      return *this;
-    }
-    Sums& operator-=(const Sums& other) {
-      live -= other.live;
-      total -= other.total;
-      extent -= other.extent;
-      wide -= other.wide;
-      return *this;
-    }
-    friend bool operator==(const Sums&, const Sums&) = default;
-  };
+  using Sums = ElementCounts;
   static constexpr std::size_t children_max = 24;
 
   Sums& sums_of(const Node* node) {
+    return node->parent == nullptr ? root_sums_ : node->parent->sums[node->slot];
+  }
+  const Sums& sums_of(const Node* node) const {
     return node->parent == nullptr ? root_sums_ : node->parent->sums[node->slot];
   }
 
@@ -121,7 +132,13 @@ class RunFinder {
   // The same, with the cursor set there.
   Place go_to_live(std::size_t index);
   Place find(ElementId id) const;       // leaf null when it is not here
+  Place find_in_memory(ElementId id) const;
   Leaf* leaf_with(ElementId id) const;  // if any has it
+  // Of the element before which `rank` others stand. The leaf may be a stub; `rank` becomes the
+  // number of elements before it in the leaf.
+  Leaf* leaf_at(std::size_t& rank) const;
+  Place find_rank(std::size_t rank) const;
+  Place place_behind(std::size_t count) const;  // so many elements
   std::size_t leaf_rank(const Leaf* leaf) const;
   // The number of elements, removed ones included, before a place.
   std::size_t rank(const Place& place) const;
@@ -139,6 +156,7 @@ class RunFinder {
   Node* root_;
   Sums root_sums_;
   IdIndex<Leaf> index_;  // empty while there is one leaf
+  std::unique_ptr<SegmentLoader> loader_;
 
   // Where the last local edit was: a leaf that begins at the live index `leaf_start`, and in it a
   // run that begins `run_start` live elements later.
@@ -166,12 +184,27 @@ class RunTree : public RunFinder<Buffer> {
   void erase(ElementId id, std::uint64_t count);
   void restore(ElementId id, std::uint64_t count, Slice content);
 
+  // ---- For the loader (run_tree_segments.h) ----
+  // `all` becomes the segment of all elements. It may be a stub only if there are none.
+  void attach(std::unique_ptr<SegmentLoader> loader, Segment& all);
+  void detach();  // when all is loaded
+  // Replace a stub, which is marked as loaded by now, by the stubs of its children or by its
+  // pieces.
+  void expand(Segment& directory);
+  void fill(Segment& segment, std::span<const Piece> pieces);
+  // Moves the elements from `first` to the end of their segment into `rest`.
+  void cut(ElementId first, Segment& rest);
+  void concatenate(Segment& segment, Segment& next);
+  // Rebuilds the tree from these segments, which are in order: stubs, and loaded ones of elements.
+  void lay_out(std::span<Segment* const> segments);
+
  protected:
   using Finder::children_max;
   using Finder::cursor_;
   using Finder::edge_leaf;
   using Finder::find;
   using Finder::index_;
+  using Finder::loader_;
   using Finder::root_;
   using Finder::root_sums_;
   using Finder::sums_of;
@@ -214,6 +247,10 @@ class RunTree : public RunFinder<Buffer> {
   // Puts all runs into leaves that are full.
   void rebuild();
   void changed_at(const Place& place);
+  Leaf* add_leaf_behind(Leaf* leaf);
+  // Gives an empty leaf to a segment. Returns the segment's last leaf.
+  Leaf* put_segment(Leaf* leaf, Segment& segment, std::span<const Piece> pieces);
+  void relabel(Leaf* leaf, Segment& segment);  // up to the end of the leaf's segment
 
   bool unpruned_ = false;  // something changed since the last look for what to forget
   // Where runs go instead of the index, while many come.

@@ -36,6 +36,7 @@ Run RunTree<Buffer>::run_of(const Piece& piece) {
 // Whatever changes at or behind the run of the cursor leaves it valid; before it, not.
 template <class Buffer>
 void RunTree<Buffer>::changed_at(const Place& place) {
+  place.leaf->note_change();
   if (cursor_.leaf != place.leaf) {
     cursor_.leaf = nullptr;
   } else if (place.slot < cursor_.slot || place.offset == 0) {
@@ -141,7 +142,8 @@ template <class Buffer>
 void RunTree<Buffer>::split_leaf(Leaf* leaf, std::size_t at) {
   auto* fresh = new Leaf;
   fresh->is_leaf = true;
-  fresh->make_room_for(runs_max);
+  fresh->segment = leaf->segment;
+  if (at < leaf->count || leaf->segment == nullptr) fresh->make_room_for(runs_max);
   const std::size_t unit = leaf->unit_of(at);
   fresh->content.assign(
       std::make_move_iterator(leaf->content.begin() + static_cast<std::ptrdiff_t>(unit)),
@@ -161,7 +163,7 @@ void RunTree<Buffer>::split_leaf(Leaf* leaf, std::size_t at) {
   leaf->count = static_cast<std::uint16_t>(at);
   fresh->next = leaf->next;
   leaf->next = fresh;
-  add_sibling(leaf, fresh, fresh->sums());
+  add_sibling(leaf, fresh, fresh->count == 0 ? Sums{} : fresh->sums());
   cursor_.leaf = nullptr;
 }
 
@@ -319,6 +321,7 @@ bool RunTree<Buffer>::type_on(const Place& place, ElementId right, ElementId id,
   leaf->content.insert(leaf->content.begin() + static_cast<std::ptrdiff_t>(cursor_.unit + extent),
                        content.begin(), content.end());
   unpruned_ = true;
+  leaf->note_change();
   run.length += count;
   extent = static_cast<std::uint16_t>(extent + content.size());
   if (!root_->is_leaf) index_.put(id, count, leaf);
@@ -349,6 +352,7 @@ void RunTree<Buffer>::append(std::span<const Piece> pieces) {
 
 template <class Buffer>
 void RunTree<Buffer>::rebuild() {
+  if (loader_) return;  // the next checkpoint joins the segments that have shrunk
   std::vector<Piece> pieces;
   for_each_piece([&](const Piece& piece) { pieces.push_back(piece); });
   RunTree fresh;
@@ -442,6 +446,7 @@ auto RunTree<Buffer>::isolate(ElementId id, std::uint64_t& count) -> Place {
     place = find(id);
   }
   count = place.leaf->runs[place.slot].length;
+  place.leaf->note_change();
   cursor_.leaf = nullptr;
   return place;
 }

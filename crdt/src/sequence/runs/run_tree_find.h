@@ -18,6 +18,7 @@ inline constexpr std::size_t runs_max = 32;  // a leaf
 template <class Buffer>
 struct RunFinder<Buffer>::Leaf : Node {
   Leaf* next = nullptr;
+  Segment* segment = nullptr;
   Buffer content;  // of the live runs, one after the other
   // How much of it is each run's: apart from the runs, since it is summed up all the time. Most
   // lists have one run for life, which is here; there is room for more only when they come.
@@ -28,6 +29,11 @@ struct RunFinder<Buffer>::Leaf : Node {
   Leaf(const Leaf&) = delete;
   Leaf& operator=(const Leaf&) = delete;
   ~Leaf() { free_room(); }
+  bool is_stub() const { return segment != nullptr && !segment->is_loaded; }
+  const Outline& outline() const { return segment->summary.outline; }  // of a stub
+  void note_change() const {
+    if (segment != nullptr) segment->is_changed = true;
+  }
   void make_room_for(std::size_t wanted) {
     if (wanted <= slots_) return;
     constexpr std::size_t few = 4;
@@ -57,7 +63,15 @@ struct RunFinder<Buffer>::Leaf : Node {
     if (extents[run] == runs[run].length) return elements;
     return Content<Buffer>::units(slice(unit, extents[run]), elements);
   }
+  void for_each_piece(Visit visit) const {
+    std::size_t unit = 0;
+    for (std::size_t s = 0; s < this->count; ++s) {
+      visit(piece(s, 0, runs[s].length, unit));
+      unit += extents[s];
+    }
+  }
   Sums sums() const {
+    if (is_stub()) return outline().counts;
     Sums sums;
     for (std::size_t s = 0; s < this->count; ++s) {
       sums.total += runs[s].length;
@@ -159,6 +173,10 @@ auto RunFinder<Buffer>::last_place() const -> Place {
     node = inner->children[child];
   }
   auto* leaf = static_cast<Leaf*>(node);
+  if (leaf->is_stub()) {
+    loader_->load(*leaf->segment);
+    return last_place();
+  }
   const std::uint32_t slot = leaf->count - 1u;
   return {leaf, slot, leaf->runs[slot].length};
 }
@@ -174,6 +192,10 @@ auto RunFinder<Buffer>::find_live(std::size_t index, std::size_t& leaf_start) co
     node = inner->children[i];
   }
   auto* leaf = static_cast<Leaf*>(node);
+  if (leaf->is_stub()) {
+    loader_->load(*leaf->segment);
+    return find_live(index, leaf_start);
+  }
   leaf_start = index - rest;
   std::uint32_t slot = 0;
   for (;; ++slot) {
@@ -219,6 +241,51 @@ auto RunFinder<Buffer>::leaf_with(ElementId id) const -> Leaf* {
 
 template <class Buffer>
 auto RunFinder<Buffer>::find(ElementId id) const -> Place {
+  for (;;) {
+    const Place place = find_in_memory(id);
+    if (place.leaf != nullptr || !is_partial() || !loader_->load_lowest({id, 1})) return place;
+  }
+}
+
+template <class Buffer>
+auto RunFinder<Buffer>::leaf_at(std::size_t& rank) const -> Leaf* {
+  Node* node = root_;
+  while (!node->is_leaf) {
+    const auto* inner = static_cast<const Inner*>(node);
+    std::size_t i = 0;
+    while (rank >= inner->sums[i].total) rank -= inner->sums[i++].total;
+    node = inner->children[i];
+  }
+  return static_cast<Leaf*>(node);
+}
+
+template <class Buffer>
+auto RunFinder<Buffer>::find_rank(std::size_t rank) const -> Place {
+  std::size_t rest = rank;
+  Leaf* leaf = leaf_at(rest);
+  if (leaf->is_stub()) {
+    loader_->load(*leaf->segment);
+    return find_rank(rank);
+  }
+  std::uint32_t slot = 0;
+  while (rest >= leaf->runs[slot].length) rest -= leaf->runs[slot++].length;
+  return {leaf, slot, static_cast<std::uint32_t>(rest)};
+}
+
+template <class Buffer>
+auto RunFinder<Buffer>::place_behind(std::size_t count) const -> Place {
+  if (count > 0) {
+    Place place = find_rank(count - 1);
+    ++place.offset;
+    return place;
+  }
+  Leaf* first = edge_leaf(false);
+  while (first->is_stub()) loader_->load(*first->segment);
+  return {first, 0, 0};
+}
+
+template <class Buffer>
+auto RunFinder<Buffer>::find_in_memory(ElementId id) const -> Place {
   Leaf* leaf = leaf_with(id);
   if (leaf == nullptr) return {};
   for (std::uint32_t slot = 0; slot < leaf->count; ++slot) {
@@ -246,6 +313,14 @@ bool RunFinder<Buffer>::lives(ElementId id) const {
 
 template <class Buffer>
 std::uint64_t RunFinder<Buffer>::absent(ElementId id, std::uint64_t count) const {
+  do {
+    count = absent_in_memory(id, count);
+  } while (count > 0 && is_partial() && loader_->load_lowest({id, count}));
+  return count;
+}
+
+template <class Buffer>
+std::uint64_t RunFinder<Buffer>::absent_in_memory(ElementId id, std::uint64_t count) const {
   if (!root_->is_leaf && id.sequence > index_.last(id.replica)) return count;
   const Sequence end = id.sequence + count;
   Sequence nearest = end;
@@ -301,6 +376,7 @@ ElementId RunFinder<Buffer>::live_before(const Place& place) const {
     return place.leaf->runs[place.slot].id(place.offset - 1);
   }
   const auto last_in = [](const Leaf* leaf, std::uint32_t end) -> ElementId {
+    if (leaf->is_stub()) return leaf->outline().last_live;
     for (std::uint32_t slot = end; slot-- > 0;) {
       if (leaf->runs[slot].live) return leaf->runs[slot].last();
     }
@@ -326,6 +402,7 @@ ElementId RunFinder<Buffer>::live_before(const Place& place) const {
 template <class Buffer>
 ElementId RunFinder<Buffer>::live_from(const Place& place) const {
   const auto first_in = [](const Leaf* leaf, std::uint32_t begin) -> ElementId {
+    if (leaf->is_stub()) return leaf->outline().first_live;
     for (std::uint32_t slot = begin; slot < leaf->count; ++slot) {
       if (leaf->runs[slot].live) return leaf->runs[slot].id();
     }
@@ -365,6 +442,7 @@ ElementId RunFinder<Buffer>::next_id(const Place& place) const {
   if (slot < place.leaf->count) return place.leaf->runs[slot].id();
   for (const Leaf* leaf = place.leaf->next; leaf != nullptr; leaf = leaf->next) {
     if (leaf->count > 0) return leaf->runs[0].id();
+    if (leaf->is_stub()) return leaf->outline().first;
   }
   return {};
 }
@@ -397,23 +475,42 @@ void RunFinder<Buffer>::for_each_live(std::size_t index, std::size_t count, Visi
     if (++at.slot >= at.leaf->count) {
       at = {at.leaf->next, 0, 0};
       unit = 0;
+      while (at.leaf->is_stub() && sums_of(at.leaf).live > 0) loader_->load(*at.leaf->segment);
     }
   }
 }
 
 template <class Buffer>
 void RunFinder<Buffer>::for_each_piece(Visit visit) const {
+  load_where([](const SegmentSummary&) { return true; });
+  for_each_resident_piece(visit);
+}
+
+template <class Buffer>
+void RunFinder<Buffer>::for_each_resident_piece(Visit visit) const {
   for (const Leaf* leaf = edge_leaf(false); leaf != nullptr; leaf = leaf->next) {
-    std::size_t unit = 0;
-    for (std::size_t s = 0; s < leaf->count; ++s) {
-      visit(leaf->piece(s, 0, leaf->runs[s].length, unit));
-      unit += leaf->extents[s];
-    }
+    leaf->for_each_piece(visit);
   }
 }
 
 template <class Buffer>
+auto RunFinder<Buffer>::piece_at(ElementId id, std::uint64_t count) const -> std::optional<Piece> {
+  const Place place = find(id);
+  if (place.leaf == nullptr) return std::nullopt;
+  count = std::min<std::uint64_t>(count, place.leaf->runs[place.slot].length - place.offset);
+  return place.leaf->piece(place.slot, place.offset, static_cast<std::uint32_t>(count),
+                           place.leaf->unit_of(place.slot));
+}
+
+template <class Buffer>
 void RunFinder<Buffer>::for_each_piece_since(const std::vector<Sequence>& base, Visit visit) const {
+  load_where([&](const SegmentSummary& stub) { return stub.has_write_beyond(base); });
+  for_each_resident_piece_since(base, visit);
+}
+
+template <class Buffer>
+void RunFinder<Buffer>::for_each_resident_piece_since(const std::vector<Sequence>& base,
+                                                      Visit visit) const {
   std::vector<std::pair<std::size_t, const Leaf*>> leaves;
   const Leaf* previous = nullptr;
   if (root_->is_leaf) leaves.push_back({0, static_cast<const Leaf*>(root_)});

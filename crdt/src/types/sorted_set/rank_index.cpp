@@ -70,6 +70,12 @@ void RankIndex::update(const Store& store, NodeIndex container, Type child_type)
   try {
     if (!take_changed(changed)) {
       members_->ranked.clear();
+      // The index takes about as much as the cells do.
+      const Node& node = store.tree.node(container);
+      if (node.partial &&
+          2 * node_overhead_bytes * node.live > store.pager->cache().load_bytes_max) {
+        throw LoadError(too_much_to_load(store.pager->cache().load_bytes_max));
+      }
       store.tree.for_each_child(container, [&](NodeIndex child) { insert(store, child); });
     }
     for (const Step& step : changed) {

@@ -54,8 +54,11 @@ void send_page(Step& step, const Peer& peer, const std::string& position) {
   const Position current_at =
       progress.copy.current_at ? *progress.copy.current_at : checkpoint_if_behind(step);
   progress.copy.current_at = current_at;
-  Result<CopyPage> page = copy_page(step.document, position, page_bytes(step.options(), peer));
+  const bool is_earlier = peer.policy.level < transport::ProtocolLevel::ranges;
+  Result<CopyPage> page = (is_earlier ? copy_page_for_earlier_release : copy_page)(
+      step.document, position, page_bytes(step.options(), peer));
   if (!page) {
+    if (page.error().code == ErrorCode::busy) return;
     if (page.error().code == ErrorCode::not_found) return step.checkpoint();
     return step.load_failed(step.replica.name, page.error());
   }
@@ -65,7 +68,6 @@ void send_page(Step& step, const Peer& peer, const std::string& position) {
     progress.copy.current_at.reset();
     progress.copy.copies_until = {};
   }
-  if (peer.policy.level < transport::ProtocolLevel::ranges) page->drop_expiry_index();
   transfers::start_page(step, peer, page_format + page->encoded());
   step.wake_by(step.now());
 }

@@ -1,0 +1,69 @@
+#include "paging/garbage_sweep.h"
+
+#include <algorithm>
+
+#include "segments/segments.h"
+#include "store/store.h"
+
+namespace rejoin {
+
+Result<bool> GarbageSweep::load(Store& store, const Clock& stable) {
+  constexpr std::size_t cells_per_call = 256;
+  constexpr std::size_t segment_bytes_per_call = 512U << 10;
+  CheckpointIndex& index = store.pager->index();
+  std::size_t bytes = std::min(segment_bytes_per_call, store.pager->cache().load_bytes_max / 8);
+  std::size_t count = 0;
+  const Status loaded = catch_load_error([&] {
+    while (count < cells_per_call) {
+      const auto keys = index.ripe_garbage(stable);
+      if (!keys) return;
+      if (stable != epoch_stable_ || index.garbage().first >= epoch_end_) {
+        epoch_stable_ = stable;
+        epoch_end_ = index.garbage().end;
+        passed_.clear();
+        began_in_epoch_ = false;
+      }
+      const bool is_done = load_entry(store, *keys, bytes);
+      count += 1 + keys->size();
+      if (!is_done) return;
+      index.pop_garbage();
+    }
+  });
+  // What was loaded before a failure must be collected now: its entries have left the queue.
+  if (!loaded && count == 0) return loaded.error();
+  return count > 0;
+}
+
+bool GarbageSweep::load_entry(Store& store, const std::vector<std::string>& keys,
+                              std::size_t& bytes) {
+  const CellCache& cache = store.pager->cache();
+  for (auto key = std::ranges::lower_bound(keys, key_); key != keys.end(); ++key) {
+    const NodeIndex index = store.pager->load_key(*key);
+    if (index == no_node) continue;
+    const Node& node = store.tree.node(index);
+    store.cells.remember_for_prune(index);
+    if (is_sequence(node.type)) store.cells.remember_for_settling(index);
+    const Segments* segments = Segments::of(node);
+    if (segments == nullptr || !segments->has_garbage() || passed_.contains(*key)) continue;
+
+    const bool resumes = *key == key_;
+    std::size_t remaining = resumes ? elements_ : SIZE_MAX;
+    const std::size_t loaded_max = cache.loaded_bytes + bytes;
+    with_existing_sequence(node, [&](const auto& sequence) {
+      sequence.load_garbage(store.writers.dense_with_retired(epoch_stable_), remaining,
+                            [&] { return cache.loaded_bytes > loaded_max; });
+    });
+    bytes = loaded_max - std::min(loaded_max, cache.loaded_bytes);
+    if (remaining > 0) {
+      began_in_epoch_ |= !resumes;
+      key_ = *key;
+      elements_ = remaining;
+      return false;
+    }
+    if (!resumes || began_in_epoch_) passed_.insert(*key);
+  }
+  key_.clear();
+  return true;
+}
+
+}  // namespace rejoin
