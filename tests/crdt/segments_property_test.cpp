@@ -187,7 +187,13 @@ class Cluster {
     if (pick(3) == 0) run.reads_between_failures = 25 + pick(20);
     RC_LOG() << "merges " << (position.empty() ? "all" : "a part") << " of "
              << from.document.self().to_string() << '\n';
-    const auto merged = run(site, stage_copy(from.document, position, 5000, [] {}));
+    int writes = &from == &site ? 0 : 3;
+    const StagedCopy copy = stage_copy(from.document, position, 3000, [&] {
+      if (pick(2) > 0 || writes-- <= 0) return;
+      write(from);
+      from.cool();
+    });
+    const auto merged = run(site, copy);
     if (!merged && merged.error().code != ErrorCode::io) RC_FAIL(merged.error().to_string());
     if (merged) RC_ASSERT(site.document.includes(from.document.clock()));
     if (pick(2) == 0) verify(site);

@@ -100,6 +100,27 @@ TEST_F(CoreMerge, a_stale_device_rebases_on_a_copy) {
   EXPECT_EQ(w.document("hub").root().children().size(), 1001U);
 }
 
+TEST_F(CoreMerge, a_device_is_current_after_a_copy_that_took_longer_than_its_patience) {
+  start();
+  write_apart(patience, 3000);
+  World::Machine& shop = w.machine("shop");
+  shop.on_write = [&shop, write = shop.on_write](const PersistBatch& batch) {
+    write(batch);
+    const auto is_page = [](const CellsRecord& record) { return record.space == "\1s"; };
+    shop.disk_hangs = std::ranges::any_of(batch.cells, is_page);
+  };
+  microseconds waited(0);
+  for (; counters("shop").rebases == 0 && w.run_until([&] { return shop.disk_hangs; });
+       waited += seconds(1)) {
+    w.run_for(seconds(1));
+    shop.disk_hangs = false;
+    w.run_until([&] { return shop.disk_hangs || counters("shop").rebases > 0; });
+  }
+  EXPECT_GT(waited, patience);
+  expect_converged();
+  EXPECT_EQ(counters("shop").rebases, 1U);
+}
+
 TEST_F(CoreMerge, a_hub_does_not_take_a_copy_that_the_device_may_have_withdrawn) {
   start();
   write_apart(seconds(1), 0);

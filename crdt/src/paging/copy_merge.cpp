@@ -290,12 +290,10 @@ class CopyMerge::Impl {
     bool has_all_elements = true;
     if (sequence_ || !cell.segments.empty() || Segments::of(store().tree.node(index)) != nullptr) {
       const SequenceMerge::Terms terms = terms_for(key, cell);
-      if (!sequence_) begin_sequence(key, index, terms, cell);
-      has_all_elements = terms.is_complete && !sequence_;
-      if (sequence_) {
-        if (!sequence_->advance(store(), index, terms, bytes)) return false;
-        cell.sequence = {};
-      }
+      if (!sequence_) begin_sequence(key, index, terms, std::move(cell));
+      if (!sequence_->advance(store(), index, terms, bytes)) return false;
+      cell = sequence_->rest(terms, store().pager->cache().load_bytes_max);
+      has_all_elements = terms.is_complete && sequence_->leaves_elements();
     }
     joiner.join_in_part(index, cell, has_all_elements);
     sequence_.reset();
@@ -310,39 +308,41 @@ class CopyMerge::Impl {
     const Writers& theirs = header_.writers;
     const bool has_floor =
         ours_.includes(theirs.floors.elements) && ours_.includes(theirs.retired());
-    return {.ours = writers.dense(ours_),
-            .theirs = writers.dense(theirs_),
-            .collected = writers.dense(theirs.floors.elements),
-            .is_complete = head.segments.empty() || complete_.contains(key),
-            .may_have_settled = is_complete() && !has_floor,
-            .is_rebase = rebase_ != nullptr};
+    return {
+        .ours = writers.dense(ours_),
+        .theirs = writers.dense(theirs_),
+        .collected = writers.dense(theirs.floors.elements),
+        .removed = complete_.contains(key) ? removed_before_live(head) : std::vector<Sequence>(),
+        .is_complete = head.segments.empty() || is_complete(),
+        .may_have_settled = is_complete() && !has_floor,
+        .is_rebase = rebase_ != nullptr};
   }
 
-  // Starts a merge in steps, or else gives `cell` the elements that are to be joined in memory.
+  // A partial copy lacks most segments of a sequence, so absence does not show what a subtree
+  // removal has taken. But that is all of a writer's elements before its first live one.
+  std::vector<Sequence> removed_before_live(const DecodedCell& head) const {
+    std::vector<Sequence> removed = store().writers.dense(theirs_);
+    for (const SegmentEntry& segment : head.segments) {
+      for (const SegmentSummary::Writes& of : segment.summary.writes) {
+        if (of.first_living == 0) continue;
+        removed[of.replica] = std::min(removed[of.replica], of.first_living - 1);
+      }
+    }
+    return removed;
+  }
+
   void begin_sequence(const std::string& key, NodeIndex index, const SequenceMerge::Terms& terms,
-                      DecodedCell& cell) {
-    StoredSequence copy(cell, [this, key](std::uint64_t number) {
+                      DecodedCell head) {
+    StoredSequence copy(std::move(head), [this, key](std::uint64_t number) {
       const std::string segment = segment_key(key, number);
       std::vector<Step> steps;
       return decode(segment, read_cell(*cells_, segment).value_or(""), steps);
     });
     const Node& node = store().tree.node(index);
-    if (const auto method = SequenceMerge::choose(node, copy, terms)) {
-      const bool needs_records = node.type == Type::log && !terms.is_complete;
-      sequence_ = std::make_unique<SequenceMerge>(
-          std::move(copy), *method, terms,
-          needs_records ? reinserted() : std::vector<ElementRange>());
-      return;
-    }
-    const auto is_needed = [&](const SegmentSummary& part) {
-      return terms.is_complete || part.has_write_beyond(terms.ours);
-    };
-    const std::size_t bytes_max = store().pager->cache().load_bytes_max;
-    std::size_t bytes = 0;
-    copy.for_each_segment(is_needed,
-                          [&](const SegmentEntry& part) { bytes += part.summary.bytes; });
-    if (bytes > bytes_max) throw LoadError(too_much_to_load(bytes_max));
-    cell = copy.joined(is_needed);
+    const SequenceMerge::Method method = SequenceMerge::choose(node, copy, terms);
+    const bool needs_records = node.type == Type::log && !terms.is_complete;
+    sequence_ = std::make_unique<SequenceMerge>(
+        std::move(copy), method, terms, needs_records ? reinserted() : std::vector<ElementRange>());
   }
 
   // A rebase removes the old entries of a log only by its records.

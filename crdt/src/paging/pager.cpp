@@ -367,14 +367,13 @@ void Pager::visit_evicted(NodeIndex parent, std::string_view from,
     const std::string_view name = head.step.key.contents();
     if (name >= from && is_end(name)) return;
     advance(head.group, key_after(head.key));
-    if (name < from ||
-        tree_.find_resident_child(parent, head.step.type, head.step.key) != no_node) {
-      continue;
+    if (name < from) continue;
+    if (tree_.find_resident_child(parent, head.step.type, head.step.key) == no_node) {
+      visit_briefly(parent, head.step, [&](NodeIndex child) {
+        is_before_live &= tree_.node(child).live == 0;
+        if (tree_.node(child).live > 0) visit(child);
+      });
     }
-    visit_briefly(parent, head.step, [&](NodeIndex child) {
-      is_before_live &= tree_.node(child).live == 0;
-      if (tree_.node(child).live > 0) visit(child);
-    });
     if (!is_before_live || ++passed < passed_tombstones_min) continue;
     if (first_live_names_.size() > first_live_names_max) first_live_names_.clear();
     first_live_names_[place] = name;

@@ -47,7 +47,8 @@ PartialCopy::PartialCopy(StoredHeader header, const Clock& base)
 
 bool PartialCopy::contains(std::string_view key, std::string_view bytes) const {
   return !bytes.empty() && !is_index_key(key) &&
-         (removed_.contains(key) || has_writes_beyond(key, bytes, writers_, base_));
+         ((removed_.contains(key) && !is_segment_key(key)) ||
+          has_writes_beyond(key, bytes, writers_, base_));
 }
 
 std::string PartialCopy::position(const Clock& base, std::string_view in_cells) {

@@ -43,8 +43,11 @@ class SequenceMerge::Worker : StoreWorker {
 
   bool run(std::size_t bytes) {
     const CellCache& cache = store_.pager->cache();
-    const std::size_t loaded_max = cache.loaded_bytes + bytes;
-    while (cache.loaded_bytes + handled_bytes_ <= loaded_max) {
+    // Each step loads the directories again, and must get beyond that.
+    constexpr std::size_t directory_bytes = 64U << 10;
+    constexpr std::size_t handled_bytes_min = 4U << 10;
+    const std::size_t loaded_max = cache.loaded_bytes + 2 * bytes + directory_bytes;
+    while (cache.loaded_bytes <= loaded_max && handled_bytes_ <= bytes + handled_bytes_min) {
       const std::size_t pieces = merge_.order_.size();
       if (merge_.judged_) {
         judge_segment(*merge_.judged_);
@@ -79,7 +82,7 @@ class SequenceMerge::Worker : StoreWorker {
   void judge_segment(std::size_t rank) {
     if (rank >= sequence_.total_count()) return merge_.judged_.reset();
     const bool adopts = merge_.method_ == Method::adoption;
-    const std::vector<Sequence>& theirs = terms_.theirs;
+    const std::vector<Sequence>& theirs = terms_.is_complete ? terms_.theirs : terms_.removed;
     ElementRanges seen, living;
     std::vector<ElementRange> wanted;
     const std::size_t end = sequence_.visit_segment_at(
@@ -95,6 +98,7 @@ class SequenceMerge::Worker : StoreWorker {
           if (adopts) seen.emplace_back(piece.id, count);
           if (is_living_element(piece)) living.emplace_back(piece.id, count);
         });
+    if (!terms_.is_complete) wanted.clear();
     unite(wanted);
     const auto is_wanted = [&](ElementRange ids) { return overlaps_any(wanted, ids); };
     std::vector<ElementRange> there, alive;
@@ -267,7 +271,7 @@ class SequenceMerge::Worker : StoreWorker {
 };
 
 auto SequenceMerge::choose(const Node& node, const StoredSequence& copy, const Terms& terms)
-    -> std::optional<Method> {
+    -> Method {
   const auto has_new = [&](bool only_with_moves, auto is_such) {
     bool has = false;
     copy.for_each_part(
@@ -283,7 +287,7 @@ auto SequenceMerge::choose(const Node& node, const StoredSequence& copy, const T
     return has;
   };
   const auto is_moved = [](const auto& piece) { return piece.away || piece.holder; };
-  if (has_new(true, is_moved)) return std::nullopt;
+  if (has_new(true, is_moved)) return Method::in_memory;
 
   const bool has_shared = has_element_within(node, terms.theirs);
   const bool adopts = terms.is_rebase && has_shared;
@@ -298,14 +302,15 @@ auto SequenceMerge::choose(const Node& node, const StoredSequence& copy, const T
   });
   if (!has_moves && !has_element_beyond(node, terms.theirs)) return Method::adoption;
   if (adopts || has_new(false, [](const auto& piece) { return piece.settled; }))
-    return std::nullopt;
+    return Method::in_memory;
   return Method::by_origins;
 }
 
 SequenceMerge::SequenceMerge(StoredSequence copy, Method method, const Terms& terms,
                              std::vector<ElementRange> withdrawn)
     : copy_(std::move(copy)), method_(method), withdrawn_(std::move(withdrawn)) {
-  if (terms.is_complete) judged_ = 0;
+  if (terms.is_complete ? !leaves_elements() : !terms.removed.empty()) judged_ = 0;
+  if (leaves_elements()) return;
   copy_.for_each_segment(
       [&](const SegmentSummary& part) {
         return method != Method::by_origins || part.has_write_beyond(terms.ours);
@@ -319,6 +324,18 @@ SequenceMerge::SequenceMerge(StoredSequence copy, Method method, const Terms& te
     if (!own.is_boundary()) block = own;
   }
   parts_.emplace_back();
+}
+
+DecodedCell SequenceMerge::rest(const Terms& terms, std::size_t bytes_max) const {
+  const auto is_needed = [&](const SegmentSummary& part) {
+    return leaves_elements() && (terms.is_complete || part.has_write_beyond(terms.ours));
+  };
+  std::size_t bytes = 0;
+  copy_.for_each_segment(is_needed, [&](const SegmentEntry& part) { bytes += part.summary.bytes; });
+  if (bytes > bytes_max) throw LoadError(too_much_to_load(bytes_max));
+  DecodedCell cell = copy_.joined(is_needed);
+  if (!leaves_elements()) cell.sequence = {};
+  return cell;
 }
 
 bool SequenceMerge::advance(Store& store, NodeIndex index, const Terms& terms, std::size_t bytes) {

@@ -21,6 +21,7 @@ class SequenceMerge {
     std::vector<Sequence> ours;  // without the copy
     std::vector<Sequence> theirs;
     std::vector<Sequence> collected;  // the element floor of the copy
+    std::vector<Sequence> removed;    // if not empty, the copy has no live element within it
     bool is_complete = false;         // the copy has all segments, not only those with new writes
     bool may_have_settled = false;    // elements that are new here
     bool is_rebase = false;
@@ -29,17 +30,19 @@ class SequenceMerge {
     by_origins,  // no new element is settled
     new_blocks,  // the two have no element in common
     adoption,    // the sequence takes the copy's elements and order, and keeps its own removals
+    in_memory,   // the steps only remove, and leave the elements to the caller
   };
 
-  // Nothing if the two must be joined in memory.
-  static std::optional<Method> choose(const Node& node, const StoredSequence& copy,
-                                      const Terms& terms);
+  static Method choose(const Node& node, const StoredSequence& copy, const Terms& terms);
   // `withdrawn` are elements to be removed although the copy has no removals for them.
   SequenceMerge(StoredSequence copy, Method method, const Terms& terms,
                 std::vector<ElementRange> withdrawn);
 
   // Works until it has loaded or read about `bytes`. Returns true at the end.
   bool advance(Store& store, NodeIndex index, const Terms& terms, std::size_t bytes);
+  // What remains to be joined then: the cell, with the elements that the steps have not handled.
+  DecodedCell rest(const Terms& terms, std::size_t bytes_max) const;
+  bool leaves_elements() const { return method_ == Method::in_memory; }
 
  private:
   template <class Tree>

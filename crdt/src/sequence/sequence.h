@@ -158,6 +158,7 @@ class Sequenced : public RunTree<Buffer> {
   // How many elements come before a piece whose origins have these positions.
   std::size_t rank_in_order(const SequenceContext& context, const Piece& piece, std::size_t left,
                             std::size_t right) const;
+  std::size_t skip_outer_siblings(const Piece& piece, std::size_t begin, std::size_t right) const;
   std::size_t skip_earlier_blocks(const SequenceContext& context, const Piece& piece,
                                   std::size_t right) const;
   StateHash put_piece(const SequenceContext& context, const Place& place, const Piece& piece);

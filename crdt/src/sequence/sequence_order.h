@@ -68,28 +68,56 @@ std::size_t Sequenced<Buffer>::skip_earlier_blocks(const SequenceContext& contex
     return !piece.right.is_boundary() || context.less(root, piece.id);
   };
   const std::size_t end = (right - 1) / 2;
-  std::size_t from = 0;
-  std::size_t rank = 0;
-  for (const Leaf* leaf = edge_leaf(false); leaf != nullptr && rank < end; leaf = leaf->next) {
-    while (leaf->is_stub() && leaf->outline().has_anchor()) {
-      const Outline& stub = leaf->outline();
-      if (!is_earlier(stub.first_block)) return from;
-      if (is_earlier(stub.last_block) && !stub.opens_block) {
-        from = rank + stub.counts.total;
-        break;
+  // Only the stub with the last earlier anchor is loaded, whatever else is in memory.
+  for (;;) {
+    std::size_t from = 0;
+    Segment* undecided = nullptr;
+    bool is_past = false;
+    std::size_t rank = 0;
+    for (const Leaf* leaf = edge_leaf(false); leaf != nullptr && rank < end && !is_past;
+         leaf = leaf->next) {
+      if (leaf->is_stub()) {
+        const Outline& stub = leaf->outline();
+        rank += stub.counts.total;
+        if (!stub.has_anchor()) continue;
+        if (!is_earlier(stub.first_block)) break;
+        from = rank;
+        undecided = is_earlier(stub.last_block) && !stub.opens_block ? nullptr : leaf->segment;
       }
-      loader_->load(*leaf->segment);
+      for (std::size_t s = 0; s < leaf->count && rank < end; ++s) {
+        const Run& run = leaf->runs[s];
+        rank += run.length;
+        if (!run.settled && !(run.left.is_boundary() && run.right.is_boundary())) continue;
+        is_past = !is_earlier(run.settled ? run.left : run.id());
+        if (is_past) break;
+        from = rank;
+        undecided = nullptr;
+      }
     }
-    if (leaf->is_stub()) rank += leaf->outline().counts.total;
-    for (std::size_t s = 0; s < leaf->count && rank < end; ++s) {
-      const Run& run = leaf->runs[s];
-      rank += run.length;
-      if (!run.settled && !(run.left.is_boundary() && run.right.is_boundary())) continue;
-      if (!is_earlier(run.settled ? run.left : run.id())) return from;
-      from = std::min(rank, end);
-    }
+    if (undecided == nullptr) return std::min(from, end);
+    loader_->load(*undecided);
   }
-  return from;
+}
+
+// A piece follows every sibling with a farther right origin. Returns the rank after the last one
+// that is in memory near the right origin, or 0. Without this, each element that is prepended would
+// scan all that were prepended concurrently.
+template <class Buffer>
+std::size_t Sequenced<Buffer>::skip_outer_siblings(const Piece& piece, std::size_t begin,
+                                                   std::size_t right) const {
+  const std::size_t end = (right - 1) / 2;
+  for (std::size_t i = end; i > begin;) {
+    std::size_t offset = i - 1;
+    if (i < end && leaf_at(offset)->is_stub()) return 0;
+    const Place at = find_rank(i - 1);
+    const Run& run = at.leaf->runs[at.slot];
+    if (!run.settled && run.left == piece.left && run.right != piece.right) {
+      const Place other = this->find_in_memory(run.right);
+      if (other.leaf == nullptr || 2 * rank(other) + 2 > right) return i;
+    }
+    i -= std::min<std::size_t>(i - begin, at.offset + 1);
+  }
+  return 0;
 }
 
 // Holds only ranks across its steps, so the loader may evict what it has passed.
@@ -98,7 +126,9 @@ std::size_t Sequenced<Buffer>::rank_in_order(const SequenceContext& context, con
                                              std::size_t left, std::size_t right) const {
   const std::size_t end = (right - 1) / 2;  // the elements before the right origin
   const bool skips = left == 0 && loader_ != nullptr;
-  std::size_t i = skips ? skip_earlier_blocks(context, piece, right) : left / 2;
+  std::size_t i = 0;
+  if (loader_ && !piece.right.is_boundary()) i = skip_outer_siblings(piece, left / 2, right);
+  if (i == 0) i = skips ? skip_earlier_blocks(context, piece, right) : left / 2;
   std::size_t destination = i;
   ElementId previous;  // the element with the rank i - 1, if the scan has passed it
   for (bool scanning = false;;) {

@@ -95,10 +95,16 @@ Status adopt(Step& step, const Peer& peer, const std::string& header, const Delt
 
 // ---- Merging ----
 
+// A leaf is stale again if its rebase takes too long, so each commit must do some work.
+std::size_t bytes_per_commit(const Step& step) {
+  constexpr std::size_t bytes_min = 1024;
+  return std::max(step.options().part_bytes, bytes_min);
+}
+
 Status duplicate(Step& step, Replica::Merge& merge) {
   const std::string name = copies::duplicate_name(step.replica.name);
   REJOIN_TRY_ASSIGN(CopyPage page,
-                    copy_page(step.document, merge.position, step.options().part_bytes));
+                    copy_page(step.document, merge.position, bytes_per_commit(step)));
   merge.position = std::move(page.position);
   merge.header = std::move(page.header);
   if (!merge.header.empty()) merge.phase = Phase::opening;
@@ -140,7 +146,7 @@ Status advance(Step& step, Replica::Merge& merge) {
   if (merge.phase == Phase::duplicating) return duplicate(step, merge);
   if (merge.is_rebase) writer::prepare_write(step);
   if (merge.phase != Phase::opening)
-    return merge.join->advance(step.document, step.options().part_bytes);
+    return merge.join->advance(step.document, bytes_per_commit(step));
   const std::string name = copies::duplicate_name(step.replica.name);
   REJOIN_TRY_ASSIGN(Document opened, open_staged(step, name, merge.header));
   REJOIN_TRY(merge.join->begin(step.document, std::move(opened), merge.is_rebase));
@@ -175,6 +181,24 @@ Status continue_merge(Step& step, const Peer& peer, Replica::Merge& merge) {
 
 // ---- Choosing ----
 
+// A rebase makes a leaf as current as it was when it asked. After a slow copy it would be stale
+// again, so it first asks for what has changed since.
+bool asks_for_update(Step& step, const Peer& peer) {
+  constexpr int patience_parts = 8;
+  std::optional<staleness::Millis>& asked_at = step.progress(peer).staleness.asked_at;
+  const std::optional<staleness::Millis> now = staleness::synced_at(step, peer);
+  std::optional<Replica::IncomingCopy>& incoming = step.replica.copy.incoming;
+  if (!incoming || !asked_at || !now ||
+      *now - *asked_at < staleness::whole_millis(peer.policy.patience) / patience_parts ||
+      std::exchange(incoming->was_updated, true)) {
+    return false;
+  }
+  asked_at = now;
+  incoming->header.clear();
+  copies::request_confirmation(step);
+  return true;
+}
+
 Status begin(Step& step, const Peer& peer, const Replica::IncomingCopy& incoming) {
   Replica::Copy& state = step.replica.copy;
   const auto cells = step.context().paged.store->cells_of(staging_name(step.replica.name));
@@ -192,6 +216,7 @@ Status begin(Step& step, const Peer& peer, const Replica::IncomingCopy& incoming
     copies::request_complete(step);
     return {};
   }
+  if (is_rebase && asks_for_update(step, peer)) return {};
   if (can_adopt(step, peer, *copy, is_rebase)) {
     Status adopted = adopt(step, peer, incoming.header, theirs, is_rebase);
     if (adopted || adopted.error().code != ErrorCode::limit_exceeded || is_repair) return adopted;

@@ -120,6 +120,7 @@ class Replica {
     Micros progress_at{0};
     Micros request_at{0};
     bool is_at_start = false;  // no page has arrived
+    bool was_updated = false;  // after its last page, for a rebase
     std::uint64_t bytes = 0;   // that an untrusted peer has staged
   };
   // While there is one, the replica takes no writes of others and collects no garbage.

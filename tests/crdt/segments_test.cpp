@@ -1,0 +1,347 @@
+// What long sequences cost in a paged document, and how values that exceed memory are removed.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "merging_site.h"
+#include "rejoin/crdt/types/large_values.h"
+#include "rejoin/crdt/types/map_walk.h"
+#include "rejoin/crdt/value_scan.h"
+
+namespace rejoin::segments_test {
+
+constexpr std::size_t memory_max = 400'000;
+constexpr std::size_t long_size = 30'000;  // ten times as much
+const std::string entry(100, 'e');
+
+std::size_t size_of(const StoredCells& cells) {
+  std::size_t bytes = 0;
+  for (const auto& [key, content] : cells) bytes += key.size() + content.size();
+  return bytes;
+}
+
+class SmallSite : public PagedSite {
+ public:
+  explicit SmallSite(std::uint64_t id) : PagedSite(ReplicaId::from_words(id, id), 8000) {
+    cache->load_bytes_max = memory_max;
+    cache->journal_keys_min = 100'000;
+  }
+
+  // One operation, after which the host would evict.
+  template <class Write>
+  EventPtr step(Write write) {
+    EventPtr event = commit(write);
+    rest();
+    return event;
+  }
+  void rest() {
+    peak = std::max(peak, cache->bytes);
+    cool();
+    cache->loaded_bytes = 0;
+  }
+  void grow(Type type, std::size_t size, bool at_front = false) {
+    for (std::size_t done = 0; done < size; done += 250) {
+      step([&](MapRef root) {
+        for (int i = 0; i < 250; ++i) ASSERT_TRUE(add(root, type, at_front));
+      });
+    }
+  }
+  Status add(MapRef root, Type type, bool at_front = false) {
+    const std::string name = std::to_string(++added);
+    if (type == Type::log) return root.log("v").append(entry);
+    if (type == Type::text) return root.text("v").append(entry);
+    if (type == Type::set) return root.set("v").add(name + entry);
+    if (type == Type::sorted_set) return root.sorted_set("v").set(name + entry, 1);
+    if (type == Type::map) return root.map("v").map("inner").reg(name).set(entry);
+    ListRef list = root.list("v");
+    return list.insert(at_front ? 0 : list.size(), entry);
+  }
+  void collect() {
+    const Clock stable = document.clock();
+    for (rest(); document.remembers_removals(); rest()) {
+      ASSERT_TRUE(load_garbage(document, stable));
+      document.prune(stable, stable, stable);
+      document.forget_elements(stable);
+    }
+  }
+  // Returns the size of the copy.
+  std::size_t merge(SmallSite& from, bool is_partial = true) {
+    from.rest();
+    const StagedCopy copy = stage_copy(
+        from.document, is_partial ? partial_copy_position(document) : "", 100'000, [] {});
+    MergeRun run{.part_bytes = 20'000};
+    const auto merged = run(*this, copy);
+    EXPECT_TRUE(merged) << merged.error().to_string();
+    peak = std::max(peak, run.peak_bytes);
+    rest();
+    return bytes_in(*copy.cells);
+  }
+  static std::size_t bytes_in(const MapSource& source) {
+    std::size_t bytes = 0;
+    for (const auto& [key, content] : source.cells) bytes += is_index_key(key) ? 0 : content.size();
+    return bytes;
+  }
+
+  std::size_t peak = 0;
+  std::size_t added = 0;
+};
+
+struct Cost {
+  std::size_t loaded = 0;
+  std::size_t written = 0;
+};
+
+// Of appending, reading the end and a slice, and trimming.
+Cost cost_at(Type type, std::size_t size) {
+  SmallSite site(1);
+  site.grow(type, size);
+  Cost cost;
+  for (std::size_t i = 0; i < 20; ++i) {
+    site.restart();
+    site.cache->loaded_bytes = 0;
+    site.commit([&](MapRef root) {
+      ASSERT_TRUE(site.add(root, type));
+      if (type == Type::log) {
+        ASSERT_TRUE(root.log("v").entries(size / 2 + i, 5));
+      }
+      if (type == Type::list) {
+        ASSERT_TRUE(root.list("v").at(size / 2 + i) && root.list("v").remove(0));
+      }
+      if (type == Type::text) {
+        ASSERT_TRUE(root.text("v").slice(size * 50, 500) && root.text("v").remove(0, 100));
+      }
+    });
+    cost.loaded += site.cache->loaded_bytes;
+    site.begin_checkpoint();
+    cost.written += size_of(site.in_flight);
+    site.end_checkpoint();
+  }
+  return cost;
+}
+
+TEST(Segments, an_edit_costs_about_the_same_at_any_length) {
+  for (const Type type : {Type::list, Type::log, Type::text}) {
+    const Cost short_one = cost_at(type, 1000);
+    const Cost long_one = cost_at(type, long_size);
+    EXPECT_LT(long_one.loaded, 3 * short_one.loaded);
+    EXPECT_LT(long_one.written, 3 * short_one.written);
+  }
+}
+
+TEST(Segments, a_queue_keeps_its_removed_elements_on_disk_until_they_are_collected) {
+  for (const bool at_front : {false, true}) {
+    SmallSite site(1);
+    site.grow(Type::list, 250, at_front);
+    for (std::size_t done = 0; done < long_size; done += 250) {
+      site.step([&](MapRef root) {
+        for (int i = 0; i < 250; ++i) {
+          ASSERT_TRUE(site.add(root, Type::list, at_front));
+          ASSERT_TRUE(root.list("v").remove(at_front ? 250 : 0));
+        }
+      });
+    }
+    EXPECT_GT(SmallSite::bytes_in(*site.disk), 300'000U);
+    site.collect();
+    EXPECT_LT(SmallSite::bytes_in(*site.disk), 40'000U);
+    EXPECT_LT(site.peak, memory_max);
+  }
+}
+
+TEST(Segments, a_lagging_peer_merges_only_the_new_ones) {
+  for (const bool at_front : {false, true}) {
+    SmallSite a(1), b(2);
+    a.grow(Type::list, long_size, at_front);
+    const std::size_t all = b.merge(a, false);
+    a.grow(Type::list, long_size / 3, at_front);
+    EXPECT_LT(b.merge(a), all / 2);
+    EXPECT_EQ(b.document.hash(), a.document.hash());
+    EXPECT_LT(b.peak, memory_max);
+  }
+}
+
+TEST(Segments, two_long_backlogs_at_one_end_merge_in_little_memory) {
+  for (const bool at_front : {false, true}) {
+    SmallSite a(1), b(2);
+    a.grow(Type::list, 250);
+    b.merge(a);
+    for (SmallSite* site : {&a, &b}) site->grow(Type::list, long_size / 3, at_front);
+    a.merge(b);
+    b.merge(a);
+    EXPECT_EQ(a.document.hash(), b.document.hash());
+    EXPECT_EQ(a.document.root().list("v").size(), 250 + 2 * long_size / 3);
+    EXPECT_LT(std::max(a.peak, b.peak), memory_max);
+    EXPECT_LT(a.cache->loads + b.cache->loads, long_size);
+  }
+}
+
+TEST(Segments, the_first_entry_of_a_new_replica_is_placed_without_a_scan) {
+  for (const std::uint64_t id : {1, 3}) {
+    SmallSite hub(2), device(id);
+    hub.grow(Type::log, long_size);
+    const EventPtr first = device.step([&](MapRef root) { ASSERT_TRUE(root.log("v").append(1)); });
+    ASSERT_TRUE(hub.document.apply(*first));
+    EXPECT_EQ(hub.document.root().log("v").at(id == 1 ? 0 : long_size)->value, Value(1));
+  }
+}
+
+TEST(Segments, a_replica_that_has_missed_a_collection_takes_the_other_sequence) {
+  SmallSite a(1), b(2);
+  a.grow(Type::list, long_size / 2);
+  b.merge(a);
+  a.grow(Type::list, long_size / 2);
+  for (int i = 0; i < 40; ++i)
+    a.step([](MapRef root) { ASSERT_TRUE(root.list("v").remove(0, 250)); });
+  a.collect();
+  b.merge(a);
+  EXPECT_EQ(b.document.hash(), a.document.hash());
+  EXPECT_LT(SmallSite::bytes_in(*b.disk), SmallSite::bytes_in(*a.disk) * 11 / 10);
+  EXPECT_LT(b.peak, memory_max);
+}
+
+TEST(Segments, an_index_is_built_and_values_are_scanned_in_little_memory) {
+  SmallSite site(1);
+  site.grow(Type::log, long_size);
+  site.grow(Type::set, long_size / 3);
+  std::erase_if(site.disk->cells, [](const auto& cell) { return is_index_key(cell.first); });
+  const StateHash hash = site.document.hash();
+  ASSERT_TRUE(build_index(site.header, hash, site.paging(), [&](StoredCells index, std::size_t) {
+    site.disk->write(index);
+    return Status();
+  }));
+  site.document = Document(site.document.self());
+  ASSERT_TRUE(open_paged(site.document, site.header, site.paging()));
+  site.cache->loaded_bytes = 0;
+  EXPECT_TRUE(site.document.root().set("v").contains(std::to_string(long_size + 7) + entry));
+
+  SmallSite scanned(2);
+  scanned.grow(Type::log, long_size);
+  std::size_t found = 0;
+  for (ValueScan scan; !scan.is_done();) {
+    scan.step(scanned.document, [&](std::string_view value) { found += value == entry ? 1 : 0; });
+  }
+  EXPECT_EQ(found, long_size);
+}
+
+TEST(Segments, an_earlier_release_gets_one_cell_and_starts_again_after_its_upgrade) {
+  SmallSite site(1);
+  site.grow(Type::text, 1000);
+  site.grow(Type::set, 1000);
+  const CopyPage first = copy_page_for_earlier_release(site.document, "", 1000).value();
+  EXPECT_TRUE(copy_page(site.document, first.position, 1000)->restarts);
+
+  MapSource staged;
+  CopyPage page;
+  while (page.header.empty()) {
+    page = copy_page_for_earlier_release(site.document, page.position, 1000).value();
+    staged.write(page.cells);
+  }
+  Document copy(site.document.self());
+  ASSERT_TRUE(copy.load_header(page.header));
+  for (const auto& [key, bytes] : staged.cells) {
+    EXPECT_FALSE(is_unknown_to_earlier_release(key));
+    if (is_index_key(key)) continue;
+    EXPECT_FALSE(lists_segments(bytes));
+    ASSERT_TRUE(copy.load_cell(key, bytes));
+  }
+  ASSERT_TRUE(copy.finish_load());
+  EXPECT_EQ(copy.hash(), site.document.hash());
+}
+
+TEST(Segments, a_document_that_is_not_paged_loads_them_and_deletes_them_with_its_next_change) {
+  SmallSite site(1);
+  site.grow(Type::list, 1000);
+  Document whole(site.document.self());
+  ASSERT_TRUE(whole.load_header(site.header));
+  for (auto cell = site.disk->cells.rbegin(); cell != site.disk->cells.rend(); ++cell) {
+    if (!is_index_key(cell->first)) {
+      ASSERT_TRUE(whole.load_cell(cell->first, cell->second));
+    }
+  }
+  ASSERT_TRUE(whole.finish_load());
+  EXPECT_EQ(whole.hash(), site.document.hash());
+  whole.make_all_dirty();
+  whole.take_dirty([&](const Document::StoredCell& cell) { site.disk->write({cell}); });
+  for (const auto& [key, bytes] : site.disk->cells) EXPECT_FALSE(is_segment_key(key));
+}
+
+TEST(Segments, damage_fails_a_read_or_a_merge_and_crashes_nothing) {
+  SmallSite site(1);
+  site.grow(Type::list, 500);
+  site.step([](MapRef root) { ASSERT_TRUE(root.list("v").remove(100, 200)); });
+  std::size_t failures = 0;
+  for (auto& [key, bytes] : site.disk->cells) {
+    for (std::size_t at = 0; !is_index_key(key) && at < std::min<std::size_t>(bytes.size(), 40);
+         ++at) {
+      bytes[at] = static_cast<char>(bytes[at] ^ 1);
+      Document reader(site.document.self());
+      site.cache->loaded_bytes = 0;
+      ASSERT_TRUE(open_paged(reader, site.header, site.paging()));
+      failures += catch_load_error([&] { (void)reader.root().list("v").values(); }) ? 0 : 1;
+      SmallSite receiver(2);
+      (void)MergeRun{.part_bytes = 100'000}(receiver,
+                                            stage_copy(site.document, "", 100'000, [] {}));
+      EXPECT_TRUE(receiver.document.check_invariants());
+      bytes[at] = static_cast<char>(bytes[at] ^ 1);
+    }
+  }
+  EXPECT_GT(failures, 50U);
+}
+
+TEST(LargeValues, each_type_is_removed_in_parts_that_a_peer_can_apply) {
+  for (const Type type :
+       {Type::list, Type::log, Type::text, Type::set, Type::sorted_set, Type::map}) {
+    SmallSite site(1), peer(2);
+    site.grow(type, long_size / 3);
+    peer.merge(site);
+    std::string position;
+    int steps = 0;
+    for (bool is_gone = false; !is_gone; ++steps) {
+      const EventPtr event = site.step(
+          [&](const MapRef& root) { is_gone = remove_part(root, "v", type, position).value(); });
+      if (event) {
+        ASSERT_TRUE(peer.document.apply(*event));
+      }
+      peer.rest();
+    }
+    EXPECT_GT(steps, 10);
+    for (SmallSite* each : {&site, &peer}) {
+      EXPECT_EQ(each->document.cell_count(), 0U);
+      each->collect();
+      EXPECT_LT(SmallSite::bytes_in(*each->disk), 100U);
+    }
+  }
+}
+
+TEST(LargeValues, a_small_value_is_removed_at_once) {
+  SmallSite site(1);
+  site.grow(Type::list, 250);
+  std::string position;
+  site.step(
+      [&](const MapRef& root) { EXPECT_TRUE(*remove_part(root, "v", Type::list, position)); });
+  EXPECT_EQ(site.document.cell_count(), 0U);
+}
+
+TEST(LargeValues, the_first_children_of_a_map_are_found_without_passing_its_tombstones_again) {
+  SmallSite site(1);
+  const auto write = [&](int number, bool is_live) {
+    site.step([&](MapRef root) {
+      RegisterRef cell = root.map("m").reg(std::to_string(1000 + number));
+      ASSERT_TRUE(is_live ? cell.set(entry) : cell.clear());
+    });
+  };
+  const auto first = [&] {
+    return children_from(site.document.root().map("m"), "", "", 1).at(0).name;
+  };
+  for (int i = 0; i < 200; ++i) write(i, true);
+  for (int i = 0; i < 150; ++i) write(i, false);
+  EXPECT_EQ(first(), "1150");
+  const std::uint64_t loads = site.cache->loads;
+  EXPECT_EQ(first(), "1150");
+  EXPECT_LT(site.cache->loads - loads, 5U);
+  write(20, true);
+  EXPECT_EQ(first(), "1020");
+}
+
+}  // namespace rejoin::segments_test
