@@ -57,6 +57,7 @@ CoreOptions core_options(const NodeOptions& options) {
 
 void fit_to_memory(std::size_t memory_max, CoreOptions& core) {
   if (memory_max == 0) return;
+  core.memory_max = memory_max;
   const auto bound = [&](std::size_t& bytes, std::size_t part) {
     bytes = std::min(bytes, memory_max / part);
   };

@@ -15,9 +15,6 @@ namespace rejoin::node {
 namespace {
 
 constexpr std::size_t children_per_commit = 128;
-// Each stays in memory, and in every checkpoint, until all members have seen it.
-constexpr std::size_t uncollected_removals_max = 20'000;
-constexpr std::chrono::milliseconds retry_interval{20};
 
 class StepwiseRemoval {
  public:
@@ -72,7 +69,10 @@ class StepwiseRemoval {
 
   Status commit(std::span<const Path> paths,
                 const std::function<Status(MapRef, std::string_view, Type)>& remove_child) {
-    if (Status ready = wait_for_collection(); !ready) return ready;
+    if (time_left().count() == 0) {
+      return make_error(ErrorCode::timeout,
+                        "only a part was removed; repeat the command for the rest", space_.name());
+    }
     auto committed = space_.transact(paths, options_, [&](Transaction& transaction) -> Status {
       for (const Path& path : paths) {
         REJOIN_TRY(remove_child(transaction.root().at(path.parent()),
@@ -83,26 +83,6 @@ class StepwiseRemoval {
     if (!committed) return committed.error();
     receipt_ = *std::move(committed);
     return receipt_.wait_durable(time_left());
-  }
-
-  Status wait_for_collection() {
-    for (;;) {
-      std::size_t uncollected = 0;
-      space_.read([&](const Document& document) { uncollected = uncollected_removals(document); });
-      const bool has_room = uncollected < uncollected_removals_max;
-      if (time_left().count() == 0) {
-        return make_error(ErrorCode::timeout,
-                          has_room ? "only a part was removed; repeat the command for the rest"
-                                   : "only a part was removed, because some member has not "
-                                     "received these removals; repeat the command when it has",
-                          space_.name());
-      }
-      if (has_room) return {};
-      // A pause that ends when the node stops.
-      const WaitCondition written{WaitCondition::Kind::durable_beyond, space_.token().clock()};
-      Status paused = space_.wait(written, retry_interval);
-      if (!paused && paused.error().code != ErrorCode::timeout) return paused;
-    }
   }
 
   std::chrono::milliseconds time_left() const {

@@ -488,14 +488,16 @@ Status DiskStore::acknowledge(bool sync, bool closed) {
 namespace {
 
 bool needs_format_6(const PersistBatch& batch) {
-  const auto has_new_key = [](const StoredCells& cells) {
-    return std::ranges::any_of(cells, is_unknown_to_earlier_release, &Document::StoredCell::key);
+  const auto has_new_cell = [](const StoredCells& cells) {
+    return std::ranges::any_of(cells, [](const Document::StoredCell& cell) {
+      return is_unknown_to_earlier_release(cell.key, cell.bytes);
+    });
   };
   const auto is_catalog = [](const std::string& name) { return name == catalog_space; };
   return std::ranges::any_of(batch.spaces, is_catalog, &SpaceRecord::space) ||
          std::ranges::any_of(batch.moved, is_catalog, &MoveRecord::to) ||
-         std::ranges::any_of(batch.checkpoints, has_new_key, &CheckpointRecord::dirty_cells) ||
-         std::ranges::any_of(batch.cells, has_new_key, &CellsRecord::cells);
+         std::ranges::any_of(batch.checkpoints, has_new_cell, &CheckpointRecord::dirty_cells) ||
+         std::ranges::any_of(batch.cells, has_new_cell, &CellsRecord::cells);
 }
 
 void update_names(SpaceNames& names, const PersistBatch& batch) {

@@ -9,15 +9,15 @@ namespace rejoin {
 // global, as is the resident memory that it explains.
 class TransientMemory {
  public:
-  TransientMemory() { ++users_; }
-  ~TransientMemory() { --users_; }
+  TransientMemory() { ++users; }
+  ~TransientMemory() { --users; }
   TransientMemory(const TransientMemory&) = delete;
   TransientMemory& operator=(const TransientMemory&) = delete;
 
-  static bool is_in_use() { return users_ > 0; }
+  static bool is_in_use() { return users > 0; }
 
  private:
-  static inline std::atomic<int> users_ = 0;
+  static inline std::atomic<int> users = 0;
 };
 
 }  // namespace rejoin

@@ -212,6 +212,7 @@ TEST_F(LargeMerge, a_sender_cannot_change_a_write_that_the_receiver_has) {
   for (auto& [key, bytes] : copy.cells->cells) {
     if (!is_index_key(key)) std::ranges::replace(bytes, 'v', 'w');
   }
+  run.verifies = false;
   ASSERT_TRUE(run(b, copy));
   EXPECT_EQ(b.document.hash(), honest);
 }
@@ -233,7 +234,7 @@ RC_GTEST_PROP(CopyMerging, a_damaged_copy_fails_or_leaves_a_sound_document, ()) 
     copy.cells->cells[damaged(key)] = damaged(bytes);
   copy.last.header = damaged(copy.last.header);
   const StateHash before = receiver->document.hash();
-  if (MergeRun()(*receiver, copy)) {
+  if (MergeRun{.verifies = random() % 2 == 0}(*receiver, copy)) {
     receiver->restart();
   } else {
     RC_ASSERT(receiver->document.hash() == before);

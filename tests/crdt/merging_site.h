@@ -11,6 +11,7 @@
 
 #include "paged_site.h"
 #include "rejoin/crdt/copy_merge.h"
+#include "rejoin/crdt/copy_verifier.h"
 
 namespace rejoin {
 
@@ -31,9 +32,18 @@ inline StagedCopy stage_copy(const Document& from, const std::string& position, 
   return copy;
 }
 
+inline Status verify_copy(const StagedCopy& copy, std::size_t bytes) {
+  CopyVerifier verifier(copy.last.header, copy.cells);
+  for (bool is_done = false; !is_done;) {
+    REJOIN_TRY_ASSIGN(is_done, verifier.advance(bytes));
+  }
+  return {};
+}
+
 struct MergeRun {
   std::size_t part_bytes = 1000;
   bool is_rebase = false;
+  bool verifies = true;  // a dishonest sender would forge the state hash too
   std::function<void()> between_parts = [] {};
   std::optional<std::size_t> reads_between_failures = {};  // of the duplicate
   std::size_t failures = 0;
@@ -44,6 +54,7 @@ struct MergeRun {
     REJOIN_TRY_ASSIGN(auto merge,
                       CopyMerge::create(copy.last.header, copy.last.position, copy.cells));
     if (!merge->is_enough_for(site.document)) return make_error(ErrorCode::not_found, "too little");
+    if (verifies && merge->is_complete()) REJOIN_TRY(verify_copy(copy, part_bytes));
     site.cool();
     const StagedCopy own = stage_copy(site.document, "", 100'000, [] {});
     Document duplicate(site.document.self());

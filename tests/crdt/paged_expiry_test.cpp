@@ -305,6 +305,28 @@ TEST_F(ManyExpiries, an_entry_that_is_too_large_to_load_does_not_block_the_other
   EXPECT_LT(site.document.cell_count(), 5U);
 }
 
+TEST_F(ManyExpiries, a_large_entry_is_removed_in_parts) {
+  for (int part = 0; part < 40; ++part) {
+    site.commit([&](MapRef root) {
+      for (int i = 0; i < 50; ++i) {
+        const std::string value = std::to_string(part * 50 + i) + std::string(200, 'v');
+        ASSERT_TRUE(root.list("large").push(value));
+        ASSERT_TRUE(root.map("large").set("set").add(value));
+      }
+    });
+    site.cool();
+  }
+  commit(site.document, [](Transaction& transaction) {
+    ASSERT_TRUE(expire_at(transaction, Path().map("large"), at(1500)));
+  });
+  site.cool();
+  site.cache->load_bytes_max = 200'000;
+  advance_to(9000);
+  std::size_t peak = 0;
+  sweep(site, {"a", {}}, peak);
+  EXPECT_EQ(site.document.cell_count(), 0U);
+}
+
 TEST_F(ManyExpiries, watchers_hear_of_an_expiry_even_if_the_disk_fails) {
   add_keys();
   site.document.track_changes(true);

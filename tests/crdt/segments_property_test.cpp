@@ -144,6 +144,7 @@ class Cluster {
   Status edit(MapRef root) {
     const std::uint64_t type = std::uint64_t{1} << pick(3);
     if (pick(60) == 0) return root.clear();
+    if (pick(60) == 0) return root.remove("list", Type::list);
     if ((type & types_) == 0) return root.counter("other").add(1);
     if (type == 1) return edit_list(root);
     return type == 2 ? edit_text(root) : root.log("log").append(std::string(pick(60), 'e'));

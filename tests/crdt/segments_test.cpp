@@ -5,14 +5,14 @@
 #include <string>
 #include <vector>
 
-#include "merging_site.h"
 #include "rejoin/crdt/types/large_values.h"
 #include "rejoin/crdt/types/map_walk.h"
 #include "rejoin/crdt/value_scan.h"
+#include "small_site.h"
 
 namespace rejoin::segments_test {
 
-constexpr std::size_t memory_max = 400'000;
+constexpr std::size_t memory_max = SmallSite::memory_max;
 constexpr std::size_t long_size = 30'000;  // ten times as much
 const std::string entry(100, 'e');
 
@@ -21,72 +21,6 @@ std::size_t size_of(const StoredCells& cells) {
   for (const auto& [key, content] : cells) bytes += key.size() + content.size();
   return bytes;
 }
-
-class SmallSite : public PagedSite {
- public:
-  explicit SmallSite(std::uint64_t id) : PagedSite(ReplicaId::from_words(id, id), 8000) {
-    cache->load_bytes_max = memory_max;
-    cache->journal_keys_min = 100'000;
-  }
-
-  // One operation, after which the host would evict.
-  template <class Write>
-  EventPtr step(Write write) {
-    EventPtr event = commit(write);
-    rest();
-    return event;
-  }
-  void rest() {
-    peak = std::max(peak, cache->bytes);
-    cool();
-    cache->loaded_bytes = 0;
-  }
-  void grow(Type type, std::size_t size, bool at_front = false) {
-    for (std::size_t done = 0; done < size; done += 250) {
-      step([&](MapRef root) {
-        for (int i = 0; i < 250; ++i) ASSERT_TRUE(add(root, type, at_front));
-      });
-    }
-  }
-  Status add(MapRef root, Type type, bool at_front = false) {
-    const std::string name = std::to_string(++added);
-    if (type == Type::log) return root.log("v").append(entry);
-    if (type == Type::text) return root.text("v").append(entry);
-    if (type == Type::set) return root.set("v").add(name + entry);
-    if (type == Type::sorted_set) return root.sorted_set("v").set(name + entry, 1);
-    if (type == Type::map) return root.map("v").map("inner").reg(name).set(entry);
-    ListRef list = root.list("v");
-    return list.insert(at_front ? 0 : list.size(), entry);
-  }
-  void collect() {
-    const Clock stable = document.clock();
-    for (rest(); document.remembers_removals(); rest()) {
-      ASSERT_TRUE(load_garbage(document, stable));
-      document.prune(stable, stable, stable);
-      document.forget_elements(stable);
-    }
-  }
-  // Returns the size of the copy.
-  std::size_t merge(SmallSite& from, bool is_partial = true) {
-    from.rest();
-    const StagedCopy copy = stage_copy(
-        from.document, is_partial ? partial_copy_position(document) : "", 100'000, [] {});
-    MergeRun run{.part_bytes = 20'000};
-    const auto merged = run(*this, copy);
-    EXPECT_TRUE(merged) << merged.error().to_string();
-    peak = std::max(peak, run.peak_bytes);
-    rest();
-    return bytes_in(*copy.cells);
-  }
-  static std::size_t bytes_in(const MapSource& source) {
-    std::size_t bytes = 0;
-    for (const auto& [key, content] : source.cells) bytes += is_index_key(key) ? 0 : content.size();
-    return bytes;
-  }
-
-  std::size_t peak = 0;
-  std::size_t added = 0;
-};
 
 struct Cost {
   std::size_t loaded = 0;
@@ -206,10 +140,11 @@ TEST(Segments, an_index_is_built_and_values_are_scanned_in_little_memory) {
   site.grow(Type::set, long_size / 3);
   std::erase_if(site.disk->cells, [](const auto& cell) { return is_index_key(cell.first); });
   const StateHash hash = site.document.hash();
-  ASSERT_TRUE(build_index(site.header, hash, site.paging(), [&](StoredCells index, std::size_t) {
-    site.disk->write(index);
-    return Status();
-  }));
+  ASSERT_TRUE(
+      build_index(site.header, hash, site.paging(), [&](const StoredCells& index, std::size_t) {
+        site.disk->write(index);
+        return Status();
+      }));
   site.document = Document(site.document.self());
   ASSERT_TRUE(open_paged(site.document, site.header, site.paging()));
   site.cache->loaded_bytes = 0;
@@ -240,7 +175,7 @@ TEST(Segments, an_earlier_release_gets_one_cell_and_starts_again_after_its_upgra
   Document copy(site.document.self());
   ASSERT_TRUE(copy.load_header(page.header));
   for (const auto& [key, bytes] : staged.cells) {
-    EXPECT_FALSE(is_unknown_to_earlier_release(key));
+    EXPECT_FALSE(is_unknown_to_earlier_release(key, bytes));
     if (is_index_key(key)) continue;
     EXPECT_FALSE(lists_segments(bytes));
     ASSERT_TRUE(copy.load_cell(key, bytes));
@@ -264,6 +199,25 @@ TEST(Segments, a_document_that_is_not_paged_loads_them_and_deletes_them_with_its
   whole.make_all_dirty();
   whole.take_dirty([&](const Document::StoredCell& cell) { site.disk->write({cell}); });
   for (const auto& [key, bytes] : site.disk->cells) EXPECT_FALSE(is_segment_key(key));
+}
+
+TEST(Segments, a_copy_with_a_changed_or_missing_cell_fails_its_verification) {
+  SmallSite site(1);
+  for (const Type type : {Type::list, Type::text, Type::map}) site.grow(type, 250);
+  const StagedCopy copy = stage_copy(site.document, "", 100'000, [] {});
+  ASSERT_TRUE(verify_copy(copy, 1000));
+  std::size_t damaged = 0;
+  for (auto& [key, bytes] : copy.cells->cells) {
+    const std::size_t at = bytes.find(entry);
+    if (is_index_key(key) || at == std::string::npos) continue;
+    ++damaged;
+    ++bytes[at + 1];
+    EXPECT_EQ(verify_copy(copy, 100'000).error().code, ErrorCode::malformed);
+    --bytes[at + 1];
+  }
+  EXPECT_GT(damaged, 260U);
+  copy.cells->cells.erase(std::prev(copy.cells->cells.end()));
+  EXPECT_FALSE(verify_copy(copy, 1000));
 }
 
 TEST(Segments, damage_fails_a_read_or_a_merge_and_crashes_nothing) {

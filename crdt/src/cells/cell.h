@@ -58,6 +58,7 @@ struct CellExtra {
   std::unique_ptr<ListSequence> list;   // of a list
   std::unique_ptr<TextSequence> text;   // of a text
   std::vector<std::uint64_t> removals;  // numbers of the records in Cells of this node
+  bool stores_removals = false;         // they are stored with this cell, not in the header
 };
 
 }  // namespace rejoin

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "cells/stored_removals.h"
 #include "nodes/node.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/limits.h"
@@ -122,6 +123,7 @@ struct DecodedCell {
   // Of a stored sequence that has segments, or of a directory of them.
   std::vector<SegmentEntry> segments;
   std::uint64_t last_segment = 0;  // the greatest number that the sequence has used
+  std::vector<StoredRemoval> subtree_removals;  // only in stored cells
 
   // Calls `visit` with every replica number in it, as a reference, and its greatest sequence there.
   template <class Visit>
@@ -147,6 +149,8 @@ struct DecodedCell {
       visit(pin.range.id.replica, pin.range.id.sequence + (pin.range.count - 1));
     }
     for (SegmentEntry& segment : segments) segment.summary.for_each_dot(visit);
+    for (StoredRemoval& removal : subtree_removals)
+      visit(removal.dot.replica, removal.dot.sequence);
   }
 };
 

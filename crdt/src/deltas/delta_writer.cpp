@@ -205,7 +205,9 @@ Delta DeltaWriter::since(const Clock& base) const {
   Delta delta = begun(Delta::Scope::since, false);
   delta.base = base_of(base);
   const std::vector<Sequence> since = writers_.dense_with_retired(delta.base);
-  encode_body(delta, touched_since(since), since, since, {}, {});
+  std::vector<NodeIndex> nodes = touched_since(since);
+  if (pager_ != nullptr && !tells_since(base)) return whole(false);  // with the loaded removals
+  encode_body(delta, std::move(nodes), since, since, {}, {});
   return delta;
 }
 
@@ -374,6 +376,7 @@ std::optional<Delta> DeltaWriter::of_cells(const std::vector<std::uint64_t>& pla
   delta.comparison = comparison;
   const std::vector<Sequence> since = writers_.dense_with_retired(compared);
   std::vector<NodeIndex> nodes = touched_since(since);
+  if (pager_ != nullptr && !tells_since(compared, Delta::Scope::cells)) return std::nullopt;
   if (pager_ != nullptr && pager_->has_evicted()) {
     std::vector<std::uint64_t> sorted = places;
     std::ranges::sort(sorted);

@@ -46,30 +46,36 @@ Status read_writers(Writers& writers, Reader& in) {
   return writers.decode(in, format == header_format) ? Status() : unparsable_header();
 }
 
+// A removal is a write within the clock, of what had been seen by then.
+bool is_plausible(const StoredRemoval& removal, const std::vector<Step>& steps,
+                  const Writers& writers) {
+  return removal.dot.sequence <= writers[removal.dot.replica].clock &&
+         writers.includes(removal.clock) && (steps.empty() || is_container(steps.back().type));
+}
+
 Result<std::vector<StoredHeader::Removal>> read_removals(const Writers& writers, Reader& in) {
   std::vector<StoredHeader::Removal> removals;
   for (std::uint64_t n = in.varint_at_most(in.remaining()); n > 0 && in.ok(); --n) {
-    StoredHeader::Removal& removal = removals.emplace_back();
-    removal.key = in.bytes(in.remaining());
-    const std::uint64_t replica = in.varint();
-    removal.dot.sequence = in.varint_at_most(limits::sequence_max);
-    removal.keep_self = in.varint_at_most(1) != 0;
-    Result<Clock> clock = Clock::decode(in);
-    if (!in.ok() || !clock.ok() || !decode_stored_key(removal.key, removal.steps) ||
-        replica >= writers.size()) {
+    const std::string_view key = in.bytes(in.remaining());
+    StoredHeader::Removal removal{StoredRemoval::decode(in, writers.size()), std::string(key), {}};
+    if (!in.ok() || !decode_stored_key(key, removal.steps) ||
+        !is_plausible(removal, removal.steps, writers)) {
       return unparsable_header();
     }
-    removal.dot.replica = static_cast<ReplicaIndex>(replica);
-    removal.clock = std::move(*clock);
-    // A removal is a write within the clock, of what had been seen by then.
-    if (removal.dot.sequence == 0 || removal.dot.sequence > writers[removal.dot.replica].clock ||
-        !writers.includes(removal.clock) ||
-        !is_container(removal.steps.empty() ? Type::map : removal.steps.back().type)) {
-      return unparsable_header();
-    }
+    removals.push_back(std::move(removal));
   }
   if (!in.ok() || !in.at_end()) return unparsable_header();
   return removals;
+}
+
+std::vector<StoredRemoval> removals_in_cell(const Store& store, const Node& node) {
+  std::vector<StoredRemoval> stored;
+  if (!stores_removals(node)) return stored;
+  for (const std::uint64_t number : node.extra->removals) {
+    const SubtreeRemoval& removal = store.cells.removals().at(number);
+    stored.push_back({removal.dot, removal.clock, removal.keep_self});
+  }
+  return stored;
 }
 
 bool needs_segments(const Store& store, NodeIndex index) {
@@ -98,6 +104,7 @@ std::optional<std::string> save_segments(Store& store, NodeIndex index,
     store.tree.doom(index);
     return std::nullopt;
   }
+  head->subtree_removals = removals_in_cell(store, node);
   head->touches = node.extra->touches;
   head->entries = std::get<Entries>(node.cell);
   return encode_stored_sequence(*head, node.type);
@@ -129,6 +136,7 @@ void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& s
   const auto deleted = [&](std::string key) { replace(std::move(key), {}); };
   store.cells.take_dirty(deleted, [&](NodeIndex index) {
     Node& n = store.tree.node(index);
+    with_existing_sequence(n, [](auto& sequence) { sequence.removals().coarsen_pins(); });
     std::optional<std::string> head = save_segments(store, index, sink);
     if (!has_content(n)) {
       if (!std::exchange(n.stored, false)) return;
@@ -142,6 +150,7 @@ void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& s
     if (head) return sink({stored_key(store.tree, index), *std::move(head)});
     std::string bytes;
     Writer out(bytes);
+    encode_removals(removals_in_cell(store, n), out);
     CellWriters column{out, out, out, out, {}};
     const auto number = [](ReplicaIndex r) { return std::uint64_t{r}; };
     encode_cell(n, store.writers, nullptr, number, column);
@@ -149,7 +158,15 @@ void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& s
   });
 }
 
+std::string_view cell_without_removals(std::string_view bytes) {
+  if (!has_removals(bytes)) return bytes;
+  bytes = without_removals(bytes);
+  const bool is_vacant = bytes.find_first_not_of('\0') == std::string_view::npos;
+  return is_vacant ? std::string_view() : bytes;
+}
+
 std::string_view cell_for_earlier_release(std::string_view key, std::string_view bytes) {
+  bytes = cell_without_removals(bytes);
   std::vector<Step> steps;
   if (!decode_stored_key(key, steps) || steps.empty()) return bytes;
   if (!may_have_pins(steps.back().type)) return bytes;
@@ -173,15 +190,39 @@ std::string header_of(const Store& store) {
   Writer out(bytes);
   out.u8(header_format);
   store.writers.encode(out);
-  out.varint(store.cells.removals().size());
+  std::vector<const SubtreeRemoval*> removals;
   for (const auto& [number, removal] : store.cells.removals()) {
-    out.bytes(stored_key(store.tree, removal.node));
-    out.varint(removal.dot.replica);
-    out.varint(removal.dot.sequence);
-    out.u8(removal.keep_self ? 1 : 0);
-    removal.clock.encode(out);
+    if (!stores_removals(store.tree.node(removal.node))) removals.push_back(&removal);
+  }
+  out.varint(removals.size());
+  for (const SubtreeRemoval* removal : removals) {
+    out.bytes(stored_key(store.tree, removal->node));
+    StoredRemoval{removal->dot, removal->clock, removal->keep_self}.encode(out);
   }
   return bytes;
+}
+
+Result<std::string> header_for_earlier_release(std::string_view header, const StoredCells& cells) {
+  Writers writers{ReplicaId()};
+  Reader in(header);
+  REJOIN_TRY(read_writers(writers, in));
+  std::string bytes(header.substr(0, in.position()));
+  std::uint64_t count = in.varint();
+  std::string records(in.raw(in.remaining()));
+  Writer added(records);
+  for (const auto& [key, cell] : cells) {
+    std::vector<StoredRemoval> removals;
+    if (!decode_removals(cell, writers.size(), removals)) {
+      return make_error(ErrorCode::corrupt, "stored cell cannot be parsed");
+    }
+    for (const StoredRemoval& removal : removals) {
+      added.bytes(key);
+      removal.encode(added);
+    }
+    count += removals.size();
+  }
+  Writer(bytes).varint(count);
+  return bytes + records;
 }
 
 Status load_writers(Store& store, std::string_view header) {
@@ -211,7 +252,7 @@ Status load_header(Store& store, std::string_view bytes, const std::function<voi
     const NodeIndex node = load_path(store, removal.steps);
     store.writers[removal.dot.replica].index.push_back(
         {removal.dot.sequence, store.tree.ref(node)});
-    store.cells.add_removal({removal.dot, node, std::move(removal.clock), removal.keep_self});
+    store.cells.load_removal({removal.dot, node, std::move(removal.clock), removal.keep_self});
   }
   return {};
 }
@@ -238,7 +279,9 @@ Status decode_stored_cell(std::string_view key, std::string_view bytes, const Wr
   if (!parse_stored_cell(bytes, type, parent, writers.size(), cell)) {
     return make_error(ErrorCode::corrupt, "stored cell cannot be parsed", Path(steps).to_string());
   }
-  bool beyond = false;
+  bool beyond = !std::ranges::all_of(cell.subtree_removals, [&](const StoredRemoval& removal) {
+    return is_plausible(removal, steps, writers);
+  });
   cell.for_each_dot([&](ReplicaIndex& r, Sequence s) { beyond |= s > writers[r].clock; });
   if (!beyond) return {};
   return make_error(ErrorCode::corrupt,
@@ -266,6 +309,10 @@ Status place_cell(Store& store, std::string_view key, std::string_view bytes,
   for (const LocalDot& d : cell.touches) {
     add_item(d.replica, d.sequence);
     store.cells.add_touch(index, d);
+  }
+  for (StoredRemoval& removal : cell.subtree_removals) {
+    extra_of(n).stores_removals = true;
+    store.cells.load_removal({removal.dot, index, std::move(removal.clock), removal.keep_self});
   }
   if (is_counter(type)) {
     for (const CounterEntry& e : cell.counters) {

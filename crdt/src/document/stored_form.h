@@ -21,12 +21,9 @@ void make_all_dirty(Store& store);
 
 // A header apart from any document. Replica numbers are those of `writers`.
 struct StoredHeader {
-  struct Removal {
+  struct Removal : StoredRemoval {
     std::string key;
     std::vector<Step> steps;
-    LocalDot dot;
-    Clock clock;
-    bool keep_self = false;
   };
 
   Writers writers{ReplicaId()};

@@ -9,6 +9,7 @@
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/reserved.h"
+#include "rejoin/crdt/types/large_values.h"
 #include "types/view_access.h"
 
 namespace rejoin {
@@ -240,13 +241,31 @@ class ExpiryCollector : StoreWorker {
           ++kept;
           continue;
         }
-        REJOIN_TRY_ASSIGN(const bool fits,
-                          write_if_it_fits([&] { return timetable_.collect(record); }));
-        if (!fits && has_collected) return false;  // it may fit into an empty transaction
+        const bool is_large = key == sweep_.large_entry;
+        bool is_gone = true;
+        REJOIN_TRY_ASSIGN(const bool fits, write_if_it_fits([&] {
+                            return is_large ? collect_part(record, is_gone)
+                                            : timetable_.collect(record);
+                          }));
+        if (!fits && !has_collected && !is_large) sweep_.large_entry = key;
+        // What does not fit may fit into an empty transaction, or in parts.
+        if (fits ? !is_gone : has_collected || !is_large) return false;
+        sweep_.within_entry.clear();
         has_collected |= fits;
       }
     }
     return true;
+  }
+
+  // No member can renew the entry any more, so nobody sees that it shrinks.
+  Status collect_part(NodeIndex record, bool& is_gone) {
+    const Path path = expiries_.mirrored_path(tree_.node(record).parent);
+    const std::vector<NodeIndex> named = expiries_.named(path);
+    is_gone = named.empty() || !timetable_.has_expired(record);
+    if (is_gone) return timetable_.collect(record);
+    const Node& entry = tree_.node(named.front());
+    return remove_part(MapRef(&store_, tree_.ref(entry.parent)), path.steps().back().key.contents(),
+                       entry.type, sweep_.within_entry);
   }
 
   // A copy that may come back; and an endless expiry beside one, which may be what says so.

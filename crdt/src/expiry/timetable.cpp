@@ -216,9 +216,12 @@ Status Timetable::remove_expired(NodeIndex mirror) {
   return {};
 }
 
+bool Timetable::has_expired(NodeIndex record) const {
+  return name_of(record).empty() && expiries_.until(record) != Lifetime::endless;
+}
+
 Status Timetable::collect(NodeIndex record) {
-  const bool has_expired = name_of(record).empty() && expiries_.until(record) != Lifetime::endless;
-  return has_expired ? remove_expired(tree_.node(record).parent) : remove_record(record);
+  return has_expired(record) ? remove_expired(tree_.node(record).parent) : remove_record(record);
 }
 
 Status Timetable::forget(const Path& path, bool below_alone) {

@@ -29,6 +29,8 @@ class Timetable : StoreWorker {
   // Whether that copy had not expired after all.
   bool was_too_early(NodeIndex record) const;
 
+  // Of a record that is due: whether an entry has expired by it.
+  bool has_expired(NodeIndex record) const;
   // Removes a record, and what has expired by it.
   Status collect(NodeIndex record);
   // What was at a path, or below it alone, was removed on purpose: so are its expiries and copies.

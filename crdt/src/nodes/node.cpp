@@ -24,7 +24,7 @@ bool has_content(const Node& n) {
     return true;
   }
   if (!n.extra) return false;
-  bool content = !n.extra->touches.empty();
+  bool content = !n.extra->touches.empty() || stores_removals(n);
   with_existing_sequence(n, [&](const auto& sequence) { content |= !sequence.empty(); });
   return content;
 }

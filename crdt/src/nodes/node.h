@@ -48,6 +48,11 @@ bool is_empty(const Node& node);
 // Whether its cell holds anything, shown or not.
 bool has_content(const Node& node);
 
+// Whether its stored cell has records of subtree removals.
+inline bool stores_removals(const Node& node) {
+  return node.extra && node.extra->stores_removals && !node.extra->removals.empty();
+}
+
 // Made when it is not there.
 inline CellExtra& extra_of(Node& node) {
   if (!node.extra) node.extra = std::make_unique<CellExtra>();

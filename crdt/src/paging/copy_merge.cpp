@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -203,8 +202,10 @@ class CopyMerge::Impl {
   // ---- Joining ----
 
   // It may have keys beyond `end`, which it lowers to keep the part small.
-  Part read_part(const std::string& from, std::string& end, std::size_t bytes) const {
+  Part read_part(const std::string& from, std::string& end, std::size_t bytes) {
     Part part;
+    complete_.forget_before(from);
+    const std::vector<Sequence> known = header_.writers.dense(ours_);
     const auto& removals = header_.removals;
     auto removal = std::ranges::lower_bound(removals, from, {}, &StoredHeader::Removal::key);
     for (; removal != removals.end() && removal->key < end; ++removal) {
@@ -217,6 +218,7 @@ class CopyMerge::Impl {
     std::size_t bytes_left = bytes;
     scan_part(*cells_, from, end, bytes_left, [&](std::string_view key, std::string_view cell) {
       part[std::string(key)].theirs = cell;
+      if (has_removals_beyond(cell, known)) complete_.add(std::string(key));
     });
 
     bytes_left = bytes;
@@ -281,11 +283,18 @@ class CopyMerge::Impl {
       throw_corrupt("the key of a cell cannot be parsed");
     }
     const NodeIndex index = store().tree.find_or_create(Path(std::move(steps)));
-    for (const StoredHeader::Removal* removal : item.removals) {
-      if (!added_removals_.insert(removal).second) continue;
-      const LocalDot dot{numbers_[removal->dot.replica], removal->dot.sequence};
-      joiner.join_in_part({dot, index, removal->clock, removal->keep_self}, theirs.retired(),
-                          theirs.floors.forgotten);
+    if (!has_added_removals_) {
+      std::vector<StoredRemoval> removals = std::move(cell.subtree_removals);
+      for (const StoredRemoval* removal : item.removals) {
+        removals.push_back(*removal);
+        removals.back().dot.replica = numbers_[removal->dot.replica];
+      }
+      for (auto& [dot, clock, keep_self] : removals) {
+        if (ours_.includes(store().writers.to_dot(dot))) continue;
+        joiner.join_in_part({dot, index, std::move(clock), keep_self}, theirs.retired(),
+                            theirs.floors.forgotten);
+      }
+      has_added_removals_ = true;
     }
     bool has_all_elements = true;
     if (sequence_ || !cell.segments.empty() || Segments::of(store().tree.node(index)) != nullptr) {
@@ -297,7 +306,7 @@ class CopyMerge::Impl {
     }
     joiner.join_in_part(index, cell, has_all_elements);
     sequence_.reset();
-    added_removals_.clear();
+    has_added_removals_ = false;
     return true;
   }
 
@@ -381,7 +390,7 @@ class CopyMerge::Impl {
   std::vector<ReplicaIndex> numbers_;  // in the duplicate, by those of the copy
   // Of the cell at the cursor, if its join has begun.
   std::unique_ptr<SequenceMerge> sequence_;
-  std::set<const StoredHeader::Removal*> added_removals_;
+  bool has_added_removals_ = false;
   bool is_examining_ = false;
   bool is_done_ = false;
   std::string cursor_;  // the cells before it are examined, or joined

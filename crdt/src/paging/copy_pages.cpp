@@ -51,10 +51,14 @@ struct CheckpointIndex::CopyPosition {
 class CheckpointIndex::PageWriter {
  public:
   // `partial` is null for a complete copy.
-  PageWriter(CopyPage& page, std::size_t bytes, const PartialCopy* partial)
+  PageWriter(CopyPage& page, std::size_t bytes, PartialCopy* partial)
       : page_(page), bytes_left_(std::max<std::size_t>(bytes, 1)), partial_(partial) {}
 
   bool is_full() const { return bytes_left_ == 0; }
+  // Call it before adding a cell, unless the cells before that one were just added.
+  void move_to(CellSource& source, std::string_view key) {
+    if (partial_ != nullptr) partial_->read_above(source, key);
+  }
   // `was_passed`: an earlier page may have had the cell.
   void add(std::string_view key, std::string_view bytes, bool was_passed) {
     std::size_t cost = sizeof(Document::StoredCell) + key.size() + bytes.size();
@@ -73,7 +77,7 @@ class CheckpointIndex::PageWriter {
 
   CopyPage& page_;
   std::size_t bytes_left_;
-  const PartialCopy* partial_;
+  PartialCopy* partial_;
 };
 
 Delta difference(const Document& document, const Document& copy) {
@@ -113,6 +117,7 @@ bool CheckpointIndex::copy_changes(CopyPosition& position, PageWriter& page) con
       if (page.is_full()) return true;
       const std::string& key = entry.keys[position.repeated];
       if (!position.is_at_end && key >= position.cursor) continue;
+      page.move_to(source_, key);
       page.add(key, read_cell(source_, key).value_or(""), true);
     }
     ++position.checkpoint;
@@ -150,6 +155,7 @@ Result<CopyPage> CheckpointIndex::copy_page(const std::string& after, std::size_
 
   if (position.checkpoint == durable_.number && !position.is_at_end) {
     position.is_at_end = true;
+    out.move_to(source_, position.cursor);
     scan_cells(source_, std::string(position.cursor),
                [&](std::string_view key, std::string_view content) {
                  position.is_at_end = !out.is_full();

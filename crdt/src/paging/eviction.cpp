@@ -174,8 +174,8 @@ void Pager::enqueue(NodeIndex top) {
 
 Pager::Pin Pager::pin_of(NodeIndex index) const {
   const Node& node = tree_.node(index);
-  // Removals of subtrees are stored in the header, and refer to their nodes.
-  if ((node.extra && !node.extra->removals.empty()) ||
+  // The subtree removals in the header refer to their nodes.
+  if ((node.extra && !node.extra->removals.empty() && !stores_removals(node)) ||
       (node.split && node.first_child != no_node)) {
     return Pin::until_changed;
   }
@@ -248,6 +248,7 @@ void Pager::drop_nodes(NodeIndex index) {
   }
   if (!absent_.empty()) absence_slot(node.path_hash).reset();
   set_partial(index, false);
+  store_.cells.evict_removals(index);
   store_.memos.drop(index);
   store_.expiries.note_evicted(index);
   tree_.unlink(index);

@@ -57,8 +57,8 @@ bool is_index_key(std::string_view key) {
   return key.starts_with('\0');
 }
 
-bool is_unknown_to_earlier_release(std::string_view key) {
-  if (is_segment_key(key)) return true;
+bool is_unknown_to_earlier_release(std::string_view key, std::string_view bytes) {
+  if (is_segment_key(key) || (has_removals(bytes) && !is_index_key(key))) return true;
   if (!key.ends_with('\0') || key.starts_with('\0')) return false;
   auto type = Type::map;
   while (const std::size_t length = step_length(key)) {
@@ -126,6 +126,7 @@ void throw_corrupt(const std::string& what) {
 
 std::size_t content_size(const Node& node) {
   std::size_t bytes = node.key.contents().size();
+  if (stores_removals(node)) bytes += node.extra->removals.size() * subtree_removal_bytes;
   if (const auto* entries = std::get_if<Entries>(&node.cell)) {
     for (const Entry& entry : *entries) bytes += entry.value.contents().size();
   }
@@ -140,6 +141,7 @@ std::size_t content_size(const Node& node) {
 }
 
 bool has_garbage(const Node& node) {
+  if (stores_removals(node)) return true;
   if (const Segments* segments = Segments::of(node)) {
     return node.awaits_prune || segments->has_garbage();
   }

@@ -33,6 +33,7 @@ Error too_much_to_load(std::size_t bytes_max);
 
 // The memory of a node without its content, and an estimate of that content without segments.
 inline constexpr std::size_t node_overhead_bytes = sizeof(Node) + 40;
+inline constexpr std::size_t subtree_removal_bytes = 256;
 inline constexpr std::size_t sequence_overhead_bytes = 512;
 std::size_t content_size(const Node& node);
 // Whether garbage collection will shrink the cell.
@@ -48,6 +49,11 @@ inline std::size_t unsplit_bytes_max(Type type, const CellCache& cache) {
   return is_set ? units_per_set * cache.unit_bytes_max : SIZE_MAX;
 }
 inline bool can_split(Type type) { return unsplit_bytes_max(type, {}) != SIZE_MAX; }
+
+// Further subtree removals are stored with their cells.
+inline std::size_t header_removals_max(const CellCache& cache) {
+  return cache.unit_bytes_max / subtree_removal_bytes;
+}
 
 // A split map has a summary, between its own cell and its children: its number of live cells.
 std::string summary_key(std::string map_key);

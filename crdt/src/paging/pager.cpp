@@ -29,6 +29,13 @@ std::span<const Document::StoredCell> without_summary(std::span<const Document::
   return !unit.empty() && is_index_key(unit.back().key) ? unit.first(unit.size() - 1) : unit;
 }
 
+bool has_removals_since(const Node& node, const Cells& cells, const std::vector<Sequence>& since) {
+  return stores_removals(node) && std::ranges::any_of(node.extra->removals, [&](auto number) {
+           const LocalDot dot = cells.removals().at(number).dot;
+           return dot.sequence > since[dot.replica];
+         });
+}
+
 bool has_writes_since(const Node& node, const std::vector<Sequence>& since) {
   bool found = false;
   const auto check = [&](const auto& writes) {
@@ -420,9 +427,10 @@ std::vector<NodeIndex> Pager::load_since(const std::vector<Sequence>& since) {
   std::vector<NodeIndex> nodes;
   if (is_indexed_since(since)) return nodes;
   const auto take = [&](NodeIndex index) {
-    const bool is_new = index != no_node && has_writes_since(tree_.node(index), since);
+    if (index == no_node) return false;
+    const bool is_new = has_writes_since(tree_.node(index), since);
     if (is_new) nodes.push_back(index);
-    return is_new;
+    return is_new || has_removals_since(tree_.node(index), store_.cells, since);
   };
   std::vector<std::string> keys;
   const bool is_complete = index_.for_each_entry_since(since, [&](JournalEntry& entry) {

@@ -89,7 +89,13 @@ std::size_t total_bytes(const Document& document) { return pager_of(document).to
 std::size_t backlog_bytes(const Document& document, const Clock& base, std::size_t enough) {
   const Store& store = store_of(document);
   if (base.empty() || !document.tells_since(base)) return total_bytes(document);
-  return pager_of(document).backlog_bytes(store.writers.dense_with_retired(base), enough);
+  const std::vector<Sequence> since = store.writers.dense_with_retired(base);
+  const std::size_t bytes = pager_of(document).backlog_bytes(since, enough);
+  if (bytes > enough || total_bytes(document) <= enough) return bytes;
+  // An evicted subtree removal may rule out a delta.
+  const Status loaded = catch_load_error([&] { pager_of(document).load_since(since); });
+  if (!loaded && loaded.error().code != ErrorCode::limit_exceeded) throw LoadError(loaded.error());
+  return loaded && document.tells_since(base) ? bytes : total_bytes(document);
 }
 
 Result<CopyPage> copy_page(const Document& document, const std::string& position,

@@ -1,8 +1,10 @@
 #include "paging/partial_copy.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
+#include "paging/index_cells.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/paging.h"
 
@@ -26,6 +28,20 @@ bool Subtrees::contains(std::string_view key) const {
   return after != roots_.begin() && key.starts_with(*std::prev(after));
 }
 
+void Subtrees::forget_before(std::string_view key) {
+  while (!roots_.empty() && *roots_.begin() < key && !key.starts_with(*roots_.begin())) {
+    roots_.erase(roots_.begin());
+  }
+}
+
+bool has_removals_beyond(std::string_view bytes, const std::vector<Sequence>& base) {
+  std::vector<StoredRemoval> removals;
+  return !decode_removals(bytes, base.size(), removals) ||
+         std::ranges::any_of(removals, [&](const StoredRemoval& removal) {
+           return removal.dot.sequence > base[removal.dot.replica];
+         });
+}
+
 bool has_writes_beyond(std::string_view key, std::string_view bytes, const Writers& writers,
                        const std::vector<Sequence>& base) {
   std::vector<Step> steps;
@@ -45,10 +61,24 @@ PartialCopy::PartialCopy(StoredHeader header, const Clock& base)
   }
 }
 
-bool PartialCopy::contains(std::string_view key, std::string_view bytes) const {
-  return !bytes.empty() && !is_index_key(key) &&
-         ((removed_.contains(key) && !is_segment_key(key)) ||
-          has_writes_beyond(key, bytes, writers_, base_));
+void PartialCopy::note_removals(std::string_view key, std::string_view bytes) {
+  if (has_removals_beyond(bytes, base_)) removed_.add(std::string(key));
+}
+
+void PartialCopy::read_above(CellSource& source, std::string_view key) {
+  for (std::size_t end = step_length(key); end > 0 && end < key.size();) {
+    const std::string_view above = key.substr(0, end);
+    if (read_.emplace(above).second) note_removals(above, read_cell(source, above).value_or(""));
+    const std::size_t length = step_length(key.substr(end));
+    end = length == 0 ? key.size() : end + length;
+  }
+}
+
+bool PartialCopy::contains(std::string_view key, std::string_view bytes) {
+  if (bytes.empty() || is_index_key(key)) return false;
+  note_removals(key, bytes);
+  return (removed_.contains(key) && !is_segment_key(key)) ||
+         has_writes_beyond(key, bytes, writers_, base_);
 }
 
 std::string PartialCopy::position(const Clock& base, std::string_view in_cells) {

@@ -3,6 +3,7 @@
 #include <array>
 #include <tuple>
 
+#include "cells/effect.h"
 #include "paging/index_cells.h"
 
 namespace rejoin {
@@ -100,12 +101,15 @@ std::string_view without_segment(std::string_view key) {
 
 bool is_segment_key(std::string_view key) { return without_segment(key).size() < key.size(); }
 
-bool lists_segments(std::string_view bytes) { return bytes.starts_with(directory_mark); }
+bool lists_segments(std::string_view bytes) {
+  return without_removals(bytes).starts_with(directory_mark);
+}
 
 std::string encode_stored_sequence(const DecodedCell& cell, Type type) {
   std::string bytes;
   Writer out(bytes);
   CellWriters column{out, out, out, out, {}};
+  encode_removals(cell.subtree_removals, out);
   if (!cell.segments.empty()) {
     out.raw(directory_mark);
     out.varint(cell.last_segment);
@@ -118,7 +122,8 @@ std::string encode_stored_sequence(const DecodedCell& cell, Type type) {
 
 bool parse_stored_cell(std::string_view bytes, Type type, Type parent, std::uint64_t replicas,
                        DecodedCell& out) {
-  Reader in(bytes);
+  if (!decode_removals(bytes, replicas, out.subtree_removals)) return false;
+  Reader in(without_removals(bytes));
   CellReaders column{in, in, in, in, replicas, {}};
   if (is_sequence(type) && lists_segments(bytes)) {
     in.raw(directory_mark.size());

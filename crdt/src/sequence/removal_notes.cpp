@@ -1,6 +1,7 @@
 #include "sequence/removal_notes.h"
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 
 namespace rejoin {
@@ -111,6 +112,21 @@ void RemovalNotes::pin(const ElementPin& added) {
     return;
   }
   pins.push_back(added);
+}
+
+// The intervals of dots are aligned, so that repeated calls do not keep postponing a pin's end.
+void RemovalNotes::coarsen_pins() {
+  constexpr std::size_t intervals = 16;
+  for (RemovalsOf& of : removals_) {
+    if (of.pins.size() <= 2 * intervals) continue;
+    std::vector<ElementPin> pins = std::exchange(of.pins, {});
+    std::ranges::stable_sort(pins, {}, &ElementPin::by);
+    const Sequence length = std::bit_ceil((pins.back().by - pins.front().by) / intervals + 1);
+    for (std::size_t i = pins.size() - 1; i-- > 0;) {
+      if (pins[i].by / length == pins[i + 1].by / length) pins[i].by = pins[i + 1].by;
+    }
+    for (const ElementPin& merged : pins) pin(merged);
+  }
 }
 
 std::vector<ElementPin> RemovalNotes::pins() const {

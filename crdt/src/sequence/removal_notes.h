@@ -66,6 +66,9 @@ class RemovalNotes {
   // Consecutive pins of one removal merge into one range for each writer.
   void pin(const ElementPin& added);
   std::vector<ElementPin> pins() const;
+  // Bounds the number of pins by merging neighbours, which then last a little longer. It cannot be
+  // undone.
+  void coarsen_pins();
   // Undoes note() and pin(), of what was removed from the dot `by` on.
   void forget_from(std::uint32_t replica, Sequence by);
   // What was removed beyond `base` (by replica index), a replica after the other, by dot.

@@ -177,7 +177,22 @@ void Cells::add_touch(NodeIndex index, LocalDot dot) {
   remember_for_prune(index);
 }
 
+// The header is rewritten by every checkpoint, and its records keep their nodes in memory. So a
+// paged document stores all but a few with their cells.
 void Cells::add_removal(SubtreeRemoval removal) {
+  CellExtra& extra = extra_of(tree_.node(removal.node));
+  extra.stores_removals |= pager_ != nullptr && removal.node != NodeTree::root &&
+                           removals_.size() >= header_removals_max(pager_->cache());
+  if (extra.stores_removals) mark_dirty(removal.node);
+  load_removal(std::move(removal));
+}
+
+void Cells::evict_removals(NodeIndex index) {
+  if (!tree_.node(index).extra) return;
+  for (const std::uint64_t number : tree_.node(index).extra->removals) removals_.erase(number);
+}
+
+void Cells::load_removal(SubtreeRemoval removal) {
   const std::uint64_t number = next_removal_++;
   undo_.note_removal(removal.node, RemovalUndo{number, std::nullopt});
   extra_of(tree_.node(removal.node)).removals.push_back(number);
@@ -190,6 +205,7 @@ void Cells::forget_removal(std::uint64_t number) {
   ++writers_[removal.dot.replica].stale;
   std::erase(tree_.node(removal.node).extra->removals, number);
   tree_.doom(removal.node);
+  if (tree_.node(removal.node).extra->stores_removals) mark_dirty(removal.node);
   if (pager_ != nullptr) pager_->note_change(removal.node);
   undo_.note_removal(removal.node, RemovalUndo{number, std::move(removal)});
   removals_.erase(found);

@@ -103,9 +103,11 @@ class Cells {
   // As they were, while a transaction is undone.
   void set_touches(NodeIndex index, Touches touches);
 
-  // Records of the removal of subtrees, by number.
+  // Records of the removal of subtrees, by number. Those of evicted nodes are not among them.
   const std::map<std::uint64_t, SubtreeRemoval>& removals() const { return removals_; }
   void add_removal(SubtreeRemoval removal);
+  void load_removal(SubtreeRemoval removal);  // it stays where it is stored
+  void evict_removals(NodeIndex index);
   void forget_removal(std::uint64_t number);
   void undo_removal(NodeIndex index, RemovalUndo removal);
 

@@ -117,6 +117,8 @@ class Expiries {
     bool has_found_early_copy = false;
     std::string position = {};  // the last key that was examined
     std::size_t kept = 0;       // records that earlier calls examined and left
+    std::string large_entry = {};  // the key of one that is being removed in parts
+    std::string within_entry = {};
   };
   Sweep& sweep() { return sweep_; }
 

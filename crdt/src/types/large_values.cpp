@@ -164,6 +164,7 @@ Result<bool> remove_part(MapRef map, std::string_view name, Type type, std::stri
   const NodeIndex parent = ViewAccess::held_node(map);
   Store& store = *ViewAccess::store(map);
   if (parent != no_node && step_bytes(store) != SIZE_MAX) {
+    const Expiries::Suspension as_held(store.expiries);
     const NodeIndex child = store.tree.find_child(parent, type, Value(name));
     if (child != no_node) return PartRemover(store, position).remove(child);
   }

@@ -190,6 +190,13 @@ std::size_t Core::buffered_bytes() const {
   return bytes;
 }
 
+std::size_t Core::accounted_bytes() const {
+  std::size_t bytes = buffered_bytes() + impl_->log.bytes() + impl_->catalog.logs.total();
+  if (const CellCache* cells = cache()) bytes += cells->bytes;
+  for (const auto& space : impl_->catalog.all()) bytes += space->replica.recent.bytes();
+  return bytes + impl_->slots.outgoing_bytes();
+}
+
 Status Core::check_invariants() const {
   const auto broken = [](const char* what, const std::string& where = {}) {
     return make_error(ErrorCode::corrupt, what, where);

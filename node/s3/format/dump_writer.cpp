@@ -110,7 +110,7 @@ class StoreDumper final : public sqlite::ScanVisitor {
     return rows_.end();
   }
   Status cell(std::int64_t space, std::string_view key, std::string_view bytes) override {
-    needs_format_6_ |= is_unknown_to_earlier_release(key);
+    needs_format_6_ |= is_unknown_to_earlier_release(key, bytes);
     Writer out = begin(RowKind::cell, space);
     rows_.key += key;
     out.bytes(key);

@@ -272,33 +272,6 @@ Status UnpagedVisitor::cell(std::int64_t space, std::string_view key, std::strin
   return hidden_.contains(space) || is_index_key(key) ? Status() : to_.cell(space, key, bytes);
 }
 
-Status SegmentJoiner::flush() {
-  StoredCells cells = std::exchange(sequence_, {});
-  REJOIN_TRY(join_segments(cells));
-  for (const auto& [key, bytes] : cells) REJOIN_TRY(to_.cell(space_, key, bytes));
-  return {};
-}
-
-Status SegmentJoiner::cell(std::int64_t space, std::string_view key, std::string_view bytes) {
-  if (!is_segment_key(key)) {
-    REJOIN_TRY(flush());
-    if (!lists_segments(bytes)) return to_.cell(space, key, bytes);
-    space_ = space;
-  }
-  sequence_.push_back({std::string(key), std::string(bytes)});
-  return {};
-}
-
-Status SegmentJoiner::record(std::int64_t space, RecordKind kind, std::string_view bytes) {
-  REJOIN_TRY(flush());
-  return to_.record(space, kind, bytes);
-}
-
-Status SegmentJoiner::end() {
-  REJOIN_TRY(flush());
-  return to_.end();
-}
-
 void append_record(std::string& records, RecordKind kind, std::string_view bytes) {
   Writer out(records);
   out.u8(static_cast<std::uint8_t>(kind));

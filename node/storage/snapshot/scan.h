@@ -39,23 +39,6 @@ class UnpagedVisitor : public ScanVisitor {
   std::set<std::int64_t> hidden_;
 };
 
-// Passes each sequence on as one cell, for releases that have no segments.
-class SegmentJoiner : public ScanVisitor {
- public:
-  explicit SegmentJoiner(ScanVisitor& to) : to_(to) {}
-  Status space(const SpaceRow& row) override { return to_.space(row); }
-  Status cell(std::int64_t space, std::string_view key, std::string_view bytes) override;
-  Status record(std::int64_t space, RecordKind kind, std::string_view bytes) override;
-  Status end() override;
-
- private:
-  Status flush();
-
-  ScanVisitor& to_;
-  std::int64_t space_ = 0;
-  StoredCells sequence_;
-};
-
 Result<RootRow> read_root(Connection& connection);
 // `corrupt` names the row at which the store is damaged.
 enum class Scan : std::uint8_t { everything, without_cells };

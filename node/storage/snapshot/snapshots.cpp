@@ -9,6 +9,7 @@
 #include "platform/transient_memory.h"
 #include "storage/changes.h"
 #include "storage/disk_store.h"
+#include "storage/snapshot/earlier_release.h"
 #include "storage/snapshot/snapshot.h"
 #include "storage/snapshot/update.h"
 
@@ -37,9 +38,12 @@ Status replace_snapshot(sqlite3_vfs* vfs, const std::string& path, const FoundCo
   auto writer = SnapshotWriter::open(vfs, path, found.last, layout);
   if (!writer.ok()) return std::move(writer).error();
   (*writer)->on_cell = on_cell;
-  SegmentJoiner joiner(**writer);
-  UnpagedVisitor unpaged(joiner);
   const bool is_paged = has_blocks(layout.format) && !is_downgrade;
+  RemovalCollector removals;
+  UnpagedVisitor collector(removals);
+  if (!is_paged) REJOIN_TRY(scan_changed(**connection, found, collector));
+  CellConverter converter(**writer, removals);
+  UnpagedVisitor unpaged(converter);
   ScanVisitor& visitor = is_paged ? static_cast<ScanVisitor&>(**writer) : unpaged;
   const Status status = scan_changed(**connection, found, visitor);
   connection->reset();

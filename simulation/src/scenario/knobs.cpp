@@ -141,7 +141,12 @@ const std::vector<Knob>& knobs_in_order() {
       {"memory_max",
        false,
        {16 * mib, 256 * mib},
-       [](CoreOptions& o, std::uint64_t v) { node::fit_to_memory(size(v), o); }},
+       [](CoreOptions& o, std::uint64_t v) {
+         // A page of a copy takes a round trip, so it does not shrink with a tiny limit.
+         const std::size_t page_bytes = std::min(o.part_bytes, size(16 * kib));
+         node::fit_to_memory(size(v), o);
+         o.part_bytes = std::max(o.part_bytes, page_bytes);
+       }},
       // 0: the node does not page. The other sizes are derived so that small states exceed them.
       {"cache_bytes",
        false,

@@ -109,7 +109,9 @@ bool Host::start() {
   Random ids = random_.fork(life_);
   for (auto& word : options.random_seed) word = ids.next();
   core_ = std::make_unique<node::Core>(std::move(options), local_now());
-  if (cache && disk_->cell_store()) core_->use_paging({disk_->cell_store(), cache});
+  cache_ = disk_->cell_store() ? cache : nullptr;
+  if (cache_) core_->use_paging({disk_->cell_store(), cache_});
+  limit_loads(false);  // as in a real node, while it replays its log
   answers_ = {};
   timer_at_ = Duration::max();
 
@@ -266,7 +268,9 @@ bool Host::receive(const std::string& from, std::string bytes) {
 
 Result<node::Committed> Host::transact(const std::string& space, const std::string& author,
                                        const std::function<Status(Transaction&)>& write) {
+  limit_loads(true);
   auto committed = core_->transact(space, author, {}, write, local_now());
+  limit_loads(false);
   if (committed.ok() && committed->event != nullptr) check_write(space, *committed->event);
   if (committed.ok() && committed->event != nullptr && services_.trace.enabled()) {
     trace("commit " + name() + ' ' + space + ' ' + committed->event->id().to_string());
@@ -349,10 +353,37 @@ void Host::pump() {
   look_for_changes();
 }
 
+void Host::limit_loads(bool is_limited) const {
+  if (!cache_) return;
+  cache_->loaded_bytes = 0;
+  cache_->load_bytes_max = is_limited ? options_.core.cache.load_bytes_max : SIZE_MAX;
+}
+
+void Host::trim_after_check() {
+  if (up() && !paused_ && cache_ && options_.core.memory_max != 0) pump();
+}
+
+void Host::check_memory() {
+  const node::CoreOptions& options = core_->options();
+  if (!cache_ || options.memory_max == 0) return;
+  std::size_t bytes = core_->accounted_bytes() + options.cache.load_bytes_max;
+  // These documents exist only for the checks, but share the cache.
+  for (const auto& [space, document] : dormant_) {
+    if (is_paged(*document)) bytes -= std::min(bytes, resident_bytes(*document));
+  }
+  if (bytes <= options.memory_max) return;
+  services_.observer.broken(Promise::invariants, name() + " may need " + std::to_string(bytes) +
+                                                     " bytes of memory, but its memory_max is " +
+                                                     std::to_string(options.memory_max));
+}
+
 Duration Host::pump_once() {
   core_->set_room(room_);
+  limit_loads(true);
   node::Outputs outputs = core_->take();
+  limit_loads(false);
   note_dormancy(outputs);
+  check_memory();
   for (auto& send : outputs.sends) services_.observer.send(*this, std::move(send));
   for (const auto& message : outputs.history) services_.observer.history(*this, message);
   for (const auto& message : outputs.attachments) services_.observer.attachment(*this, message);
@@ -450,6 +481,7 @@ void Host::finish_writing() {
       return;
     }
   }
+  limit_loads(true);
   core_->persisted(writing.batch->ticket, outcome, local_now());
   pump();
 }

@@ -128,6 +128,8 @@ class Host {
                : core_->durable_here(space, writes);
   }
   bool has_all_spaces() const;
+  // A deep check has loaded everything, which a node with a memory limit never does.
+  void trim_after_check();
   node::Core& core() { return *core_; }
   const node::Core& core() const { return *core_; }
   const node::CoreOptions& core_options() const { return options_.core; }
@@ -231,9 +233,14 @@ class Host {
   void take_config(HostOptions options);
   template <class Input>
   void give_input(const Input& input) {
+    limit_loads(true);
     core_->cache() != nullptr&& options_.has_load_faults ? disk_->with_failing_loads(input)
                                                          : input();
+    limit_loads(false);
   }
+  // The node's own operations are limited. Checks read all of its state.
+  void limit_loads(bool is_limited) const;
+  void check_memory();
   void pump();
   Duration pump_once();  // returns the next deadline
   bool answer_requests();
@@ -256,6 +263,7 @@ class Host {
 
   NodeIndex index_;
   HostOptions options_;
+  std::shared_ptr<CellCache> cache_;        // of the process, if it pages
   std::optional<HostOptions> own_options_;  // while it uses another host's
   const std::string name_ = options_.core.name;
   HostServices& services_;

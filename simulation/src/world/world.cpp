@@ -81,8 +81,10 @@ void World::step() {
   ++result_.steps;
   // A deep check fills the caches, so it must come at the same step if the faults are planned.
   const bool is_counted = faults_->misses() == misses;
-  if (is_counted && (result_.steps - misses) % scenario_.deep_check_every == 0 && !failed())
+  if (is_counted && (result_.steps - misses) % scenario_.deep_check_every == 0 && !failed()) {
     checks_.look(false);
+    for (const auto& host : hosts_) host->trim_after_check();
+  }
   if (place_ != nullptr) place_->messages = network_->counters().sent;
   if (progress_ && result_.steps % steps_a_progress == 0) progress_(now());
   const auto asked = std::max<std::uint64_t>(result_.commits, result_.client_steps.size());
@@ -327,6 +329,7 @@ void World::notice(Host& host, const node::Notice& notice) {
       count("clocks noticed ahead", 1);
       break;
     case Kind::storage_failed:
+      trace("storage_failed " + host.name() + ' ' + notice.detail);
       count("storage failures noticed", 1);
       break;
     case Kind::peer_up:

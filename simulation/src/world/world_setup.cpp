@@ -10,6 +10,7 @@
 #include "rejoin/transport/zmq_transport.h"
 #include "scenario/knobs.h"
 #include "workload/agents_workload.h"
+#include "workload/backlog_workload.h"
 #include "world/streams.h"
 #include "world/world.h"
 
@@ -22,6 +23,8 @@ bool can_list_members(const Scenario& scenario) { return scenario.nodes.size() <
 
 std::unique_ptr<Workload> workload_of(const Scenario& scenario, const RunOptions& options) {
   if (options.workload) return options.workload();
+  if (scenario.workload.backlog_every.high > Duration(0))
+    return make_backlog_workload(scenario.workload);
   const bool has_agents = scenario.deployment && !scenario.deployment->agents.empty();
   return has_agents ? make_agents_workload(scenario) : make_random_workload(scenario.workload);
 }

@@ -109,10 +109,18 @@ bool is_index_key(std::string_view key);
 bool lists_segments(std::string_view bytes);
 bool is_segment_key(std::string_view key);
 std::string_view without_segment(std::string_view key);  // the key of its sequence, or itself
-// Whether release 0.2.0 would take a store with this key for damaged.
-bool is_unknown_to_earlier_release(std::string_view key);
 // Replaces each head among `cells` by one cell with all of its elements, and removes the segments.
 Status join_segments(StoredCells& cells);
+
+// ---- Release 0.2.0 ----
+
+// Whether it would take a store with this cell for damaged.
+bool is_unknown_to_earlier_release(std::string_view key, std::string_view bytes);
+// A paged document stores most subtree removals with their cells. Release 0.2.0 needs all of them
+// in the header. A cell that has nothing else becomes empty.
+bool has_removals(std::string_view bytes);
+std::string_view cell_without_removals(std::string_view bytes);
+Result<std::string> header_for_earlier_release(std::string_view header, const StoredCells& cells);
 
 // ---- Loading ahead ----
 
@@ -165,7 +173,7 @@ Status forget_deleted_keys(Document& document);
 bool is_paged(const Document& document);
 bool has_evicted(const Document& document);
 bool has_unsaved(const Document& document);  // whether a checkpoint would let more be evicted
-// Removals of subtrees stay in memory until they are garbage-collected.
+// The subtree removals that are in memory.
 std::size_t uncollected_removals(const Document& document);
 std::size_t resident_bytes(const Document& document);
 // Evicts about `bytes` of the least recently used subtrees, and returns how much that was. No
@@ -178,8 +186,8 @@ Result<bool> load_garbage(Document& document, const Clock& stable);
 
 // ---- Copying ----
 
-// Estimates of what must be in memory for Document::whole() and for delta_since(base). They load
-// no cells. The second stops counting beyond `enough`.
+// Estimates of what must be in memory for Document::whole() and for delta_since(base). The second
+// stops counting beyond `enough`, and may load that much.
 std::size_t total_bytes(const Document& document);
 std::size_t backlog_bytes(const Document& document, const Clock& base, std::size_t enough);
 

@@ -163,8 +163,9 @@ Status States::put(std::int64_t space, const State& state, const CheckpointRecor
   all.push_back(state);
   for (const Document::StoredCell& cell : checkpoint.dirty_cells) {
     put_cell_.bind(1, space).bind_blob(2, cell.key).bind(3, state.number);
-    const std::string bytes = kept_form(cell_for_earlier_release(cell.key, cell.bytes));
-    if (cell.bytes.empty()) {  // it is gone
+    const std::string_view content = cell_for_earlier_release(cell.key, cell.bytes);
+    const std::string bytes = kept_form(content);
+    if (content.empty()) {  // it is gone
       put_cell_.bind(4, 0).bind_null(5);
     } else {
       put_cell_.bind(4, checksum_of(space, cell.key, state.number, bytes)).bind_blob(5, bytes);

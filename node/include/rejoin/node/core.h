@@ -186,6 +186,7 @@ struct CoreOptions {
   std::size_t copy_from_bytes = 32u << 20;
   // So does a peer whose delta would need more memory than this.
   std::size_t delta_bytes_max = std::size_t{512} << 20;
+  std::size_t memory_max = 0;  // that fit_to_memory() has fitted these options to; 0: none
 
   // These need an overlay and a badge (docs/internals/fleets.md).
   // A leaf can be a device, and rebases after a long absence. Any other node stops waiting for such
@@ -627,6 +628,9 @@ class Core {
   std::size_t pack_idle();
   // Bytes held in buffers that peers can fill: must stay below the options' bounds.
   std::size_t buffered_bytes() const;
+  // Those, the cache, the writes that await a checkpoint, recent events and outgoing transfers. An
+  // operation may briefly load up to CellCache::load_bytes_max more.
+  std::size_t accounted_bytes() const;
   // Internal consistency, and each document's own; for the simulator. O(state).
   Status check_invariants() const;
 

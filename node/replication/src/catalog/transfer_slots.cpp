@@ -20,6 +20,16 @@ void TransferSlots::add_outgoing(Entry entry) {
   if (std::ranges::count(outgoing_, entry) == 0) outgoing_.push_back(entry);
 }
 
+std::size_t TransferSlots::outgoing_bytes() const {
+  std::size_t bytes = 0;
+  for (const Entry entry : outgoing_) {
+    const Progress* progress = find(entry);
+    if (progress && progress->transfer.outgoing)
+      bytes += progress->transfer.outgoing->chunks.bytes().size();
+  }
+  return bytes;
+}
+
 bool TransferSlots::has_device_slot(const Peer& device) const {
   std::size_t slots = 0, own_slots = 0, bytes = 0;
   for (const Entry entry : outgoing_) {

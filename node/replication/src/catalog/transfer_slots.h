@@ -23,6 +23,7 @@ class TransferSlots : Part {
 
   // ---- Outgoing transfers and reconciliations ----
   void add_outgoing(Entry entry);
+  std::size_t outgoing_bytes() const;
   bool has_slot(const Peer& peer);
   // The same, but abandons transfers to unreachable peers if that frees one.
   bool free_slot(const Peer& peer);

@@ -62,6 +62,15 @@ void fail(Step& step, const Peer& peer, const Error& error) {
   may_pass || code == ErrorCode::limit_exceeded ? copies::interrupt(step) : copies::discard(step);
 }
 
+// Returns the error of a step, unless it is a read that may be tried again.
+Status tolerate_failed_read(Step& step, Replica::IncomingCopy& incoming, const Status& outcome) {
+  incoming.failed_reads = outcome ? 0 : incoming.failed_reads + 1;
+  if (outcome || outcome.error().code != ErrorCode::io || incoming.failed_reads > failed_reads_max)
+    return outcome;
+  step.load_failed(step.replica.name, outcome.error());
+  return {};
+}
+
 // ---- Adopting ----
 
 bool can_adopt(const Step& step, const Peer& peer, const CopyMerge& copy, bool is_rebase) {
@@ -154,17 +163,14 @@ Status advance(Step& step, Replica::Merge& merge) {
   return {};
 }
 
-Status continue_merge(Step& step, const Peer& peer, Replica::Merge& merge) {
+Status continue_merge(Step& step, const Peer& peer, Replica::IncomingCopy& incoming,
+                      Replica::Merge& merge) {
   if (merge.is_rebase == staleness::is_level(step, peer) || step.progress(peer).staleness.is_stale)
     return make_error(ErrorCode::busy, "one of the replicas has become stale or current");
   CopyMerge& join = *merge.join;
   if (merge.phase == Phase::confirming && join.has_followed(step.document)) return {};
-  Status advanced = advance(step, merge);
-  merge.failed_reads = advanced ? 0 : merge.failed_reads + 1;
-  if (!advanced &&
-      (advanced.error().code != ErrorCode::io || merge.failed_reads > failed_reads_max))
-    return advanced;
-  if (!advanced) step.load_failed(step.replica.name, advanced.error());
+  const Status advanced = advance(step, merge);
+  REJOIN_TRY(tolerate_failed_read(step, incoming, advanced));
 
   if (merge.phase == Phase::joining && join.is_done()) {
     // A leaf that has become stale may withdraw the writes that it has sent. It then sends no page.
@@ -199,7 +205,20 @@ bool asks_for_update(Step& step, const Peer& peer) {
   return true;
 }
 
-Status begin(Step& step, const Peer& peer, const Replica::IncomingCopy& incoming) {
+// Takes one step, and returns whether the staged cells have the sender's state hash.
+Result<bool> verify(Step& step, Replica::IncomingCopy& incoming,
+                    const std::shared_ptr<CellSource>& cells) {
+  if (!incoming.verifier)
+    incoming.verifier = std::make_shared<CopyVerifier>(incoming.header, cells);
+  const Result<bool> is_verified = incoming.verifier->advance(bytes_per_commit(step));
+  REJOIN_TRY(tolerate_failed_read(step, incoming, is_verified));
+  if (!is_verified || !*is_verified) return false;
+  incoming.verifier.reset();
+  return true;
+}
+
+// `incoming` may be gone afterwards.
+Status begin(Step& step, const Peer& peer, Replica::IncomingCopy& incoming) {
   Replica::Copy& state = step.replica.copy;
   const auto cells = step.context().paged.store->cells_of(staging_name(step.replica.name));
   REJOIN_TRY_ASSIGN(auto copy, CopyMerge::create(incoming.header, incoming.position, cells));
@@ -216,7 +235,11 @@ Status begin(Step& step, const Peer& peer, const Replica::IncomingCopy& incoming
     copies::request_complete(step);
     return {};
   }
-  if (is_rebase && asks_for_update(step, peer)) return {};
+  if (is_rebase && !incoming.verifier && asks_for_update(step, peer)) return {};
+  if (copy->is_complete()) {
+    REJOIN_TRY_ASSIGN(const bool is_verified, verify(step, incoming, cells));
+    if (!is_verified) return {};
+  }
   if (can_adopt(step, peer, *copy, is_rebase)) {
     Status adopted = adopt(step, peer, incoming.header, theirs, is_rebase);
     if (adopted || adopted.error().code != ErrorCode::limit_exceeded || is_repair) return adopted;
@@ -239,11 +262,12 @@ void tick(Step& step) {
     return;
   const Peer* peer = step.node.peers.find(state.incoming->peer);
   if (peer == nullptr || peer->incarnation != state.incoming->incarnation) {
+    state.incoming->verifier.reset();
     if (state.merge) copies::interrupt(step);
     return;
   }
-  const Status done = state.merge ? continue_merge(step, *peer, *state.merge)
-                                  : begin(step, *peer, Replica::IncomingCopy(*state.incoming));
+  const Status done = state.merge ? continue_merge(step, *peer, *state.incoming, *state.merge)
+                                  : begin(step, *peer, *state.incoming);
   if (done) return;
   // A complete copy replaces a value that is too large to be loaded, which a merge cannot.
   const bool can_avoid = done.error().code == ErrorCode::limit_exceeded && peer->policy.trusted &&

@@ -141,6 +141,7 @@ Micros request_next_page(Step& step) {
                                       : step.is_durable(state.staged_at);
   if (!state.incoming || !needs_page) return never;
   Replica::IncomingCopy& incoming = *state.incoming;
+  if (incoming.verifier) return step.now() + Micros{1};
   // Its sender has left or restarted while the last page was written.
   if (!state.merge) incoming.header.clear();
   const Peer* peer = step.node.peers.find(incoming.peer);

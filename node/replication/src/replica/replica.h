@@ -20,6 +20,7 @@
 
 #include "peers/peer.h"
 #include "rejoin/crdt/copy_merge.h"
+#include "rejoin/crdt/copy_verifier.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/expiry.h"
 #include "replica/progress.h"
@@ -119,9 +120,11 @@ class Replica {
     std::uint64_t incarnation = 0;  // of the process that sent the header
     Micros progress_at{0};
     Micros request_at{0};
-    bool is_at_start = false;  // no page has arrived
-    bool was_updated = false;  // after its last page, for a rebase
-    std::uint64_t bytes = 0;   // that an untrusted peer has staged
+    bool is_at_start = false;                     // no page has arrived
+    bool was_updated = false;                     // after its last page, for a rebase
+    std::uint64_t bytes = 0;                      // that an untrusted peer has staged
+    std::shared_ptr<CopyVerifier> verifier = {};  // while it reads the staged cells
+    int failed_reads = 0;                         // of the verifier or the merge, in a row
   };
   // While there is one, the replica takes no writes of others and collects no garbage.
   struct Merge {
@@ -129,7 +132,6 @@ class Replica {
     Phase phase = Phase::duplicating;
     std::unique_ptr<CopyMerge> join;
     bool is_rebase = false;
-    int failed_reads = 0;  // in a row
     std::string position;  // of the duplicate's next page
     std::string header;    // from its last page
   };

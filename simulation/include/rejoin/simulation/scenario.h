@@ -139,6 +139,9 @@ struct WorkloadOptions {
   bool attachments = false;
   // Whether clients also write sorted sets, which a node rejects until all members support them.
   bool sorted_sets = false;
+  // Unless 0, this replaces the clients: at this mean interval, each node adds or removes sessions,
+  // jobs, log entries or entries with a TTL.
+  Range<Duration> backlog_every = Range<Duration>::of(Duration(0));
 
   bool writes_type(Type type) const { return types.empty() || types.contains(type); }
   // Step 0, a client's arrival, happens for those that take any.
