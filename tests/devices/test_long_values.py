@@ -125,3 +125,14 @@ def test_large_keys_are_counted_trimmed_and_deleted(redis):
     assert redis("TTL", "hash") == -1 and redis("HLEN", "hash") == 1
     redis("FLUSHDB")
     assert redis("DBSIZE") == 0
+
+
+def test_a_large_sorted_set_is_ranked_and_trimmed(redis):
+    size = 80_000
+    for first in range(0, size, 500):
+        redis("ZADD", "z", *(w for n in range(first, first + 500) for w in (n * 7 % size, f"m{n}")))
+    assert [redis("ZCARD", "z"), redis("ZRANK", "z", "m5000")] == [size, 35_000]
+    assert redis("ZRANGE", "z", 14, "+inf", "BYSCORE", "LIMIT", 0, 1) == [b"m2"]
+    assert redis("ZREMRANGEBYSCORE", "z", "-inf", "(70000") == 70_000
+    assert redis("ZREMRANGEBYRANK", "z", 1, -2) == 9998
+    assert redis("ZPOPMIN", "z") == [b"m10000", b"70000"]

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "paging/score_index.h"
 #include "store/expiry_index.h"
 
 namespace rejoin {
@@ -57,7 +58,8 @@ void CheckpointIndex::checkpoint(const std::string& header, const StoredCells& d
   append_journal(header, dirty_cells, index_cells);
 
   for (const auto& [key, bytes] : index_cells) {
-    const bool is_entry = key.starts_with('\0') && !key.starts_with(ExpiryIndex::prefix);
+    const bool is_entry = key.starts_with('\0') && !key.starts_with(ExpiryIndex::prefix) &&
+                          !key.starts_with(ScoreIndex::prefix);
     if (is_entry && !bytes.empty()) pending_entries_[key] = bytes;
   }
   index_cells.push_back(root_.cell());

@@ -44,7 +44,7 @@ Status convert_page(const Document& document, CopyPage& page) {
   Writer out(expiries);
   encode(Step{Type::map, expiry_map}, out);
   std::erase_if(page.cells, [&](const Document::StoredCell& cell) {
-    return cell.key.starts_with(ExpiryIndex::prefix) ||
+    return cell.key.starts_with(ExpiryIndex::prefix) || cell.key.starts_with(ScoreIndex::prefix) ||
            is_unknown_to_earlier_release(cell.key, {}) ||
            (cell.key.starts_with(expiries) && is_index_key(cell.key));
   });

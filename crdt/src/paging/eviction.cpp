@@ -5,6 +5,7 @@
 #include "paging/pager.h"
 #include "segments/segments.h"
 #include "store/store.h"
+#include "types/sorted_set/scores.h"
 
 namespace rejoin {
 
@@ -33,6 +34,7 @@ void Pager::note_deleted(const std::string& key) { deleted_[key] = index_.next_c
 void Pager::note_removal(NodeIndex index) {
   const Node& node = tree_.node(index);
   if (!tree_.node(node.parent).split) return;
+  if (is_scored_member(tree_, index)) scores_.update(index);
   if (const auto unit = units_.find(index); unit != units_.end()) {
     resize(unit->second, {});
     units_.erase(unit);
@@ -91,6 +93,7 @@ StoredCells Pager::checkpoint(const std::string& header, const StoredCells& dirt
   total_content_ += segments.added;
   total_content_ -= std::min(total_content_, segments.removed);
   index_.note_segments(segments.written);
+  scores_.save(cells);
   ExpiryIndex& expiries = store_.expiries.index();
   if (expiries.is_stored()) expiries.save(cells);
   index_.checkpoint(header, dirty_cells,
@@ -134,6 +137,7 @@ void Pager::save_unit(NodeIndex top, StoredCells& summaries) {
   unit.saved_in = index_.next_checkpoint();
   if (top == NodeTree::root) return;
   saving_.push_back(tree_.ref(top));
+  if (is_scored_member(tree_, top)) scores_.update(top);
 
   const bool may_split = can_split(node.type) && !node.split;
   const std::uint32_t drift = std::max(node.live, unit.live) - std::min(node.live, unit.live);
@@ -157,6 +161,7 @@ void Pager::save_unit(NodeIndex top, StoredCells& summaries) {
 void Pager::confirm_checkpoint() {
   if (!index_.confirm()) return;
   segments_.confirm(index_.durable());
+  scores_.confirm();
   if (store_.expiries.index().is_stored()) store_.expiries.index().confirm();
   std::erase_if(deleted_, [&](const auto& cell) { return cell.second <= index_.durable(); });
   for (const NodeRef& ref : std::exchange(saving_, {})) {
@@ -241,6 +246,7 @@ void Pager::drop_nodes(NodeIndex index) {
   tree_.for_each_resident_child(index, [&](NodeIndex child) { drop_nodes(child); });
   const Node& node = tree_.node(index);
   if (tree_.node(node.parent).split) {
+    if (is_scored_member(tree_, index)) scores_.note_gone(index);
     if (const auto unit = units_.find(index); unit != units_.end()) {
       resident_content_ -= unit->second.size.content;
       units_.erase(unit);

@@ -24,7 +24,8 @@ Result<bool> GarbageSweep::load(Store& store, const Clock& stable) {
         began_in_epoch_ = false;
       }
       const bool is_done = load_entry(store, *keys, bytes);
-      count += 1 + keys->size();
+      ++count;
+      for (const std::string& key : *keys) count += GarbageEntry::weight_of(key);
       if (!is_done) return;
       index.pop_garbage();
     }

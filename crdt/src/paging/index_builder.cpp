@@ -2,6 +2,7 @@
 #include "document/stored_form.h"
 #include "nodes/node_paths.h"
 #include "paging/index_cells.h"
+#include "paging/score_index.h"
 #include "rejoin/crdt/reserved.h"
 #include "segments/segments.h"
 #include "store/store.h"
@@ -43,8 +44,15 @@ class IndexBuilder {
     std::vector<std::string> garbage;
     const StoredCells cells = read_part();
     cells_in_part_ = cells.size();
+    WriteIndex::NewItems items;
     for (const auto& [key, bytes] : cells) {
-      if (add_cell(part, key, bytes)) garbage.push_back(key);
+      if (Status placed = place_cell(part, key, bytes, items); !placed)
+        throw LoadError(placed.error());
+    }
+    NodeIndex last_member = no_node;
+    for (const auto& [key, bytes] : cells) {
+      if (add_cell(part, key)) garbage.push_back(key);
+      add_score(part, key, last_member);
     }
     if (Status whole = check_orphans(part); !whole) throw LoadError(whole.error());
     root_.state += part.cells.hash;
@@ -70,6 +78,7 @@ class IndexBuilder {
     std::uint64_t live = 0;
     std::size_t bytes = 0;
     bool has_children = false;
+    StoredCells scores = {};  // they are stored only if it turns out to be split
   };
 
   bool is_split(const OpenMap& map) const {
@@ -113,11 +122,7 @@ class IndexBuilder {
   }
 
   // Returns whether the cell has garbage.
-  bool add_cell(Store& part, const std::string& key, std::string_view bytes) {
-    WriteIndex::NewItems items;
-    if (Status placed = place_cell(part, key, bytes, items); !placed) {
-      throw LoadError(placed.error());
-    }
+  bool add_cell(Store& part, const std::string& key) {
     std::vector<Step> steps;
     decode_stored_key(key, steps);
     const bool is_of_expiries = !steps.empty() && steps.front() == Step{Type::map, expiry_map};
@@ -147,6 +152,21 @@ class IndexBuilder {
     }
     is_expiry_map_split_ |= is_of_expiries && is_split(maps_.front());
     return has_garbage(node);
+  }
+
+  // After add_cell(). A member has up to two cells.
+  void add_score(const Store& part, std::string_view key, NodeIndex& last_member) {
+    if (maps_.empty() || maps_.back().type != Type::sorted_set || key == maps_.back().key) return;
+    OpenMap& set = maps_.back();
+    std::vector<Step> steps;
+    decode_stored_key(key.substr(0, group_length(key)), steps);
+    const NodeIndex member = part.tree.find(Path(std::move(steps)));
+    if (std::exchange(last_member, member) != member) {
+      if (auto cell = ScoreIndex::cell_of(part, member)) set.scores.push_back(*std::move(cell));
+    }
+    if (is_split(set)) {
+      for (auto& cell : std::exchange(set.scores, {})) out_.push_back(std::move(cell));
+    }
   }
 
   void close_map() {

@@ -256,9 +256,11 @@ void GarbageEntry::append(const Clock& clock, std::vector<std::string> keys, Ent
                           StoredCells& out) {
   std::ranges::sort(keys);
   GarbageEntry entry{clock, {}};
+  std::size_t weight = 0;
   for (std::size_t i = 0; i < keys.size(); ++i) {
-    entry.keys.push_back(std::move(keys[i]));
-    if (entry.keys.size() < keys_max && i + 1 < keys.size()) continue;
+    weight += weight_of(entry.keys.emplace_back(std::move(keys[i])));
+    if (weight < keys_max && i + 1 < keys.size()) continue;
+    weight = 0;
     out.push_back({key(queue.end++), entry.encoded()});
     entry.keys.clear();
   }

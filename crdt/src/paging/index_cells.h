@@ -108,6 +108,8 @@ struct JournalEntry {
 // Cells with tombstones that `clock` includes.
 struct GarbageEntry {
   static constexpr std::size_t keys_max = 256;
+  // A long key counts as several.
+  static std::size_t weight_of(std::string_view key) { return 1 + key.size() / 128; }
 
   Clock clock;
   std::vector<std::string> keys;  // sorted

@@ -8,6 +8,7 @@
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/reserved.h"
 #include "store/store.h"
+#include "types/sorted_set/scores.h"
 
 namespace rejoin {
 
@@ -59,7 +60,8 @@ Pager::Pager(Store& store, const Paging& paging)
       source_(paging.source),
       cache_(paging.cache),
       index_(*source_, store.writers, cache_->journal_keys_min),
-      segments_(store.segments.emplace(paging, store.writers, store.memos)) {
+      segments_(store.segments.emplace(paging, store.writers, store.memos)),
+      scores_(store, *source_) {
   tree_.set_loader(this);
   store_.cells.set_pager(this);
   store_.expiries.set_pager(this);
@@ -202,6 +204,7 @@ NodeIndex Pager::add_unit(NodeIndex parent, const Step& step,
     node.live = static_cast<std::uint32_t>(Reader(cells.back().bytes).varint());
     set_partial(top, true);
   }
+  if (is_scored_member(tree_, top)) scores_.note_loaded(top);
   Unit& unit = units_[top];
   unit.size = measure(top);
   unit.live = tree_.node(top).live;

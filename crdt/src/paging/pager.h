@@ -17,6 +17,7 @@
 #include "paging/checkpoint_index.h"
 #include "paging/garbage_sweep.h"
 #include "paging/pool_allocator.h"
+#include "paging/score_index.h"
 #include "segments/segment_cache.h"
 #include "values/function_ref.h"
 
@@ -39,6 +40,7 @@ class Pager final : public ChildLoader {
 
   CheckpointIndex& index() { return index_; }
   GarbageSweep& garbage() { return garbage_; }
+  ScoreIndex& scores() { return scores_; }
   const std::shared_ptr<CellSource>& source() const { return source_; }
   CellCache& cache() const { return *cache_; }
   bool has_evicted() const { return partial_maps_ > 0 || segments_.has_stubs(); }
@@ -164,6 +166,7 @@ class Pager final : public ChildLoader {
   CheckpointIndex index_;
   SegmentCache& segments_;
   GarbageSweep garbage_;
+  ScoreIndex scores_;
 
   Units units_;                // looked up, never iterated
   std::deque<NodeRef> queue_;  // candidates for eviction, in CLOCK order

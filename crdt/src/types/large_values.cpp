@@ -18,6 +18,8 @@ namespace {
 
 constexpr std::size_t steps_per_load = 8;
 constexpr std::size_t children_per_step = 4096;
+// A tombstone's key is also in its event, its checkpoint, the journal and the garbage queue.
+constexpr std::size_t copies_per_key = 8;
 
 std::size_t step_bytes(const Store& store) {
   const std::size_t limit = store.pager ? store.pager->cache().load_bytes_max : SIZE_MAX;
@@ -73,7 +75,8 @@ class PartRemover : StoreWorker {
 
  private:
   bool is_full() const {
-    return cache_.loaded_bytes > loaded_max_ || children_ >= children_per_step;
+    return cache_.loaded_bytes + copies_per_key * key_bytes_ > loaded_max_ ||
+           children_ >= children_per_step;
   }
 
   bool load_whole(NodeIndex index) {
@@ -123,7 +126,9 @@ class PartRemover : StoreWorker {
 
   Result<bool> remove_child(NodeIndex child) {
     ++children_;
-    return child == no_node ? true : remove(child);
+    if (child == no_node) return true;
+    key_bytes_ += tree_.node(child).key.contents().size();
+    return remove(child);
   }
 
   Result<bool> remove_children(NodeIndex parent) {
@@ -156,6 +161,7 @@ class PartRemover : StoreWorker {
   CellCache& cache_;
   const std::size_t loaded_max_;
   std::size_t children_ = 0;
+  std::size_t key_bytes_ = 0;  // of those
 };
 
 }  // namespace
@@ -178,10 +184,10 @@ std::size_t removable_at_once(const ListView& list, std::size_t first, std::size
                           : elements_per_step(*ViewAccess::store(list), index, first, count);
 }
 
-bool is_read_in_pages(const MapView& map) {
-  const NodeIndex index = ViewAccess::node(map);
+bool is_read_in_pages(const View& container) {
+  const NodeIndex index = ViewAccess::node(container);
   if (index == no_node) return false;
-  const Store& store = *ViewAccess::store(map);
+  const Store& store = *ViewAccess::store(container);
   return store.tree.node(index).partial && step_bytes(store) != SIZE_MAX;
 }
 

@@ -5,6 +5,7 @@
 
 #include "redis/collections/commands.h"
 #include "redis/collections/sorted_sets.h"
+#include "rejoin/crdt/types/large_values.h"
 
 namespace rejoin::node::redis {
 
@@ -160,9 +161,19 @@ void zcount_by(Call& call) {
 
 template <RangeBy By>
 void zremrange_by(Call& call) {
-  const auto [key, set, ranks] = find_range(call, 1, By);
-  remove_scored(call, key, set.range(ranks.first, ranks.last), call.lower_case(0));
-  call.reply().count(ranks.size());
+  constexpr std::size_t members_per_step = 512;
+  auto [key, set, ranks] = find_range(call, 1, By);
+  Progress progress = call.take_progress();
+  if (By == RangeBy::rank && progress.remaining)  // earlier steps have shifted the ranks
+    ranks = {progress.argument, progress.argument + *progress.remaining};
+  const std::size_t step = is_read_in_pages(set) ? members_per_step : ranks.size();
+  const auto members = set.range(ranks.first, std::min(ranks.last, ranks.first + step));
+  remove_scored(call, key, members, call.lower_case(0));
+  progress.count += members.size();
+  progress.argument = ranks.first;
+  progress.remaining = ranks.size() - members.size();
+  if (!members.empty() && *progress.remaining > 0) return call.continue_from(std::move(progress));
+  call.reply().count(progress.count);
 }
 
 }  // namespace

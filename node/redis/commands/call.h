@@ -70,6 +70,7 @@ struct Progress {
   std::size_t count = 0;
   std::string output = {};
   std::size_t argument = 0;
+  std::optional<std::size_t> remaining = {};
   std::string within_key = {};  // for Call::remove_in_steps()
 };
 

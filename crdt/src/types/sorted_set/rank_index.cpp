@@ -12,6 +12,13 @@
 
 namespace rejoin {
 
+namespace {
+
+// The index takes about as much as the cells do.
+std::size_t memory_for(const Node& container) { return 2 * node_overhead_bytes * container.live; }
+
+}  // namespace
+
 bool is_ranked_before(const ScoredMember& a, const ScoredMember& b) {
   if (a.score != b.score) return a.score < b.score;
   const auto has_contents = [](const Value& value) {
@@ -66,20 +73,46 @@ void RankIndex::read(const View& view, Type child_type, FunctionRef<void(const R
 
 void RankIndex::update(const Store& store, NodeIndex container, Type child_type) {
   if (std::exchange(child_type_, child_type) != child_type) begin_anew();
+  const Node& node = store.tree.node(container);
+  const bool can_be_stored =
+      node.partial && node.type == Type::sorted_set && child_type == Type::counter;
+  if (!can_be_stored) return update_in_memory(store, container);
+  const CellCache& cache = store.pager->cache();
+  if (memory_for(node) <= cache.bytes_max && !store.pager->scores().has_read(container)) {
+    const Status loaded = catch_load_error([&] { update_in_memory(store, container); });
+    if (loaded) return;
+    if (loaded.error().code != ErrorCode::limit_exceeded) throw LoadError(loaded.error());
+  }
+  update_stored(store, container);
+}
+
+void RankIndex::update_stored(const Store& store, NodeIndex container) {
+  if (std::exchange(stored_, &store.pager->scores()) == nullptr) begin_anew();
+  set_ = container;
+  std::vector<Step> changed;
+  if (!take_changed(changed)) {
+    members_ = std::make_unique<Members>();
+    store.tree.for_each_resident_child(container, [&](NodeIndex child) { stored_->update(child); });
+  }
+  for (const Step& step : changed) {
+    const NodeIndex child = store.tree.find_resident_child(container, step.type, step.key);
+    if (child != no_node) stored_->update(child);
+  }
+}
+
+void RankIndex::update_in_memory(const Store& store, NodeIndex container) {
+  if (std::exchange(stored_, nullptr) != nullptr) begin_anew();
   std::vector<Step> changed;
   try {
     if (!take_changed(changed)) {
       members_->ranked.clear();
-      // The index takes about as much as the cells do.
       const Node& node = store.tree.node(container);
-      if (node.partial &&
-          2 * node_overhead_bytes * node.live > store.pager->cache().load_bytes_max) {
+      if (node.partial && memory_for(node) > store.pager->cache().load_bytes_max)
         throw LoadError(too_much_to_load(store.pager->cache().load_bytes_max));
-      }
       store.tree.for_each_child(container, [&](NodeIndex child) { insert(store, child); });
     }
     for (const Step& step : changed) {
-      if (step.type != child_type) continue;
+      if (step.type != child_type_) continue;
       members_->ranked.get<1>().erase(step.key);
       insert(store, store.tree.find_child(container, step.type, step.key));
     }
@@ -97,21 +130,24 @@ void RankIndex::insert(const Store& store, NodeIndex child) {
   members_->ranked.insert({node.key, score});
 }
 
-std::size_t RankIndex::size() const { return members_->ranked.size(); }
+std::size_t RankIndex::size() const {
+  return stored_ ? stored_->size(set_) : members_->ranked.size();
+}
 
 std::size_t RankIndex::lower_bound(const ScoredMember& place) const {
-  return members_->ranked.lower_bound_rank(place);
+  return stored_ ? stored_->rank(set_, place) : members_->ranked.lower_bound_rank(place);
 }
 
 std::size_t RankIndex::lower_bound(double score) const {
-  return members_->ranked.lower_bound_rank(score);
+  return stored_ ? stored_->rank(set_, score, false) : members_->ranked.lower_bound_rank(score);
 }
 
 std::size_t RankIndex::upper_bound(double score) const {
-  return members_->ranked.upper_bound_rank(score);
+  return stored_ ? stored_->rank(set_, score, true) : members_->ranked.upper_bound_rank(score);
 }
 
 std::vector<ScoredMember> RankIndex::range(std::size_t first, std::size_t last) const {
+  if (stored_) return stored_->range(set_, first, last);
   last = std::min(last, size());
   if (first >= last) return {};
   std::vector<ScoredMember> members;

@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "paging/score_index.h"
 #include "rejoin/crdt/types/sorted_set.h"
 #include "store/store.h"
 #include "values/function_ref.h"
@@ -31,10 +32,14 @@ class RankIndex : public Memo {
   struct Members;
   bool is_costly() const override { return true; }
   void update(const Store& store, NodeIndex container, Type child_type);
+  void update_in_memory(const Store& store, NodeIndex container);
+  void update_stored(const Store& store, NodeIndex container);
   void insert(const Store& store, NodeIndex child);
 
   std::unique_ptr<Members> members_;
   Type child_type_ = Type::element;
+  ScoreIndex* stored_ = nullptr;  // it answers instead, for a sorted set that exceeds memory
+  NodeIndex set_ = no_node;
 };
 
 // Returns what `use` returns for that index.

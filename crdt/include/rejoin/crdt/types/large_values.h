@@ -19,8 +19,8 @@ Result<bool> remove_part(MapRef map, std::string_view name, Type type, std::stri
 // How many of `count` elements from `first` on one transaction should remove.
 std::size_t removable_at_once(const ListView& list, std::size_t first, std::size_t count);
 
-// Whether a map should be read with children_from(), because it may be too large for a KeyOrder.
-bool is_read_in_pages(const MapView& map);
+// Whether a container may be too large to load. Read such a map with children_from().
+bool is_read_in_pages(const View& container);
 // The live cells below a map, not counting its own. O(1).
 std::size_t cells_below(const MapView& map);
 // Whether the present operation has loaded as much as one step of a long task should.
