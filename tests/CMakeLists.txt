@@ -34,8 +34,9 @@ rejoin_tests(storage node_sources rejoin::node simulated_disks crdt_history
              nlohmann_json::nlohmann_json)
 rejoin_tests(simulation simulated_disks ZLIB::ZLIB)
 rejoin_tests(attachments node_sources rejoin::node simulated_disks)
-rejoin_use_layers(attachments_tests attachments)
-rejoin_use_layers(attachments_retention_test attachments)
+foreach(target attachments_tests attachments_memory_test attachments_retention_test)
+  rejoin_use_layers(${target} attachments)
+endforeach()
 # Tests of the command line, in processes of its own.
 rejoin_tests(command rejoin_demo rejoin::node SQLite::SQLite3 nlohmann_json::nlohmann_json ZLIB::ZLIB)
 # The same on hosts of their own, with links between them that are thin, lossy or cut.

@@ -1,34 +1,26 @@
 // When a node must keep its copy, in races that seeds of the simulator seldom reach.
 #include <gtest/gtest.h>
 
-#include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 
-#include "../replication/core_world.h"
 #include "attachments/cache.h"
 #include "attachments/candidates.h"
 #include "attachments/collector.h"
 #include "attachments/content.h"
-#include "attachments/memory_files.h"
 #include "attachments/space_sync.h"
+#include "two_nodes.h"
 
 namespace rejoin::node::attachments::retention_test {
 
 using std::chrono::seconds;
 
 // Node "a" has the content, and no room for it in its cache. No value refers to it.
-class Retention : public ::testing::Test, Host {
+class Retention : public TwoNodes {
  protected:
   void SetUp() override {
-    w.add_mesh({"a", "b"}, [](CoreOptions& options) {
-      options.members = {"a", "b"};
-      options.takes_attachments = true;
-      options.forget_after = seconds(10);
-    });
     load_holdings();
-    Upload upload(files_, 1);
+    Upload upload(disk, 1);
     ASSERT_TRUE(upload.write("content").ok());
     reference = upload.finish().value();
     ASSERT_TRUE(holdings->adopt(reference, upload.name()).ok());
@@ -37,7 +29,7 @@ class Retention : public ::testing::Test, Host {
   }
 
   void load_holdings() {
-    holdings = std::make_unique<Holdings>(static_cast<Host&>(*this), w.core("a").options(), "s",
+    holdings = std::make_unique<Holdings>(host(), w.core("a").options(), "s",
                                           AttachmentRule{.on_demand = true, .cache_bytes = 1});
     fetcher = std::make_unique<Fetcher>(*holdings);
     ASSERT_TRUE(holdings->load().ok());
@@ -69,26 +61,9 @@ class Retention : public ::testing::Test, Host {
     return !holdings->has(reference);
   }
 
-  worlds::World w{1};
   std::unique_ptr<Holdings> holdings;
   std::unique_ptr<Fetcher> fetcher;
   Reference reference;
-  std::optional<Clock> history_start;
-
- private:
-  Micros now() override { return w.now; }
-  Status with_core(const std::function<void(Core&, Now)>& work) override {
-    work(w.core("a"), w.now_of("a"));
-    w.drain("a");
-    return {};
-  }
-  std::shared_ptr<Files> files(const std::string& /*space*/) override { return files_; }
-  bool has_history_before(const std::string& /*space*/, const Clock& version) override {
-    return history_start && !history_start->includes(version);
-  }
-  void log(LogEntry entry) override { ADD_FAILURE() << entry.message; }
-
-  std::shared_ptr<Files> files_ = std::make_shared<simulation::MemoryFiles>();
 };
 
 TEST_F(Retention, a_cache_relies_on_a_holder) {
