@@ -34,7 +34,8 @@ rejoin_tests(storage node_sources rejoin::node simulated_disks crdt_history
              nlohmann_json::nlohmann_json)
 rejoin_tests(simulation simulated_disks ZLIB::ZLIB)
 rejoin_tests(attachments node_sources rejoin::node simulated_disks)
-foreach(target attachments_tests attachments_memory_test attachments_retention_test)
+foreach(target attachments_tests attachments_memory_test attachments_overflow_test
+               attachments_retention_test)
   rejoin_use_layers(${target} attachments)
 endforeach()
 # Tests of the command line, in processes of its own.

@@ -5,11 +5,14 @@
 // holder, such as the uploader, and that ranks above a mere cache.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <string>
 
 #include "attachments/backoff.h"
 #include "attachments/fetcher.h"
 #include "attachments/holdings.h"
+#include "attachments/walks.h"
 
 namespace rejoin::node::attachments {
 
@@ -32,14 +35,26 @@ class Cache {
   }
 
  private:
+  struct Sampled {
+    Micros sampled_at;
+    Micros checked_at{0};  // when peers were last asked whether it may be evicted
+  };
+
   void try_again_soon();
-  bool is_in_use(const Reference& reference, const Holdings::Item& item) const;
-  void try_to_evict(const Reference& reference, Holdings::Item& item);
+  bool is_in_use(const Reference& reference) const;
+  bool is_sample_full() const { return sample_.size() >= holdings_.limits().working_set; }
+  void refill_sample();
+  void ask_peers(const Reference& reference);
 
   Holdings& holdings_;
   Fetcher& fetcher_;
   Backoff timer_;
   Micros busy_until_{0};
+  // The copies among which the least recently used are chosen. If they do not all fit, the sample
+  // moves through the folder in a circle.
+  std::map<Reference, Sampled> sample_;
+  CopyWalk walk_;
+  std::uint64_t unchecked_ = 0;  // copies that have not passed through the sample since a change
 };
 
 }  // namespace rejoin::node::attachments

@@ -15,6 +15,15 @@ MapRef entry_in(Transaction& transaction, const Reference& reference) {
   return transaction.root().map(attachments_map).map(file_name(reference));
 }
 
+Path entry_path(const Reference& reference) {
+  return Path().map(attachments_map).map(file_name(reference));
+}
+
+bool is_within(const Document& document, const Path& path, const Clock& clock) {
+  return std::ranges::all_of(document.origins(path),
+                             [&](const Origin& origin) { return clock.includes(origin.first); });
+}
+
 }  // namespace
 
 bool CatalogEntry::lists(const std::string& node) const {
@@ -40,9 +49,12 @@ CatalogEntry read_entry(const Document& document, const Reference& reference) {
 }
 
 bool is_entry_within(const Document& document, const Reference& reference, const Clock& clock) {
-  return std::ranges::all_of(
-      document.origins(Path().map(attachments_map).map(file_name(reference))),
-      [&](const Origin& origin) { return clock.includes(origin.first); });
+  return is_within(document, entry_path(reference), clock);
+}
+
+bool is_erasure_within(const Document& document, const Reference& reference, const Clock& clock) {
+  return is_within(document, entry_path(reference).child(Type::enable_flag, Value(erased_field)),
+                   clock);
 }
 
 Status renew_entry(Transaction& transaction, const Reference& reference) {

@@ -29,6 +29,8 @@ bool affects_catalog(const Path& path);
 CatalogEntry read_entry(const Document& document, const Reference& reference);
 // Whether the clock includes every write that the entry shows.
 bool is_entry_within(const Document& document, const Reference& reference, const Clock& clock);
+// The same for its flag `erased` alone.
+bool is_erasure_within(const Document& document, const Reference& reference, const Clock& clock);
 
 // Writes the entry again, so that no concurrent garbage collection removes it.
 Status renew_entry(Transaction& transaction, const Reference& reference);

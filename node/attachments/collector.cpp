@@ -7,7 +7,6 @@ namespace rejoin::node::attachments {
 namespace {
 
 constexpr int looks_per_forget_after = 8;
-constexpr int sweeps_per_step = 256;
 constexpr Micros step_pause = std::chrono::milliseconds(2);  // leaves the node's lock to others
 
 Micros scan_pause(const CoreOptions& options) {
@@ -40,10 +39,10 @@ void Collector::restore(const Schedule& schedule, std::uint64_t wall) {
 Result<std::optional<std::uint64_t>> Collector::save(Schedule& schedule, const StateHash& state,
                                                      std::uint64_t wall) {
   if (!has_resumed_) REJOIN_TRY(resume());
-  schedule.scanned = found_by_ ? StateHash() : scanned_;
-  schedule.marked_by = found_by_ ? process_id(holdings_.options()) : 0;
-  if (!found_by_ && (holdings_.items().empty() || state == scanned_))
-    return std::optional<std::uint64_t>();
+  schedule.scanned = found_by() ? StateHash() : scanned_;
+  schedule.marked_by = found_by() ? process_id(holdings_.options()) : 0;
+  REJOIN_TRY_ASSIGN(const bool has_any, has_attachments());
+  if (!found_by() && (!has_any || state == scanned_)) return std::optional<std::uint64_t>();
   // A scan that is overdue waits for a backup.
   const Micros left = due_ > holdings_.now() ? due_ - holdings_.now() : pause();
   // Rounding errors must not cause a write.
@@ -51,34 +50,35 @@ Result<std::optional<std::uint64_t>> Collector::save(Schedule& schedule, const S
   if (stored == Micros{0} || std::chrono::abs(stored - left) > pause() / looks_per_forget_after)
     schedule.scan_at = wall_after(wall, left);
   // The history may keep the candidates for ever.
-  const bool is_slow = found_by_ && awaits_only_history_;
+  const bool is_slow = found_by() && awaits_only_history_;
   return std::optional(is_slow ? wall_after(wall, looks_per_forget_after * pause())
                                : schedule.scan_at);
 }
 
-void Collector::erase(const Reference& reference) {
-  erased_.insert(reference);
+Result<bool> Collector::has_attachments() const {
+  bool has_any = holdings_.count() > 0;
+  if (has_any) return true;
+  REJOIN_TRY(holdings_.read([&](const Document& document) { has_any = has_catalog(document); }));
+  return has_any;
+}
+
+void Collector::erase() {
+  has_erasures_ = true;
   due_ = std::min(due_, holdings_.now());
 }
 
 void Collector::tick() {
   if (due_ > holdings_.now()) return;
-  const auto mark = [&](std::string_view bytes) {
-    find_references(bytes, [&](const Reference& reference) {
-      const auto item = holdings_.items().find(reference);
-      if (item != holdings_.items().end()) item->second.is_referenced = true;
-    });
-  };
   Status done;
   if (!pass_) {
     if (!has_resumed_) done = resume();
     if (done) done = begin_pass();
-  } else if (ValueScan& scan = pass_->scan; !scan.is_done()) {
-    done = holdings_.read([&](const Document& document) { scan.step(document, mark); });
+  } else if (!pass_->round.scan.is_done()) {
+    done = scan_some(*pass_);
   } else {
     done = sweep_some(*pass_);
   }
-  const bool has_work = pass_ || !erased_.empty();
+  const bool has_work = pass_ || has_erasures_;
   due_ = holdings_.now() + (!done      ? holdings_.options().peer_timeout
                             : has_work ? step_pause
                                        : pause());
@@ -99,64 +99,106 @@ Status Collector::set_stability_mark() const {
 // After a restart, the wait for the history window continues, and that for stability begins again.
 // After dormancy, both continue.
 Status Collector::resume() {
-  found_by_ = load_candidates(holdings_);
+  candidates_.load();
   Status resumed;
-  if (!found_by_) resumed = discard_candidates(holdings_);
-  if (found_by_ && !has_mark_) resumed = set_stability_mark();
+  if (!found_by()) resumed = candidates_.discard();
+  if (found_by() && !has_mark_) resumed = set_stability_mark();
   has_resumed_ = resumed.ok();
   return resumed;
 }
 
 Status Collector::begin_pass() {
-  if (holdings_.items().empty() && erased_.empty() && !found_by_) return {};
+  REJOIN_TRY_ASSIGN(const bool has_any, has_attachments());
+  if (!has_any && !has_erasures_ && !found_by()) return {};
   const std::string& space = holdings_.space();
-  const bool is_in_history =
-      found_by_ && holdings_.host().has_history_before(space, found_by_->ended);
+  const std::optional<ScanInterval>& scan = found_by();
+  const bool is_in_history = scan && holdings_.host().has_history_before(space, scan->ended);
   return holdings_.with_space([&](Core& core, Now /*now*/) {
     const Document& document = core.document(space);
     awaits_only_history_ = is_in_history && core.is_mark_stable(space);
-    // The state covers the items, because a fetch can outlast the last change of the space.
-    const bool renews = found_by_ ? core.is_mark_stable(space) && !is_in_history
-                                  : holdings_.state(document) != scanned_;
-    if (!renews && erased_.empty()) return;
+    // The state covers the copies, because a fetch can outlast the last change of the space.
+    const bool renews = found_by() ? core.is_mark_stable(space) && !is_in_history
+                                   : holdings_.state(document) != scanned_;
+    if (!renews && !has_erasures_) return;
     if (renews) scanned_ = holdings_.state(document);
-    for (auto& [reference, item] : holdings_.items()) item.is_referenced = false;
-    pass_ = Pass{ValueScan({}, std::string(attachments_map)), document.clock_with_retired(),
-                 std::exchange(erased_, {}), renews};
+    pass_ = Pass{document.clock_with_retired(), std::exchange(has_erasures_, false), renews,
+                 Round{Slice(holdings_.limits().marks)}};
   });
 }
 
+Status Collector::scan_some(Pass& pass) {
+  Slice& slice = pass.round.slice;
+  const auto mark = [&](std::string_view bytes) {
+    find_references(bytes,
+                    [&](const Reference& found) { slice.mark_referenced(attachment_id(found)); });
+  };
+  ValueScan& scan = pass.round.scan;
+  REJOIN_TRY(holdings_.read([&](const Document& document) { scan.step(document, mark); }));
+  if (!scan.is_done()) return {};
+  if (pass.renews_candidates)
+    candidates_.for_each([&](const Digest& id) { slice.mark_candidate(id); });
+  slice.seal();
+  return {};
+}
+
 Status Collector::sweep_some(Pass& pass) {
-  auto& items = holdings_.items();
-  for (int i = 0; i < sweeps_per_step; ++i) {
-    const auto next = pass.swept ? items.upper_bound(*pass.swept) : items.begin();
-    if (next == items.end()) return end_pass(pass);
-    const Reference reference = next->first;
-    if (Status swept = sweep(pass, reference, next->second); !swept) return swept;
-    pass.swept = reference;
+  Round& round = pass.round;
+  for (std::size_t i = 0; i < entries_per_step; ++i) {
+    if (!round.unswept && round.entries) {
+      REJOIN_TRY_ASSIGN(round.unswept, round.entries->next(holdings_));
+      if (!round.unswept) round.entries.reset();
+    }
+    if (!round.unswept) {
+      REJOIN_TRY_ASSIGN(round.unswept, round.copies.next(holdings_));
+    }
+    if (!round.unswept) {
+      if (round.slice.is_last()) return end_pass(pass);
+      round = Round{round.slice.next()};
+      return {};
+    }
+    REJOIN_TRY(sweep(pass, *round.unswept));
+    round.unswept.reset();
   }
   return {};
 }
 
-Status Collector::sweep(Pass& pass, const Reference& reference, Holdings::Item& item) {
-  if (item.is_referenced) {
-    item.is_candidate = false;
-    return keep(pass, reference);
-  }
-  if (pass.erased.contains(reference)) {
-    const Result<CatalogEntry> entry = holdings_.entry(reference);
-    if (!entry) return entry.error();
-    if (entry->is_erased) {
-      if (Status removed = holdings_.remove(reference); !removed) return removed;
-    }
-  }
+// Both walks return a copy that has an entry. The walk of the catalog handles it if it is
+// unreferenced, and the walk of the copies otherwise.
+Status Collector::sweep(Pass& pass, const Reference& reference) {
+  const Slice& slice = pass.round.slice;
+  const bool is_from_catalog = pass.round.entries.has_value();
+  const Digest id = attachment_id(reference);
+  if (!slice.covers(id)) return {};
+  if (slice.is_referenced(id)) return is_from_catalog ? Status() : keep(pass, reference);
+  if (is_from_catalog && pass.serves_erasures) REJOIN_TRY(delete_if_erased(pass, reference));
   if (!pass.renews_candidates) return {};
-  if (item.is_candidate) {
+  if (!is_from_catalog) {
+    REJOIN_TRY_ASSIGN(const CatalogEntry entry, holdings_.entry(reference));
+    if (entry.exists) return {};
+  }
+  if (slice.is_candidate(id)) {
     const Result<bool> is_deleted = delete_unless_renewed(reference);
     if (!is_deleted || *is_deleted) return is_deleted;
   }
-  item.is_candidate = pass.found_candidates = true;
+  candidates_.add_next(id);
   return {};
+}
+
+Status Collector::delete_if_erased(const Pass& pass, const Reference& reference) {
+  if (holdings_.copy_of(reference) == Holdings::Copy::none) return {};
+  bool is_erased = false;
+  bool is_before_scan = false;
+  REJOIN_TRY(holdings_.read([&](const Document& document) {
+    is_erased = read_entry(document, reference).is_erased;
+    is_before_scan = is_erased && is_erasure_within(document, reference, pass.began);
+  }));
+  if (!is_erased) return {};
+  if (!is_before_scan) {
+    has_erasures_ = true;
+    return {};
+  }
+  fetcher_.cancel(reference);
+  return holdings_.remove(reference);
 }
 
 // Restores the entry if the catalog was cleared, or if only some of the references were erased.
@@ -178,7 +220,7 @@ Result<bool> Collector::delete_unless_renewed(const Reference& reference) {
   bool is_garbage = false;
   Status removed;
   const Status ran = holdings_.with_space([&](Core& core, Now now) {
-    is_garbage = found_by_ && is_entry_within(core.document(space), reference, found_by_->began);
+    is_garbage = found_by() && is_entry_within(core.document(space), reference, found_by()->began);
     if (!is_garbage || core.is_read_only(space)) return;
     const auto remove = [&](Transaction& transaction) {
       return remove_entry(transaction, reference);
@@ -189,24 +231,21 @@ Result<bool> Collector::delete_unless_renewed(const Reference& reference) {
   if (!is_garbage) return false;
   fetcher_.cancel(reference);
   if (removed = holdings_.remove(reference); !removed) return removed.error();
-  holdings_.items().erase(reference);
   return true;
 }
 
 Status Collector::end_pass(const Pass& pass) {
   Status saved;
-  if (pass.renews_candidates && pass.found_candidates) {
+  if (pass.renews_candidates && candidates_.has_next()) {
     ScanInterval scan{pass.began, {}};
     Status marked = holdings_.read(
         [&](const Document& document) { scan.ended = document.clock_with_retired(); });
     if (marked) marked = set_stability_mark();
     if (!marked) return marked;
-    saved = save_candidates(holdings_, found_by_.emplace(std::move(scan)));
+    saved = candidates_.replace(std::move(scan));
   } else if (pass.renews_candidates) {
-    found_by_.reset();
-    saved = discard_candidates(holdings_);
+    saved = candidates_.discard();
   }
-  if (pass.renews_candidates) has_saved_ = saved.ok();
   warn("a restart may delay the deletion of unreferenced attachments: ", saved);
   pass_.reset();
   return {};

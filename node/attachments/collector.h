@@ -3,12 +3,13 @@
 #pragma once
 
 #include <optional>
-#include <set>
 
 #include "attachments/candidates.h"
 #include "attachments/fetcher.h"
 #include "attachments/holdings.h"
 #include "attachments/schedule.h"
+#include "attachments/slice.h"
+#include "attachments/walks.h"
 #include "rejoin/crdt/value_scan.h"
 
 namespace rejoin::node::attachments {
@@ -21,9 +22,10 @@ class Collector {
  public:
   Collector(Holdings& holdings, Fetcher& fetcher);
 
-  // Deletes the copy without waiting for other nodes, unless a value still refers to it.
-  void erase(const Reference& reference);
-  bool is_erasing() const { return !erased_.empty() || (pass_ && !pass_->erased.empty()); }
+  // Deletes the copies whose entries are marked as erased, without waiting for other nodes, unless
+  // a value still refers to them.
+  void erase();
+  bool is_erasing() const { return has_erasures_ || (pass_ && pass_->serves_erasures); }
 
   void tick();
   Micros deadline() const { return due_; }
@@ -31,30 +33,40 @@ class Collector {
   // ---- Dormancy. `wall` is the time now, in milliseconds ----
 
   // Whether it has state that save() does not cover.
-  bool is_busy() const { return pass_ || !erased_.empty() || (found_by_ && !has_saved_); }
+  bool is_busy() const { return pass_ || has_erasures_ || !candidates_.is_saved(); }
   void restore(const Schedule& schedule, std::uint64_t wall);
   // Returns when the space must be awake again, if at all. `state` is Holdings::state().
   Result<std::optional<std::uint64_t>> save(Schedule& schedule, const StateHash& state,
                                             std::uint64_t wall);
 
  private:
-  // One scan of the space, followed by a sweep of the known attachments.
+  // For one slice: a scan of the space, and then a sweep of the catalog and of the copies.
+  struct Round {
+    Slice slice;
+    ValueScan scan{{}, std::string(attachments_map)};
+    std::optional<CatalogWalk> entries = CatalogWalk();  // until its end
+    CopyWalk copies = {};
+    std::optional<Reference> unswept = {};  // taken from a walk; kept after an error
+  };
+  // The rounds of all slices.
   struct Pass {
-    ValueScan scan;
     Clock began;
-    std::set<Reference> erased;
+    bool serves_erasures = false;
     // The candidates can be deleted and replaced. Otherwise the pass only serves erasures.
     bool renews_candidates = false;
-    std::optional<Reference> swept = {};  // the last one
-    bool found_candidates = false;
+    Round round;
   };
 
+  const std::optional<ScanInterval>& found_by() const { return candidates_.found_by(); }
+  Result<bool> has_attachments() const;
   Micros pause() const;
   Status set_stability_mark() const;
   Status resume();
   Status begin_pass();
+  Status scan_some(Pass& pass);
   Status sweep_some(Pass& pass);
-  Status sweep(Pass& pass, const Reference& reference, Holdings::Item& item);
+  Status sweep(Pass& pass, const Reference& reference);
+  Status delete_if_erased(const Pass& pass, const Reference& reference);
   Status keep(const Pass& pass, const Reference& reference);
   Result<bool> delete_unless_renewed(const Reference& reference);
   Status end_pass(const Pass& pass);
@@ -63,12 +75,11 @@ class Collector {
   Holdings& holdings_;
   Fetcher& fetcher_;
   Micros due_;
-  std::set<Reference> erased_;  // for the next pass
+  bool has_erasures_ = false;  // for the next pass
   std::optional<Pass> pass_;
-  std::optional<ScanInterval> found_by_;  // empty if there are no candidates
-  StateHash scanned_;                     // Holdings::state() before the last scan
+  Candidates candidates_{holdings_};
+  StateHash scanned_;  // Holdings::state() before the last scan
   bool has_resumed_ = false;
-  bool has_saved_ = true;  // the candidates
   bool has_mark_ = false;  // the stability mark of the stored candidates is still set
   bool awaits_only_history_ = false;
 };

@@ -1,36 +1,16 @@
 #include "attachments/content.h"
 
-#include <openssl/evp.h>
-
 #include <algorithm>
 #include <initializer_list>
 #include <utility>
 
-#include "rejoin/crdt/assert.h"
-
 namespace rejoin::node::attachments {
 namespace {
 
-using Hasher = std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)>;
-
-Hasher new_hasher() {
-  Hasher hasher(EVP_MD_CTX_new(), EVP_MD_CTX_free);
-  const bool is_ready = hasher && EVP_DigestInit_ex(hasher.get(), EVP_sha256(), nullptr) == 1;
-  REJOIN_ASSERT(is_ready);
-  return hasher;
-}
-
-Digest final_digest(const Hasher& hasher) {
-  Digest digest;
-  EVP_DigestFinal_ex(hasher.get(), digest.bytes.data(), nullptr);
-  return digest;
-}
-
 Digest hash_of(std::initializer_list<std::string_view> parts) {
-  const Hasher hasher = new_hasher();
-  for (const std::string_view part : parts)
-    EVP_DigestUpdate(hasher.get(), part.data(), part.size());
-  return final_digest(hasher);
+  Hasher hasher;
+  for (const std::string_view part : parts) hasher.add(part);
+  return hasher.finish();
 }
 
 // Without its prefix, the key of a small attachment would follow from its SHA-256.
@@ -103,9 +83,7 @@ Result<std::string> read_range(Files& files, const Reference& reference, std::ui
 }
 
 Upload::Upload(std::shared_ptr<Files> files, std::uint64_t number)
-    : files_(std::move(files)),
-      name_(std::string(upload_prefix) + std::to_string(number)),
-      whole_(new_hasher()) {}
+    : files_(std::move(files)), name_(std::string(upload_prefix) + std::to_string(number)) {}
 
 Upload::~Upload() { (void)files_->remove(name_); }
 
@@ -126,7 +104,7 @@ Status Upload::write(std::string_view bytes) {
 // The link depends on the chunks that follow, so it stays blank for now.
 Status Upload::write_chunk() {
   const auto index = static_cast<std::uint32_t>(chunk_hashes_.size());
-  EVP_DigestUpdate(whole_.get(), chunk_.data(), chunk_.size());
+  whole_.add(chunk_);
   chunk_hashes_.push_back(chunk_hash(chunk_));
   Status written = files_->write(name_, record_offset(index), chunk_.append(link_bytes, '\0'));
   chunk_.clear();
@@ -143,7 +121,7 @@ Result<Reference> Upload::finish() {
 }
 
 Result<Reference> Upload::write_links() {
-  Reference reference{final_digest(whole_), size_, {}};
+  Reference reference{whole_.finish(), size_, {}};
   reference.key = last_link(reference);
   for (std::uint32_t index = chunk_count(reference); index-- > 0;) {
     const std::uint64_t offset = record_offset(index) + record_size(reference, index) - link_bytes;

@@ -12,9 +12,8 @@
 #include <vector>
 
 #include "attachments/files.h"
+#include "attachments/hasher.h"
 #include "attachments/reference.h"
-
-struct evp_md_ctx_st;
 
 namespace rejoin::node::attachments {
 
@@ -66,7 +65,7 @@ class Upload {
 
   std::shared_ptr<Files> files_;
   std::string name_;
-  std::unique_ptr<evp_md_ctx_st, void (*)(evp_md_ctx_st*)> whole_;
+  Hasher whole_;
   std::uint64_t size_ = 0;
   std::string chunk_;
   std::vector<Digest> chunk_hashes_;

@@ -61,6 +61,24 @@ Status remove_folder(const fs::path& folder) {
                 : sync_directory(folder.parent_path());
 }
 
+class FolderListing final : public Files::Listing {
+ public:
+  explicit FolderListing(const std::string& folder) : folder_(folder), at_(folder, failed_) {}
+
+  Result<std::string> next() override {
+    if (failed_ && failed_.value() != ENOENT) return file_error("list", folder_, failed_.value());
+    if (at_ == fs::directory_iterator()) return std::string();
+    std::string name = at_->path().filename();
+    at_.increment(failed_);
+    return name;
+  }
+
+ private:
+  std::string folder_;
+  std::error_code failed_;
+  fs::directory_iterator at_;
+};
+
 }  // namespace
 
 DiskFiles::DiskFiles(const std::string& directory, std::string_view space)
@@ -80,14 +98,14 @@ Status DiskFiles::make_folder() const {
   return {};
 }
 
-Result<std::vector<std::string>> DiskFiles::list() {
-  std::vector<std::string> names;
-  std::error_code failed;
-  for (fs::directory_iterator at(folder_, failed), end; at != end; at.increment(failed)) {
-    names.push_back(at->path().filename());
-  }
-  if (failed && failed.value() != ENOENT) return file_error("list", folder_, failed.value());
-  return names;
+std::unique_ptr<Files::Listing> DiskFiles::list() {
+  return std::make_unique<FolderListing>(folder_);
+}
+
+Result<bool> DiskFiles::exists(const std::string& name) {
+  if (::access(path_of(name).c_str(), F_OK) == 0) return true;
+  if (errno == ENOENT) return false;
+  return file_error("find", folder_, errno);
 }
 
 Result<std::string> DiskFiles::read(const std::string& name, std::uint64_t offset,

@@ -18,7 +18,8 @@ class DiskFiles final : public Files {
   bool exist() const;
   Status remove_all() const;
 
-  Result<std::vector<std::string>> list() override;
+  std::unique_ptr<Listing> list() override;
+  Result<bool> exists(const std::string& name) override;
   Result<std::string> read(const std::string& name, std::uint64_t offset,
                            std::size_t bytes) override;
   Status write(const std::string& name, std::uint64_t offset, std::string_view bytes) override;

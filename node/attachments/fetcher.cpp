@@ -14,21 +14,49 @@ constexpr int silences_max = 3;
 
 // ---- What to fetch ----
 
-void Fetcher::want(const Reference& reference) {
-  wanted_.insert(reference);
-  if (!is_active(reference)) queued_.insert(reference);
+// If the last holder has lost its copy, any other node that has one lists itself.
+bool Fetcher::is_wanted(const Reference& reference, const CatalogEntry& entry) const {
+  const bool has_holder = entry.lists_other_than(holdings_.options().name);
+  return !holdings_.rule().on_demand && has_holder && !entry.is_erased && !holdings_.has(reference);
+}
+
+// True if the entry cannot be read, so that it is tried again.
+bool Fetcher::may_be_wanted(const Reference& reference) const {
+  if (holdings_.rule().on_demand || holdings_.has(reference)) return false;
+  const Result<CatalogEntry> entry = holdings_.entry(reference);
+  return !entry || is_wanted(reference, *entry);
+}
+
+void Fetcher::update(const Reference& reference, const CatalogEntry& entry) {
+  if (entry.is_erased) return cancel(reference);
+  if (!is_wanted(reference, entry)) return dequeue(reference);
+  stalled_.remove(reference);
+  if (!is_active(reference)) queued_.add(reference);
   retry_.reset(holdings_.now());
 }
 
-void Fetcher::unwant(const Reference& reference) {
-  wanted_.erase(reference);
-  queued_.erase(reference);
+void Fetcher::dequeue(const Reference& reference) {
+  queued_.remove(reference);
+  stalled_.remove(reference);
+}
+
+void Fetcher::activate_queued() {
+  for (std::size_t i = 0; i < entries_per_step && active_.size() < background_fetches_max; ++i) {
+    const Result<std::optional<Reference>> next = queued_.take();
+    if (!next) {
+      queued_.move_to(stalled_);
+      return await_retry();
+    }
+    const std::optional<Reference>& reference = *next;
+    if (!reference) return;
+    if (!is_active(*reference) && may_be_wanted(*reference)) activate(*reference, hops_max);
+  }
 }
 
 Fetcher::Fetch& Fetcher::activate(const Reference& reference, std::uint8_t hops) {
   Fetch& fetch =
       fetches_.try_emplace(reference, Fetch{{holdings_.files(), reference}}).first->second;
-  queued_.erase(reference);
+  dequeue(reference);
   if (active_.insert(reference).second) {
     fetch.hops = 0;
     fetch.has_failed = false;
@@ -62,7 +90,7 @@ bool Fetcher::relay(const std::string& peer, const Reference& reference, const M
 }
 
 void Fetcher::cancel(const Reference& reference) {
-  unwant(reference);
+  dequeue(reference);
   active_.erase(reference);
   fetches_.erase(reference);
 }
@@ -78,10 +106,7 @@ void Fetcher::report(const Reference& reference, AttachmentStatus& status) const
 
 void Fetcher::tick() {
   retry_stalled();
-  while (!queued_.empty() && active_.size() < background_fetches_max) {
-    const Reference reference = *queued_.begin();
-    activate(reference, hops_max);
-  }
+  activate_queued();
   for (const Reference& reference : std::vector(active_.begin(), active_.end())) {
     Fetch& fetch = fetches_.at(reference);
     if (fetch.due <= holdings_.now()) run(reference, fetch);
@@ -111,7 +136,12 @@ void Fetcher::retry_stalled() {
   if (retry_.due() > now) return;
   retry_.stop();
   look_at_ = never;
-  std::ranges::set_difference(wanted_, active_, std::inserter(queued_, queued_.end()));
+  stalled_.move_to(queued_);
+}
+
+void Fetcher::await_retry() {
+  retry_.start(holdings_.now());
+  look_at_ = std::min(look_at_, holdings_.now());
 }
 
 // ---- One attempt ----
@@ -148,7 +178,11 @@ void Fetcher::try_next_source(const Reference& reference, Fetch& fetch) {
     fetch.patience = holdings_.options().resend_after;
     fetch.silences = 0;
     // It reserves the room, so that concurrent fetches from a device cannot exceed its limit.
-    if (peer.is_device) holdings_.note_partial(reference);
+    if (Status reserved = peer.is_device ? holdings_.begin_partial(reference) : Status();
+        !reserved) {
+      note_problem(reference, fetch, reserved.error());
+      break;
+    }
     return request(reference, fetch, Message::Kind::retry, fetch.download.request_all());
   }
   end_attempt(reference, fetch);
@@ -187,8 +221,9 @@ Fetcher::Requests Fetcher::receive(const std::string& peer, const Reference& ref
 
 // Returns whether the download is complete.
 bool Fetcher::take_chunk(const Reference& reference, Fetch& fetch, const Message& message) {
-  holdings_.note_partial(reference);
-  if (Status taken = fetch.download.take(message.index, message.bytes); !taken) {
+  Status taken = holdings_.begin_partial(reference);
+  if (taken) taken = fetch.download.take(message.index, message.bytes);
+  if (!taken) {
     Error& problem = taken.error();
     const bool is_of_source = problem.code == ErrorCode::corrupt;
     if (is_of_source) problem.message = fetch.source + " sent damaged content: " + problem.message;
@@ -217,7 +252,7 @@ void Fetcher::finish(const Reference& reference, Fetch& fetch) {
   // After a failed sync the file may hold anything.
   const std::optional<Error> problem = fetch.problem;
   const Micros demanded_until = fetch.demanded_until;
-  (void)holdings_.files().remove(name);
+  (void)holdings_.remove(reference);
   fetches_.erase(reference);
   Fetch& again = activate(reference, hops_max);
   again.problem = problem;
@@ -225,8 +260,14 @@ void Fetcher::finish(const Reference& reference, Fetch& fetch) {
   end_attempt(reference, again);
 }
 
+// Whether a fetch can be remembered after it has failed.
+bool Fetcher::has_room() const {
+  return fetches_.size() - active_.size() < holdings_.limits().working_set;
+}
+
+// A problem that cannot be remembered is not logged, because each retry would log it again.
 void Fetcher::note_problem(const Reference& reference, Fetch& fetch, Error problem) {
-  if (!fetch.problem || fetch.problem->code != problem.code) {
+  if (has_room() && (!fetch.problem || fetch.problem->code != problem.code)) {
     holdings_.host().log({log_warn, "attachment_waits",
                           "cannot fetch " + describe(reference) + ": " + problem.to_string(),
                           holdings_.space()});
@@ -242,11 +283,11 @@ void Fetcher::end_attempt(const Reference& reference, Fetch& fetch) {
   fetch.has_failed = true;
   fetch.due = now + holdings_.options().resend_after;
   if (fetch.due < fetch.demanded_until) return;
+  if (!has_room() || (fetch.download.next() == 0 && !fetch.problem)) fetches_.erase(reference);
   active_.erase(reference);
-  if (fetch.download.next() == 0 && !fetch.problem) fetches_.erase(reference);
-  if (!wanted_.contains(reference)) return;
-  retry_.start(now);
-  look_at_ = std::min(look_at_, now);
+  if (!may_be_wanted(reference)) return;
+  stalled_.add(reference);
+  await_retry();
 }
 
 }  // namespace rejoin::node::attachments

@@ -11,6 +11,7 @@
 #include "attachments/backoff.h"
 #include "attachments/download.h"
 #include "attachments/holdings.h"
+#include "attachments/work_set.h"
 
 namespace rejoin::node::attachments {
 
@@ -21,9 +22,9 @@ class Fetcher {
   explicit Fetcher(Holdings& holdings)
       : holdings_(holdings), retry_(holdings.options().exchange_interval) {}
 
-  // In the background, a few at a time, until it succeeds or is cancelled.
-  void want(const Reference& reference);
-  void unwant(const Reference& reference);
+  // The entry or the copy has changed. If this node should hold the content, it is fetched in the
+  // background, a few at a time, until that succeeds or is no longer wanted.
+  void update(const Reference& reference, const CatalogEntry& entry);
   // At once. Failed attempts are repeated for `peer_timeout`.
   void demand(const Reference& reference) { (void)demand(reference, hops_max); }
   // For a peer that cannot reach a holder. Returns whether the peer should wait for the result.
@@ -38,7 +39,8 @@ class Fetcher {
   void tick();
   Micros deadline() const;
   bool is_busy() const { return !active_.empty() || !queued_.empty(); }
-  bool wants_any() const { return !wanted_.empty(); }
+  // Apart from the active fetches.
+  bool wants_any() const { return !queued_.empty() || !stalled_.empty(); }
   void postpone(Micros pause) { retry_.postpone(holdings_.now(), pause); }
 
  private:
@@ -62,6 +64,12 @@ class Fetcher {
     Requests waiting = {};
   };
 
+  bool is_wanted(const Reference& reference, const CatalogEntry& entry) const;
+  bool may_be_wanted(const Reference& reference) const;
+  void dequeue(const Reference& reference);
+  void activate_queued();
+  void await_retry();
+  bool has_room() const;
   Fetch& activate(const Reference& reference, std::uint8_t hops);
   Fetch* demand(const Reference& reference, std::uint8_t hops);
   void run(const Reference& reference, Fetch& fetch);
@@ -74,12 +82,12 @@ class Fetcher {
   void retry_stalled();
 
   Holdings& holdings_;
-  std::map<Reference, Fetch> fetches_;  // the active ones, and those with progress or a problem
+  std::map<Reference, Fetch> fetches_;  // the active ones, and some with progress or a problem
   std::set<Reference> active_;
-  std::set<Reference> wanted_;
-  std::set<Reference> queued_;  // wanted, and waiting for their turn
-  Backoff retry_;               // of the other wanted ones
-  Micros look_at_ = never;      // for a change of peers, which ends the backoff
+  WorkSet queued_{holdings_};   // wait for their turn
+  WorkSet stalled_{holdings_};  // have failed, and wait for `retry_`
+  Backoff retry_;
+  Micros look_at_ = never;  // for a change of peers, which ends the backoff
   std::vector<AttachmentPeer> peers_;
 };
 

@@ -4,30 +4,45 @@
 #include <utility>
 
 #include "attachments/content.h"
+#include "attachments/walks.h"
 #include "rejoin/crdt/hash.h"
 
 namespace rejoin::node::attachments {
+namespace {
 
-Holdings::Holdings(Host& host, const CoreOptions& options, std::string space, AttachmentRule rule)
+StateHash copy_hash(const Reference& reference, Holdings::Copy copy) {
+  return copy == Holdings::Copy::complete ? hash_bytes(reference.key.view())
+                                          : hash_bytes(partial_name(reference));
+}
+
+}  // namespace
+
+Holdings::Holdings(Host& host, const CoreOptions& options, std::string space, AttachmentRule rule,
+                   Limits limits)
     : host_(host),
       options_(options),
       space_(std::move(space)),
       rule_(std::move(rule)),
+      limits_(limits),
       files_(host.files(space_)) {}
 
 Status Holdings::load() {
-  const Result<std::vector<std::string>> names = files_->list();
-  if (!names) return names.error();
-  for (const std::string& file : *names) {
-    std::string_view name = file;
-    const bool is_partial = name.ends_with(partial_suffix);
-    if (is_partial) name.remove_suffix(partial_suffix.size());
-    if (const std::optional<Reference> reference = parse_file_name(name)) {
-      if (!has(*reference)) set_copy(*reference, is_partial ? Copy::partial : Copy::complete);
-    } else if (name.starts_with(upload_prefix)) {
-      if (Status removed = files_->remove(file); !removed) return removed;
-    }
+  loaded_at_ = now();
+  for (const auto listing = files_->list();;) {
+    REJOIN_TRY_ASSIGN(const std::string file, listing->next());
+    if (file.empty()) return recount();
+    if (file.starts_with(upload_prefix)) REJOIN_TRY(files_->remove(file));
   }
+}
+
+Status Holdings::recount() {
+  Totals totals;
+  for (CopyWalk walk;;) {
+    REJOIN_TRY_ASSIGN(const std::optional<Reference> reference, walk.next(*this));
+    if (!reference) break;
+    totals.add(*reference, walk.copy());
+  }
+  totals_ = totals;
   return {};
 }
 
@@ -95,59 +110,110 @@ void Holdings::send(const std::string& peer, const Reference& reference, Message
 
 // ---- The copies ----
 
+void Holdings::Totals::add(const Reference& reference, Copy copy) {
+  if (copy == Copy::none) return;
+  ++count;
+  bytes += reference.size;
+  hash += copy_hash(reference, copy);
+}
+
+// The copy was never counted if another program has added its file.
+void Holdings::Totals::subtract(const Reference& reference, Copy copy) {
+  if (copy == Copy::none) return;
+  count -= std::min<std::uint64_t>(count, 1);
+  bytes -= std::min(bytes, reference.size);
+  hash -= copy_hash(reference, copy);
+}
+
 Holdings::Copy Holdings::copy_of(const Reference& reference) const {
-  const auto item = items_.find(reference);
-  return item == items_.end() ? Copy::none : item->second.copy;
+  const Result<bool> is_complete = files_->exists(file_name(reference));
+  if (!is_complete || is_damaged(reference)) return Copy::partial;
+  if (*is_complete) return Copy::complete;
+  return files_->exists(partial_name(reference)).value_or(true) ? Copy::partial : Copy::none;
 }
 
-bool Holdings::is_damaged(const Reference& reference) const {
-  const auto item = items_.find(reference);
-  return item != items_.end() && item->second.is_damaged;
-}
-
-void Holdings::use(const Reference& reference) {
-  if (const auto item = items_.find(reference); item != items_.end()) item->second.used_at = now();
+bool Holdings::has(const Reference& reference) const {
+  return !is_damaged(reference) && files_->exists(file_name(reference)).value_or(false);
 }
 
 StateHash Holdings::state(const Document& document) const {
   StateHash sum = document.fingerprint();
-  for (const auto& [reference, item] : items_) sum += hash_bytes(reference.key.view());
+  sum += totals_.hash;
   return sum;
 }
 
-void Holdings::set_copy(const Reference& reference, Copy copy) {
-  Item& item = items_[reference];
-  item.used_at = now();
-  if (item.copy == copy) return;
-  if (item.copy == Copy::none) bytes_ += reference.size;
-  if (copy == Copy::none) bytes_ -= reference.size;
-  const Copy before = std::exchange(item.copy, copy);
-  item.was_disclaimed = false;
-  item.is_damaged = item.copy == Copy::partial && before == Copy::complete;
+void Holdings::use(const Reference& reference) {
+  if (!rule_.on_demand) return;
+  if (used_at_.size() >= limits_.working_set && !used_at_.contains(reference)) {
+    std::vector<Micros> times;
+    times.reserve(used_at_.size());
+    for (const auto& [used, time] : used_at_) times.push_back(time);
+    const auto median = times.begin() + (std::ssize(times) - 1) / 2;
+    std::ranges::nth_element(times, median);
+    std::erase_if(used_at_, [&](const auto& use) { return use.second <= *median; });
+  }
+  used_at_[reference] = now();
+}
+
+Micros Holdings::used_at(const Reference& reference) const {
+  const auto use = used_at_.find(reference);
+  return use == used_at_.end() ? loaded_at_ : use->second;
+}
+
+Status Holdings::change(const Reference& reference, const std::function<Status()>& operation) {
+  const Copy before = copy_of(reference);
+  Status done = operation();
+  const Copy after = copy_of(reference);
+  if (after == Copy::none) {
+    used_at_.erase(reference);
+  } else {
+    use(reference);
+  }
+  if (after == before) return done;
+  totals_.subtract(reference, before);
+  totals_.add(reference, after);
   on_change(reference);
+  return done;
+}
+
+Status Holdings::begin_partial(const Reference& reference) {
+  use(reference);
+  if (copy_of(reference) != Copy::none) return {};
+  return change(reference, [&] { return files_->write(partial_name(reference), 0, ""); });
 }
 
 Status Holdings::adopt(const Reference& reference, const std::string& file) {
-  if (Status renamed = files_->rename(file, file_name(reference)); !renamed) return renamed;
-  set_copy(reference, Copy::complete);
-  return files_->remove(partial_name(reference));
+  return change(reference, [&]() -> Status {
+    const bool was_complete = has(reference);
+    if (Status renamed = files_->rename(file, file_name(reference)); !renamed) {
+      // The new name may be visible without being durable.
+      if (!was_complete) (void)files_->rename(file_name(reference), partial_name(reference));
+      return renamed;
+    }
+    damaged_.erase(reference);
+    return files_->remove(partial_name(reference));
+  });
 }
 
 void Holdings::note_damage(const Reference& reference, const Error& damage) {
   if (!has(reference)) return;
   host_.log({log_error, "attachment_damaged",
              damage.to_string() + "; it is fetched again if another node has it", space_});
-  (void)files_->rename(file_name(reference), partial_name(reference));
-  set_copy(reference, Copy::partial);
+  (void)change(reference, [&] {
+    if (damaged_.size() >= limits_.working_set) damaged_.erase(damaged_.begin());
+    damaged_.insert(reference);
+    return files_->rename(file_name(reference), partial_name(reference));
+  });
 }
 
 Status Holdings::remove(const Reference& reference) {
   if (copy_of(reference) == Copy::none) return {};
-  for (const std::string& name : {partial_name(reference), file_name(reference)}) {
-    if (Status removed = files_->remove(name); !removed) return removed;
-  }
-  set_copy(reference, Copy::none);
-  return {};
+  return change(reference, [&]() -> Status {
+    REJOIN_TRY(files_->remove(partial_name(reference)));
+    REJOIN_TRY(files_->remove(file_name(reference)));
+    damaged_.erase(reference);
+    return {};
+  });
 }
 
 }  // namespace rejoin::node::attachments

@@ -1,39 +1,39 @@
-// The attachments that this node knows in one space, and its copies of them. The other parts of the
-// protocol share it.
+// This node's copies of the attachments of one space. The files are the record of which copies
+// exist; memory holds only their totals and recent events. The other parts of the protocol share
+// it.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "attachments/catalog.h"
 #include "attachments/host.h"
+#include "attachments/limits.h"
 #include "rejoin/node/options.h"
 
 namespace rejoin::node::attachments {
 
 using Message = transport::Attachment;
 
+// The attachments that one tick examines.
+inline constexpr std::size_t entries_per_step = 256;
+
 class Holdings {
  public:
   enum class Copy : std::uint8_t { none, partial, complete };
-  struct Item {
-    Copy copy = Copy::none;
-    Micros used_at{0};
-    Micros checked_at{0};        // when the cache last asked whether it may evict the copy
-    bool is_referenced = false;  // in the current scan
-    bool is_candidate = false;   // for garbage collection
-    bool was_disclaimed = false;
-    bool is_damaged = false;
-  };
 
-  Holdings(Host& host, const CoreOptions& options, std::string space, AttachmentRule rule);
+  Holdings(Host& host, const CoreOptions& options, std::string space, AttachmentRule rule,
+           Limits limits = {});
 
-  // Finds the stored copies, and removes interrupted uploads.
+  // Removes interrupted uploads, and counts the copies.
   Status load();
+  // Corrects the totals if another program has deleted files.
+  Status recount();
 
   // ---- The node ----
 
@@ -42,6 +42,7 @@ class Holdings {
   const CoreOptions& options() const { return options_; }
   const std::string& space() const { return space_; }
   const AttachmentRule& rule() const { return rule_; }
+  const Limits& limits() const { return limits_; }
   Files& files() const { return *files_; }
 
   // Runs `work` with the space awake. `not_found` if it was removed.
@@ -56,16 +57,21 @@ class Holdings {
 
   // ---- The copies ----
 
-  std::map<Reference, Item>& items() { return items_; }
+  // A copy counts as partial if the disk fails to report its state.
   Copy copy_of(const Reference& reference) const;
-  bool has(const Reference& reference) const { return copy_of(reference) == Copy::complete; }
-  bool is_damaged(const Reference& reference) const;
-  std::uint64_t bytes() const { return bytes_; }  // a partial copy counts in full
-  void use(const Reference& reference);
-  // Changes with every write to the space, and with the set of items.
+  bool has(const Reference& reference) const;
+  bool is_damaged(const Reference& reference) const { return damaged_.contains(reference); }
+  std::uint64_t count() const { return totals_.count; }
+  std::uint64_t bytes() const { return totals_.bytes; }  // a partial copy counts in full
+  // Changes with every write to the space, and with the copies.
   StateHash state(const Document& document) const;
 
-  void note_partial(const Reference& reference) { set_copy(reference, Copy::partial); }
+  // Only a cache records uses, and only the most recent ones. Others count as made by load().
+  void use(const Reference& reference);
+  Micros used_at(const Reference& reference) const;
+
+  // Creates an empty partial copy, unless there is a copy.
+  Status begin_partial(const Reference& reference);
   // Makes a synced file the complete copy.
   Status adopt(const Reference& reference, const std::string& file);
   // The copy becomes a partial one, which a fetch repairs from its first damaged chunk on.
@@ -76,15 +82,28 @@ class Holdings {
   std::function<void(const Reference&)> on_change = [](const Reference&) {};
 
  private:
-  void set_copy(const Reference& reference, Copy copy);
+  struct Totals {
+    std::uint64_t count = 0;
+    std::uint64_t bytes = 0;
+    StateHash hash = {};
+
+    void add(const Reference& reference, Copy copy);
+    void subtract(const Reference& reference, Copy copy);
+  };
+
+  // Runs an operation on the files of a copy, and accounts for its effect even if it fails.
+  Status change(const Reference& reference, const std::function<Status()>& operation);
 
   Host& host_;
   const CoreOptions& options_;
   const std::string space_;
   const AttachmentRule rule_;
+  const Limits limits_;
   const std::shared_ptr<Files> files_;
-  std::map<Reference, Item> items_;
-  std::uint64_t bytes_ = 0;
+  Totals totals_;
+  Micros loaded_at_{0};
+  std::map<Reference, Micros> used_at_;
+  std::set<Reference> damaged_;  // the recent ones
 };
 
 }  // namespace rejoin::node::attachments

@@ -47,6 +47,7 @@ void Service::changed(const std::string& space, const Path& path, SpacePin pin) 
   notify([&](Inbox& inbox) {
     Changes& changes = inbox.changes[space];
     changes.paths.insert(path);
+    if (changes.paths.size() > Limits().working_set) changes.paths = {Path()};
     changes.pin = std::move(pin);
   });
 }

@@ -3,19 +3,17 @@
 #include <algorithm>
 #include <utility>
 
-#include "rejoin/crdt/types/map_walk.h"
-
 namespace rejoin::node::attachments {
-namespace {
-
-constexpr std::size_t entries_per_step = 256;
-
-}  // namespace
 
 SpaceSync::SpaceSync(Host& host, const CoreOptions& options, const std::string& space,
-                     AttachmentRule rule)
-    : holdings_(host, options, space, std::move(rule)) {
-  holdings_.on_change = [this](const Reference& reference) { outdated_.insert(reference); };
+                     AttachmentRule rule, Limits limits)
+    : holdings_(host, options, space, std::move(rule), limits) {
+  holdings_.on_change = [this](const Reference& reference) {
+    outdated_.add(reference);
+    disclaimed_.erase(reference);
+    is_listed_again_ = false;
+  };
+  outdated_.add_catalog();
   schedule_ = load_schedule(holdings_.files());
 }
 
@@ -23,75 +21,96 @@ SpaceSync::SpaceSync(Host& host, const CoreOptions& options, const std::string& 
 
 void SpaceSync::changed(const Path& path) {
   if (path.depth() < 2) {
-    list_from_ = "";
-    for (const auto& [reference, item] : holdings_.items()) outdated_.insert(reference);
+    outdated_.add_catalog();
   } else if (const auto reference = parse_file_name(path.steps()[1].key.contents())) {
-    outdated_.insert(*reference);
+    outdated_.add(*reference);
   }
 }
 
+bool SpaceSync::is_following() const {
+  return !outdated_.empty() || (!unshared_ && !other_unshared_.empty());
+}
+
 Status SpaceSync::follow_catalog() {
-  if (list_from_ && outdated_.size() < entries_per_step) {
-    std::vector<Child> page;
-    const std::string from = *list_from_;
-    Status listed = holdings_.read([&](const Document& document) {
-      page = children_from(document.root().map(attachments_map), "", from, entries_per_step);
-    });
-    if (!listed) return listed;
-    list_from_ = page.empty() ? std::nullopt : std::optional(page.back().name + '\0');
-    for (const Child& child : page) {
-      if (const auto reference = parse_file_name(child.name)) outdated_.insert(*reference);
-    }
+  if (outdated_.empty()) return find_unshared();
+  // It is checked apart from `outdated_`, whose walk does not return entries that were removed.
+  if (const std::optional<Reference> known = unshared_) {
+    REJOIN_TRY_ASSIGN(const CatalogEntry entry, holdings_.entry(*known));
+    if (!is_unshared(*known, entry)) unshared_.reset();
   }
-  for (std::size_t i = 0; i < entries_per_step && !outdated_.empty(); ++i) {
-    const Reference reference = outdated_.extract(outdated_.begin()).value();
-    if (Status followed = follow_entry(reference); !followed) {
-      outdated_.insert(reference);
+  for (std::size_t i = 0; i < entries_per_step; ++i) {
+    REJOIN_TRY_ASSIGN(const std::optional<Reference> reference, outdated_.take());
+    if (!reference) break;
+    if (Status followed = follow_entry(*reference); !followed) {
+      outdated_.add(*reference);
       return followed;
     }
   }
   cache_.changed();
-  return {};
+  return find_unshared();
 }
 
 Status SpaceSync::follow_entry(const Reference& reference) {
-  const Result<CatalogEntry> entry = holdings_.entry(reference);
-  if (!entry) return entry.error();
+  REJOIN_TRY_ASSIGN(const CatalogEntry entry, holdings_.entry(reference));
+  fetcher_.update(reference, entry);
+  if (!is_unshared(reference, entry)) {
+    other_unshared_.remove(reference);
+    if (unshared_ == reference) unshared_.reset();
+  } else if (unshared_ != reference) {
+    other_unshared_.add(reference);
+  }
+  if (!entry.exists) return {};
   const Holdings::Copy copy = holdings_.copy_of(reference);
-  const std::string& self = holdings_.options().name;
-  const bool is_complete = copy == Holdings::Copy::complete;
-  unshared_.erase(reference);
-  if (is_complete && entry->exists && !entry->lists_other_than(self)) unshared_.insert(reference);
-  if (!entry->exists) {
-    fetcher_.unwant(reference);
-    if (copy == Holdings::Copy::none) holdings_.items().erase(reference);
-    return {};
-  }
-  Holdings::Item& item = holdings_.items()[reference];
-  const bool fetches_all = !holdings_.rule().on_demand;
-  if (entry->is_erased) {
-    fetcher_.cancel(reference);
-    if (copy != Holdings::Copy::none) collector_.erase(reference);
-  } else if (!is_complete && fetches_all && entry->lists_other_than(self)) {
-    fetcher_.want(reference);
-  } else {
-    // If the last holder has lost its copy, any other node that has one lists itself.
-    fetcher_.unwant(reference);
-  }
+  if (entry.is_erased && copy != Holdings::Copy::none) collector_.erase();
 
-  // Only once, because a clone with the same name may list itself again.
-  if (!is_complete && entry->lists(self) && !item.was_disclaimed) {
-    Status written =
-        holdings_.write([&](Transaction& t) { return remove_holder(t, reference, self); });
-    item.was_disclaimed = written.ok();
-    return written;
-  }
-  const std::size_t wanted_holders = fetches_all ? holders_max : 1;
-  if (!is_complete || entry->is_erased || entry->lists(self) ||
-      entry->holders.size() >= wanted_holders) {
-    return {};
-  }
+  const std::string& self = holdings_.options().name;
+  if (copy != Holdings::Copy::complete) return entry.lists(self) ? disclaim(reference) : Status();
+  const std::size_t wanted_holders = holdings_.rule().on_demand ? 1 : holders_max;
+  if (entry.is_erased || entry.lists(self) || entry.holders.size() >= wanted_holders) return {};
   return holdings_.write([&](Transaction& t) { return add_holder(t, reference, self); });
+}
+
+// Only once, because a clone with the same name may list itself again. After that has happened, the
+// node disclaims no more than it can remember.
+Status SpaceSync::disclaim(const Reference& reference) {
+  const bool is_repeated = disclaimed_.contains(reference);
+  const bool is_full = disclaimed_.size() >= holdings_.limits().working_set;
+  is_listed_again_ = is_listed_again_ || is_repeated;
+  if (is_repeated || (is_full && is_listed_again_)) return {};
+  REJOIN_TRY(holdings_.write(
+      [&](Transaction& t) { return remove_holder(t, reference, holdings_.options().name); }));
+  if (is_full) disclaimed_.erase(disclaimed_.begin());
+  disclaimed_.insert(reference);
+  return {};
+}
+
+// For a missing copy. Another program may have deleted its file.
+void SpaceSync::notice_lost_file(const Reference& reference, const CatalogEntry& entry) {
+  if (entry.lists(holdings_.options().name) && !disclaimed_.contains(reference))
+    outdated_.add(reference);
+}
+
+bool SpaceSync::is_unshared(const Reference& reference, const CatalogEntry& entry) const {
+  return entry.exists && !entry.lists_other_than(holdings_.options().name) &&
+         holdings_.has(reference);
+}
+
+Status SpaceSync::find_unshared() {
+  for (std::size_t i = 0; i < entries_per_step && !unshared_; ++i) {
+    REJOIN_TRY_ASSIGN(const std::optional<Reference> reference, other_unshared_.take());
+    if (!reference) break;
+    const Result<CatalogEntry> entry = holdings_.entry(*reference);
+    if (!entry) {
+      other_unshared_.add(*reference);
+      return entry.error();
+    }
+    if (is_unshared(*reference, *entry)) unshared_ = reference;
+  }
+  return {};
+}
+
+std::optional<bool> SpaceSync::has_unshared() const {
+  return is_following() ? std::nullopt : std::optional(unshared_.has_value());
 }
 
 // ---- Peers and callers ----
@@ -104,6 +123,7 @@ void SpaceSync::receive(const std::string& peer, const Message& message, Respond
     case Kind::request:
     case Kind::retry:
       if (holdings_.has(*reference)) return responder.request(peer, holdings_, *reference, message);
+      notice_lost_file(*reference, holdings_.entry(*reference).value_or(CatalogEntry()));
       return holdings_.send(
           peer, *reference,
           {{}, {}, fetcher_.relay(peer, *reference, message) ? Kind::busy : Kind::missing});
@@ -135,7 +155,9 @@ Status SpaceSync::add(const Reference& reference, const std::string& file) {
 Result<AttachmentStatus> SpaceSync::status(const Reference& reference, bool fetches) {
   Result<CatalogEntry> entry = holdings_.entry(reference);
   if (!entry) return entry.error();
-  AttachmentStatus status{holdings_.has(reference), 0, std::move(entry->holders), entry->is_erased};
+  const bool is_complete = holdings_.has(reference);
+  if (!is_complete) notice_lost_file(reference, *entry);
+  AttachmentStatus status{is_complete, 0, std::move(entry->holders), entry->is_erased};
   if (status.is_complete) {
     status.received = reference.size;
   } else {
@@ -154,18 +176,18 @@ Result<AttachmentStatus> SpaceSync::status(const Reference& reference, bool fetc
 
 void SpaceSync::tick() {
   const Micros now = holdings_.now();
-  if (follow_at_ <= now && (list_from_ || !outdated_.empty()) && !follow_catalog()) {
+  if (follow_at_ <= now && is_following() && !follow_catalog()) {
     follow_at_ = now + holdings_.options().exchange_interval;
   }
-  if (!is_listed_ && (follow_at_ > now || (!list_from_ && outdated_.empty()))) resume();
+  if (!is_listed_ && (follow_at_ > now || outdated_.empty())) resume();
   fetcher_.tick();
   cache_.tick();
   if (may_collect()) collector_.tick();
 }
 
 Micros SpaceSync::deadline() const {
-  return std::min({list_from_ || !outdated_.empty() ? follow_at_ : never, fetcher_.deadline(),
-                   cache_.deadline(), may_collect() ? collector_.deadline() : never});
+  return std::min({is_following() ? follow_at_ : never, fetcher_.deadline(), cache_.deadline(),
+                   may_collect() ? collector_.deadline() : never});
 }
 
 // ---- Dormancy ----
@@ -190,8 +212,8 @@ void SpaceSync::retry() {
 }
 
 bool SpaceSync::is_busy() const {
-  return !is_listed_ || list_from_ || !outdated_.empty() || fetcher_.is_busy() ||
-         cache_.is_busy() || collector_.is_busy();
+  return !is_listed_ || is_following() || fetcher_.is_busy() || cache_.is_busy() ||
+         collector_.is_busy();
 }
 
 // The pause is as long as the space has not changed.
@@ -228,7 +250,7 @@ Status SpaceSync::rest() {
   }
   if (next != schedule_) REJOIN_TRY(save_schedule(holdings_.files(), next));
   schedule_ = next;
-  const Backlog backlog{fetcher_.wants_any(), !unshared_.empty()};
+  const Backlog backlog{fetcher_.wants_any(), unshared_.has_value()};
   if (backlog != backlog_) REJOIN_TRY(holdings_.host().store_backlog(space, backlog));
   backlog_ = backlog;
   if (!wake_at) return {};

@@ -30,8 +30,8 @@ Status Sync::with_space(const std::string& name, const std::function<void(SpaceS
   if (open == spaces_.end()) {
     const auto rule = std::ranges::find_if(
         rules_, [&](const AttachmentRule& one) { return matches(one.spaces, name); });
-    Open opened{std::make_unique<SpaceSync>(host_, options_, name,
-                                            rule == rules_.end() ? AttachmentRule() : *rule)};
+    Open opened{std::make_unique<SpaceSync>(
+        host_, options_, name, rule == rules_.end() ? AttachmentRule() : *rule, limits_)};
     REJOIN_TRY(keep_awake(opened));
     if (Status loaded = opened.space->holdings().load(); !loaded) {
       // The wake may have been for a timer.

@@ -15,8 +15,12 @@ namespace rejoin::node::attachments {
 
 class Sync {
  public:
-  Sync(Host& host, CoreOptions options, std::vector<AttachmentRule> rules)
-      : host_(host), options_(std::move(options)), rules_(std::move(rules)), responder_(host) {}
+  Sync(Host& host, CoreOptions options, std::vector<AttachmentRule> rules, Limits limits = {})
+      : host_(host),
+        options_(std::move(options)),
+        rules_(std::move(rules)),
+        limits_(limits),
+        responder_(host) {}
 
   // Runs `work` on a space, which is woken and opened if necessary, and stays awake until its
   // work is done. While it is awake, the host must pass every change of its catalog to
@@ -49,6 +53,7 @@ class Sync {
   Host& host_;
   const CoreOptions options_;
   const std::vector<AttachmentRule> rules_;
+  const Limits limits_;
   std::map<std::string, Open> spaces_;
   std::set<std::pair<Micros, std::string>> schedule_;
   std::set<std::string> to_retry_;

@@ -11,7 +11,8 @@
 
 namespace rejoin::node::attachments::memory_test {
 
-constexpr int many = 5000;  // more than any working set holds
+constexpr int many = 5000;
+constexpr Limits limits{.working_set = 100, .marks = 100};
 
 std::size_t heap_bytes() {
   const struct mallinfo2 heap = ::mallinfo2();
@@ -36,7 +37,7 @@ class Memory : public TwoNodes {
 
   // The memory that is freed by closing the space after it has read the catalog and begun its work.
   std::size_t bookkeeping_bytes(const AttachmentRule& rule) {
-    auto space = std::make_unique<SpaceSync>(host(), w.core("a").options(), "s", rule);
+    auto space = std::make_unique<SpaceSync>(host(), w.core("a").options(), "s", rule, limits);
     EXPECT_TRUE(space->holdings().load().ok());
     for (int i = 0; i < 400; ++i) {
       space->tick();

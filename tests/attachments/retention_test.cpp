@@ -43,6 +43,11 @@ class Retention : public TwoNodes {
     };
     return w.run_until(is_collected, uptime);
   }
+  Status save_candidates(ScanInterval scan, bool includes_reference = false) {
+    Candidates candidates(*holdings);
+    if (includes_reference) candidates.add_next(attachment_id(reference));
+    return candidates.replace(std::move(scan));
+  }
   Clock clock() { return w.core("a").document("s").clock_with_retired(); }
   void renew_at(const std::string& node) {
     w.write(node, [&](Transaction& t) { return renew_entry(t, reference); });
@@ -135,7 +140,7 @@ TEST_F(Retention, a_fetch_that_ends_after_the_collection_is_collected_too) {
   Collector collector(*holdings, *fetcher);
   Reference other = reference;
   ++other.size;
-  holdings->note_partial(other);
+  ASSERT_TRUE(holdings->begin_partial(other).ok());
   w.put("a", "file", other.to_string());
   const auto run_for_minutes = [&] {
     w.run_until([&] {
@@ -146,7 +151,7 @@ TEST_F(Retention, a_fetch_that_ends_after_the_collection_is_collected_too) {
   run_for_minutes();
   ASSERT_FALSE(holdings->has(reference));
 
-  holdings->note_partial(reference);
+  ASSERT_TRUE(holdings->begin_partial(reference).ok());
   run_for_minutes();
   EXPECT_EQ(holdings->copy_of(reference), Holdings::Copy::none);
   EXPECT_EQ(holdings->copy_of(other), Holdings::Copy::partial);
@@ -160,12 +165,12 @@ TEST_F(Retention, the_wait_for_the_history_window_continues_after_a_restart) {
   w.put("a", "later", "write");
   ASSERT_FALSE(is_collected_after_restart(seconds(5))) << "sooner than forget_after";
   EXPECT_TRUE(is_collected_after_restart(seconds(60)));
-  EXPECT_TRUE(holdings->files().list().value().empty());
+  EXPECT_TRUE(disk->names().empty());
 }
 
 TEST_F(Retention, a_stored_scan_does_not_cover_a_reference_that_was_removed_later) {
   w.put("a", "file", reference.to_string());
-  ASSERT_TRUE(save_candidates(*holdings, {clock(), clock()}).ok());
+  ASSERT_TRUE(save_candidates({clock(), clock()}).ok());
   history_start = clock();
   w.put("a", "file", "none");
   EXPECT_FALSE(is_collected_after_restart(seconds(60)));
@@ -175,18 +180,19 @@ TEST_F(Retention, a_stored_scan_of_lost_writes_is_ignored) {
   history_start = clock();
   Clock with_lost_write = clock();
   with_lost_write.set(w.core("a").document("s").self(), 1000);
-  ASSERT_TRUE(save_candidates(*holdings, {clock(), with_lost_write}).ok());
+  ASSERT_TRUE(save_candidates({clock(), with_lost_write}).ok());
   EXPECT_TRUE(is_collected_after_restart(seconds(60)));
 }
 
 TEST_F(Retention, a_damaged_file_of_candidates_is_ignored) {
-  holdings->items().at(reference).is_candidate = true;
-  ASSERT_TRUE(save_candidates(*holdings, {clock(), clock()}).ok());
+  ASSERT_TRUE(save_candidates({clock(), clock()}, true).ok());
   const std::string intact = holdings->files().read("candidates", 0, 4096).value();
   const auto loads = [&](const std::string& bytes) {
-    EXPECT_TRUE(discard_candidates(*holdings).ok());
+    Candidates candidates(*holdings);
+    EXPECT_TRUE(candidates.discard().ok());
     EXPECT_TRUE(holdings->files().write("candidates", 0, bytes).ok());
-    return load_candidates(*holdings).has_value();
+    candidates.load();
+    return candidates.found_by().has_value();
   };
   ASSERT_TRUE(loads(intact));
   for (std::size_t at = 0; at < intact.size(); ++at) {

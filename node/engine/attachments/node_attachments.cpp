@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "attachments/disk_files.h"
+#include "attachments/walks.h"
 #include "engine/node_stopped.h"
 #include "engine/runtime.h"
 #include "rejoin/node/space_history.h"
@@ -15,6 +16,7 @@ using attachments::SpaceSync;
 using attachments::Sync;
 
 constexpr std::size_t dormant_unshared_max = 256;
+constexpr std::chrono::milliseconds unshared_wait_max{500};
 
 std::vector<AttachmentRule> attachment_rules(const NodeOptions& options) {
   std::vector<AttachmentRule> rules = options.attachments;
@@ -225,15 +227,21 @@ Status NodeAttachments::check_drop(const std::string& space, const std::string& 
   REJOIN_TRY_ASSIGN(const SpacePin pin, pin_if_followed(space));
   if (!pin) return {};
   std::size_t at_risk = 0;
-  const auto count = [&](SpaceSync& sync) {
-    attachments::Holdings& holdings = sync.holdings();
-    for (const auto& [reference, item] : holdings.items()) {
-      if (!holdings.has(reference)) continue;
-      const Result<attachments::CatalogEntry> entry = holdings.entry(reference);
+  const auto count = [&](const attachments::Holdings& holdings) -> Status {
+    for (attachments::CopyWalk walk;;) {
+      REJOIN_TRY_ASSIGN(const std::optional<attachments::Reference> reference, walk.next(holdings));
+      if (!reference) return {};
+      if (!holdings.has(*reference)) continue;
+      const Result<attachments::CatalogEntry> entry = holdings.entry(*reference);
       if (!entry || (entry->exists && !entry->lists_other_than(holdings.options().name))) ++at_risk;
     }
   };
-  Status counted = service_.call([&](Sync& sync) { return sync.with_space(space, count); });
+  Status counted = service_.call([&](Sync& sync) {
+    Status walked;
+    const Status opened =
+        sync.with_space(space, [&](SpaceSync& open) { walked = count(open.holdings()); });
+    return opened ? walked : opened;
+  });
   if (!counted || at_risk == 0) return counted;
   return make_error(ErrorCode::busy,
                     "only this node holds " + std::to_string(at_risk) +
@@ -254,8 +262,14 @@ Result<std::set<std::string>> NodeAttachments::unshared_spaces() {
   for (const std::string& space : listed) {
     if (!awake.contains(space) && core_.ask(&Core::has_space, space)) spaces.insert(space);
   }
+  const auto deadline = std::chrono::steady_clock::now() + unshared_wait_max;
   for (const std::string& space : awake) {
-    if (!check_drop(space, "")) spaces.insert(space);
+    std::optional<bool> has_unshared;
+    (void)service_.wait(space, deadline, [&](SpaceSync& sync) {
+      has_unshared = sync.has_unshared();
+      return has_unshared.has_value();
+    });
+    if (has_unshared.value_or(true)) spaces.insert(space);
   }
   return spaces;
 }

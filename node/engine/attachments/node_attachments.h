@@ -47,8 +47,8 @@ class NodeAttachments final : attachments::Host {
   Status finish_erasures(const std::set<std::string>& spaces);
   // Fails if dropping the space would lose content that `peer` does not hold.
   Status check_drop(const std::string& space, const std::string& peer);
-  // The spaces in which only this node holds some content. It wakes none, and may omit some if it
-  // returns many.
+  // The spaces in which only this node holds some content, or whose catalog is still being read. It
+  // wakes none, and may omit some if it returns many.
   Result<std::set<std::string>> unshared_spaces();
   // Returns the files for a backup. None is deleted until release_files().
   Result<std::vector<StoreFile>> hold_files();

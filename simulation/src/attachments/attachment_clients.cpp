@@ -31,6 +31,15 @@ std::string random_content(Random& random) {
   return bytes;
 }
 
+// Three nodes in four have limits that the few attachments of a run exceed.
+attached::Limits random_limits(Random random) {
+  attached::Limits limits;
+  if (random.below(4) == 0) return limits;
+  limits.working_set = random.between(1, 4);
+  limits.marks = random.between(2, 6);
+  return limits;
+}
+
 }  // namespace
 
 AttachmentClients::AttachmentClients(Cluster& cluster,
@@ -40,7 +49,8 @@ AttachmentClients::AttachmentClients(Cluster& cluster,
   for (const std::unique_ptr<Host>& host : hosts) {
     const node::AttachmentRule rule{.on_demand = random_.coin(),
                                     .cache_bytes = simulated_cache_bytes};
-    nodes_.push_back(std::make_unique<AttachmentNode>(cluster, *host, rule));
+    nodes_.push_back(std::make_unique<AttachmentNode>(cluster, *host, rule,
+                                                      random_limits(random_.fork(host->index()))));
   }
 }
 
@@ -236,8 +246,7 @@ std::string AttachmentClients::unsettled(AttachmentNode& node,
   const std::vector<std::string> neighbours = node.machine().neighbours();
   std::uint64_t bytes = 0;
   bool can_evict = false;
-  const Result<std::vector<std::string>> files = node.disk()->list();
-  for (std::string file : *files) {
+  for (std::string file : node.disk()->names()) {
     if (file == attached::schedule_file) continue;
     if (file.ends_with(attached::partial_suffix))
       file.resize(file.size() - attached::partial_suffix.size());

@@ -11,7 +11,7 @@ void AttachmentNode::start() {
   (void)with_core([&](node::Core& core, node::Now now) {
     if (!core.has_space(attachment_space)) (void)core.open_space(attachment_space, {}, now);
     sync_ = std::make_unique<node::attachments::Sync>(static_cast<Host&>(*this), core.options(),
-                                                      std::vector{rule_});
+                                                      std::vector{rule_}, limits_);
   });
   followed_.reset();
   poll_dormancy();

@@ -18,8 +18,9 @@ class AttachmentNode final : node::attachments::Host {
  public:
   using SpaceSync = node::attachments::SpaceSync;
 
-  AttachmentNode(Cluster& cluster, simulation::Host& machine, node::AttachmentRule rule)
-      : cluster_(cluster), machine_(machine), rule_(std::move(rule)) {}
+  AttachmentNode(Cluster& cluster, simulation::Host& machine, node::AttachmentRule rule,
+                 node::attachments::Limits limits)
+      : cluster_(cluster), machine_(machine), rule_(std::move(rule)), limits_(limits) {}
 
   simulation::Host& machine() const { return machine_; }
   const node::AttachmentRule& rule() const { return rule_; }
@@ -55,6 +56,7 @@ class AttachmentNode final : node::attachments::Host {
   Cluster& cluster_;
   simulation::Host& machine_;
   const node::AttachmentRule rule_;
+  const node::attachments::Limits limits_;
   const std::shared_ptr<MemoryFiles> files_ = std::make_shared<MemoryFiles>();
   std::unique_ptr<node::attachments::Sync> sync_;
   std::weak_ptr<const void> followed_;  // a pin; it expires when the space becomes dormant

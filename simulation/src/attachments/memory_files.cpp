@@ -28,9 +28,28 @@ void MemoryFiles::flip_bit(const std::string& name, Random& random) {
   bytes[random.below(bytes.size())] ^= 1;
 }
 
-Result<std::vector<std::string>> MemoryFiles::list() {
+std::vector<std::string> MemoryFiles::names() const {
   const auto names = std::views::keys(files_);
-  return std::vector<std::string>(names.begin(), names.end());
+  return {names.begin(), names.end()};
+}
+
+class MemoryFiles::NameOrder final : public Listing {
+ public:
+  explicit NameOrder(const MemoryFiles& folder) : folder_(folder) {}
+
+  Result<std::string> next() override {
+    const auto file = folder_.files_.upper_bound(last_);
+    if (file == folder_.files_.end()) return std::string();
+    return last_ = file->first;
+  }
+
+ private:
+  const MemoryFiles& folder_;
+  std::string last_;
+};
+
+std::unique_ptr<MemoryFiles::Listing> MemoryFiles::list() {
+  return std::make_unique<NameOrder>(*this);
 }
 
 Result<std::string> MemoryFiles::read(const std::string& name, std::uint64_t offset,

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
+#include <vector>
 
 #include "attachments/files.h"
 #include "rejoin/simulation/random.h"
@@ -16,9 +18,11 @@ class MemoryFiles final : public node::attachments::Files {
   void clear() { files_.clear(); }
   void flip_bit(const std::string& name, Random& random);
   bool contains(const std::string& name) const { return files_.contains(name); }
+  std::vector<std::string> names() const;
   void set_full(bool is_full) { is_full_ = is_full; }
 
-  Result<std::vector<std::string>> list() override;
+  std::unique_ptr<Listing> list() override;
+  Result<bool> exists(const std::string& name) override { return contains(name); }
   Result<std::string> read(const std::string& name, std::uint64_t offset,
                            std::size_t bytes) override;
   Status write(const std::string& name, std::uint64_t offset, std::string_view bytes) override;
@@ -27,6 +31,7 @@ class MemoryFiles final : public node::attachments::Files {
   Status remove(const std::string& name) override;
 
  private:
+  class NameOrder;
   struct File {
     std::string bytes;
     bool is_synced = false;
