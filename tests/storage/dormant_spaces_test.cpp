@@ -366,6 +366,25 @@ TEST_F(DormantSpaces, an_entry_expires_although_nobody_reads_it) {
   EXPECT_EQ(status("b", "t").cells, 0U);
 }
 
+TEST_F(DormantSpaces, a_failed_read_delays_a_deadline_by_a_few_intervals) {
+  start_all({"a"});
+  const Span interval = core("a").options().exchange_interval;
+  simulation::Disk& disk = machines.at("a").disk;
+  for (std::uint64_t reads = 0; reads < 8; ++reads) {
+    const std::string space = "t" + std::to_string(reads);
+    ASSERT_TRUE(write("a", space, [](Transaction& transaction) -> Status {
+      REJOIN_TRY(transaction.root().reg("k").set(1));
+      return expire_after(transaction, Path().child(Type::reg, Value("k")), minutes(10));
+    }));
+    run_for(minutes(10) - interval);
+    const std::uint64_t before = woken("a");
+    disk.fail_read_after(reads);
+    EXPECT_TRUE(run_until([&] { return woken("a") > before; }, 5 * interval)) << reads;
+    disk.fail_read_after(std::nullopt);
+    run_for(minutes(10));
+  }
+}
+
 TEST_F(DormantSpaces, garbage_is_collected_and_then_the_space_stays_dormant) {
   start_all({"a", "b", "c"});
   put("a", "t", 1);

@@ -45,6 +45,7 @@ class Disk : public node::Storage {
   virtual std::shared_ptr<node::CellStore> cell_store() = 0;
   // For later calls of load_paged(): see SqliteOptions::loads_on_demand.
   void set_loads_on_demand(bool loads_on_demand) { loads_on_demand_ = loads_on_demand; }
+  virtual void fail_read_after(std::optional<std::uint64_t> reads) = 0;
   // Runs one input of a core that pages. Now and then, a read from the disk fails during it.
   template <class Input>
   void with_failing_loads(const Input& input) {
@@ -81,7 +82,6 @@ class Disk : public node::Storage {
  protected:
   // Of writes from now on, a sync lies; or what it said comes true.
   virtual void lie(bool lying) = 0;
-  virtual void fail_read_after(std::optional<std::uint64_t> reads) = 0;
 
   const DiskOptions options_;
   const DiskLuck luck_;

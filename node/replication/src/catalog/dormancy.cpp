@@ -28,7 +28,6 @@ constexpr int backoff_min_intervals = 2;
 constexpr int backoff_max_parts = 8;  // of `forget_after`
 
 constexpr std::chrono::milliseconds wall_sleep_max = std::chrono::minutes(1);  // it may jump
-constexpr int intervals_after_failure = 10;
 
 }  // namespace
 
@@ -218,7 +217,7 @@ void Dormancy::wake_due() {
     const Result<OpenSpace*> woken = uses_.waker.wake(*row);
     if (woken) continue;
     load_failed(name, woken.error());
-    uses_.dormant.postpone(*row, now() + intervals_after_failure * interval);
+    uses_.dormant.postpone(*row, now() + backoff_min_intervals * interval);
   }
 }
 
