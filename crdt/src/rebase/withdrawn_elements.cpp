@@ -1,5 +1,7 @@
 #include "rebase/withdrawn_elements.h"
 
+#include <algorithm>
+#include <iterator>
 #include <optional>
 #include <ranges>
 #include <utility>
@@ -19,10 +21,11 @@ Dot later_dot(const Dot& first, std::size_t offset) {
   return {first.replica, first.sequence + offset};
 }
 
+constexpr std::size_t write_bytes_max = std::size_t{4} << 20;
+
 // How many of the values one write inserts again.
 template <class Values>
 std::uint64_t values_per_write(const Values& values) {
-  constexpr std::size_t write_bytes_max = std::size_t{4} << 20;
   std::uint64_t count = 0;
   std::size_t bytes = 0;
   for (const Value& value : values) {
@@ -59,19 +62,37 @@ Status remove_element(Store& store, NodeIndex sequence, const Dot& element) {
   return {};
 }
 
+// It joins consecutive insertions, so that the writes do not depend on where segments end.
+void WithdrawnElements::append(Run run) {
+  run.bytes = run.text.size();
+  for (const Value& value : run.values) run.bytes += sizeof(Value) + value.contents().size();
+  const auto continues = [&](const Run& last) {
+    return last.kind == Run::Kind::inserted && run.kind == Run::Kind::inserted &&
+           later_dot(last.first, last.count) == run.first &&
+           last.bytes + run.bytes <= write_bytes_max;
+  };
+  if (runs_.empty() || !continues(runs_.back())) return runs_.push_back(std::move(run));
+  Run& last = runs_.back();
+  last.count += run.count;
+  last.bytes += run.bytes;
+  last.text += run.text;
+  std::ranges::move(run.values, std::back_inserter(last.values));
+}
+
 template <class Elements>
 void WithdrawnElements::read(const Store& store, const Elements& elements,
                              const std::vector<Sequence>& known) {
   const auto is_known = [&](ElementId id) { return id.sequence <= known[id.replica]; };
   const auto add = [&](Run::Kind kind, ElementId element, const auto& piece) {
-    Run& run = runs_.emplace_back(
-        Run{kind, store.writers.to_dot({element.replica, element.sequence}), piece.count});
-    if (kind != Run::Kind::inserted) return;
-    if constexpr (std::is_same_v<Elements, TextSequence>) {
-      run.text = piece.content;
-    } else {
-      run.values.assign(piece.content.begin(), piece.content.end());
+    Run run{kind, store.writers.to_dot({element.replica, element.sequence}), piece.count};
+    if (kind == Run::Kind::inserted) {
+      if constexpr (std::is_same_v<Elements, TextSequence>) {
+        run.text = piece.content;
+      } else {
+        run.values.assign(piece.content.begin(), piece.content.end());
+      }
     }
+    append(std::move(run));
   };
   elements.for_each_live(0, elements.live_count(), [&](auto piece) {
     for (;;) {

@@ -34,9 +34,11 @@ class WithdrawnElements {
     std::size_t count = 1;
     std::string text = {};
     std::vector<Value> values = {};
-    Dot copy = {};  // its new first dot
+    std::size_t bytes = 0;  // of these two
+    Dot copy = {};          // its new first dot
   };
 
+  void append(Run run);
   template <class Elements>
   void read(const Store& store, const Elements& elements, const std::vector<Sequence>& known);
   Status insert(Store& store, NodeIndex sequence, std::size_t at, Run& run, Store& scratch,
