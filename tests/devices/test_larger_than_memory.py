@@ -154,3 +154,21 @@ def test_a_damaged_block_fails_only_its_reads_until_a_peer_repairs_it(fleet: Fle
     fleet.agree()
     node.stop()
     subprocess.run([PROGRAM, "inspect", node.directory], check=True, capture_output=True)
+
+
+def test_a_large_map_is_counted_and_sliced_without_listing_it(fleet: Fleet) -> None:
+    node = fleet.add("node", SMALL)
+    names = [f"{n:05}" + "x" * 1000 for n in range(50_000)]
+    for first in range(0, len(names), 100):
+        node.write(*(put(f"/m/{name}", 1) for name in names[first : first + 100]), wait=DURABLE)
+    node.write({"op": "add", "path": f"/m/counter:{names[4095]}"})  # the last name of a page
+
+    def read(kind: str, **query: Any) -> Any:
+        paths = [{"path": "/m", "as": kind, **query}]
+        return node.ask("read", space="s", paths=paths)["results"][0]["value"]
+
+    assert read("size") == len(names)
+    assert read("size", after=names[9], before=names[9000], to=-10) == 8980
+    for first, end in [(4094, 4098), (-3, -1), (49_997, -1), (-3, 49_999), (7, 2)]:
+        assert read("names", **{"from": first, "to": end}) == names[first:end]
+    assert node.memory("VmHWM") < BOUND

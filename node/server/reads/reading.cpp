@@ -1,6 +1,7 @@
 #include "server/reads/reading.h"
 
 #include <algorithm>
+#include <deque>
 #include <set>
 #include <utility>
 
@@ -16,6 +17,22 @@ using nlohmann::json;
 namespace {
 constexpr std::size_t reading_bytes_max = 512u << 20;
 constexpr std::size_t bytes_a_look = 64;  // what a name or a query counts for
+
+// In name order, until `visit` returns false. The first type of a name is the one that is shown.
+template <class Visit>
+void for_each_picked_child(const MapView& map, const Query& query, const Visit& visit) {
+  constexpr std::size_t page_children = 4096;
+  for (std::string from = query.after ? *query.after + '\0' : "";;) {
+    std::vector<Child> page = children_from(map, query.prefix, from, page_children);
+    const bool is_last = page.size() < page_children;
+    if (!is_last) from = page.back().name + '\0';
+    page.erase(std::ranges::unique(page, {}, &Child::name).begin(), page.end());
+    for (Child& child : page) {
+      if ((query.before && child.name >= *query.before) || !visit(std::move(child))) return;
+    }
+    if (is_last) return;
+  }
+}
 
 // What a query for a type reads where nothing is, as the library's views do.
 std::optional<json> empty_value(const Query& query) {
@@ -231,24 +248,28 @@ Status Reading::describe(const Cell& cell, const Query& query, Finding& found) {
   return {};
 }
 
+// Memory is in proportion to the slice, and a slice from the front reads no further than its end.
 Status Reading::describe_children(const MapView& map, const Query& query, Finding& found) {
-  std::vector<Child> children =
-      children_from(map, query.prefix, query.after.value_or(""), SIZE_MAX);
-  for (const Child& child : children) bytes_ += bytes_a_look + child.name.size();
-  std::erase_if(children, [&](const Child& child) {
-    return !child.name.starts_with(query.prefix) || (query.after && child.name <= *query.after) ||
-           (query.before && child.name >= *query.before);
+  const Slice& slice = query.slice;
+  std::deque<Child> children;  // the last ones that were counted
+  std::size_t count = 0;
+  for_each_picked_child(map, query, [&](Child child) {
+    if (slice.from >= 0 && slice.to >= 0 && std::cmp_greater_equal(count, slice.to)) return false;
+    bytes_ += bytes_a_look + child.name.size();
+    ++count;
+    if (query.as != Query::As::size) children.push_back(std::move(child));
+    if (children.size() > count - slice.within(count).first) children.pop_front();
+    return true;
   });
-  // The first of a name is the one that is shown.
-  children.erase(std::ranges::unique(children, {}, &Child::name).begin(), children.end());
-  const auto [from, to] = query.slice.within(children.size());
+  const auto [from, to] = slice.within(count);
   if (query.as == Query::As::size) {
     found.plain = to - from;
     return {};
   }
+  children.resize(to - from);
   static const Query itself;
   found.plain = query.as == Query::As::names ? json::array() : json::object();
-  for (Child& child : std::span(children).subspan(from, to - from)) {
+  for (Child& child : children) {
     if (query.as == Query::As::names) {
       found.plain.push_back(std::move(child.name));
       continue;
