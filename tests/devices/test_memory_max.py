@@ -71,8 +71,8 @@ def test_a_durable_space_takes_more_than_fits(fleet: Fleet, size: int, cells: in
 def test_one_log_that_grows_leaves_room_for_its_checkpoints(fleet: Fleet) -> None:
     node = fleet.add("device", SMALL)
     entry = {"op": "push", "path": "/log:readings", "value": "x" * 50_000}
-    taken = sum(node.try_write(entry, wait=DURABLE)["ok"] for _ in range(400))
-    assert 50 <= taken < 400
+    for _ in range(400):
+        node.write(entry, wait=DURABLE)
     assert node.memory("VmHWM") < BOUND
     node.write({"op": "delete", "path": "/readings"})
     wait_until(lambda: node.try_write(entry)["ok"], "room")

@@ -34,4 +34,4 @@ def test_scale_loads_sessions_and_fills_a_peer(tmp_path):
 
 
 def test_scale_replicates_spaces():
-    assert "restart after" in run_scale("spaces", "--count", "200")
+    assert "restart after" in run_scale("spaces", "--count", "200", "--idle-seconds", "0")

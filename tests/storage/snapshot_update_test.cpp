@@ -25,6 +25,7 @@ std::string key_of(std::uint64_t number) { return "key " + std::to_string(1'000'
 std::string noise(std::mt19937_64& random, std::size_t size) {
   std::string bytes(size, '\0');
   for (char& c : bytes) c = static_cast<char>(random());
+  if (has_removals(bytes)) bytes.front() = 'x';  // such a cell would convert the store to format 6
   return bytes;
 }
 

@@ -275,7 +275,7 @@ void read_workload(TomlTable table, WorkloadOptions& workload) {
   }
   if (workload.backlog_every.high != Duration(0) &&
       workload.backlog_every.low < std::chrono::milliseconds(1)) {
-    table.problem("backlog_every", "workload.backlog_every: expected 0, or at least 1ms");
+    table.problem("backlog_every", "workload.backlog_every: expected 0s, or at least 1ms");
   }
   if (workload.large_bytes.high > (16u << 20)) {
     table.problem("large_bytes", "workload.large_bytes: expected at most 16777216");
