@@ -542,6 +542,7 @@ Status DiskStore::check(const PersistBatch& batch) const {
 Status DiskStore::append(const PersistBatch& batch) {
   std::string frame = CommitLog::begin_frame();
   const std::size_t header_bytes = frame.size();
+  frame.reserve(batch.bytes() * 9 / 8);  // growing would copy it; the lengths are extra
   append_changes(frame, batch);
   const std::size_t batch_bytes = frame.size() - header_bytes;
   if (auto status = log_->append(frame); !status.ok() || !reader_) return status;

@@ -76,6 +76,10 @@ std::size_t uncollected_removals(const Document& document) {
   return store_of(document).cells.removals().size();
 }
 
+std::size_t deleted_key_bytes(const Document& document) {
+  return store_of(document).cells.deleted_key_bytes();
+}
+
 std::size_t resident_bytes(const Document& document) { return pager_of(document).resident_bytes(); }
 
 std::size_t evict(Document& document, std::size_t bytes) { return pager_of(document).evict(bytes); }

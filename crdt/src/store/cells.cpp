@@ -31,7 +31,7 @@ void Cells::sweep() {
   while (const std::optional<NodeIndex> index = tree_.take_empty()) {
     const Node& n = tree_.node(*index);
     if (n.stored) {
-      deleted_keys_.push_back(stored_key(tree_, *index));
+      note_deleted(stored_key(tree_, *index));
     }
     if (pager_ != nullptr) {
       if (n.stored) pager_->note_deleted(deleted_keys_.back());

@@ -136,7 +136,11 @@ class Cells {
   // ---- What the disk is to hear of ----
 
   std::size_t dirty_count() const { return dirty_.size() + deleted_keys_.size(); }
-  void note_deleted(std::string key) { deleted_keys_.push_back(std::move(key)); }
+  std::size_t deleted_key_bytes() const { return deleted_key_bytes_; }
+  void note_deleted(std::string key) {
+    deleted_key_bytes_ += key.size();
+    deleted_keys_.push_back(std::move(key));
+  }
   // Calls deleted(key) for cells that are gone, then changed(index) for the others.
   template <class Deleted, class Changed>
   void take_dirty(Deleted deleted, Changed changed);
@@ -163,6 +167,7 @@ class Cells {
   std::vector<NodeRef> awaiting_settling_;
   std::vector<NodeRef> dirty_;
   std::vector<std::string> deleted_keys_;
+  std::size_t deleted_key_bytes_ = 0;
 };
 
 class Cells::SequenceChange {
@@ -230,6 +235,7 @@ template <class Deleted, class Changed>
 void Cells::take_dirty(Deleted deleted, Changed changed) {
   for (std::string& key : deleted_keys_) deleted(std::move(key));
   deleted_keys_.clear();
+  deleted_key_bytes_ = 0;
   for (const NodeRef& ref : dirty_) {
     const NodeIndex index = tree_.resolve(ref);
     if (index == no_node) continue;

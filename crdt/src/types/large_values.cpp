@@ -18,8 +18,9 @@ namespace {
 
 constexpr std::size_t steps_per_load = 8;
 constexpr std::size_t children_per_step = 4096;
-// A tombstone's key is also in its event, its checkpoint, the journal and the garbage queue.
-constexpr std::size_t copies_per_key = 8;
+// A tombstone's key is also in its event, its checkpoint, the journal and the garbage queue, and
+// the store copies each of those several times.
+constexpr std::size_t copies_per_key = 32;
 
 std::size_t step_bytes(const Store& store) {
   const std::size_t limit = store.pager ? store.pager->cache().load_bytes_max : SIZE_MAX;

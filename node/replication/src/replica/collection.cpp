@@ -232,8 +232,8 @@ void prune(Step& step, const Seen& seen, bool is_ripe) {
   step.counters().touches_pruned += pruned;
   // The store keeps the garbage until the next checkpoint, which only further writes would cause.
   const std::size_t dirty = step.replica.durable ? document.dirty_count() : 0;
-  const bool is_much =
-      pruned > 0 && dirty * stored_bytes_per_cell >= step.options().checkpoint_log_bytes;
+  const std::size_t bytes = dirty * stored_bytes_per_cell + deleted_key_bytes(document);
+  const bool is_much = pruned > 0 && bytes >= step.options().checkpoint_log_bytes;
   if (dirty > 0 && (is_much || stable.includes(document.clock()))) step.checkpoint();
 }
 
