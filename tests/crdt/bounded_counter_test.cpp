@@ -530,6 +530,20 @@ TEST_F(BoundedCounter, its_parts_have_paths) {
   }
 }
 
+TEST_F(BoundedCounter, the_rights_of_a_lost_replica_are_reclaimed_once) {
+  a.does([&](BoundedCounterRef counter) { return counter.reclaim(b.id()); });
+  a.does([&](BoundedCounterRef counter) { return counter.reclaim(b.id()); });
+  const BoundedCounterView counter = a.document.root().bounded_counter("stock");
+  EXPECT_EQ(counter.rights_here(), 10);
+  EXPECT_EQ(counter.value(), 10);
+  EXPECT_EQ(a.refused([&](BoundedCounterRef own) { return own.reclaim(a.id()); }).code,
+            ErrorCode::invalid_argument);
+
+  b.decrements(3);
+  exchange(a, b);
+  EXPECT_EQ(b.document.root().bounded_counter("stock").rights_here(), 0);
+}
+
 TEST_F(BoundedCounter, it_comes_back_from_the_store) {
   b.asks(1, a);
   Document loaded(b.id());

@@ -11,6 +11,7 @@
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/reserved.h"
+#include "rejoin/crdt/types/map_walk.h"
 #include "types/view_access.h"
 
 namespace rejoin {
@@ -111,6 +112,18 @@ std::vector<HeldWrite> held_writes(const Document& document) {
     writes.push_back(std::move(write));
   }
   return writes;
+}
+
+std::map<std::string, std::uint64_t> count_held_writes(const Document& document, std::size_t most) {
+  constexpr std::size_t node_name_bytes_max = 255;
+  std::map<std::string, std::uint64_t> counts;
+  // Each is a register and a map.
+  for (const Child& child : children_from(document.root().map(held_map), "", "", 2 * most)) {
+    if (child.type != Type::reg) continue;
+    if (const auto found = find_held_write(document.root(), child.name))
+      ++counts[found->write.node.substr(0, node_name_bytes_max)];
+  }
+  return counts;
 }
 
 Status reapply_held_write(Transaction& transaction, const std::string& id) {

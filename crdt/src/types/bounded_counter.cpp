@@ -203,19 +203,33 @@ Status BoundedCounterRef::check_rights(std::int64_t amount, std::uint32_t at) co
 Status BoundedCounterRef::gather(std::int64_t amount, std::uint32_t at) {
   if (rights(store_->writers.self()) >= amount) return {};
   if (Status enough = check_rights(amount, at); !enough.ok()) return enough;
+  for (const RightsHolder& former : inherited()) REJOIN_TRY(take_over(former, at));
+  return {};
+}
+
+Status BoundedCounterRef::take_over(const RightsHolder& holder, std::uint32_t at) {
   const NodeIndex own =
       store_->tree.find_or_create_child(at, Type::counter, key_of(store_->writers.self()));
-  for (const RightsHolder& former : inherited()) {
-    const NodeIndex account = child(Type::counter, former.replica);
-    if (store_->writes.counter_would_overflow(account, -former.rights) ||
-        store_->writes.counter_would_overflow(own, former.rights)) {
-      return error_at(*store_, at, ErrorCode::out_of_range,
-                      "this replica's share of an account would exceed 64 bits");
-    }
-    store_->writes.counter_add(account, -former.rights);
-    store_->writes.counter_add(own, former.rights);
+  const NodeIndex account = child(Type::counter, holder.replica);
+  if (store_->writes.counter_would_overflow(account, -holder.rights) ||
+      store_->writes.counter_would_overflow(own, holder.rights)) {
+    return error_at(*store_, at, ErrorCode::out_of_range,
+                    "this replica's share of an account would exceed 64 bits");
   }
+  store_->writes.counter_add(account, -holder.rights);
+  store_->writes.counter_add(own, holder.rights);
   return {};
+}
+
+Result<std::int64_t> BoundedCounterRef::reclaim(const ReplicaId& holder) {
+  REJOIN_TRY_ASSIGN(const std::uint32_t at, writable());
+  if (store_->writers.owns(holder)) {
+    return error_at(*store_, at, ErrorCode::invalid_argument,
+                    "these rights already belong to this replica");
+  }
+  const std::int64_t held = rights(holder);
+  if (held > 0) REJOIN_TRY(take_over({holder, held}, at));
+  return held;
 }
 
 Status BoundedCounterRef::create(std::int64_t bound) {

@@ -16,6 +16,15 @@ bool FlagView::get() const {
                                          [](const Entry& e) { return e.value.as_bool(); });
 }
 
+std::vector<Dot> FlagView::writes() const {
+  std::vector<Dot> dots;
+  const NodeIndex i = index();
+  if (i == no_node) return dots;
+  for (const Entry& entry : std::get<Entries>(store_->tree.node(i).cell))
+    dots.push_back(store_->writers.to_dot(entry.dot()));
+  return dots;
+}
+
 Status FlagRef::set(bool on) {
   Result<std::uint32_t> i = writable();
   if (!i.ok()) return i.error();

@@ -2,6 +2,7 @@
 // and replicate with it, until somebody reapplies or discards them.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,8 @@ struct HeldWrite {
 const char* to_string(HeldWrite::Reason reason);  // "entry_expired"
 
 std::vector<HeldWrite> held_writes(const Document& document);
+// The number of held writes by HeldWrite::node. It stops counting at `most`.
+std::map<std::string, std::uint64_t> count_held_writes(const Document& document, std::size_t most);
 // Writes it again at its path, without an expiry. Registers that have a value there keep it.
 // `not_found` for an unknown id.
 Status reapply_held_write(Transaction& transaction, const std::string& id);

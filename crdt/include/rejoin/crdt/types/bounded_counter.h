@@ -37,7 +37,7 @@
 // (Document::inherit): they stay where they are, and move to its own account when it needs them. A
 // node does that when all members have said that they hold nothing newer of those ids than it does.
 // Rights on a disk that is lost stay out of reach, since nobody can know how many of them were
-// used.
+// used, unless an operator accepts that risk with reclaim().
 //
 // Under the counter are a `counter` for each holder and a `register` for each open request, both
 // named by the replica id; docs/internals/formats.md has the request's bytes.
@@ -133,12 +133,17 @@ class BoundedCounterRef : public BoundedCounterView {
   // requests without an answer stay open. Gives what was transferred in all. `invalid_argument`
   // when `keep` is negative. O(holders log holders).
   Result<std::int64_t> answer(std::int64_t keep = 0);
+  // Takes all rights of a replica that is gone for good, and returns their number. This breaks the
+  // bound if the holder has used any that this replica does not know of, or if another replica
+  // reclaims them concurrently. `invalid_argument` for one of this replica's own ids.
+  Result<std::int64_t> reclaim(const ReplicaId& holder);
 
  private:
   Status check_amount(std::int64_t amount, std::uint32_t at) const;
   Status check_asked_for(std::int64_t amount, std::uint32_t at) const;
   Status check_rights(std::int64_t amount, std::uint32_t at) const;
   Status gather(std::int64_t amount, std::uint32_t at);
+  Status take_over(const RightsHolder& holder, std::uint32_t at);
 };
 
 }  // namespace rejoin

@@ -5,6 +5,8 @@
 // two writes: off. Never written: off, both.
 #pragma once
 
+#include <vector>
+
 #include "rejoin/crdt/types/cell.h"
 
 namespace rejoin {
@@ -13,6 +15,7 @@ class FlagView : public View {
  public:
   using View::View;
   bool get() const;
+  std::vector<Dot> writes() const;  // that no later write has replaced
 };
 
 class FlagRef : public FlagView {
