@@ -105,6 +105,8 @@ interface Device {
   since_ms: number | null;
   lag: number;
   reason: string;
+  reported_ms: number | null;
+  held: number;
 }
 
 interface ThreadLine {

@@ -41,6 +41,8 @@ void add_members_command(CLI::App& app, int& exit_code);
 void add_devices_command(CLI::App& app, int& exit_code);
 void add_enrol_command(CLI::App& app, int& exit_code);
 void add_held_command(CLI::App& app, int& exit_code);
+void add_confirm_restore_command(CLI::App& app, int& exit_code);
+void add_reclaim_command(CLI::App& app, int& exit_code);
 void add_space_command(CLI::App& app, int& exit_code);
 void add_best_node_command(CLI::App& app, int& exit_code);
 void add_metrics_command(CLI::App& app, int& exit_code);

@@ -78,7 +78,7 @@ int run(int argc, char** argv) {
             {add_history_commands, add_feed_command, add_revert_command, add_undo_commands,
              add_erase_commands});
   add_group(app, exit_code, "back up and verify a store",
-            {add_backup_command, add_restore_command, add_inspect_command, add_audit_command});
+            {add_backup_command, add_restore_command, add_confirm_restore_command, add_reclaim_command, add_inspect_command, add_audit_command});
   add_group(app, exit_code, "try out and simulate a cluster", {add_demo_command, add_sim_command});
   add_group(app, exit_code, "set up the shell", {add_completion_command});
 

@@ -56,6 +56,14 @@ void print_spaces(const node::Restored& restored) {
   }
 }
 
+void print_advice(const std::optional<node::NodeOptions>& config) {
+  if (!config || config->devices.empty()) return;
+  std::cout << "This hub does not know of revocations after the backup, unless another hub does.\n"
+               "Once it runs, check `rejoin devices list`, revoke those devices again, and run\n"
+               "`rejoin confirm-restore`. Until then, it uses no escrow rights in a space before\n"
+               "all devices of that space have synced.\n";
+}
+
 std::uint64_t point_in_time(const std::string& text) {
   const auto millis = node::parse_utc_time(text);
   // The parser would carry a 13th month into the next year.
@@ -98,6 +106,7 @@ int restore_url(const RestoreOptions& options, const node::BackupConfig& access,
               << node::time_text(is_replayed ? *request.at_millis : restored.backup.time_millis)
               << (is_replayed ? "\n" : ", because no later backup has its history\n");
   }
+  print_advice(config);
   std::cout << "restored to " << directory << " from a " << described(restored.backup) << ", at "
             << result->url << "; you can now start the node" << std::endl;
   return exit_done;
@@ -164,6 +173,7 @@ int run_restore(const RestoreOptions& options) {
   }();
   if (!restored) return fail(restored.error());
   print_spaces(*restored);
+  print_advice(config);
   std::cout << "restored to " << directory << " from a " << described(restored->backup)
             << "; you can now start the node" << std::endl;
   return exit_done;

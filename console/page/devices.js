@@ -44,9 +44,10 @@ function requestOf({ names = "", state, sort, rows }) {
 async function load() {
   const request = requestOf(route().params);
   const [{ summary, matching, devices }, { time_ms }] = await Promise.all([ask("devices", request), ask("hello")]);
-  const lines = devices.map(({ since_ms, ...device }) => {
-    const age = since_ms === null ? 0 : time_ms - since_ms;
-    return { ...device, since: moment(since_ms), age: age < AGE_SHOWN_FROM_MS ? "" : duration(age) };
+  /** @param {number | null} ms */
+  const ageOf = (ms) => (ms === null || time_ms - ms < AGE_SHOWN_FROM_MS ? "" : duration(time_ms - ms));
+  const lines = devices.map(({ since_ms, reported_ms, ...device }) => {
+    return { ...device, since: moment(since_ms), age: ageOf(since_ms), reportAge: ageOf(reported_ms) };
   });
   const total = Object.values(summary).reduce((sum, number) => sum + number, 0);
   return { request, summary, total, matching, lines };
@@ -74,15 +75,16 @@ function stateFilters({ request, summary, total }) {
 }
 
 /** @param {Listing["lines"][number]} line */
-function cells({ name, state, since, age, lag, hub, reason }) {
+function cells({ name, state, since, age, lag, hub, reason, reportAge, held }) {
   const look = STATES.find((one) => one.state === state);
+  const notes = [reason || look?.why, reportAge && `last report ${reportAge} ago`, held && counted(held, "held write")];
   return [
     h("bdi", "name", name),
     badge(state, look?.tone),
     [since, age && h("span", "hint", ` (${age})`)],
     state === "behind" && counted(lag, "write"),
     hub && h("bdi", "", hub),
-    reason || look?.why,
+    notes.filter(Boolean).join("; "),
   ];
 }
 

@@ -31,6 +31,7 @@ void Fetcher::update(const Reference& reference, const CatalogEntry& entry) {
   if (entry.is_erased) return cancel(reference);
   if (!is_wanted(reference, entry)) return dequeue(reference);
   stalled_.remove(reference);
+  holders_.insert(entry.holders.begin(), entry.holders.end());
   if (!is_active(reference)) queued_.add(reference);
   retry_.reset(holdings_.now());
 }
@@ -45,6 +46,7 @@ void Fetcher::activate_queued() {
     const Result<std::optional<Reference>> next = queued_.take();
     if (!next) {
       queued_.move_to(stalled_);
+      stalled_holders_ = holders_;
       return await_retry();
     }
     const std::optional<Reference>& reference = *next;
@@ -102,6 +104,15 @@ void Fetcher::report(const Reference& reference, AttachmentStatus& status) const
   status.problem = fetch->second.problem;
 }
 
+AttachmentProgress Fetcher::progress() const {
+  if (holders_.empty() || !(is_busy() || wants_any())) return {};
+  AttachmentProgress progress{true, {holders_.begin(), holders_.end()}};
+  for (const auto& [reference, fetch] : fetches_) {
+    if (fetch.problem && progress.problem.empty()) progress.problem = fetch.problem->message;
+  }
+  return progress;
+}
+
 // ---- Time ----
 
 void Fetcher::tick() {
@@ -111,6 +122,8 @@ void Fetcher::tick() {
     Fetch& fetch = fetches_.at(reference);
     if (fetch.due <= holdings_.now()) run(reference, fetch);
   }
+  if (stalled_.empty()) stalled_holders_.clear();
+  if (!is_busy()) holders_ = stalled_holders_;
 }
 
 Micros Fetcher::deadline() const {
@@ -287,6 +300,8 @@ void Fetcher::end_attempt(const Reference& reference, Fetch& fetch) {
   active_.erase(reference);
   if (!may_be_wanted(reference)) return;
   stalled_.add(reference);
+  const CatalogEntry entry = holdings_.entry(reference).value_or(CatalogEntry());
+  stalled_holders_.insert(entry.holders.begin(), entry.holders.end());
   await_retry();
 }
 

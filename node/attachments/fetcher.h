@@ -41,6 +41,8 @@ class Fetcher {
   bool is_busy() const { return !active_.empty() || !queued_.empty(); }
   // Apart from the active fetches.
   bool wants_any() const { return !queued_.empty() || !stalled_.empty(); }
+  // Of the content that is fetched in the background. Leaves `is_all_shared` false.
+  AttachmentProgress progress() const;
   void postpone(Micros pause) { retry_.postpone(holdings_.now(), pause); }
 
  private:
@@ -86,6 +88,9 @@ class Fetcher {
   std::set<Reference> active_;
   WorkSet queued_{holdings_};   // wait for their turn
   WorkSet stalled_{holdings_};  // have failed, and wait for `retry_`
+  // The holders of the content that has been wanted since the last pause, and of the stalled one.
+  std::set<std::string> holders_;
+  std::set<std::string> stalled_holders_;
   Backoff retry_;
   Micros look_at_ = never;  // for a change of peers, which ends the backoff
   std::vector<AttachmentPeer> peers_;

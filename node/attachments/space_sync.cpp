@@ -183,6 +183,17 @@ void SpaceSync::tick() {
   fetcher_.tick();
   cache_.tick();
   if (may_collect()) collector_.tick();
+  note_progress();
+}
+
+// Every time, because the core forgets it when the space becomes dormant. It is no use of the
+// space.
+void SpaceSync::note_progress() const {
+  AttachmentProgress progress = fetcher_.progress();
+  progress.is_all_shared = !has_unshared().value_or(true);
+  (void)holdings_.host().with_core([&](Core& core, Now /*now*/) {
+    core.note_attachments(holdings_.space(), std::move(progress));
+  });
 }
 
 Micros SpaceSync::deadline() const {

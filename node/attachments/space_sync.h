@@ -52,6 +52,7 @@ class SpaceSync {
  private:
   bool may_collect() const { return is_listed_ && (!is_frozen_ || collector_.is_erasing()); }
   void resume();
+  void note_progress() const;
   std::uint64_t plan_retry(Schedule& schedule, const StateHash& state, std::uint64_t wall) const;
   bool is_following() const;
   Status follow_catalog();

@@ -112,7 +112,8 @@ class CopiedFile {
 }  // namespace
 
 void backup::describe_space(const std::string& name, Backup& about) {
-  if (name == local_space) about.can_rebase = true;
+  about.is_of_hub |= name == devices_space;
+  about.can_rebase = (about.can_rebase || name == local_space) && !about.is_of_hub;
   if (is_system_space(name) || is_auxiliary_name(name)) return;
   if (about.spaces.size() < listed_spaces_max) {
     about.spaces.push_back(name);

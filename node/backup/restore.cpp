@@ -221,7 +221,9 @@ CheckpointRecord emptied(StoredSpace& space) {
 // Verifies the store. It lacks the word that nothing acknowledged is missing: the node takes new
 // replica ids when it starts, and what belonged to the former ones. To another node that does not
 // belong, since the former one may go on: it gets ids that have nothing to do with those.
-Result<std::vector<RestoredSpace>> adopt_store(const std::string& folder, bool by_another) {
+// `members` receives the names in the member list, which is emptied.
+Result<std::vector<RestoredSpace>> adopt_store(const std::string& folder, bool by_another,
+                                               std::vector<std::string>& members) {
   constexpr std::size_t spaces_per_batch = 4096;
   REJOIN_TRY_ASSIGN(const auto storage,
                     SqliteStorage::open({.directory = folder, .loads_on_demand = true}));
@@ -230,7 +232,12 @@ Result<std::vector<RestoredSpace>> adopt_store(const std::string& folder, bool b
   PersistBatch batch;
   const auto adopt = [&](StoredSpace& space) -> Status {
     if (by_another) batch.spaces.push_back({space.name, backup::drawn_id(), space.last_time});
-    if (space.name == members_space) batch.checkpoints.push_back(emptied(space));
+    if (space.name == members_space) {
+      for (const Child& entry : space.document.root().children()) {
+        if (entry.type == Type::reg) members.push_back(entry.name);
+      }
+      batch.checkpoints.push_back(emptied(space));
+    }
     if (!is_system_space(space.name) && restored.size() < listed_spaces_max) {
       RestoredSpace& out = restored.emplace_back();
       out.name = space.name;
@@ -378,13 +385,15 @@ Result<Restored> backup::restore_store(const std::string& name, const std::strin
   auto about = fill(workshop->folder(), workshop->receiver());
   if (!about) return std::move(about).error();
   const std::string owner = node.empty() ? about->node : node;
-  auto spaces = adopt_store(workshop->folder(), owner != about->node);
+  // Under another name, it has no earlier rights.
+  Badge::Restore restore{.backup_millis = about->time_millis, .is_answered = owner != about->node};
+  auto spaces = adopt_store(workshop->folder(), owner != about->node, restore.members);
   Status sound = spaces ? verify_histories(workshop->folder()) : Status(spaces.error());
   if (!sound) {
     sound.error().where = name + ", " + sound.error().where;
     return std::move(sound).error();
   }
-  if (auto saved = save_badge(workshop->folder(), {.owner = owner}); !saved) {
+  if (auto saved = save_badge(workshop->folder(), {.owner = owner, .restore = std::move(restore)}); !saved) {
     return std::move(saved).error();
   }
   if (auto moved = move_in(workshop->folder(), directory); !moved) return std::move(moved).error();

@@ -104,6 +104,7 @@ Status NetworkThread::set_keys(const transport::ZmqOptions& configured) {
     const auto core = core_.read();
     accepted = with_device_keys(configured, *core, time_now());
     keys_version_ = core->keys_version();
+    proof_sender_.set_grant(core->grant());
     siblings_.clear();
     if (const Grant* grant = core->grant()) {
       for (const auto& [name, sibling] : grant->siblings) siblings_.insert(name);
@@ -215,6 +216,7 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
     log_.write({log_error, "keys_unchecked",
                 "cannot update the keys of devices: " + set.error().to_string()});
   }
+  proof_sender_.advance(key_troubles, accepted_keys_, time_now().monotonic);
   for (const Dial& wanted : dials) dial(wanted);
   for (const Send& send : std::exchange(enrolment_answers_, {}))
     transport_->send(send.to, send.bytes);
@@ -230,7 +232,9 @@ void NetworkThread::take_in(Core& core, const std::vector<transport::Incoming>& 
   for (const transport::Incoming& incoming : inbox) {
     if (links_down_.contains(incoming.from)) continue;
     if (!options_.devices.empty() && incoming.from.starts_with(enrolling_prefix)) {
-      if (auto answer = answer_enrolment(core, incoming, accepted_keys_, time_now())) {
+      if (incoming.from == proving_name) {
+        take_proof(core, incoming.bytes);
+      } else if (auto answer = answer_enrolment(core, incoming, accepted_keys_, time_now())) {
         enrolment_answers_.push_back({incoming.from, *std::move(answer), "enrolment"});
       }
       continue;
@@ -239,6 +243,16 @@ void NetworkThread::take_in(Core& core, const std::vector<transport::Incoming>& 
     ++count.messages;
     count.bytes += incoming.bytes.size();
   }
+}
+
+void NetworkThread::take_proof(Core& core, std::string_view proof) {
+  const Result<std::string> device = core.prove_enrolment(proof, time_now());
+  if (!device) return;
+  log_.write({log_warn, "device_recognized",
+              "the device " + *device +
+                  " has proved an enrolment that is newer than the backup; revoke it if it should "
+                  "no longer connect",
+              "", *device});
 }
 
 std::vector<Send> NetworkThread::take_sends(Core& core) {

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "engine/device/memory_bound.h"
+#include "engine/fleet/proofs.h"
 #include "engine/monitoring/log_queue.h"
 #include "engine/peers/contacts.h"
 #include "engine/peers/discovery.h"
@@ -90,6 +91,7 @@ class NetworkThread {
   bool turn(const std::vector<transport::Incoming>& inbox);
   void receive_all(std::vector<transport::Incoming>& inbox);
   void take_in(Core& core, const std::vector<transport::Incoming>& inbox);
+  void take_proof(Core& core, std::string_view proof);
   std::vector<Send> take_sends(Core& core);
   void run_requests();
   bool add_request(std::function<void()> request);
@@ -129,6 +131,7 @@ class NetworkThread {
   std::uint64_t keys_version_ = 0;  // Core::keys_version() of these
   std::set<std::string> siblings_;
   std::vector<Send> enrolment_answers_;
+  ProofSender proof_sender_{options_};
   SpareMemory spare_;                // what that freed, and malloc still has
   std::optional<Badge> kept_badge_;  // as its file has it
 

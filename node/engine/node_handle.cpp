@@ -114,12 +114,24 @@ std::vector<DeviceStatus> NodeHandle::devices() const {
 Result<std::string> NodeHandle::invite_device(const std::string& name,
                                               std::chrono::milliseconds valid_for,
                                               const std::string& author) {
-  return runtime_->invite_device(name, valid_for, author);
+  return runtime_->invite_device(name, "", valid_for, author);
+}
+
+Result<std::string> NodeHandle::invite_device_as(const std::string& name, const std::string& alias,
+                                                 std::chrono::milliseconds valid_for,
+                                                 const std::string& author) {
+  return runtime_->invite_device(name, alias, valid_for, author);
 }
 
 Status NodeHandle::revoke_device(const std::string& name, const std::string& author) {
-  return runtime_->revoke_device(name, author);
+  return runtime_->revoke_device(name, author, false);
 }
+
+Status NodeHandle::remove_device(const std::string& name, const std::string& author) {
+  return runtime_->revoke_device(name, author, true);
+}
+
+Status NodeHandle::confirm_restore() { return runtime_->confirm_restore(); }
 
 void NodeHandle::set_link(const std::string& peer, bool up) {
   runtime_->network().set_link(peer, up);

@@ -133,9 +133,10 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
 
   // ---- Devices and clusters, as NodeHandle has it ----
 
-  Result<std::string> invite_device(const std::string& name, std::chrono::milliseconds valid_for,
-                                    const std::string& author);
-  Status revoke_device(const std::string& name, const std::string& author);
+  Result<std::string> invite_device(const std::string& name, const std::string& alias,
+                                    std::chrono::milliseconds valid_for, const std::string& author);
+  Status revoke_device(const std::string& name, const std::string& author, bool removes);
+  Status confirm_restore();
   Status merge_cluster(const std::string& peer, const std::string& author);
 
   // ---- The node ----

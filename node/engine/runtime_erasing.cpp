@@ -1,7 +1,32 @@
 // Erasure requests: making them, listing them, and starting the thread that carries them out.
+#include "engine/node_stopped.h"
 #include "engine/runtime.h"
 
 namespace rejoin::node {
+
+namespace {
+
+// A device confirms in the space if it may write there, and otherwise in its report to the hub.
+void add_device(const std::string& name, const DeviceRecord& record, const std::string& space,
+                Erasure& erasure) {
+  if (const auto& holdings = record.holdings) {
+    const auto erased = holdings->erased.find(space);
+    const auto request = Dot::parse(erasure.id);
+    if (request && erased != holdings->erased.end() && erased->second.includes(*request))
+      erasure.done.try_emplace(name, holdings->noted_at_millis);
+  }
+  const auto done = erasure.done.find(name);
+  const bool is_done = done != erasure.done.end();
+  if (!is_done && record.is_revoked) {
+    erasure.lost[name] = record.is_removed ? "removed" : "revoked";
+    return;
+  }
+  if (!is_done) erasure.open.push_back(name);
+  if (record.has_predecessor && !(is_done && done->second < record.serial))
+    erasure.lost[name] = "replaced";
+}
+
+}  // namespace
 
 Result<Runtime::EraseCommit> Runtime::erase(const Space& handle, const Path& path,
                                             const std::string& author, const std::string& note) {
@@ -34,10 +59,13 @@ std::vector<Erasure> Runtime::erasures(const std::string& space) {
   if (options_.overlay) {
     for (const MemberStatus& member : core->members()) members.insert(member.name);
   }
+  const std::vector<std::string> devices = core->devices_with(space);
   for (ErasureRequest& request : erasures_in(space, core->document(space))) {
     for (const std::string& member : members) {
       if (!request.told.done.contains(member)) request.told.open.push_back(member);
     }
+    for (const std::string& device : devices)
+      add_device(device, core->device_records().at(device), space, request.told);
     all.push_back(std::move(request.told));
   }
   return all;
@@ -79,7 +107,14 @@ void Runtime::begin_erasing() {
   };
   node.archive = [this] { return histories_.archive(); };
   node.say_erased = [this](const std::string& space, const std::string& id) -> Status {
-    if (core_.ask(&Core::is_read_only, space)) return {};  // nobody waits for a device's word
+    if (core_.ask(&Core::is_read_only, space)) {
+      const auto request = Dot::parse(id);
+      const auto core = core_.move();
+      if (core.is_closing()) return node_stopped();
+      Status noted = request ? core->note_erased(space, *request, time_now()) : Status();
+      core.publish(true);
+      return noted;
+    }
     const auto committed =
         transact(space, "", "erased what was asked for", [&](Transaction& transaction) {
           return say_erased(transaction, id, options_.name, time_now().wall_millis);

@@ -70,6 +70,10 @@ Status Runtime::delete_space(const std::string& name, const std::string& author,
 void Runtime::take_removed(const SharedCore::Mover& core) {
   for (const RemovedSpace& space : core->take_removed()) {
     if (space.was_durable) still_stored_.insert(space.name);
+    // The hub counts a device without the space as one that has carried out its erasures.
+    const Grant* grant = core->grant();
+    if (space.was_durable && grant != nullptr && !grant->permissions.may_read(space.name))
+      disk_.scrub_after_next();
     if (space.is_deleted) {
       log_.write({log_info, "space_deleted", "deleted the space " + space.name, space.name});
     } else {

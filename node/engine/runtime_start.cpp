@@ -8,6 +8,7 @@
 #include "config/spellings.h"
 #include "engine/device/unset_clock.h"
 #include "engine/fleet/device_keys.h"
+#include "engine/fleet/proofs.h"
 #include "engine/migration_log.h"
 #include "engine/monitoring/log.h"
 #include "engine/prepared_store.h"
@@ -35,6 +36,7 @@ CoreOptions options_of_process(const NodeOptions& options) {
     core.badge->cluster = std::min(core.badge->cluster, founding_cluster_number(options));
   }
   if (core.overlay && core.overlay->leaf) core.overlay->site_contact = site_contact(options);
+  core.authenticate = proof_authenticator(options);
   std::random_device device;
   core.random_seed[0] = random_word(device);
   core.random_seed[1] = random_word(device);

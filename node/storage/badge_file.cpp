@@ -32,6 +32,16 @@ std::uint64_t number_in(const json& object, const char* key) {
   return error == std::errc() && stop == text.data() + text.size() ? number : 0;
 }
 
+// A damaged entry still means that the store was restored.
+Badge::Restore restore_in(const json& kept) {
+  const auto is_set = [&](const char* key) { return kept.contains(key) && kept[key] == true; };
+  Badge::Restore restore{number_in(kept, "backup_ms"), {}, is_set("answered"), is_set("confirmed")};
+  for (const json& member : kept.contains("members") ? kept["members"] : json::array()) {
+    if (member.is_string()) restore.members.push_back(member);
+  }
+  return restore;
+}
+
 }  // namespace
 
 Badge load_badge(const std::string& directory) {
@@ -46,6 +56,7 @@ Badge load_badge(const std::string& directory) {
       badge.settled = badge.cluster != 0 && settled != kept.end() && *settled == true;
       const auto owner = kept.find("owner");
       if (owner != kept.end() && owner->is_string()) badge.owner = *owner;
+      if (kept.contains("restore")) badge.restore = restore_in(kept["restore"]);
     }
   }
   std::random_device device;
@@ -54,10 +65,16 @@ Badge load_badge(const std::string& directory) {
 }
 
 Status save_badge(const std::string& directory, const Badge& badge) {
-  const json kept{{"store", to_text(badge.store)},
+  json kept{{"store", to_text(badge.store)},
                   {"cluster", to_text(badge.cluster)},
                   {"settled", badge.settled},
                   {"owner", badge.owner}};
+  if (const auto& restore = badge.restore) {
+    kept["restore"] = {{"backup_ms", to_text(restore->backup_millis)},
+                       {"members", restore->members},
+                       {"answered", restore->is_answered},
+                       {"confirmed", restore->is_confirmed}};
+  }
   return replace_file(path_in(directory), kept.dump() + "\n", Readers::owner);
 }
 

@@ -400,6 +400,17 @@ const Command commands[] = {
        return json{{"name", "b"}};
      },
      true},
+    {"remove_device",
+     [](const FullNode&) {
+       return json{{"name", "b"}};
+     },
+     true},
+    {"confirm_restore", [](const FullNode&) { return json::object(); }, true},
+    {"reclaim_rights",
+     [](const FullNode&) {
+       return json{{"space", "s"}, {"path", "/absent"}, {"holder", "b"}};
+     },
+     true},
     {"held"},
     {"reapply_held",
      [](const FullNode&) {

@@ -47,6 +47,7 @@ def test_every_metric_has_the_documented_labels(tmp_path):
     with FakeS3() as s3, BackedUp(tmp_path, s3.endpoint, "c") as c:
         exported |= {name: of for name, of in exported_labels(c).items() if "_backup" in name}
     with Chain(tmp_path) as chain:
-        exported["rejoin_devices"] = exported_labels(chain.hub())["rejoin_devices"]
+        of_hub = exported_labels(chain.hub())
+        exported |= {name: of_hub[name] for name in ("rejoin_devices", "rejoin_held_writes")}
     metrics = re.findall(r"^\| `(rejoin_\w+)` \|", PAGE, re.MULTILINE)
     assert exported == {metric: documented_labels(metric) for metric in metrics}

@@ -69,8 +69,12 @@ TEST(Grant, is_decoded_as_it_was_encoded_and_may_be_extended) {
   EXPECT_EQ(Grant::decode(grant.encoded() + "later"), grant);
 }
 
-TEST(Grant, a_truncated_one_is_refused) {
-  const std::string bytes = grant.encoded();
+TEST(Grant, a_truncated_one_is_refused_unless_it_ends_as_in_the_previous_release) {
+  std::string bytes = grant.encoded();
+  bytes.pop_back();
+  EXPECT_EQ(Grant::decode(bytes), std::nullopt);
+  bytes.pop_back();  // it has no proof
+  EXPECT_EQ(Grant::decode(bytes), grant);
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     EXPECT_EQ(Grant::decode(bytes.substr(0, size)), std::nullopt) << size;
   }

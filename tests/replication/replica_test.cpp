@@ -93,7 +93,8 @@ class ReplicaTest : public ::testing::Test {
   PeerTable peers{context, members, devices};
   Timekeeper time{context, peers};
   HubTimes hubs;
-  NodeView view{peers, members, devices, log, time, hubs};
+  RestoreWait restore;
+  NodeView view{peers, members, devices, log, time, hubs, restore};
   const Peer& peer = peers.add("b", true);
   Replica replica{"s", 0, true, Document(ReplicaId::from_words(1, 1)), 1U << 20};
   std::uint64_t ticket = 0;

@@ -73,8 +73,14 @@ def test_only_an_administrator_manages_devices_and_held_writes(fleet):
         "invite_device": {"name": "shop-2"},
         "revoke_device": {"name": SHOP},
     }
+    only_refused = {
+        "merge_cluster": {"peer": "other"},
+        "remove_device": {"name": SHOP},
+        "confirm_restore": {},
+        "reclaim_rights": {"space": SHOP, "path": "/mine/budget", "holder": SHOP},
+    }
     for name in RESTRICTED:
-        for command, fields in (requests | {"merge_cluster": {"peer": "other"}}).items():
+        for command, fields in (requests | only_refused).items():
             statuses = {reply.status for reply in replies(Client(hub, name), command, fields)}
             assert statuses == {403}, (name, command)
     assert hub.ask("held")["matching"] == len(NOTES)

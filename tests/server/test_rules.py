@@ -81,6 +81,8 @@ def rows(events: dict[str, str], token: str) -> Iterator[Row]:
         yield command, {"never": "runs"}, {"root"}
     for command in ["invite_device", "revoke_device", "merge_cluster", "held"]:
         yield command, {"never": "runs"}, {"root"}
+    for command in ["remove_device", "confirm_restore", "reclaim_rights"]:
+        yield command, {"never": "runs"}, {"root"}
     for command in ["hold_files", "ticket", "load_access"]:
         yield command, {}, set()
     for command in ["drop_space", "delete_space", "repair_space", "reapply_held", "discard_held"]:

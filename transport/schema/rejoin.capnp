@@ -83,6 +83,7 @@ struct Terms {
   patience @1 :UInt64;        # of a hub: for how many ms it waits for such a leaf
   grant @2 :Data;             # of a hub: what the receiver, a device, may do
   contact @3 :Text;           # of a leaf: how the devices at its site reach it
+  report @4 :Data;            # of a device, to a hub: its problems and completed erasures
 }
 
 struct Summary {

@@ -48,7 +48,7 @@ Result<Body> read(wire::Introduction::Reader in) {
                            .clock = in.getClock(),
                            .name_in_use = in.getNameInUse(),
                            .terms = {terms.getRebases(), terms.getPatience(),
-                                     string_of(terms.getGrant()), string_of(terms.getContact())}},
+                                     string_of(terms.getGrant()), string_of(terms.getContact()), string_of(terms.getReport())}},
       .takes_pieces = in.getTakesPieces(),
       .takes_census = in.getTakesCensus(),
       .takes_copies = in.getTakesCopies(),

@@ -39,6 +39,7 @@ void write(const Hello& body, wire::Envelope::Body::Builder out) {
       terms.setPatience(from.patience_millis);
       terms.setGrant(data_of(from.grant));
       terms.setContact(text_of(from.contact));
+      if (!from.report.empty()) terms.setReport(data_of(from.report));
     }
     return;
   }
@@ -326,7 +327,7 @@ std::size_t words_max(const Message& message) {
         if constexpr (requires { body.self; }) {
           if (body.self) {
             words +=
-                5 + text(body.self->terms.grant.size()) + text(body.self->terms.contact.size());
+                6 + text(body.self->terms.report.size()) + text(body.self->terms.grant.size()) + text(body.self->terms.contact.size());
           }
         }
         if constexpr (requires { body.enough; }) words += text(body.enough.size() * 16);

@@ -30,6 +30,8 @@ bool can_be_endpoint(const std::string& endpoint) {
 const char* broken(const Hello& body) {
   if (!body.self) return nullptr;
   if (body.self->terms.grant.size() > grant_bytes_max) return "contains a grant that is too long";
+  if (body.self->terms.report.size() > device_report_bytes_max)
+    return "contains a device report that is too long";
   return can_be_endpoint(body.self->terms.contact) ? nullptr : "contains an invalid endpoint";
 }
 const char* broken(const Summary&) { return nullptr; }

@@ -645,6 +645,8 @@ export interface components {
       };
       /** List all commands and operations, with their fields */
       commands: Record<string, never>;
+      /** Stop waiting for other nodes after a restore, at the risk of overspending */
+      confirm_restore: Record<string, never>;
       /** Connect to a peer */
       connect: {
         endpoint: string;
@@ -801,6 +803,8 @@ export interface components {
       };
       /** Create a single-use token with which a device enrols */
       invite_device: {
+        /** Default: "" */
+        alias?: string;
         name: string;
         /** Default: 3600000 */
         valid_ms?: number;
@@ -850,6 +854,17 @@ export interface components {
         wait?: components["schemas"]["safety"];
         write: string;
       };
+      /** Take the escrow rights of a node that is gone, at the risk of overspending */
+      reclaim_rights: {
+        holder: string;
+        /** Default: "" */
+        note?: string;
+        path: string;
+        space: string;
+        /** Default: 10000 */
+        timeout_ms?: number;
+        wait?: components["schemas"]["safety"];
+      };
       /** Redo the event that the author undid most recently */
       redo: {
         /** Default: "" */
@@ -860,6 +875,10 @@ export interface components {
         /** Default: 10000 */
         timeout_ms?: number;
         wait?: components["schemas"]["safety"];
+      };
+      /** Revoke a device, and take it off the list */
+      remove_device: {
+        name: string;
       };
       /** Remove a path of any size, in several commits */
       remove_in_steps: {
@@ -1163,6 +1182,11 @@ export interface components {
           op: string;
         }[];
       };
+      confirm_restore: {
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        ok: boolean;
+      };
       connect: {
         /** The id of the request, if it had one. */
         id?: unknown;
@@ -1182,12 +1206,16 @@ export interface components {
       };
       devices: {
         devices: {
+          held: number;
           hub: string;
           lag: number;
           name: string;
+          problems: string[];
           reason: string;
+          reported_ms: number | null;
           since_ms: number | null;
           state: "behind" | "offline" | "invited" | "revoked" | "elsewhere" | "synced";
+          unsent: number;
         }[];
         /** The id of the request, if it had one. */
         id?: unknown;
@@ -1248,6 +1276,9 @@ export interface components {
             [key: string]: number;
           };
           erasure: string;
+          lost: {
+            [key: string]: string;
+          };
           note: string;
           open: string[];
           time_ms: number;
@@ -1423,6 +1454,14 @@ export interface components {
         ok: boolean;
         token: string;
       };
+      reclaim_rights: {
+        dot: components["schemas"]["dot"] | null;
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        ok: boolean;
+        reclaimed: number;
+        token: string;
+      };
       redo: {
         cells: number;
         dot: components["schemas"]["dot"] | null;
@@ -1436,6 +1475,11 @@ export interface components {
         ok: boolean;
         redone: boolean;
         token: string;
+      };
+      remove_device: {
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        ok: boolean;
       };
       remove_in_steps: {
         dot: components["schemas"]["dot"] | null;

@@ -1,5 +1,6 @@
-// `rejoin devices`: lists, invites and revokes the devices of a hub.
+// `rejoin devices`: lists, invites, revokes and removes the devices of a hub.
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <chrono>
 #include <iostream>
 #include <memory>
@@ -23,6 +24,7 @@ constexpr char devices_exit_codes[] =
 struct DevicesOptions {
   RunningNode node;
   std::string name;
+  std::string alias;
   std::string names = "*";
   std::string state;
   std::string sort = "state";
@@ -31,6 +33,19 @@ struct DevicesOptions {
   std::string author = "operator";
   bool as_json = false;
 };
+
+std::string nonzero(const nlohmann::json& device, const char* key) {
+  return integer_of(device, key).value_or(0) > 0 ? number(device, key) : "";
+}
+
+// The hub runs on this machine, so it has the same clock.
+std::string age_of_report(const nlohmann::json& device) {
+  const std::optional<std::int64_t> millis = integer_of(device, "reported_ms");
+  if (!millis) return "";
+  const auto age =
+      std::chrono::system_clock::now().time_since_epoch() - std::chrono::milliseconds(*millis);
+  return std::to_string(std::max<std::int64_t>(0, age / std::chrono::seconds(1))) + " s ago";
+}
 
 int list_devices(const DevicesOptions& options) {
   nlohmann::json request{{"command", "devices"},
@@ -49,14 +64,15 @@ int list_devices(const DevicesOptions& options) {
   const std::vector<nlohmann::json> devices = objects_of(*answer, "devices");
   if (devices.empty()) return exit_done;
 
-  Table table({"device", "state", "since", "hub", "lag", "reason"});
+  Table table({"device", "state", "since", "hub", "reported", "lag", "unsent", "held", "reason"});
   for (const nlohmann::json& device : devices) {
     const std::optional<std::int64_t> since = integer_of(device, "since_ms");
     const std::string state = text_of(device, "state");
     table.add({line_of(device, "name"), state,
                since ? node::time_text(static_cast<std::uint64_t>(*since)) : "",
-               line_of(device, "hub"), state == "behind" ? number(device, "lag") : "",
-               line_of(device, "reason")});
+               line_of(device, "hub"), age_of_report(device),
+               state == "behind" ? number(device, "lag") : "", nonzero(device, "unsent"),
+               nonzero(device, "held"), line_of(device, "reason")});
   }
   std::cout << '\n';
   table.print(std::cout, "");
@@ -67,10 +83,12 @@ int list_devices(const DevicesOptions& options) {
 
 int invite_device(const DevicesOptions& options) {
   const auto valid = in_millis(options.valid_seconds);
-  const auto answer = options.node.call({{"command", "invite_device"},
-                                         {"name", options.name},
-                                         {"valid_ms", valid.count()},
-                                         {"author", options.author}});
+  nlohmann::json request{{"command", "invite_device"},
+                         {"name", options.name},
+                         {"valid_ms", valid.count()},
+                         {"author", options.author}};
+  if (!options.alias.empty()) request["alias"] = options.alias;
+  const auto answer = options.node.call(request);
   if (!answer) return fail(answer.error());
   std::cout << text_of(*answer, "token") << '\n';
   return exit_done;
@@ -82,6 +100,14 @@ int revoke_device(const DevicesOptions& options) {
   if (!answer) return fail(answer.error());
   std::cout << node::plain_text(options.name)
             << " was revoked; each other hub refuses it as soon as it is in sync with this one\n";
+  return exit_done;
+}
+
+int remove_device(const DevicesOptions& options) {
+  const auto answer = options.node.call(
+      {{"command", "remove_device"}, {"name", options.name}, {"author", options.author}});
+  if (!answer) return fail(answer.error());
+  std::cout << node::plain_text(options.name) << " was revoked and removed from the list\n";
   return exit_done;
 }
 
@@ -105,7 +131,8 @@ CLI::App& add_device_action(CLI::App& parent, const char* name, const char* desc
 
 void add_devices_command(CLI::App& app, int& exit_code) {
   constexpr double year_seconds = 366 * 86'400;
-  CLI::App* command = app.add_subcommand("devices", "List, invite or revoke a hub's devices");
+  CLI::App* command =
+      app.add_subcommand("devices", "List, invite, revoke or remove a hub's devices");
   command->require_subcommand(1);
   const auto options = std::make_shared<DevicesOptions>();
 
@@ -127,15 +154,20 @@ void add_devices_command(CLI::App& app, int& exit_code) {
   list.add_flag("--json", options->as_json,
                 "Print the result as JSON (docs/reference/commands.md)");
 
-  add_device_action(*command, "invite", "Print a single-use token for `rejoin enrol`", options,
-                    invite_device, exit_code)
-      .add_option("--valid", options->valid_seconds, "Let the token expire after this long")
+  CLI::App& invite =
+      add_device_action(*command, "invite", "Print a single-use token for `rejoin enrol`", options,
+                        invite_device, exit_code);
+  invite.add_option("--as", options->alias, "Give it the spaces that the rules give to this name")
+      ->type_name("NAME");
+  invite.add_option("--valid", options->valid_seconds, "Let the token expire after this long")
       ->type_name("SECONDS")
       ->transform(duration_in_seconds())
       ->check(CLI::Range(0.001, year_seconds).description(""))
       ->capture_default_str();
   add_device_action(*command, "revoke", "Make all hubs refuse a device, and end its connections",
                     options, revoke_device, exit_code);
+  add_device_action(*command, "remove", "Revoke a device, and take it off the list", options,
+                    remove_device, exit_code);
 
   command->footer(std::string("See docs/how-to/fleets.md.\n\n"
                               "Examples:\n"

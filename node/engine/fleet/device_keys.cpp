@@ -4,6 +4,7 @@
 #include <set>
 
 #include "engine/fleet/enrolment.h"
+#include "engine/fleet/proofs.h"
 #include "rejoin/node/key_file.h"
 
 namespace rejoin::node {
@@ -58,6 +59,9 @@ transport::ZmqOptions with_device_keys(transport::ZmqOptions configured, const C
       accept(std::string(enrolling_prefix) + name, invitation->token_key);
     }
   }
+  const std::optional<Badge>& badge = core.badge();
+  if (core.options().authenticate && badge && badge->restore)
+    accept(proving_name, proving_keys(configured.keys.public_key).public_key);
   if (const Grant* grant = core.grant()) {
     for (const auto& [name, sibling] : grant->siblings) {
       accept(name, sibling.contact.substr(0, contact_key_bytes));

@@ -110,8 +110,10 @@ std::optional<std::string> answer_enrolment(Core& core, const transport::Incomin
                       {"expired", enrolled.error().code == ErrorCode::expired}});
   }
   if (!core.durable_here(devices_space, core.document(devices_space).clock())) return std::nullopt;
+  const std::string& alias = core.device_records().at(device).alias;
   const Permissions permissions =
-      permissions_of(core.options().devices, device).value_or(Permissions());
+      permissions_of(core.options().devices, alias.empty() ? device : alias)
+          .value_or(Permissions());
   return json_text({{"cluster", core.options().cluster},
                     {"hubs", describe_hubs(core, keys)},
                     {"read", permissions.read},

@@ -1,7 +1,8 @@
-// The operator's commands for devices and clusters.
+// The operator's commands for devices, restores and clusters.
 #include "engine/fleet/enrolment.h"
 #include "engine/node_stopped.h"
 #include "engine/runtime.h"
+#include "storage/badge_file.h"
 
 namespace rejoin::node {
 namespace {
@@ -23,7 +24,7 @@ Status Runtime::record(const std::string& space, const std::function<Status(Core
   return network_.ask([&](transport::ZmqTransport&) { return network_.update_keys(); });
 }
 
-Result<std::string> Runtime::invite_device(const std::string& name,
+Result<std::string> Runtime::invite_device(const std::string& name, const std::string& alias,
                                            std::chrono::milliseconds valid_for,
                                            const std::string& author) {
   if (name.size() + enrolling_prefix.size() > transport::name_bytes_max) {
@@ -38,21 +39,40 @@ Result<std::string> Runtime::invite_device(const std::string& name,
     const Now now = time_now();
     if (core.options().overlay) token.hub_endpoint = core.options().overlay->endpoint;
     const auto millis = static_cast<std::uint64_t>(std::max<std::int64_t>(valid_for.count(), 0));
-    return core.invite_device(name, {token.hub, token.keys.public_key, now.wall_millis + millis},
-                              author, now);
+    return core.invite_device(
+        name, {token.hub, token.keys.public_key, now.wall_millis + millis, "", alias}, author, now);
   });
   if (!recorded) return recorded.error();
   return token.to_string();
 }
 
-Status Runtime::revoke_device(const std::string& name, const std::string& author) {
+Status Runtime::revoke_device(const std::string& name, const std::string& author, bool removes) {
   const Status revoked = record(devices_space, [&](Core& core) -> Status {
-    const bool is_known = core.device_records().contains(name) || options_.keys.contains(name);
-    if (is_known || options_.devices.empty()) return core.revoke_device(name, author, time_now());
-    return make_error(ErrorCode::not_found, "this hub knows no such device", name);
+    // A device that was enrolled after the backup can still prove that.
+    const std::optional<Badge>& badge = core.badge();
+    const bool may_exist = core.device_records().contains(name) || options_.keys.contains(name) ||
+                           (badge && badge->restore);
+    if (!may_exist && !options_.devices.empty())
+      return make_error(ErrorCode::not_found, "this hub knows no such device", name);
+    return removes ? core.remove_device(name, author, time_now())
+                   : core.revoke_device(name, author, time_now());
   });
   if (revoked) log_.write({log_info, "device_revoked", "revoked the device " + name, "", name});
   return revoked;
+}
+
+Status Runtime::confirm_restore() {
+  {
+    const auto core = core_.move();
+    if (core.is_closing()) return node_stopped();
+    REJOIN_TRY(core->confirm_restore(time_now()));
+    core.publish(true);
+  }
+  // That thread owns the file of the node identity.
+  return network_.ask([&](transport::ZmqTransport&) {
+    const std::optional<Badge> badge = core_.read()->badge();
+    return badge ? save_badge(options_.directory, *badge) : Status();
+  });
 }
 
 Status Runtime::merge_cluster(const std::string& peer, const std::string& author) {

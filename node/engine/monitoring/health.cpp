@@ -107,18 +107,36 @@ void find_slow_callbacks(Runtime& runtime, std::vector<std::string>& out) {
                 ", and delay later ones: " + listed(slow));
 }
 
-void find_lagging_devices(Runtime& runtime, std::vector<std::string>& out) {
+void find_troubled_devices(Runtime& runtime, std::vector<std::string>& out) {
   const Now now = time_now();
   const auto patience = static_cast<std::uint64_t>(runtime.options().acknowledge_within.count());
-  std::set<std::string> lagging;
+  std::set<std::string> lagging, troubled;
   for (const DeviceStatus& device : runtime.core().ask(&Core::devices, now)) {
-    if (device.lag > 0 && now.wall_millis - device.since_millis > patience)
+    const bool is_lasting = now.wall_millis - device.since_millis > patience;
+    if (device.state != DeviceStatus::State::behind) continue;
+    if (device.lag > 0 && is_lasting) {
       lagging.insert(device.name);
+    } else if (is_lasting || !device.problems.empty()) {
+      troubled.insert(device.name + " (" + device.reason + ')');
+    }
   }
-  if (lagging.empty()) return;
-  out.push_back("connected devices have not taken this hub's data for " +
-                seconds_text(runtime.options().acknowledge_within) + ": " + listed(lagging) +
-                "; see `rejoin devices list --state behind`");
+  const std::string advice = "; see `rejoin devices list --state behind`";
+  if (!lagging.empty()) {
+    out.push_back("connected devices have not taken this hub's data for " +
+                  seconds_text(runtime.options().acknowledge_within) + ": " + listed(lagging) +
+                  advice);
+  }
+  if (!troubled.empty())
+    out.push_back("connected devices are not in sync: " + listed(troubled) + advice);
+}
+
+void find_held_writes(Runtime& runtime, std::vector<std::string>& out) {
+  std::set<std::string> spaces;
+  for (const auto& [space, count] : runtime.core().ask(&Core::held_counts))
+    spaces.insert(space + " (" + std::to_string(count) + ')');
+  if (spaces.empty()) return;
+  out.push_back("offline writes could not be merged, and are held in " + listed(spaces) +
+                "; see `rejoin held list`");
 }
 
 }  // namespace
@@ -195,7 +213,9 @@ std::vector<std::string> remarks_of(Runtime& runtime) {
   if (doubted && !doubted->is_certain) out.push_back(doubted->what);
   std::ranges::move(runtime.core().ask(&Core::repaired_clocks, time_now()),
                     std::back_inserter(out));
-  find_lagging_devices(runtime, out);
+  find_troubled_devices(runtime, out);
+  find_held_writes(runtime, out);
+  std::ranges::move(runtime.core().ask(&Core::remarks), std::back_inserter(out));
   std::ranges::move(runtime.listener_report().get().remarks, std::back_inserter(out));
   if (const auto spaces = runtime.fills().filling(*runtime.core().read()); !spaces.empty()) {
     out.push_back("HTTP and Redis requests are refused until a peer has filled these spaces: " +

@@ -180,6 +180,12 @@ void add_devices(Families& out, Runtime& runtime) {
        ++i) {
     family.add(counts[static_cast<DeviceStatus::State>(i)], {{"state", device_state_names[i]}});
   }
+  std::uint64_t held = 0;
+  for (const auto& [space, count] : runtime.core().ask(&Core::held_counts)) held += count;
+  auto held_family = out.begin("rejoin_held_writes",
+                               "Offline writes that wait to be reapplied or discarded, counting up "
+                               "to 1,000 per space. Absent without `[[devices]]` rules.");
+  if (!runtime.options().devices.empty()) held_family.add(held);
 }
 
 void add_peers(Families& out, const std::vector<SpaceStatus>& spaces) {

@@ -38,6 +38,7 @@ Status Core::Impl::load(StoredSpace& stored) {
   clocks.compare_with_events(space.replica);
   if (kind == Replica::Kind::local) {
     uplink.restore_grant();
+    held.restore();
     return {};
   }
   if (const std::string& owner = identities.former_owner(); !owner.empty()) {
@@ -265,19 +266,6 @@ Status Core::recall_members(const std::vector<std::string>& members, Now now) {
 
 Status Core::merge_cluster(const std::string& peer, const std::string& author, Now now) {
   return impl_->run(now, [&] { return impl_->identities.merge_cluster(peer, author); });
-}
-
-Status Core::invite_device(const std::string& name, const DeviceRecord::Invitation& invitation,
-                           const std::string& author, Now now) {
-  return impl_->run(now, [&] { return impl_->registry.invite(name, invitation, author); });
-}
-
-Status Core::enrol_device(const std::string& name, const std::string& key, Now now) {
-  return impl_->run(now, [&] { return impl_->registry.enrol(name, key); });
-}
-
-Status Core::revoke_device(const std::string& name, const std::string& author, Now now) {
-  return impl_->run(now, [&] { return impl_->registry.revoke(name, author); });
 }
 
 // ---- Outputs ----

@@ -38,6 +38,11 @@ AttachmentQueue Core::attachment_queue(const std::string& peer, Now now) {
                                          : AttachmentQueue::closed;
 }
 
+void Core::note_attachments(const std::string& name, AttachmentProgress progress) {
+  if (OpenSpace* space = impl_->catalog.find(name))
+    space->replica.attachments = std::move(progress);
+}
+
 std::vector<AttachmentMessage> Core::take_attachments() { return impl_->inbox.take_attachments(); }
 
 void Core::set_stability_mark(const std::string& name, Now now) {

@@ -3,7 +3,6 @@
 #include <iterator>
 #include <set>
 
-#include "cluster/device_status.h"
 #include "core_impl.h"
 #include "rejoin/crdt/hosting.h"
 #include "replica/collection.h"
@@ -162,27 +161,18 @@ std::vector<std::string> Core::members_stalled_by_sorted_sets() const {
   return {names.begin(), names.end()};
 }
 
-// ---- Devices ----
-
-const DeviceRecords& Core::device_records() const { return impl_->devices.records; }
-
-std::vector<DeviceStatus> Core::devices(Now now) const {
-  return device_statuses(impl_->node, impl_->view, impl_->catalog, impl_->identities, now);
-}
-
-std::uint64_t Core::keys_version() const { return impl_->context.keys_version; }
-
-const Grant* Core::grant() const {
-  const std::optional<Grant>& grant = impl_->context.grant;
-  return grant ? &*grant : nullptr;
-}
-
-std::vector<std::string> Core::hubs() const {
-  std::vector<std::string> names;
-  for (const auto& [name, entry] : impl_->members.entries) {
-    if (MemberEntry(entry).device_patience().count() > 0) names.push_back(name);
+std::vector<std::string> Core::remarks() const {
+  std::vector<std::string> texts = impl_->recovery.remarks();
+  for (const std::string& hub : impl_->membership.hubs_with_other_rules()) {
+    texts.push_back("the hub '" + hub +
+                    "' has other [[devices]] rules or another member_away_after_ms than this one; "
+                    "make them equal, and restart the hub that you have changed");
   }
-  return names;
+  return texts;
+}
+
+Status Core::confirm_restore(Now now) {
+  return impl_->run(now, [&] { return impl_->recovery.confirm(); });
 }
 
 }  // namespace rejoin::node

@@ -77,7 +77,8 @@ struct Core::Impl {
 
   // What replica/ sees
   HubTimes hubs;
-  const NodeView view{peers, members, devices, log, timekeeper, hubs};
+  RestoreWait restore_wait;
+  const NodeView view{peers, members, devices, log, timekeeper, hubs, restore_wait};
 
   // catalog/
   DormantIndex dormant{context, log};
@@ -91,17 +92,19 @@ struct Core::Impl {
   Waker waker{context, {catalog, dormant, driver, peers}};
   Dormancy dormancy{context, {agenda, catalog, dormant, driver, loads, log, peers, waker}};
   Opener opener{context, {catalog, driver, peers, sender, waker}};
+  HeldLedger held{catalog, devices, opener};
   RangeWalk walk{context, {catalog, dormancy, dormant, driver, log, peers, sender}};
   AntiEntropy anti_entropy{
       context,
       {catalog, dormant, driver, hubs, log, members, opener, peers, sender, slots, waker, walk}};
   Batches batches{context, {agenda, anti_entropy, catalog, dormancy, dormant, driver, log}};
   Removals removals{context,
-                    {agenda, catalog, dormant, driver, loads, log, members, opener, peers, sender}};
+                    {agenda, catalog, devices, dormant, driver, held, loads, log, members, opener, peers, sender, waker}};
   Succession succession{context, {catalog, dormant, driver, members, peers}};
 
   // links/
-  Hellos hellos{context, {catalog, devices, peers, sender}};
+  Reporter reporter{context, {catalog, log, opener, timekeeper}};
+  Hellos hellos{context, {catalog, devices, peers, reporter, sender}};
   Identities identities{context, {catalog, driver, hellos, peers, succession}};
   WallClocks clocks{context, {catalog, dormant, driver, hellos, peers}};
   Links links{context,
@@ -114,16 +117,17 @@ struct Core::Impl {
   RareSpaces rare{context, catalog, members, peers};
   Neighbours neighbours{context, {gossip, links, members, peers, rare, sender}};
   NeighbourSearch search{context, {gossip, members, neighbours, peers, rare}};
-  Uplink uplink{context, {catalog, links, members, neighbours, opener, peers}};
+  Uplink uplink{context, {catalog, hellos, links, members, neighbours, opener, peers, removals, reporter}};
   Membership membership{context,
                         {anti_entropy, catalog, dormant, driver, links, members, neighbours, opener,
                          peers, rare, succession, timekeeper}};
   Absences absences{context, {catalog, gossip, members, membership, peers}};
   Registry registry{context, {catalog, driver, hellos, devices, neighbours, opener, peers, sender}};
+  Recovery recovery{context, {catalog, devices, members, peers, succession, restore_wait}};
   Departure departure{context, {catalog, dormancy, dormant, members, membership, peers, search}};
 
   // Routing
-  EffectRouter router{{catalog, clocks, driver, gossip, links, log, membership, opener, peers, rare,
+  EffectRouter router{{catalog, clocks, driver, gossip, held, links, log, membership, opener, peers, rare,
                        registry, removals, succession}};
   Inbox inbox{context,
               {admission, anti_entropy, catalog,  clocks,  driver,     gossip,     handshake,
@@ -131,7 +135,7 @@ struct Core::Impl {
                peers,     rare,         removals, sender,  slots,      uplink,     waker}};
   Scheduler scheduler{
       context, {absences, agenda,  catalog,    devices,    dormancy,   driver, gossip,   links,
-                log,      members, membership, neighbours, peers,      rare,   registry, removals,
+                log,      members, membership, neighbours, peers,      rare, recovery,  registry, removals,
                 router,   search,  sender,     slots,      succession, uplink, walk}};
 };
 

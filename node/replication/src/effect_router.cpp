@@ -4,6 +4,7 @@
 
 #include "common/overloaded.h"
 #include "replica/currency.h"
+#include "replica/held_count.h"
 
 namespace rejoin::node {
 
@@ -42,6 +43,10 @@ void EffectRouter::route(OpenSpace& space, const cluster_effect::Any& effect) {
             if (!uses_.opener.set_local(sync_times_map, replica.name, Value(time.millis)))
               return uses_.driver.run(space, currency::on_store_failed);
             if (time.is_urgent) uses_.log.close_window();
+          },
+          [&](const HeldCounted& held) {
+            if (!uses_.held.store(replica.name, held.counts))
+              uses_.driver.run(space, held_count::on_change);
           },
           [&](const EventTime& time) {
             uses_.clocks.note_event_time(uses_.peers.at(time.peer), time.base);

@@ -15,6 +15,7 @@ class EffectRouter {
     WallClocks& clocks;
     Driver& driver;
     Gossip& gossip;
+    HeldLedger& held;
     Links& links;
     BatchQueue& log;
     Membership& membership;

@@ -108,7 +108,8 @@ void Inbox::take(const std::string& from, transport::Message& message) {
   const Status handled = catch_load_error([&] { dispatch(peer, body); });
   if (!handled.ok()) load_failed("", handled.error(), from);
   uses_.anti_entropy.request_reports(peer);
-  if (!peer.policy.trusted && lag_of(uses_.catalog, peer) == 0) peer.device.synced_at = now();
+  if (!peer.policy.trusted && DeviceSync(uses_.catalog, peer).is_level())
+    peer.device.synced_at = now();
 }
 
 void Inbox::on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello) {

@@ -53,8 +53,10 @@ void Scheduler::tick() {
   uses_.removals.tick();
   uses_.log.tick();
   if (uses_.members.review_at <= now()) review_cluster();
+  uses_.uplink.report();
   tick_links();
   if (uses_.devices.review_at <= now()) uses_.registry.tick();
+  if (uses_.recovery.deadline() <= now()) uses_.recovery.tick();
   tick_spaces();
   if (uses_.dormancy.deadline() > now()) return;
   uses_.dormancy.tick();
@@ -107,7 +109,7 @@ Micros Scheduler::deadline() const {
   Micros earliest =
       std::min({uses_.log.deadline(), uses_.members.review_at, uses_.devices.review_at,
                 uses_.agenda.deadline(), uses_.succession.deadline(), uses_.removals.deadline(),
-                uses_.dormancy.deadline()});
+                uses_.dormancy.deadline(), uses_.recovery.deadline()});
   for (const Peer& peer : uses_.peers.all())
     earliest = std::min(earliest, uses_.links.deadline(peer));
   order_devices();

@@ -8,6 +8,7 @@
 
 #include "cluster/absences.h"
 #include "cluster/neighbour_search.h"
+#include "cluster/recovery.h"
 #include "cluster/uplink.h"
 #include "effect_router.h"
 
@@ -30,6 +31,7 @@ class Scheduler : Part {
     Neighbours& neighbours;
     const PeerTable& peers;
     RareSpaces& rare;
+    Recovery& recovery;
     Registry& registry;
     Removals& removals;
     EffectRouter& router;

@@ -51,7 +51,11 @@ json list_devices(Request& request) {
          {"hub", device.hub},
          {"since_ms", device.since_millis == 0 ? json() : json(device.since_millis)},
          {"lag", device.lag},
-         {"reason", device.reason}});
+         {"reason", device.reason},
+         {"reported_ms", device.reported_millis == 0 ? json() : json(device.reported_millis)},
+         {"unsent", device.unsent},
+         {"held", device.held},
+         {"problems", device.problems}});
   }
   return response;
 }
@@ -61,13 +65,18 @@ json invite_device(Request& request) {
   if (millis < 1 || millis > invitation_millis_max) {
     refuse(ErrorCode::invalid_argument, "a token must be valid for between 1 ms and 366 days");
   }
-  return {{"token", require(request.node().invite_device(request.fields.text("name"),
-                                                         std::chrono::milliseconds(millis),
-                                                         request.fields.text("author")))}};
+  return {{"token", require(request.node().invite_device_as(
+                        request.fields.text("name"), request.fields.text("alias"),
+                        std::chrono::milliseconds(millis), request.fields.text("author")))}};
 }
 
 json revoke_device(Request& request) {
   require(request.node().revoke_device(request.fields.text("name"), request.fields.text("author")));
+  return {};
+}
+
+json remove_device(Request& request) {
+  require(request.node().remove_device(request.fields.text("name"), request.fields.text("author")));
   return {};
 }
 
@@ -137,13 +146,16 @@ std::vector<Command> device_commands() {
        "names: text = '*', state?: " + state +
            ", sort: 'state' | 'name' | 'since' | 'lag' = 'state', " + limit,
        "summary: <integer>, matching: integer, devices: [{name: text, state: " + state +
-           ", hub: text, since_ms: integer | null, lag: integer, reason: text}]",
+           ", hub: text, since_ms: integer | null, lag: integer, reason: text, reported_ms: "
+           "integer | null, unsent: integer, held: integer, problems: [text]}]",
        blocking<list_devices>},
       {"invite_device", Needs::everything, "Create a single-use token with which a device enrols",
-       "name: text, valid_ms: integer = 3600000, author: text = ''", "token: text",
-       blocking<invite_device>},
+       "name: text, valid_ms: integer = 3600000, author: text = '', alias: text = ''",
+       "token: text", blocking<invite_device>},
       {"revoke_device", Needs::everything, "Make all hubs refuse a device",
        "name: text, author: text = ''", "", blocking<revoke_device>},
+      {"remove_device", Needs::everything, "Revoke a device, and take it off the list",
+       "name: text, author: text = ''", "", blocking<remove_device>},
       {"held", Needs::everything, "List the offline writes that could not be merged",
        "spaces: text = '*', " + limit + "after?: text",
        "matching: integer, held: [{space: text, id: text, path: path, reason: 'entry_expired' | "

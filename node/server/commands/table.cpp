@@ -54,8 +54,8 @@ const std::vector<Command>& command_table() {
                    "operations: [{op: text, fields: [field]}]",
                    describe_commands});
     for (const auto group : {node_commands, access_commands, space_commands, device_commands,
-                             attachment_commands, read_commands, write_commands, history_commands,
-                             undo_commands, search_commands, thread_commands}) {
+                             recovery_commands, attachment_commands, read_commands, write_commands,
+                             history_commands, undo_commands, search_commands, thread_commands}) {
       std::ranges::move(group(), std::back_inserter(all));
     }
     std::ranges::sort(all, {}, &Command::name);

@@ -57,6 +57,7 @@ std::vector<Command> node_commands();
 std::vector<Command> access_commands();
 std::vector<Command> space_commands();
 std::vector<Command> device_commands();
+std::vector<Command> recovery_commands();
 std::vector<Command> attachment_commands();
 std::vector<Command> read_commands();
 std::vector<Command> write_commands();

@@ -161,7 +161,8 @@ json list_erasures(Request& request) {
                    {"author", one.author},
                    {"note", one.note},
                    {"done_ms", one.done},
-                   {"open", one.open}});
+                   {"open", one.open},
+                   {"lost", one.lost}});
   }
   return {{"erasures", std::move(all)}};
 }
@@ -206,7 +207,7 @@ std::vector<Command> write_commands() {
        "space: text, path: path, " + commit, committed, remove_in_steps},
       {"erasures", Needs::read, "List erasure requests and their progress", "space: text",
        "erasures: [{erasure: text, time_ms: integer, author: text, note: text, done_ms: <integer>, "
-       "open: [text]}]",
+       "open: [text], lost: <text>}]",
        blocking<list_erasures>},
   };
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ranges>
 
 #include "fleet/disclosure.h"
 #include "world/world.h"
@@ -10,6 +11,7 @@ namespace rejoin::simulation {
 
 namespace {
 constexpr int watches_per_run = 100;
+constexpr std::ptrdiff_t checked_devices_max = 16;
 constexpr int catalogue_entries = 8;
 }  // namespace
 
@@ -147,6 +149,7 @@ void Fleet::be_absent(const FleetLayout::Site& site, Duration lasts) {
       if (!restore || !restore()) return;
       world_.count("backups restored", 1);
       deadlines_.forget(node);
+      host(node).mark_restored();
       world_.restart(node);
     });
   } else {
@@ -224,10 +227,31 @@ void Fleet::watch() {
   }
   hub_cells_max_ = std::max(hub_cells_max_, cells);
   hub_bytes_max_ = std::max(hub_bytes_max_, bytes);
+  check_status(hubs);
   if (world_.healing()) return;
   const Duration interval = std::max(Duration(1), world_.scenario_.duration / watches_per_run);
   deadlines_.observe(world_.all_hosts(), interval);
   world_.after(interval, [this] { watch(); });
+}
+
+void Fleet::check_status(const std::vector<const Host*>& hubs) {
+  std::vector<const Host*> devices;
+  for (const NodeIndex shop : layout_.shops() | std::views::take(checked_devices_max)) {
+    const auto is_rogue = [&](NodeIndex node) { return layout_.role(node) == FleetRole::rogue; };
+    if (host(shop).up() && std::ranges::none_of(layout_.site_of(shop), is_rogue))
+      devices.push_back(&host(shop));
+  }
+  for (const Host* device : devices) status_check_.sample(*device, world_.now());
+  for (const Host* hub : hubs) {
+    // A message can also wait for its turn at the sender.
+    const Duration transit = world_.network_->longest_transit() + hub->core_options().peer_timeout;
+    for (const node::DeviceStatus& status : hub->core().devices(hub->local_now())) {
+      const auto device = std::ranges::find(devices, status.name, &Host::name);
+      if (device == devices.end()) continue;
+      const std::string lie = status_check_.find_lie(*hub, **device, status, world_.now(), transit);
+      if (!lie.empty()) return world_.fail(Promise::state, lie);
+    }
+  }
 }
 
 void Fleet::note_send(const Host& from, NodeIndex to, const node::Send& send) {

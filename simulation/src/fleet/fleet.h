@@ -11,6 +11,7 @@
 #include "fleet/layout.h"
 #include "fleet/rogue.h"
 #include "fleet/shop_writes.h"
+#include "fleet/status_check.h"
 #include "rejoin/simulation/workload.h"
 #include "world/host.h"
 
@@ -65,10 +66,12 @@ class Fleet final : public Workload {
   void replace_later();
   void replace(NodeIndex node);
   void watch();
+  void check_status(const std::vector<const Host*>& hubs);
 
   std::string unsettled() const;
   std::string unsettled(const FleetLayout::Space& space) const;
   std::string wrong_status(const Host& hub) const;
+  std::string wrong_held_count(const Host& hub) const;
 
   World& world_;
   const FleetLayout layout_;
@@ -76,6 +79,7 @@ class Fleet final : public Workload {
   Random random_;
   Deadlines deadlines_;
   ShopWrites writes_{deadlines_};
+  StatusCheck status_check_;
   std::map<NodeIndex, Rogue> rogues_;
   std::set<NodeIndex> off_;
   std::map<NodeIndex, Duration> cut_off_;  // since when

@@ -4,6 +4,7 @@
 
 #include "fleet/fleet.h"
 #include "rejoin/crdt/expiry.h"
+#include "rejoin/crdt/held_writes.h"
 #include "world/growth.h"
 #include "world/world.h"
 
@@ -66,6 +67,14 @@ std::string Fleet::unsettled() const {
   for (const NodeIndex hub : layout_.hubs()) {
     if (std::string wrong = wrong_status(host(hub)); !wrong.empty()) return wrong;
   }
+  for (const NodeIndex shop : layout_.shops()) {
+    const bool awaits_nothing = have_all_returned_ && rogues_.empty() && host(shop).up();
+    if (awaits_nothing && !host(shop).core().remarks().empty())
+      return host(shop).name() + " says: " + host(shop).core().remarks().front();
+  }
+  for (const NodeIndex hub : layout_.hubs()) {
+    if (std::string wrong = wrong_held_count(host(hub)); !wrong.empty()) return wrong;
+  }
   for (const auto& [node, rogue] : rogues_) {
     if (std::string wrong = rogue.unenforced_revocation(); !wrong.empty()) return wrong;
   }
@@ -114,8 +123,22 @@ std::string Fleet::wrong_status(const Host& hub) const {
   return {};
 }
 
+std::string Fleet::wrong_held_count(const Host& hub) const {
+  if (!options_.rules) return {};
+  std::map<std::string, std::uint64_t> counts = hub.core().held_counts();
+  for (const FleetLayout::Space& space : layout_.spaces()) {
+    if (!space.is_trusted || !hub.core().has_space(space.name)) continue;
+    const std::size_t held = held_writes(hub.document(space.name)).size();
+    if (counts[space.name] == held) continue;
+    return hub.name() + " counts " + std::to_string(counts[space.name]) + " of the " +
+           std::to_string(held) + " held writes in " + space.name;
+  }
+  return {};
+}
+
 void Fleet::finished() {
   if (deadlines_.checks() > 0) world_.count("entries hidden by a wrong clock", deadlines_.checks());
+  if (status_check_.checks() > 0) world_.count("devices seen in sync", status_check_.checks());
   world_.count("hub cells at the peak", hub_cells_max_);
   world_.count("hub bytes at the peak", hub_bytes_max_);
   for (const FleetLayout::Space& space : layout_.spaces()) {

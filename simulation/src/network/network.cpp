@@ -330,7 +330,7 @@ void Network::send(NodeIndex from, NodeIndex to, std::string bytes, const char* 
 
 EventQueue::Action Network::arrival_of(Packet sent) {
   const Link& line = link(sent.from, sent.to);
-  return [this, &line, connection = line.connection, was_calm = calm_,
+  return [this, &line, connection = line.connection, was_calm = calm_, sent_at = queue_.now(),
           packet = std::move(sent)]() mutable {
     Recorder* const recorder = trace_.recorder();
     const bool is_open = connection == line.connection;
@@ -345,6 +345,7 @@ EventQueue::Action Network::arrival_of(Packet sent) {
       return;
     }
     if (!was_calm) last_straggler_at_ = queue_.now();
+    longest_transit_ = std::max(longest_transit_, queue_.now() - sent_at);
     trace(packet.spoiled ? "spoiled" : "deliver", packet.from, packet.to, packet.bytes,
           packet.kind);
     if (recorder != nullptr) recorder->handling(static_cast<std::ptrdiff_t>(packet.recorded));

@@ -88,6 +88,8 @@ class Network {
   bool calm_now() const { return calm_; }
   // The last delivery of a message that was sent before calm(), and may have been delayed at will.
   Duration last_straggler_at() const { return last_straggler_at_; }
+  // The longest time from the sending of a message to its delivery.
+  Duration longest_transit() const { return longest_transit_; }
   // Whether a message was ever spoiled: receivers may then complain.
   bool corrupts() const { return counters_.corrupted > 0; }
 
@@ -178,6 +180,7 @@ class Network {
   Share slow_, loss_, duplicate_, reorder_, corrupt_;
   std::uint64_t bandwidth_ = 0;
   bool calm_ = false;
+  Duration longest_transit_{0};
   Duration last_straggler_at_{0};
   NetworkCounters counters_;
 };

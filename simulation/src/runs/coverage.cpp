@@ -36,6 +36,7 @@ constexpr const char* run_states[] = {
     "decrements that waited",
     "devices replaced",
     "devices revoked",
+    "devices seen in sync",
     "duplicate names reported",
     "entries expired",
     "entries hidden by a wrong clock",

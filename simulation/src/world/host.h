@@ -160,6 +160,7 @@ class Host {
   // These require that the process is down.
   void install(const Image& image);
   void forget_badge();
+  void mark_restored();  // as `rejoin restore` does
   // Uses the other host's configuration, and therefore its name, until restore_config().
   void copy_config(const Host& from);
   void restore_config();

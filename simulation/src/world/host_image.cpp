@@ -16,6 +16,11 @@ node::Badge Host::complete(const node::Badge& badge) {
 
 void Host::forget_badge() { options_.core.badge = complete({}); }
 
+void Host::mark_restored() {
+  if (std::optional<node::Badge>& badge = options_.core.badge)
+    badge->restore = node::Badge::Restore{};
+}
+
 Host::Image Host::image() const {
   const auto disk = std::make_shared<ModelDisk>(options_.disk, DiskLuck());
   disk->copy(*disk_);

@@ -2,6 +2,7 @@
 
 import json
 
+from held_writes import held_writes
 from hubs import QUICK, SHOPS, agree, error_of, output_of
 from real_nodes import put, wait_until
 
@@ -133,3 +134,62 @@ def test_a_refused_cluster_is_reported_and_can_be_merged(chain):
     for node in (oslo, rome):
         wait_until(lambda node=node: node.health() == "healthy\n")
         assert node.members() == {"oslo", "rome"}
+
+
+def test_held_writes_show_in_health_the_list_and_metrics_until_they_are_resolved(tmp_path):
+    def counts():
+        (metric,) = (
+            line for line in hub.ask("metrics")["text"].splitlines() if line.startswith("rejoin_held_writes")
+        )
+        return int(metric.split()[1]), hub.ask("devices")["devices"][0]["held"]
+
+    with held_writes(tmp_path, {"/a": "1", "/b": "2"}, "") as (hub, device):
+        wait_until(lambda: counts() == (2, 2))
+        device.stop()
+        hub.stop()
+        hub.start()
+        assert counts() == (2, 2)
+        assert "are held in shop-1 (2)" in hub.health()
+        for write in hub.ask("held")["held"]:
+            output_of(hub.run("held", "discard", "shop-1", write["id"]))
+        wait_until(lambda: counts() == (0, 0))
+        assert "held" not in hub.health()
+
+
+def test_a_device_is_behind_while_the_hub_lacks_its_attachments(chain):
+    def attach(size):
+        photo = chain.folder / "photo"
+        photo.write_bytes(b"x" * size)
+        reference = output_of(shop.run("attachment", "add", "--space", "shop-1", photo)).strip()
+        shop.put("shop-1", f"/photos/{size}", reference)
+        return reference
+
+    def reason():
+        return hub.ask("devices")["devices"][0]["reason"]
+
+    hub = chain.hub(SHOPS + 'space_bytes_max = "1MB"\n')
+    shop = chain.device(hub, "shop-1")
+    small = attach(600_000)
+    agree("shop-1", hub, shop)
+    wait_until(lambda: hub.ask("attachment", space="shop-1", reference=small)["complete"])
+    hub.wait_for_state("shop-1", "synced")
+    attach(700_000)
+    wait_until(lambda: "lacks its attachments of 'shop-1'" in reason() and "space_bytes_max" in reason())
+
+    hub.stop()
+    hub.config_file.write_text(hub.config_file.read_text().replace('"1MB"', '"2MB"'))
+    hub.start()
+    hub.wait_for_state("shop-1", "synced")
+
+
+def test_a_device_reports_writes_to_a_space_outside_its_rule(chain):
+    hub = chain.hub()
+    shop = chain.enrol(hub, "shop-1")
+    shop.edit_config(tables='[[spaces]]\nname = "shop1"\n')
+    shop.start()
+    hub.wait_for_state("shop-1", "synced")
+    assert "s ago" in output_of(hub.run("devices", "list"))
+    shop.put("shop1", "/sale", 1)
+    hub.wait_for_health("shop-1 (it has data in 'shop1'")
+    output_of(shop.run("space", "drop", "shop1", "--peer", "hub"))
+    hub.wait_for_state("shop-1", "synced")

@@ -141,9 +141,11 @@ def test_a_rule_turns_a_leaf_into_a_device(chain):
     hub.put("payroll", "/ada", 2)
     round_trip(hub, shop, "as a device")
     wait_until(lambda: hub.members() == {"hub"}, "the shop to leave the member list")
-    hub.wait_for_state("shop-1", "synced")
+    hub.wait_for_health("it has data in 'payroll'")
     assert hub.get("shop-1", "/offline") is True
     assert shop.get("payroll", "/ada") == 1
+    output_of(shop.run("space", "drop", "payroll", "--peer", "hub"))
+    hub.wait_for_state("shop-1", "synced")
 
 
 def test_a_hub_erases_and_deletes_on_its_devices(chain):

@@ -126,6 +126,16 @@ class NodeHandle {
                                     const std::string& author = "");
   // All hubs end the device's connections, and refuse it until it is enrolled again.
   Status revoke_device(const std::string& name, const std::string& author = "");
+  // The same, and devices() omits it until it is invited again.
+  Status remove_device(const std::string& name, const std::string& author = "");
+  // Like invite_device(), but the device gets the spaces that the rules give to the name `alias`.
+  Result<std::string> invite_device_as(const std::string& name, const std::string& alias,
+                                       std::chrono::milliseconds valid_for,
+                                       const std::string& author = "");
+
+  // After a restore from a backup: lets the node use its escrow rights without waiting for the
+  // nodes that have not answered, and ends the reminders of health().
+  Status confirm_restore();
 
   // ---- Monitoring ----
 

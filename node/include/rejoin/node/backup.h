@@ -30,6 +30,7 @@ struct Backup {
   // When it was read from S3, checked against the service's clock; otherwise 0.
   std::uint64_t read_at_millis = 0;
   std::uint64_t unlisted_spaces = 0;  // beyond the `listed_spaces_max` in `spaces`
+  bool is_of_hub = false;             // only while it is being made
 
   std::uint64_t space_count() const { return spaces.size() + unlisted_spaces; }
 };

@@ -51,7 +51,7 @@ inline constexpr std::uint64_t link_bytes_per_second_max = std::uint64_t{1} << 4
 inline constexpr char members_space[] = "rejoin.members";
 // The hubs' records of their devices (DeviceRecord). A core that has device rules opens it.
 inline constexpr char devices_space[] = "rejoin.devices";
-// What a leaf must remember about its hubs. It is never replicated.
+// What a leaf remembers about its hubs, and a hub about held writes. It is never replicated.
 inline constexpr char local_space[] = "rejoin.local";
 inline bool is_system_space(std::string_view name) {
   return name == members_space || name == devices_space || name == local_space;
@@ -91,6 +91,17 @@ struct Badge {
   bool settled = false;       // they have for long: it joins no others that have, too
   // The node that last ran on the store. Another one takes new replica ids. Empty: not known.
   std::string owner = {};
+
+  // Set if the store was restored from a backup (docs/internals/replication.md, "Restores").
+  struct Restore {
+    std::uint64_t backup_millis = 0;
+    std::vector<std::string> members = {};  // at that time
+    bool is_answered = false;   // by all nodes that may have later writes, so rights can be used
+    bool is_confirmed = false;  // by the operator
+
+    friend bool operator==(const Restore&, const Restore&) = default;
+  };
+  std::optional<Restore> restore = {};
 
   friend bool operator==(const Badge&, const Badge&) = default;
 };
@@ -210,6 +221,10 @@ struct CoreOptions {
   // Beyond this number, the least recently used spaces become dormant at once. A 32nd of it stay
   // awake however long they are unused.
   std::size_t awake_spaces_max = defaults::awake_spaces_max;
+
+  // Of a hub: a message authentication code under a key that is not in its store. Without it, the
+  // hub issues and accepts no proofs of enrolment.
+  std::function<std::string(std::string_view)> authenticate = {};
 };
 
 struct Send {
@@ -317,6 +332,16 @@ struct AttachmentPeer {
   std::uint64_t bytes_max = UINT64_MAX;  // of the content that it may make this node store
 
   friend bool operator==(const AttachmentPeer&, const AttachmentPeer&) = default;
+};
+
+// The state of a node's copies of one space's attachments.
+struct AttachmentProgress {
+  bool is_missing = false;                // it lacks content that it must fetch
+  std::vector<std::string> holders = {};  // of that content, sorted
+  std::string problem = {};               // why a fetch has failed, if that is known
+  bool is_all_shared = false;             // other nodes hold all of its content too
+
+  friend bool operator==(const AttachmentProgress&, const AttachmentProgress&) = default;
 };
 
 // The state of a link's queue of attachment chunks.
@@ -540,6 +565,8 @@ class Core {
   // Does nothing unless the receiver is one of these peers.
   void send_attachment(AttachmentMessage message, Now now);
   AttachmentQueue attachment_queue(const std::string& peer, Now now);
+  // For the status of devices. It holds until the space becomes dormant.
+  void note_attachments(const std::string& space, AttachmentProgress progress);
   // Marks the present state of a space. The mark is stable when every member has had that state for
   // `forget_after`, and no write that is concurrent with it can still arrive.
   void set_stability_mark(const std::string& space, Now now);
@@ -548,14 +575,26 @@ class Core {
   // ---- Devices ----
 
   // Each returns `invalid_argument` unless a rule matches the name. An invitation replaces the
-  // previous one.
+  // previous one, and fails if one of the device's own spaces was deleted. Without an alias, it
+  // keeps that of the device which it replaces.
   Status invite_device(const std::string& name, const DeviceRecord::Invitation& invitation,
                        const std::string& author, Now now);
   // Uses up the invitation, and replaces the device's key. Repeating it changes nothing. `expired`
   // if the invitation has expired or was used with another key.
   Status enrol_device(const std::string& name, const std::string& key, Now now);
-  // All hubs refuse the device until it is enrolled again.
+  // On a restored hub: repeats the enrolment that a Grant::proof describes, if that is later than
+  // the name's last enrolment and revocation. Returns the device's name.
+  Result<std::string> prove_enrolment(std::string_view proof, Now now);
+  // All hubs refuse the device's current key, and the token of its invitation.
   Status revoke_device(const std::string& name, const std::string& author, Now now);
+  // The same, and devices() omits it until it is invited again.
+  Status remove_device(const std::string& name, const std::string& author, Now now);
+  // The devices that have connected and may have a copy of the space, including revoked ones.
+  std::vector<std::string> devices_with(const std::string& space) const;
+  // On a device: it has carried out this erasure request, and all earlier ones of that writer.
+  Status note_erased(const std::string& space, const Dot& request, Now now);
+  // On a hub: the number of held writes by space. It counts up to 1,000 in each.
+  std::map<std::string, std::uint64_t> held_counts() const;
   const DeviceRecords& device_records() const;
   std::vector<DeviceStatus> devices(Now now) const;
   std::vector<std::string> hubs() const;  // the members that have device rules
@@ -563,6 +602,13 @@ class Core {
   bool is_read_only(const std::string& space) const;
   // Changes with the keys, invitations and revocations in device_records(), and with grant().
   std::uint64_t keys_version() const;
+
+  // ---- Restores ----
+
+  // Ends the wait for other nodes and the reminders. `not_found` unless the store was restored.
+  Status confirm_restore(Now now);
+  // What the operator should check after a restore, and hubs whose rules differ from this one's.
+  std::vector<std::string> remarks() const;
 
   // ---- Outputs ----
   Outputs take();

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "rejoin/crdt/clock.h"
 #include "rejoin/crdt/result.h"
 
 namespace rejoin::node {
@@ -65,6 +66,9 @@ struct Grant {
   Permissions permissions;
   std::chrono::milliseconds patience{0};  // the hub's member_away_after
   std::map<std::string, Sibling> siblings = {};
+  // Proves the device's enrolment to the hub `proof_for` if that is restored from an older backup.
+  std::string proof = {};
+  std::string proof_for = {};
 
   std::string encoded() const;
   static std::optional<Grant> decode(std::string_view bytes);
@@ -80,6 +84,7 @@ struct DeviceRecord {
     std::string token_key;  // the public half
     std::uint64_t expires_at_millis = 0;
     std::string used_by = {};  // the public key that was enrolled with it
+    std::string alias = {};    // that the enrolment gets
 
     friend bool operator==(const Invitation&, const Invitation&) = default;
   };
@@ -90,22 +95,36 @@ struct DeviceRecord {
 
     friend bool operator==(const Link&, const Link&) = default;
   };
+  // What the device's disk may contain.
+  struct Holdings {
+    std::vector<std::string> spaces = {};  // patterns, including those of earlier rules
+    // By read-only space: it has carried out the erasure requests within this clock.
+    std::map<std::string, Clock> erased = {};
+    std::uint64_t noted_at_millis = 0;
+  };
   std::string key;  // enrolled public key; empty: its key, if any, is in the configuration
   bool is_revoked = false;
   std::optional<Invitation> invitation;
   std::string contact;
   std::map<std::string, Link> links;  // by hub
+  // Orders the enrolments of a name. It is the time of this one, unless a clock was wrong.
+  std::uint64_t serial = 0;
+  std::string alias = {};        // if set, the rules apply to this name instead of the device's own
+  bool has_predecessor = false;  // another device had the name before
+  bool is_removed = false;       // it is revoked, and not listed
+  std::uint64_t revoked_at_millis = 0;  // of the latest revocation since the enrolment
+  std::optional<Holdings> holdings = {};
 };
 using DeviceRecords = std::map<std::string, DeviceRecord>;
 
 struct DeviceStatus {
   enum class State : std::uint8_t {
-    behind,     // connected to this hub, and lacks writes or has a problem
+    behind,     // connected to this hub, and one of them lacks data, or it has a problem
     offline,    // connected to no hub
     invited,    // has never connected
     revoked,    // is refused by all hubs
     elsewhere,  // connected to another hub, which knows whether it is behind
-    synced,     // connected to this hub, and has all writes
+    synced,     // connected to this hub; as of its last report, each has the other's data
   };
   std::string name;
   State state = State::offline;
@@ -113,6 +132,11 @@ struct DeviceStatus {
   std::uint64_t since_millis = 0;  // since when it has been in this state; 0: not known
   std::uint64_t lag = 0;           // writes that it lacks, if it is connected to this hub
   std::string reason;              // why it is behind, if that is known
+  std::uint64_t held = 0;          // its offline writes that could not be merged
+  // Of a device that is connected to this hub:
+  std::uint64_t reported_millis = 0;       // when it last reported on all its spaces; 0: not yet
+  std::uint64_t unsent = 0;                // writes that it has, and this hub lacks
+  std::vector<std::string> problems = {};  // that it reports about itself
 };
 inline constexpr const char* device_state_names[] = {"behind",  "offline",   "invited",
                                                      "revoked", "elsewhere", "synced"};

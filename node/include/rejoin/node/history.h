@@ -101,7 +101,9 @@ struct Erasure {
   std::string author;
   std::string note;
   std::map<std::string, std::uint64_t> done;  // by member, when: milliseconds since 1970
-  std::vector<std::string> open;              // members that this node knows, and that have not
+  std::vector<std::string> open;              // members and devices that have not, as known here
+  // Devices that may have the content and will never confirm: "revoked", "removed" or "replaced".
+  std::map<std::string, std::string> lost = {};
 };
 
 // Where the hash chain of a writer (chain.h) ends, or was at some time.

@@ -121,6 +121,7 @@ void AntiEntropy::on_summary(const Peer& peer, const transport::Summary& message
 void AntiEntropy::note_equal_summary(const Peer& peer) {
   Peer& link = uses_.peers.edit(peer);
   link.sync.differing_summaries = 0;
+  link.sync.agreed_at = now();
   link.sync.walk = {};
   if (peer.policy.scope == LinkPolicy::Scope::all) {
     link.sync.has_walked = true;
@@ -256,6 +257,7 @@ Status AntiEntropy::on_digest(const Peer& peer, const transport::SpaceDigest& di
     sync.offered.erase(digest.space);
     return {};
   }
+  sync.listed_at = now();
   if (row) {
     const bool is_equal = digest.clock == row->digest && digest.state == row->state;
     if (is_equal && !sync.dormant_absent.contains(row->entry())) return {};

@@ -98,6 +98,8 @@ class Catalog : Part {
   OpenSpace& add_woken(std::string name, Document document);
   void remove(OpenSpace& space);
   void note_removed(const std::string& name) { removed_.insert(name); }
+  // Only for a space that no connected peer shares with this process.
+  void allow_reopening(const std::string& name) { removed_.erase(name); }
   Document suspend(OpenSpace& space);
   // From the confirmation of its process until it leaves, an untrusted peer is in Replica::devices.
   void attach(const Peer& device);

@@ -4,6 +4,8 @@
 
 #include "members/member_space.h"
 #include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/paging.h"
+#include "rejoin/node/history.h"
 #include "replica/copies.h"
 
 namespace rejoin::node {
@@ -15,6 +17,16 @@ Status check_removable(const std::string& space) {
                     space == members_space ? "the member list cannot be removed"
                                            : "a system space cannot be removed",
                     space);
+}
+
+// The position of a Copy::Kind::check: a nonce, whether the space is durable, and its clock.
+std::string check_for(const Replica& replica, std::uint64_t nonce) {
+  std::string check;
+  Writer out(check);
+  out.fixed64(nonce);
+  out.u8(replica.durable ? 1 : 0);
+  out.raw(replica.document.clock_with_retired().encoded());
+  return check;
 }
 }  // namespace
 
@@ -43,6 +55,7 @@ void Removals::remove(OpenSpace& space, bool is_deleted) {
   if (replica.staleness.synced_at != 0)
     (void)uses_.opener.set_local(sync_times_map, replica.name, Value(0));
   if (options().overlay) uses_.members.review_in(Micros{0});  // it may be advertised as rare
+  (void)uses_.held.store(replica.name, {});
   drops_.erase(replica.name);
   uses_.loads.forget(space);
   uses_.agenda.remove(space);
@@ -59,6 +72,7 @@ void Removals::discard(const DormantRow& row, bool is_deleted) {
   uses_.dormant.request_batch();
   uses_.log.close_window();
   uses_.catalog.note_removed(row.name);
+  (void)uses_.held.store(row.name, {});
   for (const Peer& peer : uses_.peers.all()) {
     uses_.peers.edit(peer).sync.dormant_absent.erase(row.entry());
     uses_.peers.wake(peer);
@@ -85,17 +99,13 @@ Status Removals::drop(OpenSpace& space, const std::string& peer_name) {
   if (Status removable = check_removable(replica.name); !removable) return removable;
   if (replica.is_leaving)
     return make_error(ErrorCode::busy, "the space is already being dropped", replica.name);
-  if (is_read_only(replica.name)) {  // no peer would ever take what is only here
+  if (is_read_only(replica.name) ||
+      is_outside_rule(replica)) {  // no peer would ever take what is only here
     remove(space, false);
     return {};
   }
   if (auto peer = find_copying_peer(uses_.peers, peer_name); !peer) return peer.error();
-  Drop drop{peer_name, {}};
-  Writer out(drop.check);
-  out.fixed64(context().random.next());
-  out.u8(replica.durable ? 1 : 0);
-  out.raw(replica.document.clock_with_retired().encoded());
-  drops_[replica.name] = std::move(drop);
+  drops_[replica.name] = {peer_name, check_for(replica, context().random.next())};
   replica.is_leaving = true;
   ask_at_ = now();
   return {};
@@ -109,7 +119,11 @@ void Removals::cancel_drop(OpenSpace& space) {
 // A node that is dropping its own copy confirms nothing. So nodes that name each other cannot all
 // drop theirs.
 void Removals::on_check(const Peer& peer, const transport::Copy& message) {
-  const OpenSpace* space = uses_.catalog.find_for(peer, message.space);
+  const bool had_it = peer.policy.dependent && uses_.devices.may_hold(peer.name, message.space);
+  if (!had_it && !peer.policy.may_read(message.space)) return;
+  if (had_it && uses_.catalog.is_deleted(message.space))
+    return uses_.sender.send(peer, transport::Copy{message.space, transport::Copy::Kind::deletion});
+  const OpenSpace* space = uses_.waker.find(message.space).value_or(nullptr);
   if (space == nullptr || space->replica.is_leaving) return;
   const Replica& replica = space->replica;
   Reader in(message.position);
@@ -128,12 +142,46 @@ void Removals::on_check(const Peer& peer, const transport::Copy& message) {
 }
 
 void Removals::on_confirmation(const Peer& peer, const transport::Copy& message) {
+  OpenSpace* space = uses_.catalog.find(message.space);
+  if (space != nullptr && can_return(space->replica) &&
+      message.position == check_for(space->replica, 0)) {
+    remove(*space, false);
+    return uses_.catalog.allow_reopening(message.space);
+  }
   const auto drop = drops_.find(message.space);
   if (drop == drops_.end() || !peer.policy.primary || drop->second.peer != peer.name ||
       drop->second.check != message.position) {
     return;
   }
-  remove(*uses_.catalog.find(message.space), false);
+  remove(*space, false);
+}
+
+// ---- Spaces that were taken out of a device's rule ----
+
+bool Removals::is_outside_rule(const Replica& replica) const {
+  return is_device() && !replica.name.starts_with("rejoin.") &&
+         !own_grant().permissions.may_read(replica.name);
+}
+
+bool Removals::can_return(const Replica& replica) const {
+  if (!is_outside_rule(replica) || replica.document.clock_with_retired().empty()) return false;
+  bool has_attachments = true;
+  (void)catch_load_error(
+      [&] { has_attachments = replica.document.root().contains(attachments_map, Type::map); });
+  return !has_attachments || replica.attachments.is_all_shared;
+}
+
+// Rules change only when a hub restarts, so the backoff starts again with each connection.
+void Removals::return_withdrawn(const Peer& hub) {
+  if (now() - returned_at_ < returned_at_ - hub.alive_since) return;
+  returned_at_ = now();
+  for (const auto& space : uses_.catalog.all()) {
+    const Replica& replica = space->replica;
+    if (!can_return(replica)) continue;
+    uses_.sender.send(
+        hub, transport::Copy{replica.name, transport::Copy::Kind::check, check_for(replica, 0)},
+        replica.log.barrier);
+  }
 }
 
 // ---- Deleting everywhere ----

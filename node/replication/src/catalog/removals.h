@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "catalog/held_ledger.h"
 #include "catalog/loads.h"
-#include "catalog/opener.h"
 
 namespace rejoin::node {
 
@@ -18,14 +18,17 @@ class Removals : Part {
   struct Uses {
     Agenda& agenda;
     Catalog& catalog;
+    const DeviceIndex& devices;
     DormantIndex& dormant;
     Driver& driver;
+    HeldLedger& held;
     Loads& loads;
     BatchQueue& log;
     MemberList& members;
     Opener& opener;
     PeerTable& peers;
     Sender& sender;
+    Waker& waker;
   };
   Removals(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
@@ -33,6 +36,9 @@ class Removals : Part {
   // Removes a dormant space without loading it.
   void discard(const DormantRow& row, bool is_deleted);
   void cancel_drop(OpenSpace& space);
+  // On a device: asks the hub whether it stores the spaces that the rule no longer includes, with
+  // exponential backoff. Each is dropped when the hub confirms that.
+  void return_withdrawn(const Peer& hub);
   void on_check(const Peer& peer, const transport::Copy& message);
   void on_confirmation(const Peer& peer, const transport::Copy& message);
 
@@ -49,9 +55,11 @@ class Removals : Part {
  private:
   struct Drop {
     std::string peer;
-    std::string check;  // a nonce, whether the space is durable, and its clock
+    std::string check;
   };
 
+  bool is_outside_rule(const Replica& replica) const;
+  bool can_return(const Replica& replica) const;
   Status check_support() const;
   Status write_tombstone(const std::string& space, const std::string& author);
   std::size_t count_tombstones() const;
@@ -62,6 +70,7 @@ class Removals : Part {
   const Uses uses_;
   std::map<std::string, Drop> drops_;  // by space
   Micros ask_at_ = never;
+  Micros returned_at_{0};          // the last attempt of return_withdrawn()
   std::size_t tombstones_ = 0;     // at the last review
   std::set<std::uint64_t> swept_;  // positions of tombstones at which no row is left
   Micros review_at_ = never;

@@ -5,6 +5,7 @@
 #include <ranges>
 #include <utility>
 
+#include "common/permissions.h"
 #include "members/member_space.h"
 #include "replica/machine.h"
 
@@ -171,9 +172,32 @@ std::string Membership::own_entry() const {
     listed.push_back(std::string(MemberEntry::hub_capability) +
                      millis_text(options().member_away_after));
   }
+  if (!options().devices.empty() && options().protocol_level >= transport::ProtocolLevel::ranges)
+    listed.push_back(rules_line());
   if (uses_.members.is_stopping)
     listed.push_back(std::string(MemberEntry::stop_mark) + millis_text(overlay().leave_after));
   return MemberEntry::encode(options().overlay.value_or(OverlayOptions()), listed);
+}
+
+std::string Membership::rules_line() const {
+  return std::string(MemberEntry::rules_mark) + std::to_string(hash_of(options().devices));
+}
+
+std::vector<std::string> Membership::hubs_with_other_rules() const {
+  std::vector<std::string> names;
+  if (options().devices.empty()) return names;
+  const std::string own = rules_line();
+  const auto patience = std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after);
+  for (const auto& [name, text] : uses_.members.entries) {
+    const MemberEntry entry(text);
+    if (name == options().name || entry.device_patience().count() == 0) continue;
+    bool differs = entry.device_patience() != patience;
+    entry.for_each_space([&](std::string_view line) {
+      differs |= line.starts_with(MemberEntry::rules_mark) && line != own;
+    });
+    if (differs) names.push_back(name);
+  }
+  return names;
 }
 
 // The entry is missing if this node is new, or was removed while it was away.

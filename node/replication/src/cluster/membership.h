@@ -42,8 +42,11 @@ class Membership : Part {
   bool announce_stop();
   // Commits to members_space, which must be open.
   Status write(const std::string& author, const char* note, const commits::Write& change);
+  // The hubs whose device rules or `member_away_after` differ from this hub's.
+  std::vector<std::string> hubs_with_other_rules() const;
 
  private:
+  std::string rules_line() const;
   void read_entries(const MapView& root);
   void read_complete_from(const MapView& root);
   void carry_spaces_of_members();

@@ -1,62 +1,14 @@
 #include "cluster/registry.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <iterator>
 #include <utility>
 
-#include "rejoin/crdt/codec.h"
+#include "members/enrolment_proof.h"
 #include "rejoin/crdt/history.h"
-#include "rejoin/crdt/types/flag.h"
-#include "rejoin/crdt/types/register.h"
 
 namespace rejoin::node {
 namespace {
-
-// The fields of a record (docs/internals/formats.md, "System spaces").
-constexpr char key_field[] = "key";
-constexpr char revoked_field[] = "revoked";
-constexpr char invitation_field[] = "invitation";
-constexpr char contact_field[] = "contact";
-constexpr char links_field[] = "links";  // by hub: the time, negative for a disconnection
-
-Value invitation_value(const DeviceRecord::Invitation& invitation) {
-  std::string bytes;
-  Writer out(bytes);
-  out.bytes(invitation.hub);
-  out.bytes(invitation.token_key);
-  out.varint(invitation.expires_at_millis);
-  out.bytes(invitation.used_by);
-  return Value::bytes(bytes);
-}
-
-DeviceRecord read_device_record(const MapView& stored) {
-  const auto bytes_of = [&](const char* field) {
-    return std::string(stored.reg(field).get().value_or(Value()).contents());
-  };
-  DeviceRecord record;
-  record.key = bytes_of(key_field);
-  record.is_revoked = stored.flag(revoked_field).get();
-  record.contact = bytes_of(contact_field).substr(0, transport::endpoint_bytes_max);
-
-  const std::string bytes = bytes_of(invitation_field);
-  Reader in(bytes);
-  DeviceRecord::Invitation invitation;
-  invitation.hub = in.bytes(transport::name_bytes_max);
-  invitation.token_key = in.bytes(transport::name_bytes_max);
-  invitation.expires_at_millis = in.varint();
-  invitation.used_by = in.bytes(transport::name_bytes_max);
-  if (in.ok()) record.invitation = std::move(invitation);
-
-  const MapView links = stored.map(links_field);
-  for (const Child& hub : links.children()) {
-    const std::optional<Value> time = links.reg(hub.name).get();
-    if (!time || !time->is_integer()) continue;
-    record.links[hub.name] = {time->as_integer() > 0,
-                              static_cast<std::uint64_t>(std::abs(time->as_integer()))};
-  }
-  return record;
-}
 
 bool has_same_keys(const DeviceRecord& a, const DeviceRecord& b) {
   return a.key == b.key && a.is_revoked == b.is_revoked && a.invitation == b.invitation;
@@ -66,10 +18,14 @@ bool has_same_keys(const DeviceRecord& a, const DeviceRecord& b) {
 
 // ---- Commands ----
 
-Status Registry::write(const std::string& name, const std::string& author, const char* note,
-                       const std::function<Status(MapRef)>& change) {
-  OpenSpace* space = uses_.catalog.find(devices_space);
-  if (options().devices.empty() || space == nullptr) {
+DeviceRecord Registry::find(const std::string& name) {
+  read();
+  const auto found = uses_.index.records.find(name);
+  return found == uses_.index.records.end() ? DeviceRecord() : found->second;
+}
+
+Status Registry::check_name(const std::string& name) const {
+  if (options().devices.empty() || uses_.catalog.find(devices_space) == nullptr) {
     return make_error(ErrorCode::invalid_argument,
                       "this node is not a hub; add a [[devices]] rule to its configuration");
   }
@@ -81,26 +37,46 @@ Status Registry::write(const std::string& name, const std::string& author, const
     return make_error(ErrorCode::invalid_argument,
                       "names that start with \"rejoin.\" are reserved; choose another one", name);
   }
-  const Status written = uses_.driver.write(
-      *space, author, note, [&](Transaction& t) { return change(t.root().map(name)); });
+  return {};
+}
+
+Status Registry::write(const std::string& name, const std::string& author, const char* note,
+                       const std::function<Status(MapRef)>& change) {
+  REJOIN_TRY(check_name(name));
+  const Status written =
+      uses_.driver.write(*uses_.catalog.find(devices_space), author, note,
+                         [&](Transaction& t) { return change(t.root().map(name)); });
   read();
   return written;
 }
 
-Status Registry::invite(const std::string& name, const DeviceRecord::Invitation& invitation,
+Status Registry::check_spaces_of(const std::string& name) const {
+  const std::optional<Permissions> permissions = permissions_of(options().devices, name);
+  if (!permissions) return {};
+  for (const std::string& space : permissions->vote) {
+    if (!uses_.catalog.is_deleted(space)) continue;
+    return make_error(ErrorCode::invalid_argument,
+                      "the device's space was deleted, and its name cannot be used again; give the "
+                      "device new spaces with `rejoin devices invite --as NEW_NAME`",
+                      space);
+  }
+  return {};
+}
+
+Status Registry::invite(const std::string& name, DeviceRecord::Invitation invitation,
                         const std::string& author) {
-  return write(name, author, "invites a device", [&](MapRef record) {
-    return record.reg(invitation_field).set(invitation_value(invitation));
-  });
+  const DeviceRecord known = find(name);
+  if (invitation.alias.empty() && !known.is_removed) invitation.alias = known.alias;
+  if (!invitation.alias.empty()) REJOIN_TRY(check_name(invitation.alias));
+  REJOIN_TRY(check_spaces_of(invitation.alias.empty() ? name : invitation.alias));
+  return write(name, author, "invites a device",
+               [&](MapRef record) { return device_record::write_invitation(record, invitation); });
 }
 
 Status Registry::enrol(const std::string& name, const std::string& key) {
-  read();
   const auto refused = [&](const char* why) { return make_error(ErrorCode::expired, why, name); };
-  const auto found = uses_.index.records.find(name);
-  DeviceRecord::Invitation invitation;
-  if (found != uses_.index.records.end())
-    invitation = found->second.invitation.value_or(invitation);
+  const DeviceRecord known = find(name);
+  DeviceRecord::Invitation invitation = known.invitation.value_or(DeviceRecord::Invitation());
   if (invitation.hub != options().name)
     return refused("the token was withdrawn; ask for a new one");
   if (invitation.used_by == key) return {};
@@ -109,41 +85,62 @@ Status Registry::enrol(const std::string& name, const std::string& key) {
     return refused("the token has expired; ask for a new one");
   }
   invitation.used_by = key;
-  return write(name, name, "enrols", [&](MapRef record) {
-    Status done = record.reg(invitation_field).set(invitation_value(invitation));
-    if (done) done = record.reg(key_field).set(Value(key));
-    return done ? record.flag(revoked_field).set(false) : done;
+  const device_record::Enrolment enrolment{
+      key, std::max({wall_millis(), known.serial + 1, known.revoked_at_millis + 1}),
+      invitation.alias, invitation.token_key,
+      known.has_predecessor || (!known.links.empty() && known.key != key)};
+  return write(name, name, "enrols", [&](MapRef record) -> Status {
+    REJOIN_TRY(device_record::write_invitation(record, invitation));
+    return device_record::write_enrolment(record, enrolment);
   });
 }
 
-// The flag wins over a concurrent enrolment.
-Status Registry::revoke(const std::string& name, const std::string& author) {
-  return write(name, author, "revokes a device", [&](MapRef record) {
-    Status done = record.reg(invitation_field).clear();
-    if (done) done = record.reg(contact_field).clear();
-    return done ? record.flag(revoked_field).set(true) : done;
-  });
+// A hub that was not restored has lost no enrolment. One that started empty knows no revocation.
+Result<std::string> Registry::prove(std::string_view bytes) {
+  const bool is_restored = options().badge && identity().restore;
+  const auto proof = is_restored && options().authenticate
+                         ? EnrolmentProof::verify(options(), bytes)
+                         : std::nullopt;
+  if (!proof) return make_error(ErrorCode::invalid_argument, "this hub does not accept the proof");
+  const DeviceRecord known = find(proof->device);
+  const bool is_time_unknown = known.is_revoked && known.revoked_at_millis == 0;
+  if (is_time_unknown ||
+      proof->enrolment.serial <= std::max(known.serial, known.revoked_at_millis)) {
+    return make_error(ErrorCode::expired, "this hub knows a later enrolment or revocation",
+                      proof->device);
+  }
+  REJOIN_TRY(write(proof->device, proof->device, "proves its enrolment", [&](MapRef record) {
+    return device_record::write_enrolment(record, proof->enrolment);
+  }));
+  return proof->device;
+}
+
+Status Registry::revoke(const std::string& name, const std::string& author, bool is_removal) {
+  return write(name, author, is_removal ? "removes a device" : "revokes a device",
+               [&](MapRef record) {
+                 return device_record::write_revocation(record, wall_millis(), is_removal);
+               });
 }
 
 // ---- Observations ----
 
 void Registry::write_observations(OpenSpace& space) {
-  uses_.index.write_at = now() + options().exchange_interval;
+  DeviceIndex& index = uses_.index;
+  index.write_at = now() + options().exchange_interval;
   const auto write_all = [&](Transaction& transaction) -> Status {
-    for (const auto& [name, link] : uses_.index.unwritten_links) {
-      const auto time = static_cast<std::int64_t>(link.since_millis);
-      RegisterRef cell = transaction.root().map(name).map(links_field).reg(options().name);
-      if (Status set = cell.set(Value(link.is_up ? time : -time)); !set) return set;
-    }
-    for (const auto& [name, contact] : uses_.index.unwritten_contacts) {
-      RegisterRef cell = transaction.root().map(name).reg(contact_field);
-      if (Status set = cell.set(Value(contact)); !set) return set;
-    }
+    MapRef root = transaction.root();
+    for (const auto& [name, link] : index.unwritten_links)
+      REJOIN_TRY(device_record::write_link(root.map(name), options().name, link));
+    for (const auto& [name, contact] : index.unwritten_contacts)
+      REJOIN_TRY(device_record::write_contact(root.map(name), contact));
+    for (const auto& [name, holdings] : index.unwritten_holdings)
+      REJOIN_TRY(device_record::write_holdings(root.map(name), holdings));
     return {};
   };
   if (!uses_.driver.write(space, options().name, "", write_all)) return;
-  uses_.index.unwritten_links.clear();
-  uses_.index.unwritten_contacts.clear();
+  index.unwritten_links.clear();
+  index.unwritten_contacts.clear();
+  index.unwritten_holdings.clear();
 }
 
 void Registry::on_changed() {
@@ -171,7 +168,8 @@ void Registry::tick() {
     }
   }
   const auto has_unwritten = [&] {
-    return !uses_.index.unwritten_links.empty() || !uses_.index.unwritten_contacts.empty();
+    return !uses_.index.unwritten_links.empty() || !uses_.index.unwritten_contacts.empty() ||
+           !uses_.index.unwritten_holdings.empty();
   };
   if (has_unwritten() && uses_.index.write_at <= now())
     write_observations(*uses_.catalog.find(devices_space));
@@ -210,9 +208,15 @@ void Registry::read() {
   std::map<std::string, DeviceIndex::Site> former_sites;
   for (const std::string& name : names_to_read(space->replica)) {
     const bool exists = DeviceIndex::can_record(name) && root.contains(name, Type::map);
-    const DeviceRecord record = exists ? read_device_record(root.map(name)) : DeviceRecord();
-    has_other_keys |= !has_same_keys(std::exchange(uses_.index.records[name], record), record);
+    const DeviceRecord record = exists ? device_record::read(root.map(name)) : DeviceRecord();
+    DeviceRecord former = std::exchange(uses_.index.records[name], record);
+    has_other_keys |= !has_same_keys(former, record);
     if (!exists) uses_.index.records.erase(name);
+    if (former.alias != record.alias) {
+      former.is_revoked = true;
+      uses_.index.index(name, former, former_sites);
+      apply_alias(name);
+    }
     uses_.index.index(name, record, former_sites);
   }
   if (has_other_keys) {
@@ -225,6 +229,15 @@ void Registry::read() {
     for (const auto& [device, sibling] : site) {
       if (const Peer* peer = uses_.peers.find(device)) uses_.hellos.introduce_again(*peer);
     }
+  }
+}
+
+// The permissions of a connected device never change.
+void Registry::apply_alias(const std::string& name) {
+  for (const Peer& peer : uses_.peers.devices()) {
+    if (peer.name != name) continue;
+    if (peer.incarnation != 0) uses_.neighbours.part(peer, true);
+    uses_.peers.update_policy(peer);
   }
 }
 

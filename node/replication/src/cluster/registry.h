@@ -20,16 +20,17 @@ class Registry : Part {
     DeviceIndex& index;
     Neighbours& neighbours;
     Opener& opener;
-    const PeerTable& peers;
+    PeerTable& peers;
     Sender& sender;
   };
   Registry(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // ---- Commands, as in Core ----
-  Status invite(const std::string& name, const DeviceRecord::Invitation& invitation,
+  Status invite(const std::string& name, DeviceRecord::Invitation invitation,
                 const std::string& author);
   Status enrol(const std::string& name, const std::string& key);
-  Status revoke(const std::string& name, const std::string& author);
+  Result<std::string> prove(std::string_view bytes);
+  Status revoke(const std::string& name, const std::string& author, bool is_removal);
 
   void on_changed();  // devices_space
   void read();        // updates the DeviceIndex without waiting for the next tick
@@ -38,11 +39,15 @@ class Registry : Part {
  private:
   using Names = std::set<std::string>;
 
+  DeviceRecord find(const std::string& name);  // empty if there is none
+  Status check_name(const std::string& name) const;
+  Status check_spaces_of(const std::string& name) const;
   Status write(const std::string& name, const std::string& author, const char* note,
                const std::function<Status(MapRef record)>& change);
   void write_observations(OpenSpace& space);
   bool has_unread_writes() const;
   Names names_to_read(const Replica& replica);
+  void apply_alias(const std::string& name);
   void disconnect_revoked();
 
   const Uses uses_;

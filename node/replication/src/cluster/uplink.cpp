@@ -67,6 +67,19 @@ void Uplink::take_grant(std::optional<Grant> grant) {
   uses_.members.review_in(Micros{0});
 }
 
+void Uplink::report() {
+  if (!is_device() || now() < report_at_) return;
+  report_at_ = now() + options().exchange_interval / 2;
+  const Peer* hub = uses_.peers.find(hub_);
+  if (hub != nullptr && !hub->alive) hub = nullptr;
+  if (uses_.reporter.update(hub)) {
+    for (const Peer& peer : uses_.peers.all()) {
+      if (peer.incarnation != 0) uses_.hellos.introduce_again(peer);
+    }
+  }
+  if (hub != nullptr) uses_.removals.return_withdrawn(*hub);
+}
+
 // ---- Links ----
 
 void Uplink::review() {

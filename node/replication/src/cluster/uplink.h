@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "catalog/removals.h"
 #include "cluster/neighbours.h"
 
 namespace rejoin::node {
@@ -14,11 +15,14 @@ class Uplink : Part {
  public:
   struct Uses {
     const Catalog& catalog;
+    Hellos& hellos;
     Links& links;
     MemberList& members;
     Neighbours& neighbours;
     Opener& opener;
     PeerTable& peers;
+    Removals& removals;
+    Reporter& reporter;
   };
   Uplink(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
@@ -27,6 +31,9 @@ class Uplink : Part {
   void note_grant(const Peer& hub, const std::string& encoded);
   // Takes the place of NeighbourSearch::review() on a device.
   void review();
+  // Tells the hub what has changed, at most twice per exchange interval. It has no deadline of its
+  // own, so that it keeps no idle device awake.
+  void report();
 
  private:
   void take_grant(std::optional<Grant> grant);
@@ -41,6 +48,7 @@ class Uplink : Part {
   int failures_ = 0;              // since a hub was last in use
   std::optional<Micros> try_at_;  // unset before the first attempt
   Micros attempt_ends_at_{0};
+  Micros report_at_{0};
   std::map<std::string, Micros> sibling_turns_;  // when each is next asked, or given up
   std::map<std::string, std::string> grants_;    // the latest of each hub, encoded
 };

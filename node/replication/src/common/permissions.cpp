@@ -137,6 +137,31 @@ std::vector<std::string> writable_patterns(const DeviceRule& rule) {
   return patterns;
 }
 
+std::uint64_t hash_of(std::span<const DeviceRule> rules) {
+  std::string bytes;
+  Writer out(bytes);
+  for (const DeviceRule& rule : rules) {
+    out.bytes(rule.names);
+    write_patterns(out, rule.read);
+    write_patterns(out, rule.write);
+    out.varint(rule.space_bytes_max);
+  }
+  return hash_bytes(bytes).low;
+}
+
+std::vector<std::string> readable_patterns(const Permissions& permissions) {
+  std::vector<std::string> patterns = permissions.write;
+  patterns.insert(patterns.end(), permissions.read.begin(), permissions.read.end());
+  return patterns;
+}
+
+std::uint64_t hash_of(const Permissions& permissions) {
+  std::string bytes;
+  Writer out(bytes);
+  write_patterns(out, readable_patterns(permissions));
+  return hash_bytes(bytes).low;
+}
+
 Status check_device_rule(const DeviceRule& rule) {
   const auto invalid = [](const char* what, const char* key) {
     return make_error(ErrorCode::invalid_argument, what, key);
@@ -171,6 +196,8 @@ std::string Grant::encoded() const {
     out.bytes(sibling.contact);
     write_patterns(out, sibling.write);
   }
+  out.bytes(proof);
+  out.bytes(proof_for);
   return bytes;
 }
 
@@ -190,6 +217,10 @@ std::optional<Grant> Grant::decode(std::string_view bytes) {
     Sibling& sibling = grant.siblings[name];
     sibling.contact = in.bytes(transport::endpoint_bytes_max);
     sibling.write = read_patterns(in);
+  }
+  if (!in.at_end()) {  // a grant of release 0.2.0 ends here
+    grant.proof = in.bytes(in.remaining());
+    grant.proof_for = in.bytes(transport::name_bytes_max);
   }
   return in.ok() ? std::optional(std::move(grant)) : std::nullopt;
 }

@@ -1,13 +1,22 @@
 // The part of rejoin/node/devices.h that only the protocol uses.
 #pragma once
 
+#include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "rejoin/node/devices.h"
 
 namespace rejoin::node {
 
 // No pattern matches a space with the reserved prefix.
 bool any_pattern_matches(const std::vector<std::string>& patterns, std::string_view space);
+std::vector<std::string> readable_patterns(const Permissions& permissions);
+
+// These are sent to other nodes, which compare them with their own.
+std::uint64_t hash_of(std::span<const DeviceRule> rules);
+std::uint64_t hash_of(const Permissions& permissions);  // of its readable patterns
 
 }  // namespace rejoin::node

@@ -88,11 +88,18 @@ void Handshake::learn(const Peer& peer, const transport::Hello& hello) {
 
   uses_.timekeeper.note_peer_clock(peer, hello.self->clock);
   link.device.clock_error_millis = static_cast<std::int64_t>(hello.self->clock - wall_millis());
-  if (peer.policy.dependent && peer.policy.primary)
-    uses_.devices.note_contact(peer.name, hello.self->terms.contact);
+  if (peer.policy.dependent && peer.policy.primary) learn_from_device(peer, hello.self->terms);
   if (peer.policy.trusted && peer.policy.patience != never) {
     uses_.hubs.longest_patience = std::max(uses_.hubs.longest_patience, peer.policy.patience);
   }
+}
+
+void Handshake::learn_from_device(const Peer& device, const transport::Terms& terms) {
+  uses_.devices.note_contact(device.name, terms.contact);
+  DeviceReport& known = uses_.peers.edit(device).device.report;
+  std::optional<DeviceReport> report = DeviceReport::decode(terms.report);
+  if (report && report->version > known.version) known = *std::move(report);
+  uses_.devices.note_holdings(device.name, known.version > 0 ? &known : nullptr);
 }
 
 }  // namespace rejoin::node

@@ -35,6 +35,7 @@ class Handshake : Part {
   bool admits(const Peer& peer, std::uint64_t process, const transport::Hello& hello);
   bool runs_beside(const Peer& peer, std::uint64_t process) const;
   void learn(const Peer& peer, const transport::Hello& hello);
+  void learn_from_device(const Peer& device, const transport::Terms& terms);
 
   const Uses uses_;
 };

@@ -24,7 +24,11 @@ bool Hellos::is_merged(std::uint64_t cluster) const {
 
 transport::Terms Hellos::terms_for(const Peer& peer) const {
   if (!options().takes_rebases) return {};
-  if (is_rebasing_leaf()) return {.rebases = true, .contact = overlay().site_contact};
+  if (is_rebasing_leaf()) {
+    return {.rebases = true,
+            .contact = overlay().site_contact,
+            .report = is_device() && peer.policy.trusted ? uses_.reporter.encoded() : ""};
+  }
   const auto patience = std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after);
   return {.patience_millis = static_cast<std::uint64_t>(patience.count()),
           .grant = peer.policy.dependent ? uses_.devices.grant_for(peer.name).encoded() : ""};

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "catalog/catalog.h"
+#include "links/reporter.h"
 #include "peers/sender.h"
 
 namespace rejoin::node {
@@ -15,6 +15,7 @@ class Hellos : Part {
     const Catalog& catalog;
     const DeviceIndex& devices;
     PeerTable& peers;
+    const Reporter& reporter;
     Sender& sender;
   };
   Hellos(Context& context, const Uses& uses) : Part(context), uses_(uses) {}

@@ -99,6 +99,7 @@ void Links::confirm(const Peer& peer, std::uint64_t process) {
   }
   note_replaced(peer, std::exchange(link.incarnation, process));
   link.confirmed_at = now();
+  link.device.report = {};
   uses_.sender.reset(peer);
   if (!peer.policy.trusted) {
     uses_.waker.wake_shared(peer);

@@ -50,6 +50,7 @@ class BatchQueue : Part {
 
   // ---- The batch in flight ----
   bool is_writing() const { return flight_ != nullptr; }
+  bool is_failing() const { return backoff_ > Micros{0}; }
   // A checkpoint replaces its space's log records in the same batch.
   std::shared_ptr<const PersistBatch> begin(std::vector<CheckpointRecord> checkpoints);
   // The batch in flight, once after each failure and its backoff; otherwise null.

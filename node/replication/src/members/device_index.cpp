@@ -3,6 +3,10 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
+#include <utility>
+
+#include "common/permissions.h"
+#include "members/enrolment_proof.h"
 
 namespace rejoin::node {
 
@@ -20,9 +24,44 @@ bool DeviceIndex::is_revoked(const std::string& name) const {
   return record != records.end() && record->second.is_revoked;
 }
 
+std::string DeviceIndex::alias_of(const std::string& name) const {
+  const auto record = records.find(name);
+  return record == records.end() ? "" : record->second.alias;
+}
+
+Permissions DeviceIndex::permissions_for(const std::string& name) const {
+  const std::string alias = alias_of(name);
+  return permissions_of(options().devices, alias.empty() ? name : alias).value_or(Permissions());
+}
+
+const DeviceRecord::Holdings* DeviceIndex::holdings_of(const std::string& name) const {
+  if (const auto own = unwritten_holdings.find(name); own != unwritten_holdings.end())
+    return &own->second;
+  const auto record = records.find(name);
+  if (record == records.end()) return nullptr;
+  const std::optional<DeviceRecord::Holdings>& stored = record->second.holdings;
+  return stored ? &*stored : nullptr;
+}
+
+bool DeviceIndex::may_hold(const std::string& name, const std::string& space) const {
+  if (const DeviceRecord::Holdings* holdings = holdings_of(name))
+    return any_pattern_matches(holdings->spaces, space);
+  const auto record = records.find(name);
+  return record != records.end() && !record->second.links.empty() &&
+         permissions_for(name).may_read(space);
+}
+
 Grant DeviceIndex::grant_for(const std::string& name) const {
-  Grant grant{permissions_of(options().devices, name).value_or(Permissions()),
+  Grant grant{permissions_for(name),
               std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after)};
+  const auto found = records.find(name);
+  if (options().authenticate && found != records.end() && !found->second.key.empty()) {
+    const DeviceRecord& record = found->second;
+    grant.proof =
+        EnrolmentProof{name, {record.key, record.serial, record.alias, "", record.has_predecessor}}
+            .issue(options());
+    grant.proof_for = options().name;
+  }
   grant.siblings = linked_devices(grant.permissions.site);
   if (grant.siblings.erase(name) == 0) grant.siblings.clear();
   // It learns no name of a space that only the sibling may write.
@@ -55,7 +94,8 @@ DeviceIndex::Site DeviceIndex::linked_devices(const std::string& site) const {
 
 void DeviceIndex::index(const std::string& name, const DeviceRecord& record,
                         std::map<std::string, Site>& former_sites) {
-  const std::optional<Permissions> permissions = permissions_of(options().devices, name);
+  const std::optional<Permissions> permissions =
+      permissions_of(options().devices, record.alias.empty() ? name : record.alias);
   if (!permissions) return;
   const bool is_active = !record.is_revoked && !record.links.empty();
   for (const std::string& pattern : permissions->write) {
@@ -91,6 +131,33 @@ void DeviceIndex::note_contact(const std::string& name, const std::string& conta
   unwritten_contacts.erase(name);
   if (contact == (record == records.end() ? "" : record->second.contact)) return;
   unwritten_contacts[name] = contact;
+  review_at = std::min(review_at, std::max(now(), write_at));
+}
+
+// The pattern of an earlier rule stays until the device reports, under its current rule, that it
+// has no such space.
+void DeviceIndex::note_holdings(const std::string& name, const DeviceReport* report) {
+  const DeviceRecord::Holdings none;
+  const DeviceRecord::Holdings* found = holdings_of(name);
+  const DeviceRecord::Holdings& known = found != nullptr ? *found : none;
+  const Permissions permissions = permissions_for(name);
+  const bool is_complete = report != nullptr && report->permissions == hash_of(permissions) &&
+                           report->problems.size() < DeviceReport::problems_max;
+  const auto may_remain = [&](const std::string& pattern) {
+    return !is_complete || std::ranges::any_of(report->problems, [&](const auto& problem) {
+      return problem.kind == DeviceReport::Problem::Kind::unreplicated &&
+             matches(pattern, problem.space);
+    });
+  };
+  DeviceRecord::Holdings holdings{readable_patterns(permissions),
+                                  report != nullptr ? report->erased : known.erased, wall_millis()};
+  std::ranges::copy_if(known.spaces, std::back_inserter(holdings.spaces), may_remain);
+  std::ranges::sort(holdings.spaces);
+  holdings.spaces.erase(std::ranges::unique(holdings.spaces).begin(), holdings.spaces.end());
+  std::erase_if(holdings.erased, [&](const auto& one) { return !permissions.may_read(one.first); });
+  if (holdings.spaces == known.spaces && holdings.erased == known.erased) return;
+  holdings.noted_at_millis = std::max(holdings.noted_at_millis, known.noted_at_millis + 1);
+  unwritten_holdings[name] = std::move(holdings);
   review_at = std::min(review_at, std::max(now(), write_at));
 }
 

@@ -9,12 +9,14 @@
 #include <vector>
 
 #include "common/context.h"
+#include "members/device_report.h"
 
 namespace rejoin::node {
 
 class DeviceIndex : Part {
  public:
   using Site = std::map<std::string, Grant::Sibling>;
+  using HeldCounts = std::map<std::string, std::uint64_t>;  // by device; "": by other nodes
 
   explicit DeviceIndex(Context& context)
       : Part(context), review_at(options().devices.empty() ? never : Micros{0}) {}
@@ -23,7 +25,11 @@ class DeviceIndex : Part {
   bool is_restricted(const std::string& name) const;
   static bool can_record(std::string_view name);
   bool is_revoked(const std::string& name) const;
+  std::string alias_of(const std::string& name) const;
+  Permissions permissions_for(const std::string& name) const;
   Grant grant_for(const std::string& name) const;
+  // Whether the device has connected, and its current or an earlier rule allows the space.
+  bool may_hold(const std::string& name, const std::string& space) const;
   // The devices that have connected, are not revoked, and may write the space.
   std::vector<std::string> writers_of(const std::string& space) const;
   // The devices of a site that sync with each other.
@@ -34,15 +40,22 @@ class DeviceIndex : Part {
              std::map<std::string, Site>& former_sites);
   void note_link(const std::string& name, bool is_up);
   void note_contact(const std::string& name, const std::string& contact);
+  // `report` is null if the device has sent none.
+  void note_holdings(const std::string& name, const DeviceReport* report);
 
   DeviceRecords records;
   // Observations are written in batches, at `write_at` or later.
   std::map<std::string, DeviceRecord::Link> unwritten_links;
   std::map<std::string, std::string> unwritten_contacts;
+  std::map<std::string, DeviceRecord::Holdings> unwritten_holdings;
   Micros write_at{0};
   Micros review_at;
+  // By space, for those that have held writes. A copy is in local_space.
+  std::map<std::string, HeldCounts> held;
 
  private:
+  const DeviceRecord::Holdings* holdings_of(const std::string& name) const;
+
   using Writers = std::map<std::string, std::set<std::string>>;
 
   Writers writers_by_space_;

@@ -77,6 +77,8 @@ class MemberEntry {
   // Followed by the milliseconds for which this hub waits for its devices.
   static constexpr std::string_view hub_capability = "rejoin.hub=";
   std::chrono::milliseconds device_patience() const { return time_after(hub_capability); }
+  // Followed by the hash of this hub's device rules.
+  static constexpr std::string_view rules_mark = "rejoin.rules=";
   // The member has stopped. Followed by the milliseconds after which it asks to be removed.
   static constexpr std::string_view stop_mark = "rejoin.leave=";
   std::chrono::milliseconds leave_after() const { return time_after(stop_mark); }

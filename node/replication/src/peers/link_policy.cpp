@@ -16,7 +16,9 @@ void set_scope(LinkPolicy& policy, const Part& node, const std::string& name,
   }
   policy.scope = LinkPolicy::Scope::permitted;
   if (!node.is_device()) {  // a hub's device
-    policy.permissions = permissions_of(node.options().devices, name).value_or(Permissions());
+    policy.permissions =
+        permissions_of(node.options().devices, facts.alias.empty() ? name : facts.alias)
+            .value_or(Permissions());
     return;
   }
   const Grant& grant = node.own_grant();

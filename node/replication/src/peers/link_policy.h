@@ -23,6 +23,7 @@ struct LinkFacts {
   bool is_twin = false;        // a further running process with the name of another peer
   bool is_member = true;       // in an overlay: both ends are in the member list
   bool is_leaf = false;        // it cannot be dialled
+  std::string alias = {};      // DeviceRecord::alias
 
   // From its last hello.
   std::optional<transport::ProtocolLevel> level = {};

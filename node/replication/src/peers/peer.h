@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/context.h"
+#include "members/device_report.h"
 #include "peers/flow.h"
 #include "peers/idle_link.h"
 #include "peers/link_policy.h"
@@ -83,6 +84,8 @@ struct Peer {
     std::set<std::string> offered;  // spaces that only it has
     int differing_summaries = 0;    // consecutive ones
     Micros digests_sent_at{-1};
+    Micros agreed_at{-1};  // when its summary last equalled this node's
+    Micros listed_at{-1};  // when it last listed the spaces that may differ
     ReportWindow reports;
 
     // Of this node's dormant spaces (catalog/dormant_index.h):
@@ -149,6 +152,7 @@ struct Peer {
     bool is_connected = false;
     Micros synced_at{0};
     std::int64_t clock_error_millis = 0;
+    DeviceReport report;  // the latest of its current process
   } device;
 
   // Limits what the peer can cause. An untrusted one cannot use up the quota of others.

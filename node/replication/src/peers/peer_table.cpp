@@ -52,7 +52,8 @@ const Peer& PeerTable::reuse(const Peer& peer, const std::string& name) {
   fresh.epoch = peer.epoch + 1;
   fresh.facts = {.is_restricted = peer.facts.is_restricted,
                  .is_twin = peer.facts.is_twin,
-                 .is_member = !members_.has_overlay() || members_.is_member(name)};
+                 .is_member = !members_.has_overlay() || members_.is_member(name),
+                 .alias = index_.alias_of(name)};
   fresh.policy = link_policy(*this, members_, name, fresh.facts);
   fresh.overlay.standing = members_.has_overlay() ? Standing::none : Standing::neighbour;
   fresh.flow.pace = Pace(options().link_bytes_per_second);
@@ -66,6 +67,7 @@ const Peer& PeerTable::reuse(const Peer& peer, const std::string& name) {
 }
 
 void PeerTable::update_policy(const Peer& peer) {
+  edit(peer).facts.alias = index_.alias_of(peer.name);
   edit(peer).policy = link_policy(*this, members_, peer.name, peer.facts);
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "log/batch_queue.h"
+#include "members/device_index.h"
 #include "peers/peer.h"
 
 namespace rejoin::node {
@@ -63,8 +64,11 @@ struct EventTime {  // of a peer that does not state its clock
   Slot peer = 0;
   std::int64_t base = 0;
 };
+struct HeldCounted {  // with another result than before
+  DeviceIndex::HeldCounts counts;
+};
 using Any = std::variant<MembersChanged, DevicesChanged, ReviewWriter, LineageLost, ClaimsConfirmed,
-                         SpaceAbsent, RoundStalled, ShutOut, StoreSyncTime, EventTime>;
+                         SpaceAbsent, RoundStalled, ShutOut, StoreSyncTime, EventTime, HeldCounted>;
 }  // namespace cluster_effect
 
 struct Effects {

@@ -11,6 +11,7 @@
 #include "replica/events.h"
 #include "replica/expired_entries.h"
 #include "replica/expiry.h"
+#include "replica/held_count.h"
 #include "replica/merge.h"
 #include "replica/peer_reports.h"
 #include "replica/push.h"
@@ -136,11 +137,13 @@ void tick(Step& step) {
   }
   if (replica.expiry.collect_at <= step.now()) expired_entries::visit(step);
   rounds::tick(step);
+  held_count::tick(step);
   next = std::min(next, collection::tick(step));
   for (const Peer& peer : step.audience()) {
     if (!step.node.peers.is_vacant(peer)) next = std::min(next, tick_peer(step, peer));
   }
-  replica.deadline = std::min({next, replica.round.due, replica.expiry.collect_at});
+  replica.deadline =
+      std::min({next, replica.round.due, replica.expiry.collect_at, replica.count_held_at});
   REJOIN_ASSERT(replica.deadline > step.now());
 }
 
@@ -156,6 +159,7 @@ void finish(Step& step) {
   if (!effects.has_new_state) return;
 
   expiry::on_change(step);
+  held_count::on_change(step);
   if (replica.kind == Replica::Kind::members)
     effects.cluster.emplace_back(cluster_effect::MembersChanged{});
   if (replica.kind == Replica::Kind::devices)

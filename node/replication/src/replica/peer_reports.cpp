@@ -167,6 +167,7 @@ void on_report(Step& step, const Peer& peer, const transport::ClockReport& messa
   if (!check_writer(step, peer, message, may_write)) return;
   Progress& progress = step.progress(peer);
   progress.writer = message.writer;
+  progress.reports.heard_at = step.now();
 
   // A stale leaf sends nothing before it has rebased.
   const bool may_send = may_write && (step.is_rebasing_leaf() || message.currency.synced_at == 0);
@@ -208,6 +209,7 @@ bool on_digest(Step& step, const Peer& peer, const transport::SpaceDigest& diges
 
 void on_agreement(Step& step, const Peer& peer) {
   restore_agreement(step, peer);
+  step.progress(peer).reports.heard_at = step.now();
   currency::on_agreement(step, peer);
 }
 

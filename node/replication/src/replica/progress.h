@@ -120,6 +120,7 @@ class Progress {
   // ---- reports.h, peer_reports.h ----
   struct Reports {
     Micros asked_at{-1};       // of the unanswered request; negative: none
+    Micros heard_at{-1};       // of its last report, or digest that matched
     bool is_queued = false;    // it is asked once another peer has answered
     bool is_deferred = false;  // until the sync window closes
     Micros gap_reported_at{-1};

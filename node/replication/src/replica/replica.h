@@ -205,6 +205,10 @@ class Replica {
     Micros hub_reported_at{0};
   } staleness;
 
+  // ---- For the status of devices ----
+  Micros count_held_at = never;  // held_count.h
+  AttachmentProgress attachments;
+
   // ---- What devices have added, for `space_bytes_max` ----
   struct Size {
     std::uint64_t measured = 0;

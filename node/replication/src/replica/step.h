@@ -8,6 +8,7 @@
 
 #include "members/device_index.h"
 #include "members/member_list.h"
+#include "members/restore_wait.h"
 #include "peers/peer_table.h"
 #include "replica/effects.h"
 #include "replica/replica.h"
@@ -29,6 +30,7 @@ struct NodeView {
   const BatchQueue& log;
   const Timekeeper& time;
   const HubTimes& hubs;
+  const RestoreWait& restore;
 };
 
 class Step : public Part {

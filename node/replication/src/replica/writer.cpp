@@ -132,7 +132,8 @@ Micros review(Step& step, bool has_won_claim) {
   Replica::Writer& state = step.replica.writer;
   const Micros safe_at = confirmed_at(step, state.confirmed_by, {});
   const bool is_confirmed = safe_at <= step.now();
-  const bool inherits = is_confirmed && has_won_claim;
+  const bool inherits =
+      is_confirmed && has_won_claim && !step.node.restore.delays(step.replica.name);
   // Without rights, doubt never returns: a clone's writes would make the original give up its id.
   state.in_doubt = may_hold_rights(step.document) ? !inherits : state.in_doubt && !is_confirmed;
   if (inherits) {

@@ -37,6 +37,7 @@ inline constexpr std::size_t census_members_max = 1u << 16;
 inline constexpr std::uint64_t census_number_max = std::uint64_t{1} << 62;
 inline constexpr std::uint8_t census_rounds = 3;
 inline constexpr std::size_t grant_bytes_max = 1u << 20;
+inline constexpr std::size_t device_report_bytes_max = 64u << 10;
 inline constexpr std::size_t attachment_reference_bytes_max = 255;
 inline constexpr std::size_t attachment_chunk_bytes_max = 128u << 10;
 inline constexpr std::size_t reject_reason_bytes_max = 1024;
@@ -51,6 +52,7 @@ struct Terms {
   std::uint64_t patience_millis = 0;  // of a hub: how long it waits for such a leaf; 0: for ever
   std::string grant = {};             // of a hub: an encoded node::Grant, if the leaf is a device
   std::string contact = {};           // of a leaf: how the devices at its site reach it
+  std::string report = {};            // of a device, to a hub: its problems and completed erasures
 
   friend bool operator==(const Terms&, const Terms&) = default;
 };

@@ -1,0 +1,79 @@
+// The commands and queries of a Core about devices.
+#include <ranges>
+
+#include "cluster/device_status.h"
+#include "core_impl.h"
+
+namespace rejoin::node {
+
+// ---- Commands ----
+
+Status Core::invite_device(const std::string& name, const DeviceRecord::Invitation& invitation,
+                           const std::string& author, Now now) {
+  return impl_->run(now, [&] { return impl_->registry.invite(name, invitation, author); });
+}
+
+Status Core::enrol_device(const std::string& name, const std::string& key, Now now) {
+  return impl_->run(now, [&] { return impl_->registry.enrol(name, key); });
+}
+
+Status Core::revoke_device(const std::string& name, const std::string& author, Now now) {
+  return impl_->run(now, [&] { return impl_->registry.revoke(name, author, false); });
+}
+
+Status Core::remove_device(const std::string& name, const std::string& author, Now now) {
+  return impl_->run(now, [&] { return impl_->registry.revoke(name, author, true); });
+}
+
+Result<std::string> Core::prove_enrolment(std::string_view proof, Now now) {
+  return impl_->run(now, [&] { return impl_->registry.prove(proof); });
+}
+
+Status Core::note_erased(const std::string& space, const Dot& request, Now now) {
+  return impl_->run(now, [&] { return impl_->reporter.note_erased(space, request); });
+}
+
+// ---- Queries ----
+
+const DeviceRecords& Core::device_records() const { return impl_->devices.records; }
+
+std::vector<DeviceStatus> Core::devices(Now now) const {
+  return device_statuses(impl_->node, impl_->view, impl_->catalog, impl_->identities, now);
+}
+
+std::uint64_t Core::keys_version() const { return impl_->context.keys_version; }
+
+const Grant* Core::grant() const {
+  const std::optional<Grant>& grant = impl_->context.grant;
+  return grant ? &*grant : nullptr;
+}
+
+std::vector<std::string> Core::hubs() const {
+  std::vector<std::string> names;
+  for (const auto& [name, entry] : impl_->members.entries) {
+    if (MemberEntry(entry).device_patience().count() > 0) names.push_back(name);
+  }
+  return names;
+}
+
+// A connected device may have said that it does not replicate the space.
+std::vector<std::string> Core::devices_with(const std::string& name) const {
+  const OpenSpace* space = impl_->catalog.find(name);
+  std::vector<std::string> devices;
+  for (const std::string& device : std::views::keys(impl_->devices.records)) {
+    const Peer* peer = impl_->peers.find(device);
+    const bool lacks_it = space && peer && peer->alive && space->replica.is_absent_at(*peer);
+    if (!lacks_it && impl_->devices.may_hold(device, name)) devices.push_back(device);
+  }
+  return devices;
+}
+
+std::map<std::string, std::uint64_t> Core::held_counts() const {
+  std::map<std::string, std::uint64_t> totals;
+  for (const auto& [space, counts] : impl_->devices.held) {
+    for (const auto& [device, count] : counts) totals[space] += count;
+  }
+  return totals;
+}
+
+}  // namespace rejoin::node

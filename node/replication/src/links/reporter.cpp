@@ -1,0 +1,66 @@
+#include "links/reporter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/permissions.h"
+
+namespace rejoin::node {
+
+namespace {
+using ProblemKind = DeviceReport::Problem::Kind;
+constexpr char erased_map[] = "erased";  // in local_space
+}  // namespace
+
+Clock Reporter::erased_in(const std::string& space) const {
+  const std::optional<Value> stored = uses_.catalog.local_value(erased_map, space);
+  return stored ? Clock::decode(stored->contents()).value_or(Clock()) : Clock();
+}
+
+Status Reporter::note_erased(const std::string& space, const Dot& request) {
+  Clock requests = erased_in(space);
+  if (requests.includes(request)) return {};
+  requests.advance(request);
+  return uses_.opener.set_local(erased_map, space, Value::bytes(requests.encoded()));
+}
+
+void Reporter::find_problems(const Replica& replica, const Peer* hub, DeviceReport& report) const {
+  const Document& document = replica.document;
+  const bool is_replicated = own_grant().permissions.may_read(replica.name) &&
+                             (hub == nullptr || !replica.is_absent_at(*hub));
+  if (!is_replicated) {
+    // A space that exists only in memory, and never was synced, is scratch data.
+    const bool matters =
+        replica.durable || (replica.staleness.synced_at != 0 && !replica.staleness.is_provisional);
+    if (matters && !(document.clock().empty() && document.retired().empty()))
+      report.problems.push_back({ProblemKind::unreplicated, replica.name});
+    return;
+  }
+  if (context().room.is_short(replica.name))
+    report.problems.push_back({ProblemKind::memory, replica.name});
+  if (replica.attachments.is_missing)
+    report.problems.push_back({ProblemKind::attachments, replica.name});
+}
+
+bool Reporter::update(const Peer* hub) {
+  DeviceReport report{report_.version, hash_of(own_grant().permissions), {}, {}};
+  if (uses_.log.is_failing()) report.problems.push_back({ProblemKind::storage});
+  // The clock is unverified after every restart, until a hub has confirmed it.
+  const auto doubt = uses_.time.at(context().now).describe(options().name, true);
+  if (doubt && doubt->is_certain) report.problems.push_back({ProblemKind::clock});
+  for (const auto& [name, space] : uses_.catalog.by_name()) {
+    const Replica& replica = space->replica;
+    if (name.starts_with("rejoin.")) continue;
+    find_problems(replica, hub, report);
+    if (Clock requests = erased_in(replica.name); !requests.empty())
+      report.erased.emplace(name, std::move(requests));
+  }
+  report.problems.resize(std::min(report.problems.size(), DeviceReport::problems_max));
+  if (report == report_) return false;
+  report_ = std::move(report);
+  ++report_.version;
+  encoded_ = report_.encoded();
+  return true;
+}
+
+}  // namespace rejoin::node

@@ -1,0 +1,35 @@
+// On a device: keeps the report for its hub (members/device_report.h) up to date.
+#pragma once
+
+#include <string>
+
+#include "catalog/opener.h"
+#include "members/device_report.h"
+
+namespace rejoin::node {
+
+class Reporter : Part {
+ public:
+  struct Uses {
+    const Catalog& catalog;
+    const BatchQueue& log;
+    Opener& opener;
+    const Timekeeper& time;
+  };
+  Reporter(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
+
+  const std::string& encoded() const { return encoded_; }  // empty before the first update
+  // `hub` is null while none is connected. Returns whether the report has changed.
+  bool update(const Peer* hub);
+  Status note_erased(const std::string& space, const Dot& request);
+
+ private:
+  Clock erased_in(const std::string& space) const;
+  void find_problems(const Replica& replica, const Peer* hub, DeviceReport& report) const;
+
+  const Uses uses_;
+  DeviceReport report_;
+  std::string encoded_;
+};
+
+}  // namespace rejoin::node
