@@ -44,6 +44,25 @@ TEST_F(CoreDeviceStatus, a_device_whose_writes_do_not_arrive_is_behind) {
   EXPECT_TRUE(connects("shop"));
 }
 
+TEST_F(CoreDeviceStatus, later_writes_of_an_id_that_the_hub_has_retired_count_as_unsent) {
+  start_hub_and_shop();
+  const ReplicaId id = w.put("shop", "first", Value(1)).event->writer();
+  ASSERT_TRUE(w.converge());
+  w.isolate("shop");
+  w.put("hub", "seen", Value(1));
+  w.put("shop", "second", Value(2));
+  ASSERT_TRUE(w.run_until([&] { return w.document("hub").retired().get(id) > 0; }, minutes(10)));
+  w.tap = [](const std::string& from, const Send& send) {
+    return from != "hub" || std::string(send.kind) != "chunk";
+  };
+  w.heal();
+  ASSERT_TRUE(comes_to_say("it must rebase 's'"));
+  EXPECT_EQ(status().unsent, 1U);
+  w.tap = {};
+  ASSERT_TRUE(connects("shop"));
+  EXPECT_EQ(w.document("hub").root().reg("second").get(), Value(2));
+}
+
 TEST_F(CoreDeviceStatus, a_device_reports_its_failing_disk) {
   start_hub_and_shop();
   w.machine("shop").disk_fails = true;

@@ -136,11 +136,11 @@ DeviceSync::DeviceSync(const Catalog& catalog, const Peer& device)
     lacks_state |= progress->is(Progress::State::needs_state);
     if (progress->staleness.is_stale && !progress->is(Progress::State::in_sync) && !first_stale)
       first_stale = &replica;
-    progress->applied().for_each([&](const ReplicaId& writer, Sequence last) {
-      const Sequence retired = document.retired().get(writer);
+    for (const auto& [writer, last] : progress->reports.ahead)
       unsent += last - std::min(last, document.seen(writer));
-      unstored += last - std::min(last, std::max(retired, replica.durable_clock().get(writer)));
-    });
+    for (const auto& [writer, last] : document.clock())
+      is_stored &=
+          std::min(last, progress->applied().get(writer)) <= replica.durable_clock().get(writer);
     if (unsent > 0 && first_unsent == nullptr) first_unsent = &replica;
   }
   reported_at = std::max(reported_at, device.sync.agreed_at);

@@ -18,10 +18,10 @@ struct DeviceSync {
   bool is_reported = true;  // its clock of every space is known
   // This node knows of all writes that the device had sent or reported by then. Negative: never.
   Micros reported_at;
-  std::uint64_t lag = 0;       // writes that it is not known to have
-  bool lacks_state = false;    // it may lack writes of retired ids too
-  std::uint64_t unsent = 0;    // writes that it has reported, and this node lacks
-  std::uint64_t unstored = 0;  // the same, including those that are not durable here
+  std::uint64_t lag = 0;     // writes that it is not known to have
+  bool lacks_state = false;  // it may lack writes of retired ids too
+  std::uint64_t unsent = 0;  // writes that it has reported, and this node lacks
+  bool is_stored = true;     // those that have arrived are durable here
   const Replica* first_unsent = nullptr;
   const Replica* first_stale = nullptr;  // the device must rebase it
 };

@@ -43,7 +43,7 @@ void Recovery::note_answers() {
     if (!device.alive || !device.policy.primary || answered_devices_.contains(device.name))
       continue;
     const DeviceSync sync(uses_.catalog, device);
-    if (sync.is_reported && sync.unstored == 0 && sync.first_stale == nullptr)
+    if (sync.is_reported && sync.unsent == 0 && sync.is_stored && sync.first_stale == nullptr)
       answered_devices_.insert(device.name);
   }
 }

@@ -47,15 +47,6 @@ class KeptClock {
     return std::ranges::all_of(other,
                                [&](const auto& entry) { return entry.second <= get(entry.first); });
   }
-  // Calls visit(replica, sequence) for each entry, and keeps the base shared.
-  template <class Visit>
-  void for_each(const Visit& visit) const {
-    if (!base_) return;
-    for (const auto& [replica, sequence] : *base_) {
-      if (!differences_.contains(replica)) visit(replica, sequence);
-    }
-    for (const auto& [replica, sequence] : differences_) visit(replica, sequence);
-  }
   // Equals other.beyond(**this), but keeps the base shared.
   Clock lacks_of(const Clock& other) const {
     Clock lacked;

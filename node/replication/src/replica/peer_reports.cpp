@@ -99,6 +99,15 @@ void check_lineage(Step& step, const Peer& peer, const Clock& applied, const Clo
   }
 }
 
+Clock missing_here(const Document& document, const Clock& reported) {
+  constexpr std::size_t ids_max = 64;
+  Clock missing;
+  for (const auto& [writer, last] : reported) {
+    if (last > document.seen(writer) && missing.size() < ids_max) missing.set(writer, last);
+  }
+  return missing;
+}
+
 // A stale leaf discards all writes until it asks for a state to rebase on.
 bool takes_writes(const Progress& progress, const transport::ClockReport& message) {
   return message.currency.needs_rebase || !progress.staleness.is_stale;
@@ -168,6 +177,7 @@ void on_report(Step& step, const Peer& peer, const transport::ClockReport& messa
   Progress& progress = step.progress(peer);
   progress.writer = message.writer;
   progress.reports.heard_at = step.now();
+  if (!peer.policy.trusted) progress.reports.ahead = missing_here(step.document, message.applied);
 
   // A stale leaf sends nothing before it has rebased.
   const bool may_send = may_write && (step.is_rebasing_leaf() || message.currency.synced_at == 0);
@@ -221,6 +231,7 @@ void restore_agreement(Step& step, const Peer& peer) {
   replica.digest();  // Step::note_clock() relies on it
   step.advance(peer, Input::agreement);
   progress.reports.is_queued = false;
+  progress.reports.ahead = {};
   progress.learn(clock, step.document);
   progress.learn_durable(durable, step.document);
   step.effects.has_progressed = true;

@@ -119,8 +119,11 @@ class Progress {
 
   // ---- reports.h, peer_reports.h ----
   struct Reports {
-    Micros asked_at{-1};       // of the unanswered request; negative: none
-    Micros heard_at{-1};       // of its last report, or digest that matched
+    Micros asked_at{-1};  // of the unanswered request; negative: none
+    Micros heard_at{-1};  // of its last report, or digest that matched
+    // Of an untrusted peer: some of the writes in its last report that were missing here. Unlike
+    // `applied`, it includes later writes of ids that are retired here.
+    Clock ahead;
     bool is_queued = false;    // it is asked once another peer has answered
     bool is_deferred = false;  // until the sync window closes
     Micros gap_reported_at{-1};
