@@ -142,6 +142,9 @@ Status DiskStore::recognize() {
   if (*id != application_id) {
     return connection_->corrupt("this database is not a Rejoin store");
   }
+  if (*version < oldest_format_version || *version > format_version_max) {
+    return connection_->corrupt("unknown store format " + std::to_string(*version));
+  }
   if (*version > catalog_format_version) {
     return make_error(ErrorCode::unsupported_version,
                       "the store has format " + std::to_string(*version) +
@@ -150,9 +153,6 @@ Status DiskStore::recognize() {
                           "; a newer release wrote it, so run that release, or use its `rejoin "
                           "node --downgrade` to convert the store",
                       path_);
-  }
-  if (*version < oldest_format_version) {
-    return connection_->corrupt("unknown store format " + std::to_string(*version));
   }
   auto tables = connection_->prepare("SELECT sql FROM sqlite_schema ORDER BY rowid");
   if (!tables.ok()) return std::move(tables).error();

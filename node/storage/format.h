@@ -28,6 +28,8 @@ inline constexpr std::int64_t format_version = 5;           // SQLite's user_ver
 inline constexpr std::int64_t oldest_format_version = 1;    // without retired replica ids
 // A store with a catalog, which release 0.2.0 must refuse. It adds indexes to format 5.
 inline constexpr std::int64_t catalog_format_version = 6;
+// No release will ever write a higher number, so that is damage. SQLite's header has no checksum.
+inline constexpr std::int64_t format_version_max = 255;
 // Up to this one the database took each commit itself, by a write-ahead log of SQLite's.
 inline constexpr std::int64_t last_version_with_log = 2;
 

@@ -219,6 +219,18 @@ TEST(SqliteStore, newer_format_is_refused_with_both_versions) {
   EXPECT_NE(store.error().message.find("up to 6"), std::string::npos);
 }
 
+TEST(SqliteStore, an_impossible_format_is_damage) {
+  TempDirectory directory;
+  open_or_fail(at(directory.path()));
+  sqlite3* db = nullptr;
+  ASSERT_EQ(sqlite3_open((directory.file("rejoin.db")).c_str(), &db), SQLITE_OK);
+  sqlite3_exec(db, "PRAGMA user_version=4194309", nullptr, nullptr, nullptr);
+  sqlite3_close(db);
+  const auto store = sqlite::DiskStore::open(at(directory.path()));
+  ASSERT_FALSE(store.ok());
+  EXPECT_EQ(store.error().code, ErrorCode::corrupt);
+}
+
 TEST(SqliteStore, older_format_is_read_and_becomes_the_present_one_with_the_next_commit) {
   TempDirectory directory;
   const auto format = [&](const char* pragma) {
