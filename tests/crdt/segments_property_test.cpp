@@ -261,13 +261,22 @@ class Cluster {
   std::uint64_t time_ = 0;
 };
 
-RC_GTEST_PROP(Segments, replicas_equal_one_that_neither_evicts_nor_collects, ()) {
-  Cluster cluster(*rc::gen::noShrink(rc::gen::resize(100, rc::gen::arbitrary<std::uint64_t>())));
+void run_cluster(std::uint64_t seed) {
+  Cluster cluster(seed);
   for (int step = 0; step < 250; ++step) {
     cluster.step();
     cluster.compare_hashes();
   }
   cluster.finish();
+}
+
+RC_GTEST_PROP(Segments, replicas_equal_one_that_neither_evicts_nor_collects, ()) {
+  run_cluster(*rc::gen::noShrink(rc::gen::resize(100, rc::gen::arbitrary<std::uint64_t>())));
+}
+
+// Few seeds reach this state.
+TEST(Segments, an_origin_of_an_evicted_segment_is_not_collected) {
+  EXPECT_NO_THROW(run_cluster(227));
 }
 
 }  // namespace rejoin::segments_property_test

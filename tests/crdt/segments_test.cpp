@@ -83,6 +83,26 @@ TEST(Segments, a_queue_keeps_its_removed_elements_on_disk_until_they_are_collect
   }
 }
 
+TEST(Segments, the_pruning_of_removals_is_stored_before_their_segment_is_evicted) {
+  SmallSite site(1);
+  site.grow(Type::list, 3000);
+  const Clock before = site.document.clock();
+  site.step([](MapRef root) {
+    for (std::size_t i = 0; i < 20; ++i) ASSERT_TRUE(root.list("v").remove(1490 + i));
+  });
+  const Clock stable = site.document.clock();
+  ASSERT_TRUE(site.document.root().list("v").at(1500));
+  const auto knows_removal = [&] { return site.document.tells_since(before); };
+  ASSERT_TRUE(knows_removal());
+  ASSERT_TRUE(load_garbage(site.document, stable));
+  site.document.prune(stable, stable, stable);
+  ASSERT_FALSE(knows_removal());
+  const std::size_t stored = SmallSite::bytes_in(*site.disk);
+  site.evict_all();
+  site.checkpoint();
+  EXPECT_LT(SmallSite::bytes_in(*site.disk), stored);
+}
+
 TEST(Segments, a_lagging_peer_merges_only_the_new_ones) {
   for (const bool at_front : {false, true}) {
     SmallSite a(1), b(2);

@@ -134,6 +134,18 @@ TEST_F(CoreMerge, a_hub_does_not_take_a_copy_that_the_device_may_have_withdrawn)
   expect_converged();
 }
 
+TEST_F(CoreMerge, a_hub_ends_a_merge_only_when_the_device_has_confirmed_its_copy) {
+  start();
+  write_apart(seconds(1), 0);
+  ASSERT_TRUE(hangs_in_merge("hub"));
+  w.isolate("shop");
+  w.machine("hub").disk_hangs = false;
+  w.run_for(seconds(2));
+  EXPECT_EQ(counters("hub").copies_adopted, 0U);
+  w.heal();
+  expect_converged();
+}
+
 TEST_F(CoreMerge, a_device_cannot_stage_more_than_its_space_may_hold) {
   start(30'000);
   write_apart(seconds(1), 0);

@@ -185,7 +185,7 @@ void add_devices(Families& out, Runtime& runtime) {
   auto held_family = out.begin("rejoin_held_writes",
                                "Offline writes that wait to be reapplied or discarded, counting up "
                                "to 1,000 per space. Absent without `[[devices]]` rules.");
-  if (!runtime.options().devices.empty()) held_family.add(held);
+  if (!runtime.options().devices.empty()) held_family.add(static_cast<double>(held));
 }
 
 void add_peers(Families& out, const std::vector<SpaceStatus>& spaces) {

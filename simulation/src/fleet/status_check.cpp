@@ -26,7 +26,7 @@ std::string StatusCheck::find_lie(const Host& hub, const Host& device,
                                   const node::DeviceStatus& status, Duration now,
                                   Duration transit) {
   if (status.state != node::DeviceStatus::State::synced) return {};
-  const std::string claim = hub.name() + " lists " + device.name() + " as synced";
+  std::string claim = hub.name() + " lists " + device.name() + " as synced";
   if (status.reported_millis == 0) return claim + " without a report";
   const std::chrono::milliseconds age(hub.local_now().wall_millis - status.reported_millis);
   // The hub measures the age by its own clock, which drifts.
@@ -40,7 +40,10 @@ std::string StatusCheck::find_lie(const Host& hub, const Host& device,
     // It may have been replaced or restored since.
     stored.meet(device.document(space).clock_with_retired());
     if (!hub.document(space).clock_with_retired().includes(stored))
-      return claim + ", but lacks some of " + stored.to_string() + " in " + space;
+      return claim.append(", but lacks some of ")
+          .append(stored.to_string())
+          .append(" in ")
+          .append(space);
   }
   return {};
 }
