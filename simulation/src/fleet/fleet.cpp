@@ -70,6 +70,7 @@ void Fleet::restarted(NodeIndex node) {
 
 void Fleet::disk_lost(NodeIndex node) {
   deadlines_.forget(node);
+  status_check_.forget(node);
   writes_.note_disk_loss(node, layout_.role(node) == FleetRole::hub, running_hubs());
 }
 
@@ -149,6 +150,7 @@ void Fleet::be_absent(const FleetLayout::Site& site, Duration lasts) {
       if (!restore || !restore()) return;
       world_.count("backups restored", 1);
       deadlines_.forget(node);
+      status_check_.forget(node);
       host(node).mark_restored();
       world_.restart(node);
     });

@@ -36,9 +36,7 @@ std::string StatusCheck::find_lie(const Host& hub, const Host& device,
       std::ranges::find_if(samples, [&](const Sample& one) { return one.at < reported_after; });
   if (sample == samples.end()) return {};
   ++checks_;
-  for (auto [space, stored] : sample->stored) {
-    // It may have been replaced or restored since.
-    stored.meet(device.document(space).clock_with_retired());
+  for (const auto& [space, stored] : sample->stored) {
     if (!hub.document(space).clock_with_retired().includes(stored))
       return claim.append(", but lacks some of ")
           .append(stored.to_string())

@@ -13,6 +13,7 @@ class StatusCheck {
  public:
   // Records the durable writes of a running device.
   void sample(const Host& device, Duration now);
+  void forget(NodeIndex device) { samples_.erase(device); }  // its disk was lost or restored
   // Describes a write that the hub lacks although it lists the device as synced, and the device had
   // stored it before its last report. A report is at most `transit` older than it looks.
   std::string find_lie(const Host& hub, const Host& device, const node::DeviceStatus& status,
