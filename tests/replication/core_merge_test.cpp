@@ -121,6 +121,18 @@ TEST_F(CoreMerge, a_device_is_current_after_a_copy_that_took_longer_than_its_pat
   EXPECT_EQ(counters("shop").rebases, 1U);
 }
 
+TEST_F(CoreMerge, round_trips_do_not_make_a_device_stale_during_its_upload) {
+  w.network.latency_min = w.network.latency_max = milliseconds(300);
+  start();
+  w.run_for(seconds(10));
+  write_apart(seconds(1), 0);
+  w.isolate("shop");
+  fill(w, "shop", 4000, "receipt", 100);
+  w.heal();
+  expect_converged();
+  EXPECT_EQ(counters("shop").rebases, 0U);
+}
+
 TEST_F(CoreMerge, a_hub_does_not_take_a_copy_that_the_device_may_have_withdrawn) {
   start();
   write_apart(seconds(1), 0);

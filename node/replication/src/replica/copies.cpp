@@ -27,11 +27,24 @@ void send(Step& step, const Peer& peer, Kind kind, const std::string& position =
   step.send(peer, transport::Copy{step.replica.name, kind, position});
 }
 
-// Each page takes a round trip, so its size limits the rate.
-std::size_t page_bytes(const CoreOptions& options, const Peer& peer) {
+// Each page takes a round trip, so its size limits the rate. A leaf must finish its upload before
+// it becomes stale, because a rebase inserts its elements again.
+std::size_t page_bytes(const Step& step, const Peer& peer) {
   constexpr int bytes_per_second_min = 4096;
-  const auto least = bytes_per_second_min * peer.round_trip.estimate() / std::chrono::seconds(1);
-  return std::max(options.part_bytes, static_cast<std::size_t>(least));
+  constexpr int uploads_per_patience = 8;
+  constexpr std::size_t parts_per_page_max = 16;
+  constexpr std::size_t small_page_bytes = 64U << 10;
+  const std::size_t part = step.options().part_bytes;
+  const Micros round_trip = std::max(peer.round_trip.estimate(), Micros{1});
+  auto least =
+      static_cast<std::size_t>(bytes_per_second_min * round_trip / std::chrono::seconds(1));
+  if (step.is_rebasing_leaf()) {
+    const auto pages =
+        static_cast<std::size_t>(peer.policy.patience / uploads_per_patience / round_trip);
+    least = std::max(least, std::min(total_bytes(step.document) / std::max<std::size_t>(pages, 1),
+                                     std::max(parts_per_page_max * part, small_page_bytes)));
+  }
+  return std::max(part, least);
 }
 
 // A copy reproduces a checkpoint. Retiring a replica id changes no cell, but must be in it too.
@@ -56,7 +69,7 @@ void send_page(Step& step, const Peer& peer, const std::string& position) {
   progress.copy.current_at = current_at;
   const bool is_earlier = peer.policy.level < transport::ProtocolLevel::ranges;
   Result<CopyPage> page = (is_earlier ? copy_page_for_earlier_release : copy_page)(
-      step.document, position, page_bytes(step.options(), peer));
+      step.document, position, page_bytes(step, peer));
   if (!page) {
     if (page.error().code == ErrorCode::busy) return;
     if (page.error().code == ErrorCode::not_found) return step.checkpoint();
