@@ -162,7 +162,8 @@ def restore_and_replace(cluster: Deployment, back_up: str, restore: str, replace
 
 def play(new_machine: Callable[[str], Machine]) -> None:
     start, *rotate, upgrade, add, remove, lost, rename, replace, move = blocks("")
-    *_, back_up, restore = blocks("", PAGE.with_name("backups.md"))
+    backups = blocks("", PAGE.with_name("backups.md"))
+    back_up, restore = (block for block in backups if block.startswith("frankfurt$"))
     cluster = Deployment(new_machine)
     try:
         set_up(cluster, start)

@@ -140,7 +140,13 @@ class World:
             yield command, {}
         for command in ["link", "connect", "remove_member", "stop"]:
             yield command, {"never": "runs"}
-        for command in ["invite_device", "revoke_device", "remove_device", "merge_cluster", "confirm_restore"]:
+        for command in [
+            "invite_device",
+            "revoke_device",
+            "remove_device",
+            "merge_cluster",
+            "confirm_restore",
+        ]:
             yield command, {"never": "runs"}
         for command in ["reapply_held", "discard_held", "reclaim_rights"]:
             yield command, space | {"never": "runs"}

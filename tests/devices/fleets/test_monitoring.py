@@ -139,7 +139,9 @@ def test_a_refused_cluster_is_reported_and_can_be_merged(chain):
 def test_held_writes_show_in_health_the_list_and_metrics_until_they_are_resolved(tmp_path):
     def counts():
         (metric,) = (
-            line for line in hub.ask("metrics")["text"].splitlines() if line.startswith("rejoin_held_writes")
+            line
+            for line in hub.ask("metrics")["text"].splitlines()
+            if line.startswith("rejoin_held_writes")
         )
         return int(metric.split()[1]), hub.ask("devices")["devices"][0]["held"]
 
@@ -174,7 +176,9 @@ def test_a_device_is_behind_while_the_hub_lacks_its_attachments(chain):
     wait_until(lambda: hub.ask("attachment", space="shop-1", reference=small)["complete"])
     hub.wait_for_state("shop-1", "synced")
     attach(700_000)
-    wait_until(lambda: "lacks its attachments of 'shop-1'" in reason() and "space_bytes_max" in reason())
+    wait_until(
+        lambda: "lacks its attachments of 'shop-1'" in reason() and "space_bytes_max" in reason()
+    )
 
     hub.stop()
     hub.config_file.write_text(hub.config_file.read_text().replace('"1MB"', '"2MB"'))
