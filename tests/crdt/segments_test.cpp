@@ -103,6 +103,35 @@ TEST(Segments, the_pruning_of_removals_is_stored_before_their_segment_is_evicted
   EXPECT_LT(SmallSite::bytes_in(*site.disk), stored);
 }
 
+TEST(Segments, the_place_of_a_moved_element_is_kept_while_its_removal_is_evicted) {
+  SmallSite site(1);
+  site.cache->load_bytes_max = 100 * memory_max;
+  site.grow(Type::list, 3000);
+  site.step([](MapRef root) {
+    for (int i = 0; i < 3; ++i) ASSERT_TRUE(root.list("v").move(500, 2500));
+  });
+  const Clock stable = site.document.clock();
+  Document peer(ReplicaId::from_words(2, 2));
+  ASSERT_TRUE(peer.join(site.document));
+  Transaction concurrent = peer.begin({});
+  ASSERT_TRUE(concurrent.root().list("v").insert(2500, Value("between the last two")));
+  const EventPtr insertion = concurrent.commit();
+
+  const EventPtr removal =
+      site.step([](MapRef root) { ASSERT_TRUE(root.list("v").remove(2498, 3)); });
+  for (int pass = 0; pass < 5; ++pass) {
+    site.rest();
+    ASSERT_TRUE(site.document.root().list("v").at(2498));
+    ASSERT_TRUE(load_garbage(site.document, stable));
+    site.document.prune(stable, stable, stable);
+    site.document.forget_elements(stable);
+  }
+  ASSERT_TRUE(site.document.apply(*insertion));
+  ASSERT_TRUE(peer.apply(*removal));
+  EXPECT_EQ(site.document.root().list("v").at(2498).value(), Value("between the last two"));
+  EXPECT_EQ(site.document.hash(), peer.hash());
+}
+
 TEST(Segments, a_lagging_peer_merges_only_the_new_ones) {
   for (const bool at_front : {false, true}) {
     SmallSite a(1), b(2);

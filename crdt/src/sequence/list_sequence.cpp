@@ -112,10 +112,21 @@ auto ListSequence::prune(const std::vector<Sequence>& stable) -> Pruned {
   Pruned pruned = Sequenced::prune(stable);
   if (!moves_) return pruned;
   const ElementRanges noted = removals().elements();
+  // A removal is evicted with its element.
+  std::vector<ElementRange> evicted;
+  for_each_stub([&](const SegmentSummary& stub) {
+    if (stub.has_write_beyond(stable))
+      evicted.insert(evicted.end(), stub.elements.begin(), stub.elements.end());
+  });
+  const auto may_be_evicted = [&](ElementId id) {
+    return std::ranges::any_of(evicted, [&](ElementRange ids) { return ids.id <= id && id < ids.end(); }) &&
+           absent_in_memory(id, 1) > 0;
+  };
   for (auto it = moves_->dropped.begin(); it != moves_->dropped.end();) {
     const auto& [id, dropped] = *it;
     const ElementId reason = dropped.reason;
-    if (reason.sequence > stable[reason.replica] || meet(noted, reason, reason.sequence)) {
+    if (reason.sequence > stable[reason.replica] || meet(noted, reason, reason.sequence) ||
+        may_be_evicted(reason)) {
       pruned.pending = true;
       ++it;
       continue;
