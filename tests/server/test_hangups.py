@@ -71,7 +71,8 @@ def waiting(folder, node):
     table = node.ask("commands")["commands"]
     can_wait = {one["command"] for one in table if "timeout_ms" in json.dumps(one["fields"])}
     # A deletion waits only for the local disk, in the same way as wait_receipt.
-    assert {name for name, _ in requests} | set(HELD_COMMANDS) == can_wait - {"delete_space"}
+    with_own_test = {*HELD_COMMANDS, "reclaim_rights"}  # a repeated request does not wait again
+    assert {name for name, _ in requests} | with_own_test == can_wait - {"delete_space"}
     with Node(folder, "c") as without_spaces:
         node.ask("open", space="t")
         node.dial(without_spaces)
@@ -154,6 +155,23 @@ def test_closing_a_connection_releases_the_slot_of_a_held_write(folder, command)
         for connection in connections:
             connection.close()
         assert not is_busy()
+
+
+def test_closing_a_connection_releases_the_slot_of_a_reclaim(node, client):
+    def is_busy():
+        return client.post("wait_token", token=shown, timeout_ms=60_000).status == 503
+
+    budget = "/bounded_counter:budget"
+    holders = [f"{number + 1:032x}" for number in range(HTTP_SLOTS)]
+    transfers = [{"op": "transfer", "path": budget, "amount": 1, "to": one} for one in holders]
+    rights = [{"op": "add", "path": budget, "amount": len(holders)}, *transfers]
+    shown = node.ask("apply", space="s", ops=rights)["token"]
+    fields = {"space": "s", "path": budget, "wait": {"peers": 1}, "timeout_ms": 60_000}
+    connections = [send_http(client, "reclaim_rights", fields | {"holder": one}) for one in holders]
+    wait_until(is_busy, "the waits")
+    for connection in connections:
+        connection.close()
+    assert not is_busy()
 
 
 def test_abandoned_polls_behind_nginx_do_not_use_up_the_connections(folder, node, client):
