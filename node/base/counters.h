@@ -84,7 +84,10 @@ inline constexpr CounterField<CoreCounters> core_counter_fields[] = {
     {"rebases", &CoreCounters::rebases, "rejoin_rebases_total",
      "Times that a space was rebased after a long absence."},
     {"writes_held", &CoreCounters::writes_held, "rejoin_writes_held_total",
-     "Offline writes that a rebase held because their target was gone."},
+     "Writes that a rebase could not merge, or that a repair replaced."},
+    {"repairs", &CoreCounters::repairs, "rejoin_repairs_total",
+     "Times that a space was replaced by a peer's state, because the two had diverged or the hubs "
+     "had lost writes."},
     {"spaces_suspended", &CoreCounters::spaces_suspended, "rejoin_spaces_suspended_total",
      "Times that a space became dormant."},
     {"spaces_woken", &CoreCounters::spaces_woken, "rejoin_spaces_woken_total",

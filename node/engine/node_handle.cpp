@@ -133,6 +133,14 @@ Status NodeHandle::remove_device(const std::string& name, const std::string& aut
 
 Status NodeHandle::confirm_restore() { return runtime_->confirm_restore(); }
 
+std::vector<HeldWrite> NodeHandle::local_held_writes(const std::string& space) const {
+  return runtime_->core().ask(&Core::local_held_writes, space);
+}
+
+Status NodeHandle::discard_local_held_write(const std::string& space, const std::string& id) {
+  return runtime_->discard_local_held_write(space, id);
+}
+
 void NodeHandle::set_link(const std::string& peer, bool up) {
   runtime_->network().set_link(peer, up);
 }

@@ -137,6 +137,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
                                     std::chrono::milliseconds valid_for, const std::string& author);
   Status revoke_device(const std::string& name, const std::string& author, bool removes);
   Status confirm_restore();
+  Status discard_local_held_write(const std::string& space, const std::string& id);
   Status merge_cluster(const std::string& peer, const std::string& author);
 
   // ---- The node ----

@@ -250,7 +250,7 @@ struct WantParts {            # sent only by releases before 0.3.0, and ignored
 struct Copy {
   space @0 :Text;
   kind @1 :UInt8;             # 0: offer, 1: request, 2: refusal, 3: check, 4: confirmation,
-                              # 5: deletion
+                              # 5: deletion, 6: state
   position @2 :Data;          # of the requested page, as the previous page gave it; empty: the first
 }
 

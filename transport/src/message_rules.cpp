@@ -164,7 +164,7 @@ const char* broken(const PieceAck& body) {
 }
 
 const char* broken(const Copy& body) {
-  return body.kind <= Copy::Kind::deletion ? nullptr : "controls a copy in an unknown way";
+  return body.kind <= Copy::Kind::state ? nullptr : "controls a copy in an unknown way";
 }
 
 const char* broken(const Attachment& body) {

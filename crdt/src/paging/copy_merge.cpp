@@ -12,6 +12,7 @@
 #include "nodes/node_paths.h"
 #include "paging/partial_copy.h"
 #include "rebase/reinsertions.h"
+#include "rejoin/crdt/repair.h"
 #include "segments/segment_codec.h"
 #include "segments/segments.h"
 #include "segments/sequence_merge.h"

@@ -8,8 +8,8 @@
 #include "paging/pager.h"
 #include "paging/partial_copy.h"
 #include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/repair.h"
 #include "store/store.h"
-#include "types/view_access.h"
 
 namespace rejoin {
 
@@ -80,13 +80,13 @@ class CheckpointIndex::PageWriter {
   PartialCopy* partial_;
 };
 
-Delta difference(const Document& document, const Document& copy) {
+Delta difference(const Document& document, const Document& other) {
   Delta delta;
-  if (copy.includes(document.clock_with_retired())) {
+  if (other.includes(document.clock_with_retired())) {
     delta.clock = document.clock();
     delta.retired_hash = document.retired_hash();
-  } else if (copy.includes(document.retired())) {
-    Clock base = copy.clock_with_retired();
+  } else if (other.includes(document.retired())) {
+    Clock base = other.clock_with_retired();
     base.meet(document.clock());
     delta = document.delta_since(base);
   } else {
@@ -215,21 +215,8 @@ Result<CopyPage> CopyPage::decode(std::string_view bytes) {
 }
 
 Status adopt_copy(Document& document, Document copy) {
-  Delta own;
-  if (Status built = catch_load_error([&] { own = difference(document, copy); }); !built) {
-    return built;
-  }
-  const Result<Applied> joined = copy.join(own);
-  if (!joined) return joined.error();
-  REJOIN_ASSERT(*joined != Applied::missing);
-
-  Store& before = *ViewAccess::store(document.root());
-  Store& after = *ViewAccess::store(copy.root());
-  after.writers.take_identity(before.writers);
-  after.changed.track(before.changed.is_tracking());
-  after.expiries.set_time(before.expiries.now());
-  after.changed.add(NodeTree::root);
-  document = std::move(copy);
+  REJOIN_TRY(join_difference(document, copy));
+  replace_document(document, std::move(copy));
   return {};
 }
 

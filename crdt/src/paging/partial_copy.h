@@ -24,9 +24,6 @@ class Subtrees {
   std::set<std::string, std::less<>> roots_;
 };
 
-// What `copy` lacks of `document`, with the ids that `document` has retired (copy_pages.cpp).
-Delta difference(const Document& document, const Document& copy);
-
 // `base` is a clock by replica number. A cell that cannot be parsed counts as having such writes.
 bool has_writes_beyond(std::string_view key, std::string_view bytes, const Writers& writers,
                        const std::vector<Sequence>& base);

@@ -17,6 +17,8 @@
 namespace rejoin {
 namespace {
 
+bool is_json_text(HeldWrite::Reason reason) { return reason >= HeldWrite::Reason::element_removed; }
+
 // The register beside the mirror has only the depth of the path, so that erasing the mirror leaves
 // no name behind.
 struct StoredHeldWrite {
@@ -35,6 +37,10 @@ std::optional<StoredHeldWrite> find_held_write(const MapView& root, const std::s
   const std::uint64_t depth = in.varint_at_most(limits::path_depth_max);
   write.held_at = WallTime(std::chrono::milliseconds(in.varint_at_most(Lifetime::time_max)));
   write.node = in.bytes(in.remaining());
+  if (!in.at_end()) {
+    write.reason = static_cast<HeldWrite::Reason>(
+        in.varint_at_most(static_cast<std::uint64_t>(HeldWrite::Reason::lost_by_hubs)));
+  }
   const NodeIndex mirror = store.tree.find(Path().map(held_map).map(id));
   if (!in.ok() || depth == 0 || mirror == no_node) return std::nullopt;
 
@@ -72,19 +78,22 @@ Status remove_held_write(Transaction& transaction, const std::string& id) {
 }  // namespace
 
 const char* to_string(HeldWrite::Reason reason) {
-  constexpr const char* names[] = {"entry_expired", "counter_reset", "element_removed"};
+  constexpr const char* names[] = {"entry_expired", "counter_reset", "element_removed", "diverged",
+                                   "lost_by_hubs"};
   return names[static_cast<std::size_t>(reason)];
 }
 
 Result<NodeIndex> begin_held_write(Store& store, const Path& path, HeldWrite::Reason reason,
-                                   const std::string& node) {
-  const std::string id = store.writes.next_dot().full_name();
+                                   const std::string& node, const std::string& id) {
+  // Release 0.2.0 must be able to list and erase it, and knows no later reason.
+  const HeldWrite::Reason known = std::min(reason, HeldWrite::Reason::element_removed);
   std::string about;
   Writer out(about);
-  out.varint(static_cast<std::uint64_t>(reason));
+  out.varint(static_cast<std::uint64_t>(known));
   out.varint(path.depth());
   out.varint(store.writes.time().millis());
   out.bytes(node);
+  if (reason != known) out.varint(static_cast<std::uint64_t>(reason));
   const NodeIndex cell =
       store.tree.find_or_create(Path().map(held_map).child(Type::reg, Value(id)));
   if (Status fits = store.writes.check_writable(cell); !fits) return fits.error();
@@ -97,15 +106,25 @@ Result<NodeIndex> begin_held_write(Store& store, const Path& path, HeldWrite::Re
   return parent;
 }
 
+Status hold_value(Transaction& transaction, const Path& path, HeldWrite::Reason reason,
+                  const std::string& node, const std::string& json) {
+  REJOIN_ASSERT(is_json_text(reason) && !path.is_root());
+  Store& store = *ViewAccess::store(transaction.root());
+  const std::string id = hash_bytes(json, hash_bytes(path.to_string()).low).to_string();
+  REJOIN_TRY_ASSIGN(const NodeIndex parent, begin_held_write(store, path, reason, node, id));
+  const NodeIndex cell =
+      store.tree.find_or_create_child(parent, Type::reg, path.steps().back().key);
+  return RegisterRef(&store, store.tree.ref(cell)).set(Value(json));
+}
+
 std::vector<HeldWrite> held_writes(const Document& document) {
   const Store& store = *ViewAccess::store(document.root());
   std::vector<HeldWrite> writes;
   for (auto& [write, mirror] : list_held_writes(document.root())) {
     const NodeIndex content = store.expiries.named(write.path, mirror).front();
     const Result<nlohmann::json> json = to_json(document, store.tree.path_of(content));
-    const bool is_json_text = write.reason == HeldWrite::Reason::element_removed;
     write.json = json_text(json ? *json : nlohmann::json());
-    if (is_json_text && json && json->is_string()) {
+    if (is_json_text(write.reason) && json && json->is_string()) {
       const Result<nlohmann::json> parsed = parse_json(json->get_ref<const std::string&>());
       if (parsed) write.json = json_text(*parsed);
     }
@@ -130,10 +149,12 @@ Status reapply_held_write(Transaction& transaction, const std::string& id) {
   const std::optional<StoredHeldWrite> held = find_held_write(transaction.root(), id);
   if (!held) return no_such_held_write(id);
   const Path& path = held->write.path;
-  if (held->write.reason == HeldWrite::Reason::element_removed) {
+  if (is_json_text(held->write.reason)) {
+    const std::string what = held->write.reason == HeldWrite::Reason::element_removed
+                                 ? "a write inside a list or a tree"
+                                 : "a value that a repair has replaced";
     return make_error(ErrorCode::invalid_argument,
-                      "a write inside a list or a tree cannot be reapplied; write its value again, "
-                      "and then discard it",
+                      what + " cannot be reapplied; write its value again, and then discard it",
                       path.to_string());
   }
   Store& store = *ViewAccess::store(transaction.root());

@@ -11,6 +11,6 @@ namespace rejoin {
 // Starts a held write in the open transaction. Returns the map that stands for the parent of
 // `path`, in which the caller puts the content under the path's last name.
 Result<NodeIndex> begin_held_write(Store& store, const Path& path, HeldWrite::Reason reason,
-                                   const std::string& node);
+                                   const std::string& node, const std::string& id);
 
 }  // namespace rejoin

@@ -411,7 +411,8 @@ class Rebase::Impl : StoreWorker {
   // `fill` writes the entry's copy into the map that it gets.
   Status hold(const Path& entry, HeldWrite::Reason reason,
               const std::function<Status(NodeIndex)>& fill) {
-    const Result<NodeIndex> parent = begin_held_write(store_, entry, reason, node_);
+    const Result<NodeIndex> parent =
+        begin_held_write(store_, entry, reason, node_, store_.writes.next_dot().full_name());
     Status done = parent ? fill(*parent) : Status(parent.error());
     if (done) ++held_;
     return done;

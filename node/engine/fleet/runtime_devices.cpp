@@ -75,6 +75,14 @@ Status Runtime::confirm_restore() {
   });
 }
 
+Status Runtime::discard_local_held_write(const std::string& space, const std::string& id) {
+  const auto core = core_.move();
+  if (core.is_closing()) return node_stopped();
+  Status discarded = core->discard_local_held_write(space, id, time_now());
+  core.publish(true);
+  return discarded;
+}
+
 Status Runtime::merge_cluster(const std::string& peer, const std::string& author) {
   return record(members_space,
                 [&](Core& core) { return core.merge_cluster(peer, author, time_now()); });

@@ -135,7 +135,7 @@ void find_held_writes(Runtime& runtime, std::vector<std::string>& out) {
   for (const auto& [space, count] : runtime.core().ask(&Core::held_counts))
     spaces.insert(space + " (" + std::to_string(count) + ')');
   if (spaces.empty()) return;
-  out.push_back("offline writes could not be merged, and are held in " + listed(spaces) +
+  out.push_back("writes could not be merged, and are held in " + listed(spaces) +
                 "; see `rejoin held list`");
 }
 
@@ -171,11 +171,6 @@ std::vector<std::string> flaws_of(Runtime& runtime, const std::vector<SpaceStatu
   }
   find_storage_flaws(runtime, out);
   find_slow_callbacks(runtime, out);
-  if (const std::uint64_t divergences = runtime.core().ask(&Core::counters).divergences;
-      divergences > 0) {
-    out.push_back("the state diverged from a peer with an equal clock " +
-                  std::to_string(divergences) + " times; see the log for the space and peer");
-  }
   find_peer_flaws(runtime, spaces, out);
   std::ranges::move(runtime.core().ask(&Core::peer_problems, time_now()), std::back_inserter(out));
   find_key_flaws(runtime, out);

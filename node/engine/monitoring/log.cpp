@@ -44,6 +44,8 @@ Telling telling_of(Notice::Kind kind) {
   switch (kind) {
     case Notice::Kind::divergence:
       return {log_error, "divergence", "state diverged despite equal clocks"};
+    case Notice::Kind::repaired:
+      return {log_warn, "repaired", "adopted the peer's state"};
     case Notice::Kind::storage_failed:
       return {log_error, "storage_failed", "a write to the store failed and will be retried"};
     case Notice::Kind::replica_id_changed:

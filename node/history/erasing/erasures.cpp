@@ -1,7 +1,6 @@
 #include "history/erasing/erasures.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <utility>
 
@@ -21,23 +20,6 @@ std::string text_of(const MapView& map, std::string_view name) {
 std::uint64_t number_of(const MapView& map, std::string_view name) {
   const auto value = map.reg(name).get();
   return value && value->is_integer() ? static_cast<std::uint64_t>(value->as_integer()) : 0;
-}
-
-std::string to_text(const HiddenPlace& place) {
-  return place.digest.to_string() + "/" + std::to_string(place.depth);
-}
-
-std::optional<HiddenPlace> parse_place(std::string_view text) {
-  const std::size_t slash = text.find('/');
-  if (slash == std::string_view::npos) return std::nullopt;
-  HiddenPlace place;
-  const auto digest = Digest::parse(text.substr(0, slash));
-  const std::string_view depth = text.substr(slash + 1);
-  const auto parsed = std::from_chars(depth.data(), depth.data() + depth.size(), place.depth);
-  const bool is_number = parsed.ec == std::errc() && parsed.ptr == depth.data() + depth.size();
-  if (!digest.ok() || !is_number || place.depth == 0) return std::nullopt;
-  place.digest = *digest;
-  return place;
 }
 
 Status check_place(const Path& path) {
@@ -82,7 +64,7 @@ std::vector<ErasureRequest> erasures_in(const std::string& space, const Document
   for (const Child& child : all.children()) {
     if (without.contains(child.name)) continue;
     const MapView one = all.map(child.name);
-    const auto place = parse_place(text_of(one, "place"));
+    const auto place = HiddenPlace::parse(text_of(one, "place"));
     const auto version = CausalToken::parse(text_of(one, "version"));
     if (child.type != Type::map || !place || !version || version->space() != space) continue;
     ErasureRequest request;
@@ -122,7 +104,7 @@ Result<std::string> ask_to_erase(Transaction& transaction, const std::string& sp
   std::string id = dot.full_name();
   MapRef request = transaction.root().map(erasures_map).map(id);
   const std::pair<std::string_view, Value> fields[] = {
-      {"place", Value(to_text(HiddenPlace::of(path)))},
+      {"place", Value(HiddenPlace::of(path).to_string())},
       {"version", Value(CausalToken(space, version).to_string())},
       {"time", Value(static_cast<std::int64_t>(told.time_millis))},
       {"author", Value(told.author)},

@@ -39,6 +39,7 @@ Status Core::Impl::load(StoredSpace& stored) {
   if (kind == Replica::Kind::local) {
     uplink.restore_grant();
     held.restore();
+    local_held.restore();
     return {};
   }
   if (const std::string& owner = identities.former_owner(); !owner.empty()) {

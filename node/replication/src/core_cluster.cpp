@@ -122,6 +122,13 @@ std::optional<ClockFlaw> Core::doubted_clock(Now now) const {
 
 std::vector<std::string> Core::peer_problems(Now now) const {
   std::vector<std::string> problems = impl_->identities.duplicate_names();
+  // Every anti-entropy round finds a divergence again, until it is repaired.
+  constexpr int alarm_intervals = 30;
+  if (const std::optional<Micros>& at = impl_->context.diverged_at;
+      at && now.monotonic - *at < alarm_intervals * options().exchange_interval) {
+    problems.emplace_back(
+        "the state diverged from a peer with an equal clock; see the log for the space and peer");
+  }
   if (std::string limit = impl_->neighbours.leaf_limit_problem(now); !limit.empty())
     problems.push_back(std::move(limit));
   std::ranges::move(impl_->identities.refused_clusters(now), std::back_inserter(problems));
@@ -136,6 +143,10 @@ std::vector<std::string> Core::peer_problems(Now now) const {
   }
   for (const auto& space : impl_->catalog.all()) {
     const Replica& replica = space->replica;
+    if (impl_->local_held.has_any(replica.name)) {
+      problems.push_back("values of '" + replica.name +
+                         "' that the hubs do not have are held here; see `rejoin held list`");
+    }
     if (!impl_->node.is_read_only(replica.name) || !has_unsent_writes(replica, impl_->peers))
       continue;
     problems.push_back(
@@ -163,6 +174,11 @@ std::vector<std::string> Core::members_stalled_by_sorted_sets() const {
 
 std::vector<std::string> Core::remarks() const {
   std::vector<std::string> texts = impl_->recovery.remarks();
+  if (counters().divergences > 0) {
+    texts.emplace_back(
+        "a state has diverged since this node started; `rejoin held list` shows the values that "
+        "a repair has replaced");
+  }
   for (const std::string& hub : impl_->membership.hubs_with_other_rules()) {
     texts.push_back("the hub '" + hub +
                     "' has other [[devices]] rules or another member_away_after_ms than this one; "

@@ -33,7 +33,15 @@ Status Core::note_erased(const std::string& space, const Dot& request, Now now) 
   return impl_->run(now, [&] { return impl_->reporter.note_erased(space, request); });
 }
 
+Status Core::discard_local_held_write(const std::string& space, const std::string& id, Now now) {
+  return impl_->run(now, [&] { return impl_->local_held.discard(space, id); });
+}
+
 // ---- Queries ----
+
+std::vector<HeldWrite> Core::local_held_writes(const std::string& space) const {
+  return impl_->local_held.list(space);
+}
 
 const DeviceRecords& Core::device_records() const { return impl_->devices.records; }
 

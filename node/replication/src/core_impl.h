@@ -93,17 +93,18 @@ struct Core::Impl {
   Dormancy dormancy{context, {agenda, catalog, dormant, driver, loads, log, peers, waker}};
   Opener opener{context, {catalog, driver, peers, sender, waker}};
   HeldLedger held{catalog, devices, opener};
+  LocalHeldWrites local_held{context, catalog, opener};
   RangeWalk walk{context, {catalog, dormancy, dormant, driver, log, peers, sender}};
   AntiEntropy anti_entropy{
       context,
       {catalog, dormant, driver, hubs, log, members, opener, peers, sender, slots, waker, walk}};
   Batches batches{context, {agenda, anti_entropy, catalog, dormancy, dormant, driver, log}};
   Removals removals{context,
-                    {agenda, catalog, devices, dormant, driver, held, loads, log, members, opener, peers, sender, waker}};
+                    {agenda, catalog, devices, dormant, driver, held, loads, local_held, log, members, opener, peers, sender, waker}};
   Succession succession{context, {catalog, dormant, driver, members, peers}};
 
   // links/
-  Reporter reporter{context, {catalog, log, opener, timekeeper}};
+  Reporter reporter{context, {catalog, local_held, log, opener, timekeeper}};
   Hellos hellos{context, {catalog, devices, peers, reporter, sender}};
   Identities identities{context, {catalog, driver, hellos, peers, succession}};
   WallClocks clocks{context, {catalog, dormant, driver, hellos, peers}};
@@ -127,7 +128,7 @@ struct Core::Impl {
   Departure departure{context, {catalog, dormancy, dormant, members, membership, peers, search}};
 
   // Routing
-  EffectRouter router{{catalog, clocks, driver, gossip, held, links, log, membership, opener, peers, rare,
+  EffectRouter router{{catalog, clocks, driver, gossip, held, links, local_held, log, membership, opener, peers, rare,
                        registry, removals, succession}};
   Inbox inbox{context,
               {admission, anti_entropy, catalog,  clocks,  driver,     gossip,     handshake,

@@ -1,6 +1,7 @@
 // Passes each cluster effect of a replica (replica/effects.h) to the part that handles it.
 #pragma once
 
+#include "catalog/local_held_writes.h"
 #include "catalog/removals.h"
 #include "cluster/membership.h"
 #include "cluster/registry.h"
@@ -17,6 +18,7 @@ class EffectRouter {
     Gossip& gossip;
     HeldLedger& held;
     Links& links;
+    LocalHeldWrites& local_held;
     BatchQueue& log;
     Membership& membership;
     Opener& opener;

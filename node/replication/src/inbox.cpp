@@ -221,10 +221,12 @@ void Inbox::on_copy(const Peer& peer, const transport::Copy& message) {
   if (message.kind == Kind::check) return uses_.removals.on_check(peer, message);
   if (message.kind == Kind::confirmation) return uses_.removals.on_confirmation(peer, message);
   if (message.kind == Kind::deletion) return uses_.removals.on_deletion(message.space);
-  if (OpenSpace* space = uses_.catalog.find_for(peer, message.space)) {
-    uses_.driver.run(*space, copies::on_message, peer, message,
-                     message.kind == Kind::request && uses_.slots.free_slot(peer));
-  }
+  OpenSpace* space = uses_.catalog.find_for(peer, message.space);
+  if (space == nullptr) return;
+  if (message.kind == Kind::state)
+    return uses_.driver.run(*space, machine::on_state_request, peer, uses_.slots.has_slot(peer));
+  uses_.driver.run(*space, copies::on_message, peer, message,
+                   message.kind == Kind::request && uses_.slots.free_slot(peer));
 }
 
 template <class Body>

@@ -80,6 +80,13 @@ json remove_device(Request& request) {
   return {};
 }
 
+void add_replicated_held_writes(const Result<Space>& space, std::vector<HeldWrite>& writes) {
+  if (!space) return;
+  std::vector<HeldWrite> more;
+  space->read([&](const Document& document) { more = held_writes(document); });
+  std::ranges::move(more, std::back_inserter(writes));
+}
+
 // Reading a space wakes it, so a request examines only one page of them.
 json list_held_writes(Request& request) {
   const std::size_t limit = request.limit();
@@ -94,11 +101,9 @@ json list_held_writes(Request& request) {
   std::size_t total = 0;
   json next = visit_spaces(request.node(), query, [&](const SpaceStatus& status) {
     const std::string& name = status.name;
-    if (status.cells == 0 || !matches(pattern, name)) return;
-    const Result<Space> space = request.node().space(name);
-    if (!space) return;
-    std::vector<HeldWrite> writes;
-    space->read([&](const Document& document) { writes = held_writes(document); });
+    if (!matches(pattern, name)) return;
+    std::vector<HeldWrite> writes = request.node().local_held_writes(name);
+    if (status.cells > 0) add_replicated_held_writes(request.node().space(name), writes);
     for (const HeldWrite& write : writes) {
       if (++total > limit) continue;
       held.push_back({{"space", name},
@@ -125,6 +130,20 @@ Response resolve_held_write(Request& request) {
   };
   co_await request.session.connection.on_pool(write);
   co_return co_await commit.respond(receipt);
+}
+
+// A device keeps the held writes of a read-only space outside of it.
+Response discard_held(Request& request) {
+  const auto discard_local = [&] {
+    const Status done = request.node().discard_local_held_write(request.fields.text("space"),
+                                                                request.fields.text("write"));
+    if (!done && done.error().code == ErrorCode::not_found) return json();
+    require(done);
+    return json{{"dot", nullptr}, {"token", request.space().token().to_string()}};
+  };
+  json response = co_await request.session.connection.on_pool(discard_local);
+  if (!response.is_null()) co_return response;
+  co_return co_await resolve_held_write<discard_held_write>(request);
 }
 
 }  // namespace
@@ -156,16 +175,16 @@ std::vector<Command> device_commands() {
        "name: text, author: text = ''", "", blocking<revoke_device>},
       {"remove_device", Needs::everything, "Revoke a device, and take it off the list",
        "name: text, author: text = ''", "", blocking<remove_device>},
-      {"held", Needs::everything, "List the offline writes that could not be merged",
+      {"held", Needs::everything, "List the writes that could not be merged",
        "spaces: text = '*', " + limit + "after?: text",
        "matching: integer, held: [{space: text, id: text, path: path, reason: 'entry_expired' | "
-       "'counter_reset' | 'element_removed', node: text, time_ms: integer, value: json}], next: "
-       "text | null",
+       "'counter_reset' | 'element_removed' | 'diverged' | 'lost_by_hubs', node: text, time_ms: "
+       "integer, value: json}], next: text | null",
        blocking<list_held_writes>},
       {"reapply_held", Needs::everything, "Apply a held write at its path", held_write, committed,
        resolve_held_write<reapply_held_write>},
       {"discard_held", Needs::everything, "Delete a held write", held_write, committed,
-       resolve_held_write<discard_held_write>},
+       discard_held},
   };
 }
 

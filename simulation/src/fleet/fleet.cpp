@@ -50,6 +50,8 @@ void Fleet::start(Cluster& /*cluster*/) {
   });
   plan_absences();
   if (options_.replaced_every > Duration(0)) replace_later();
+  if (options_.hub_restored_every > Duration(0)) plan_hub_restores();
+  if (options_.damaged_every > Duration(0)) damage_later();
   watch();
 }
 
@@ -71,7 +73,16 @@ void Fleet::restarted(NodeIndex node) {
 void Fleet::disk_lost(NodeIndex node) {
   deadlines_.forget(node);
   status_check_.forget(node);
-  writes_.note_disk_loss(node, layout_.role(node) == FleetRole::hub, running_hubs());
+  has_lost_hub_ |= layout_.role(node) == FleetRole::hub;
+  writes_.note_disk_loss(node, has_lost_hub_, [&](const std::string& space, const Dot& dot) {
+    const auto can_pass_it_on = [&](const Host* other) {
+      const bool counts = layout_.role(other->index()) == FleetRole::hub ||
+                          (has_lost_hub_ && space != catalogue_space);
+      return counts && other->up() && other->core().has_space(space) &&
+             other->is_durable(space, dot);
+    };
+    return std::ranges::any_of(world_.all_hosts(), can_pass_it_on);
+  });
 }
 
 // ---- Writes ----
@@ -146,13 +157,8 @@ void Fleet::be_absent(const FleetLayout::Site& site, Duration lasts) {
     cut_uplink(site, true);
     in_the_end([this, &site] { cut_uplink(site, false); });
   } else if (random_.chance(options_.restored)) {
-    in_the_end([this, node = site.front(), restore = world_.clones_.snapshot(site.front())] {
-      if (!restore || !restore()) return;
-      world_.count("backups restored", 1);
-      deadlines_.forget(node);
-      status_check_.forget(node);
-      host(node).mark_restored();
-      world_.restart(node);
+    in_the_end([this, node = site.front(), install = world_.clones_.snapshot(site.front())] {
+      restore(node, install);
     });
   } else {
     world_.count("sites switched off", 1);
@@ -161,6 +167,13 @@ void Fleet::be_absent(const FleetLayout::Site& site, Duration lasts) {
       for (const NodeIndex node : site) switch_on(node);
     });
   }
+}
+
+void Fleet::restore(NodeIndex node, const std::function<bool()>& install) {
+  if (!install || !install()) return;
+  world_.count(layout_.role(node) == FleetRole::hub ? "hubs restored" : "backups restored", 1);
+  host(node).mark_restored();
+  world_.restart(node);
 }
 
 void Fleet::cut_uplink(const FleetLayout::Site& site, bool is_cut) {
@@ -286,8 +299,9 @@ bool Fleet::note(Host& host, const node::Notice& notice) {
       (!notice.space.empty() && !layout_.is_trusted(notice.space))) {
     return false;
   }
+  if (explains(host, notice)) return false;
   if (notice.kind == node::Notice::Kind::changed && !node::is_system_space(notice.space)) {
-    world_.checks_.certify(host, notice.space);
+    if (!damaged_.contains(notice.space)) world_.checks_.certify(host, notice.space);
     if (const auto wrong = deadlines_.check(host, notice.space, world_.now())) {
       world_.fail(Promise::deadlines, *wrong);
     }

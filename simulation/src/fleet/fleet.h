@@ -2,6 +2,7 @@
 // misbehave, and what must hold when the faults have ended.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -65,6 +66,14 @@ class Fleet final : public Workload {
   void switch_on(NodeIndex node);
   void replace_later();
   void replace(NodeIndex node);
+  void restore(NodeIndex node, const std::function<bool()>& install);
+  // ---- fleet_accidents.cpp ----
+  void plan_hub_restores();
+  void damage_later();
+  void damage(const FleetLayout::Space& space);
+  bool explains(const Host& host, const node::Notice& notice) const;
+  void discard_local_held_writes();
+
   void watch();
   void check_status(const std::vector<const Host*>& hubs);
 
@@ -83,6 +92,8 @@ class Fleet final : public Workload {
   std::map<NodeIndex, Rogue> rogues_;
   std::set<NodeIndex> off_;
   std::map<NodeIndex, Duration> cut_off_;  // since when
+  std::set<std::string> damaged_;          // spaces
+  bool has_lost_hub_ = false;
   bool have_all_returned_ = false;
   std::uint64_t hub_cells_max_ = 0;
   std::uint64_t hub_bytes_max_ = 0;

@@ -42,6 +42,7 @@ void Fleet::heal() {
 }
 
 std::string Fleet::settle() {
+  discard_local_held_writes();
   std::string why_not = unsettled();
   if (!why_not.empty() || std::exchange(have_all_returned_, true)) return why_not;
   world_.moment("the absent devices return");
@@ -69,8 +70,10 @@ std::string Fleet::unsettled() const {
   }
   for (const NodeIndex shop : layout_.shops()) {
     const bool awaits_nothing = have_all_returned_ && rogues_.empty() && host(shop).up();
-    if (awaits_nothing && !host(shop).core().remarks().empty())
-      return host(shop).name() + " says: " + host(shop).core().remarks().front();
+    if (!awaits_nothing) continue;
+    const node::Core& core = host(shop).core();
+    if (core.remarks().size() > (core.counters().divergences > 0 ? 1U : 0U))
+      return host(shop).name() + " says: " + core.remarks().front();
   }
   for (const NodeIndex hub : layout_.hubs()) {
     if (std::string wrong = wrong_held_count(host(hub)); !wrong.empty()) return wrong;
@@ -90,6 +93,10 @@ std::string Fleet::unsettled(const FleetLayout::Space& space) const {
       return keeper->name() + " has " + document.clock_with_retired().to_string() + " of " +
              space.name + ", and " + keepers.front()->name() + " has " +
              first.clock_with_retired().to_string();
+    }
+    if (document.hash() != first.hash()) {
+      return keeper->name() + " and " + keepers.front()->name() + " have different states of " +
+             space.name;
     }
   }
   for (const Host* keeper : keepers) {
@@ -148,6 +155,7 @@ void Fleet::finished() {
     if (const std::string wrong = writes_.wrong_state(space.name, agreed); !wrong.empty()) {
       return world_.fail(Promise::state, "in " + space.name + ", " + wrong);
     }
+    if (damaged_.contains(space.name)) world_.checks_.forget(space.name);
     for (Host* keeper : keepers) world_.checks_.certify(*keeper, space.name);
     world_.result_.state += agreed.hash();
   }

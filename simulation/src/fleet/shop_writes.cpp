@@ -148,15 +148,13 @@ void ShopWrites::note_crash(const Host& host) {
   }
 }
 
-void ShopWrites::note_disk_loss(NodeIndex node, bool is_hub, const std::vector<const Host*>& hubs) {
+void ShopWrites::note_disk_loss(NodeIndex node, bool has_lost_hub, const Survives& survives) {
   for (auto& [space, writes] : spaces_) {
     for (Write& write : writes) {
-      const auto stores_it = [&, &name = space](const Host* hub) {
-        return hub->core().has_space(name) && hub->is_durable(name, write.dot);
-      };
-      if (is_hub || (write.node == node && std::ranges::none_of(hubs, stores_it))) {
-        write.fate = Fate::doubtful;
-      }
+      write.is_orphaned |= write.node == node;
+      const bool is_at_risk = has_lost_hub ? write.is_orphaned : write.node == node;
+      if (is_at_risk && !survives(space, write.dot)) write.fate = Fate::doubtful;
+      if (has_lost_hub) write.is_collected = false;  // the removal may be lost
     }
   }
 }

@@ -27,8 +27,9 @@ class ShopWrites {
 
   // Call it before the process ends.
   void note_crash(const Host& host);
-  // `hubs` are those that are running.
-  void note_disk_loss(NodeIndex node, bool is_hub, const std::vector<const Host*>& hubs);
+  // `survives` tells whether a running node has stored a write, and can pass it on.
+  using Survives = std::function<bool(const std::string& space, const Dot&)>;
+  void note_disk_loss(NodeIndex node, bool has_lost_hub, const Survives& survives);
   // Finds the entries that all hubs have removed, while `cut_off_since` shows that the devices
   // which renewed them have had no uplink. Those renewals must be held, and not merged.
   void note_collected(const std::string& space, const std::vector<const Host*>& hubs,
@@ -49,6 +50,7 @@ class ShopWrites {
     Dot dot = {};
     Duration at{0};
     Fate fate = Fate::pending;
+    bool is_orphaned = false;   // its writer's disk was lost
     bool is_collected = false;  // of a session
   };
   using Writes = std::vector<Write>;

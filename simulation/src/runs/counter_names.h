@@ -42,6 +42,7 @@ inline constexpr CoreCounter counter_names[] = {
     {"messages denied", &node::CoreCounters::messages_denied},
     {"leaves given up", &node::CoreCounters::leaves_given_up},
     {"rebases", &node::CoreCounters::rebases},
+    {"repairs", &node::CoreCounters::repairs},
     {"writes held", &node::CoreCounters::writes_held},
     {"spaces suspended", &node::CoreCounters::spaces_suspended},
     {"spaces woken", &node::CoreCounters::spaces_woken},

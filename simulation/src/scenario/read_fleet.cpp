@@ -55,6 +55,8 @@ void read_fleet(TomlTable& top, Scenario& scenario, TomlProblems& problems) {
   table.read("cut_off", fleet.cut_off);
   table.read("restored", fleet.restored);
   table.read("replaced_every", fleet.replaced_every);
+  table.read("hub_restored_every", fleet.hub_restored_every);
+  table.read("damaged_every", fleet.damaged_every);
   table.finish();
 }
 
@@ -69,7 +71,8 @@ std::string why_no_fleet(const Scenario& scenario) {
     hubs += role == FleetRole::hub ? 1 : 0;
   }
   if (hubs == 0 || hubs == scenario.nodes.size()) return "expected at least one hub and one device";
-  if (std::min({fleet.write_every.low, fleet.absent_for.low, fleet.replaced_every}) < Duration(0)) {
+  if (std::min({fleet.write_every.low, fleet.absent_for.low, fleet.replaced_every,
+                fleet.hub_restored_every, fleet.damaged_every}) < Duration(0)) {
     return "times must not be negative";
   }
   if (fleet.ttl.low < std::chrono::milliseconds(1)) return "ttl: expected at least 1ms";

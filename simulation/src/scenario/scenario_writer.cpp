@@ -263,6 +263,8 @@ void write_fleet(Table table, const FleetOptions& fleet) {
   table.differing("cut_off", fleet.cut_off, standard.cut_off);
   table.differing("restored", fleet.restored, standard.restored);
   table.differing("replaced_every", fleet.replaced_every, standard.replaced_every);
+  table.differing("hub_restored_every", fleet.hub_restored_every, standard.hub_restored_every);
+  table.differing("damaged_every", fleet.damaged_every, standard.damaged_every);
 }
 
 void write_random(Table table, const RandomFault& fault) {

@@ -316,6 +316,9 @@ void World::notice(Host& host, const node::Notice& notice) {
     case Kind::divergence:
       fail(Promise::certificate, describe("detected a divergence"));
       break;
+    case Kind::repaired:
+      fail(Promise::certificate, describe("repaired its state"));
+      break;
     case Kind::malformed_message:
       if (!network_->corrupts())
         fail(Promise::good_faith, describe("received a malformed message"));

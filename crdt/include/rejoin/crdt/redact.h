@@ -3,8 +3,11 @@
 
 #include <compare>
 #include <cstddef>
+#include <optional>
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "rejoin/crdt/chain.h"
 #include "rejoin/crdt/event.h"
@@ -23,8 +26,16 @@ struct HiddenPlace {
   // Whether these steps, or those of a key, lead to the place or below it.
   bool covers(std::span<const Step> steps) const;
   bool covers_key(std::string_view key) const;
+  std::string to_string() const;  // the digest, "/" and the depth
+  static std::optional<HiddenPlace> parse(std::string_view text);
   friend auto operator<=>(const HiddenPlace&, const HiddenPlace&) = default;
 };
+
+class Document;
+
+// The map in which each space keeps its erasure requests.
+inline constexpr std::string_view erasures_map = "rejoin.erasures";
+std::vector<HiddenPlace> erased_places(const Document& document);  // of those requests
 
 // The event without its note and without what it wrote at and below these places; the event itself
 // where it wrote nothing there. Who wrote, when, how much and after what stays. So does

@@ -14,6 +14,10 @@
 #include "rejoin/node/affinity.h"
 #include "rejoin/node/devices.h"
 
+namespace rejoin {
+struct HeldWrite;
+}
+
 namespace rejoin::transport {
 struct TrafficCounters;
 }
@@ -136,6 +140,10 @@ class NodeHandle {
   // After a restore from a backup: lets the node use its escrow rights without waiting for the
   // nodes that have not answered, and ends the reminders of health().
   Status confirm_restore();
+  // On a device: the values of a read-only space that a repair has replaced. No other node has
+  // them.
+  std::vector<HeldWrite> local_held_writes(const std::string& space) const;
+  Status discard_local_held_write(const std::string& space, const std::string& id);
 
   // ---- Monitoring ----
 

@@ -22,6 +22,7 @@
 #include "rejoin/api/space_options.h"
 #include "rejoin/api/space_status.h"
 #include "rejoin/crdt/document.h"
+#include "rejoin/crdt/held_writes.h"
 #include "rejoin/crdt/transaction.h"
 #include "rejoin/node/affinity.h"
 #include "rejoin/node/clock_record.h"
@@ -139,9 +140,8 @@ struct CoreOptions {
   // of it for so long: longer than what any disk may fall back by (one that lies about its cache, a
   // directory restored from a copy), and than somebody is away who was taken out, and comes back.
   // One that comes back from further ago and writes beside such an element before it has caught up
-  // puts that elsewhere than the others do, and `divergence` tells; what it adds to such a set or
-  // counter counts, although it was removed. Nothing of the kind is forgotten where `members` stays
-  // empty.
+  // may put that elsewhere than the others do, which `divergence` tells and a repair ends. Nothing
+  // of the kind is forgotten where `members` stays empty.
   std::chrono::microseconds forget_after = defaults::forget_after;
   // Nodes that have heard each other for so long belong together for good (Badge::settled).
   std::chrono::microseconds settle_after = std::chrono::hours(1);
@@ -259,6 +259,7 @@ struct Notice {
     member_suspected,  // `peer` may be dead: its neighbours do not hear it
     member_dead,       // or has been away for so long that it holds up garbage collection
     member_alive,      // after one of these
+    repaired,          // the space's state was replaced by that of `peer`
   };
   Kind kind;
   std::string space;  // where it concerns one
@@ -303,6 +304,7 @@ struct CoreCounters {
   std::uint64_t writes_held = 0;
   std::uint64_t spaces_suspended = 0;  // that became dormant
   std::uint64_t spaces_woken = 0;
+  std::uint64_t repairs = 0;
 };
 
 // How a member is to be reached, for the transport.
@@ -595,6 +597,9 @@ class Core {
   Status note_erased(const std::string& space, const Dot& request, Now now);
   // On a hub: the number of held writes by space. It counts up to 1,000 in each.
   std::map<std::string, std::uint64_t> held_counts() const;
+  // On a device: the values of a read-only space that a repair has replaced. No other node has them.
+  std::vector<HeldWrite> local_held_writes(const std::string& space) const;
+  Status discard_local_held_write(const std::string& space, const std::string& id, Now now);
   const DeviceRecords& device_records() const;
   std::vector<DeviceStatus> devices(Now now) const;
   std::vector<std::string> hubs() const;  // the members that have device rules

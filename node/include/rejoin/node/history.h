@@ -17,6 +17,7 @@
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/event.h"
 #include "rejoin/crdt/history.h"
+#include "rejoin/crdt/redact.h"
 #include "rejoin/node/history_policy.h"
 
 namespace rejoin::node {
@@ -83,8 +84,7 @@ struct Feed {
   std::vector<Step> steps;
 };
 
-// The map in which each space keeps its erasure requests.
-inline constexpr std::string_view erasures_map = "rejoin.erasures";
+using rejoin::erasures_map;
 // The map that lists a space's attachments and their holders.
 inline constexpr std::string_view attachments_map = "rejoin.attachments";
 // The map that declares its search indexes.

@@ -78,13 +78,16 @@ Result<OpenSpace*> Opener::load(StoredSpace& stored) {
 }
 
 Status Opener::set_local(std::string_view map, std::string_view name, const Value& value) {
+  return write_local(
+      [&](Transaction& transaction) { return transaction.root().map(map).reg(name).set(value); });
+}
+
+Status Opener::write_local(const commits::Write& write) {
   const OpenSpace* members = uses_.catalog.member_list();
   const Result<OpenSpace*> local =
       open(local_space, {members != nullptr && members->replica.durable});
   if (!local) return local.error();
-  return uses_.driver.run(**local, commits::commit, "", "", [&](Transaction& transaction) {
-    return transaction.root().map(map).reg(name).set(value);
-  });
+  return uses_.driver.run(**local, commits::commit, "", "", write);
 }
 
 // ---- Offers ----

@@ -29,6 +29,7 @@ class Opener : Part {
   Result<OpenSpace*> load(StoredSpace& stored);
   void restore_sync_times();  // of the spaces of a leaf that have none
   // Writes to local_space. It becomes durable with or after everything that was written before.
+  Status write_local(const commits::Write& write);
   Status set_local(std::string_view map, std::string_view name, const Value& value);
 
   // ---- Spaces that are not open here, or that the peer may not read ----

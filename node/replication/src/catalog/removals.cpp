@@ -56,6 +56,7 @@ void Removals::remove(OpenSpace& space, bool is_deleted) {
     (void)uses_.opener.set_local(sync_times_map, replica.name, Value(0));
   if (options().overlay) uses_.members.review_in(Micros{0});  // it may be advertised as rare
   (void)uses_.held.store(replica.name, {});
+  (void)uses_.local_held.discard_all(replica.name);
   drops_.erase(replica.name);
   uses_.loads.forget(space);
   uses_.agenda.remove(space);

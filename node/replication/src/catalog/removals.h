@@ -10,6 +10,7 @@
 
 #include "catalog/held_ledger.h"
 #include "catalog/loads.h"
+#include "catalog/local_held_writes.h"
 
 namespace rejoin::node {
 
@@ -23,6 +24,7 @@ class Removals : Part {
     Driver& driver;
     HeldLedger& held;
     Loads& loads;
+    LocalHeldWrites& local_held;
     BatchQueue& log;
     MemberList& members;
     Opener& opener;

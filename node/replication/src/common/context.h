@@ -40,6 +40,7 @@ struct Context {
   RateLimiter limiter;
 
   CoreCounters counters;
+  std::optional<Micros> diverged_at;  // the last state hash check that failed
   std::vector<Notice> notices;
 };
 

@@ -67,7 +67,8 @@ bool Admission::admits(const Peer& peer, const transport::Body& body) {
           if constexpr (std::is_same_v<Body, wire::Piece>) {
             is_allowed = message.total_bytes <= most;
           } else if constexpr (std::is_same_v<Body, wire::Copy>) {
-            is_allowed = message.kind <= wire::Copy::Kind::check;
+            is_allowed =
+                message.kind <= wire::Copy::Kind::check || message.kind == wire::Copy::Kind::state;
           }
           if (!is_allowed)
             peers_.deny(peer, std::string("a message of kind ") + wire::kind_name(body));

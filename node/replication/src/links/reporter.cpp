@@ -20,6 +20,8 @@ Clock Reporter::erased_in(const std::string& space) const {
 Status Reporter::note_erased(const std::string& space, const Dot& request) {
   Clock requests = erased_in(space);
   if (requests.includes(request)) return {};
+  if (const OpenSpace* open = uses_.catalog.find(space))
+    REJOIN_TRY(uses_.held.discard_erased(open->replica));
   requests.advance(request);
   return uses_.opener.set_local(erased_map, space, Value::bytes(requests.encoded()));
 }
@@ -38,6 +40,8 @@ void Reporter::find_problems(const Replica& replica, const Peer* hub, DeviceRepo
   }
   if (context().room.is_short(replica.name))
     report.problems.push_back({ProblemKind::memory, replica.name});
+  if (uses_.held.has_any(replica.name))
+    report.problems.push_back({ProblemKind::held, replica.name});
   if (replica.attachments.is_missing)
     report.problems.push_back({ProblemKind::attachments, replica.name});
 }
@@ -51,6 +55,7 @@ bool Reporter::update(const Peer* hub) {
   for (const auto& [name, space] : uses_.catalog.by_name()) {
     const Replica& replica = space->replica;
     if (name.starts_with("rejoin.")) continue;
+    uses_.held.discard_restored(replica);
     find_problems(replica, hub, report);
     if (Clock requests = erased_in(replica.name); !requests.empty())
       report.erased.emplace(name, std::move(requests));

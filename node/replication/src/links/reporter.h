@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "catalog/opener.h"
+#include "catalog/local_held_writes.h"
 #include "members/device_report.h"
 
 namespace rejoin::node {
@@ -12,6 +12,7 @@ class Reporter : Part {
  public:
   struct Uses {
     const Catalog& catalog;
+    LocalHeldWrites& held;
     const BatchQueue& log;
     Opener& opener;
     const Timekeeper& time;

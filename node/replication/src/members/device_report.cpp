@@ -19,6 +19,9 @@ std::string DeviceReport::Problem::describe() const {
       return "it has data in '" + space + "', which this hub does not replicate for it";
     case Kind::attachments:
       return "it lacks attachments of '" + space + "'";
+    case Kind::held:
+      return "it holds values of '" + space +
+             "' that the hubs do not have; run `rejoin held list` on the device";
   }
   return "it reports a problem that this release does not know";
 }

@@ -21,6 +21,7 @@ struct DeviceReport {
       memory,        // it has no room for the writes of `space`
       unreplicated,  // it has data in `space`, which the hub does not replicate for it
       attachments,   // it lacks content of `space` that it must fetch
+      held,          // it holds values of the read-only `space` that a repair has replaced
     };
     Kind kind = Kind::storage;
     std::string space = {};

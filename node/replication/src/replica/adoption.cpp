@@ -11,7 +11,7 @@
 #include "replica/currency.h"
 #include "replica/merge.h"
 #include "replica/reports.h"
-#include "replica/retired_ids.h"
+#include "replica/staged.h"
 #include "replica/staleness.h"
 #include "replica/writer.h"
 
@@ -21,32 +21,11 @@ namespace {
 
 using Phase = Replica::Merge::Phase;
 
-constexpr int failed_reads_max = 8;
-
-Result<Document> open_staged(const Step& step, const std::string& name, const std::string& header) {
-  const PagedStorage& paged = step.context().paged;
-  Document copy(step.document.self());
-  REJOIN_TRY(open_paged(copy, header, {paged.store->cells_of(name), paged.cache}, &step.document));
-  return copy;
-}
-
-// Replaces the document by `copy`, and its cells by those that are staged under `name`.
+// Replaces the document by `copy` with the document's own writes.
 Status replace_by(Step& step, Document copy, const std::string& name) {
-  Replica& replica = step.replica;
-  const StateHash retired = step.document.retired_hash();
-  REJOIN_TRY(adopt_copy(step.document, std::move(copy)));
-  if (step.document.retired_hash() != retired) retired_ids::note_retired(step, {});
+  REJOIN_TRY(join_difference(step.document, copy));
+  staged::install(step, std::move(copy), name);
   ++step.counters().copies_adopted;
-  step.append_now(MoveRecord{name, replica.name});
-  step.append_now(SpaceRecord{replica.name, step.document.self(), step.context().clock.last()});
-  step.append_now(CellsRecord{replica.name, {{std::string(copies::progress_key), {}}}});
-  step.checkpoint();
-  replica.log.was_replaced = true;
-  replica.copy.incoming.reset();
-  replica.copy.repair_from.clear();
-  replica.copy.may_be_staged = false;
-  replica.copy.staged_at = step.node.log.next();
-  replica.catch_up.asked_until = step.now();
   return {};
 }
 
@@ -60,15 +39,6 @@ void fail(Step& step, const Peer& peer, const Error& error) {
   const bool may_pass = code == ErrorCode::io || code == ErrorCode::busy;
   if (!may_pass) step.replica.copy.retry_at = step.now() + step.options().peer_timeout;
   may_pass || code == ErrorCode::limit_exceeded ? copies::interrupt(step) : copies::discard(step);
-}
-
-// Returns the error of a step, unless it is a read that may be tried again.
-Status tolerate_failed_read(Step& step, Replica::IncomingCopy& incoming, const Status& outcome) {
-  incoming.failed_reads = outcome ? 0 : incoming.failed_reads + 1;
-  if (outcome || outcome.error().code != ErrorCode::io || incoming.failed_reads > failed_reads_max)
-    return outcome;
-  step.load_failed(step.replica.name, outcome.error());
-  return {};
 }
 
 // ---- Adopting ----
@@ -91,7 +61,7 @@ Status adopt(Step& step, const Peer& peer, const std::string& header, const Delt
              bool is_rebase) {
   const std::string name = staging_name(step.replica.name);
   const Clock before = step.document.clock_with_retired();
-  REJOIN_TRY_ASSIGN(Document copy, open_staged(step, name, header));
+  REJOIN_TRY_ASSIGN(Document copy, staged::open(step, name, header));
   // Its journal lacks the cells that survive a subtree removal, which a partial copy relies on.
   if (peer.policy.level < transport::ProtocolLevel::ranges) REJOIN_TRY(forget_deleted_keys(copy));
   REJOIN_TRY(replace_by(step, std::move(copy), name));
@@ -104,16 +74,10 @@ Status adopt(Step& step, const Peer& peer, const std::string& header, const Delt
 
 // ---- Merging ----
 
-// A leaf is stale again if its rebase takes too long, so each commit must do some work.
-std::size_t bytes_per_commit(const Step& step) {
-  constexpr std::size_t bytes_min = 1024;
-  return std::max(step.options().part_bytes, bytes_min);
-}
-
 Status duplicate(Step& step, Replica::Merge& merge) {
   const std::string name = copies::duplicate_name(step.replica.name);
   REJOIN_TRY_ASSIGN(CopyPage page,
-                    copy_page(step.document, merge.position, bytes_per_commit(step)));
+                    copy_page(step.document, merge.position, staged::bytes_per_step(step)));
   merge.position = std::move(page.position);
   merge.header = std::move(page.header);
   if (!merge.header.empty()) merge.phase = Phase::opening;
@@ -155,9 +119,9 @@ Status advance(Step& step, Replica::Merge& merge) {
   if (merge.phase == Phase::duplicating) return duplicate(step, merge);
   if (merge.is_rebase) writer::prepare_write(step);
   if (merge.phase != Phase::opening)
-    return merge.join->advance(step.document, bytes_per_commit(step));
+    return merge.join->advance(step.document, staged::bytes_per_step(step));
   const std::string name = copies::duplicate_name(step.replica.name);
-  REJOIN_TRY_ASSIGN(Document opened, open_staged(step, name, merge.header));
+  REJOIN_TRY_ASSIGN(Document opened, staged::open(step, name, merge.header));
   REJOIN_TRY(merge.join->begin(step.document, std::move(opened), merge.is_rebase));
   merge.phase = Phase::joining;
   return {};
@@ -170,7 +134,7 @@ Status continue_merge(Step& step, const Peer& peer, Replica::IncomingCopy& incom
   CopyMerge& join = *merge.join;
   if (merge.phase == Phase::confirming && join.has_followed(step.document)) return {};
   const Status advanced = advance(step, merge);
-  REJOIN_TRY(tolerate_failed_read(step, incoming, advanced));
+  REJOIN_TRY(staged::tolerate_failed_read(step, incoming, advanced));
 
   if (merge.phase == Phase::joining && join.is_done()) {
     // A leaf that has become stale may withdraw the writes that it has sent. It then sends no page.
@@ -205,18 +169,6 @@ bool asks_for_update(Step& step, const Peer& peer) {
   return true;
 }
 
-// Takes one step, and returns whether the staged cells have the sender's state hash.
-Result<bool> verify(Step& step, Replica::IncomingCopy& incoming,
-                    const std::shared_ptr<CellSource>& cells) {
-  if (!incoming.verifier)
-    incoming.verifier = std::make_shared<CopyVerifier>(incoming.header, cells);
-  const Result<bool> is_verified = incoming.verifier->advance(bytes_per_commit(step));
-  REJOIN_TRY(tolerate_failed_read(step, incoming, is_verified));
-  if (!is_verified || !*is_verified) return false;
-  incoming.verifier.reset();
-  return true;
-}
-
 // `incoming` may be gone afterwards.
 Status begin(Step& step, const Peer& peer, Replica::IncomingCopy& incoming) {
   Replica::Copy& state = step.replica.copy;
@@ -237,7 +189,7 @@ Status begin(Step& step, const Peer& peer, Replica::IncomingCopy& incoming) {
   }
   if (is_rebase && !incoming.verifier && asks_for_update(step, peer)) return {};
   if (copy->is_complete()) {
-    REJOIN_TRY_ASSIGN(const bool is_verified, verify(step, incoming, cells));
+    REJOIN_TRY_ASSIGN(const bool is_verified, staged::verify(step, incoming));
     if (!is_verified) return {};
   }
   if (can_adopt(step, peer, *copy, is_rebase)) {

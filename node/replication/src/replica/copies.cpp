@@ -103,6 +103,7 @@ Replica::IncomingCopy staged_progress(const Step& step) {
 bool takes_copy_from(const Step& step, const Peer& peer) {
   const LinkPolicy& policy = peer.policy;
   const Progress* progress = step.replica.find(peer);
+  if (step.replica.repair) return step.replica.repair->peer == peer.name && policy.primary;
   if (!policy.primary || (progress && progress->staleness.is_stale)) return false;
   // A device of release 0.2.0 would upload all of its cells.
   const bool may_upload =
@@ -117,7 +118,8 @@ bool takes_copy_from(const Step& step, const Peer& peer) {
 std::string first_position(const Step& step, const Peer& peer) {
   const bool is_small = total_bytes(step.document) <= step.options().delta_bytes_max;
   if (peer.policy.level < transport::ProtocolLevel::ranges || (is_small && peer.policy.trusted) ||
-      !staleness::is_level(step, peer) || !step.replica.copy.repair_from.empty()) {
+      !staleness::is_level(step, peer) || !step.replica.copy.repair_from.empty() ||
+      step.replica.repair) {
     return {};
   }
   std::string position = partial_copy_position(step.document);
@@ -155,6 +157,7 @@ Micros request_next_page(Step& step) {
   if (!state.incoming || !needs_page) return never;
   Replica::IncomingCopy& incoming = *state.incoming;
   if (incoming.verifier) return step.now() + Micros{1};
+  if (step.replica.repair && !incoming.header.empty()) return never;
   // Its sender has left or restarted while the last page was written.
   if (!state.merge) incoming.header.clear();
   const Peer* peer = step.node.peers.find(incoming.peer);
@@ -315,6 +318,7 @@ void on_page(Step& step, const Peer& peer, std::string_view bytes) {
 
 void on_agreement(Step& step, const Peer& peer) {
   const Replica::Copy& state = step.replica.copy;
+  if (step.replica.repair) return;  // another peer may have the same wrong state
   if (!state.may_be_staged || !is_paged(step.document) || !state.repair_from.empty()) return;
   const std::string sender = state.incoming ? state.incoming->peer : staged_progress(step).peer;
   const PeerTable& peers = step.node.peers;

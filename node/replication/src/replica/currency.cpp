@@ -67,8 +67,8 @@ void on_leaf_report(Step& step, const Peer& leaf, const transport::Currency& the
   Progress::Staleness& link = step.progress(leaf).staleness;
   const bool is_stale = theirs.synced_at != 0;
   if (std::exchange(link.is_stale, is_stale) != is_stale) ++link.version;
-  if (!is_stale) return;
-  step.replica.waiting.drop_from(leaf.slot);
+  if (is_stale) step.replica.waiting.drop_from(leaf.slot);
+  if (!staleness::awaits_all_hubs(step, leaf)) return;
   // Their answers advance staleness::complete_until(), for which the leaf waits.
   if (!step.limit("hubs of " + step.replica.name, step.options().exchange_interval / 2)) return;
   for (const Peer& peer : step.node.peers.all()) {

@@ -9,6 +9,7 @@
 #include "log/batch_queue.h"
 #include "members/device_index.h"
 #include "peers/peer.h"
+#include "rejoin/crdt/repair.h"
 
 namespace rejoin::node {
 
@@ -67,8 +68,13 @@ struct EventTime {  // of a peer that does not state its clock
 struct HeldCounted {  // with another result than before
   DeviceIndex::HeldCounts counts;
 };
+struct HoldLocally {  // values that a repair has replaced in a read-only space
+  HeldWrite::Reason reason = HeldWrite::Reason::diverged;
+  std::vector<ReplacedValues::Entry> entries;
+};
 using Any = std::variant<MembersChanged, DevicesChanged, ReviewWriter, LineageLost, ClaimsConfirmed,
-                         SpaceAbsent, RoundStalled, ShutOut, StoreSyncTime, EventTime, HeldCounted>;
+                         SpaceAbsent, RoundStalled, ShutOut, StoreSyncTime, EventTime, HeldCounted,
+                         HoldLocally>;
 }  // namespace cluster_effect
 
 struct Effects {

@@ -59,7 +59,7 @@ Outcome apply(Step& step, const EventPtr& event, const Peer& from) {
   const ReplicaId self = document.self();
   const Sequence claimed = writer == self ? event->last() : event->dependencies().get(self);
   if (!writer::accepts_claim(step, from, claimed, writer == self)) return Outcome::refused;
-  if (step.replica.copy.merge) return Outcome::refused;
+  if (step.replica.is_frozen()) return Outcome::refused;
   if (step.is_log_full()) {
     ++step.counters().events_waiting_dropped;
     return Outcome::refused;

@@ -5,6 +5,7 @@
 
 #include "rejoin/crdt/hosting.h"
 #include "replica/adoption.h"
+#include "replica/catch_up.h"
 #include "replica/collection.h"
 #include "replica/copies.h"
 #include "replica/currency.h"
@@ -16,6 +17,7 @@
 #include "replica/peer_reports.h"
 #include "replica/push.h"
 #include "replica/reconciliation.h"
+#include "replica/repair.h"
 #include "replica/reports.h"
 #include "replica/rounds.h"
 #include "replica/schedule.h"
@@ -82,7 +84,13 @@ void on_chunk(Step& step, const Peer& peer, transport::Chunk& message, bool may_
   step.advance(peer, Progress::Input::contact);
   transfers::Received received = transfers::on_chunk(step, peer, message, may_buffer);
   if (received.is_too_large && !step.context().room.is_exhausted()) copies::request(step, peer);
-  if (received.bytes) merge::on_transfer(step, peer, std::move(*received.bytes));
+  if (received.bytes && !repair::takes_transfer(step, peer, *received.bytes))
+    merge::on_transfer(step, peer, std::move(*received.bytes));
+  tick(step);
+}
+
+void on_state_request(Step& step, const Peer& peer, bool has_slot) {
+  catch_up::send_state(step, peer, {}, has_slot);
   tick(step);
 }
 
@@ -131,10 +139,13 @@ void on_members_changed(Step& step, const std::vector<std::string>& before) {
 void tick(Step& step) {
   Replica& replica = step.replica;
   Micros next = reports::expire_waiting_events(step);
-  if (replica.copy.incoming || !replica.copy.repair_from.empty()) {
+  if (replica.repair) {
+    next = std::min(next, repair::tick(step));
+  } else if (replica.copy.incoming) {
     adoption::tick(step);
-    next = std::min(next, copies::tick(step));
   }
+  if (replica.copy.incoming || !replica.copy.repair_from.empty())
+    next = std::min(next, copies::tick(step));
   if (replica.expiry.collect_at <= step.now()) expired_entries::visit(step);
   rounds::tick(step);
   held_count::tick(step);

@@ -19,6 +19,7 @@ void on_events(Step& step, const Peer& peer, const transport::Events& message);
 // takes effect only when the input ends.
 void on_held_events(Step& step, const Peer& peer, const transport::Events& message);
 void on_chunk(Step& step, const Peer& peer, transport::Chunk& message, bool may_buffer);
+void on_state_request(Step& step, const Peer& peer, bool has_slot);
 void on_sketch(Step& step, const Peer& peer, const transport::Sketch& message);
 
 // ---- Peers and members ----

@@ -176,7 +176,7 @@ void end_rebase(Step& step, const Peer& peer, Rebase& rebase, const Clock& unsen
 
 void on_transfer(Step& step, const Peer& peer, std::string bytes) {
   if (bytes.starts_with(copies::page_format)) return copies::on_page(step, peer, bytes);
-  if (step.replica.copy.merge) return;
+  if (step.replica.is_frozen()) return;
   if (peer.policy.trusted) step.replica.catch_up.asked_until = step.now();  // the next peer's turn
   const std::size_t size = bytes.size();
   Result<Delta> delta = Delta::decode(std::move(bytes));
@@ -200,8 +200,14 @@ void on_transfer(Step& step, const Peer& peer, std::string bytes) {
   if (delta->scope == Delta::Scope::cells && !reconciliation::complete(step, peer, *delta)) {
     return reports::ask_again(step, peer);
   }
-  if (rebases) return rebase_on(step, peer, *delta, size);
-  join_with(step, peer, *delta, size, [&] { return step.document.join(*delta); });
+  if (rebases && !step.is_read_only()) return rebase_on(step, peer, *delta, size);
+  // A read-only replica could not send what a rebase writes.
+  join(step, peer, *delta, size);
+  if (rebases && step.document.includes(delta->clock)) currency::on_rebased(step, peer);
+}
+
+void join(Step& step, const Peer& peer, const Delta& delta, std::size_t bytes) {
+  join_with(step, peer, delta, bytes, [&] { return step.document.join(delta); });
 }
 
 }  // namespace rejoin::node::merge

@@ -12,7 +12,8 @@ namespace rejoin::node::merge {
 inline constexpr char rebase_author[] = "rejoin.rebase";
 inline constexpr char withdrawal_note[] = "withdraws offline insertions";
 
-void on_transfer(Step& step, const Peer& peer, std::string bytes);  // a complete one
+void on_transfer(Step& step, const Peer& peer, std::string bytes);               // a complete one
+void join(Step& step, const Peer& peer, const Delta& delta, std::size_t bytes);  // without a rebase
 
 // ---- Also for copies (adoption.h) ----
 // The document has taken in `delta`, which had `bytes` in transit. `before` includes retired ids.

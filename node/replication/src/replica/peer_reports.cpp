@@ -10,6 +10,7 @@
 #include "replica/copies.h"
 #include "replica/currency.h"
 #include "replica/push.h"
+#include "replica/repair.h"
 #include "replica/reports.h"
 #include "replica/retired_ids.h"
 #include "replica/rounds.h"
@@ -39,6 +40,8 @@ void note_divergence(Step& step, const Peer& peer, const StateHash& theirs) {
                           "it reports another state of '" + space + "'");
   }
   ++step.counters().divergences;
+  step.context().diverged_at = step.now();
+  repair::on_divergence(step, peer, theirs);
   if (std::exchange(step.progress(peer).reports.divergent_state, theirs) == theirs) return;
   if (!step.limit(peer, "diverged ", notice_interval)) return;
   step.notice(Notice::Kind::divergence, space, peer.name,
@@ -184,6 +187,8 @@ void on_report(Step& step, const Peer& peer, const transport::ClockReport& messa
   std::optional<retired_ids::Report> report = retired_ids::interpret(step, message, may_send);
   currency::on_report(step, peer, message,
                       report && !report->lacks_retired ? &report->applied : nullptr);
+  repair::on_report(step, peer, message,
+                    report && !report->lacks_retired ? &report->applied : nullptr);
   if (!report) return on_opaque_report(step, peer, message, has_slot);
   report->lacks_retired |= message.currency.needs_rebase;  // both take nothing less than the state
   check_lineage(step, peer, report->applied, message.durable);
@@ -237,6 +242,7 @@ void restore_agreement(Step& step, const Peer& peer) {
   step.effects.has_progressed = true;
 
   step.context().room.forget(replica.name);
+  repair::on_agreement(step, peer);
   copies::on_agreement(step, peer);
   collection::note_stored(step, peer, durable);
   if (!progress.writer.is_kin_of(step.document.self())) writer::confirm(step, peer, durable);

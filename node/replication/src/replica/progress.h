@@ -189,6 +189,13 @@ class Progress {
     std::optional<std::pair<std::int64_t, Clock>> mark;
   } staleness;
 
+  // ---- repair.h: of a hub that lacks writes of a read-only space ----
+  struct Surplus {
+    std::int64_t since = 0;  // by its wall clock, in ms
+    Clock clock;             // of this replica then
+  };
+  std::unique_ptr<Surplus> surplus;
+
  private:
   static void absorb(KeptClock& known, const Clock& reported, const Document& ours);
   static void absorb(Clock& known, const Clock& reported, const Document& ours);

@@ -136,7 +136,7 @@ void on_sketch(Step& step, const Peer& peer, const transport::Sketch& message) {
   if (!writer::accepts_claim(step, peer, message.clock.get(step.document.self()))) return;
   // The sender keeps a transfer slot until this replica's digest shows that it needs nothing.
   if (needs_nothing(step, peer, message.clock, message.retired)) return step.doubt(peer);
-  if (step.replica.copy.merge || (is_too_large(step) && copies::request(step, peer))) return;
+  if (step.replica.is_frozen() || (is_too_large(step) && copies::request(step, peer))) return;
   std::unique_ptr<IncomingReconciliation>& compared = step.progress(peer).reconciliation.incoming;
   if (!compared || compared->id != message.comparison) {
     if (message.from != 0 || !step.limit(peer, "compare ", step.options().exchange_interval / 2))

@@ -23,6 +23,7 @@
 #include "rejoin/crdt/copy_verifier.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/expiry.h"
+#include "rejoin/crdt/repair.h"
 #include "replica/progress.h"
 #include "replica/recent_events.h"
 #include "replica/stable_clock.h"
@@ -143,6 +144,23 @@ class Replica {
     Micros retry_at{0};  // after a failure
     std::string repair_from;
   } copy;
+
+  // ---- repair.h ----
+  struct Repair {
+    std::string peer;  // whose state replaces this one
+    HeldWrite::Reason reason = HeldWrite::Reason::diverged;
+    Clock surplus = {};  // for lost_by_hubs: the clock that the hubs lacked a part of
+    int requests = 0;
+    Micros request_at{0};
+    std::shared_ptr<StoredComparison> comparison = {};  // with the staged copy
+  };
+  std::optional<Repair> repair;
+  Micros repair_allowed_at{0};
+  Micros repair_backoff{0};
+  // Whether it must take no writes of others.
+  bool is_frozen() const {
+    return copy.merge || (repair && repair->reason == HeldWrite::Reason::lost_by_hubs);
+  }
 
   // ---- rounds.h ----
   struct Round {

@@ -17,7 +17,8 @@ transport::Currency currency_for(Step& step, const Peer& peer) {
   transport::Currency currency;
   if (peer.policy.adopts_stability) currency.stable = step.replica.garbage.stable.clock();
   if (!step.is_rebasing_leaf()) {
-    if (progress.staleness.is_stale) currency.synced_at = staleness::complete_until(step);
+    if (staleness::awaits_all_hubs(step, peer))
+      currency.synced_at = staleness::complete_until(step);
     return currency;
   }
   const Replica::Staleness& own = step.replica.staleness;
@@ -71,7 +72,7 @@ void send(Step& step, const Peer& peer, bool want_reply, bool gap) {
       !gap && is_deferred(step, step.node.log, peer, replica.log.barrier);
   if (progress.reports.is_deferred) step.tell_link(peer, LinkEffect::Kind::defer_round);
   // A report makes the peer send again what was refused.
-  if (progress.reports.is_deferred || replica.copy.merge ||
+  if (progress.reports.is_deferred || replica.is_frozen() ||
       (step.context().room.is_short(replica.name) &&
        !step.limit(peer, "no room ", pause_without_room))) {
     progress.reports.asked_at = Micros{-1};

@@ -137,6 +137,15 @@ bool may_withdraw(const Step& step, const Peer& peer, const Clock& upstream) {
                         : step.replica.find(peer)->staleness.deferred_at.has_value();
 }
 
+bool awaits_all_hubs(const Step& step, const Peer& leaf) {
+  const Progress* progress = step.replica.find(leaf);
+  if (progress == nullptr) return false;
+  const bool may_have_more =
+      !progress->reports.ahead.empty() || progress->is(Progress::State::opaque);
+  return progress->staleness.is_stale ||
+         (may_have_more && leaf.policy.dependent && !leaf.policy.may_write(step.replica.name));
+}
+
 std::uint64_t complete_until(const Step& step) {
   const MemberList& members = step.node.members;
   const auto& of_all_spaces = step.node.hubs.caught_up_at;

@@ -44,6 +44,9 @@ bool awaits_hubs(const Step& step, const Peer& peer);
 // Whether no hub has the insertions that `upstream`, the peer's state, lacks.
 bool may_withdraw(const Step& step, const Peer& peer, const Clock& upstream);
 
+// On a hub: whether the leaf needs complete_until(), to rebase or to give up writes of a read-only
+// space that are missing here.
+bool awaits_all_hubs(const Step& step, const Peer& leaf);
 // On a hub: until when it has the writes of all other hubs, by its wall clock; 1 if unknown.
 std::uint64_t complete_until(const Step& step);
 

@@ -112,7 +112,7 @@ bool is_busy(const Step& step) {
   const Replica& replica = step.replica;
   return replica.is_leaving || !replica.devices.empty() || !replica.waiting.empty() ||
          (replica.expiry.is_sweeping && replica.expiry.collect_at != never) ||
-         replica.copy.incoming || !replica.copy.repair_from.empty() ||
+         replica.copy.incoming || !replica.copy.repair_from.empty() || replica.repair ||
          std::ranges::any_of(step.node.peers.all(),
                              [&](const Peer& peer) { return is_exchanging(step, peer); });
 }

@@ -270,7 +270,10 @@ struct FleetOptions {
   Range<Duration> absent_for = Range<Duration>::of(Duration(0));
   Share cut_off{0};            // of the absences: the site keeps running without its uplink
   Share restored{0};           // of the rest: a device keeps running, and then returns to a backup
-  Duration replaced_every{0};  // mean time between two, over the whole fleet; 0: never
+  // Mean times between two, over the whole fleet; 0: never.
+  Duration replaced_every{0};
+  Duration hub_restored_every{0};  // a hub returns to a backup of any age
+  Duration damaged_every{0};       // two nodes get different writes with the same dot
 
   friend bool operator==(const FleetOptions&, const FleetOptions&) = default;
 };

@@ -342,9 +342,9 @@ struct WantParts {
 //
 // A node that is about to drop its own copy sends a `check`, whose position names the writes that
 // the peer must have. The `confirmation` repeats that position. A `deletion` tells a device
-// that the space was deleted.
+// that the space was deleted. `state` asks for the whole state as a delta, for a repair.
 struct Copy {
-  enum class Kind : std::uint8_t { offer, request, refusal, check, confirmation, deletion };
+  enum class Kind : std::uint8_t { offer, request, refusal, check, confirmation, deletion, state };
   std::string space;
   Kind kind = Kind::offer;
   std::string position = {};  // CopyPage::position of the previous page; empty: the first page

@@ -1,0 +1,85 @@
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "paging/pager.h"
+#include "rejoin/crdt/json.h"
+#include "rejoin/crdt/limits.h"
+#include "rejoin/crdt/repair.h"
+#include "rejoin/crdt/reserved.h"
+#include "types/view_access.h"
+
+namespace rejoin {
+
+namespace {
+
+std::string json_at(const Document& document, const Path& path) {
+  const Result<nlohmann::json> json = to_json(document, path);
+  const bool is_absent = !json && json.error().code == ErrorCode::not_found;
+  if (!json && !is_absent) throw LoadError(json.error());
+  return json_text(is_absent ? nlohmann::json() : *json);
+}
+
+// Each entry counts as an operation of its own for the limit on loads.
+void make_room(Document& document, Document& successor) {
+  if (!is_paged(document)) return;
+  CellCache& cache = ViewAccess::store(document.root())->pager->cache();
+  cache.loaded_bytes = 0;
+  if (cache.bytes <= cache.bytes_max) return;
+  evict(document, SIZE_MAX);
+  evict(successor, SIZE_MAX);
+}
+
+// The path with every type at its last step.
+std::vector<Path> typed_paths(const Path& path) {
+  std::vector<Step> steps = Path().map(held_map).map("id").steps();
+  steps.insert(steps.end(), path.steps().begin(), path.steps().end());
+  return mirrored_places(steps, path.depth());
+}
+
+}  // namespace
+
+Result<ReplacedValues> replaced_values(Document& document, Document& successor,
+                                       const Suspects& suspects) {
+  constexpr std::size_t depth_max = limits::path_depth_max - mirror_depth - 1;
+  ViewAccess::store(successor.root())
+      ->expiries.set_time(ViewAccess::store(document.root())->expiries.now());
+  ReplacedValues values{.entries = {}, .is_complete = suspects.is_complete};
+  std::size_t bytes = 0;
+  for (const Path& path : suspects.entries) {
+    make_room(document, successor);
+    std::string ours, theirs;
+    const Status read = catch_load_error([&] {
+      ours = json_at(document, path);
+      theirs = json_at(successor, path);
+    });
+    if (!read && read.error().code != ErrorCode::limit_exceeded) return read.error();
+    if (read && ours == theirs) continue;
+    const bool fits =
+        read && path.depth() <= depth_max && bytes + ours.size() <= repaired_bytes_max;
+    values.is_complete &= fits;
+    if (!fits) continue;
+    bytes += ours.size();
+    values.entries.push_back({path, std::move(ours)});
+  }
+  make_room(document, successor);
+  return values;
+}
+
+bool is_erased(const Path& path, const std::vector<HiddenPlace>& places) {
+  if (places.empty()) return false;
+  return std::ranges::any_of(typed_paths(path), [&](const Path& typed) {
+    return std::ranges::any_of(
+        places, [&](const HiddenPlace& place) { return place.covers(typed.steps()); });
+  });
+}
+
+bool has_value_of(const Document& document, const HeldWrite& write) {
+  std::vector<Path> present = typed_paths(write.path);
+  std::erase_if(present, [&](const Path& path) { return !document.exists(path); });
+  if (present.empty()) return write.json == "null";
+  return std::ranges::any_of(
+      present, [&](const Path& path) { return json_at(document, path) == write.json; });
+}
+
+}  // namespace rejoin

@@ -1,0 +1,86 @@
+// Restored hubs and damaged states, and the repairs that they may cause.
+#include <algorithm>
+#include <utility>
+
+#include "fleet/fleet.h"
+#include "rejoin/crdt/transaction.h"
+#include "world/world.h"
+
+namespace rejoin::simulation {
+
+namespace {
+
+// Every variant takes two dots, so a node that has one ignores the others.
+EventPtr equivocal_event(const ReplicaId& writer, std::uint64_t variant) {
+  Document document(writer);
+  Transaction transaction = document.begin({HybridTime{1}});
+  MapRef map = transaction.root().map("damaged");
+  const Value value(static_cast<std::int64_t>(variant));
+  const Status written = variant % 2 == 0 ? map.reg(writer.short_name()).set(value)
+                                          : map.counter(writer.short_name()).add(1);
+  REJOIN_ASSERT(written.ok() && map.set("set").add(value).ok());
+  return transaction.commit();
+}
+
+}  // namespace
+
+// Each backup is taken at a random time before its restore.
+void Fleet::plan_hub_restores() {
+  for (Duration at = random_.exponential(options_.hub_restored_every);
+       at < world_.scenario_.duration; at += random_.exponential(options_.hub_restored_every)) {
+    const NodeIndex hub = layout_.hubs()[random_.below(layout_.hubs().size())];
+    const Duration taken_at(random_.between_signed(0, at.count()));
+    world_.after(taken_at, [this, hub, age = at - taken_at] {
+      world_.after(age, [this, hub, install = world_.clones_.snapshot(hub)] {
+        if (!world_.healing()) restore(hub, install);
+      });
+    });
+  }
+}
+
+void Fleet::damage_later() {
+  world_.after(random_.exponential(options_.damaged_every), [this] {
+    if (world_.healing()) return;
+    damage(layout_.spaces()[random_.below(layout_.spaces().size())]);
+    damage_later();
+  });
+}
+
+void Fleet::damage(const FleetLayout::Space& space) {
+  constexpr std::uint64_t variants = 4;
+  const std::uint64_t high = random_.next();
+  const ReplicaId writer = ReplicaId::from_words(high, random_.next());
+  damaged_.insert(space.name);
+  world_.count("states damaged", 1);
+  for (Host* keeper : keepers_of(space)) {
+    if (!world_.reachable(keeper->index()) || random_.coin()) continue;
+    const EventPtr event = equivocal_event(writer, random_.below(variants));
+    // It is refused where the space is read-only or not open.
+    keeper->operate(
+        [&](node::Core& core) { (void)core.take_up(space.name, event, keeper->local_now()); });
+  }
+}
+
+bool Fleet::explains(const Host& host, const node::Notice& notice) const {
+  using Kind = node::Notice::Kind;
+  if (notice.kind != Kind::divergence && notice.kind != Kind::repaired) return false;
+  if (damaged_.contains(notice.space)) return true;
+  // A divergence in this space would have been reported before its repair.
+  return notice.kind == Kind::repaired && has_lost_hub_ && host.core().is_read_only(notice.space);
+}
+
+// As an operator does after reading them.
+void Fleet::discard_local_held_writes() {
+  for (const NodeIndex shop : layout_.shops()) {
+    Host& device = host(shop);
+    if (!device.up()) continue;
+    for (const HeldWrite& write : device.core().local_held_writes(catalogue_space)) {
+      world_.count("values held on devices", 1);
+      device.operate([&](node::Core& core) {
+        (void)core.discard_local_held_write(catalogue_space, write.id, device.local_now());
+      });
+    }
+  }
+}
+
+}  // namespace rejoin::simulation
