@@ -115,6 +115,7 @@ void Fleet::write(NodeIndex node) {
     const std::string& space = layout_.spaces()[index].name;
     if (!is_hub && space == catalogue_space) return try_read_only_write(writer);
     if (!writer.core().has_space(space)) return;
+    note_late_write(writer, space);
     written = writes_.write(writer, space, ttl, random_);
   }
   if (written) {

@@ -69,6 +69,7 @@ class Fleet final : public Workload {
   void restore(NodeIndex node, const std::function<bool()>& install);
   // ---- fleet_accidents.cpp ----
   void plan_hub_restores();
+  void note_late_write(const Host& hub, const std::string& space);
   void damage_later();
   void damage(const FleetLayout::Space& space);
   bool explains(const Host& host, const node::Notice& notice) const;
@@ -92,7 +93,8 @@ class Fleet final : public Workload {
   std::map<NodeIndex, Rogue> rogues_;
   std::set<NodeIndex> off_;
   std::map<NodeIndex, Duration> cut_off_;  // since when
-  std::set<std::string> damaged_;          // spaces
+  std::set<std::string> damaged_;  // spaces that may diverge
+  std::map<std::pair<NodeIndex, std::string>, Clock> before_restores_;  // by hub and space
   bool has_lost_hub_ = false;
   bool have_all_returned_ = false;
   std::uint64_t hub_cells_max_ = 0;

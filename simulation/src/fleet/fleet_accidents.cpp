@@ -32,10 +32,21 @@ void Fleet::plan_hub_restores() {
     const Duration taken_at(random_.between_signed(0, at.count()));
     world_.after(taken_at, [this, hub, age = at - taken_at] {
       world_.after(age, [this, hub, install = world_.clones_.snapshot(hub)] {
-        if (!world_.healing()) restore(hub, install);
+        if (world_.healing() || !host(hub).up()) return;
+        for (const FleetLayout::Space& space : layout_.spaces())
+          before_restores_[{hub, space.name}].join(host(hub).document(space.name).clock());
+        restore(hub, install);
       });
     });
   }
+}
+
+// A known limit: an insertion into a restored state may refer to elements that the others have
+// collected. Its position then needs a repair.
+void Fleet::note_late_write(const Host& hub, const std::string& space) {
+  const auto before = before_restores_.find({hub.index(), space});
+  if (before != before_restores_.end() && !hub.document(space).includes(before->second))
+    damaged_.insert(space);
 }
 
 void Fleet::damage_later() {

@@ -90,6 +90,7 @@ void on_chunk(Step& step, const Peer& peer, transport::Chunk& message, bool may_
 }
 
 void on_state_request(Step& step, const Peer& peer, bool has_slot) {
+  step.progress(peer).reconciliation.outgoing.reset();  // a repair does not answer it
   catch_up::send_state(step, peer, {}, has_slot);
   tick(step);
 }
