@@ -114,6 +114,7 @@ nav:
       - internals/formats.md
       - internals/larger-than-memory.md
       - internals/dormant-spaces.md
+      - internals/repairs.md
       - internals/simulator.md
       - internals/decisions.md
       - internals/benchmarks.md

@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import socket
 import subprocess
 from pathlib import Path
@@ -96,6 +97,21 @@ def agree(space: str, *hosts: Host) -> None:
 
     wait_until(have_same_writes, f"equal replicas of {space}")
     assert [host.counter("divergences") for host in hosts] == [0] * len(hosts)
+
+
+def back_up(hub: Host) -> Path:
+    backup = hub.config_file.with_suffix(".backup")
+    output_of(hub.run("backup", backup))
+    return backup
+
+
+def lose_and_restore(hub: Host, backup: Path) -> str:
+    """Returns what the restore printed."""
+    hub.kill()
+    shutil.rmtree(hub.directory)
+    said = output_of(hub.run("restore", backup))
+    hub.start()
+    return said
 
 
 class Chain:

@@ -39,13 +39,12 @@ std::string described(const node::Backup& backup) {
          (backup.space_count() == 1 ? " space, " : " spaces, ") + size_text(backup.bytes);
 }
 
-Status check_age(const node::Backup& backup, const node::NodeOptions& options) {
-  if (!node::is_too_old_to_rejoin(backup, options)) return {};
-  return make_error(ErrorCode::expired,
-                    "this backup is older than forget_after_ms. If another cluster member is still "
-                    "running, start this node with an empty directory instead and it will sync "
-                    "from its peers. Otherwise, add --peers-are-gone",
-                    node::time_text(backup.time_millis));
+Status warn_if_old(const node::Backup& backup, const node::NodeOptions& options) {
+  if (node::is_too_old_to_rejoin(backup, options)) {
+    std::cout << "This backup is older than forget_after_ms. Upgrade any peer that runs 0.2.0\n"
+                 "before you start this node.\n";
+  }
+  return {};
 }
 
 void print_spaces(const node::Restored& restored) {
@@ -90,7 +89,7 @@ int restore_url(const RestoreOptions& options, const node::BackupConfig& access,
   }
   if (config) request.cluster = config->cluster;
   if (config && !options.peers_are_gone) {
-    request.accept = [&](const node::Backup& backup) { return check_age(backup, *config); };
+    request.accept = [&](const node::Backup& backup) { return warn_if_old(backup, *config); };
   }
   const auto result = [&] {
     ProgressLine line("restoring");
@@ -161,7 +160,7 @@ int run_restore(const RestoreOptions& options) {
   }
 
   const auto accept = [&](const node::Backup& backup) {
-    return config && !options.peers_are_gone ? check_age(backup, *config) : Status();
+    return config && !options.peers_are_gone ? warn_if_old(backup, *config) : Status();
   };
   const auto restored = [&] {
     ProgressLine line("restoring");
@@ -198,7 +197,7 @@ void add_restore_command(CLI::App& app, int& exit_code) {
   command->add_flag("--check", options->only_check,
                     "Verify the backup and describe it without restoring");
   command->add_flag("--peers-are-gone", options->peers_are_gone,
-                    "Accept a backup of any age; use only if no other member survives");
+                    "Omit the warning that a backup is older than forget_after_ms");
   command->footer(
       "The data directory must not contain a store. It is not modified until the whole backup has\n"
       "been verified. The restored node uses new replica IDs and fetches newer writes from its\n"

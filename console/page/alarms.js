@@ -12,7 +12,7 @@ const ADVICE = [
   ],
   [/^a write to the store/, "The disk is not responding. Check this machine's storage."],
   [/^the store was damaged/, "Keep the quarantined store until the cause is known, and check the disk."],
-  [/^the state diverged/, "This is a bug in Rejoin. Report it, and keep the data directories of both nodes."],
+  [/^the state diverged/, "The nodes repair this themselves. Afterwards, review the held writes."],
   [/^no peer is reachable/, "Check the network and this node's address. It continues to serve reads and writes."],
   [/^no connection to/, "Correct [keys] on this node or the peer, and reload the configuration."],
   [

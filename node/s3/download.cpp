@@ -131,11 +131,11 @@ Status seed_directory(const NodeOptions& options, const std::function<void(const
 
   RestoreRequest request{config.seed_url, options.directory, options.name, options.cluster};
   request.accept = [&](const Backup& backup) -> Status {
-    if (config.seed_any_age || !is_too_old_to_rejoin(backup, options)) return {};
-    return make_error(ErrorCode::expired,
-                      "this backup is older than forget_after_ms. If another cluster member is "
-                      "still running, start this node without backup.seed_url and it will sync "
-                      "from its peers. Otherwise, set backup.seed_any_age");
+    if (!config.seed_any_age && is_too_old_to_rejoin(backup, options)) {
+      log({log_warn, "seed_is_old",
+           "the backup is older than forget_after_ms; upgrade any peer that runs 0.2.0"});
+    }
+    return {};
   };
   TransferHooks hooks;
   hooks.on_retry = [&](const Error& error) {

@@ -96,10 +96,10 @@ def test_backups_that_follow_a_future_id_have_their_real_times(node, s3, tmp_pat
     assert node.get("/k") == 2
 
 
-def test_a_future_id_does_not_make_an_old_backup_safe_to_restore(make_node, node, s3):
+def test_a_future_id_does_not_hide_that_a_backup_is_old(make_node, node, s3):
     url = upload_with_a_future_id(node, s3, days_ago=300)
-    for source in [URL, url]:
-        said = make_node("b", HAS_PEERS).run("restore", source, exit_code=1)
+    for name, source in {"b": URL, "c": url}.items():
+        said = make_node(name, HAS_PEERS).run("restore", source)
         assert "older than forget_after_ms" in said
 
 
@@ -114,7 +114,8 @@ def test_the_schedule_counts_from_the_real_time_of_a_future_id(make_node, s3):
 
 def test_a_restore_judges_the_age_of_a_backup_by_the_services_clock(make_node, node, s3):
     node.upload()
-    make_node("b", HAS_PEERS).run("restore", URL, env=os.environ | fake_clock("+365d"))
+    said = make_node("b", HAS_PEERS).run("restore", URL, env=os.environ | fake_clock("+365d"))
+    assert "older than forget_after_ms" not in said
     s3.seconds_ahead = 365 * DAY  # a year passes, except on the node's clock
-    said = make_node("c", HAS_PEERS).run("restore", URL, exit_code=1)
+    said = make_node("c", HAS_PEERS).run("restore", URL)
     assert "older than forget_after_ms" in said

@@ -89,7 +89,8 @@ class CoreRepairOfTwo : public CoreRepair,
     w.run_for(seconds(5));
   }
 };
-INSTANTIATE_TEST_SUITE_P(, CoreRepairOfTwo, ::testing::Combine(::testing::Bool(), ::testing::Bool()));
+INSTANTIATE_TEST_SUITE_P(, CoreRepairOfTwo,
+                         ::testing::Combine(::testing::Bool(), ::testing::Bool()));
 
 TEST_P(CoreRepairOfTwo, a_device_yields_to_its_hub_and_its_values_are_held) {
   start("shop", as_leaf);
@@ -97,12 +98,11 @@ TEST_P(CoreRepairOfTwo, a_device_yields_to_its_hub_and_its_values_are_held) {
   diverge({{"hub", set_register("only on the hub", 1)}, {"shop", set_register("only here", 2)}});
   ASSERT_TRUE(become_equal()) << w.describe();
   EXPECT_EQ(value("shop", "tea"), Value(1));
-  EXPECT_EQ(held("hub"), (Values{{"tea", "2"},
-                                 {"only here", "2"},
-                                 {"only on the hub", "null"}}));
+  EXPECT_EQ(held("hub"), (Values{{"tea", "2"}, {"only here", "2"}, {"only on the hub", "null"}}));
   EXPECT_EQ(repairs("hub"), 0U);
   EXPECT_EQ(repairs("shop"), 1U);
-  EXPECT_EQ(std::ranges::count(w.machine("shop").notices, Notice::Kind::repaired, &Notice::kind), 1);
+  EXPECT_EQ(std::ranges::count(w.machine("shop").notices, Notice::Kind::repaired, &Notice::kind),
+            1);
 }
 
 TEST_P(CoreRepairOfTwo, writes_during_a_repair_survive_and_are_not_held) {
@@ -221,7 +221,8 @@ class CoreLostWrites : public CoreRepair {
     backup = w.machine("hub").disk;
     w.isolate("other");
     write();
-    ASSERT_TRUE(w.run_until([&] { return w.document("reader").hash() == w.document("hub").hash(); }));
+    ASSERT_TRUE(
+        w.run_until([&] { return w.document("reader").hash() == w.document("hub").hash(); }));
   }
   void lose_them() {
     w.crash("hub");
@@ -237,9 +238,8 @@ class CoreLostWrites : public CoreRepair {
   }
   Values lost() { return values_of(w.core("reader").local_held_writes("s"), Reason::lost_by_hubs); }
   bool is_listed_as(DeviceStatus::State state) {
-    return w.run_until([&] {
-      return state_of("reader") == state || state_of("reader", "other") == state;
-    });
+    return w.run_until(
+        [&] { return state_of("reader") == state || state_of("reader", "other") == state; });
   }
 
   FakeDisk backup;

@@ -51,6 +51,9 @@ TEST(Run, seeds_of_unlisted_ring_pass) { expect_seeds_pass("unlisted_ring", 30);
 TEST(Run, seeds_of_absent_devices_pass) { expect_seeds_pass("absent_devices", 60); }
 TEST(Run, seeds_of_wrong_clocks_pass) { expect_seeds_pass("wrong_clocks", 30); }
 TEST(Run, seeds_of_absent_sites_pass) { expect_seeds_pass("absent_sites", 60); }
+TEST(Run, seeds_of_damaged_states_pass) { expect_seeds_pass("damaged_states", 40); }
+TEST(Run, seeds_of_restored_hubs_pass) { expect_seeds_pass("restored_hubs", 60); }
+TEST(Run, seeds_of_old_disks_pass) { expect_seeds_pass("old_disks", 40); }
 TEST(Run, seeds_of_absent_leaves_pass) { expect_seeds_pass("absent_leaves", 40); }
 TEST(Run, seeds_of_rogue_device_pass) { expect_seeds_pass("rogue_device", 100); }
 TEST(Run, a_fleet_with_default_options_passes) {

@@ -92,8 +92,8 @@ class Fleet final : public Workload {
   StatusCheck status_check_;
   std::map<NodeIndex, Rogue> rogues_;
   std::set<NodeIndex> off_;
-  std::map<NodeIndex, Duration> cut_off_;  // since when
-  std::set<std::string> damaged_;  // spaces that may diverge
+  std::map<NodeIndex, Duration> cut_off_;                               // since when
+  std::set<std::string> damaged_;                                       // spaces that may diverge
   std::map<std::pair<NodeIndex, std::string>, Clock> before_restores_;  // by hub and space
   bool has_lost_hub_ = false;
   bool have_all_returned_ = false;

@@ -1,25 +1,9 @@
 """Restoring a hub, replacing and removing devices, and escrow rights that are in doubt."""
 
-import shutil
-
-from hubs import SHOPS, agree, error_of, output_of
+from hubs import SHOPS, agree, back_up, error_of, lose_and_restore, output_of
 from real_nodes import wait_until
 
 BUDGET = "/bounded_counter:budget"
-
-
-def back_up(hub):
-    backup = hub.config_file.with_suffix(".backup")
-    output_of(hub.run("backup", backup))
-    return backup
-
-
-def lose_and_restore(hub, backup):
-    hub.kill()
-    shutil.rmtree(hub.directory)
-    said = output_of(hub.run("restore", backup))
-    hub.start()
-    return said
 
 
 def spends(node, space, amount):
