@@ -95,9 +95,7 @@ Status DiskStore::connect() {
     if (auto status = create(); !status.ok()) return status;
   }
   // SQLite takes a journal that it fails to stat for absent, and would read a half-updated file.
-  if (const auto has_journal = has_contents(vfs_, journal_path(path_)); !has_journal.ok()) {
-    return has_journal.error();
-  }
+  REJOIN_TRY_ASSIGN(const bool has_journal, has_contents(vfs_, journal_path(path_)));
   const Result<bool> has_log = has_contents(vfs_, write_ahead_path(options_.directory));
   if (!has_log.ok()) return has_log.error();
   had_write_ahead_log_ = *has_log;
@@ -106,7 +104,11 @@ Status DiskStore::connect() {
   if (!connection.ok()) return std::move(connection).error();
   connection_ = *std::move(connection);
   if (auto status = configure(); !status.ok()) return status;
-  return recognize();
+  REJOIN_TRY(recognize());
+  if (!has_journal) return {};
+  // Releases the exclusive lock of the rollback, which would keep the cell reader out.
+  return connection_->execute(
+      "PRAGMA locking_mode=NORMAL;PRAGMA user_version;PRAGMA locking_mode=EXCLUSIVE");
 }
 
 Status DiskStore::create() {

@@ -183,6 +183,37 @@ TEST(SnapshotUpdate, a_damaged_pointer_map_is_not_taken_for_a_read_error) {
   }
 }
 
+TEST(SnapshotUpdate, the_first_start_after_a_crash_in_an_update_can_load_lazily) {
+  SqliteVfs disk;
+  SqliteOptions options = on(disk, 8u << 10);
+  Contents before;
+  store_cells(options, noisy_cells(100), before);
+  const auto files = disk.contents();
+  int journals = 0;
+  for (std::uint64_t operation = 1;; ++operation) {
+    SCOPED_TRACE("operation " + std::to_string(operation));
+    disk.replace_contents(files);
+    options.read_only = false;
+    auto store = sqlite::DiskStore::open(options).value();
+    ASSERT_TRUE(store->load());
+    disk.stop_at = disk.operations + operation;
+    (void)store->write(checkpoint_of(noisy_cells(100, 2)));
+    const bool has_crashed = disk.operations >= disk.stop_at;
+    store.reset();
+    disk.stop_at = 0;
+    if (!has_crashed) break;
+    journals += disk.contents().contains("/store/rejoin.db-journal") ? 1 : 0;
+    options.read_only = operation % 2 == 0;
+    store = sqlite::DiskStore::open(options).value();
+    ContentsVisitor visitor;
+    const Status loaded = store->load_lazily(visitor);
+    ASSERT_TRUE(loaded) << loaded.error().to_string();
+    const auto space = store->cell_reader()->read_space("s");
+    ASSERT_TRUE(space) << space.error().to_string();
+  }
+  EXPECT_GT(journals, 10);
+}
+
 // The disk fails from each operation of an update on, so that its rollback fails too.
 TEST(SnapshotUpdate, held_files_are_whole_after_an_update_that_failed) {
   SqliteVfs disk;

@@ -106,6 +106,7 @@ struct SqliteVfs::Calls {
 
   static int close(sqlite3_file* file) {
     OpenFile& f = opened(file);
+    f.disk->locks_.erase(file);
     if (f.delete_path != nullptr) f.disk->files_.erase(*f.delete_path);
     const bool failed = f.disk->fails(Call::close);
     if (failed && f.is_writable) {  // closing a read-only descriptor writes nothing back
@@ -165,6 +166,30 @@ struct SqliteVfs::Calls {
     return SQLITE_OK;
   }
 
+  static int highest_other_lock(sqlite3_file* file) {
+    int highest = SQLITE_LOCK_NONE;
+    for (const auto& [other, level] : opened(file).disk->locks_) {
+      if (other != file && *opened(other).file == *opened(file).file) {
+        highest = std::max(highest, level);
+      }
+    }
+    return highest;
+  }
+  static int lock(sqlite3_file* file, int level) {
+    const int conflicting = level == SQLITE_LOCK_SHARED     ? SQLITE_LOCK_PENDING
+                            : level == SQLITE_LOCK_RESERVED ? SQLITE_LOCK_RESERVED
+                                                            : SQLITE_LOCK_SHARED;
+    if (highest_other_lock(file) >= conflicting) return SQLITE_BUSY;
+    int& held = opened(file).disk->locks_[file];
+    held = std::max(held, level);
+    return SQLITE_OK;
+  }
+  static int unlock(sqlite3_file* file, int level) {
+    int& held = opened(file).disk->locks_[file];
+    held = std::min(held, level);
+    return SQLITE_OK;
+  }
+
   static sqlite3_io_methods make_methods() {
     sqlite3_io_methods out{};
     out.iVersion = 1;  // no shared memory: the store locks its files for itself
@@ -174,10 +199,10 @@ struct SqliteVfs::Calls {
     out.xTruncate = truncate;
     out.xSync = sync;
     out.xFileSize = file_size;
-    out.xLock = [](sqlite3_file*, int) { return SQLITE_OK; };
-    out.xUnlock = [](sqlite3_file*, int) { return SQLITE_OK; };
-    out.xCheckReservedLock = [](sqlite3_file*, int* held) {
-      *held = 0;
+    out.xLock = lock;
+    out.xUnlock = unlock;
+    out.xCheckReservedLock = [](sqlite3_file* file, int* held) {
+      *held = highest_other_lock(file) >= SQLITE_LOCK_RESERVED;
       return SQLITE_OK;
     };
     out.xFileControl = [](sqlite3_file*, int, void*) { return SQLITE_NOTFOUND; };

@@ -110,6 +110,7 @@ class SqliteVfs {
   bool lying_ = false;
   std::unique_ptr<sqlite3_vfs> vfs_;
   std::map<std::string, std::shared_ptr<File>> files_;
+  std::map<sqlite3_file*, int> locks_;  // the lock level of open files
 };
 
 }  // namespace rejoin::simulation
