@@ -64,7 +64,7 @@ TEST(Run, seeds_of_year_of_12_pass) { expect_seeds_pass("year_of_12", 10); }
 TEST(Run, seeds_of_year_of_a_star_pass) { expect_seeds_pass("year_of_a_star", 10); }
 // These two run only on request: scripts/test --long.
 TEST(LongRun, seeds_of_year_of_100_pass) { expect_seeds_pass("year_of_100", 1); }
-TEST(LongRun, seeds_of_year_away_pass) { expect_seeds_pass("year_away", 1); }
+TEST(LongRun, seeds_of_year_away_pass) { expect_seeds_pass("year_away", 2); }
 TEST(Run, a_turnover_is_written_as_it_was_read_and_refused_where_it_cannot_be) {
   Scenario scenario = shipped("year_of_12");
   EXPECT_TRUE(Scenario::from_toml(scenario.to_toml(), scenario.source).value() == scenario);

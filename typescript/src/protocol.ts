@@ -775,7 +775,7 @@ export interface components {
       };
       /** Report whether the node is healthy and, if not, why */
       health: Record<string, never>;
-      /** List the offline writes that could not be merged */
+      /** List the writes that could not be merged */
       held: {
         after?: string;
         /** Default: 100 */
@@ -1313,7 +1313,7 @@ export interface components {
           id: string;
           node: string;
           path: string;
-          reason: "entry_expired" | "counter_reset" | "element_removed";
+          reason: "entry_expired" | "counter_reset" | "element_removed" | "diverged" | "lost_by_hubs";
           space: string;
           time_ms: number;
           value: components["schemas"]["json"];
