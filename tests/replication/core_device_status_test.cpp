@@ -87,6 +87,23 @@ TEST_F(CoreDeviceStatus, missing_attachments_count_in_both_directions) {
   EXPECT_TRUE(connects("shop"));
 }
 
+TEST_F(CoreDeviceStatus, a_restored_hub_corrects_the_links_that_it_had_recorded) {
+  add_hub("hub");
+  add_hub("other", {"hub"});
+  ASSERT_TRUE(w.converge());
+  w.run_for(seconds(5));
+  const FakeDisk backup = w.machine("hub").disk;
+  w.cut("shop", "other");
+  add_device("shop");
+  ASSERT_TRUE(w.run_until([&] { return state_of("shop", "other") == State::elsewhere; }));
+  w.crash("shop");
+  w.crash("hub");
+  w.machine("hub").disk = backup;
+  w.start("hub");
+  w.run_for(seconds(30));
+  EXPECT_EQ(state_of("shop", "other"), State::offline);
+}
+
 TEST_F(CoreDeviceStatus, hubs_whose_rules_differ_say_so) {
   add_hub("hub");
   add_hub("south", {"hub"});

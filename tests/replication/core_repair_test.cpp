@@ -257,6 +257,37 @@ TEST_F(CoreLostWrites, a_device_keeps_them_while_an_unreachable_hub_may_have_the
   EXPECT_EQ(repairs("reader"), 0U);
 }
 
+constexpr std::int64_t year_millis = 365LL * 24 * 3600 * 1000;
+
+TEST_F(CoreLostWrites, a_device_keeps_them_although_the_clock_of_its_hub_goes_back) {
+  write_apart([&] {
+    w.heal();
+    w.machine("other").clock_skew_millis = year_millis;
+    w.run_for(patience);
+    w.isolate("other");
+    w.put("hub", "tea", 2);
+  });
+  w.machine("other").clock_skew_millis = 0;
+  w.heal();
+  w.isolate("hub");
+  w.run_for(10 * patience);
+  EXPECT_EQ(value("reader", "tea"), Value(2));
+}
+
+TEST_F(CoreLostWrites, a_device_gives_them_up_although_the_clock_of_its_hub_goes_back) {
+  write_apart([&] { w.put("hub", "tea", 2); });
+  w.machine("hub").clock_skew_millis = year_millis;
+  lose_them();
+  w.cut("reader", "other");
+  w.isolate("other");
+  w.run_for(patience);
+  w.machine("hub").clock_skew_millis = 0;
+  w.heal();
+  w.cut("reader", "other");
+  ASSERT_TRUE(w.run_until([&] { return !lost().empty(); }));
+  EXPECT_EQ(value("reader", "tea"), Value(1));
+}
+
 TEST_F(CoreLostWrites, they_are_reported_across_a_restart_until_they_are_discarded) {
   lose_a_price();
   w.run_for(seconds(1));

@@ -115,6 +115,7 @@ void Fleet::write(NodeIndex node) {
     const std::string& space = layout_.spaces()[index].name;
     if (!is_hub && space == catalogue_space) return try_read_only_write(writer);
     if (!writer.core().has_space(space)) return;
+    if (options_.budgets && random_.below(4) == 0) return use_budget(writer, space);
     note_late_write(writer, space);
     written = writes_.write(writer, space, ttl, random_);
   }
@@ -303,6 +304,7 @@ bool Fleet::note(Host& host, const node::Notice& notice) {
   if (explains(host, notice)) return false;
   if (notice.kind == node::Notice::Kind::changed && !node::is_system_space(notice.space)) {
     if (!damaged_.contains(notice.space)) world_.checks_.certify(host, notice.space);
+    check_budget(host, notice.space);
     if (const auto wrong = deadlines_.check(host, notice.space, world_.now())) {
       world_.fail(Promise::deadlines, *wrong);
     }

@@ -74,6 +74,9 @@ class Fleet final : public Workload {
   void damage(const FleetLayout::Space& space);
   bool explains(const Host& host, const node::Notice& notice) const;
   void discard_local_held_writes();
+  // ---- fleet_budgets.cpp ----
+  void use_budget(Host& writer, const std::string& space);
+  void check_budget(const Host& host, const std::string& space);
 
   void watch();
   void check_status(const std::vector<const Host*>& hubs);

@@ -23,6 +23,7 @@ constexpr const char* run_states[] = {
     "attachments read",
     "attachments uploaded",
     "backups restored",
+    "budgets spent",
     "clocks noticed ahead",
     "commits refused as busy",
     "connections found silent",

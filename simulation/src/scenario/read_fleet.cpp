@@ -57,6 +57,7 @@ void read_fleet(TomlTable& top, Scenario& scenario, TomlProblems& problems) {
   table.read("replaced_every", fleet.replaced_every);
   table.read("hub_restored_every", fleet.hub_restored_every);
   table.read("damaged_every", fleet.damaged_every);
+  table.read("budgets", fleet.budgets);
   table.finish();
 }
 

@@ -265,6 +265,7 @@ void write_fleet(Table table, const FleetOptions& fleet) {
   table.differing("replaced_every", fleet.replaced_every, standard.replaced_every);
   table.differing("hub_restored_every", fleet.hub_restored_every, standard.hub_restored_every);
   table.differing("damaged_every", fleet.damaged_every, standard.damaged_every);
+  table.differing("budgets", fleet.budgets, standard.budgets);
 }
 
 void write_random(Table table, const RandomFault& fault) {

@@ -144,7 +144,7 @@ void AntiEntropy::note_equal_summary(const Peer& peer) {
     for (OpenSpace* space : uses_.catalog.spaces_of(peer))
       run_if_shared(*space, currency::on_agreement);
   } else if (peer.policy.is_hub &&
-             uses_.hubs.caught_up_at.insert_or_assign(peer.name, wall_millis()).second) {
+             uses_.hubs.caught_up_at.insert_or_assign(peer.name, now()).second) {
     std::erase_if(uses_.hubs.caught_up_at,
                   [&](const auto& hub) { return !uses_.members.is_member(hub.first); });
   }

@@ -158,15 +158,7 @@ void Registry::tick() {
     uses_.index.review_at = now() + options().exchange_interval;
     return;
   }
-  if (!std::exchange(has_started_, true)) {
-    read();
-    for (const auto& [name, record] :
-         uses_.index.records) {  // the previous process had no time to say so
-      const auto link = record.links.find(options().name);
-      if (link == record.links.end() || !link->second.is_up) continue;
-      uses_.index.unwritten_links.try_emplace(name, DeviceRecord::Link{false, wall_millis()});
-    }
-  }
+  read();
   const auto has_unwritten = [&] {
     return !uses_.index.unwritten_links.empty() || !uses_.index.unwritten_contacts.empty() ||
            !uses_.index.unwritten_holdings.empty();
@@ -218,6 +210,7 @@ void Registry::read() {
       apply_alias(name);
     }
     uses_.index.index(name, record, former_sites);
+    correct_link(name, record);
   }
   if (has_other_keys) {
     ++context().keys_version;
@@ -230,6 +223,15 @@ void Registry::read() {
       if (const Peer* peer = uses_.peers.find(device)) uses_.hellos.introduce_again(*peer);
     }
   }
+}
+
+// The record may come from an earlier process of this hub, also by way of another hub.
+void Registry::correct_link(const std::string& name, const DeviceRecord& record) {
+  const auto link = record.links.find(options().name);
+  if (link == record.links.end() || uses_.index.unwritten_links.contains(name)) return;
+  const Peer* peer = uses_.peers.find(name);
+  const bool is_up = peer != nullptr && peer->device.is_connected;
+  if (link->second.is_up != is_up) uses_.index.note_link(name, is_up);
 }
 
 // The permissions of a connected device never change.

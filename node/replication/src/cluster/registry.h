@@ -47,12 +47,12 @@ class Registry : Part {
   void write_observations(OpenSpace& space);
   bool has_unread_writes() const;
   Names names_to_read(const Replica& replica);
+  void correct_link(const std::string& name, const DeviceRecord& record);
   void apply_alias(const std::string& name);
   void disconnect_revoked();
 
   const Uses uses_;
   Clock read_clock_;  // of devices_space, at the last reading
-  bool has_started_ = false;
 };
 
 }  // namespace rejoin::node

@@ -60,7 +60,7 @@ void advance(Step& step, const Peer& peer, Millis time, bool is_provisional = fa
 // ---- On a hub ----
 
 void note_caught_up(Step& step, const Peer& peer) {
-  if (peer.policy.is_hub) step.progress(peer).staleness.caught_up_at = step.wall_millis();
+  if (peer.policy.is_hub) step.progress(peer).staleness.caught_up_at = step.now();
 }
 
 void on_leaf_report(Step& step, const Peer& leaf, const transport::Currency& theirs) {

@@ -176,7 +176,7 @@ class Progress {
 
   // ---- staleness.h; times are those of a hub's wall clock, in ms ----
   struct Staleness {
-    std::uint64_t caught_up_at = 0;         // when this hub last had all writes of that hub
+    std::optional<Micros> caught_up_at;     // when this hub last had all writes of that hub
     bool is_stale = false;                  // of a leaf, as it reported
     std::uint32_t version = 0;              // changes with is_stale
     std::optional<std::int64_t> synced_at;  // of a sibling
@@ -191,8 +191,8 @@ class Progress {
 
   // ---- repair.h: of a hub that lacks writes of a read-only space ----
   struct Surplus {
-    std::int64_t since = 0;  // by its wall clock, in ms
-    Clock clock;             // of this replica then
+    Micros since{0};
+    Clock clock;  // of this replica then
   };
   std::unique_ptr<Surplus> surplus;
 

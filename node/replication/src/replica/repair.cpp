@@ -255,13 +255,14 @@ void on_report(Step& step, const Peer& peer, const transport::ClockReport& repor
   if (surplus && applied != nullptr && missing(surplus->clock).empty()) surplus.reset();
   if (!surplus) {
     if (applied == nullptr || !applied->includes(step.document.clock())) {
-      surplus = std::make_unique<Progress::Surplus>(
-          Progress::Surplus{staleness::time_at(step, peer), step.document.clock()});
+      surplus =
+          std::make_unique<Progress::Surplus>(Progress::Surplus{step.now(), step.document.clock()});
     }
     return;
   }
-  const staleness::Millis margin = staleness::whole_millis(step.options().peer_timeout);
-  if (bounded_millis(report.currency.synced_at) >= surplus->since + margin &&
+  const Micros lost_at = surplus->since + step.options().peer_timeout;
+  if (bounded_millis(report.currency.synced_at) >=
+          peer.clock.stated + staleness::whole_millis(lost_at) &&
       !has_own_writes(step, missing(surplus->clock))) {
     begin(step, peer, Reason::lost_by_hubs, surplus->clock);
   }

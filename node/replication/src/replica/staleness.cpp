@@ -149,7 +149,7 @@ bool awaits_all_hubs(const Step& step, const Peer& leaf) {
 std::uint64_t complete_until(const Step& step) {
   const MemberList& members = step.node.members;
   const auto& of_all_spaces = step.node.hubs.caught_up_at;
-  std::uint64_t until = step.wall_millis();
+  Micros until = step.now();  // monotonic, because the wall clock may have jumped since
   for (const auto& [name, entry] : members.entries) {
     if (name == step.options().name || MemberEntry(entry).leaf) continue;
     const Peer* peer = step.node.peers.find(name);
@@ -160,10 +160,14 @@ std::uint64_t complete_until(const Step& step) {
     if (is_distant || (is_connected && step.replica.is_absent_at(*peer))) continue;
     const auto of_all = of_all_spaces.find(name);
     const Progress* progress = peer != nullptr ? step.replica.find(*peer) : nullptr;
-    until = std::min(until, std::max(of_all == of_all_spaces.end() ? 1 : of_all->second,
-                                     progress == nullptr ? 1 : progress->staleness.caught_up_at));
+    const std::optional<Micros> caught_up_at =
+        std::max(of_all == of_all_spaces.end() ? std::nullopt : std::optional(of_all->second),
+                 progress == nullptr ? std::nullopt : progress->staleness.caught_up_at);
+    if (!caught_up_at) return 1;
+    until = std::min(until, *caught_up_at);
   }
-  return until;
+  const auto age = static_cast<std::uint64_t>(whole_millis(step.now() - until));
+  return std::max(step.wall_millis(), age + 1) - age;
 }
 
 }  // namespace rejoin::node::staleness

@@ -274,6 +274,7 @@ struct FleetOptions {
   Duration replaced_every{0};
   Duration hub_restored_every{0};  // a hub returns to a backup of any age
   Duration damaged_every{0};       // two nodes get different writes with the same dot
+  bool budgets = false;            // writes also fund and spend a bounded counter
 
   friend bool operator==(const FleetOptions&, const FleetOptions&) = default;
 };

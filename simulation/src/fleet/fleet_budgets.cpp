@@ -1,0 +1,40 @@
+// A bounded counter in each space, whose rights no restore may let a node spend twice.
+#include "fleet/fleet.h"
+#include "rejoin/crdt/transaction.h"
+#include "world/world.h"
+
+namespace rejoin::simulation {
+
+namespace {
+constexpr const char* budget_name = "budget";
+}  // namespace
+
+// A node spends all of its rights at once, so that any second use passes the bound.
+void Fleet::use_budget(Host& writer, const std::string& space) {
+  std::int64_t rights = 0;
+  const auto written = writer.transact(space, "", [&](Transaction& transaction) {
+    BoundedCounterRef budget = transaction.root().bounded_counter(budget_name);
+    rights = budget.rights_here();
+    return rights > 0 ? budget.decrement(rights) : budget.increment(1);
+  });
+  if (written) {
+    ++world_.result_.commits;
+    if (rights > 0) world_.count("budgets spent", 1);
+  } else if (written.error().code != ErrorCode::busy) {
+    world_.fail(Promise::accepted_writes, writer.name() + ": " + written.error().to_string());
+  }
+}
+
+void Fleet::check_budget(const Host& host, const std::string& space) {
+  if (!options_.budgets) return;
+  const Document& document = host.document(space);
+  const BoundedCounterView budget = document.root().bounded_counter(budget_name);
+  for (const auto& [writer, sequence] : document.clock_with_retired()) {
+    if (budget.rights(writer) >= 0) continue;
+    return world_.fail(Promise::bound, host.name() + " shows that the rights of " +
+                                           writer.short_name() + " in " + space +
+                                           " were spent twice");
+  }
+}
+
+}  // namespace rejoin::simulation
