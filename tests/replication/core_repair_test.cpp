@@ -46,7 +46,7 @@ class CoreRepair : public FleetCluster {
   static void as_hub(CoreOptions& options) {
     options.devices = {{.names = "shop", .write = {"s"}}, {.names = "reader", .read = {"s"}}};
   }
-  static void as_leaf(CoreOptions& options) { options.overlay->leaf = true; }
+  static void as_leaf(CoreOptions& options) { options.overlay.emplace().leaf = true; }
 
   // Gives each node another event with the same dots.
   void diverge(const std::map<std::string, Write>& writes) {
