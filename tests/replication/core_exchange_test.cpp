@@ -52,6 +52,26 @@ TEST(CoreExchange, ten_thousand_spaces_cost_idle_peers_no_more_than_one) {
   for (int i = 0; i < 10'000; i += 100) ASSERT_TRUE(w.converged("space " + std::to_string(i)));
 }
 
+TEST(CoreExchange, a_node_learns_what_its_peer_stores_while_other_spaces_keep_differing) {
+  World w(1);
+  w.add_mesh({"a", "b"}, {}, {{"s", true}, {"busy", true}});
+  w.run_for(seconds(5));
+  // The summaries never match, and `a` is the first to see equal digests of `s`.
+  bool is_silent = true;
+  w.tap = [&](const std::string& from, const Send& send) {
+    if (std::string_view(send.kind) == "digests") return !is_silent || from != "a";
+    return send.bytes.find("busy") == std::string::npos;
+  };
+  w.put("a", "x", 1, "busy");
+  w.put("a", "x", 1);
+  w.run_for(seconds(2));
+  is_silent = false;
+  w.run_for(seconds(6));
+  const SpaceStatus status = w.core("b").status("s", w.now_of("b"));
+  EXPECT_FALSE(status.clock.empty());
+  EXPECT_EQ(status.peers.at(0).durable, status.clock);
+}
+
 TEST(CoreExchange, spaces_that_only_one_side_has_cost_nothing_when_idle) {
   World w(2);
   w.add("a", {"b"}, {}, {{"s", true}, {"only here", true}, {"ephemeral", false}});

@@ -213,6 +213,7 @@ void AntiEntropy::send_digests(const Peer& peer) {
       digests.push_back({replica.name, replica.digest(), replica.document.hash()});
   }
   send_pages(peer, digests);
+  if (peer.sync.differing_summaries >= differing_summaries_max) request_unconfirmed(peer);
   if (walks) {
     uses_.peers.edit(peer).sync.digests_sent_at = now();
     return uses_.walk.describe(peer, {});
@@ -290,6 +291,19 @@ void AntiEntropy::request(const Peer& peer, SpaceId id) {
   if (space && space->replica.is_shared_with(peer) &&
       uses_.driver.run(*space, reports::ask, peer)) {
     uses_.peers.edit(peer).sync.reports.unanswered.push_back({id, now()});
+  }
+}
+
+// An equal digest gets no answer, and the summary that would confirm it may differ for long.
+void AntiEntropy::request_unconfirmed(const Peer& peer) {
+  const Micros silent_since = now() - differing_summaries_max * options().exchange_interval;
+  const std::size_t window = options().digests_per_message / windows_per_digests_message;
+  for (const SpaceId id : std::vector(peer.sync.unsynced)) {
+    const OpenSpace* space = uses_.catalog.find(id);
+    const Progress* progress = space != nullptr ? space->replica.find(peer) : nullptr;
+    const bool is_unconfirmed = progress != nullptr && progress->reports.heard_at < silent_since &&
+                                !progress->durable().includes(space->replica.durable_clock());
+    if (is_unconfirmed && may_request(peer, window)) request(peer, id);
   }
 }
 

@@ -54,6 +54,7 @@ class AntiEntropy : Part {
                    transport::Digests& declined);
   bool may_request(const Peer& peer, std::size_t window);
   void request(const Peer& peer, SpaceId id);
+  void request_unconfirmed(const Peer& peer);
 
   const Uses uses_;
   std::vector<std::string> absences_;
