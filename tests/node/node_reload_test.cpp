@@ -212,8 +212,13 @@ TEST(NodeSignals, none_reaches_a_thread_of_the_nodes) {
   ASSERT_EQ(::sigaction(SIGUSR2, &counts, &before), 0);
   Node node = must(Node::open(options));
   Space space = must(node.open_space("s"));
-  const Subscription watching = space.watch({}, [](const ChangeNotice&) {});
-  must(set(space, "k", 1));
+  {
+    // A running callback has this thread's mask, so only its idle thread can be checked.
+    std::atomic<bool> was_called = false;
+    const Subscription watching = space.watch({}, [&](const ChangeNotice&) { was_called = true; });
+    must(set(space, "k", 1));
+    ASSERT_TRUE(eventually([&] { return was_called.load(); }));
+  }
   must(space.erase(must(Path::parse("/register:k"))));  // begins a thread of its own
   const transport::BlockedSignals here;
   sigset_t wanted;

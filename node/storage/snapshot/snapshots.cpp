@@ -7,6 +7,7 @@
 
 #include "platform/spare_memory.h"
 #include "platform/transient_memory.h"
+#include "rejoin/transport/blocked_signals.h"
 #include "storage/changes.h"
 #include "storage/disk_store.h"
 #include "storage/snapshot/earlier_release.h"
@@ -192,8 +193,11 @@ void DiskStore::begin_snapshot(bool is_urgent) {
     give_back_spare_memory();
     return written;
   };
-  snapshot_ = std::async(
-      beside ? std::launch::async | std::launch::deferred : std::launch::deferred, write);
+  {
+    const transport::BlockedSignals blocked;  // the new thread inherits the mask
+    snapshot_ = std::async(
+        beside ? std::launch::async | std::launch::deferred : std::launch::deferred, write);
+  }
   if (!beside) end_snapshot(true);
 }
 
