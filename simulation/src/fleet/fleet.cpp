@@ -115,9 +115,12 @@ void Fleet::write(NodeIndex node) {
     const std::string& space = layout_.spaces()[index].name;
     if (!is_hub && space == catalogue_space) return try_read_only_write(writer);
     if (!writer.core().has_space(space)) return;
-    if (options_.budgets && random_.below(4) == 0) return use_budget(writer, space);
-    note_late_write(writer, space);
-    written = writes_.write(writer, space, ttl, random_);
+    if (options_.budgets && random_.below(4) == 0) {
+      written = use_budget(writer, space);
+    } else {
+      note_late_write(writer, space);
+      written = writes_.write(writer, space, ttl, random_);
+    }
   }
   if (written) {
     ++world_.result_.commits;

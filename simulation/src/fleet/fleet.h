@@ -75,7 +75,7 @@ class Fleet final : public Workload {
   bool explains(const Host& host, const node::Notice& notice) const;
   void discard_local_held_writes();
   // ---- fleet_budgets.cpp ----
-  void use_budget(Host& writer, const std::string& space);
+  Status use_budget(Host& writer, const std::string& space);
   void check_budget(const Host& host, const std::string& space);
 
   void watch();

@@ -10,19 +10,15 @@ constexpr const char* budget_name = "budget";
 }  // namespace
 
 // A node spends all of its rights at once, so that any second use passes the bound.
-void Fleet::use_budget(Host& writer, const std::string& space) {
+Status Fleet::use_budget(Host& writer, const std::string& space) {
   std::int64_t rights = 0;
   const auto written = writer.transact(space, "", [&](Transaction& transaction) {
     BoundedCounterRef budget = transaction.root().bounded_counter(budget_name);
     rights = budget.rights_here();
     return rights > 0 ? budget.decrement(rights) : budget.increment(1);
   });
-  if (written) {
-    ++world_.result_.commits;
-    if (rights > 0) world_.count("budgets spent", 1);
-  } else if (written.error().code != ErrorCode::busy) {
-    world_.fail(Promise::accepted_writes, writer.name() + ": " + written.error().to_string());
-  }
+  if (written && rights > 0) world_.count("budgets spent", 1);
+  return written;
 }
 
 void Fleet::check_budget(const Host& host, const std::string& space) {

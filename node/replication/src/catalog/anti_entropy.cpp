@@ -23,6 +23,10 @@ constexpr std::size_t blocked_window = 16;
 // Equal summaries keep a leaf current, and it would have to rebase without them.
 constexpr int summaries_per_patience = 8;
 
+std::size_t report_window(const CoreOptions& options) {
+  return options.digests_per_message / windows_per_digests_message;
+}
+
 bool is_unsynced(const OpenSpace& space, const Peer& peer) {
   const Progress* progress = space.replica.find(peer);
   return space.replica.is_shared_with(peer) &&
@@ -268,7 +272,7 @@ Status AntiEntropy::on_digest(const Peer& peer, const transport::SpaceDigest& di
   if (!space) {
     declined.digests.push_back({digest.space, {}, {}});
   } else if (uses_.driver.run(*space, peer_reports::on_digest, peer, digest)) {
-    const std::size_t window = options().digests_per_message / windows_per_digests_message;
+    const std::size_t window = report_window(options());
     if (sync.reports.differing.spaces.empty() && may_request(peer, window)) {
       request(peer, space->replica.id);
     } else {
@@ -297,7 +301,7 @@ void AntiEntropy::request(const Peer& peer, SpaceId id) {
 // An equal digest gets no answer, and the summary that would confirm it may differ for long.
 void AntiEntropy::request_unconfirmed(const Peer& peer) {
   const Micros silent_since = now() - differing_summaries_max * options().exchange_interval;
-  const std::size_t window = options().digests_per_message / windows_per_digests_message;
+  const std::size_t window = report_window(options());
   for (const SpaceId id : std::vector(peer.sync.unsynced)) {
     const OpenSpace* space = uses_.catalog.find(id);
     const Progress* progress = space != nullptr ? space->replica.find(peer) : nullptr;
@@ -310,7 +314,7 @@ void AntiEntropy::request_unconfirmed(const Peer& peer) {
 void AntiEntropy::request_reports(const Peer& peer) {
   if (peer.incarnation == 0) return;
   ReportWindow& queues = uses_.peers.edit(peer).sync.reports;
-  const std::size_t window = options().digests_per_message / windows_per_digests_message;
+  const std::size_t window = report_window(options());
   while (!queues.differing.spaces.empty() && may_request(peer, window))
     request(peer, queues.differing.pop());
   const std::size_t retries =

@@ -185,10 +185,9 @@ void on_report(Step& step, const Peer& peer, const transport::ClockReport& messa
   // A stale leaf sends nothing before it has rebased.
   const bool may_send = may_write && (step.is_rebasing_leaf() || message.currency.synced_at == 0);
   std::optional<retired_ids::Report> report = retired_ids::interpret(step, message, may_send);
-  currency::on_report(step, peer, message,
-                      report && !report->lacks_retired ? &report->applied : nullptr);
-  repair::on_report(step, peer, message,
-                    report && !report->lacks_retired ? &report->applied : nullptr);
+  const Clock* applied = report && !report->lacks_retired ? &report->applied : nullptr;
+  currency::on_report(step, peer, message, applied);
+  repair::on_report(step, peer, message, applied);
   if (!report) return on_opaque_report(step, peer, message, has_slot);
   report->lacks_retired |= message.currency.needs_rebase;  // both take nothing less than the state
   check_lineage(step, peer, report->applied, message.durable);
