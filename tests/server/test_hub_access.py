@@ -3,6 +3,7 @@
 import pytest
 from held_writes import SHOP, held_writes
 from http_client import HTTP, Client, query, rule
+from real_nodes import wait_until
 
 SECRET = "only-for-others"
 RESTRICTED = {
@@ -51,14 +52,21 @@ def test_only_an_administrator_reaches_a_system_space(fleet):
             assert SHOP in listed and not any(one.startswith("rejoin.") for one in listed)
 
 
-def test_the_local_space_of_a_device_is_not_replicated(fleet):
+def test_local_spaces_are_not_replicated(fleet):
     hub, device = fleet
     hub.ask("open", space="rejoin.local")
     device.ask("open", space="rejoin.devices")
+
+    def local_keys(node):
+        return set(node.ask("export", space="rejoin.local")["json"])
+
+    wait_until(lambda: local_keys(hub), "the hub's count of held writes")
     for writer, reader in [(hub, device), (device, hub)] * 2:
         token = writer.ask("apply", space=SHOP, ops=[{"op": "add", "path": "/n"}])["token"]
         reader.ask("wait_token", token=token, timeout_ms=60_000)
-    assert hub.ask("export", space="rejoin.local")["json"] == {}
+    assert local_keys(hub) == {"held"}
+    assert "synced" in local_keys(device)
+    assert "held" not in local_keys(device)
     assert device.ask("export", space="rejoin.devices")["json"] == {}
 
 
