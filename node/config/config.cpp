@@ -291,6 +291,7 @@ Result<NodeOptions> read_options(const toml::table& table, ConfigReading& proble
   top.read("metered", options.metered);
   top.milliseconds("member_away_after_ms", options.member_away_after, absence_ms_max);
   top.milliseconds("forget_after_ms", options.forget_after, absence_ms_max);
+  top.integer("compact_after_removals", 0, options.compact_after_removals);
   top.milliseconds("clock_ahead_max_ms", options.clock_ahead_max);
   top.milliseconds("clock_doubt_ms", options.clock_doubt, absence_ms_max);
   top.milliseconds("acknowledge_within_ms", options.acknowledge_within);

@@ -31,6 +31,7 @@ CoreOptions core_options(const NodeOptions& options) {
   core.metered_peers = options.metered_peers;
   core.member_away_after = options.member_away_after;
   core.forget_after = options.forget_after;
+  core.compact_after_removals = static_cast<std::size_t>(options.compact_after_removals);
   core.clock_ahead_max = options.clock_ahead_max;
   core.clock_doubt = options.clock_doubt;
   core.link_bytes_per_second = options.link_bytes_per_second;

@@ -43,6 +43,7 @@ inline Status verify_copy(const StagedCopy& copy, std::size_t bytes) {
 struct MergeRun {
   std::size_t part_bytes = 1000;
   bool is_rebase = false;
+  std::size_t removed_min = 0;
   bool verifies = true;  // a dishonest sender would forge the state hash too
   std::function<void()> between_parts = [] {};
   std::optional<std::size_t> reads_between_failures = {};  // of the duplicate
@@ -59,7 +60,7 @@ struct MergeRun {
     const StagedCopy own = stage_copy(site.document, "", 100'000, [] {});
     Document duplicate(site.document.self());
     REJOIN_TRY(open_paged(duplicate, own.last.header, {own.cells, site.cache}, &site.document));
-    REJOIN_TRY(merge->begin(site.document, std::move(duplicate), is_rebase));
+    REJOIN_TRY(merge->begin(site.document, std::move(duplicate), is_rebase, removed_min));
     while (!merge->is_done()) {
       own.cells->write(merge->checkpoint());
       between_parts();
@@ -70,12 +71,6 @@ struct MergeRun {
       if (!advanced && (advanced.error().code != ErrorCode::io || ++failures > 1000))
         return advanced.error();
       peak_bytes = std::max(peak_bytes, site.cache->bytes);
-    }
-    if (Rebase* rebase = merge->rebase()) {
-      Transaction transaction = merge->result().begin({});
-      REJOIN_TRY(rebase->withdraw(transaction));
-      transaction.commit();
-      REJOIN_TRY(merge->join_withdrawn());
     }
     REJOIN_TRY(adopt_copy(site.document, std::move(merge->result())));
     site.disk = own.cells;

@@ -12,8 +12,10 @@
 #include <vector>
 
 #include "merging_site.h"
+#include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/held_writes.h"
+#include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/transaction.h"
 
 namespace rejoin::rebase_test {
@@ -45,14 +47,13 @@ struct Fleet {
       write(hub, [](Transaction& t) { return Status(collect_expired(t, {"hub", {}})); });
     }
     hub.prune(hub.clock());
-    hub.forget_elements(hub.clock());
+    hub.forget_elements(hub.clock(), removed_min);
   }
   // Returns the number of held writes.
   std::size_t come_back() {
     const std::string by_copy = state_after_rebase_on_copy();
     const Delta upstream = hub.whole();
-    Rebase rebase(device, upstream);
-    write(device, [&](Transaction& t) { return rebase.withdraw(t); });
+    Rebase rebase(device, upstream, removed_min);
     EXPECT_TRUE(rebase.join().ok());
     Result<std::size_t> held = std::size_t{0};
     while (held && !rebase.is_restored()) {
@@ -72,7 +73,7 @@ struct Fleet {
     const auto site = paged_like(device, 600);
     set_time(site->document, now);
     const StagedCopy copy = stage_copy(paged_like(hub, 600)->document, "", 10'000, [] {});
-    const auto merge = MergeRun{.is_rebase = true}(*site, copy).value();
+    const auto merge = MergeRun{.is_rebase = true, .removed_min = removed_min}(*site, copy).value();
     for (Rebase& rebase = *merge->rebase();
          !rebase.is_restored() && !testing::Test::HasFailure();) {
       write(site->document,
@@ -82,6 +83,7 @@ struct Fleet {
     return site->document.canonical_state();
   }
 
+  std::size_t removed_min = 0;
   WallTime now{seconds(1'000)};
   Document hub{ReplicaId::from_words(1, 1)};
   Document device{ReplicaId::from_words(2, 2)};
@@ -132,22 +134,66 @@ TEST(Rebase, offline_entries_of_a_log_follow_those_of_the_hub) {
   EXPECT_EQ(f.hub.root().log("log").values(), std::vector<Value>{"offline 3"});
 }
 
-TEST(Rebase, a_sibling_that_has_the_offline_entries_of_a_log_keeps_them_once) {
+// Writes the record that a rebase of release 0.2.0 leaves when it inserts an element again.
+Status record_reinsertion(Transaction& transaction, const Dot& old_id, const Dot& new_id) {
+  std::string bytes;
+  Writer out(bytes);
+  out.varint(1);
+  out.bytes(new_id.full_name());
+  MapRef records = transaction.root().map(held_map).map("reinserted");
+  return records.reg(old_id.full_name()).set(Value::bytes(bytes));
+}
+
+Dot last_write(const Document& document) {
+  return {document.self(), document.clock().get(document.self())};
+}
+
+TEST(Rebase, a_log_entry_that_release_0_2_0_has_inserted_again_is_kept_once) {
   Fleet f;
   append(f.hub, "shared");
   f.share();
   append(f.device, "offline");
-  Document sibling(ReplicaId::from_words(3, 3));
-  ASSERT_TRUE(sibling.join(f.device).ok());
-  append(f.hub, "online");
-  f.come_back();
-  ASSERT_TRUE(sibling.join(f.device.delta_since(sibling.clock())).ok());
-  EXPECT_EQ(sibling.root().log("log").values(), f.hub.root().log("log").values());
-  EXPECT_EQ(sibling.hash(), f.hub.hash());
-  EXPECT_TRUE(sibling.check_invariants().ok());
+  const Dot old_id = last_write(f.device);
+  ASSERT_TRUE(f.hub.join(f.device).ok());
+  append(f.hub, "offline");
+  const Dot new_id = last_write(f.hub);
+  write(f.hub, [&](Transaction& t) { return record_reinsertion(t, old_id, new_id); });
+  ASSERT_TRUE(f.device.join(f.hub.delta_since(f.device.clock())).ok());
+  EXPECT_EQ(f.device.root().log("log").values(), (std::vector<Value>{"shared", "offline"}));
+  EXPECT_TRUE(f.device.check_invariants().ok());
 }
 
-TEST(Rebase, marks_follow_text_that_is_inserted_again) {
+TEST(Rebase, a_removal_reaches_what_release_0_2_0_has_inserted_again) {
+  Fleet f;
+  write(f.device, [](Transaction& t) { return t.root().text("t").insert(0, "X"); });
+  const Dot old_id = last_write(f.device);
+  ASSERT_TRUE(f.hub.join(f.device).ok());
+  write(f.device, [](Transaction& t) { return t.root().text("t").remove(0, 1); });
+  write(f.hub, [](Transaction& t) { return t.root().text("t").remove(0, 1); });
+  write(f.hub, [](Transaction& t) { return t.root().text("t").insert(0, "X"); });
+  const Dot new_id = last_write(f.hub);
+  write(f.hub, [&](Transaction& t) { return record_reinsertion(t, old_id, new_id); });
+  f.come_back();
+  EXPECT_EQ(f.hub.root().text("t").to_string(), "");
+}
+
+TEST(Rebase, accepts_the_steps_of_release_0_2_0) {
+  Fleet f;
+  append(f.hub, "shared");
+  f.share();
+  append(f.device, "offline");
+  append(f.hub, "online");
+  const Delta upstream = f.hub.whole();
+  Rebase rebase(f.device, upstream);
+  EXPECT_FALSE(rebase.has_insertions());
+  write(f.device, [&](Transaction& t) { return rebase.withdraw(t); });
+  ASSERT_TRUE(rebase.join().ok());
+  write(f.device, [&](Transaction& t) { return Status(rebase.restore(t, "device")); });
+  const std::vector<Value> expected = {"shared", "online", "offline"};
+  EXPECT_EQ(f.device.root().log("log").values(), expected);
+}
+
+TEST(Rebase, marks_stay_on_late_text) {
   Fleet f;
   write(f.hub, [](Transaction& t) { return t.root().text("t").insert(0, "ab"); });
   f.share();
@@ -279,7 +325,7 @@ TEST(Rebase, an_addition_replaces_a_collected_removal_next_to_a_late_one) {
   EXPECT_EQ(other.hash(), f.hub.hash());
 }
 
-TEST(Rebase, a_removal_reaches_what_a_sibling_has_inserted_again) {
+TEST(Rebase, a_removal_reaches_what_a_sibling_has_rebased) {
   Fleet f;
   write(f.hub, [](Transaction& t) { return t.root().text("t").insert(0, "ad"); });
   f.share();
@@ -396,6 +442,7 @@ TEST(Rebase, a_list_has_every_insertion_once_and_no_removed_element) {
   for (std::uint64_t seed = 1; seed <= 500 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
     Fleet f;
+    f.removed_min = seed % 8;
     ListEdits edits{std::mt19937_64(seed)};
     edits.edit(f.hub, 10);
     f.share();
@@ -410,6 +457,64 @@ TEST(Rebase, a_list_has_every_insertion_once_and_no_removed_element) {
       EXPECT_EQ(f.hub.root().list("l").values(), f.device.root().list("l").values());
     }
   }
+}
+
+TEST(Rebase, equals_a_join_without_garbage_collection_below_the_threshold) {
+  for (std::uint64_t seed = 1; seed <= 200 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    Fleet f;
+    f.removed_min = 1'000;
+    ListEdits edits{std::mt19937_64(seed)};
+    edits.edit(f.hub, 10);
+    f.share();
+    for (int absence = 0; absence < 3; ++absence) {
+      edits.edit(f.device, 8);
+      edits.edit(f.hub, 8);
+      Document joined(ReplicaId::from_words(3, 3));
+      ASSERT_TRUE(joined.join(f.device).ok() && joined.join(f.hub).ok());
+      f.collect_at_hub();
+      f.come_back();
+      EXPECT_EQ(f.hub.root().list("l").values(), joined.root().list("l").values());
+    }
+  }
+}
+
+TEST(Rebase, siblings_that_rebase_on_different_states_duplicate_nothing) {
+  for (std::uint64_t seed = 1; seed <= 200 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    Fleet f;
+    ListEdits edits{std::mt19937_64(seed)};
+    edits.edit(f.hub, 10);
+    f.share();
+    edits.edit(f.device, 8);
+    Document sibling(ReplicaId::from_words(3, 3));
+    ASSERT_TRUE(sibling.join(f.device).ok());
+    edits.edit(sibling, 4);
+    for (Document* returning : {&f.device, &sibling}) {
+      edits.edit(f.hub, 8);
+      f.collect_at_hub();
+      const Delta upstream = f.hub.whole();
+      ASSERT_TRUE(Rebase(*returning, upstream).join().ok());
+    }
+    ASSERT_TRUE(f.hub.join(f.device).ok() && f.hub.join(sibling).ok());
+    std::multiset<std::int64_t> shown;
+    for (const Value& value : f.hub.root().list("l").values()) shown.insert(value.as_integer());
+    EXPECT_EQ(shown, edits.expected);
+    EXPECT_TRUE(f.hub.check_invariants().ok());
+  }
+}
+
+TEST(Rebase, only_a_sequence_that_reaches_the_threshold_is_compacted) {
+  Document document(ReplicaId::from_words(1, 1));
+  const auto remove_and_collect = [&](std::size_t count) {
+    write(document, [&](Transaction& t) { return t.root().text("t").remove(0, count); });
+    document.prune(document.clock());
+    return document.forget_elements(document.clock(), 5);
+  };
+  write(document, [](Transaction& t) { return t.root().text("t").insert(0, "abcdefgh"); });
+  EXPECT_EQ(remove_and_collect(4), 0U);
+  EXPECT_FALSE(document.remembers_removals() || document.remembers_elements());
+  EXPECT_EQ(remove_and_collect(1), 4U);
 }
 
 }  // namespace rejoin::rebase_test

@@ -81,6 +81,7 @@ TEST(Config, every_key_reaches_its_option) {
     peer_timeout_ms = 2
     member_away_after_ms = 4
     forget_after_ms = 5
+    compact_after_removals = 7
     clock_ahead_max_ms = 3
     acknowledge_within_ms = 6
     link_bytes_per_second = 8192
@@ -118,6 +119,7 @@ TEST(Config, every_key_reaches_its_option) {
   EXPECT_EQ(options->peer_timeout, std::chrono::milliseconds(2));
   EXPECT_EQ(options->member_away_after, std::chrono::milliseconds(4));
   EXPECT_EQ(options->forget_after, std::chrono::milliseconds(5));
+  EXPECT_EQ(options->compact_after_removals, 7);
   EXPECT_EQ(options->clock_ahead_max, std::chrono::milliseconds(3));
   EXPECT_EQ(options->link_bytes_per_second, 8192u);
   EXPECT_EQ(options->log_level, "off");

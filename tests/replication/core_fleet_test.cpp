@@ -218,7 +218,7 @@ TEST_F(CoreFleet, a_device_that_becomes_stale_during_an_upload_does_not_diverge)
   EXPECT_EQ(w.document("hub").root().text("note").to_string(), "ab!c");
 }
 
-TEST_F(CoreFleet, a_rebase_waits_for_the_hub_that_got_a_late_upload) {
+TEST_F(CoreFleet, a_rebase_keeps_an_insertion_that_an_unreachable_hub_got_late) {
   add_hub("other", {"hub"});
   w.cut("shop", "other");
   start_hub_and_shop();
@@ -239,8 +239,8 @@ TEST_F(CoreFleet, a_rebase_waits_for_the_hub_that_got_a_late_upload) {
   w.heal();
   w.isolate("hub");
   w.tap = {};
-  w.run_for(seconds(30));
-  EXPECT_EQ(w.core("shop").counters().rebases, 0U);
+  EXPECT_TRUE(is_shown_at("other", "abc"));
+  EXPECT_EQ(w.core("shop").counters().rebases, 1U);
 
   w.heal();
   ASSERT_TRUE(w.converge());
@@ -248,7 +248,7 @@ TEST_F(CoreFleet, a_rebase_waits_for_the_hub_that_got_a_late_upload) {
   EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");
 }
 
-TEST_F(CoreFleet, a_rebase_on_a_sibling_waits_for_the_hub_that_has_the_insertion) {
+TEST_F(CoreFleet, a_device_of_a_site_rebases_without_the_hub_that_has_its_insertion) {
   const auto with_sites = [](CoreOptions& options) {
     options.devices = {{.names = "shop-{site}-*", .write = {"s"}}};
   };
@@ -278,8 +278,8 @@ TEST_F(CoreFleet, a_rebase_on_a_sibling_waits_for_the_hub_that_has_the_insertion
   w.run_for(patience);
   w.heal();
   w.isolate("hub");
-  w.run_for(patience);
-  EXPECT_EQ(w.core("shop-1-a").counters().rebases, 0U) << w.describe();
+  EXPECT_TRUE(is_shown_at("other", "abc")) << w.describe();
+  EXPECT_EQ(w.core("shop-1-a").counters().rebases, 1U);
 
   w.heal();
   ASSERT_TRUE(w.converge()) << w.describe();
@@ -301,9 +301,82 @@ TEST_F(CoreFleet, a_device_without_an_uplink_rebases_its_insertion_on_a_sibling)
   w.run_for(2 * patience);
   w.heal();
   w.cut("shop-1-a", "hub");
-  const auto is_at_hub = [&] { return w.document("hub").root().text("note").to_string() == "abc"; };
-  EXPECT_TRUE(w.run_until(is_at_hub, patience)) << w.describe();
+  EXPECT_TRUE(is_shown_at("hub", "abc")) << w.describe();
   EXPECT_EQ(w.core("shop-1-a").counters().rebases, 1U);
+}
+
+// Two devices of a site have the same unsent insertion, and deliver it to partitioned hubs.
+class CoreFleetSiblings : public CoreFleet {
+ protected:
+  void start(std::size_t compact_after_removals) {
+    const auto hub = [=](CoreOptions& options) {
+      options.compact_after_removals = compact_after_removals;
+      options.devices = {{.names = "shop-{site}-*", .write = {"s"}}};
+    };
+    const auto device = [=](CoreOptions& options) {
+      options.compact_after_removals = compact_after_removals;
+      options.overlay->leaf = true;
+      options.overlay->site_contact = options.name;
+    };
+    add("hub", {}, hub);
+    add("other", {"hub"}, hub);
+    add("shop-1-a", {"hub"}, device);
+    add("shop-1-b", {"other"}, device);
+    edit("hub", 0, 0, "(old)");
+    ASSERT_TRUE(w.converge());
+    w.run_for(seconds(10));
+  }
+  void deliver_twice() {
+    cut({"shop-1-a", "shop-1-b"}, {"hub", "other"});
+    edit("shop-1-a", 3, 0, "+");
+    edit("hub", 1, 3, "");
+    w.run_for(4 * patience);
+    ASSERT_TRUE(is_shown_at("shop-1-b", "(ol+d)"));
+
+    w.heal();
+    cut({"hub", "shop-1-a"}, {"other", "shop-1-b"});
+    edit("hub", 1, 0, "h");
+    edit("other", 1, 0, "o");
+    for (const char* hub : {"hub", "other"})
+      ASSERT_TRUE(w.run_until([&] { return note_at(hub).size() == 4; }, patience)) << w.describe();
+    w.heal();
+    ASSERT_TRUE(w.converge());
+  }
+  std::string note_at(const std::string& name) {
+    return w.document(name).root().text("note").to_string();
+  }
+
+ private:
+  void edit(const std::string& name, std::size_t at, std::size_t removed, const char* text) {
+    w.write(name, [&](Transaction& t) -> Status {
+      REJOIN_TRY(t.root().text("note").remove(at, removed));
+      return t.root().text("note").insert(at, text);
+    });
+  }
+  void cut(const std::vector<std::string>& some, const std::vector<std::string>& others) {
+    for (const std::string& one : some) {
+      for (const std::string& other : others) w.cut(one, other);
+    }
+  }
+};
+
+TEST_F(CoreFleetSiblings, the_insertion_appears_once_and_in_its_place) {
+  start(defaults::compact_after_removals);
+  deliver_twice();
+  w.check_everything();
+  EXPECT_TRUE(note_at("hub") == "(ho+)" || note_at("hub") == "(oh+)") << note_at("hub");
+}
+
+TEST_F(CoreFleetSiblings, a_compacted_text_has_the_insertion_once_and_ends_in_one_order) {
+  start(0);
+  deliver_twice();
+  const auto all_agree = [&] {
+    return std::ranges::all_of(w.machines, [&](const auto& machine) {
+      return w.document(machine.first).hash() == w.document("hub").hash();
+    });
+  };
+  EXPECT_TRUE(w.run_until(all_agree, minutes(10))) << w.describe();
+  EXPECT_TRUE(std::ranges::is_permutation(note_at("hub"), std::string("(ho+)"))) << note_at("hub");
 }
 
 // ---- A leaf with a link to each of two hubs ----
@@ -372,7 +445,7 @@ TEST_F(CoreFleetLeaf, it_does_not_rebase_while_a_more_patient_hub_takes_its_writ
   EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");
 }
 
-TEST_F(CoreFleetLeaf, a_rebase_waits_for_a_more_patient_hub_that_has_its_insertion) {
+TEST_F(CoreFleetLeaf, it_rebases_without_a_more_patient_hub_that_has_its_insertion) {
   start(10 * patience);
   w.isolate("shop");
   w.run_for(patience * 9 / 10);
@@ -385,17 +458,38 @@ TEST_F(CoreFleetLeaf, a_rebase_waits_for_a_more_patient_hub_that_has_its_inserti
   w.run_for(seconds(20));
   w.heal();
   w.isolate("hub");
-  w.run_for(seconds(30));
-  EXPECT_EQ(w.core("shop").counters().rebases, 0U);
+  EXPECT_TRUE(is_shown_at("other", "abc"));
+  EXPECT_EQ(w.core("shop").counters().rebases, 1U);
 
   w.heal();
   ASSERT_TRUE(w.converge());
   EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");
 }
 
+TEST_F(CoreFleet, a_device_rebases_while_another_hub_is_down) {
+  add_hub("other", {"hub"});
+  start_hub_and_shop();
+  write_offline_for_a_while();
+  w.put("hub", "price", 1);
+  w.run_for(seconds(1));
+  restart("hub");
+  w.put("hub", "price", 2);
+  ASSERT_TRUE(w.run_until([&] { return !w.document("hub").retired().empty(); }, minutes(30)));
+  w.crash("other");
+  w.run_for(patience);
+  restart("shop");
+  w.heal();
+  EXPECT_TRUE(is_shown_at("hub", "abc"));
+  EXPECT_EQ(w.core("shop").counters().rebases, 1U);
+
+  w.start("other");
+  EXPECT_TRUE(is_shown_at("other", "abc"));
+}
+
 // ---- Waiting to rebase ----
 
-// The device cannot interpret the hub's clock, and cannot rebase until the other hub is back.
+// The device cannot interpret the hub's clock. Like one of 0.2.0 that waits for another hub, it
+// does not ask for a state.
 class CoreFleetWaiting : public CoreFleet {
  protected:
   void SetUp() override {
@@ -411,6 +505,13 @@ class CoreFleetWaiting : public CoreFleet {
     w.run_for(patience);
     restart("shop");
     w.network.latency_min = w.network.latency_max = milliseconds(100);
+    w.tap = [this](const std::string& from, const Send& send) {
+      transport::Message message = transport::decode(send.bytes).value();
+      auto* report = std::get_if<transport::ClockReport>(&message.body);
+      if (report == nullptr || !std::exchange(report->currency.needs_rebase, false)) return true;
+      w.deliver(from, send.to, transport::encode(message));
+      return false;
+    };
     w.heal();
     w.run_for(patience);
     w.forget_traffic();
@@ -418,6 +519,7 @@ class CoreFleetWaiting : public CoreFleet {
     ASSERT_EQ(w.core("shop").counters().rebases, 0U);
   }
   void TearDown() override {
+    w.tap = {};
     w.start("other");
     ASSERT_TRUE(w.converge("s", seconds(30)));
     EXPECT_EQ(w.document("other").root().text("note").to_string(), "abc");

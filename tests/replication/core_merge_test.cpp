@@ -133,7 +133,7 @@ TEST_F(CoreMerge, round_trips_do_not_make_a_device_stale_during_its_upload) {
   EXPECT_EQ(counters("shop").rebases, 0U);
 }
 
-TEST_F(CoreMerge, a_hub_does_not_take_a_copy_that_the_device_may_have_withdrawn) {
+TEST_F(CoreMerge, a_hub_does_not_take_a_copy_that_the_device_may_have_rebased) {
   start();
   write_apart(seconds(1), 0);
   ASSERT_TRUE(hangs_in_merge("hub"));

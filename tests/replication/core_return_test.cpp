@@ -198,7 +198,7 @@ TEST_F(CoreReturn, a_failed_read_does_not_cost_a_rebase_another_transfer) {
 
 // ---- Garbage collection ----
 
-TEST_F(CoreReturn, elements_of_a_retired_id_are_not_inserted_again_under_a_new_id) {
+TEST_F(CoreReturn, elements_of_a_retired_id_are_not_taken_for_unsent_ones) {
   start_hub_and_shop();
   const Dot shared = insert("shop", 1, "b");
   ASSERT_TRUE(w.converge());
@@ -210,7 +210,6 @@ TEST_F(CoreReturn, elements_of_a_retired_id_are_not_inserted_again_under_a_new_i
   ASSERT_TRUE(w.run_until([&] { return w.document("hub").retired().includes(shared); }, hours(1)));
 
   restart("shop");
-  const ReplicaId loaded = w.document("shop").self();
   // Like the result of a reconciliation, this state identifies the retired ids only by their hash.
   edit_next<transport::Chunk>("hub", [&](transport::Chunk& chunk) {
     Delta state = w.document("hub").whole();
@@ -221,7 +220,6 @@ TEST_F(CoreReturn, elements_of_a_retired_id_are_not_inserted_again_under_a_new_i
   w.heal();
   ASSERT_TRUE(has_rebased());
   EXPECT_TRUE(has_edited);
-  EXPECT_NE(w.document("shop").self(), loaded);
   expect_everywhere("acd");
 }
 

@@ -277,6 +277,7 @@ inline void World::add(const std::string& name, const std::vector<std::string>& 
   Machine& machine = machines[name];
   machine.options.name = name;
   machine.options.peers = peers;
+  machine.options.compact_after_removals = 0;  // no test removes as many as the default
   if (adjust) adjust(machine.options);
   machine.spaces = std::move(spaces);
   start(name);

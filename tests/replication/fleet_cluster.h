@@ -64,6 +64,10 @@ class FleetCluster : public ::testing::Test {
     w.run_for(seconds(8));
     return inserted.event->id();
   }
+  bool is_shown_at(const std::string& name, const std::string& note) {
+    return w.run_until([&] { return w.document(name).root().text("note").to_string() == note; },
+                       patience);
+  }
   Status invite(const std::string& name) {
     const DeviceRecord::Invitation invitation{"hub", "token", w.now_of("hub").wall_millis + 1000};
     Status invited = w.core("hub").invite_device(name, invitation, "", w.now_of("hub"));

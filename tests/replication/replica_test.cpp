@@ -252,6 +252,7 @@ class ReplicaRounds : public ReplicaTest {
     CoreOptions chosen = options();
     chosen.members = {"a", "b"};
     chosen.forget_after = grace_period;
+    chosen.compact_after_removals = 0;
     return chosen;
   }
 

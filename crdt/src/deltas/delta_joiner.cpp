@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "deltas/join_sequence.h"
+#include "deltas/late_elements.h"
 #include "document/retire.h"
 #include "document/subtree_remover.h"
 #include "rebase/reinsertions.h"
@@ -67,7 +68,7 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
   std::optional<Clock> retired = delta.retired;
   if (retired->empty()) retired = writers_.retired_there(delta.clock, delta.retired_hash);
   if (!retired) return Applied::missing;
-  if (!stale_parts_ && writers_.includes(delta.clock) && writers_.includes(*retired)) {
+  if (!rebase_ && writers_.includes(delta.clock) && writers_.includes(*retired)) {
     const bool is_news = writers_.adopt_retired(delta.retired);
     free_unused_numbers(store_);
     return is_news ? Applied::applied : Applied::duplicate;
@@ -158,8 +159,8 @@ void DeltaJoiner::take_clocks(const Delta& delta, const Clock& retired_there,
 }
 
 void DeltaJoiner::begin_part(const Clock& ours, const Clock& theirs,
-                             std::vector<StalePart>* stale_parts) {
-  stale_parts_ = stale_parts;
+                             Rebasing* rebase) {
+  rebase_ = rebase;
   part_ = Joining{true, writers_.dense(ours), writers_.dense(theirs), {}, {}, {}};
 }
 
@@ -243,12 +244,12 @@ void DeltaJoiner::load_targets(const DecodedBody& body, const Delta& delta,
   }
 }
 
-// The sender may have removed the elements that it has seen. A rebase replaces all of them.
+// The sender may have removed the elements that it has seen. A rebase may replace all of them.
 void DeltaJoiner::load_judged_elements(NodeIndex index, const std::vector<Sequence>& theirs) {
-  const bool adopts = stale_parts_ && has_element_within(tree_.node(index), theirs);
+  const bool may_adopt = rebase_ && has_element_within(tree_.node(index), theirs);
   with_existing_sequence(tree_.node(index), [&](const auto& sequence) {
     sequence.load_where([&](const SegmentSummary& stub) {
-      return adopts || stub.has_living_element_within(theirs);
+      return may_adopt || stub.has_living_element_within(theirs);
     });
   });
 }
@@ -333,7 +334,7 @@ void DeltaJoiner::note_reinsertion(NodeIndex index, Joining& joining) {
   joining.reinserted.push_back({first, std::min(old_ids->count, seen)});
 }
 
-// No effect removes single entries of a log, so the record of a rebase does. The log is in the same
+// No effect removes single entries of a log, so the record of a 0.2.0 rebase does. The log is in the same
 // delta, because it has the new entries.
 void DeltaJoiner::remove_reinserted_entries(const Joining& joining) {
   if (joining.reinserted.empty()) return;
@@ -364,9 +365,9 @@ void DeltaJoiner::join_cell(NodeIndex index, DecodedCell& cell, Joining& joining
       const bool theirs_too =
           std::any_of(cell.counters.begin(), cell.counters.end(),
                       [&](const CounterEntry& t) { return t.replica == e.replica; });
-      if (stale_parts_ && !theirs_too && !they_saw(e.replica, e.sequence) && e.live() &&
+      if (rebase_ && !theirs_too && !they_saw(e.replica, e.sequence) && e.live() &&
           they_saw(e.replica, e.base_sequence + 1)) {
-        stale_parts_->push_back({tree_.path_of(index), writers_.id(e.replica)});
+        rebase_->stale_parts.push_back({tree_.path_of(index), writers_.id(e.replica)});
       }
       if (theirs_too || !they_saw(e.replica, e.sequence)) continue;
       ++writers_[e.replica].stale;  // they forgot it: a reset took it away, and was stable
@@ -403,10 +404,7 @@ void DeltaJoiner::join_cell(NodeIndex index, DecodedCell& cell, Joining& joining
       if (remove_wins && !t.value.as_bool()) cells_.remember_for_prune(index);
       std::get<Entries>(tree_.node(index).cell).push_back(std::move(t));
     }
-    const bool adopts =
-        joining.complete &&
-        (stale_parts_ || is_superseded(tree_.node(index), cell.sequence, ours, theirs));
-    if (adopts && has_element_within(tree_.node(index), theirs)) {
+    if (joining.complete && adopts(tree_.node(index), cell.sequence, joining)) {
       adopt_sequence(index, cell.sequence, joining);
     } else if (!cell.sequence.pieces.empty() || !cell.sequence.removals.empty()) {
       join_sequence(store_, index, cell.sequence, ours, items);
@@ -470,10 +468,21 @@ void DeltaJoiner::remove_untold(NodeIndex index, const DecodedSequence& decoded,
   remove_unlisted(index, std::move(alive), theirs);
 }
 
+bool DeltaJoiner::adopts(const Node& node, const DecodedSequence& decoded,
+                         const Joining& joining) const {
+  const std::vector<Sequence>& theirs = joining.theirs;
+  if (!has_element_within(node, theirs)) return false;
+  if (rebase_ == nullptr) return is_superseded(node, decoded, joining.ours, theirs);
+  // Unsent elements keep their origins if they can, because other replicas may have them too.
+  return !has_element_beyond(node, theirs) ||
+         may_lack_origins(decoded, rebase_->removed_min, node, theirs);
+}
+
 void DeltaJoiner::adopt_sequence(NodeIndex index, DecodedSequence& decoded, Joining& joining) {
   std::vector<ElementRange> alive;
   std::vector<std::pair<ReplicaIndex, SequenceRemoval>> unsent;
   std::vector<ElementPin> pins;
+  DecodedSequence late = late_elements(decoded, tree_.node(index), joining.theirs);
   with_existing_sequence(tree_.node(index), [&](const auto& sequence) {
     sequence.for_each_piece([&](const auto& piece) {
       if (is_living_element(piece)) alive.push_back({piece.id, piece.count});
@@ -492,6 +501,7 @@ void DeltaJoiner::adopt_sequence(NodeIndex index, DecodedSequence& decoded, Join
 
   join_sequence(store_, index, decoded, std::vector<Sequence>(joining.ours.size(), 0),
                 joining.items);
+  if (!late.pieces.empty()) join_sequence(store_, index, late, joining.theirs, joining.items);
   with_sequence(tree_.node(index), [&](auto& sequence) {
     for (const auto& [by, note] : unsent) sequence.removals().note(by, note);
     for (const ElementPin& pin : pins) sequence.removals().pin(pin);

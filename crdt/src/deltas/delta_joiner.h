@@ -27,10 +27,13 @@ class DeltaJoiner : StoreWorker {
     Path counter;
     ReplicaId replica;
   };
-  // Joins a complete delta for a rebase. A sequence of which the sender knows any element becomes
-  // the sender's, without the elements that were removed here; it must have no other live element.
-  Result<Applied> join_adopting(const Delta& delta, std::vector<StalePart>& stale_parts) {
-    stale_parts_ = &stale_parts;
+  struct Rebasing {
+    std::size_t removed_min = 0;  // see late_elements.h
+    std::vector<StalePart> stale_parts = {};  // found by the join
+  };
+  // Joins a complete delta for a rebase.
+  Result<Applied> join_adopting(const Delta& delta, Rebasing& rebase) {
+    rebase_ = &rebase;
     return join(delta);
   }
 
@@ -38,8 +41,8 @@ class DeltaJoiner : StoreWorker {
   void take_clocks(const Delta& delta, const Clock& retired_there, Writers::Floors floors);
 
   // Joins a part of a state, after take_clocks(). `ours` is what was seen here without that state.
-  // No replica number may be added before end_part(). `stale_parts` is null except in a rebase.
-  void begin_part(const Clock& ours, const Clock& theirs, std::vector<StalePart>* stale_parts);
+  // No replica number may be added before end_part(). `rebase` is null except in a rebase.
+  void begin_part(const Clock& ours, const Clock& theirs, Rebasing* rebase);
   // `cell` is all that the sender has at this node, except perhaps for elements that are here. A
   // list must come before the cells below it. Throws LoadError before it changes anything.
   void join_in_part(NodeIndex index, DecodedCell& cell, bool has_all_elements);
@@ -78,10 +81,11 @@ class DeltaJoiner : StoreWorker {
                      const std::vector<Sequence>& theirs);
   void remove_unlisted(NodeIndex index, std::vector<ElementRange> alive,
                        const std::vector<Sequence>& seen);
+  bool adopts(const Node& node, const DecodedSequence& decoded, const Joining& joining) const;
   void adopt_sequence(NodeIndex index, DecodedSequence& decoded, Joining& joining);
 
   std::optional<Joining> part_;
-  std::vector<StalePart>* stale_parts_ = nullptr;  // null except in a rebase
+  Rebasing* rebase_ = nullptr;  // null except in a rebase
 };
 
 }  // namespace rejoin

@@ -138,8 +138,8 @@ std::optional<Document::Seen> Document::seen_there(const Clock& clock,
 std::size_t Document::prune(const Clock& stable, const Clock& early, const Clock& elements) {
   return Pruner(*store_).prune(stable, early, elements);
 }
-std::uint64_t Document::forget_elements(const Clock& stable) {
-  return Pruner(*store_).forget_elements(stable);
+std::uint64_t Document::forget_elements(const Clock& stable, std::size_t removed_min) {
+  return Pruner(*store_).forget_elements(stable, removed_min);
 }
 std::vector<Origin> Document::origins(const Path& path) const {
   store_->writes.settle();

@@ -112,7 +112,7 @@ std::vector<ElementId> Pruner::named_by_marks(NodeIndex text) const {
   return named;
 }
 
-std::uint64_t Pruner::forget_elements(const Clock& stable) {
+std::uint64_t Pruner::forget_elements(const Clock& stable, std::size_t removed_min) {
   REJOIN_ASSERT(!store_.undo.is_open());
   // Of removals that were forgotten before all had them nothing tells any more that they are not
   // stable.
@@ -147,6 +147,10 @@ std::uint64_t Pruner::forget_elements(const Clock& stable) {
       if (pending) return postpone(index);
       // prune() no longer visits a sequence that has only pins.
       if (!n.awaits_prune && sequence.removals().prune(clock).changed) cells_.mark_dirty(index);
+      if (sequence.total_count() - sequence.live_count() < removed_min) {
+        pending = !sequence.removals().empty();
+        return;
+      }
       using Kept = typename std::remove_cvref_t<decltype(sequence)>::Kept;
       std::vector<ElementId> named =
           n.type == Type::text ? named_by_marks(index) : std::vector<ElementId>();

@@ -13,7 +13,7 @@ class Pruner : StoreWorker {
   using StoreWorker::StoreWorker;
 
   std::size_t prune(const Clock& stable, const Clock& early, const Clock& elements);
-  std::uint64_t forget_elements(const Clock& stable);
+  std::uint64_t forget_elements(const Clock& stable, std::size_t removed_min);
 
  private:
   void postpone(NodeIndex sequence);

@@ -86,7 +86,9 @@ class CopyMerge::Impl {
 
   bool has_followed(const Document& document) const { return ours_.includes(document.clock()); }
 
-  void begin(const Document& document, Document duplicate, bool is_rebase) {
+  void begin(const Document& document, Document duplicate, bool is_rebase,
+             std::size_t removed_min) {
+    removed_min_ = removed_min;
     result_ = std::move(duplicate);
     join_own(difference(document, result_));
     ours_ = document.clock_with_retired();
@@ -99,7 +101,7 @@ class CopyMerge::Impl {
     is_examining_ = is_rebase;
     if (!is_rebase) return take_clocks();
     REJOIN_ASSERT(is_complete());
-    rebase_ = std::make_unique<Rebase>(result_, state_);
+    rebase_ = std::make_unique<Rebase>(result_, state_, removed_min);
   }
 
   void advance(const Document& document, std::size_t bytes) {
@@ -118,6 +120,7 @@ class CopyMerge::Impl {
     }
     follow(document);
     is_done_ = cursor_ >= end_of_keys;
+    if (is_done_ && rebase_) rebase_->note_joined();
   }
 
   StoredCells checkpoint() {
@@ -128,16 +131,6 @@ class CopyMerge::Impl {
       cells.push_back(std::move(cell));
     }
     return cells;
-  }
-
-  void join_withdrawn() {
-    ours_.set(result_.self(), result_.seen(result_.self()));
-    const Subtrees withdrawn = std::exchange(withdrawn_, {});
-    for (const std::string& key : withdrawn.roots()) {
-      cursor_ = key;
-      join(end_of_subtree(key), SIZE_MAX / 4);
-    }
-    rebase_->note_joined();
   }
 
  private:
@@ -194,9 +187,7 @@ class CopyMerge::Impl {
         unsent.emplace_back(std::move(steps));
       }
     });
-    for (const Path& sequence : rebase_->examine(unsent)) {
-      withdrawn_.add(stored_key(store().tree, store().tree.find(sequence)));
-    }
+    rebase_->examine(unsent);
     cursor_ = std::move(end);
   }
 
@@ -244,13 +235,13 @@ class CopyMerge::Impl {
     }
     const CellCache& cache = store().pager->cache();
     const std::size_t loaded_max = cache.loaded_bytes + loaded_bytes_per_byte * bytes;
-    std::vector<DeltaJoiner::StalePart> stale_parts;
+    DeltaJoiner::Rebasing rebasing{removed_min_};
     DeltaJoiner joiner(store());
-    joiner.begin_part(ours_, theirs_, rebase_ ? &stale_parts : nullptr);
+    joiner.begin_part(ours_, theirs_, rebase_ ? &rebasing : nullptr);
     Status joined;
     for (auto item = part.begin(); item != part.end() && item->first < end; ++item) {
       bool is_done = cache.loaded_bytes <= loaded_max;
-      if (is_done && !withdrawn_.contains(item->first)) {
+      if (is_done) {
         joined = catch_load_error(
             [&] { is_done = join_item(joiner, item->first, item->second, bytes); });
       }
@@ -258,7 +249,8 @@ class CopyMerge::Impl {
     }
     cursor_ = std::move(end);
     joiner.end_part();
-    for (const auto& [counter, replica] : stale_parts) rebase_->note_stale_part(counter, replica);
+    for (const auto& [counter, replica] : rebasing.stale_parts)
+      rebase_->note_stale_part(counter, replica);
     if (!joined) throw LoadError(joined.error());
   }
 
@@ -325,7 +317,8 @@ class CopyMerge::Impl {
         .removed = complete_.contains(key) ? removed_before_live(head) : std::vector<Sequence>(),
         .is_complete = head.segments.empty() || is_complete(),
         .may_have_settled = is_complete() && !has_floor,
-        .is_rebase = rebase_ != nullptr};
+        .is_rebase = rebase_ != nullptr,
+        .removed_min = removed_min_};
   }
 
   // A partial copy lacks most segments of a sequence, so absence does not show what a subtree
@@ -355,7 +348,7 @@ class CopyMerge::Impl {
         std::move(copy), method, terms, needs_records ? reinserted() : std::vector<ElementRange>());
   }
 
-  // A rebase removes the old entries of a log only by its records.
+  // A rebase of 0.2.0 removes the old entries of a log only by its records.
   std::vector<ElementRange> reinserted() const {
     std::string prefix;
     Writer out(prefix);
@@ -384,10 +377,10 @@ class CopyMerge::Impl {
   Clock theirs_;  // with retired ids, as is the next
   Clock ours_;
   Delta state_;
-  Subtrees complete_;   // the copy has all of the sender's cells in these
-  Subtrees withdrawn_;  // sequences that are joined only after Rebase::withdraw()
+  Subtrees complete_;  // the copy has all of the sender's cells in these
   Document result_{ReplicaId()};
   std::unique_ptr<Rebase> rebase_;
+  std::size_t removed_min_ = 0;
   std::vector<ReplicaIndex> numbers_;  // in the duplicate, by those of the copy
   // Of the cell at the cursor, if its join has begun.
   std::unique_ptr<SequenceMerge> sequence_;
@@ -425,16 +418,14 @@ bool CopyMerge::has_followed(const Document& document) const {
   return impl_->has_followed(document);
 }
 
-Status CopyMerge::begin(const Document& document, Document duplicate, bool is_rebase) {
-  return catch_load_error([&] { impl_->begin(document, std::move(duplicate), is_rebase); });
+Status CopyMerge::begin(const Document& document, Document duplicate, bool is_rebase,
+                        std::size_t removed_min) {
+  return catch_load_error(
+      [&] { impl_->begin(document, std::move(duplicate), is_rebase, removed_min); });
 }
 
 Status CopyMerge::advance(const Document& document, std::size_t bytes) {
   return catch_load_error([&] { impl_->advance(document, std::max<std::size_t>(bytes, 1)); });
-}
-
-Status CopyMerge::join_withdrawn() {
-  return catch_load_error([&] { impl_->join_withdrawn(); });
 }
 
 }  // namespace rejoin

@@ -7,7 +7,7 @@
 
 namespace rejoin {
 
-Result<bool> GarbageSweep::load(Store& store, const Clock& stable) {
+Result<bool> GarbageSweep::load(Store& store, const Clock& stable, std::size_t removed_min) {
   constexpr std::size_t cells_per_call = 256;
   constexpr std::size_t segment_bytes_per_call = 512U << 10;
   CheckpointIndex& index = store.pager->index();
@@ -23,7 +23,7 @@ Result<bool> GarbageSweep::load(Store& store, const Clock& stable) {
         passed_.clear();
         began_in_epoch_ = false;
       }
-      const bool is_done = load_entry(store, *keys, bytes);
+      const bool is_done = load_entry(store, *keys, removed_min, bytes);
       ++count;
       for (const std::string& key : *keys) count += GarbageEntry::weight_of(key);
       if (!is_done) return;
@@ -36,7 +36,7 @@ Result<bool> GarbageSweep::load(Store& store, const Clock& stable) {
 }
 
 bool GarbageSweep::load_entry(Store& store, const std::vector<std::string>& keys,
-                              std::size_t& bytes) {
+                              std::size_t removed_min, std::size_t& bytes) {
   const CellCache& cache = store.pager->cache();
   for (auto key = std::ranges::lower_bound(keys, key_); key != keys.end(); ++key) {
     const NodeIndex index = store.pager->load_key(*key);
@@ -51,6 +51,8 @@ bool GarbageSweep::load_entry(Store& store, const std::vector<std::string>& keys
     std::size_t remaining = resumes ? elements_ : SIZE_MAX;
     const std::size_t loaded_max = cache.loaded_bytes + bytes;
     with_existing_sequence(node, [&](const auto& sequence) {
+      // The records of its removals stay in their segments, too.
+      if (sequence.total_count() - sequence.live_count() < removed_min) remaining = 0;
       sequence.load_garbage(store.writers.dense_with_retired(epoch_stable_), remaining,
                             [&] { return cache.loaded_bytes > loaded_max; });
     });

@@ -17,11 +17,12 @@ class Store;
 class GarbageSweep {
  public:
   // See load_garbage() in rejoin/crdt/paging.h.
-  Result<bool> load(Store& store, const Clock& stable);
+  Result<bool> load(Store& store, const Clock& stable, std::size_t removed_min);
 
  private:
   // Deducts the segments that it loads from `bytes`. Returns whether the entry is done.
-  bool load_entry(Store& store, const std::vector<std::string>& keys, std::size_t& bytes);
+  bool load_entry(Store& store, const std::vector<std::string>& keys, std::size_t removed_min,
+                  std::size_t& bytes);
 
   // Where it has stopped within the first entry: a key, and how many of its elements remain.
   std::string key_;

@@ -84,8 +84,8 @@ std::size_t resident_bytes(const Document& document) { return pager_of(document)
 
 std::size_t evict(Document& document, std::size_t bytes) { return pager_of(document).evict(bytes); }
 
-Result<bool> load_garbage(Document& document, const Clock& stable) {
-  return pager_of(document).garbage().load(store_of(document), stable);
+Result<bool> load_garbage(Document& document, const Clock& stable, std::size_t removed_min) {
+  return pager_of(document).garbage().load(store_of(document), stable, removed_min);
 }
 
 std::size_t total_bytes(const Document& document) { return pager_of(document).total_bytes(); }

@@ -16,8 +16,9 @@
 #include "expiry/timetable.h"
 #include "rebase/holding.h"
 #include "rebase/reinsertions.h"
-#include "rebase/withdrawn_elements.h"
+#include "rebase/split_writes.h"
 #include "rejoin/crdt/json.h"
+#include "rejoin/crdt/paging.h"
 #include "rejoin/crdt/reserved.h"
 #include "types/sorted_set/scores.h"
 #include "types/view_access.h"
@@ -39,11 +40,11 @@ Path enclosing_entry(const Path& path) {
 
 class Rebase::Impl : StoreWorker {
  public:
-  Impl(Document& document, const Delta& upstream)
+  Impl(Document& document, const Delta& upstream, std::size_t removed_min)
       : StoreWorker(*ViewAccess::store(document.root())),
         upstream_(upstream),
         known_(upstream.clock),
-        scratch_(document.self()) {
+        joining_{removed_min} {
     const std::optional<Clock> retired =
         upstream.retired.empty() ? writers_.retired_there(upstream.clock, upstream.retired_hash)
                                  : upstream.retired;
@@ -54,65 +55,34 @@ class Rebase::Impl : StoreWorker {
   bool is_possible() const { return is_possible_; }
   const Clock& upstream_clock() const { return known_; }
 
-  bool has_insertions() {
-    if (examined_sequences_) return !examined_sequences_->empty();
-    const std::vector<Sequence> known = writers_.dense(known_);
-    return std::ranges::any_of(DeltaWriter(store_).touched_since(known), [&](NodeIndex cell) {
-      const Node& node = tree_.node(cell);
-      return has_element_within(node, known) && has_element_beyond(node, known);
-    });
-  }
-
-  std::vector<Path> examine(const std::vector<Path>& unsent) {
-    const Expiries::Suspension as_held(store_.expiries);
-    const std::vector<Sequence> known = writers_.dense(known_);
+  void examine(const std::vector<Path>& unsent) {
     std::map<Path, NodeIndex> cells;
     for (const Path& path : unsent) {
       if (const NodeIndex cell = tree_.find(path); cell != no_node) cells.emplace(path, cell);
     }
-    note_unsent(cells, known);
-    if (!examined_sequences_) examined_sequences_.emplace();
-    std::vector<Path> sequences;
-    for (const auto& [path, cell] : cells) {
-      const Node& node = tree_.node(cell);
-      if (!has_element_within(node, known) || !has_element_beyond(node, known)) continue;
-      examined_sequences_->insert(sequences.emplace_back(path));
-    }
-    return sequences;
+    note_unsent(cells);
   }
 
   void note_stale_part(const Path& counter, const ReplicaId& replica) {
-    stale_parts_.push_back({counter, replica});
+    joining_.stale_parts.push_back({counter, replica});
   }
-  void note_joined() { has_joined_ = true; }
-
-  Status withdraw() {
-    const Expiries::Suspension as_held(store_.expiries);
-    const std::vector<Sequence> known = writers_.dense(known_);
-    // In the order of their paths, so that the result does not depend on what was in memory.
-    std::map<Path, NodeIndex> unsent;
-    if (examined_sequences_) {
-      std::ranges::stable_sort(in_elements_, {}, &Origin::path);
-      std::ranges::sort(set_elements_);
-      for (const Path& path : *examined_sequences_)
-        unsent.emplace(path, tree_.find_or_create(path));
-    } else {
-      for (const NodeIndex cell : DeltaWriter(store_).touched_since(known)) {
-        unsent.emplace(tree_.path_of(cell), cell);
-      }
-      note_unsent(unsent, known);
-    }
-
-    for (const auto& [path, cell] : unsent) {
-      if (!has_element_within(tree_.node(cell), known)) continue;
-      Status done = sequences_.emplace_back().withdraw(store_, cell, known, scratch_);
-      if (!done) return done;
-    }
-    return {};
+  // In the order of their paths, so that the result does not depend on what was in memory.
+  void note_joined() {
+    has_joined_ = true;
+    std::ranges::stable_sort(in_elements_, {}, &Origin::path);
+    std::ranges::sort(set_elements_);
   }
 
   Result<Applied> join() {
-    Result<Applied> joined = DeltaJoiner(store_).join_adopting(upstream_, stale_parts_);
+    REJOIN_TRY(catch_load_error([&] {
+      if (is_examined_) return;
+      std::map<Path, NodeIndex> unsent;
+      for (const NodeIndex cell : DeltaWriter(store_).touched_since(writers_.dense(known_)))
+        unsent.emplace(tree_.path_of(cell), cell);
+      note_unsent(unsent);
+      is_examined_ = true;
+    }));
+    Result<Applied> joined = DeltaJoiner(store_).join_adopting(upstream_, joining_);
     has_joined_ = joined && *joined == Applied::applied;
     return joined;
   }
@@ -122,28 +92,20 @@ class Rebase::Impl : StoreWorker {
     node_ = node;
     held_ = committed_.held;
     is_restored_ = false;
-    SplitWrites insertions(store_, committed_.insertions);
-    SplitWrites others(store_, committed_.others);
-    for (WithdrawnElements& elements : sequences_) {
-      if (committed_.others > 0) break;  // these may have removed the sequence
-      const Status done = elements.restore(store_, scratch(), shared_for.count() > 0, insertions);
-      if (!done) return done.error();
-    }
-    if (has_joined_ && !insertions.has_skipped()) {
-      if (const Status done = settle_other_writes(shared_for, others); !done) return done.error();
-    }
-    is_restored_ = !insertions.has_skipped() && !others.has_skipped();
+    SplitWrites writes(store_, committed_.steps);
+    if (has_joined_) REJOIN_TRY(settle_writes(shared_for, writes));
+    is_restored_ = !writes.has_skipped();
     if (is_restored_) return held_;
-    committed_ = {insertions.done(), others.done(), held_};
+    committed_ = {writes.done(), held_};
     return std::size_t{0};
   }
 
   bool is_restored() const { return is_restored_; }
 
  private:
-  Store& scratch() { return *ViewAccess::store(scratch_.root()); }
-
-  void note_unsent(const std::map<Path, NodeIndex>& unsent, const std::vector<Sequence>& known) {
+  void note_unsent(const std::map<Path, NodeIndex>& unsent) {
+    const Expiries::Suspension as_held(store_.expiries);
+    const std::vector<Sequence> known = writers_.dense(known_);
     const Reinsertions reinserted(store_);
     std::set<Path> expiring;
     for (const auto& [path, cell] : unsent) {
@@ -166,16 +128,16 @@ class Rebase::Impl : StoreWorker {
     }
   }
 
-  Status settle_other_writes(std::chrono::milliseconds shared_for, SplitWrites& writes) {
+  Status settle_writes(std::chrono::milliseconds shared_for, SplitWrites& writes) {
     Status done = writes.offer([&] { return remove_reinserted(); });
     if (done && shared_for.count() > 0) {
       done = writes.offer([&] { return Reinsertions::forget_older_than(store_, shared_for); });
     }
     if (done) done = writes.offer([&] { return repeat_winning_removals(); });
-    std::ranges::sort(stale_parts_, {}, [](const DeltaJoiner::StalePart& part) {
+    std::ranges::sort(joining_.stale_parts, {}, [](const DeltaJoiner::StalePart& part) {
       return std::tie(part.counter, part.replica);
     });
-    for (const DeltaJoiner::StalePart& part : stale_parts_) {
+    for (const DeltaJoiner::StalePart& part : joining_.stale_parts) {
       if (done) done = writes.offer([&] { return hold_counter_part(part); });
     }
     // The offline writes of an entry that is too large to be held stay where they are.
@@ -267,7 +229,7 @@ class Rebase::Impl : StoreWorker {
     return Timetable(store_).forget(entry, false);
   }
 
-  // ---- Elements that were removed here, and that another replica has inserted again ----
+  // ---- Elements that were removed here, and that a replica of 0.2.0 has inserted again ----
 
   void note_removals(const Path& path, NodeIndex cell, const std::vector<Sequence>& known,
                      const Reinsertions& reinserted) {
@@ -289,10 +251,23 @@ class Rebase::Impl : StoreWorker {
         for (const Dot& copy : reinserted.copies_of(element)) {
           const NodeIndex sequence = tree_.find(path);
           if (sequence == no_node) continue;
-          if (Status done = remove_element(store_, sequence, copy); !done) return done;
+          REJOIN_TRY(remove_element(sequence, copy));
         }
       }
     }
+    return {};
+  }
+
+  Status remove_element(NodeIndex sequence, const Dot& element) {
+    store_.writes.settle();
+    std::optional<std::size_t> index;
+    with_existing_sequence(tree_.node(sequence), [&](const auto& elements) {
+      const auto standing = elements.standing(writers_.to_element(element));
+      if (standing && standing->live) index = standing->live_before;
+    });
+    if (!index) return {};
+    REJOIN_TRY(store_.writes.check_writable(sequence));
+    store_.writes.sequence_remove(sequence, *index, 1);
     return {};
   }
 
@@ -361,7 +336,7 @@ class Rebase::Impl : StoreWorker {
     }
   }
 
-  // Inner elements that were inserted here have new ids, so only known ones are looked for.
+  // The upstream replica can have removed only the elements that it knows.
   bool is_in_removed_element(const Path& path) {
     NodeIndex at = NodeTree::root;
     for (const Step& step : path.steps()) {
@@ -420,24 +395,21 @@ class Rebase::Impl : StoreWorker {
 
   // What the full transactions of restore() have written.
   struct Progress {
-    std::size_t insertions = 0;  // steps of SplitWrites
-    std::size_t others = 0;
+    std::size_t steps = 0;  // of SplitWrites
     std::size_t held = 0;
   };
 
   const Delta& upstream_;
-  Clock known_;  // to the upstream replica, with its retired ids
-  Document scratch_;
-  std::optional<std::set<Path>> examined_sequences_;  // with known and unsent elements
-  std::vector<WithdrawnElements> sequences_;
+  Clock known_;              // to the upstream replica, with its retired ids
   std::set<Path> expiring_;  // entries that have both unsent writes and known parts
   std::vector<Origin> in_elements_;
   std::map<Path, std::vector<Dot>> removed_;  // by sequence
   std::vector<Path> set_elements_;            // of remove-wins sets
-  std::vector<DeltaJoiner::StalePart> stale_parts_;
+  DeltaJoiner::Rebasing joining_;
   // Of the stale parts of counters that are not below maps alone.
   std::map<std::pair<Path, ReplicaId>, nlohmann::json> unplaced_amounts_;
   bool is_possible_ = false;
+  bool is_examined_ = false;
   bool has_joined_ = false;
   bool is_restored_ = false;
   Progress committed_;
@@ -445,8 +417,8 @@ class Rebase::Impl : StoreWorker {
   std::size_t held_ = 0;
 };
 
-Rebase::Rebase(Document& document, const Delta& upstream)
-    : impl_(std::make_unique<Impl>(document, upstream)) {
+Rebase::Rebase(Document& document, const Delta& upstream, std::size_t removed_min)
+    : impl_(std::make_unique<Impl>(document, upstream, removed_min)) {
   REJOIN_ASSERT(upstream.scope != Delta::Scope::since);
 }
 
@@ -456,13 +428,7 @@ bool Rebase::is_possible() const { return impl_->is_possible(); }
 
 const Clock& Rebase::upstream_clock() const { return impl_->upstream_clock(); }
 
-bool Rebase::has_insertions() const { return impl_->has_insertions(); }
-
-Status Rebase::withdraw(Transaction& /*transaction*/) { return impl_->withdraw(); }
-
-std::vector<Path> Rebase::examine(const std::vector<Path>& unsent) {
-  return impl_->examine(unsent);
-}
+void Rebase::examine(const std::vector<Path>& unsent) { impl_->examine(unsent); }
 
 void Rebase::note_stale_part(const Path& counter, const ReplicaId& replica) {
   impl_->note_stale_part(counter, replica);

@@ -108,18 +108,6 @@ std::vector<Dot> Reinsertions::copies_of(const Dot& old_id) const {
   return {found.begin(), found.end()};
 }
 
-Status Reinsertions::record(Store& store, const DotRange& old_ids, const Dot& first_new_id) {
-  std::string bytes;
-  Writer out(bytes);
-  out.varint(old_ids.count);
-  out.bytes(first_new_id.full_name());
-  const NodeIndex cell = store.tree.find_or_create(
-      Reinsertions::path().child(Type::reg, Value(old_ids.first.full_name())));
-  if (Status fits = store.writes.check_writable(cell); !fits) return fits;
-  store.writes.put(cell, Value::bytes(bytes));
-  return {};
-}
-
 Status Reinsertions::forget_older_than(Store& store, std::chrono::milliseconds age) {
   const auto margin = static_cast<std::uint64_t>((age + store.expiries.doubt().ahead).count());
   const auto is_old = [&](const Entry& entry) {

@@ -1,5 +1,6 @@
-// The new ids of the elements that rebases have inserted again (docs/internals/formats.md, "Held
-// writes"). A replica that removed such an element under its old id removes the new one, too.
+// The new ids of the elements that rebases of release 0.2.0 have inserted again
+// (docs/internals/formats.md, "Held writes"). A replica that removed such an element under its old
+// id removes the new one, too.
 #pragma once
 
 #include <chrono>
@@ -32,8 +33,7 @@ class Reinsertions {
   static std::optional<DotRange> new_record_in(const Store& store, NodeIndex cell,
                                                const std::vector<Sequence>& seen);
 
-  // These write in the open transaction.
-  static Status record(Store& store, const DotRange& old_ids, const Dot& first_new_id);
+  // Writes in the open transaction.
   static Status forget_older_than(Store& store, std::chrono::milliseconds age);
 
  private:

@@ -20,6 +20,20 @@ ElementId block_named_by(const DecodedSequence::Piece& piece) {
   return piece.left.is_boundary() && piece.right.is_boundary() ? piece.id : ElementId{};
 }
 
+// True whenever may_lack_origins() is, which needs the whole sequence in memory.
+bool is_subject_to_compaction(const StoredSequence& copy, std::size_t removed_min) {
+  std::uint64_t removed = 0;
+  for (const SegmentEntry& part : copy.head().segments)
+    removed += part.summary.outline.counts.total - part.summary.outline.counts.live;
+  for (const auto& piece : copy.head().sequence.pieces) removed += piece.live ? 0 : piece.count;
+  bool is = removed >= removed_min;
+  copy.for_each_part([&](const SegmentSummary& part) { return !is && part.outline.has_anchor(); },
+                     [&](const DecodedSequence& part) {
+                       is |= std::ranges::any_of(part.pieces, &DecodedSequence::Piece::settled);
+                     });
+  return is;
+}
+
 bool overlaps_any(const std::vector<ElementRange>& sorted, ElementRange range) {
   const auto next = std::ranges::upper_bound(sorted, range.id, {}, &ElementRange::end);
   return next != sorted.end() && next->id < range.end();
@@ -290,7 +304,9 @@ auto SequenceMerge::choose(const Node& node, const StoredSequence& copy, const T
   if (has_new(true, is_moved)) return Method::in_memory;
 
   const bool has_shared = has_element_within(node, terms.theirs);
-  const bool adopts = terms.is_rebase && has_shared;
+  const bool has_unsent = has_element_beyond(node, terms.theirs);
+  const bool adopts = terms.is_rebase && has_shared &&
+                      (!has_unsent || is_subject_to_compaction(copy, terms.removed_min));
   if (!adopts && !terms.may_have_settled) return Method::by_origins;
   if (!has_shared) return Method::new_blocks;
   bool has_moves = std::ranges::any_of(copy.head().sequence.pieces, is_moved) ||
@@ -300,7 +316,7 @@ auto SequenceMerge::choose(const Node& node, const StoredSequence& copy, const T
   with_existing_sequence(node, [&](const auto& sequence) {
     sequence.for_each_resident_piece([&](const auto& piece) { has_moves |= is_moved(piece); });
   });
-  if (!has_moves && !has_element_beyond(node, terms.theirs)) return Method::adoption;
+  if (!has_moves && !has_unsent) return Method::adoption;
   if (adopts || has_new(false, [](const auto& piece) { return piece.settled; }))
     return Method::in_memory;
   return Method::by_origins;

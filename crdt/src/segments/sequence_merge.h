@@ -25,6 +25,7 @@ class SequenceMerge {
     bool is_complete = false;         // the copy has all segments, not only those with new writes
     bool may_have_settled = false;    // elements that are new here
     bool is_rebase = false;
+    std::size_t removed_min = 0;  // of a rebase
   };
   enum class Method : std::uint8_t {
     by_origins,  // no new element is settled

@@ -37,6 +37,7 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"metered", now.metered == wanted.metered && now.metered_peers == wanted.metered_peers},
       {"member_away_after_ms", now.member_away_after == wanted.member_away_after},
       {"forget_after_ms", now.forget_after == wanted.forget_after},
+      {"compact_after_removals", now.compact_after_removals == wanted.compact_after_removals},
       {"clock_ahead_max_ms", now.clock_ahead_max == wanted.clock_ahead_max},
       {"clock_doubt_ms", now.clock_doubt == wanted.clock_doubt},
       {"link_bytes_per_second", now.link_bytes_per_second == wanted.link_bytes_per_second},

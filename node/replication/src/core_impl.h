@@ -110,7 +110,7 @@ struct Core::Impl {
   WallClocks clocks{context, {catalog, dormant, driver, hellos, peers}};
   Links links{context,
               {anti_entropy, catalog, devices, driver, hellos, identities, peers, sender, waker}};
-  Handshake handshake{context, {devices, hellos, hubs, identities, links, peers, timekeeper}};
+  Handshake handshake{context, {devices, hellos, identities, links, peers, timekeeper}};
   Admission admission{context, catalog, driver, peers};
 
   // cluster/

@@ -99,11 +99,6 @@ PeerStatus Core::Impl::peer_status(OpenSpace& space, const Peer& peer,
     status.carries = false;
     if (peer.alive) status.trouble = "its [[devices]] rule does not include this space";
   }
-  if (driver.ask(space, staleness::awaits_hubs, peer)) {
-    status.trouble = peer.policy.trusted
-                         ? "offline writes wait until it has caught up with all other hubs"
-                         : "offline writes wait until it has caught up with the hubs";
-  }
   return status;
 }
 

@@ -89,6 +89,8 @@ class Oracle {
   };
   // The first difference between what the document shows and what it should.
   std::optional<Difference> compare(const Document& document) const;
+  // From now on, compare() accepts any order of elements, and any marks.
+  void ignore_positions() { checks_positions_ = false; }
   // What was done to a cell, oldest first, a line each, with whether this clock includes it.
   std::vector<std::string> history(LeafIndex leaf, const Clock& clock) const;
   struct Reading {
@@ -193,6 +195,7 @@ class Oracle {
   std::vector<Refs> by_container_;  // creations and removals
   std::map<ReplicaId, std::uint32_t> writers_;
   Ledger funds_;
+  bool checks_positions_ = true;
 };
 
 // The map that holds the leaves of a container.

@@ -105,6 +105,7 @@ std::string Oracle::compare_elements(const std::vector<std::int64_t>& shown,
   for (const auto& [element, insertion] : all.inserted) {
     const auto here = position.find(element);
     if (here == position.end()) return "is missing " + std::to_string(element);
+    if (!checks_positions_) continue;
     const OpRef& placed = place(all, element, nullptr);
     // Whether another one, which stood on one side when this one came here, is on the other. One
     // that was moved since says nothing.
@@ -210,6 +211,7 @@ std::vector<Oracle::Covers> Oracle::covers(const OpRef& mark,
 
 // Of a text whose code points are those that should be there.
 std::string Oracle::compare_marks(const TextView& text, const Refs& ops) const {
+  if (!checks_positions_) return {};
   const std::vector<std::int64_t> shown = elements_of(text.to_string());
   const Elements all = elements(ops);
   Refs removals;

@@ -72,6 +72,10 @@ void Deadlines::add(const Host& host, const std::string& space, const Path& entr
   spaces_[space].push_back({entry, write, deadline - 2 * host.core_options().clock_ahead_max});
 }
 
+void Deadlines::note_erasure(const std::string& space, const Path& entry) {
+  std::erase_if(spaces_[space], [&](const Entry& one) { return one.path == entry; });
+}
+
 std::optional<std::string> Deadlines::check(const Host& host, const std::string& space,
                                             Duration now) {
   const auto found = spaces_.find(space);

@@ -23,6 +23,7 @@ class Deadlines {
   // The host has just given a new entry a TTL.
   void add(const Host& host, const std::string& space, const Path& entry, const Dot& write,
            Duration deadline);
+  void note_erasure(const std::string& space, const Path& entry);
 
   // Describes an entry that the host has deleted too early.
   std::optional<std::string> check(const Host& host, const std::string& space, Duration now);

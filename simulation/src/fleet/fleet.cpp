@@ -16,7 +16,7 @@ constexpr int catalogue_entries = 8;
 }  // namespace
 
 Fleet::Fleet(World& world, const Scenario& scenario, const Random& random)
-    : world_(world), layout_(scenario), random_(random), deadlines_(scenario) {}
+    : world_(world), layout_(scenario), random_(random), deadlines_(scenario), oracle_(world) {}
 
 std::set<NodeIndex> Fleet::members() const {
   if (!options_.rules) return {};
@@ -115,10 +115,14 @@ void Fleet::write(NodeIndex node) {
     const std::string& space = layout_.spaces()[index].name;
     if (!is_hub && space == catalogue_space) return try_read_only_write(writer);
     if (!writer.core().has_space(space)) return;
+    late_.note_write(writer, space);
     if (options_.budgets && random_.below(4) == 0) {
       written = use_budget(writer, space);
+    } else if (options_.erasures && random_.below(8) == 0) {
+      written = writes_.erase(writer, space, random_);
+    } else if (random_.below(3) == 0) {
+      written = oracle_.write(writer, space);
     } else {
-      note_late_write(writer, space);
       written = writes_.write(writer, space, ttl, random_);
     }
   }
@@ -254,6 +258,14 @@ void Fleet::watch() {
   world_.after(interval, [this] { watch(); });
 }
 
+void Fleet::consult_oracle(const Host& host, const std::string& space) {
+  if (damaged_.contains(space)) return;
+  if (late_.may_have_moved(space)) oracle_.ignore_positions(space);
+  if (const auto wrong = oracle_.wrong_state(space, host.document(space)))
+    world_.fail(Promise::state,
+                host.name() + " has an incorrect state in " + space + ": " + *wrong);
+}
+
 void Fleet::check_status(const std::vector<const Host*>& hubs) {
   std::vector<const Host*> devices;
   for (const NodeIndex shop : layout_.shops() | std::views::take(checked_devices_max)) {
@@ -306,7 +318,9 @@ bool Fleet::note(Host& host, const node::Notice& notice) {
   }
   if (explains(host, notice)) return false;
   if (notice.kind == node::Notice::Kind::changed && !node::is_system_space(notice.space)) {
-    if (!damaged_.contains(notice.space)) world_.checks_.certify(host, notice.space);
+    note_change(host, notice.space);
+    if (!may_diverge(notice.space)) world_.checks_.certify(host, notice.space);
+    consult_oracle(host, notice.space);
     check_budget(host, notice.space);
     if (const auto wrong = deadlines_.check(host, notice.space, world_.now())) {
       world_.fail(Promise::deadlines, *wrong);

@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "fleet/deadlines.h"
+#include "fleet/late_insertions.h"
 #include "fleet/layout.h"
+#include "fleet/oracle_writes.h"
 #include "fleet/rogue.h"
 #include "fleet/shop_writes.h"
 #include "fleet/status_check.h"
@@ -69,7 +71,8 @@ class Fleet final : public Workload {
   void restore(NodeIndex node, const std::function<bool()>& install);
   // ---- fleet_accidents.cpp ----
   void plan_hub_restores();
-  void note_late_write(const Host& hub, const std::string& space);
+  void note_change(const Host& changed, const std::string& space);
+  bool may_diverge(const std::string& space) const;
   void damage_later();
   void damage(const FleetLayout::Space& space);
   bool explains(const Host& host, const node::Notice& notice) const;
@@ -79,6 +82,7 @@ class Fleet final : public Workload {
   void check_budget(const Host& host, const std::string& space);
 
   void watch();
+  void consult_oracle(const Host& host, const std::string& space);
   void check_status(const std::vector<const Host*>& hubs);
 
   std::string unsettled() const;
@@ -92,12 +96,13 @@ class Fleet final : public Workload {
   Random random_;
   Deadlines deadlines_;
   ShopWrites writes_{deadlines_};
+  OracleWrites oracle_;
+  LateInsertions late_;
   StatusCheck status_check_;
   std::map<NodeIndex, Rogue> rogues_;
   std::set<NodeIndex> off_;
-  std::map<NodeIndex, Duration> cut_off_;                               // since when
-  std::set<std::string> damaged_;                                       // spaces that may diverge
-  std::map<std::pair<NodeIndex, std::string>, Clock> before_restores_;  // by hub and space
+  std::map<NodeIndex, Duration> cut_off_;  // since when
+  std::set<std::string> damaged_;          // spaces
   bool has_lost_hub_ = false;
   bool have_all_returned_ = false;
   std::uint64_t hub_cells_max_ = 0;

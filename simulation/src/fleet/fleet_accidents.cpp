@@ -34,19 +34,27 @@ void Fleet::plan_hub_restores() {
       world_.after(age, [this, hub, install = world_.clones_.snapshot(hub)] {
         if (world_.healing() || !host(hub).up()) return;
         for (const FleetLayout::Space& space : layout_.spaces())
-          before_restores_[{hub, space.name}].join(host(hub).document(space.name).clock());
+          late_.note_restore(host(hub), space.name);
         restore(hub, install);
       });
     });
   }
 }
 
-// A known limit: an insertion into a restored state may refer to elements that the others have
-// collected. Its position then needs a repair.
-void Fleet::note_late_write(const Host& hub, const std::string& space) {
-  const auto before = before_restores_.find({hub.index(), space});
-  if (before != before_restores_.end() && !hub.document(space).includes(before->second))
-    damaged_.insert(space);
+void Fleet::note_change(const Host& changed, const std::string& space) {
+  if (layout_.role(changed.index()) == FleetRole::hub) return;
+  std::vector<const Host*> peers;
+  for (const NodeIndex hub : layout_.hubs()) peers.push_back(&host(hub));
+  for (const NodeIndex sibling : layout_.site_of(changed.index())) {
+    if (sibling != changed.index()) peers.push_back(&host(sibling));
+  }
+  // A rebase can move elements without changing the clock.
+  if (late_.note_change(changed, space, peers, has_lost_hub_, world_.now()))
+    world_.checks_.forget(space);
+}
+
+bool Fleet::may_diverge(const std::string& space) const {
+  return damaged_.contains(space) || late_.may_diverge(space);
 }
 
 void Fleet::damage_later() {
@@ -75,7 +83,7 @@ void Fleet::damage(const FleetLayout::Space& space) {
 bool Fleet::explains(const Host& host, const node::Notice& notice) const {
   using Kind = node::Notice::Kind;
   if (notice.kind != Kind::divergence && notice.kind != Kind::repaired) return false;
-  if (damaged_.contains(notice.space)) return true;
+  if (may_diverge(notice.space)) return true;
   // A divergence in this space would have been reported before its repair.
   return notice.kind == Kind::repaired && has_lost_hub_ && host.core().is_read_only(notice.space);
 }

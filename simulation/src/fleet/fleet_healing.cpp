@@ -22,7 +22,7 @@ std::string unfinished_work(const Host& host, const std::string& space) {
       next_expiry(document).value_or(WallTime::max()) < now + horizon) {
     return "expired entries are not removed";
   }
-  if (document.remembers_removals() || could_forget_elements(document)) {
+  if (document.remembers_removals() || could_forget_elements(host, space)) {
     return "tombstones are not garbage-collected";
   }
   if (host.core().status(space, host.local_now()).waiting_events != 0) {
@@ -155,10 +155,13 @@ void Fleet::finished() {
     if (const std::string wrong = writes_.wrong_state(space.name, agreed); !wrong.empty()) {
       return world_.fail(Promise::state, "in " + space.name + ", " + wrong);
     }
-    if (damaged_.contains(space.name)) world_.checks_.forget(space.name);
+    if (may_diverge(space.name)) world_.checks_.forget(space.name);
     for (Host* keeper : keepers) world_.checks_.certify(*keeper, space.name);
+    consult_oracle(*keepers.front(), space.name);
     world_.result_.state += agreed.hash();
   }
+  if (oracle_.checks() > 0) world_.count("states checked by the oracle", oracle_.checks());
+  if (writes_.erasures() > 0) world_.count("erasures", writes_.erasures());
   for (Host* host : world_.all_hosts()) {
     const auto stored = host->disk().look();
     if (!stored) continue;  // the last restart judges damage

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "history/erasing/erasures.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/held_writes.h"
 #include "rejoin/crdt/transaction.h"
@@ -16,8 +17,11 @@ constexpr std::chrono::hours renewed_for{24 * 365 * 10};
 
 Path session_path(const std::string& label) { return Path().map("sessions").map(label); }
 
+std::string secret_of(const std::string& session) { return "secret of " + session; }
+
 Status open_session(Transaction& transaction, const std::string& label, Duration ttl) {
-  Status written = transaction.root().at(session_path(label)).reg(label).set(Value(true));
+  Status written =
+      transaction.root().at(session_path(label)).reg(label).set(Value(secret_of(label)));
   if (!written) return written;
   return expire_after(transaction, session_path(label),
                       std::chrono::ceil<std::chrono::milliseconds>(ttl));
@@ -61,6 +65,24 @@ Status ShopWrites::write(Host& host, const std::string& space, Duration ttl, Ran
       deadlines_.add(host, space, session_path(write.label), write.dot, now_ + ttl);
     }
     spaces_[space].push_back(std::move(write));
+  }
+  return committed;
+}
+
+Status ShopWrites::erase(Host& host, const std::string& space, Random& random) {
+  Write write{.kind = Kind::erasure, .node = host.index(), .at = now_};
+  const auto committed = host.transact(space, "", [&](Transaction& transaction) -> Status {
+    const std::vector<Child> open = transaction.root().map("sessions").children();
+    if (open.empty()) return {};
+    write.label = open[random.below(open.size())].name;
+    deadlines_.note_erasure(space, session_path(write.label));
+    return node::ask_to_erase(transaction, space, host.document(space).clock(),
+                              session_path(write.label), {});
+  });
+  if (committed && committed->event) {
+    write.dot = committed->event->id();
+    spaces_[space].push_back(std::move(write));
+    ++erasures_;
   }
   return committed;
 }
@@ -193,6 +215,7 @@ std::string ShopWrites::wrong_state(const std::string& space, const Document& do
   const MapView root = document.root();
   const std::vector<Value> queue = root.list("queue").values();
   const std::vector<Value> journal = root.log("journal").values();
+  const std::string state = erasures_ > 0 ? document.canonical_state() : std::string();
   std::int64_t sold_min = 0, sold_max = 0;
   for (const Write& write : found->second) {
     std::string wrong;
@@ -209,8 +232,14 @@ std::string ShopWrites::wrong_state(const std::string& space, const Document& do
     } else if (write.kind == Kind::sale) {
       sold_min += write.fate == Fate::doubtful ? 0 : 1;
       ++sold_max;
+    } else if (write.kind == Kind::erasure) {
+      const bool has_arrived = document.seen(write.dot.replica) >= write.dot.sequence;
+      if (has_arrived ? state.find(secret_of(write.label)) != std::string::npos
+                      : write.fate != Fate::doubtful) {
+        wrong = "was erased, and is still there";
+      }
     } else {
-      wrong = wrong_session(write, document);
+      wrong = wrong_session(found->second, write, document);
     }
     if (!wrong.empty())
       return "the write " + write.label + " (" + write.dot.to_string() + ") " + wrong;
@@ -232,7 +261,8 @@ std::string ShopWrites::wrong_entry(const Writes& writes, const Write& write, st
   return shown > 0 || may_be_gone ? "" : "is lost";
 }
 
-std::string ShopWrites::wrong_session(const Write& write, const Document& document) {
+std::string ShopWrites::wrong_session(const Writes& writes, const Write& write,
+                                      const Document& document) {
   if (write.is_collected && document.exists(session_path(write.label))) {
     return "expired and was removed by all hubs, and has come back";
   }
@@ -240,6 +270,10 @@ std::string ShopWrites::wrong_session(const Write& write, const Document& docume
       document.root().at(session_path(write.session)).contains(write.label, Type::reg)) {
     return {};
   }
+  const auto erases_it = [&](const Write& other) {
+    return other.kind == Kind::erasure && other.label == write.session;
+  };
+  if (std::ranges::any_of(writes, erases_it)) return {};
   const auto holds_it = [&](const HeldWrite& held) {
     return held.json.find(write.label) != std::string::npos;
   };

@@ -24,6 +24,9 @@ class ShopWrites {
   // These return the outcome of the transaction.
   Status write(Host& host, const std::string& space, Duration ttl, Random& random);
   Status add_expiring(Host& host, const std::string& space, Duration ttl);
+  // Requests the erasure of a session. No node may keep its secret, not even in a held write.
+  Status erase(Host& host, const std::string& space, Random& random);
+  std::uint64_t erasures() const { return erasures_; }
 
   // Call it before the process ends.
   void note_crash(const Host& host);
@@ -40,7 +43,7 @@ class ShopWrites {
   std::string wrong_state(const std::string& space, const Document& document) const;
 
  private:
-  enum class Kind { other, order, queued, removal, sale, session, renewal };
+  enum class Kind { other, order, queued, removal, sale, session, renewal, erasure };
   enum class Fate { pending, durable, doubtful };
   struct Write {
     Kind kind = Kind::other;
@@ -61,11 +64,13 @@ class ShopWrites {
   static Status write_session(Transaction& transaction, Write& write, Duration ttl, Random& random);
   static Status write_unchecked(MapRef root, Random& random);
   static std::string wrong_entry(const Writes& writes, const Write& write, std::size_t shown);
-  static std::string wrong_session(const Write& write, const Document& document);
+  static std::string wrong_session(const Writes& writes, const Write& write,
+                                   const Document& document);
 
   Deadlines& deadlines_;
   std::map<std::string, Writes> spaces_;
   std::uint64_t labels_ = 0;
+  std::uint64_t erasures_ = 0;
   Duration now_{0};
 };
 

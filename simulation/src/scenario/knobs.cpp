@@ -186,6 +186,10 @@ const std::vector<Knob>& knobs_in_order() {
        false,
        {0, 3},
        [](CoreOptions& o, std::uint64_t v) { o.awake_spaces_max = size(v); }},
+      {"compact_after_removals",
+       false,
+       {0, 8},
+       [](CoreOptions& o, std::uint64_t v) { o.compact_after_removals = size(v); }},
   };
   return knobs;
 }
@@ -267,6 +271,8 @@ void check_exchange_interval(TomlTable& table, const CoreKnobs& core) {
 void draw_core_options(const Scenario& scenario, const Random& random, CoreOptions& options) {
   // A day is longer than most runs.
   if (!scenario.deployment) options.forget_after = std::chrono::seconds(2);
+  // No run removes as many elements as the default.
+  if (!scenario.deployment) options.compact_after_removals = 0;
   // Then none of a run's few spaces stays awake without a reason.
   if (!scenario.deployment) options.awake_spaces_max = 16;
   if (!scenario.deployment) options.dormant_after = Duration(0);
@@ -299,6 +305,7 @@ void leave_out_capabilities(CoreOptions& options) {
   options.protocol_level = transport::ProtocolLevel::base;
   options.takes_rebases = !options.devices.empty();
   options.takes_attachments = false;
+  options.compact_after_removals = 0;
   options.idle_interval = options.sync_every = Duration(0);
 }
 

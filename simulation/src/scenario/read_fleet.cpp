@@ -58,6 +58,7 @@ void read_fleet(TomlTable& top, Scenario& scenario, TomlProblems& problems) {
   table.read("hub_restored_every", fleet.hub_restored_every);
   table.read("damaged_every", fleet.damaged_every);
   table.read("budgets", fleet.budgets);
+  table.read("erasures", fleet.erasures);
   table.finish();
 }
 

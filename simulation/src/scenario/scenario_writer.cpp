@@ -266,6 +266,7 @@ void write_fleet(Table table, const FleetOptions& fleet) {
   table.differing("hub_restored_every", fleet.hub_restored_every, standard.hub_restored_every);
   table.differing("damaged_every", fleet.damaged_every, standard.damaged_every);
   table.differing("budgets", fleet.budgets, standard.budgets);
+  table.differing("erasures", fleet.erasures, standard.erasures);
 }
 
 void write_random(Table table, const RandomFault& fault) {

@@ -15,6 +15,6 @@ std::string overlong_clock(const Host& host, std::uint64_t entries_max);
 std::string overgrown_store(Host& host);
 
 // Whether it remembers removed elements that garbage collection would drop.
-bool could_forget_elements(const Document& document);
+bool could_forget_elements(const Host& host, const std::string& space);
 
 }  // namespace rejoin::simulation

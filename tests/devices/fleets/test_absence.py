@@ -105,7 +105,8 @@ def test_offline_writes_are_merged_or_held_and_nothing_deleted_returns(chain, is
     assert output_of(shop.run("held", "list")) == "no held writes\n"
 
 
-def test_offline_entries_of_a_log_follow_those_of_the_hub(chain):
+def test_offline_entries_of_a_compacted_log_follow_those_of_the_hub(chain):
+    chain.timers += "compact_after_removals = 0\n"
     hub = chain.hub()
     shop = chain.device(hub, SHOP)
     shop.write(SHOP, push("/log:readings", "shared"))

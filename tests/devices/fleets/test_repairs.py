@@ -42,19 +42,33 @@ def test_a_device_returns_to_the_catalogue_of_its_restored_hub_and_holds_the_res
     hub.wait_for_state(SHOP, "synced")
 
 
-def test_an_insertion_into_an_old_backup_ends_in_one_order(chain):
-    chain.timers = QUICK + "member_away_after_ms = 60000\nforget_after_ms = 500\n"
+def insert_into_an_old_backup(chain, settings, is_collected):
+    chain.timers = QUICK + "member_away_after_ms = 60000\nforget_after_ms = 500\n" + settings
     a, b = chain.hubs("a", "b", rules="")
     a.write("catalogue", {"op": "push", "path": "/orders", "values": [0, 1, 2, 3, 4]})
     agree("catalogue", a, b)
     backup = back_up(a)
     b.write("catalogue", {"op": "erase", "path": "/orders", "index": 1, "count": 3})
-    wait_until(lambda: b.counter("elements_forgotten") > 0, "garbage collection")
+    b.write("catalogue", {"op": "add", "path": "/sold"})
+    b.write("catalogue", {"op": "delete", "path": "/sold"})
+    wait_until(lambda: is_collected(b), "garbage collection")
     b.stop()
     assert "older than forget_after_ms" in lose_and_restore(a, backup)
     a.write("catalogue", {"op": "insert", "path": "/orders", "index": 3, "value": "new"})
     b.start()
+    return a, b
 
+
+def test_an_insertion_into_an_old_backup_keeps_its_place(chain):
+    a, b = insert_into_an_old_backup(chain, "", lambda hub: hub.space("catalogue")["touches"] == 0)
+    agree("catalogue", a, b)
+    assert b.get("catalogue", "/orders") == [0, "new", 4]
+    assert a.counter("divergences") + b.counter("divergences") == 0
+
+
+def test_a_late_insertion_into_a_compacted_list_ends_in_one_order(chain):
+    settings = "compact_after_removals = 3\n"
+    a, b = insert_into_an_old_backup(chain, settings, lambda hub: hub.counter("elements_forgotten"))
     wait_until(lambda: a.counter("repairs") + b.counter("repairs") > 0, "a repair")
     wait_until(lambda: a.space("catalogue")["hash"] == b.space("catalogue")["hash"], "agreement")
     orders = a.get("catalogue", "/orders")

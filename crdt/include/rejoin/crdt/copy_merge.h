@@ -38,7 +38,9 @@ class CopyMerge {
   // `duplicate` is a complete copy of the document, opened with open_paged(). From the checkpoint
   // that it reproduces on, the document must take no writes of others and collect no garbage.
   // A rebase needs a complete copy, and the document must not change at all from now on.
-  Status begin(const Document& document, Document duplicate, bool is_rebase);
+  // `removed_min` is as for a Rebase.
+  Status begin(const Document& document, Document duplicate, bool is_rebase,
+               std::size_t removed_min = 0);
   // Does about `bytes` of work, and follows the document. The cells of the previous call to
   // checkpoint() must be durable. It may continue after `io`, as may begin(). After any other
   // error the merge must be given up: `malformed` blames the copy, and `busy` the document.
@@ -50,10 +52,8 @@ class CopyMerge {
 
   // ---- Once it is done ----
   Document& result();
-  // In a rebase, commit Rebase::withdraw() to result(), call join_withdrawn(), adopt the result,
-  // and then call Rebase::restore(). Null otherwise.
+  // In a rebase, adopt the result and then call Rebase::restore(). Null otherwise.
   Rebase* rebase();
-  Status join_withdrawn();
 
  private:
   class Impl;

@@ -151,7 +151,9 @@ class Document {
   // forgotten, here or by those whose state was joined, that `stable` does not include. Whoever
   // lacks what was forgotten is given the whole state from then on. Returns how many elements went.
   // O(runs) of the sequences that changed since, or in which something was not stable.
-  std::uint64_t forget_elements(const Clock& stable);
+  // A sequence with fewer than `removed_min` removed elements is left as it is, so that it can
+  // place an insertion of any age.
+  std::uint64_t forget_elements(const Clock& stable, std::size_t removed_min = 0);
 
   // Paths touched by writes, joins and loads since the last call, without duplicates, in no
   // meaningful order; an ancestor stands for all below it. Off (and free) until enabled.

@@ -183,8 +183,8 @@ std::size_t deleted_key_bytes(const Document& document);
 std::size_t evict(Document& document, std::size_t bytes);
 
 // Loads the next few cells whose tombstones `stable` includes, for Document::prune(). Returns false
-// if there are none.
-Result<bool> load_garbage(Document& document, const Clock& stable);
+// if there are none. `removed_min` is as for Document::forget_elements().
+Result<bool> load_garbage(Document& document, const Clock& stable, std::size_t removed_min = 0);
 
 // ---- Copying ----
 

@@ -124,9 +124,8 @@ struct NodeOptions {
   std::chrono::milliseconds peer_timeout = defaults::peer_timeout;
   // A member that was silent for so long is not waited for before removals are forgotten.
   std::chrono::milliseconds member_away_after = defaults::member_away_after;
-  // What removed elements of lists, logs and texts leave, resets, removals that win over additions,
-  // and the ids of replaced nodes are forgotten when every member has kept them for so long. No
-  // disk may fall back by more, nor one that was evicted come back.
+  // The grace period of garbage collection: removed elements, counter resets, removals that win
+  // over additions, and unused replica ids are kept until every member has stored them for so long.
   std::chrono::milliseconds forget_after = defaults::forget_after;
   std::chrono::milliseconds clock_ahead_max = defaults::clock_ahead_max;
   // What may be sent to one peer within any second; 0: no bound (CoreOptions).
@@ -182,6 +181,9 @@ struct NodeOptions {
   // Beyond this number, the least recently used spaces become dormant at once. A 32nd of it stay
   // awake however long they are unused. `memory_max` lowers it.
   std::int64_t awake_spaces_max = defaults::awake_spaces_max;
+  // A list, log or text keeps its removed elements until it has this many. Until then, an insertion
+  // of any age has the same position on every node.
+  std::int64_t compact_after_removals = defaults::compact_after_removals;
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;

@@ -26,6 +26,7 @@ inline constexpr std::chrono::seconds clock_ahead_max{60};
 inline constexpr std::chrono::hours clock_doubt{24};
 inline constexpr std::chrono::seconds dormant_after{60};
 inline constexpr std::size_t awake_spaces_max = 2048;
+inline constexpr std::size_t compact_after_removals = 50'000;
 }  // namespace defaults
 
 // How a node stores a space.

@@ -135,13 +135,9 @@ struct CoreOptions {
   // A member that was silent for so long is no longer waited for before removals are forgotten.
   // When it comes back, the cells in which it differs are found by comparing.
   std::chrono::microseconds member_away_after = defaults::member_away_after;
-  // Removed elements of lists, logs and texts, resets of counters, removals that win over additions
-  // and replica ids whose writers are gone are forgotten when every one of `members` has kept all
-  // of it for so long: longer than what any disk may fall back by (one that lies about its cache, a
-  // directory restored from a copy), and than somebody is away who was taken out, and comes back.
-  // One that comes back from further ago and writes beside such an element before it has caught up
-  // may put that elsewhere than the others do, which `divergence` tells and a repair ends. Nothing
-  // of the kind is forgotten where `members` stays empty.
+  // The grace period of garbage collection. Removed elements, counter resets, removals that win
+  // over additions, and unused replica ids are kept until all of `members` have stored them for
+  // this long. Nothing of the kind is collected if `members` stays empty.
   std::chrono::microseconds forget_after = defaults::forget_after;
   // Nodes that have heard each other for so long belong together for good (Badge::settled).
   std::chrono::microseconds settle_after = std::chrono::hours(1);
@@ -225,6 +221,9 @@ struct CoreOptions {
   // Of a hub: a message authentication code under a key that is not in its store. Without it, the
   // hub issues and accepts no proofs of enrolment.
   std::function<std::string(std::string_view)> authenticate = {};
+
+  // A list, log or text keeps its removed elements until it has this many.
+  std::size_t compact_after_removals = defaults::compact_after_removals;
 };
 
 struct Send {

@@ -51,7 +51,7 @@ void Loads::deliver(OpenSpace& space, const std::vector<Held>& messages) {
   for (const Held& held : messages) {
     const Peer& peer = uses_.peers.at(held.slot);
     if (peer.epoch != held.epoch || !peer.policy.may_read(space.replica.name)) continue;
-    // A leaf that has rebased in the meantime has withdrawn what these events insert.
+    // A leaf that has rebased in the meantime may have changed what these events write.
     if (space.replica.progress(peer).staleness.version != held.staleness_version) continue;
     if (!std::exchange(is_first, false)) uses_.cache.trim();
     const Status applied = catch_load_error(

@@ -89,9 +89,6 @@ void Handshake::learn(const Peer& peer, const transport::Hello& hello) {
   uses_.timekeeper.note_peer_clock(peer, hello.self->clock);
   link.device.clock_error_millis = static_cast<std::int64_t>(hello.self->clock - wall_millis());
   if (peer.policy.dependent && peer.policy.primary) learn_from_device(peer, hello.self->terms);
-  if (peer.policy.trusted && peer.policy.patience != never) {
-    uses_.hubs.longest_patience = std::max(uses_.hubs.longest_patience, peer.policy.patience);
-  }
 }
 
 void Handshake::learn_from_device(const Peer& device, const transport::Terms& terms) {

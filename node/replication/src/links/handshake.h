@@ -17,7 +17,6 @@ class Handshake : Part {
   struct Uses {
     DeviceIndex& devices;
     Hellos& hellos;
-    HubTimes& hubs;
     Identities& identities;
     Links& links;
     PeerTable& peers;

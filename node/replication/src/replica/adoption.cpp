@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "rejoin/crdt/copy_merge.h"
-#include "replica/commits.h"
 #include "replica/copies.h"
 #include "replica/currency.h"
 #include "replica/merge.h"
@@ -88,16 +87,9 @@ Status duplicate(Step& step, Replica::Merge& merge) {
 Status end_merge(Step& step, const Peer& peer, Replica::Merge& merge) {
   CopyMerge& join = *merge.join;
   Rebase* const rebase = join.rebase();
-  commits::Written withdrawal;
-  if (rebase != nullptr) {
-    if (!staleness::wants_rebase(step, peer))
-      return make_error(ErrorCode::busy, "it is not this node's turn to rebase");
-    if (!merge::may_rebase(step, peer, *rebase))
-      return make_error(ErrorCode::busy, "the copy lacks writes that were shared");
-    const auto withdraw = [&](Transaction& transaction) { return rebase->withdraw(transaction); };
-    REJOIN_TRY_ASSIGN(withdrawal, commits::write_to(step, join.result(), merge::rebase_author,
-                                                    merge::withdrawal_note, withdraw));
-    REJOIN_TRY(join.join_withdrawn());
+  if (rebase != nullptr &&
+      (!staleness::wants_rebase(step, peer) || !merge::may_rebase(step, peer, *rebase))) {
+    return make_error(ErrorCode::busy, "the copy is outdated");
   }
   const std::string& space = step.replica.name;
   const Clock before = step.document.clock_with_retired();
@@ -105,24 +97,23 @@ Status end_merge(Step& step, const Peer& peer, Replica::Merge& merge) {
   REJOIN_TRY(replace_by(step, std::move(join.result()), copies::duplicate_name(space)));
   const std::unique_ptr<Replica::Merge> ended = std::move(step.replica.copy.merge);
   step.append_now(DropRecord{staging_name(space)});
-  commits::record_written(step, withdrawal);
   merge::note_joined(step, peer, join.state(), 0, before);
   if (rebase != nullptr) {
-    merge::end_rebase(step, peer, *rebase, unsent, true);
+    merge::end_rebase(step, peer, *rebase, unsent);
   } else {
     reports::ask_again(step, peer);
   }
   return {};
 }
 
-Status advance(Step& step, Replica::Merge& merge) {
+Status advance(Step& step, const Peer& peer, Replica::Merge& merge) {
   if (merge.phase == Phase::duplicating) return duplicate(step, merge);
-  if (merge.is_rebase) writer::prepare_write(step);
   if (merge.phase != Phase::opening)
     return merge.join->advance(step.document, staged::bytes_per_step(step));
   const std::string name = copies::duplicate_name(step.replica.name);
   REJOIN_TRY_ASSIGN(Document opened, staged::open(step, name, merge.header));
-  REJOIN_TRY(merge.join->begin(step.document, std::move(opened), merge.is_rebase));
+  REJOIN_TRY(merge.join->begin(step.document, std::move(opened), merge.is_rebase,
+                               merge::removed_min(step, peer)));
   merge.phase = Phase::joining;
   return {};
 }
@@ -133,11 +124,11 @@ Status continue_merge(Step& step, const Peer& peer, Replica::IncomingCopy& incom
     return make_error(ErrorCode::busy, "one of the replicas has become stale or current");
   CopyMerge& join = *merge.join;
   if (merge.phase == Phase::confirming && join.has_followed(step.document)) return {};
-  const Status advanced = advance(step, merge);
+  const Status advanced = advance(step, peer, merge);
   REJOIN_TRY(staged::tolerate_failed_read(step, incoming, advanced));
 
   if (merge.phase == Phase::joining && join.is_done()) {
-    // A leaf that has become stale may withdraw the writes that it has sent. It then sends no page.
+    // A leaf that has become stale may rebase the writes that it has sent. It then sends no page.
     const bool may_become_stale = peer.policy.patience != never && !merge.is_rebase;
     merge.phase = may_become_stale ? Phase::confirming : Phase::confirmed;
     if (may_become_stale) copies::request_confirmation(step);

@@ -213,7 +213,8 @@ Micros next_round_at(const Step& step) {
 bool load_stored_garbage(Step& step, const Clock& seen_by_all) {
   // Garbage of retired ids is ripe at once, but its elements are collected only by a stable clock.
   if (!is_paged(step.document) || seen_by_all.empty()) return false;
-  const Result<bool> loaded = load_garbage(step.document, seen_by_all);
+  const Result<bool> loaded =
+      load_garbage(step.document, seen_by_all, step.options().compact_after_removals);
   if (loaded && !*loaded) return false;
   if (!loaded) step.load_failed(step.replica.name, loaded.error());
   step.replica.garbage.review_at =
@@ -228,7 +229,9 @@ void prune(Step& step, const Seen& seen, bool is_ripe) {
   const bool waits = seen.are_all_present && !step.options().members.empty();
   const std::size_t pruned =
       document.prune(seen.by_all, seen.by_present, waits ? stable : seen.by_present);
-  if (is_ripe) step.counters().elements_forgotten += document.forget_elements(stable);
+  if (is_ripe)
+    step.counters().elements_forgotten +=
+        document.forget_elements(stable, step.options().compact_after_removals);
   step.counters().touches_pruned += pruned;
   // The store keeps the garbage until the next checkpoint, which only further writes would cause.
   const std::size_t dirty = step.replica.durable ? document.dirty_count() : 0;

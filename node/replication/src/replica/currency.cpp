@@ -47,7 +47,7 @@ void advance(Step& step, const Peer& peer, Millis time, bool is_provisional = fa
   // These reports do not cover the writes that this replica may send from now on.
   for (const Peer& hub : step.node.peers.all()) {
     Progress* progress = step.replica.find(hub);
-    if (progress && staleness::is_level(step, hub)) progress->staleness.complete_until.reset();
+    if (progress && staleness::is_level(step, hub)) progress->staleness.has_answered = false;
   }
   const bool is_confirmed = std::exchange(own.is_provisional, is_provisional) && !is_provisional;
   const Millis precision = std::max<Millis>(
@@ -78,23 +78,12 @@ void on_leaf_report(Step& step, const Peer& leaf, const transport::Currency& the
 
 // ---- On a leaf ----
 
-void on_hub_report(Step& step, const Peer& hub, Millis complete_until, const Clock& applied) {
+void on_hub_report(Step& step, const Peer& hub, bool knows_of_staleness) {
   Progress::Staleness& link = step.progress(hub).staleness;
-  if (staleness::compare(step, hub) != staleness::Order::behind) return link.complete_until.reset();
-  Replica::Staleness& own = step.replica.staleness;
-  own.at_hubs = applied;
-  own.at_hubs.meet(step.document.clock());
-  own.hub_reported_at = step.now();
-  if (staleness::is_uploading(step)) {
-    link.complete_until.reset();
-    own.has_uploaded_late = true;
-  } else if (complete_until != 0) {
-    const bool was_wanted = staleness::wants_rebase(step, hub);
-    const Millis time = staleness::time_at(step, hub);
-    const bool was_behind = std::exchange(link.complete_until, complete_until).has_value();
-    link.behind_since = was_behind ? std::min(link.behind_since, time) : time;  // it may go back
-    tell_siblings(step);  // their answers show whose turn it is
-    if (!was_wanted && staleness::wants_rebase(step, hub)) reports::send(step, hub, true);
+  if (staleness::compare(step, hub) != staleness::Order::behind || staleness::is_uploading(step)) {
+    link.has_answered = false;
+  } else if (knows_of_staleness && !std::exchange(link.has_answered, true)) {
+    reports::send(step, hub, true);
   }
 }
 
@@ -149,7 +138,7 @@ void on_report(Step& step, const Peer& peer, const transport::ClockReport& repor
   Replica::Staleness& own = step.replica.staleness;
   Progress::Staleness& link = step.progress(peer).staleness;
   if (peer.policy.trusted) {
-    on_hub_report(step, peer, bounded_millis(theirs.synced_at), report.applied);
+    on_hub_report(step, peer, theirs.synced_at != 0);
   } else {
     link.synced_at = bounded_millis(theirs.synced_at);
   }
@@ -161,7 +150,6 @@ void on_report(Step& step, const Peer& peer, const transport::ClockReport& repor
     own.awaits_state = !peer.policy.trusted;
   }
   if (!staleness::is_level(step, peer)) return link.mark.reset();
-  link.deferred_at.reset();
   if (applied == nullptr) return link.mark.reset();
   confirm_mark(step, peer, *applied, *time);
   if (!has_all) return;
@@ -209,13 +197,11 @@ void on_commit(Step& step, const Event& event) {
 
 void on_rebased(Step& step, const Peer& peer) {
   ++step.counters().rebases;
-  step.replica.staleness.has_uploaded_late = false;
-  step.replica.staleness.at_hubs = {};
   // A rebase adopts sequences whole, with tombstones that may have been collected here before.
   step.replica.garbage.is_new = true;
   schedule::collection(step);
   Progress::Staleness& link = step.progress(peer).staleness;
-  link.complete_until.reset();
+  link.has_answered = false;
   const std::optional<Millis> asked_at = std::exchange(link.asked_at, {});
   advance(step, peer, asked_at.value_or(staleness::synced_at(step, peer).value_or(0)));
   reports::ask_again(step, peer);

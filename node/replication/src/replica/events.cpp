@@ -93,7 +93,7 @@ Outcome apply(Step& step, const EventPtr& event, const Peer& from) {
 void on_message(Step& step, const Peer& peer, const transport::Events& message) {
   Replica& replica = step.replica;
   Progress& progress = step.progress(peer);
-  // The rebase of a stale leaf may already have withdrawn what its events insert.
+  // The rebase of a stale leaf may already have changed what its events write.
   if (!staleness::is_level(step, peer) || progress.staleness.is_stale) return;
   Progress::Acks& acks = progress.acks;
   bool has_lost_events = false;

@@ -22,10 +22,9 @@ namespace rejoin::node::merge {
 
 namespace {
 
-// For so long, the removals of an absent sibling or of a restored backup still reach the elements
-// that were inserted again.
+// How long the records of reinsertions by 0.2.0 are kept, as in that release.
 constexpr int shared_for_patiences = 100;
-constexpr int commit_attempts = 3;  // if reading from the disk fails
+constexpr int attempts_max = 3;  // if reading from the disk fails
 
 // `join` is Document::join() or its equivalent in a rebase. Returns whether the delta was applied.
 bool join_with(Step& step, const Peer& peer, const Delta& delta, std::size_t bytes,
@@ -57,40 +56,28 @@ bool has_nothing_new(Step& step, const Peer& peer, const Delta& delta) {
 
 // ---- Rebasing ----
 
-bool commit_for_rebase(Step& step, const Peer& peer, const char* note,
-                       const commits::Write& write) {
-  const Status done = commits::commit(step, rebase_author, note, write);
-  if (!done) step.load_failed(step.replica.name, done.error(), peer.name);
-  return done.ok();
-}
-
-// Withdraws the insertions that `upstream` lacks. Returns null if there can be no rebase now.
-std::unique_ptr<Rebase> begin_rebase(Step& step, const Peer& peer, const Delta& upstream) {
-  for (int attempt = 0; attempt < commit_attempts; ++attempt) {
-    // Even a failed commit can change the replica id, which decides whether a rebase is possible.
-    auto rebase = std::make_unique<Rebase>(step.document, upstream);
-    if (!may_rebase(step, peer, *rebase)) break;
-    const auto withdraw = [&](Transaction& transaction) { return rebase->withdraw(transaction); };
-    if (commit_for_rebase(step, peer, withdrawal_note, withdraw)) return rebase;
-  }
-  return nullptr;
+bool is_failed_read(const Result<Applied>& joined) {
+  return !joined && joined.error().code == ErrorCode::io;
 }
 
 void rebase_on(Step& step, const Peer& peer, const Delta& upstream, std::size_t bytes) {
-  Replica& replica = step.replica;
   const Clock unsent = step.document.clock().beyond(upstream.clock);
-  const std::unique_ptr<Rebase> rebase = begin_rebase(step, peer, upstream);
-  if (!rebase) return;
+  Rebase rebase(step.document, upstream, removed_min(step, peer));
+  if (!may_rebase(step, peer, rebase)) return;
   bool has_joined = false;
   const Status merged = catch_load_error([&] {
     join_with(step, peer, upstream, bytes, [&] {
-      Result<Applied> joined = rebase->join();
+      Result<Applied> joined = rebase.join();
+      for (int attempt = 1; attempt < attempts_max && is_failed_read(joined); ++attempt) {
+        step.load_failed(step.replica.name, joined.error(), peer.name);
+        joined = rebase.join();
+      }
       has_joined = joined && *joined == Applied::applied;
       return joined;
     });
   });
-  if (!merged) step.load_failed(replica.name, merged.error(), peer.name);
-  end_rebase(step, peer, *rebase, unsent, has_joined);
+  if (!merged) step.load_failed(step.replica.name, merged.error(), peer.name);
+  if (has_joined) end_rebase(step, peer, rebase, unsent);
 }
 
 // Whether the unsent writes are too many for a rebase in memory.
@@ -137,24 +124,22 @@ void note_joined(Step& step, const Peer& peer, const Delta& delta, std::size_t b
   }
 }
 
-bool may_rebase(Step& step, const Peer& peer, const Rebase& rebase) {
-  // A state that lacks some of these arrived late. A rebase on it would repeat their insertions.
-  Clock shared = step.document.clock();
-  shared.meet(step.progress(peer).applied());
-  const bool is_late = !rebase.upstream_clock().includes(shared);
-  if (!rebase.is_possible() || is_late) {
-    reports::ask_again(step, peer);
-    return false;
-  }
-  if (!staleness::may_withdraw(step, peer, rebase.upstream_clock()) && rebase.has_insertions()) {
-    step.progress(peer).staleness.deferred_at = step.now();
-    return false;
-  }
-  return true;
+// With a margin for the removals during the upload. Release 0.2.0 compacts every sequence.
+std::size_t removed_min(const Step& step, const Peer& peer) {
+  if (peer.policy.level < transport::ProtocolLevel::ranges) return 0;
+  return step.options().compact_after_removals / 2;
 }
 
-void end_rebase(Step& step, const Peer& peer, Rebase& rebase, const Clock& unsent,
-                bool has_joined) {
+bool may_rebase(Step& step, const Peer& peer, const Rebase& rebase) {
+  // A state that lacks some of these arrived late. A rebase on it would treat them as unsent.
+  Clock shared = step.document.clock();
+  shared.meet(step.progress(peer).applied());
+  if (rebase.is_possible() && rebase.upstream_clock().includes(shared)) return true;
+  reports::ask_again(step, peer);
+  return false;
+}
+
+void end_rebase(Step& step, const Peer& peer, Rebase& rebase, const Clock& unsent) {
   Replica& replica = step.replica;
   Result<std::size_t> held = std::size_t{0};
   const std::chrono::milliseconds shared_for(shared_for_patiences *
@@ -162,8 +147,10 @@ void end_rebase(Step& step, const Peer& peer, Rebase& rebase, const Clock& unsen
   const auto restore = [&](Transaction& transaction) {
     return Status(held = rebase.restore(transaction, step.options().name, shared_for));
   };
-  for (int failures = 0; failures < commit_attempts && !rebase.is_restored();) {
-    failures = commit_for_rebase(step, peer, "restores offline writes", restore) ? 0 : failures + 1;
+  for (int failures = 0; failures < attempts_max && !rebase.is_restored();) {
+    const Status done = commits::commit(step, "rejoin.rebase", "restores offline writes", restore);
+    if (!done) step.load_failed(replica.name, done.error(), peer.name);
+    failures = done ? 0 : failures + 1;
   }
   // Peers must get the result as cells, and a restart must not replay the delta as a plain join.
   for (const auto& [writer, last] : unsent) replica.recent.forget(writer);
@@ -171,7 +158,7 @@ void end_rebase(Step& step, const Peer& peer, Rebase& rebase, const Clock& unsen
   replica.push.withheld = step.document.clock();
   step.checkpoint();
   if (held) step.counters().writes_held += *held;
-  if (has_joined) currency::on_rebased(step, peer);
+  currency::on_rebased(step, peer);
 }
 
 void on_transfer(Step& step, const Peer& peer, std::string bytes) {

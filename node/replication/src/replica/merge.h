@@ -9,9 +9,6 @@
 
 namespace rejoin::node::merge {
 
-inline constexpr char rebase_author[] = "rejoin.rebase";
-inline constexpr char withdrawal_note[] = "withdraws offline insertions";
-
 void on_transfer(Step& step, const Peer& peer, std::string bytes);               // a complete one
 void join(Step& step, const Peer& peer, const Delta& delta, std::size_t bytes);  // without a rebase
 
@@ -19,9 +16,11 @@ void join(Step& step, const Peer& peer, const Delta& delta, std::size_t bytes); 
 // The document has taken in `delta`, which had `bytes` in transit. `before` includes retired ids.
 void note_joined(Step& step, const Peer& peer, const Delta& delta, std::size_t bytes,
                  const Clock& before);
+// From how many removed elements on a rebase must expect the peer to compact a sequence.
+std::size_t removed_min(const Step& step, const Peer& peer);
 // If it returns false, it has arranged for another attempt.
 bool may_rebase(Step& step, const Peer& peer, const Rebase& rebase);
-// Restores what the rebase has withdrawn. `unsent` are the writes that the peer lacked.
-void end_rebase(Step& step, const Peer& peer, Rebase& rebase, const Clock& unsent, bool has_joined);
+// Follows the rebase's join. `unsent` are the writes that the peer lacked.
+void end_rebase(Step& step, const Peer& peer, Rebase& rebase, const Clock& unsent);
 
 }  // namespace rejoin::node::merge

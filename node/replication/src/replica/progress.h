@@ -180,11 +180,8 @@ class Progress {
     bool is_stale = false;                  // of a leaf, as it reported
     std::uint32_t version = 0;              // changes with is_stale
     std::optional<std::int64_t> synced_at;  // of a sibling
-    // Of a hub, while this replica is behind: until when it has the other hubs' writes.
-    std::optional<std::int64_t> complete_until;
-    std::int64_t behind_since = 0;
-    std::optional<Micros> deferred_at;     // a rebase, because a hub may have its insertions
-    std::optional<std::int64_t> asked_at;  // for the state that is on its way
+    bool has_answered = false;              // of a hub: it knows that this replica is stale
+    std::optional<std::int64_t> asked_at;   // for the state that is on its way
     // This replica's clock when it had everything that the peer had at that time.
     std::optional<std::pair<std::int64_t, Clock>> mark;
   } staleness;

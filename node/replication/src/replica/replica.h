@@ -213,14 +213,10 @@ class Replica {
 
   // ---- staleness.h: of a leaf; times are those of a hub's wall clock, in ms ----
   struct Staleness {
-    std::int64_t synced_at = 0;      // when it last agreed with a hub; 0: never
-    std::int64_t stored = 0;         // in local_space; negative while provisional
-    bool is_provisional = false;     // it met a hub at that time, but has not had the hub's state
-    bool awaits_state = false;       // of the sibling whose time it adopted
-    bool has_uploaded_late = false;  // to a hub, since it became stale
-    // While it is stale: its writes that a hub's latest report includes, and the time of that.
-    Clock at_hubs;
-    Micros hub_reported_at{0};
+    std::int64_t synced_at = 0;   // when it last agreed with a hub; 0: never
+    std::int64_t stored = 0;      // in local_space; negative while provisional
+    bool is_provisional = false;  // it met a hub at that time, but has not had the hub's state
+    bool awaits_state = false;    // of the sibling whose time it adopted
   } staleness;
 
   // ---- For the status of devices ----

@@ -1,76 +1,9 @@
 #include "replica/staleness.h"
 
 #include <algorithm>
-#include <string>
-#include <vector>
-
-#include "common/permissions.h"
+#include <cstdlib>
 
 namespace rejoin::node::staleness {
-
-namespace {
-
-// Siblings that rebased the same writes at the same time would each insert their elements again.
-// So they take turns of this many exchange intervals.
-constexpr int turn_intervals = 10;
-constexpr int turns_for_connected_sibling = 6;  // after which it is taken to have no uplink
-
-Micros turn(const Step& step) { return turn_intervals * step.options().exchange_interval; }
-
-// In the order of their names, whether or not they are connected.
-std::vector<std::string> sibling_names(const Step& step) {
-  std::vector<std::string> names;
-  if (!step.is_device()) return names;
-  for (const auto& [name, sibling] : step.own_grant().siblings) {
-    if (any_pattern_matches(sibling.write, step.replica.name)) names.push_back(name);
-  }
-  return names;
-}
-
-bool is_own_turn(const Step& step, Millis hub_time, Millis behind_since) {
-  const std::vector<std::string> siblings = sibling_names(step);
-  if (siblings.empty() || step.replica.staleness.is_provisional) return true;
-  const std::string& own_name = step.options().name;
-  std::int64_t turns = 1 + (std::ranges::lower_bound(siblings, own_name) - siblings.begin());
-  const Millis stale_before = hub_time - step.own_grant().patience.count() / stale_after_parts;
-  for (const Slot slot : step.replica.devices) {
-    const Peer& sibling = step.node.peers.at(slot);
-    if (!sibling.alive) continue;
-    // One that is current passes this replica's writes on, or lets it rebase.
-    if (synced_at(step, sibling) > stale_before) return false;
-    if (sibling.name < own_name) turns += turns_for_connected_sibling;
-  }
-  return hub_time - behind_since >= whole_millis(turns * turn(step));
-}
-
-// Whether the hub has all that this replica ever exchanged with any hub.
-bool is_complete(const Step& step, const Peer& hub) {
-  const Progress* progress = step.replica.find(hub);
-  if (progress == nullptr) return false;
-  const Progress::Staleness& link = progress->staleness;
-  if (!sibling_names(step).empty()) {
-    // A sibling may have passed the insertions on to any hub, until just now.
-    return link.complete_until >= time_at(step, hub) - whole_millis(turn(step)) / 2;
-  }
-  const Replica::Staleness& own = step.replica.staleness;
-  const Millis patience = whole_millis(step.node.hubs.longest_patience);
-  // The disk may have been restored, so any contact before this start may be unrecorded.
-  const Millis started_at = hub.clock.stated + whole_millis(step.context().started_at);
-  const Millis stopped_at = own.synced_at == long_ago || own.has_uploaded_late
-                                ? link.behind_since
-                                : std::max(own.synced_at, started_at) +
-                                      patience / stale_after_parts + patience / store_every_parts;
-  return link.complete_until >= std::min(link.behind_since, stopped_at);
-}
-
-const Peer* connected_hub(const Step& step) {
-  for (const Peer& hub : step.node.peers.all()) {
-    if (step.replica.reaches(hub)) return &hub;
-  }
-  return nullptr;
-}
-
-}  // namespace
 
 std::optional<Millis> synced_at(const Step& step, const Peer& peer) {
   if (peer.policy.patience == never) return std::nullopt;
@@ -110,31 +43,9 @@ bool is_uploading(const Step& step) {
 bool wants_rebase(const Step& step, const Peer& peer) {
   if (!step.is_rebasing_leaf() || compare(step, peer) != Order::behind) return false;
   const Progress* progress = step.replica.find(peer);
-  if (progress == nullptr || awaits_hubs(step, peer)) return false;
+  if (progress == nullptr) return false;
   if (!peer.policy.trusted) return !progress->is_sending();
-  return progress->staleness.complete_until && !is_uploading(step) &&
-         is_own_turn(step, time_at(step, peer), progress->staleness.behind_since);
-}
-
-bool awaits_hubs(const Step& step, const Peer& peer) {
-  const Progress* progress = step.replica.find(peer);
-  const auto deferred_at = progress ? progress->staleness.deferred_at : std::nullopt;
-  if (!deferred_at) return false;
-  if (peer.policy.trusted) return !is_complete(step, peer);
-  if (step.now() - *deferred_at < turn(step)) return true;  // the sibling needs time to catch up
-  const Peer* hub = connected_hub(step);
-  return hub != nullptr ? !is_complete(step, *hub)
-                        : step.now() - step.replica.staleness.hub_reported_at < turn(step);
-}
-
-// Only a hub can confirm it. A device that has waited a turn without reaching one relies on its
-// sibling.
-bool may_withdraw(const Step& step, const Peer& peer, const Clock& upstream) {
-  if (peer.policy.trusted) return is_complete(step, peer);
-  if (!upstream.includes(step.replica.staleness.at_hubs)) return false;
-  const Peer* hub = connected_hub(step);
-  return hub != nullptr ? is_complete(step, *hub)
-                        : step.replica.find(peer)->staleness.deferred_at.has_value();
+  return progress->staleness.has_answered && !is_uploading(step);
 }
 
 bool awaits_all_hubs(const Step& step, const Peer& leaf) {

@@ -36,16 +36,12 @@ inline bool is_level(const Step& step, const Peer& peer) {
 // With `is_whole`, also as a state on which the peer can rebase.
 bool may_send_writes(const Step& step, const Peer& peer, bool is_whole = false);
 
-// Whether a hub may be receiving the insertions that a rebase would withdraw.
+// Whether a hub may be receiving the writes that a rebase would change.
 bool is_uploading(const Step& step);
 bool wants_rebase(const Step& step, const Peer& peer);
-// Whether a rebase is deferred until the hubs have caught up with each other.
-bool awaits_hubs(const Step& step, const Peer& peer);
-// Whether no hub has the insertions that `upstream`, the peer's state, lacks.
-bool may_withdraw(const Step& step, const Peer& peer, const Clock& upstream);
 
-// On a hub: whether the leaf needs complete_until(), to rebase or to give up writes of a read-only
-// space that are missing here.
+// On a hub: whether the leaf needs complete_until(), to give up writes of a read-only space that
+// are missing here or, in release 0.2.0, to rebase.
 bool awaits_all_hubs(const Step& step, const Peer& leaf);
 // On a hub: until when it has the writes of all other hubs, by its wall clock; 1 if unknown.
 std::uint64_t complete_until(const Step& step);

@@ -18,7 +18,6 @@ namespace rejoin::node {
 
 // What the node remembers about hubs, for the rebases of leaves. It outlasts their processes.
 struct HubTimes {
-  Micros longest_patience{0};  // of the hubs that this leaf has met
   // When this hub last had everything that each other hub had.
   std::map<std::string, Micros> caught_up_at;
 };

@@ -275,6 +275,7 @@ struct FleetOptions {
   Duration hub_restored_every{0};  // a hub returns to a backup of any age
   Duration damaged_every{0};       // two nodes get different writes with the same dot
   bool budgets = false;            // writes also fund and spend a bounded counter
+  bool erasures = false;           // writes also request the erasure of entries
 
   friend bool operator==(const FleetOptions&, const FleetOptions&) = default;
 };
