@@ -283,7 +283,8 @@ Check check(const NodeOptions& options) {
   if (options.dormant_after.count() < 0 || options.dormant_after > std::chrono::hours(24)) {
     return Flaw{"dormant_after_ms", "must be between 0 (never) and one day"};
   }
-  if (options.compact_after_removals < 0) return Flaw{"compact_after_removals", "must be at least 0"};
+  if (options.compact_after_removals < 0)
+    return Flaw{"compact_after_removals", "must be at least 0"};
   if (options.awake_spaces_max < 1) return Flaw{"awake_spaces_max", "must be at least 1"};
   if (options.sync_every.count() < 0 || options.sync_every > sync_every_max) {
     return Flaw{"sync_every", "must be between 0 (sync immediately) and one hour"};

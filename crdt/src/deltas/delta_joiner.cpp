@@ -158,8 +158,7 @@ void DeltaJoiner::take_clocks(const Delta& delta, const Clock& retired_there,
   writers_.adopt_retired(delta.retired);
 }
 
-void DeltaJoiner::begin_part(const Clock& ours, const Clock& theirs,
-                             Rebasing* rebase) {
+void DeltaJoiner::begin_part(const Clock& ours, const Clock& theirs, Rebasing* rebase) {
   rebase_ = rebase;
   part_ = Joining{true, writers_.dense(ours), writers_.dense(theirs), {}, {}, {}};
 }
@@ -334,8 +333,8 @@ void DeltaJoiner::note_reinsertion(NodeIndex index, Joining& joining) {
   joining.reinserted.push_back({first, std::min(old_ids->count, seen)});
 }
 
-// No effect removes single entries of a log, so the record of a 0.2.0 rebase does. The log is in the same
-// delta, because it has the new entries.
+// No effect removes single entries of a log, so the record of a 0.2.0 rebase does. The log is in
+// the same delta, because it has the new entries.
 void DeltaJoiner::remove_reinserted_entries(const Joining& joining) {
   if (joining.reinserted.empty()) return;
   for (const NodeRef& log : joining.logs) {
