@@ -341,6 +341,20 @@ TEST_F(ManyExpiries, watchers_hear_of_an_expiry_even_if_the_disk_fails) {
   EXPECT_EQ(next_expiry(site.document), at(2002));
 }
 
+TEST_F(ManyExpiries, an_emptied_index_asks_for_no_retry_when_the_disk_fails) {
+  add_keys();
+  advance_to(2000 + count);
+  while (has_expiries(site.document)) {
+    Transaction transaction = site.document.begin({});
+    ASSERT_TRUE(collect_expired(transaction, {"one", {}}).ok());
+    transaction.commit();
+    site.cool();
+  }
+  site.disk->scans_left = 0;
+  set_time(site.document, at(1000));
+  EXPECT_EQ(next_expiry(site.document), std::nullopt);
+}
+
 TEST_F(ManyExpiries, a_copy_for_an_earlier_release_has_them_in_one_unit) {
   add_keys();
   const auto staged = std::make_shared<MapSource>();

@@ -143,7 +143,9 @@ void ExpiryIndex::set_time(std::int64_t now) {
 void ExpiryIndex::refresh() {
   for (Least* least : {&first_, &next_, &first_copy_}) {
     if (!least->is_stale) continue;
-    if (is_stored()) {
+    if (least == &next_ && first_.key.empty()) {
+      least->key.clear();  // without a read, because no host retries for an empty index
+    } else if (is_stored()) {
       least->key = first_in({least->key, least->range.end});
     } else {  // then all changes are insertions
       const auto next = changes_.lower_bound(least->key);
