@@ -103,6 +103,24 @@ TEST(Segments, the_pruning_of_removals_is_stored_before_their_segment_is_evicted
   EXPECT_LT(SmallSite::bytes_in(*site.disk), stored);
 }
 
+TEST(Segments, a_removal_that_is_collected_long_after_its_eviction_still_reaches_a_peer) {
+  constexpr std::size_t removed_min = 1000;
+  SmallSite site(1);
+  site.cache->load_bytes_max = 100 * memory_max;
+  site.grow(Type::list, 3000);
+  Document peer(ReplicaId::from_words(2, 2));
+  ASSERT_TRUE(peer.join(site.document));
+  site.step([](MapRef root) { ASSERT_TRUE(root.list("v").remove(1500)); });
+  const Clock stable = site.document.clock();
+  site.rest();
+  ASSERT_TRUE(load_garbage(site.document, stable, removed_min));
+  site.document.prune(stable, stable, stable);
+  ASSERT_TRUE(site.document.root().list("v").at(1500));
+  site.document.forget_elements(stable, removed_min);
+  ASSERT_TRUE(peer.join(site.document.delta_since(peer.clock())));
+  EXPECT_EQ(peer.hash(), site.document.hash());
+}
+
 TEST(Segments, the_place_of_a_moved_element_is_kept_while_its_removal_is_evicted) {
   SmallSite site(1);
   site.cache->load_bytes_max = 100 * memory_max;

@@ -379,6 +379,23 @@ TEST_F(CoreFleetSiblings, a_compacted_text_has_the_insertion_once_and_ends_in_on
   EXPECT_TRUE(std::ranges::is_permutation(note_at("hub"), std::string("(ho+)"))) << note_at("hub");
 }
 
+TEST_F(CoreFleetSiblings, a_record_from_a_wrong_clock_does_not_cause_endless_rebases) {
+  const auto set_hub_clocks = [&](milliseconds error) {
+    for (const char* hub : {"hub", "other"}) w.machine(hub).clock_skew_millis = error.count();
+    w.run_for(2 * patience);
+  };
+  start(defaults::compact_after_removals);
+  set_hub_clocks(std::chrono::hours(24 * 400));
+  for (const char* hub : {"hub", "other"}) w.cut("shop-1-b", hub);
+  set_hub_clocks(milliseconds(0));
+  const std::uint64_t rebases = w.core("shop-1-a").counters().rebases;
+  w.put("shop-1-a", "sold", 1);
+  w.run_for(2 * patience);
+  EXPECT_EQ(w.core("shop-1-a").counters().rebases, rebases);
+  w.heal();
+  EXPECT_TRUE(w.converge());
+}
+
 // ---- A leaf with a link to each of two hubs ----
 
 class CoreFleetLeaf : public CoreFleet {

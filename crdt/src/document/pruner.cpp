@@ -146,7 +146,10 @@ std::uint64_t Pruner::forget_elements(const Clock& stable, std::size_t removed_m
       pending = !removal_is_stable(index);
       if (pending) return postpone(index);
       // prune() no longer visits a sequence that has only pins.
-      if (!n.awaits_prune && sequence.removals().prune(clock).changed) cells_.mark_dirty(index);
+      if (!n.awaits_prune && sequence.removals().prune(clock).changed) {
+        any = true;  // a segment can have brought removals, which deltas now lack
+        cells_.mark_dirty(index);
+      }
       if (sequence.total_count() - sequence.live_count() < removed_min) {
         pending = !sequence.removals().empty();
         return;

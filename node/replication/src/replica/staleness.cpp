@@ -5,6 +5,17 @@
 
 namespace rejoin::node::staleness {
 
+namespace {
+
+// A hub's clock may have been ahead. Siblings must not pass such a time back and forth.
+bool is_in_future(const Step& step, Millis time, Millis margin) {
+  return std::ranges::any_of(step.node.peers.all(), [&](const Peer& hub) {
+    return step.replica.reaches(hub) && time >= time_at(step, hub) + margin;
+  });
+}
+
+}  // namespace
+
 std::optional<Millis> synced_at(const Step& step, const Peer& peer) {
   if (peer.policy.patience == never) return std::nullopt;
   if (peer.policy.trusted) return time_at(step, peer);
@@ -19,10 +30,11 @@ Order compare(const Step& step, const Peer& peer) {
   const Millis here = step.replica.staleness.synced_at;
   if (!peer.policy.trusted && step.replica.staleness.is_provisional) return Order::unknown;
   if (here == long_ago && *there == 0) return Order::unknown;  // until the sibling is stale too
-  const bool is_close =
-      std::abs(*there - here) < whole_millis(peer.policy.patience) / stale_after_parts;
-  if (is_close || here == 0 || *there == 0) return Order::level;
-  return !peer.policy.trusted && here > *there ? Order::ahead : Order::behind;
+  const Millis margin = whole_millis(peer.policy.patience) / stale_after_parts;
+  if (std::abs(*there - here) < margin || here == 0 || *there == 0) return Order::level;
+  if (peer.policy.trusted) return Order::behind;
+  if (here > *there) return Order::ahead;
+  return is_in_future(step, *there, margin) ? Order::unknown : Order::behind;
 }
 
 bool may_send_writes(const Step& step, const Peer& peer, bool is_whole) {
