@@ -379,7 +379,7 @@ TEST_F(CoreFleetSiblings, a_compacted_text_has_the_insertion_once_and_ends_in_on
   EXPECT_TRUE(std::ranges::is_permutation(note_at("hub"), std::string("(ho+)"))) << note_at("hub");
 }
 
-TEST_F(CoreFleetSiblings, a_record_from_a_wrong_clock_does_not_cause_endless_rebases) {
+TEST_F(CoreFleetSiblings, a_device_does_not_rebase_on_a_record_from_the_future) {
   const auto set_hub_clocks = [&](milliseconds error) {
     for (const char* hub : {"hub", "other"}) w.machine(hub).clock_skew_millis = error.count();
     w.run_for(2 * patience);
