@@ -11,6 +11,10 @@
 #include <ostream>
 #include <string>
 
+#ifdef __GLIBC__
+#include <malloc.h>
+#endif
+
 namespace rejoin {
 
 inline double thread_seconds() {
@@ -43,9 +47,18 @@ inline constexpr double in_proportion = 30;
 // For one operation where there are n things: a look at all of them would make it ten.
 inline constexpr double all_the_same = 5;
 
+// Otherwise only the larger case pays for page faults in every try, and their cost varies with load.
+inline void keep_freed_memory() {
+#ifdef __GLIBC__
+  mallopt(M_MMAP_MAX, 0);
+  mallopt(M_TRIM_THRESHOLD, -1);
+#endif
+}
+
 // The least that is measured counts: whatever disturbs makes it more.
 inline void expect_growth(const Growth& growth, std::size_t n) {
   constexpr int tries = 20;
+  keep_freed_memory();
   double few = std::numeric_limits<double>::infinity();
   double many = few;
   for (int i = 0; i < tries; ++i) {
