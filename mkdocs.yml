@@ -102,6 +102,7 @@ nav:
       - reference/cpp-api.md
   - Internals:
       - internals/architecture.md
+      - internals/threads.md
       - internals/kernel.md
       - internals/sequence.md
       - internals/protocol.md

@@ -38,3 +38,4 @@ endforeach()
 
 add_subdirectory(peers)
 add_subdirectory(nodes)
+add_subdirectory(spaces)

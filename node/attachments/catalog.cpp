@@ -76,10 +76,10 @@ Status remove_entry(Transaction& transaction, const Reference& reference) {
   return transaction.root().map(attachments_map).remove(file_name(reference), Type::map);
 }
 
-void renew_references(Core& core, const std::string& space, const Event& event, Now now) {
+void renew_references(const Event& event, const std::function<void(const Renewal&)>& commit) {
   std::set<Reference> references;
   find_references(event.encoded(), [&](const Reference& found) { references.insert(found); });
-  if (references.empty() || !core.space_options(space).value_or(SpaceOptions()).durable) return;
+  if (references.empty()) return;
   const auto renew = [&](Transaction& transaction) -> Status {
     for (const Reference& reference : references) {
       if (Status renewed = renew_entry(transaction, reference); !renewed) return renewed;
@@ -87,7 +87,7 @@ void renew_references(Core& core, const std::string& space, const Event& event, 
     return {};
   };
   // If it fails, the collector's second scan still finds the reference.
-  (void)core.transact(space, "", "", renew, now);
+  commit(renew);
 }
 
 void collect_references(const Document& document, const Path& path, std::set<Reference>& into) {

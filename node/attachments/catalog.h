@@ -38,9 +38,10 @@ Status add_holder(Transaction& transaction, const Reference& reference, const st
 Status remove_holder(Transaction& transaction, const Reference& reference, const std::string& node);
 Status remove_entry(Transaction& transaction, const Reference& reference);
 
-// Renews the entries of all references in a local commit. Garbage collection is safe only if this
-// follows each commit at once, before the core's outputs are taken.
-void renew_references(Core& core, const std::string& space, const Event& event, Now now);
+// Renews the entries of all references in a local commit to a durable space. Garbage collection is
+// safe only if this follows each commit at once, before the core's outputs are taken.
+using Renewal = std::function<Status(Transaction&)>;
+void renew_references(const Event& event, const std::function<void(const Renewal&)>& commit);
 
 // Adds the references that the document holds at and below the path.
 void collect_references(const Document& document, const Path& path, std::set<Reference>& into);

@@ -16,7 +16,8 @@ class SpaceObserver {
 
   // ---- Under the node's lock ----
 
-  // Wakes a space, and keeps it awake. It must be called without the node's lock.
+  // Wakes a space, keeps it awake, and has changed() called for all of its commits. It must be
+  // called without the node's lock.
   using Pin = std::function<Result<SpacePin>(const std::string& space)>;
   virtual void attach(const Core& core, Pin pin) = 0;  // once, before all other calls
   // A dormant space has woken. changed() follows, unless the space is removed at once.

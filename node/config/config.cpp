@@ -245,6 +245,8 @@ void read_device_bounds(ConfigTable& top, NodeOptions& options) {
     top.fail("sync_every", "conflicts with sync_every_ms; set only one of them");
   }
   options.sync_every = std::chrono::milliseconds(millis);
+  top.integer("server_threads", 0, options.server_threads);
+  top.read("replicate_before_sync", options.replicate_before_sync);
 }
 
 // A peer must not time out between two exchanges. A key that the file leaves out is adjusted to the

@@ -46,6 +46,7 @@ CoreOptions core_options(const NodeOptions& options) {
   }
   core.marks_replica_ids = true;
   core.sync_every = options.sync_every;
+  core.sends_before_durable = options.replicate_before_sync;
   core.dormant_after = options.dormant_after;
   core.awake_spaces_max = static_cast<std::size_t>(options.awake_spaces_max);
   fit_to_memory(options.memory_max, core);

@@ -59,7 +59,11 @@ void DiskThread::write(std::shared_ptr<const PersistBatch> batch) {
   if (!unwritten_since_) unwritten_since_ = std::chrono::steady_clock::now();
   last_ticket_ = batch->ticket;
   handed_over_ = std::move(batch);
-  wanted_.notify_one();
+  needs_wake_ = true;
+}
+
+void DiskThread::wake() {
+  if (needs_wake_ && needs_wake_.exchange(false)) wanted_.notify_one();
 }
 
 void DiskThread::run() {

@@ -1,6 +1,7 @@
 // The thread that writes to the store: one batch after the other, with no lock held.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -34,8 +35,10 @@ class DiskThread {
 
   // Nothing of what follows is called before, but for status().
   void start(std::unique_ptr<SqliteStorage> storage);
-  // The next batch, when the last one has been written: Node::written() may hand it over.
+  // The next batch, when the last one has been written: Node::written() may hand it over. The
+  // write may not begin until wake().
   void write(std::shared_ptr<const PersistBatch> batch);
+  void wake();
   // Runs something while the store is not being written. `closed` when the thread has ended,
   // `invalid_argument` where there is no store.
   using StoreAccess = std::function<Status(SqliteStorage&, history::Archive* /* null: none */)>;
@@ -74,6 +77,7 @@ class DiskThread {
 
   mutable std::mutex mutex_;
   std::condition_variable wanted_;
+  std::atomic<bool> needs_wake_ = false;
   std::shared_ptr<const PersistBatch> handed_over_;
   std::uint64_t last_ticket_ = 0;               // of what was handed over
   std::deque<std::function<void()>> requests_;  // to be run between two batches

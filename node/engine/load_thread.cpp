@@ -36,7 +36,7 @@ void LoadThread::run() {
     guard.unlock();
 
     load.prefetch.read();
-    const auto core = core_.move();
+    const auto core = core_.move(load.space);
     if (core.is_closing()) return;
     core->loaded(std::move(load), time_now());
     core.publish(true);

@@ -19,7 +19,6 @@ namespace rejoin::node {
 namespace {
 
 // One turn takes in so much before it lets others at the core.
-constexpr std::size_t receive_messages_max = 256;
 constexpr std::size_t receive_bytes_max = 1u << 20;
 // Who is refused, or cannot be dialled, is told of after so long at the latest.
 constexpr std::chrono::seconds look_around_interval{1};
@@ -128,7 +127,10 @@ std::string NetworkThread::public_key() const {
 }
 
 void NetworkThread::start(TakeHistory take_history) {
-  take_history_ = std::move(take_history);
+  {
+    const auto core = core_.move();
+    take_history_ = std::move(take_history);
+  }
   thread_ = transport::background_thread([this] { run(); });
 }
 
@@ -156,30 +158,27 @@ void NetworkThread::close_transport() {
 // ---- Its turns ----
 
 void NetworkThread::run() {
-  std::vector<transport::Incoming> inbox;
-  while (turn(inbox)) receive_all(inbox);
-}
-
-void NetworkThread::receive_all(std::vector<transport::Incoming>& inbox) {
-  inbox.clear();
-  std::size_t bytes = 0;
-  auto timeout = std::max(std::chrono::microseconds{0}, wake_at_ - time_now().monotonic);
-  while (auto incoming = transport_->receive(timeout)) {
-    timeout = std::chrono::microseconds{0};
-    bytes += incoming->bytes.size();
-    inbox.push_back(std::move(*incoming));
-    if (inbox.size() >= receive_messages_max || bytes >= receive_bytes_max) break;
+  std::unique_lock use(use_mutex_);
+  accepts_sends_ = true;
+  own_thread_ = std::this_thread::get_id();
+  for (std::vector<transport::Incoming> inbox; turn(inbox);) {
+    inbox.clear();
+    inbox = transport_->receive_some(wake_at_ - time_now().monotonic, receive_bytes_max, use);
+    // After that call, which may have swallowed a wake-up, and before the core is looked at:
+    // whatever is published from here on wakes us anew, what was before is seen in this turn.
+    wake_pending_.store(false);
+    run_requests();
   }
-  // After the last receive(), which may have swallowed a wake-up, and before the core is looked at:
-  // whatever is published from here on wakes us anew, what was before is seen in this turn.
-  wake_pending_.store(false);
-  run_requests();
+  accepts_sends_ = false;
 }
 
 bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
+  std::vector<Result<transport::Message>> messages;
+  messages.reserve(inbox.size());
+  for (const transport::Incoming& incoming : inbox)
+    messages.push_back(transport::decode(incoming.bytes));
   const auto not_found = transport_->not_found();
   const auto key_troubles = transport_->key_troubles();
-  std::vector<Send> outbox;
   std::vector<Dial> dials;
   std::optional<Badge> badge;
   std::optional<ClockRecord> clock_record;
@@ -193,21 +192,27 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
     contacts_.note(not_found, key_troubles);
     deadline_ = awake;
     if (looks_around || !inbox.empty()) memory_.look(*core);
-    if (!core.is_closing()) take_in(*core, inbox);
+    const bool is_polling = core_.is_polling();
+    core.collect();
+    if (!core.is_closing()) take_in(*core, inbox, messages);
     for (const std::string& peer : transport_->take_disconnected()) core->doubt(peer, time_now());
     dials = discovery_.advance(*core, configured_keys_, time_now());
     take_history_(*core, core->take_history());
     // Also when nothing is due for an hour: the wall clock may have jumped.
     if (const Now now = time_now(); looks_around || core->next_deadline() <= now.monotonic)
       core->tick(now);
-    outbox = take_sends(*core);
+    take_sends(*core);
+    std::ranges::move(std::exchange(dials_, {}), std::back_inserter(dials));
     std::ranges::move(core->take_dials(), std::back_inserter(dials));
-    badge = core->badge();
+    badge = seen_badge_ = core->badge();
+    seen_keys_version_ = core->keys_version();
     if (looks_around || last) clock_record = core->take_clock_record(last);
     has_other_keys = core->keys_version() != keys_version_;
     core.publish(false);
     const Now now = time_now();
-    wake_at_ = deadline_ = std::min(core->next_deadline(), now.monotonic + look_around_interval);
+    const std::chrono::microseconds pause =
+        is_polling ? SharedCore::poll_interval : look_around_interval;
+    wake_at_ = deadline_ = std::min(core->next_deadline(), now.monotonic + pause);
     known_peers = contacts_.known().take_changes(now.wall_millis, last);
   }
   if (looks_around) look_around();
@@ -220,7 +225,7 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
   for (const Dial& wanted : dials) dial(wanted);
   for (const Send& send : std::exchange(enrolment_answers_, {}))
     transport_->send(send.to, send.bytes);
-  for (const Send& send : outbox) transport_->send_to_process(send.to, send.process, send.bytes);
+  hand_to_transport();
   keep_known_peers(known_peers);
   keep_clock_record(clock_record);
   if (looks_around || pack_at_ <= time_now().monotonic) pack_idle_cells();
@@ -228,8 +233,10 @@ bool NetworkThread::turn(const std::vector<transport::Incoming>& inbox) {
   return !last;
 }
 
-void NetworkThread::take_in(Core& core, const std::vector<transport::Incoming>& inbox) {
-  for (const transport::Incoming& incoming : inbox) {
+void NetworkThread::take_in(Core& core, const std::vector<transport::Incoming>& inbox,
+                            std::vector<Result<transport::Message>>& messages) {
+  for (std::size_t i = 0; i < inbox.size(); ++i) {
+    const transport::Incoming& incoming = inbox[i];
     if (links_down_.contains(incoming.from)) continue;
     if (!options_.devices.empty() && incoming.from.starts_with(enrolling_prefix)) {
       if (incoming.from == proving_name) {
@@ -239,7 +246,7 @@ void NetworkThread::take_in(Core& core, const std::vector<transport::Incoming>& 
       }
       continue;
     }
-    MessageCount& count = received_[core.receive(incoming.from, incoming.bytes, time_now())];
+    MessageCount& count = received_[core.receive_decoded(incoming.from, std::move(messages[i]), time_now())];
     ++count.messages;
     count.bytes += incoming.bytes.size();
   }
@@ -255,7 +262,7 @@ void NetworkThread::take_proof(Core& core, std::string_view proof) {
               "", *device});
 }
 
-std::vector<Send> NetworkThread::take_sends(Core& core) {
+void NetworkThread::take_sends(Core& core) {
   std::vector<Send> sends = core.take_sends();
   std::erase_if(sends, [&](const Send& send) { return links_down_.contains(send.to); });
   for (const Send& send : sends) {
@@ -263,7 +270,20 @@ std::vector<Send> NetworkThread::take_sends(Core& core) {
     ++count.messages;
     count.bytes += send.bytes.size();
   }
-  return sends;
+  if (sends.empty()) return;
+  const std::lock_guard guard(outbox_mutex_);
+  std::ranges::move(sends, std::back_inserter(outbox_));
+  has_outbox_ = true;
+}
+
+void NetworkThread::hand_to_transport() {
+  std::vector<Send> sends;
+  {
+    const std::lock_guard guard(outbox_mutex_);
+    sends.swap(outbox_);
+    has_outbox_ = false;
+  }
+  for (const Send& send : sends) transport_->send_to_process(send.to, send.process, send.bytes);
 }
 
 void NetworkThread::look_around() {
@@ -333,6 +353,23 @@ void NetworkThread::wake() {
   if (transport_) transport_->wake();
 }
 
+// Dials, keys and the badge must be dealt with before the messages that follow them leave.
+void NetworkThread::queue_sends(Core& core) {
+  std::ranges::move(core.take_dials(), std::back_inserter(dials_));
+  const bool needs_turn = !take_history_ || ends_ || deadline_ == awake || !dials_.empty() ||
+                          core.badge() != seen_badge_ || core.keys_version() != seen_keys_version_;
+  if (needs_turn) return wake();
+  take_history_(core, core.take_history());
+  take_sends(core);
+  wake_by(core.next_deadline());
+}
+
+void NetworkThread::send_queued() {
+  if (!has_outbox_ || own_thread_ == std::this_thread::get_id()) return;  // its next turn will
+  const std::unique_lock use(use_mutex_, std::try_to_lock);
+  use && accepts_sends_ ? hand_to_transport() : wake();
+}
+
 void NetworkThread::wake_by(std::chrono::microseconds deadline) {
   if (deadline < deadline_) wake();
 }
@@ -377,7 +414,9 @@ bool NetworkThread::responds(std::chrono::milliseconds within) {
     { const auto core = core_.move(); }
     answered->set_value();
   });
-  return is_asked && answer.wait_for(std::min(within, longest_wait)) == std::future_status::ready;
+  const auto deadline = std::chrono::steady_clock::now() + std::min(within, longest_wait);
+  return is_asked && answer.wait_until(deadline) == std::future_status::ready &&
+         core_.spaces().all_progress_by(deadline);
 }
 
 // ---- Links ----

@@ -61,6 +61,10 @@ class NetworkThread {
   void close_transport();
 
   void wake();
+  // With the core's lock held: takes the core's messages, or wakes this thread if it has more to do.
+  void queue_sends(Core& core);
+  // After that lock is released. The caller sends them itself if this thread is asleep.
+  void send_queued();
   // With the core's lock held: the thread has to look at the core by then.
   void wake_by(std::chrono::microseconds deadline);
   // Runs it on this thread, and waits for its outcome; `closed` when the thread has ended.
@@ -89,10 +93,11 @@ class NetworkThread {
  private:
   void run();
   bool turn(const std::vector<transport::Incoming>& inbox);
-  void receive_all(std::vector<transport::Incoming>& inbox);
-  void take_in(Core& core, const std::vector<transport::Incoming>& inbox);
+  void take_in(Core& core, const std::vector<transport::Incoming>& inbox,
+               std::vector<Result<transport::Message>>& messages);
   void take_proof(Core& core, std::string_view proof);
-  std::vector<Send> take_sends(Core& core);
+  void take_sends(Core& core);
+  void hand_to_transport();
   void run_requests();
   bool add_request(std::function<void()> request);
   void look_around();
@@ -109,9 +114,11 @@ class NetworkThread {
   TakeHistory take_history_;
   std::string listen_endpoint_;
 
-  // Used by this thread; from others wake() and counters(), under the mutex because
-  // close_transport() ends it.
+  // Used under `use_mutex_`, which this thread holds unless it is asleep. wake() and counters() need
+  // only `transport_mutex_`, because close_transport() ends it.
   std::unique_ptr<transport::ZmqTransport> transport_;
+  std::mutex use_mutex_;
+  bool accepts_sends_ = false;  // from other threads
   mutable std::mutex transport_mutex_;
   transport::TrafficCounters final_traffic_;
 
@@ -121,6 +128,9 @@ class NetworkThread {
   MessageCounts sent_;
   MessageCounts received_;
   bool ends_ = false;
+  std::vector<Dial> dials_;           // that another thread has taken
+  std::optional<Badge> seen_badge_;   // in the last turn
+  std::uint64_t seen_keys_version_ = 0;
   std::chrono::microseconds deadline_{0};  // when this thread looks again
 
   // Of this thread.
@@ -134,6 +144,11 @@ class NetworkThread {
   ProofSender proof_sender_{options_};
   SpareMemory spare_;                // what that freed, and malloc still has
   std::optional<Badge> kept_badge_;  // as its file has it
+
+  std::mutex outbox_mutex_;
+  std::vector<Send> outbox_;
+  std::atomic<bool> has_outbox_{false};
+  std::atomic<std::thread::id> own_thread_;
 
   std::atomic<bool> wake_pending_{false};
   std::mutex request_mutex_;

@@ -23,6 +23,7 @@ std::map<std::string, SpaceOptions> options_of(const Core& core,
 }  // namespace
 
 Result<Space> NodeHandle::space(const std::string& name) const {
+  if (runtime_->core().spaces().find(name)) return Space(runtime_, name);
   const auto core = runtime_->core().read();
   if (core->has_space(name)) return Space(runtime_, name);
   return space_not_open(*core, name);

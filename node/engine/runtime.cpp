@@ -10,8 +10,6 @@
 #include "engine/node_stopped.h"
 #include "engine/shown_spaces.h"
 #include "rejoin/crdt/defaults.h"
-#include "rejoin/crdt/expiry.h"
-#include "rejoin/crdt/hosting.h"
 
 namespace rejoin::node {
 namespace {
@@ -21,11 +19,6 @@ constexpr std::chrono::milliseconds own_id_wait{500};
 // After such a wait in vain for a space that has woken, writes do not wait for this long.
 constexpr std::chrono::seconds own_id_wait_pause{30};
 constexpr const char* answer_note = "answers requests for rights";
-
-bool is_behind_time(const Document& document) {
-  const std::optional<WallTime> next = next_expiry(document);
-  return next && *next <= WallTime(std::chrono::milliseconds(time_now().wall_millis));
-}
 
 }  // namespace
 
@@ -74,17 +67,6 @@ void Runtime::wait_for_own_id(const std::string& space) {
   (void)wait_for_rights(space, left);
 }
 
-Result<Committed> Runtime::transact(const std::string& space, const std::string& author,
-                                    const std::string& note,
-                                    const std::function<Status(Transaction&)>& write,
-                                    Publish when) {
-  if (just_started_.load(std::memory_order_relaxed)) wait_for_own_id(space);
-  if (const auto core = core_.move(); core->note_use(space) || core.is_closing())
-    return transact_awake(core, space, author, note, write, when);
-  REJOIN_TRY_ASSIGN(const SpacePin awake, wake_to_write(space));
-  return transact_awake(core_.move(), space, author, note, write, when);
-}
-
 // A space that was dormant at the start gets its rights confirmed only now.
 Result<SpacePin> Runtime::wake_to_write(const std::string& space) {
   REJOIN_TRY_ASSIGN(SpacePin awake, core_.pin(space));
@@ -94,31 +76,19 @@ Result<SpacePin> Runtime::wake_to_write(const std::string& space) {
   return awake;
 }
 
-Result<Committed> Runtime::transact_awake(const SharedCore::Mover& core, const std::string& space,
-                                          const std::string& author, const std::string& note,
-                                          const std::function<Status(Transaction&)>& write,
-                                          Publish when) {
-  if (core.is_closing()) return node_stopped();
-  const std::optional<SpaceOptions> options = core->space_options(space);
-  if (!options) return space_not_open(*core, space);
-  auto committed = commit_for_caller(core, space, author, note, write);
-  if (!committed || !committed->event) return committed;
-  // A durable commit leaves when it has been written; the disk thread wakes the network then.
-  has_unsent_commits_ = has_unsent_commits_ || !options->durable;
-  if (when == Publish::now) core.publish(false);
-  return committed;
+Result<SpacePin> Runtime::publish_changes(const std::string& space) {
+  const auto core = core_.move(space);
+  REJOIN_TRY(core.wake(space));
+  if (!core.is_closing()) core.publish(false);
+  return core->pin(space);
 }
 
 Result<SpacePin> Runtime::follow_attachments(const std::string& space) {
   REJOIN_TRY(attachments_.check_space(space));
-  const auto core = core_.move();
+  const auto core = core_.move(space);
   REJOIN_TRY(core.wake(space));
   attachments_.follow(*core, space);
   return core->pin(space);
-}
-
-void Runtime::flush() {
-  if (const auto core = core_.move(); !core.is_closing()) core.publish(false);
 }
 
 Result<Committed> Runtime::write_defaults(const std::string& space,
@@ -126,7 +96,7 @@ Result<Committed> Runtime::write_defaults(const std::string& space,
   const auto event = defaults_event(write);
   if (!event) return event.error();
   if (!*event) return transact(space, "", "", [](Transaction&) { return Status(); });
-  const auto core = core_.move();
+  const auto core = core_.move(space);
   if (core.is_closing()) return node_stopped();
   REJOIN_TRY(core.wake(space));
   if (core->is_awake(space) && core->document(space).seen((*event)->writer()) == 0) {
@@ -171,7 +141,7 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
   PatientDecrement decrement(counter, amount);
   decrement.write_with_it(write);
   StateHash hash_at_step;
-  // The test may run under the shared lock, where nothing can be loaded.
+  // The test runs on any thread that changes the core, so it loads nothing.
   const auto needs_step = [&](const Core& core) {
     const Document& document = core.document(space);
     if (!has_evicted(document)) return decrement.needs_step(document);
@@ -180,7 +150,7 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
   for (;;) {
     auto until = deadline;
     {
-      const auto core = core_.move();
+      const auto core = core_.move(space);
       if (core.is_closing()) return node_stopped();
       if (!core->has_space(space)) return space_not_open(*core, space);
       const auto commit = [&](const std::function<Status(Transaction&)>& change) {
@@ -195,7 +165,7 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
         outcome = decrement.give_up(commit);
       }
       if (!outcome) core->sync_now();  // its request is to leave
-      core.publish(!core->space_options(space).value_or(SpaceOptions()).durable);
+      core.publish(leaves_at_once(core->space_options(space).value_or(SpaceOptions())));
       if (outcome) return *std::move(outcome);
 
       until = std::min(deadline, std::chrono::steady_clock::time_point(decrement.look_again()));
@@ -206,53 +176,24 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
   }
 }
 
-Status Runtime::read(const std::string& space, const std::function<void(const Document&)>& look) {
-  const auto show = [&](const Core& core, const Document& document) {
-    const HeldResource lock(&core_);
-    const ViewScope views(document.root());
-    const CacheLookups::Lookup lookup(cache_lookups_, core);
-    look(document);
-  };
-  {
-    const auto core = core_.read();
-    if (core->note_use(space)) {
-      const Document& document = core->document(space);
-      if (!has_evicted(document) && !is_behind_time(document)) {
-        show(*core, document);
-        return {};
-      }
-    }
-  }
-  const auto core = core_.move();
-  REJOIN_TRY(core.wake(space));
-  const SpacePin awake = core->pin(space);
-  // What has expired is not shown, however late the network thread wakes.
-  if (awake && !core.is_closing() && is_behind_time(core->document(space))) {
-    core->tick(time_now());
-    core.publish(true);
-  }
-  if (!core->is_awake(space)) return space_not_open(*core, space);
-  Status loaded = catch_load_error([&] { show(*core, core->document(space)); });
-  core->trim_cache();
-  return loaded;
-}
-
-std::optional<bool> Runtime::wait_until(const std::string& space, Waits::Test test,
+std::optional<bool> Runtime::wait_until(const std::string& space, const Waits::Test& test,
                                         std::chrono::steady_clock::time_point deadline) {
   std::promise<bool> outcome;
   std::future<bool> future = outcome.get_future();
-  const std::uint64_t id =
-      add_wait(space, std::move(test), [&](bool holds) { outcome.set_value(holds); });
+  const std::uint64_t id = add_wait(space, test, [&](bool holds) { outcome.set_value(holds); });
   const bool is_over = future.wait_until(deadline) == std::future_status::ready;
   waits_.remove(space, id);
-  return is_over ? std::optional(future.get()) : std::nullopt;
+  if (is_over) return future.get();
+  // It has not been tested if the space was in use all the time.
+  const auto core = core_.read(space);
+  return core->is_awake(space) && test(*core) ? std::optional(true) : std::nullopt;
 }
 
-Status Runtime::wait_or_explain(const std::string& space, Waits::Test test,
+Status Runtime::wait_or_explain(const std::string& space, const Waits::Test& test,
                                 std::chrono::milliseconds timeout,
                                 const std::function<std::string()>& explain) {
   const auto deadline = std::chrono::steady_clock::now() + std::min(timeout, longest_wait);
-  const std::optional<bool> holds = wait_until(space, std::move(test), deadline);
+  const std::optional<bool> holds = wait_until(space, test, deadline);
   if (!holds) {
     return make_error(ErrorCode::timeout,
                       "after " + std::to_string(timeout.count()) + " ms: " + explain(), space);
@@ -274,11 +215,12 @@ Status Runtime::wait(const std::string& space, const WaitCondition& condition,
   if (timeout.count() > 0) end_sync_window_for(space, condition);
   return wait_or_explain(
       space, [&](const Core& core) { return holds(core, space, condition); }, timeout,
-      [&] { return how_far(*core_.read(), space, condition, time_now(), disk_.error()); });
+      [&] { return how_far(*core_.read(space), space, condition, time_now(), disk_.error()); });
 }
 
 Status Runtime::check(const std::string& space, const WaitCondition& condition) {
-  REJOIN_TRY_ASSIGN(const auto core, core_.read_awake(space));
+  const auto core = core_.move(space);
+  REJOIN_TRY(core.wake(space));
   if (holds(*core, space, condition)) return {};
   if (core.is_closing()) return node_stopped(space);
   if (!core->has_space(space)) return space_not_open(*core, space);
@@ -288,7 +230,8 @@ Status Runtime::check(const std::string& space, const WaitCondition& condition) 
 
 // ---- After every move of the core ----
 
-void Runtime::publish(const SharedCore::Mover& core, bool send_soon) {
+void Runtime::publish(const SharedCore::Mover& core, SharedCore::Outputs expected) {
+  using Outputs = SharedCore::Outputs;
   take_dormancy(core);
   take_notices(core);
   take_removed(core);
@@ -296,7 +239,7 @@ void Runtime::publish(const SharedCore::Mover& core, bool send_soon) {
   while (answer_requests(core)) {
     take_notices(core);  // an answer is a commit like others
     core->sync_now();    // for which somebody waits
-    send_soon = true;
+    expected = Outputs::anything;
   }
   if (!options_.directory.empty()) {
     if (core.is_closing()) core->sync_now();
@@ -308,8 +251,10 @@ void Runtime::publish(const SharedCore::Mover& core, bool send_soon) {
       disk_.write(std::move(batch));
     }
   }
-  if (std::exchange(has_unsent_commits_, false) || send_soon) {
+  if (expected == Outputs::anything) {
     network_.wake();
+  } else if (expected == Outputs::messages) {
+    network_.queue_sends(*core);
   } else {
     network_.wake_by(core->next_deadline());
   }
@@ -426,7 +371,7 @@ bool Runtime::answer_requests(const SharedCore::Mover& core) {
 // ---- Questions ----
 
 SpaceStatus Runtime::status(const std::string& space) const {
-  const auto core = core_.read();
+  const auto core = core_.read(space);
   return contacts_.status(*core, space, time_now());
 }
 

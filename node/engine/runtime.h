@@ -1,12 +1,13 @@
 // Gives the protocol's state machine real sockets, a real disk, real time and threads.
 //
 //   runtime_start.cpp   how a node starts and stops
-//   runtime.cpp         what callers ask of a space, and what follows each move of the core
+//   runtime.cpp         what else callers ask of a space, and what follows each move of the core
 //   runtime_callbacks.cpp  watches and asynchronous waits
 //   runtime_erasing.cpp erasure requests
-//   runtime_paging.cpp  loading ahead of reads and transactions
+//   runtime_access.cpp  reads, transactions, and loading ahead of them
 //   runtime_spaces.cpp  waking, closing, repairing, dropping and deleting a space
 //   shared_core.h       the core and its lock
+//   spaces/             the locks of spaces
 //   network_thread.h    owns the transport: receives, ticks the core, sends what it gives out
 //   disk_thread.h       writes one batch after the other, with no lock held
 //   load_thread.h       reads the cells that peers' events need, with no lock held
@@ -17,7 +18,7 @@
 //   peers/              whom the node ought to hear, and changing that
 //
 // Other threads: one writes the log (monitoring/log_queue.h), and two maintain histories and
-// erasures. Callers run transactions and reads themselves, under the core's lock.
+// erasures. Callers run transactions and reads themselves, under the lock of their space.
 #pragma once
 
 #include <atomic>
@@ -87,11 +88,14 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // ---- Spaces, as Space has it ----
   Status open_space(const std::string& name, SpaceOptions options);
   enum class Publish : std::uint8_t { now, at_flush };
+  using Write = std::function<Status(Transaction&)>;
   Result<Committed> transact(const std::string& space, const std::string& author,
-                             const std::string& note,
-                             const std::function<Status(Transaction&)>& write,
+                             const std::string& note, const Write& write,
                              Publish when = Publish::now);
-  void flush();
+  // The same under the node's lock, for a `write` that uses the core.
+  Result<Committed> transact_in_core(const std::string& space, const std::string& author,
+                                     const std::string& note, const Write& write);
+  void flush() { core_.collect_now(); }
   Result<Committed> write_defaults(const std::string& space,
                                    const std::function<Status(Transaction&)>& write);
   Result<Committed> decrement_or_ask(const std::string& space, const Path& counter,
@@ -102,6 +106,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Status answer_requests(const std::string& space, const AnswerRule& rule);
   void stop_answering(const std::string& space, const Path& counter);
   Status read(const std::string& space, const std::function<void(const Document&)>& look);
+  Clock clock_of(const std::string& space) const;
+  bool may_load(const std::string& space) const;  // Space::has_evicted()
   // Without `may_wait`, `busy` if the disk must be read.
   Status load(const std::string& space, std::span<const Path> paths, bool may_wait);
   Status wait(const std::string& space, const WaitCondition& condition,
@@ -194,21 +200,40 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Status note_stored_erasures(const StoredSpace& space);
   void end_sync_window_for(const std::string& space, const WaitCondition& goal);
   // Returns whether the test holds, which it does not if the node stops; nothing at the deadline.
-  std::optional<bool> wait_until(const std::string& space, Waits::Test test,
+  std::optional<bool> wait_until(const std::string& space, const Waits::Test& test,
                                  std::chrono::steady_clock::time_point deadline);
-  Status wait_or_explain(const std::string& space, Waits::Test test,
+  Status wait_or_explain(const std::string& space, const Waits::Test& test,
                          std::chrono::milliseconds timeout,
                          const std::function<std::string()>& explain);
   Status wait_for_rights(const std::string& space, std::chrono::milliseconds timeout);
-  Result<Committed> transact_awake(const SharedCore::Mover& core, const std::string& space,
-                                   const std::string& author, const std::string& note,
-                                   const std::function<Status(Transaction&)>& write, Publish when);
+  Result<bool> admit_write(const std::string& space);
+  Result<SpacePin> renew_lease(const std::string& space, Core::Access access);
+  Result<SpacePin> publish_changes(const std::string& space);  // SpaceObserver::Pin
+  // Whether a commit is sent without waiting for the disk, whose thread wakes the network
+  // otherwise.
+  bool leaves_at_once(const SpaceOptions& space) const {
+    return !space.durable || options_.replicate_before_sync;
+  }
+
+  // Commits a caller's `write`, within the limits of the memory and of a clock that is not set.
+  struct Conditions {
+    const std::string& space;
+    bool is_durable;
+    Status room;  // MemoryBound::check_room()
+    Now now;
+  };
+  using Commit = std::function<Result<Committed>(const std::string& author, const std::string& note,
+                                                 const Write& write)>;
+  Result<Committed> commit_checked(const Conditions& conditions, const std::string& author,
+                                   const std::string& note, const Write& write,
+                                   const Commit& commit);
 
   // All with the core's lock held.
   Result<Committed> commit_for_caller(const SharedCore::Mover& core, const std::string& space,
                                       const std::string& author, const std::string& note,
                                       const std::function<Status(Transaction&)>& write);
-  void publish(const SharedCore::Mover& core, bool send_soon);
+  Status check_readiness(const SharedCore::Mover& core, const std::string& space);
+  void publish(const SharedCore::Mover& core, SharedCore::Outputs expected);
   void take_notices(const SharedCore::Mover& core);
   void take_removed(const SharedCore::Mover& core);
   void take_dormancy(const SharedCore::Mover& core);
@@ -264,7 +289,6 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   std::chrono::steady_clock::time_point started_at_;
   std::atomic<bool> just_started_{false};
   std::atomic<std::chrono::steady_clock::time_point> rights_wait_from_{};
-  bool has_unsent_commits_ = false;  // of spaces that are not durable; under the core's lock
 
   std::mutex stop_mutex_;
   bool is_engine_stopped_ = false;

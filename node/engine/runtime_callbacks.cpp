@@ -35,6 +35,7 @@ std::uint64_t Runtime::add_wait(const std::string& space, WaitCondition conditio
 }
 
 std::uint64_t Runtime::add_wait(const std::string& space, Waits::Test test, Waits::Done done) {
+  if (core_.has_delayed_commits()) core_.collect_now();
   if (const auto core = core_.read_awake(space))
     return waits_.add(**core, space, std::move(test), std::move(done));
   return waits_.add(*core_.read(), space, std::move(test), std::move(done));
@@ -94,11 +95,11 @@ Runtime::Cancel Runtime::watch(const std::string& space, NamedPath path,
   log_load_failure(space, awake);
   Watches::WatcherPtr watcher = watches_.add(space, std::move(path), std::move(on_change));
   watches_.pin(space, awake ? *std::move(awake) : nullptr);
-  core_.move()->track_changes(space, true);
+  core_.move(space)->track_changes(space, true);
   return cancellation([space, watcher = std::move(watcher)](Runtime& self) {
     self.core_.require_not_held();
     self.watches_.remove(watcher);
-    const auto core = self.core_.move();
+    const auto core = self.core_.move(space);
     if (!self.observed_.contains(space) && !self.watches_.is_watched(space) &&
         !self.attachments_.follows(space)) {
       core->track_changes(space, false);

@@ -34,7 +34,7 @@ Result<Runtime::EraseCommit> Runtime::erase(const Space& handle, const Path& pat
   auto former = attachments_.former_references(handle, path);
   if (!former) return former.error();
   EraseCommit outcome;
-  auto committed = transact(space, author, note, [&](Transaction& transaction) -> Status {
+  auto committed = transact_in_core(space, author, note, [&](Transaction& transaction) -> Status {
     const Document& document = core_.locked().document(space);
     if (attachments_.follows(space)) attachments::collect_references(document, path, *former);
     auto id = ask_to_erase(transaction, space, document.clock(), path,
@@ -50,7 +50,7 @@ Result<Runtime::EraseCommit> Runtime::erase(const Space& handle, const Path& pat
 
 std::vector<Erasure> Runtime::erasures(const std::string& space) {
   std::vector<Erasure> all;
-  const auto core = core_.move();  // reading may load cells
+  const auto core = core_.move(space);
   if (const Status woken = core.wake(space); !woken) throw LoadError(woken.error());
   std::set<std::string> members = {options_.name};
   for (const PeerStatus& peer : core->status(space, time_now()).peers) {

@@ -5,7 +5,7 @@
 namespace rejoin::node {
 
 Status Runtime::close_space(const std::string& name) {
-  const auto core = core_.move();
+  const auto core = core_.move(name);
   if (core.is_closing()) return node_stopped();
   Status closed = core->close_space(name);
   core.publish(false);
@@ -80,6 +80,7 @@ void Runtime::take_removed(const SharedCore::Mover& core) {
       log_.write({log_info, "space_dropped", "dropped the local copy of the space " + space.name,
                   space.name});
     }
+    core.forget_lease(space.name);
     memory_.note_removal(space.name);
     fills_.removed(space.name);
     attachments_.removed(space.name);
@@ -93,6 +94,7 @@ void Runtime::take_removed(const SharedCore::Mover& core) {
 
 void Runtime::take_dormancy(const SharedCore::Mover& core) {
   for (const SuspendedSpace& space : core->take_suspended()) {
+    core.forget_lease(space.name);
     histories_.release(*core, space.name);
     waits_.forget(space.name);
     fills_.removed(space.name);

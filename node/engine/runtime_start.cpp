@@ -70,8 +70,13 @@ Runtime::Runtime(NodeOptions options, DecrementCheck check_decrement)
     : options_(std::move(options)),
       log_(options_),
       callbacks_(callback_threads_max, "callbacks", std::bind_front(&Runtime::log_exception, this)),
-      core_(options_of_process(options_),
-            [this](const SharedCore::Mover& core, bool send_soon) { publish(core, send_soon); }),
+      core_(options_of_process(options_), {.publish = std::bind_front(&Runtime::publish, this),
+                                           .after_publish =
+                                               [this] {
+                                                 network_.send_queued();
+                                                 disk_.wake();
+                                               },
+                                           .wake = [this] { network_.wake(); }}),
       contacts_(options_, log_),
       histories_(options_, core_, log_),
       disk_(options_.directory, log_,
@@ -82,7 +87,7 @@ Runtime::Runtime(NodeOptions options, DecrementCheck check_decrement)
                    const auto core = core_.move();
                    core->persisted(ticket, outcome, time_now());
                    if (outcome) note_written(core);
-                   core.publish(true);
+                   core.publish(SharedCore::Outputs::messages);
                  }}),
       network_(options_, core_, contacts_, log_, memory_),
       peer_changes_(options_, core_, contacts_, network_, log_),
@@ -135,7 +140,7 @@ Status Runtime::start() {
     join_cluster(*core, advertised_endpoint(options_, network_.listen_endpoint()), time_now());
     member_changes_.begin(*core);
     has_started_ = true;
-    if (observer_) observer_->attach(*core, std::bind_front(&SharedCore::pin, &core_));
+    if (observer_) observer_->attach(*core, std::bind_front(&Runtime::publish_changes, this));
     for (const std::string& name : core->awake_spaces()) tell_observer(core, name, {});
     histories_.start(*core);
     attachments_.start(*core);

@@ -1,48 +1,127 @@
 #include "engine/shared_core.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace rejoin::node {
-namespace {
 
-// Takes the lock of `core`, or aborts if the application's callbacks have formed a deadlock.
-template <class Lock>
-void acquire(Lock& lock, const SharedCore& core) {
-  if (!HeldResource::is_any_held()) return lock.lock();
-  core.require_not_held();
-  if (lock.try_lock()) return;
-  const BlockedWait blocking(&core);
-  REJOIN_REQUIRE(!blocking.is_deadlock(),
-                 "callbacks of two nodes wait for each other; do not use another node inside a "
-                 "callback of transact() or read()");
-  lock.lock();
+SharedCore::SharedCore(CoreOptions options, Host host)
+    : core_(std::move(options), time_now()),
+      host_(std::move(host)),
+      sends_before_durable_(core_.options().sends_before_durable) {}
+
+// ---- Locking ----
+
+// Even a question can make the core take spaces, which must then be released.
+SharedCore::Reader::Reader(const SharedCore& shared, std::unique_lock<FairSharedMutex> lock)
+    : shared_(const_cast<SharedCore*>(&shared)),
+      lock_(std::move(lock)),
+      suspended_(NoDiskWaits::suspend()) {}
+
+SharedCore::Reader::~Reader() {
+  if (!lock_) return;
+  shared_->core_.release_spaces();
+  lock_.unlock();
+  NoDiskWaits::resume(suspended_);
+  if (has_published_) shared_->host_.after_publish();
 }
 
-}  // namespace
-
-SharedCore::SharedCore(CoreOptions options, Publish publish)
-    : core_(std::move(options), time_now()), publish_(std::move(publish)) {}
-
-SharedCore::Reader::Reader(const SharedCore& shared)
-    : lock_(shared.mutex_, std::defer_lock), shared_(shared) {
-  acquire(lock_, shared);
+std::unique_lock<FairSharedMutex> SharedCore::lock() const {
+  if (HeldResource::is_any_held()) require_not_held();
+  std::unique_lock guard(mutex_, std::defer_lock);
+  lock_or_abort(guard, this);
+  return guard;
 }
 
-SharedCore::Mover::Mover(SharedCore& shared)
-    : lock_(shared.mutex_, std::defer_lock), shared_(shared) {
-  acquire(lock_, shared);
+std::unique_lock<FairSharedMutex> SharedCore::wait_for_turn(const SpaceTable::Entry& space) const {
+  if (!space) return {};
+  require_not_held();
+  std::unique_lock turn(space->turns(), std::defer_lock);
+  lock_or_abort(turn, this);
+  return turn;
 }
 
-SharedCore::Reader SharedCore::read() const { return Reader(*this); }
+SharedCore::Reader SharedCore::read() const { return {*this, lock()}; }
 
-SharedCore::Mover SharedCore::move() { return Mover(*this); }
+SharedCore::Mover SharedCore::move() { return {*this, lock()}; }
+
+SharedCore::Reader SharedCore::read(const std::string& space) const {
+  const SpaceTable::Entry lent = spaces_.find(space);
+  const auto turn = wait_for_turn(lent);
+  Reader core = read();
+  core->try_take(space);
+  return core;
+}
+
+SharedCore::Mover SharedCore::move(const std::string& space) {
+  const SpaceTable::Entry lent = spaces_.find(space);
+  const auto turn = wait_for_turn(lent);
+  Mover core = move();
+  core->try_take(space);
+  return core;
+}
+
+void SharedCore::require_not_held() const {
+  REJOIN_REQUIRE(!HeldResource::is_held(this),
+                 "the callback passed to transact(), read() or async_wait() called the same node, "
+                 "which would deadlock. Use the callback's argument, and call the node before or "
+                 "after it.");
+}
+
+// ---- Moving ----
+
+SharedCore::Outputs SharedCore::Mover::collect() const {
+  Outputs outputs = Outputs::none;
+  for (const SpaceTable::Entry& space : shared().spaces_.take_changed()) {
+    if (is_closing()) {
+      shared().core_.try_take(space->name());
+      continue;
+    }
+    const bool has_resumed = shared().core_.collect(space->name(), time_now());
+    // A commit that waits for the disk leaves when it has been written.
+    const bool may_send = has_resumed || !space->is_durable() || shared().sends_before_durable_;
+    if (may_send) outputs = std::max(outputs, Outputs::messages);
+  }
+  return outputs;
+}
+
+void SharedCore::Mover::publish(Outputs expected) const {
+  has_published_ = true;
+  const Outputs collected = collect();
+  shared().host_.publish(*this, std::max(expected, collected));
+}
+
+// A transaction that has not seen the flag ends before its space is taken.
+void SharedCore::Mover::close() const {
+  Core& core = shared().core_;
+  shared().is_closing_ = true;
+  for (const std::string& space : core.awake_spaces()) core.collect(space, time_now());
+}
 
 Status SharedCore::Mover::wake(const std::string& space) const {
-  Core& core = shared_.core_;
+  Core& core = shared().core_;
   if (core.note_use(space) || !core.has_space(space)) return {};
   Status woken = core.wake(space, time_now());
   if (!is_closing()) publish(true);
   return woken;
+}
+
+Status SharedCore::Mover::lend(const std::string& space, Core::Access access) const {
+  SharedCore& node = shared();
+  forget_lease(space);
+  SpaceTable::Entry lent = node.spaces_.find(space);
+  if (lent) return node.core_.lend(space, lent, access, time_now());
+  const bool is_durable = node.core_.space_options(space).value_or(SpaceOptions()).durable;
+  lent = std::make_shared<SharedSpace>(space, is_durable, &node, node.is_closing_);
+  REJOIN_TRY_ASSIGN(auto lease, node.core_.lend(space, lent, access, time_now()));
+  lent->set_lease(std::move(lease));
+  node.spaces_.put(lent);
+  return {};
+}
+
+void SharedCore::Mover::forget_lease(const std::string& space) const {
+  const SpaceTable::Entry lent = shared().spaces_.find(space);
+  if (lent && lent->lease().document() == nullptr) shared().spaces_.erase(space);
 }
 
 Result<SharedCore::Reader> SharedCore::read_awake(const std::string& space) {
@@ -52,17 +131,29 @@ Result<SharedCore::Reader> SharedCore::read_awake(const std::string& space) {
 }
 
 Result<SpacePin> SharedCore::pin(const std::string& space) {
-  if (SpacePin awake = read()->pin(space)) return awake;
   const Mover core = move();
   REJOIN_TRY(core.wake(space));
   return core->pin(space);
 }
 
-void SharedCore::require_not_held() const {
-  REJOIN_REQUIRE(!HeldResource::is_held(this),
-                 "the callback passed to transact(), read() or async_wait() called the same node, "
-                 "which would deadlock. Use the callback's argument, and call the node before or "
-                 "after it.");
+// ---- Collecting ----
+
+void SharedCore::collect_now() {
+  std::unique_lock guard(mutex_, std::try_to_lock);
+  if (!guard) return host_.wake();
+  const Mover core(*this, std::move(guard));
+  if (!core.is_closing()) core.publish(false);
+}
+
+void SharedCore::collect_soon() {
+  if (stream_ != Stream::flowing && stream_.exchange(Stream::flowing) == Stream::idle) host_.wake();
+}
+
+bool SharedCore::is_polling() {
+  if (stream_ == Stream::idle) return false;
+  if (stream_.exchange(Stream::polled) == Stream::flowing) return true;
+  Stream expected = Stream::polled;
+  return !stream_.compare_exchange_strong(expected, Stream::idle);
 }
 
 }  // namespace rejoin::node

@@ -150,17 +150,9 @@ bool Space::try_load(std::span<const Path> paths) const {
   return runtime_->load(name_, paths, false).ok();
 }
 
-bool Space::has_evicted() const {
-  const auto core = runtime_->core().read();
-  return core->is_awake(name_) ? rejoin::has_evicted(core->document(name_))
-                               : core->has_space(name_);
-}
+bool Space::has_evicted() const { return runtime_->may_load(name_); }
 
-CausalToken Space::token() const {
-  const auto core = runtime_->core().read();
-  if (core->is_awake(name_)) return CausalToken(name_, core->document(name_).clock());
-  return CausalToken(name_, core->status(name_, time_now()).clock);
-}
+CausalToken Space::token() const { return CausalToken(name_, runtime_->clock_of(name_)); }
 
 Status Space::check_token(const CausalToken& token) const {
   if (token.space() == name_ || (token.space().empty() && token.clock().empty())) return {};

@@ -230,13 +230,14 @@ Result<SpaceHistory::Preview> SpaceHistory::preview_revert(const Dot& event,
     }
   };
   bool is_tried = false;
-  const auto aborted = space_.transact([&](Transaction& transaction) -> Status {
-    copy_to(&Preview::Change::before);
-    if (auto written = write_undo(transaction, *found, preview); !written) return written;
-    copy_to(&Preview::Change::after);
-    is_tried = true;
-    return make_error(ErrorCode::closed, "a preview writes nothing");
-  });
+  const auto aborted =
+      runtime_->transact_in_core(space_.name(), "", "", [&](Transaction& transaction) -> Status {
+        copy_to(&Preview::Change::before);
+        if (auto written = write_undo(transaction, *found, preview); !written) return written;
+        copy_to(&Preview::Change::after);
+        is_tried = true;
+        return make_error(ErrorCode::closed, "a preview writes nothing");
+      });
   if (!is_tried) return aborted.error();
   return preview;
 }

@@ -22,9 +22,9 @@ void check_index_name(const std::string& name) {
 }
 
 // Has the indexer told of everything that the space shows: expiries, and buffered commits.
-Search::TimePoint publish_changes(Space& space) {
+Search::TimePoint publish_changes(Indexer& indexer, const Space& space) {
   space.read([](const Document&) {});
-  space.flush();
+  (void)indexer.pin(space.name());
   return std::chrono::steady_clock::now();
 }
 
@@ -66,7 +66,7 @@ Result<Receipt> Service::drop_index(const std::string& space, const std::string&
 Result<std::vector<IndexStatus>> Service::indexes(const std::string& space) {
   return attempt([&] {
     const SpacePin awake = indexer_.pin(space);
-    indexer_.space(space).flush();
+    (void)indexer_.space(space);  // fails if it is not open
     const std::vector<Indexer::EntryPtr> entries = indexer_.entries(space);
     indexer_.wait_until_open(entries);
     std::vector<IndexStatus> all;
@@ -93,8 +93,9 @@ Status Service::wait_for_index(const std::string& space, const std::string& inde
                                std::chrono::milliseconds timeout, std::optional<TimePoint> until) {
   return attempt([&] {
     const SpacePin awake = indexer_.pin(space);
-    Space open_space = indexer_.space(space);
-    (void)current_entry(space, index, timeout, until ? *until : publish_changes(open_space));
+    const Space open_space = indexer_.space(space);
+    (void)current_entry(space, index, timeout,
+                        until ? *until : publish_changes(indexer_, open_space));
   });
 }
 
@@ -105,7 +106,7 @@ Result<SearchPage> Service::find(const std::string& space, const std::string& in
     Space open_space = indexer_.space(space);
     const TimePoint began = std::chrono::steady_clock::now();
     if (query.after) must(open_space.wait_for(*query.after, query.timeout));
-    const TimePoint now = publish_changes(open_space);
+    const TimePoint now = publish_changes(indexer_, open_space);
     const auto left = query.timeout - std::chrono::floor<std::chrono::milliseconds>(now - began);
     const Indexer::EntryPtr entry =
         query.allow_stale ? indexer_.entry(space, index) : current_entry(space, index, left, now);

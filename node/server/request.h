@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 
+#include "base/disk_waits.h"
 #include "server/commands/watch.h"
 #include "server/requests/fields.h"
 #include "server/server.h"
@@ -36,6 +37,21 @@ struct ClientSession {
   // These hold no thread, and end early if the session is abandoned.
   Task<Status> wait(const Space& space, const WaitCondition& condition, Deadline deadline) const;
   Task<> sleep_until(Deadline deadline) const;
+  // Runs a read or transaction on the event loop. If it is large, or turns out to need the disk, it
+  // runs on the pool, so it must be able to start over.
+  template <class Work>
+  Task<std::invoke_result_t<Work>> use_space(Work work) const {
+    if (!is_large) {
+      const NoDiskWaits no_waits;
+      try {
+        auto result = work();
+        if (!NoDiskWaits::has_refused()) return result;
+      } catch (...) {
+        if (!NoDiskWaits::has_refused()) throw;
+      }
+    }
+    return connection.on_pool(std::move(work));
+  }
   // Throws `busy` while a peer fills the space. The admin socket is exempt.
   Task<> require_filled(const std::string& space) const;
 };

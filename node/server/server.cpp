@@ -4,6 +4,9 @@
 #include <prometheus/text_serializer.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <thread>
+
 #include "platform/tcp_socket.h"
 #include "server/admin_socket.h"
 #include "server/http/metrics_routes.h"
@@ -17,6 +20,14 @@ namespace {
 
 constexpr std::size_t admin_connections_max = 16384;
 constexpr std::size_t scrapers_max = 100;
+
+// The other processors are for the disk, the network and the pool.
+std::size_t server_threads(const NodeOptions& options) {
+  constexpr std::size_t automatic_max = 8;
+  if (options.server_threads > 0) return static_cast<std::size_t>(options.server_threads);
+  if (options.memory_max != 0) return 1;
+  return std::clamp<std::size_t>(std::thread::hardware_concurrency() / 2, 1, automatic_max);
+}
 
 // A certificate is for a name; and nobody can go to "any address".
 std::string url_of(const HttpConfig& config, const std::string& address) {
@@ -37,7 +48,7 @@ Status Server::open() try {
   Descriptor metrics = require(listen_for("metrics", options_.metrics_listen));
   const bool has_listener = http.get() >= 0 || metrics.get() >= 0 || !redis_address_.empty();
   if (options_.admin_socket.empty() && !has_listener) return {};
-  auto loop = std::make_unique<EventLoop>();
+  auto loop = std::make_unique<EventLoop>(server_threads(options_));
 
   if (!options_.admin_socket.empty()) {
     Descriptor admin = require(listen_unix(options_.admin_socket));
@@ -91,7 +102,7 @@ Result<Descriptor> Server::connect_local(bool may_watch) {
   const std::lock_guard guard(mutex_);
   if (is_closed_) return make_error(ErrorCode::closed, "the node has stopped");
   REJOIN_TRY_ASSIGN(SocketPair sockets, make_socket_pair());
-  if (!loop_) start_loop(std::make_unique<EventLoop>());
+  if (!loop_) start_loop(std::make_unique<EventLoop>(server_threads(options_)));
   const AdminPeer peer = may_watch ? AdminPeer::local_watch : AdminPeer::local_commands;
   loop_->adopt(std::move(sockets.nonblocking),
                [this, peer](Connection& client) { return serve_admin(*this, client, peer); });
@@ -176,12 +187,8 @@ std::size_t Server::request_bytes_max() const {
 }
 
 void Server::flush_after_turn(Connection& connection, const Space& space) {
-  if (is_flush_due_) return;
-  connection.after_turn([this, written = space]() mutable {
-    is_flush_due_ = false;
-    written.flush();
-  });
-  is_flush_due_ = true;
+  if (connection.has_after_turn()) return;
+  connection.after_turn([written = space]() mutable { written.flush(); });
 }
 
 void Server::on_stop_request(std::function<void()> handler) {

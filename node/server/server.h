@@ -61,7 +61,7 @@ class Server {
   // The limit on a request, which is lower on a node with little memory.
   std::size_t request_bytes_max() const;
 
-  // Group commit: all writes in one turn of the event loop share a batch. Only on the loop.
+  // Group commit: all writes in one turn of an event loop share a batch. Only on that loop.
   void flush_after_turn(Connection& connection, const Space& space);
 
   // ---- A graceful stop (Node::drain) ----
@@ -94,7 +94,6 @@ class Server {
   std::string metrics_address_;
   std::string redis_address_;
   bool has_admin_socket_ = false;
-  bool is_flush_due_ = false;
   std::atomic<bool> encrypts_backups_ = false;
   std::atomic<bool> is_stopping_ = false;
   std::atomic<bool> is_draining_ = false;

@@ -3,9 +3,8 @@
 #include <xxhash.h>
 
 #include <algorithm>
-#include <thread>
 
-#include "storage/sqlite/deferring_vfs.h"
+#include "base/disk_waits.h"
 
 namespace rejoin::node::sqlite {
 
@@ -23,14 +22,23 @@ class CellReader::Source : public CellSource {
       : reader_(std::move(reader)), name_(std::move(name)), space_(std::move(space)) {}
 
   Status scan(std::string_view from, const Visitor& visit) override {
-    const auto lock = reader_->lock_to_read();
-    const Status resolved = reader_->resolve(name_, *space_);
-    return resolved ? reader_->scan(*space_, from, visit, true) : resolved;
+    if (NoDiskWaits::is_active()) {
+      Status scanned = scan_cached(from, visit);
+      if (!scanned && scanned.error().code == ErrorCode::busy) NoDiskWaits::refuse();
+      return scanned;
+    }
+    REJOIN_TRY_ASSIGN(const auto reading, reader_->connections_.begin_reading());
+    if (!reader_->is_resolved(*space_)) {
+      const ReaderConnections::Borrowed database(reader_->connections_);
+      REJOIN_TRY(reader_->resolve(name_, *space_, *database));
+    }
+    return reader_->scan(*space_, from, visit, true);
   }
 
   Status scan_cached(std::string_view from, const Visitor& visit) override {
-    const std::unique_lock lock(reader_->mutex_, std::try_to_lock);
-    return lock && space_->is_resolved ? reader_->scan(*space_, from, visit, false) : not_cached();
+    const auto reading = reader_->connections_.try_reading();
+    if (!reading || !reader_->is_resolved(*space_)) return not_cached();
+    return reader_->scan(*space_, from, visit, false);
   }
 
  private:
@@ -40,195 +48,160 @@ class CellReader::Source : public CellSource {
 };
 
 CellReader::CellReader(sqlite3_vfs* vfs, std::string directory, std::string database)
-    : vfs_(vfs), directory_(std::move(directory)), database_(std::move(database)) {}
-
-CellReader::~CellReader() { disconnect(); }
-
-std::unique_lock<std::mutex> CellReader::lock_to_read() {
-  ++waiting_;
-  std::unique_lock lock(mutex_);
-  --waiting_;
-  return lock;
-}
-
-void CellReader::yield_to_readers(std::unique_lock<std::mutex>& lock) {
-  if (waiting_ == 0) return;
-  lock.unlock();
-  while (waiting_ > 0) std::this_thread::yield();
-  lock = lock_to_read();
-}
-
-Status CellReader::connect(sqlite3_vfs* vfs) {
-  if (is_closed_) return make_error(ErrorCode::closed, "the store is closed", database_);
-  if (connection_) return {};
-  auto opened = open_without_journal(vfs, database_);
-  if (!opened) return std::move(opened).error();
-  connection_ = *std::move(opened);
-  return {};
-}
-
-Result<RowReader*> CellReader::row_reader() {
-  if (auto status = connect(); !status) return std::move(status).error();
-  if (rows_) return &*rows_;
-  auto prepared = RowReader::prepare(*connection_);
-  if (!prepared) return std::move(prepared).error();
-  return &rows_.emplace(*std::move(prepared));
-}
-
-void CellReader::disconnect() {
-  rows_.reset();
-  select_.reset();
-  connection_.reset();
-}
+    : vfs_(vfs),
+      directory_(std::move(directory)),
+      database_(std::move(database)),
+      connections_(vfs_, database_) {}
 
 void CellReader::close() {
-  const auto lock = lock_to_read();
-  is_closed_ = true;
-  disconnect();
+  const auto exclusion = connections_.close();
+  const std::lock_guard lock(mutex_);
   files_ = {};
+  descriptors_ = {};
 }
 
 std::shared_ptr<CellSource> CellReader::cells_of(const std::string& space) {
-  const auto lock = lock_to_read();
+  const std::lock_guard lock(mutex_);
   return std::make_shared<Source>(shared_from_this(), space, space_named(space));
 }
 
 std::size_t CellReader::index_bytes() const { return index_bytes_; }
 
-Status CellReader::with_database(const Use& use) {
-  std::unique_lock lock(mutex_);
-  disconnect();
-  if (auto status = connect(); !status) return status;
-  Status status = use(*connection_, [&](const std::function<void()>& work) {
-    lock.unlock();
-    work();
-    while (waiting_ > 0) std::this_thread::yield();
-    lock.lock();
-  });
-  disconnect();  // rolls back what `use` has left unfinished
-  return status;
-}
-
-Status CellReader::with_deferred_writes(const Use& use) {
-  DeferringVfs deferring(vfs_, database_);
-  std::unique_lock lock(mutex_);
-  disconnect();
-  REJOIN_TRY(connect(deferring.get()));
-  deferring.begin();
-  Status flushed;
-  const auto let_readers_in = [&](const std::function<void()>& work) {
-    lock.unlock();
-    flushed = deferring.flush();
-    work();
-    while (waiting_ > 0) std::this_thread::yield();
-    lock.lock();
-  };
-  const Status status = use(*connection_, let_readers_in);
-  let_readers_in([] {});
-  deferring.abandon();
-  disconnect();
-  if (flushed && status) return {};
-  (void)connect();  // rolls back now; a later read would try again
-  return flushed ? status : flushed;
-}
-
 // ---- Reading ----
+
+// A cursor over a space's overlay, to which commits may add while it is used.
+class CellReader::RecentCells {
+ public:
+  RecentCells(CellReader& reader, const Space& space, bool may_wait)
+      : reader_(reader), space_(space), may_wait_(may_wait) {}
+
+  // Returns the id of the space's row.
+  Result<std::int64_t> seek(std::string_view from, bool is_inclusive) {
+    const std::lock_guard lock(reader_.mutex_);
+    if (space_.is_dropped)
+      return make_error(ErrorCode::closed, "the stored space is closed", reader_.database_);
+    const Overlay::Cells& cells = space_.overlay.cells();
+    const auto next = is_inclusive ? cells.lower_bound(from) : cells.upper_bound(from);
+    is_at_end_ = next == cells.end();
+    if (!is_at_end_) std::tie(key_, location_) = *next;
+    return space_.id;
+  }
+  bool is_at(std::string_view key) const { return !is_at_end_ && key_ == key; }
+
+  // Visits the cells before `limit`. Returns false to end the scan.
+  Result<bool> visit_before(std::optional<std::string_view> limit,
+                            const CellSource::Visitor& visit) {
+    while (!is_at_end_ && (!limit || key_ < *limit)) {
+      if (location_.size != 0) {
+        REJOIN_TRY_ASSIGN(const std::string bytes, may_wait_
+                                                       ? reader_.read_recent(location_)
+                                                       : reader_.read_recent_if_cached(location_));
+        if (!visit(key_, bytes)) return false;
+      }
+      REJOIN_TRY(seek(key_, false));
+    }
+    return true;
+  }
+
+ private:
+  CellReader& reader_;
+  const Space& space_;
+  const bool may_wait_;
+  bool is_at_end_ = false;
+  std::string key_;
+  LogLocation location_;
+};
 
 Status CellReader::scan(const Space& space, std::string_view from, const CellSource::Visitor& visit,
                         bool may_wait) {
-  if (is_closed_ || space.is_dropped) {
-    return make_error(ErrorCode::closed, "the stored space is closed", database_);
-  }
-  const Overlay::Cells& changed = space.overlay.cells();
-  auto recent = changed.lower_bound(from);
-  Status status;
-  // Visits the recent cells before `limit`. Returns false to end the scan.
-  const auto visit_recent = [&](std::optional<std::string_view> limit) {
-    for (; recent != changed.end() && (!limit || recent->first < *limit); ++recent) {
-      if (recent->second.size == 0) continue;
-      const Result<std::string> bytes = read_recent(recent->second);
-      status = bytes;
-      if (!bytes || !visit(recent->first, *bytes)) return false;
-    }
-    return true;
-  };
-
-  for (std::string position(from); space.id != 0;) {
-    const Result<const Block*> found = block_with(space.id, position, may_wait);
-    if (!found) return found.error();
-    const Block& block = **found;
-    for (auto cell = std::ranges::lower_bound(block.cells, position, {},
+  RecentCells recent(*this, space, may_wait);
+  REJOIN_TRY_ASSIGN(const std::int64_t id, recent.seek(from, true));
+  for (std::string position(from); id != 0;) {
+    REJOIN_TRY_ASSIGN(const auto block, block_with(id, position, may_wait));
+    for (auto cell = std::ranges::lower_bound(block->cells, position, {},
                                               &std::pair<std::string, std::string>::first);
-         cell != block.cells.end(); ++cell) {
-      if (!visit_recent(cell->first)) return status;
-      const bool is_replaced = recent != changed.end() && recent->first == cell->first;
-      if (!is_replaced && !visit(cell->first, cell->second)) return {};
+         cell != block->cells.end(); ++cell) {
+      REJOIN_TRY_ASSIGN(const bool goes_on, recent.visit_before(cell->first, visit));
+      if (!goes_on || (!recent.is_at(cell->first) && !visit(cell->first, cell->second))) return {};
     }
-    if (!block.end) break;
-    if (!visit_recent(block.end)) return status;
-
-    position = *block.end;
+    const BlockEnd& end = block->end;
+    if (!end) break;
+    REJOIN_TRY_ASSIGN(const bool goes_on, recent.visit_before(end, visit));
+    if (!goes_on) return {};
+    position = *end;
   }
-  visit_recent(std::nullopt);
-  return status;
+  return recent.visit_before(std::nullopt, visit);
 }
 
-Result<const CellReader::Block*> CellReader::block_with(std::int64_t space, std::string_view key,
-                                                        bool may_wait) {
+Result<std::shared_ptr<const CellReader::Block>> CellReader::block_with(std::int64_t space,
+                                                                        std::string_view key,
+                                                                        bool may_wait) {
+  std::unique_lock lock(mutex_);
   const auto cached = std::ranges::find_if(
-      blocks_, [&](const Block& block) { return block.space == space && block.covers(key); });
+      blocks_, [&](const auto& block) { return block->space == space && block->covers(key); });
   if (cached != blocks_.end()) {
     blocks_.splice(blocks_.begin(), blocks_, cached);
-    return &blocks_.front();
+    return blocks_.front();
   }
   if (!may_wait) return not_cached();
   std::size_t bytes = 0;
   std::erase_if(
-      blocks_, [&](const Block& block) { return (bytes += block.bytes) > cached_block_bytes_max; });
-  Result<Block> block = read_covering_block(space, key);
-  if (!block) return std::move(block).error();
-  return &blocks_.emplace_front(*std::move(block));
+      blocks_, [&](const auto& block) { return (bytes += block->bytes) > cached_block_bytes_max; });
+  lock.unlock();
+  REJOIN_TRY_ASSIGN(Block block, read_covering_block(space, key));
+  lock.lock();
+  return blocks_.emplace_front(std::make_shared<const Block>(std::move(block)));
 }
 
 Result<CellReader::Block> CellReader::read_covering_block(std::int64_t space,
                                                           std::string_view key) {
-  if (auto status = connect(); !status) return std::move(status).error();
-  if (!select_) {
-    auto prepared = connection_->prepare((std::string(select_blocks) + covering_block).c_str());
-    if (!prepared) return std::move(prepared).error();
-    select_ = *std::move(prepared);
-  }
-  const Result<bool> found = select_->bind(1, space).bind_blob(2, key).step();
-  if (!found) return found.error();
-  if (!*found) return missing_block(*connection_, space, key);
-  Block block{select_->integer(0), std::string(select_->bytes(1)), {}, {}, 16u << 10};
+  const ReaderConnections::Borrowed database(connections_);
+  REJOIN_TRY_ASSIGN(Statement* const select, database->select_block());
+  Connection& connection = database->connection();
+  REJOIN_TRY_ASSIGN(const bool is_found, select->bind(1, space).bind_blob(2, key).step());
+  if (!is_found) return missing_block(connection, space, key);
+  Block block{select->integer(0), std::string(select->bytes(1)), {}, {}, 16u << 10};
   Result<BlockEnd> end =
-      read_block(*connection_, *select_, [&](std::string_view cell, std::string_view bytes) {
+      read_block(connection, *select, [&](std::string_view cell, std::string_view bytes) {
         block.cells.emplace_back(cell, bytes);
         block.bytes += sizeof(block.cells.back()) + cell.size() + bytes.size();
         return Status();
       });
-  select_->reset();
+  select->reset();
   if (!end) return std::move(end).error();
   block.end = *std::move(end);
-  if (block.space != space || !block.covers(key)) return missing_block(*connection_, space, key);
+  if (block.space != space || !block.covers(key)) return missing_block(connection, space, key);
   return block;
 }
 
 Result<std::string> CellReader::read_recent(const LogLocation& location) {
-  std::unique_ptr<File>& file = files_[location.file];
-  const std::string path = commits_path(directory_, location.file);
-  if (!file) {
-    auto opened = File::open_to_read(vfs_, path);
-    if (!opened) return std::move(opened).error();
-    file = *std::move(opened);
+  const auto path = [&] { return commits_path(directory_, location.file); };
+  std::unique_lock lock(mutex_);
+  std::unique_ptr<File>& opened = files_[location.file];
+  if (!opened) {
+    REJOIN_TRY_ASSIGN(opened, File::open_to_read(vfs_, path()));
   }
+  File* const file = opened.get();
+  lock.unlock();
   Result<std::string> bytes = file ? file->read(location.offset, location.size) : std::string();
   if (!bytes || XXH3_64bits(bytes->data(), bytes->size()) == location.checksum) return bytes;
   return make_error(ErrorCode::corrupt,
                     "the store is damaged: a part of commit " + std::to_string(location.commit) +
                         " fails its checksum",
-                    path);
+                    path());
+}
+
+// A cell that fails its checksum counts as not cached, and read_recent() then reports it.
+Result<std::string> CellReader::read_recent_if_cached(const LogLocation& location) {
+  if (!has_real_files(vfs_)) return read_recent(location);
+  std::unique_lock lock(mutex_);
+  Descriptor& file = descriptors_[location.file];
+  if (file.get() < 0) file = platform::open_to_read(commits_path(directory_, location.file));
+  if (file.get() < 0) return not_cached();
+  lock.unlock();
+  std::optional<std::string> bytes = platform::read_if_cached(file, location.offset, location.size);
+  if (!bytes || XXH3_64bits(bytes->data(), bytes->size()) != location.checksum) return not_cached();
+  return *std::move(bytes);
 }
 
 }  // namespace rejoin::node::sqlite

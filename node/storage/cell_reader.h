@@ -16,12 +16,12 @@
 #include <string>
 #include <vector>
 
+#include "platform/page_cache.h"
 #include "rejoin/node/storage.h"
 #include "storage/commits.h"
 #include "storage/overlay.h"
+#include "storage/reader_connections.h"
 #include "storage/snapshot/blocks.h"
-#include "storage/snapshot/row_reader.h"
-#include "storage/snapshot/update.h"
 
 namespace rejoin::node::sqlite {
 
@@ -32,11 +32,10 @@ struct SpaceWithLog {
   std::string records;  // as in the table `log`
 };
 
-// Thread-safe.
+// Thread-safe. Nothing waits for a read from the disk, except the start and the end of an update.
 class CellReader : public CellStore, public std::enable_shared_from_this<CellReader> {
  public:
   CellReader(sqlite3_vfs* vfs, std::string directory, std::string database);
-  ~CellReader() override;
 
   std::shared_ptr<CellSource> cells_of(const std::string& space) override;
 
@@ -66,11 +65,7 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   void begin_snapshot();
   // The database has the commits up to `number`.
   Status end_snapshot(std::int64_t number);
-  // Runs `use` on a new connection to the database. Reads wait, except while `use` lets them in.
-  using Use = std::function<Status(Connection&, const LetReadersIn&)>;
-  Status with_database(const Use& use);
-  // The same, but the connection writes and fsyncs only while reads are let in, and afterwards.
-  Status with_deferred_writes(const Use& use);
+  ReaderConnections& connections() { return connections_; }  // for the update
 
   void close();  // later reads fail
 
@@ -97,50 +92,53 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   class Source;
   class CommitIndexer;
 
-  std::unique_lock<std::mutex> lock_to_read();
-  void yield_to_readers(std::unique_lock<std::mutex>& lock);
-
-  Result<std::int64_t> read_snapshot();
-  Status replay(const FoundCommits& found, std::int64_t snapshot_commits);
+  // These need `mutex_`.
   std::shared_ptr<Space>& space_named(std::string_view name);
   bool is_unused(const std::shared_ptr<Space>& space) const;
   void sweep();
-  Status resolve(std::string_view name, Space& space);
-  // Also marks them as changed, unless `commit` is 0.
-  Result<SpaceNames> existing(SpaceNames names, std::int64_t commit);
-  Status read_stored(std::int64_t id, bool with_log, SpaceWithLog& out);
   void mark_changed(Space& space, std::int64_t commit);
   void trim(Space& space, std::int64_t number);
   void publish_sizes();
+  static void set_resolved(Space& space, const std::optional<SpaceRow>& row);
 
-  // The cells of recent commits count as cached, because the kernel has just written them.
+  Status number_new_spaces();
+  Result<std::int64_t> read_snapshot(ReaderConnection& database);
+  Status replay(const FoundCommits& found, std::int64_t snapshot_commits,
+                ReaderConnection& database);
+  // `database` may be null if all names are resolved.
+  Status add_commit(std::string_view batch, const LogLocation& start, ReaderConnection* database);
+  Result<std::shared_ptr<Space>> find_resolved(std::string_view name);
+  bool is_resolved(const Space& space) const;
+  Status resolve(std::string_view name, Space& space, ReaderConnection& database);
+  // Also marks them as changed, unless `commit` is 0.
+  Result<SpaceNames> existing(SpaceNames names, std::int64_t commit);
+  Status read_stored(std::int64_t id, bool with_log, ReaderConnection& database, SpaceWithLog& out);
+
+  // These need a Reading.
+  class RecentCells;
   Status scan(const Space& space, std::string_view from, const CellSource::Visitor& visit,
               bool may_wait);
-  Result<const Block*> block_with(std::int64_t space, std::string_view key, bool may_wait);
+  Result<std::shared_ptr<const Block>> block_with(std::int64_t space, std::string_view key,
+                                                  bool may_wait);
   Result<Block> read_covering_block(std::int64_t space, std::string_view key);
   Result<std::string> read_recent(const LogLocation& location);
-  Result<RowReader*> row_reader();
-  Status connect() { return connect(vfs_); }
-  Status connect(sqlite3_vfs* vfs);
-  void disconnect();
+  Result<std::string> read_recent_if_cached(const LogLocation& location);
 
   sqlite3_vfs* const vfs_;
   const std::string directory_;
   const std::string database_;
+  ReaderConnections connections_;
 
+  // Guards everything below and all Spaces. It is taken last, and not held during a read.
   mutable std::mutex mutex_;
-  std::atomic<int> waiting_{0};  // for the mutex, ahead of an update
-  bool is_closed_ = false;
-  std::unique_ptr<Connection> connection_;
-  std::optional<Statement> select_;
-  std::optional<RowReader> rows_;
   std::array<std::unique_ptr<File>, commit_files> files_;
-  std::list<Block> blocks_;  // the most recently used first
+  std::array<Descriptor, commit_files> descriptors_;  // of the same files, if they are real
+  std::list<std::shared_ptr<const Block>> blocks_;    // the most recently used first
 
   using Spaces = std::map<std::string, std::shared_ptr<Space>, std::less<>>;
   Spaces spaces_;
-  bool has_all_names_ = false;  // in format 5, which has no index of names
-  std::size_t sweep_at_ = 0;    // entries
+  std::atomic<bool> has_all_names_ = false;  // in format 5, which has no index of names
+  std::size_t sweep_at_ = 0;                 // entries
   // By id: the part of a space's log that is in the database and not in its overlay, if any.
   std::map<std::int64_t, std::size_t> log_sizes_;
   Spaces unnumbered_;  // the spaces without rows, by their names in the snapshot that is under way

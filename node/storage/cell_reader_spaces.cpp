@@ -34,18 +34,28 @@ SpaceNames names_in(const PersistBatch& batch) {
   SpaceNames names(batch.dropped.begin(), batch.dropped.end());
   for (const MoveRecord& move : batch.moved) names.insert({move.from, move.to});
   for (const SpaceRecord& record : batch.spaces) names.insert(record.space);
-  for (const LogRecord& record : batch.log) names.insert(record.space);
+  const std::string* previous = nullptr;  // most records follow one of the same space
+  for (const LogRecord& record : batch.log) {
+    if (previous == nullptr || *previous != record.space) names.insert(record.space);
+    previous = &record.space;
+  }
   for (const CheckpointRecord& record : batch.checkpoints) names.insert(record.space);
   for (const CellsRecord& record : batch.cells) names.insert(record.space);
   return names;
+}
+
+Result<std::optional<SpaceRow>> row_named(std::string_view name, ReaderConnection& database) {
+  REJOIN_TRY_ASSIGN(RowReader* const rows, database.rows());
+  return rows->space_named(name);
 }
 
 }  // namespace
 
 class CellReader::CommitIndexer : public BatchVisitor {
  public:
-  CommitIndexer(CellReader& reader, std::string_view batch, const LogLocation& start)
-      : reader_(reader), batch_(batch), start_(start) {}
+  CommitIndexer(CellReader& reader, std::string_view batch, const LogLocation& start,
+                ReaderConnection* database)
+      : reader_(reader), batch_(batch), start_(start), database_(database) {}
 
   const Status& status() const { return status_; }
 
@@ -87,7 +97,12 @@ class CellReader::CommitIndexer : public BatchVisitor {
 
   std::shared_ptr<Space>& changed(std::string_view name) {
     std::shared_ptr<Space>& space = reader_.space_named(name);
-    if (status_ && !space->is_resolved) status_ = reader_.resolve(name, *space);
+    if (status_ && !space->is_resolved) {
+      REJOIN_ASSERT(database_ != nullptr);
+      const auto row = row_named(name, *database_);
+      status_ = row;
+      if (row) set_resolved(*space, *row);
+    }
     reader_.mark_changed(*space, start_.commit);
     return space;
   }
@@ -110,22 +125,25 @@ class CellReader::CommitIndexer : public BatchVisitor {
   CellReader& reader_;
   const std::string_view batch_;
   const LogLocation start_;
+  ReaderConnection* const database_;
   Status status_;
 };
 
 // ---- Names ----
 
 Status CellReader::open(const FoundCommits& found) {
-  const Result<std::int64_t> snapshot_commits = read_snapshot();
-  return snapshot_commits ? replay(found, *snapshot_commits) : snapshot_commits.error();
+  const auto exclusion = connections_.exclude_readers();
+  const ReaderConnections::Borrowed database(connections_);
+  REJOIN_TRY_ASSIGN(const std::int64_t snapshot_commits, read_snapshot(*database));
+  return replay(found, snapshot_commits, *database);
 }
 
 // Returns the number of its last commit.
-Result<std::int64_t> CellReader::read_snapshot() {
-  const auto lock = lock_to_read();
-  const auto rows = row_reader();
+Result<std::int64_t> CellReader::read_snapshot(ReaderConnection& database) {
+  const std::lock_guard lock(mutex_);
+  const auto rows = database.rows();
   if (!rows) return rows.error();
-  const auto root = read_root(*connection_);
+  const auto root = read_root(database.connection());
   if (!root) return root.error();
   auto sizes = (*rows)->log_sizes(*root);
   if (!sizes) return std::move(sizes).error();
@@ -159,50 +177,67 @@ void CellReader::sweep() {
   sweep_at_ = spaces_.size() + spaces_.size() / 4 + unused_spaces_min;
 }
 
-Status CellReader::resolve(std::string_view name, Space& space) {
-  if (space.is_resolved) return {};
-  const auto rows = row_reader();
-  const auto found = rows ? (*rows)->space_named(name) : rows.error();
-  if (!found) return found.error();
-  const std::optional<SpaceRow>& row = *found;
+void CellReader::set_resolved(Space& space, const std::optional<SpaceRow>& row) {
   space.id = row ? row->id : 0;
   space.exists = row.has_value();
   space.is_resolved = true;
+}
+
+bool CellReader::is_resolved(const Space& space) const {
+  const std::lock_guard lock(mutex_);
+  return space.is_resolved;
+}
+
+// Another thread may resolve it meanwhile, and a commit may then change it.
+Status CellReader::resolve(std::string_view name, Space& space, ReaderConnection& database) {
+  if (is_resolved(space)) return {};
+  REJOIN_TRY_ASSIGN(const std::optional<SpaceRow> row, row_named(name, database));
+  const std::lock_guard lock(mutex_);
+  if (!space.is_resolved) set_resolved(space, row);
   return {};
 }
 
+Result<std::shared_ptr<CellReader::Space>> CellReader::find_resolved(std::string_view name) {
+  std::unique_lock lock(mutex_);
+  std::shared_ptr<Space> space = space_named(name);
+  if (space->is_resolved) return space;
+  lock.unlock();
+  REJOIN_TRY_ASSIGN(const auto reading, connections_.begin_reading());
+  const ReaderConnections::Borrowed database(connections_);
+  REJOIN_TRY(resolve(name, *space, *database));
+  return space;
+}
+
 Result<SpaceNames> CellReader::existing(SpaceNames names, std::int64_t commit) {
-  auto lock = lock_to_read();
   for (auto name = names.begin(); name != names.end();) {
-    Space& space = *space_named(*name);
-    const bool reads = !space.is_resolved;
-    REJOIN_TRY(resolve(*name, space));
-    if (commit != 0) mark_changed(space, commit);
-    name = space.exists ? std::next(name) : names.erase(name);
-    if (reads) yield_to_readers(lock);
+    REJOIN_TRY_ASSIGN(const std::shared_ptr<Space> space, find_resolved(*name));
+    const std::lock_guard lock(mutex_);
+    if (commit != 0) mark_changed(*space, commit);
+    name = space->exists ? std::next(name) : names.erase(name);
   }
   return names;
 }
 
 Result<std::vector<std::string>> CellReader::names_after(const std::string& after,
                                                          std::size_t count) {
-  const auto lock = lock_to_read();
-  const auto rows = row_reader();
-  if (!rows) return rows.error();
-  const ReadTransaction transaction(*connection_);
+  REJOIN_TRY_ASSIGN(const auto reading, connections_.begin_reading());
+  const ReaderConnections::Borrowed database(connections_);
+  REJOIN_TRY_ASSIGN(RowReader* const rows, database->rows());
+  const ReadTransaction transaction(database->connection());
   std::vector<std::string> names;
-  auto entry = spaces_.upper_bound(after);
-  auto stored = has_all_names_ ? std::optional<SpaceRow>() : (*rows)->space_after(after);
-  while (stored && names.size() < count) {
+  auto stored = has_all_names_ ? std::optional<SpaceRow>() : rows->space_after(after);
+  for (std::string name = after; stored && names.size() < count;) {
     const std::optional<SpaceRow>& row = *stored;
+    std::unique_lock lock(mutex_);
+    const auto entry = spaces_.upper_bound(name);
     if (!row && entry == spaces_.end()) break;
     const bool has_entry = entry != spaces_.end() && (!row || entry->first <= row->name);
-    const std::string name = row && !has_entry ? row->name : entry->first;
+    name = row && !has_entry ? row->name : entry->first;
     const bool has_row = row && row->name == name;
     const bool exists = has_entry && entry->second->is_resolved ? entry->second->exists : has_row;
+    lock.unlock();
     if (exists && !is_auxiliary_name(name)) names.push_back(name);
-    if (has_entry) ++entry;
-    if (has_row) stored = (*rows)->space_after(name);
+    if (has_row) stored = rows->space_after(name);
   }
   if (!stored) return std::move(stored).error();
   return names;
@@ -210,54 +245,59 @@ Result<std::vector<std::string>> CellReader::names_after(const std::string& afte
 
 // ---- Rows ----
 
+// No commit changes the space meanwhile (CellStore::load_space).
 Result<std::optional<SpaceWithLog>> CellReader::read_space(const std::string& name) {
-  const auto lock = lock_to_read();
-  REJOIN_TRY(connect());
-  const ReadTransaction transaction(*connection_);
-  Space& space = *space_named(name);
-  REJOIN_TRY(resolve(name, space));
-  if (!space.exists) return std::optional<SpaceWithLog>();
+  REJOIN_TRY_ASSIGN(const auto reading, connections_.begin_reading());
+  const ReaderConnections::Borrowed database(connections_);
+  REJOIN_TRY_ASSIGN(Connection* const connection, database->open());
+  const ReadTransaction transaction(*connection);
+  std::unique_lock lock(mutex_);
+  const std::shared_ptr<Space> space = space_named(name);
+  lock.unlock();
+  REJOIN_TRY(resolve(name, *space, *database));
+
+  lock.lock();
+  if (!space->exists) return std::optional<SpaceWithLog>();
+  const std::int64_t id = space->id;
+  std::optional<LogLocation> recent_header;
+  if (const LogLocation* header = space->overlay.header()) recent_header = *header;
+  const std::vector<LogLocation> recent_records = space->overlay.records();
+  lock.unlock();
+
   SpaceWithLog out;
-  const LogLocation* recent_header = space.overlay.header();
-  if (space.id != 0) {
-    if (auto status = read_stored(space.id, recent_header == nullptr, out); !status) {
-      return std::move(status).error();
-    }
+  if (id != 0) REJOIN_TRY(read_stored(id, !recent_header, *database, out));
+  if (recent_header) {
+    REJOIN_TRY_ASSIGN(out.row.header, read_recent(*recent_header));
   }
-  if (recent_header != nullptr) {
-    auto header = read_recent(*recent_header);
-    if (!header) return std::move(header).error();
-    out.row.header = *std::move(header);
+  for (const LogLocation& location : recent_records) {
+    REJOIN_TRY_ASSIGN(const std::string records, read_recent(location));
+    out.records += records;
   }
   out.row.name = name;
-  space.overlay.apply_to(out.row);
-  for (const LogLocation& location : space.overlay.records()) {
-    const Result<std::string> records = read_recent(location);
-    if (!records) return records.error();
-    out.records += *records;
-  }
+  lock.lock();
+  space->overlay.apply_to(out.row);
   return std::optional(std::move(out));
 }
 
-Status CellReader::read_stored(std::int64_t id, bool with_log, SpaceWithLog& out) {
-  const auto rows = row_reader();
-  auto found = rows ? (*rows)->space_from(id) : rows.error();
-  if (!found) return std::move(found).error();
-  std::optional<SpaceRow>& row = *found;
+Status CellReader::read_stored(std::int64_t id, bool with_log, ReaderConnection& database,
+                               SpaceWithLog& out) {
+  REJOIN_TRY_ASSIGN(RowReader* const rows, database.rows());
+  REJOIN_TRY_ASSIGN(std::optional<SpaceRow> row, rows->space_from(id));
+  const Connection& connection = database.connection();
   if (!row || row->id != id) {
-    return connection_->corrupt("row " + std::to_string(id) + " of its spaces table is missing");
+    return connection.corrupt("row " + std::to_string(id) + " of its spaces table is missing");
   }
   out.row = *std::move(row);
-  const auto size = log_sizes_.find(id);
-  if (!with_log || size == log_sizes_.end()) return {};
-  auto log = (*rows)->log_of(id);
-  if (!log) return std::move(log).error();
-  if (log->size() < size->second) {
-    return connection_->corrupt("log rows of space " + out.row.name + " are missing");
-  }
+  std::unique_lock lock(mutex_);
+  const auto known = log_sizes_.find(id);
+  if (!with_log || known == log_sizes_.end()) return {};
+  const std::size_t size = known->second;
+  lock.unlock();
+  REJOIN_TRY_ASSIGN(out.records, rows->log_of(id));
+  if (out.records.size() < size)
+    return connection.corrupt("log rows of space " + out.row.name + " are missing");
   // An update may already have appended records that the overlay still has.
-  log->resize(size->second);
-  out.records = *std::move(log);
+  out.records.resize(size);
   return {};
 }
 
@@ -278,26 +318,33 @@ Result<SpaceNames> CellReader::expect_commit(std::int64_t number, const PersistB
 
 Status CellReader::add_commit(std::int64_t number, std::string_view batch, std::size_t file,
                               std::size_t offset) {
-  const auto lock = lock_to_read();
-  CommitIndexer indexer(*this, batch, {number, file, offset});
+  return add_commit(batch, {number, file, offset}, nullptr);
+}
+
+Status CellReader::add_commit(std::string_view batch, const LogLocation& start,
+                              ReaderConnection* database) {
+  const std::lock_guard lock(mutex_);
+  CommitIndexer indexer(*this, batch, start, database);
   const bool is_parsed = read_changes(batch, indexer);
   publish_sizes();
   if (is_parsed) return indexer.status();
-  return make_error(ErrorCode::corrupt,
-                    "the store is damaged: commit " + std::to_string(number) + " cannot be parsed",
-                    database_);
+  return make_error(
+      ErrorCode::corrupt,
+      "the store is damaged: commit " + std::to_string(start.commit) + " cannot be parsed",
+      database_);
 }
 
-Status CellReader::replay(const FoundCommits& found, std::int64_t snapshot_commits) {
-  const ReadTransaction transaction(*connection_);
+Status CellReader::replay(const FoundCommits& found, std::int64_t snapshot_commits,
+                          ReaderConnection& database) {
+  const ReadTransaction transaction(database.connection());
   for (const auto& [position, batch] : found.commits) {
     if (position.commits <= snapshot_commits) continue;
     const auto offset_in = [data = batch.data()](const std::string& file) {
       return reinterpret_cast<std::uintptr_t>(data) - reinterpret_cast<std::uintptr_t>(file.data());
     };
     const std::size_t file = offset_in(found.contents[0]) < found.contents[0].size() ? 0 : 1;
-    Status added = add_commit(position.commits, batch, file, offset_in(found.contents[file]));
-    if (!added) return added;
+    REJOIN_TRY(
+        add_commit(batch, {position.commits, file, offset_in(found.contents[file])}, &database));
   }
   return {};
 }
@@ -305,42 +352,52 @@ Status CellReader::replay(const FoundCommits& found, std::int64_t snapshot_commi
 // ---- Snapshots ----
 
 void CellReader::begin_snapshot() {
-  const auto lock = lock_to_read();
+  const std::lock_guard lock(mutex_);
   unnumbered_.clear();
   for (const auto& [name, space] : spaces_) {
     if (space->exists && space->id == 0) unnumbered_.emplace_hint(unnumbered_.end(), name, space);
   }
 }
 
-Status CellReader::end_snapshot(std::int64_t number) {
-  std::unique_lock lock(mutex_);
-  blocks_.clear();
-  disconnect();  // the file may have been replaced
-  const auto rows = row_reader();
-  const auto root = rows ? read_root(*connection_) : rows.error();
-  if (!root) return root.error();
+// Readers go on meanwhile, because the overlay has all changes until it is trimmed.
+Status CellReader::number_new_spaces() {
+  REJOIN_TRY_ASSIGN(const auto reading, connections_.begin_reading());
+  const ReaderConnections::Borrowed database(connections_);
+  REJOIN_TRY_ASSIGN(RowReader* const rows, database->rows());
+  REJOIN_TRY_ASSIGN(const auto root, read_root(database->connection()));
   std::set<std::string_view> names;
   for (const auto& [name, space] : unnumbered_) names.insert(names.end(), name);
-  const auto added = (*rows)->spaces_named(names, *root, [&] { yield_to_readers(lock); });
-  if (!added) return added.error();
-  if (added->size() != names.size()) return connection_->corrupt("a new space has no row");
-  for (const SpaceRow& row : *added) unnumbered_.at(row.name)->id = row.id;
+  REJOIN_TRY_ASSIGN(const auto added, rows->spaces_named(names, root, [] {}));
+  if (added.size() != names.size()) return database->connection().corrupt("a new space has no row");
+  const std::lock_guard lock(mutex_);
+  for (const SpaceRow& row : added) unnumbered_.at(row.name)->id = row.id;
   unnumbered_.clear();
-  has_all_names_ = has_all_names_ && !(*rows)->has_indexes();
+  has_all_names_ = has_all_names_ && !rows->has_indexes();
+  return {};
+}
 
-  // Commits can move and drop spaces during a pause.
+Status CellReader::end_snapshot(std::int64_t number) {
   std::vector<std::shared_ptr<Space>> changed;
-  for (const auto& [name, space] : spaces_) {
-    if (space->last_commit != 0) changed.push_back(space);
+  {
+    const auto exclusion = connections_.exclude_readers();  // the file may have been replaced
+    const std::lock_guard lock(mutex_);
+    blocks_.clear();
+    for (const auto& [name, space] : spaces_) {
+      if (space->last_commit != 0) changed.push_back(space);
+    }
   }
-  while (!changed.empty()) {
-    if (!changed.back()->is_dropped) trim(*changed.back(), number);
-    changed.pop_back();
-    if (changed.size() % trimmed_spaces_per_pause == 0) yield_to_readers(lock);
-  }
-  publish_sizes();
-  sweep();
-  disconnect();
+  REJOIN_TRY(number_new_spaces());
+  // Commits can move and drop spaces at any time.
+  do {
+    const auto exclusion = connections_.exclude_readers();
+    const std::lock_guard lock(mutex_);
+    for (std::size_t i = 0; i < trimmed_spaces_per_pause && !changed.empty(); ++i) {
+      if (!changed.back()->is_dropped) trim(*changed.back(), number);
+      changed.pop_back();
+    }
+    publish_sizes();
+    if (changed.empty()) sweep();
+  } while (!changed.empty());
   return {};
 }
 

@@ -85,6 +85,8 @@ TEST(Config, every_key_reaches_its_option) {
     clock_ahead_max_ms = 3
     acknowledge_within_ms = 6
     link_bytes_per_second = 8192
+    replicate_before_sync = true
+    server_threads = 3
     log_level = "off"
     log_format = "json"
     key_file = "/k"
@@ -122,6 +124,8 @@ TEST(Config, every_key_reaches_its_option) {
   EXPECT_EQ(options->compact_after_removals, 7);
   EXPECT_EQ(options->clock_ahead_max, std::chrono::milliseconds(3));
   EXPECT_EQ(options->link_bytes_per_second, 8192u);
+  EXPECT_TRUE(options->replicate_before_sync);
+  EXPECT_EQ(options->server_threads, 3);
   EXPECT_EQ(options->log_level, "off");
   EXPECT_EQ(options->log_format, "json");
   EXPECT_EQ(options->metrics_listen, "[::1]:9464");
@@ -290,6 +294,8 @@ TEST(Config, values_that_cannot_work_are_refused_with_their_line) {
             "node.toml:2: members: must list every member, including this node (a)");
   EXPECT_EQ(refusal("name = \"a\"\nmembers = [\"a\", \"b\", \"b\"]"),
             "node.toml:2: members: b is listed twice");
+  EXPECT_EQ(refusal("name = \"a\"\nserver_threads = 257"),
+            "node.toml:2: server_threads: must be between 0 (automatic) and 256");
   EXPECT_EQ(refusal("name = \"a\"\nlog_level = \"loud\""),
             "node.toml:2: log_level: \"loud\" is not a log level; expected trace, debug, info, "
             "warn, error or off");

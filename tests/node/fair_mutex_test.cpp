@@ -1,4 +1,4 @@
-#include "engine/fair_mutex.h"
+#include "base/fair_mutex.h"
 
 #include <gtest/gtest.h>
 

@@ -51,7 +51,7 @@ class ReplicaTest : public ::testing::Test {
     Document other(writer);
     Transaction transaction = other.begin({HybridTime::from_millis(1), "", ""});
     transaction.root().counter("n").add(1).value();
-    replica.document.apply(*transaction.commit()).value();
+    replica.document().apply(*transaction.commit()).value();
     write();
     begin_batch();
     end_batch();
@@ -63,7 +63,7 @@ class ReplicaTest : public ::testing::Test {
   // Returns the last dot of each event that is then pushed.
   std::vector<Sequence> end_batch() {
     log.end(ticket, {});
-    run(persistence::end_batch);
+    run(persistence::end_batch, persistence::take_in_flight(replica));
     return pushed();
   }
   std::vector<Sequence> pushed() {
@@ -123,13 +123,13 @@ TEST_F(ReplicaTest, own_events_leave_when_their_batch_is_durable) {
 TEST_F(ReplicaTest, the_sendable_clock_omits_own_writes_that_are_not_durable) {
   write();
   EXPECT_TRUE(replica.sendable_clock().empty());
-  const Clock after_one = replica.document.clock();
+  const Clock after_one = replica.document().clock();
   begin_batch();
   end_batch();
   write();
   EXPECT_EQ(replica.sendable_clock(), after_one);
   EXPECT_EQ(replica.durable_clock(), after_one);
-  EXPECT_EQ(replica.check(log.next()), nullptr);
+  EXPECT_EQ(replica.check(log.next(), log.durable()), nullptr);
 }
 
 TEST_F(ReplicaTest, a_report_waits_for_the_writes_that_it_reveals) {
@@ -179,9 +179,9 @@ TEST_F(ReplicaTest, it_follows_a_retirement_only_with_all_writes_of_the_peer) {
   Clock ahead = shared;
   ahead.join(named);
   run(retired_ids::follow, named, ahead);
-  EXPECT_TRUE(replica.document.retired().empty());
+  EXPECT_TRUE(replica.document().retired().empty());
   run(retired_ids::follow, Clock(), shared);
-  EXPECT_EQ(replica.document.retired().get(former), 1U);
+  EXPECT_EQ(replica.document().retired().get(former), 1U);
 }
 
 TEST_F(ReplicaTest, a_peer_that_may_lack_the_writes_of_a_retired_id_gets_no_events) {
@@ -194,7 +194,7 @@ TEST_F(ReplicaTest, a_peer_that_may_lack_the_writes_of_a_retired_id_gets_no_even
   ids.advance(former);
   run(retired_ids::retire, ids);
   EXPECT_EQ(state(), State::needs_state);
-  EXPECT_FALSE(replica.progress(peer).stores(former, replica.document));
+  EXPECT_FALSE(replica.progress(peer).stores(former, replica.document()));
   write();
   begin_batch();
   EXPECT_THAT(end_batch(), IsEmpty());
@@ -208,7 +208,7 @@ TEST_F(ReplicaTest, a_peer_that_stores_the_writes_of_a_retired_id_still_gets_eve
   Clock ids;
   ids.advance(former);
   run(retired_ids::retire, ids);
-  EXPECT_TRUE(replica.progress(peer).stores(former, replica.document));
+  EXPECT_TRUE(replica.progress(peer).stores(former, replica.document()));
   write();
   begin_batch();
   EXPECT_THAT(end_batch(), ElementsAre(2));
@@ -276,7 +276,7 @@ class ReplicaRounds : public ReplicaTest {
     run([&](Step& step) { rounds::on_tally(step, peer, tally); });
   }
   void make_stable() {
-    replica.garbage.mark = replica.document.clock();
+    replica.garbage.mark = replica.document().clock();
     run(schedule::collection);
     run_for(2 * grace_period);
     ASSERT_TRUE(replica.garbage.stable.clock().includes(replica.garbage.mark));
@@ -313,13 +313,13 @@ TEST_F(ReplicaRounds, an_id_that_only_rounds_name_is_not_retired) {
   ASSERT_NO_FATAL_FAILURE(make_stable());
   run_for(2 * grace_period);
   ASSERT_TRUE(replica.progress(peer).writer.is_nil());
-  EXPECT_TRUE(replica.document.retired().empty());
+  EXPECT_TRUE(replica.document().retired().empty());
 
   peer_id = second_id;
   write_after(second_id);
   ASSERT_NO_FATAL_FAILURE(make_stable());
-  EXPECT_EQ(replica.document.retired().get(first_id), 1U);
-  EXPECT_EQ(replica.document.retired().get(second_id), 0U);
+  EXPECT_EQ(replica.document().retired().get(first_id), 1U);
+  EXPECT_EQ(replica.document().retired().get(second_id), 0U);
 }
 
 TEST_F(ReplicaRounds, an_id_that_is_replaced_after_a_failed_round_is_retired) {
@@ -328,13 +328,13 @@ TEST_F(ReplicaRounds, an_id_that_is_replaced_after_a_failed_round_is_retired) {
   receive_tally(replica.round.number + 1, {});
   run_for(grace_period);
   ASSERT_TRUE(replica.round.tally.has_failed());
-  ASSERT_TRUE(replica.document.retired().empty());
+  ASSERT_TRUE(replica.document().retired().empty());
 
   // There is no garbage, so only the surplus id can start another round.
   replica.progress(peer).writer = peer_id = second_id;
   write_after(second_id);
   run_for(grace_period);
-  EXPECT_EQ(replica.document.retired().get(first_id), 1U);
+  EXPECT_EQ(replica.document().retired().get(first_id), 1U);
 }
 
 }  // namespace rejoin::node::replica_test

@@ -21,6 +21,7 @@
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hash.h"
 #include "rejoin/crdt/value.h"
+#include "rejoin/transport/shared_encoding.h"
 
 namespace rejoin::transport {
 namespace {
@@ -47,7 +48,9 @@ constexpr std::size_t checksum_bytes = 8;
 // Most messages are short: they are put together on the stack, and allocate their bytes alone.
 constexpr std::size_t scratch_words = 256;
 
-std::string packed(capnp::MessageBuilder& builder, std::size_t words) {
+// `write` puts so many words into a stream that packs them.
+template <class Write>
+std::string packed(std::size_t words, const Write& write) {
   // Packing costs at most a tag byte and a count byte a word, and a margin for the writer's buffer.
   const auto bytes_max = [](std::size_t count) { return count * 10 + 64; };
   kj::byte scratch[bytes_max(scratch_words)];
@@ -55,12 +58,19 @@ std::string packed(capnp::MessageBuilder& builder, std::size_t words) {
   kj::ArrayPtr<kj::byte> room(scratch, sizeof scratch);
   if (words > scratch_words) room = heap = kj::heapArray<kj::byte>(bytes_max(words));
   kj::ArrayOutputStream out(room);
-  capnp::writePackedMessage(out, builder);
+  write(out);
   const auto contents = out.getArray();
   std::string bytes;
   bytes.reserve(contents.size() + checksum_bytes);
   bytes.append(reinterpret_cast<const char*>(contents.begin()), contents.size());
   return bytes;
+}
+
+// The packed forms of whole words can be concatenated.
+std::string packed(std::string_view words) {
+  return packed(words.size() / sizeof(capnp::word), [&](kj::BufferedOutputStream& out) {
+    capnp::_::PackedOutputStream(out).write(words.data(), words.size());
+  });
 }
 
 std::string flat(kj::ArrayPtr<const capnp::word> segment) {
@@ -136,17 +146,10 @@ Result<Message> read_flat(std::string_view bytes) {
   return message;
 }
 
-}  // namespace
-
-std::string encode(const Message& message, std::uint16_t version) {
-  const auto* reject = std::get_if<Reject>(&message.body);
-  if (reject && plain_text(reject->reason) != reject->reason) {
-    Message plain = message;
-    std::get<Reject>(plain.body).reason = plain_text(reject->reason);
-    return encode(plain, version);
-  }
+// Returns `finish(builder, segment)`.
+template <class Finish>
+std::string build(const Message& message, std::uint16_t version, const Finish& finish) {
   REJOIN_ASSERT(broken_rule(message) == nullptr);
-
   const std::size_t bound = words_max(message);
   std::uint64_t scratch[scratch_words];
   std::vector<std::uint64_t> heap(bound > scratch_words ? bound : 0);
@@ -157,12 +160,47 @@ std::string encode(const Message& message, std::uint16_t version) {
   auto envelope = builder.initRoot<wire::Envelope>();
   envelope.setProtocolVersion(version);
   write_envelope(message, envelope);
-
   const auto segments = builder.getSegmentsForOutput();
   REJOIN_ASSERT(segments.size() == 1);
-  const std::size_t words = segments[0].size();
-  std::string bytes =
-      words + 1 <= packed_words_max ? packed(builder, words + 1) : flat(segments[0]);
+  return finish(builder, segments[0]);
+}
+
+}  // namespace
+
+SharedEncoding::SharedEncoding(const Message& message) {
+  tail_ = build(message, protocol_version, [&](capnp::MessageBuilder&, auto segment) {
+    // The schema can never move a field, and the receiver is the third word of the envelope.
+    constexpr std::size_t head_words = 5;  // with the segment table and the root pointer
+    const std::string whole = flat(segment);
+    head_ = whole.substr(0, head_words * sizeof(capnp::word));
+    is_packed_ = segment.size() + 1 <= packed_words_max;
+    const std::string_view rest = std::string_view(whole).substr(head_.size());
+    return is_packed_ ? packed(rest) : std::string(rest);
+  });
+}
+
+std::string SharedEncoding::for_receiver(std::uint64_t receiver) const {
+  std::string bytes = head_.substr(0, head_.size() - sizeof receiver);
+  Writer(bytes).fixed64(receiver);
+  if (is_packed_) bytes = packed(bytes);
+  bytes.reserve(bytes.size() + tail_.size() + checksum_bytes);
+  append_checksum(bytes += tail_);
+  REJOIN_ASSERT(bytes.size() <= message_bytes_max);
+  return bytes;
+}
+
+std::string encode(const Message& message, std::uint16_t version) {
+  const auto* reject = std::get_if<Reject>(&message.body);
+  if (reject && plain_text(reject->reason) != reject->reason) {
+    Message plain = message;
+    std::get<Reject>(plain.body).reason = plain_text(reject->reason);
+    return encode(plain, version);
+  }
+  std::string bytes = build(message, version, [](capnp::MessageBuilder& builder, auto segment) {
+    const std::size_t words = segment.size() + 1;
+    if (words > packed_words_max) return flat(segment);
+    return packed(words, [&](auto& out) { capnp::writePackedMessage(out, builder); });
+  });
   append_checksum(bytes);
   REJOIN_ASSERT(bytes.size() <= message_bytes_max);
   return bytes;

@@ -2,12 +2,15 @@
 // dials, and who may come.
 #pragma once
 
+#include <poll.h>
+
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
@@ -31,6 +34,9 @@ struct ZmqTransport::Impl {
   struct Watched {
     Source source;
     std::map<std::string, Dealer>::value_type* peer;  // null for the first three
+    void* socket;
+    // A socket's descriptor tells of new input only if the last call on the socket has found none.
+    bool may_have_input = true;
   };
 
   explicit Impl(ZmqOptions given)
@@ -53,7 +59,11 @@ struct ZmqTransport::Impl {
   // Returns the name of the sender of a message from the ROUTER, or nothing if it is refused.
   std::optional<std::string> admit(const zmq::message_t& routing_id, zmq::message_t& message);
 
-  void poll(std::chrono::steady_clock::duration timeout);
+  // Both release `lock`, if there is one, while they sleep.
+  void wait_for_input(std::chrono::microseconds timeout, std::unique_lock<std::mutex>* lock);
+  void poll(std::chrono::steady_clock::duration timeout, std::unique_lock<std::mutex>* lock);
+  // Any call on a socket can consume the signal of its descriptor, so this must follow.
+  void check_for_input(void* socket);
   Status set_keys(const ZmqOptions& wanted);
   KeyTroubles key_troubles() const;
   std::string key_trouble(const std::string& name, const Dealer& peer) const;
@@ -68,7 +78,7 @@ struct ZmqTransport::Impl {
   std::vector<Way> ways_to(const std::string& name, const Dealer& peer) const;
   // How to dial one that is lost from now on; nothing: as it is.
   std::optional<Way> next_way(const std::string& name, const Dealer& peer) const;
-  void take_turn(std::size_t item);
+  bool take_turn(std::size_t item);  // returns whether there may be more
   // Takes one message from the socket of a poll item, to keep or refuse it, and returns its size;
   // nothing when there is none.
   std::optional<std::size_t> take_one(std::size_t item);
@@ -97,7 +107,7 @@ struct ZmqTransport::Impl {
 
   std::atomic<bool> woken{false};
 
-  std::vector<zmq_pollitem_t> poll_items;  // the wake-up first
+  std::vector<pollfd> poll_items;  // the wake-up first
   std::vector<Watched> watched;            // what each of them stands for
   std::size_t first_turn = 0;              // rotates, so that no socket is always last
   std::deque<Incoming> ready;

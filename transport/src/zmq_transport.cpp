@@ -164,9 +164,15 @@ bool ZmqTransport::Impl::send(const std::string& peer, std::uint64_t process,
   Dealer* const dealer =
       found != peers.end() && found->second.socket.handle() ? &found->second : nullptr;
   const Routes::Route route = routes.find(peer, process, dealer ? dealer->process : any_process);
-  bool sent = fits && dealer && route.try_outgoing &&
-              zmq_send(dealer->socket.handle(), bytes.data(), bytes.size(), ZMQ_DONTWAIT) >= 0;
-  if (fits && route.incoming && (!sent || both_ways)) sent |= send_back(*route.incoming, bytes);
+  bool sent = false;
+  if (fits && dealer && route.try_outgoing) {
+    sent = zmq_send(dealer->socket.handle(), bytes.data(), bytes.size(), ZMQ_DONTWAIT) >= 0;
+    check_for_input(dealer->socket.handle());
+  }
+  if (fits && route.incoming && (!sent || both_ways)) {
+    sent |= send_back(*route.incoming, bytes);
+    check_for_input(router.socket.handle());
+  }
   if (!sent) {
     messages_dropped.fetch_add(1, std::memory_order_relaxed);
     return false;
@@ -205,6 +211,7 @@ void ZmqTransport::Impl::close_incoming(std::string_view routing_id, int descrip
   const bool is_open = has_room || errno == EAGAIN;
   if (has_room) zmq_send(socket, "", 0, ZMQ_DONTWAIT);
   set_raw(0);
+  check_for_input(socket);
 
   const int copy = is_open ? fcntl(descriptor, F_DUPFD_CLOEXEC, 0) : -1;
   if (copy < 0) return;
@@ -246,27 +253,38 @@ std::optional<std::string> ZmqTransport::Impl::admit(const zmq::message_t& routi
 void ZmqTransport::Impl::rebuild_poll_items() {
   poll_items.clear();
   watched.clear();
-  const auto add = [this](zmq_pollitem_t item, Watched stands_for) {
-    poll_items.push_back(item);
-    watched.push_back(stands_for);
+  const auto add = [this](zmq::socket_t& socket, Source source, decltype(Watched::peer) peer) {
+    poll_items.push_back({socket.get(zmq::sockopt::fd), POLLIN, 0});
+    watched.push_back({source, peer, socket.handle()});
   };
-  const auto on = [](zmq::socket_t& socket) {
-    return zmq_pollitem_t{socket.handle(), 0, ZMQ_POLLIN, 0};
-  };
-  add(zmq_pollitem_t{nullptr, wakeup->fd(), ZMQ_POLLIN, 0}, {Source::wake_up, nullptr});
+  poll_items.push_back({wakeup->fd(), POLLIN, 0});
+  watched.push_back({Source::wake_up, nullptr, nullptr, false});
   if (router.socket.handle()) {
-    add(on(router.socket), {Source::router, nullptr});
-    add(on(router.monitor), {Source::router_monitor, nullptr});
+    add(router.socket, Source::router, nullptr);
+    add(router.monitor, Source::router_monitor, nullptr);
   }
   for (auto& peer : peers) {
     if (!peer.second.socket.handle()) continue;
-    add(on(peer.second.socket), {Source::dealer, &peer});
-    add(on(peer.second.monitor), {Source::monitor, &peer});
+    add(peer.second.socket, Source::dealer, &peer);
+    add(peer.second.monitor, Source::monitor, &peer);
   }
 }
 
+// The thread that receives may be asleep, if another one sends.
+void ZmqTransport::Impl::check_for_input(void* socket) {
+  const auto item = std::ranges::find(watched, socket, &Watched::socket);
+  if (item == watched.end() || item->may_have_input) return;
+  int events = ZMQ_POLLIN;
+  std::size_t size = sizeof events;
+  zmq_getsockopt(socket, ZMQ_EVENTS, &events, &size);
+  item->may_have_input = (events & ZMQ_POLLIN) != 0;
+  if (item->may_have_input) wakeup->raise();
+}
+
 // Waits until something comes, the timeout passes or there is another reason to look around.
-void ZmqTransport::Impl::poll(std::chrono::steady_clock::duration timeout) {
+// zmq_poll() would make two system calls for every socket, before and after it sleeps.
+void ZmqTransport::Impl::poll(std::chrono::steady_clock::duration timeout,
+                              std::unique_lock<std::mutex>* lock) {
   const bool some_are_lost = std::any_of(peers.begin(), peers.end(),
                                          [](const auto& peer) { return !peer.second.connected; });
   if (some_are_lost) {
@@ -275,39 +293,43 @@ void ZmqTransport::Impl::poll(std::chrono::steady_clock::duration timeout) {
         redial_check_interval, std::chrono::milliseconds(options.redial_after_ms));
     timeout = std::min(timeout, check);
   }
-  const int found =
-      zmq_poll(poll_items.data(), static_cast<int>(poll_items.size()),
-               static_cast<long>(std::chrono::ceil<std::chrono::milliseconds>(timeout).count()));
-  if (found <= 0) return;  // nothing, or a signal
+  if (std::ranges::any_of(watched, &Watched::may_have_input)) timeout = {};
+  const auto millis = std::chrono::ceil<std::chrono::milliseconds>(timeout).count();
+  if (lock != nullptr) lock->unlock();
+  const int found = ::poll(poll_items.data(), poll_items.size(), static_cast<int>(millis));
+  if (lock != nullptr) lock->lock();
+  if (found < 0) return;  // a signal
   // `woken` tells whether there was a wake-up; the eventfd only ends the poll, and may be late.
-  if (poll_items[0].revents & ZMQ_POLLIN) wakeup->lower();
+  if (poll_items[0].revents != 0) wakeup->lower();
   const std::size_t sockets = poll_items.size() - 1;
   for (std::size_t turn = 0; turn < sockets; ++turn) {
     const std::size_t item = 1 + (first_turn + turn) % sockets;
-    if (!(poll_items[item].revents & ZMQ_POLLIN)) continue;
+    if (!std::exchange(watched[item].may_have_input, false) && poll_items[item].revents == 0)
+      continue;
     if (watched[item].source == Source::monitor) {
       auto& [name, dealer] = *watched[item].peer;
       read_dealer_monitor(name, dealer);
     } else if (watched[item].source == Source::router_monitor) {
       read_router_monitor();
     } else {
-      take_turn(item);
+      watched[item].may_have_input = take_turn(item);
     }
   }
   if (sockets > 0) first_turn = (first_turn + 1) % sockets;
 }
 
-void ZmqTransport::Impl::take_turn(std::size_t item) {
+bool ZmqTransport::Impl::take_turn(std::size_t item) {
   std::size_t bytes = 0;
   for (std::size_t n = 0; n < turn_messages_max && bytes < turn_bytes_max; ++n) {
     const auto taken = take_one(item);
-    if (!taken) return;
+    if (!taken) return errno == EINTR;
     bytes += *taken;
   }
+  return true;
 }
 
 std::optional<std::size_t> ZmqTransport::Impl::take_one(std::size_t item) {
-  void* socket = poll_items[item].socket;
+  void* socket = watched[item].socket;
   const bool came_by_router = watched[item].source == Source::router;
   zmq::message_t part;
   if (zmq_msg_recv(part.handle(), socket, ZMQ_DONTWAIT) < 0) return std::nullopt;
@@ -436,28 +458,43 @@ bool ZmqTransport::send_both_ways(const std::string& peer, const std::string& by
   return impl_->send(peer, any_process, bytes, true);
 }
 
-std::optional<Incoming> ZmqTransport::receive(std::chrono::microseconds timeout) {
+void ZmqTransport::Impl::wait_for_input(std::chrono::microseconds timeout,
+                                        std::unique_lock<std::mutex>* lock) {
   using std::chrono::steady_clock;
-  Impl& impl = *impl_;
-  if (impl.ready.empty()) {
-    constexpr std::chrono::microseconds longest = std::chrono::hours(1);
-    const auto deadline =
-        steady_clock::now() + std::clamp(timeout, std::chrono::microseconds(0), longest);
-    do {
-      // What waits on the sockets goes before a wake-up; a wake-up goes before waiting.
-      const bool woken = impl.woken.load(std::memory_order_acquire);
-      const auto left =
-          woken ? steady_clock::duration::zero()
-                : std::max(deadline - steady_clock::now(), steady_clock::duration::zero());
-      impl.poll(left);
-      if (!impl.ready.empty()) break;
-      if (woken) impl.woken.exchange(false, std::memory_order_acq_rel);
-      if (left == steady_clock::duration::zero()) return std::nullopt;
-    } while (true);
+  constexpr std::chrono::microseconds longest = std::chrono::hours(1);
+  const auto deadline =
+      steady_clock::now() + std::clamp(timeout, std::chrono::microseconds(0), longest);
+  while (ready.empty()) {
+    // What waits on the sockets goes before a wake-up; a wake-up goes before waiting.
+    const auto left = woken.load(std::memory_order_acquire)
+                          ? steady_clock::duration::zero()
+                          : std::max(deadline - steady_clock::now(), steady_clock::duration::zero());
+    poll(left, lock);
+    if (!ready.empty()) return;
+    if (woken.exchange(false, std::memory_order_acq_rel) || left == left.zero()) return;
   }
-  Incoming incoming = std::move(impl.ready.front());
-  impl.ready.pop_front();
+}
+
+std::optional<Incoming> ZmqTransport::receive(std::chrono::microseconds timeout) {
+  impl_->wait_for_input(timeout, nullptr);
+  if (impl_->ready.empty()) return std::nullopt;
+  Incoming incoming = std::move(impl_->ready.front());
+  impl_->ready.pop_front();
   return incoming;
+}
+
+std::vector<Incoming> ZmqTransport::receive_some(std::chrono::microseconds timeout,
+                                                 std::size_t bytes_max,
+                                                 std::unique_lock<std::mutex>& lock) {
+  impl_->wait_for_input(timeout, &lock);
+  impl_->woken.exchange(false, std::memory_order_acq_rel);
+  std::vector<Incoming> some;
+  for (std::size_t bytes = 0; !impl_->ready.empty() && bytes < bytes_max;) {
+    bytes += sizeof(Incoming) + impl_->ready.front().bytes.size();
+    some.push_back(std::move(impl_->ready.front()));
+    impl_->ready.pop_front();
+  }
+  return some;
 }
 
 void ZmqTransport::wake() {

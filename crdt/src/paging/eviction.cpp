@@ -252,7 +252,7 @@ void Pager::drop_nodes(NodeIndex index) {
       units_.erase(unit);
     }
   }
-  if (!absent_.empty()) absence_slot(node.path_hash).reset();
+  forget_absence(node);
   set_partial(index, false);
   store_.cells.evict_removals(index);
   store_.memos.drop(index);

@@ -15,6 +15,7 @@ namespace rejoin {
 namespace {
 
 constexpr std::size_t absence_slots = 256;
+constexpr std::size_t absent_reserved_max = 16;
 constexpr std::size_t passed_tombstones_min = 4;
 constexpr std::size_t first_live_names_max = 1024;
 constexpr char least_type = 1;
@@ -173,7 +174,7 @@ std::optional<std::pair<Step, std::string>> Pager::stored_child(NodeIndex parent
 }
 
 void Pager::fail(Error error) const {
-  store_.memos.invalidate_all();  // the exception may interrupt the update of one
+  store_.memos.invalidate_in_use();
   throw LoadError(std::move(error));
 }
 
@@ -257,8 +258,25 @@ std::optional<Pager::Absence>& Pager::absence_slot(const StateHash& path_hash) {
   return absent_[path_hash.low % absence_slots];
 }
 
+void Pager::note_absent(NodeIndex parent, const Step& step, const StateHash& hash) {
+  if (parent == NodeTree::root && step.key.contents().starts_with("rejoin.") &&
+      absent_reserved_.size() < absent_reserved_max) {
+    absent_reserved_.push_back(step);
+  } else {
+    absence_slot(hash) = {tree_.ref(parent), step};
+  }
+}
+
+void Pager::forget_absence(const Node& node) {
+  if (!absent_.empty()) absence_slot(node.path_hash).reset();
+  if (node.parent != NodeTree::root) return;
+  std::erase_if(absent_reserved_,
+                [&](const Step& step) { return step.type == node.type && step.key == node.key; });
+}
+
 bool Pager::is_known_absent(NodeIndex parent, const Step& step, const StateHash& hash) {
   if (is_unindexed_expiry_map(parent, step)) return true;
+  if (parent == NodeTree::root && std::ranges::count(absent_reserved_, step) > 0) return true;
   const std::optional<Absence>& absence = absence_slot(hash);
   return absence && tree_.resolve(absence->parent) == parent && absence->step == step;
 }
@@ -275,7 +293,7 @@ NodeIndex Pager::load_child(NodeIndex parent, Type type, const Value& key, const
   const Step step{type, key};
   if (is_building_ || is_known_absent(parent, step, hash)) return no_node;
   const NodeIndex child = load(parent, step);
-  if (child == no_node) absence_slot(hash) = {tree_.ref(parent), step};
+  if (child == no_node) note_absent(parent, step, hash);
   return child;
 }
 

@@ -43,6 +43,10 @@ class Pager final : public ChildLoader {
   ScoreIndex& scores() { return scores_; }
   const std::shared_ptr<CellSource>& source() const { return source_; }
   CellCache& cache() const { return *cache_; }
+  void count_in(std::shared_ptr<CellCache> cache) {
+    segments_.count_in(cache);
+    cache_ = std::move(cache);
+  }
   bool has_evicted() const { return partial_maps_ > 0 || segments_.has_stubs(); }
   bool has_unsaved() const { return !unsaved_.empty(); }
   std::size_t resident_bytes() const { return counted_bytes_ + segments_.bytes(); }
@@ -144,6 +148,8 @@ class Pager final : public ChildLoader {
   [[noreturn]] void fail(Error error) const;
   void set_partial(NodeIndex map, bool is_partial);
   std::optional<Absence>& absence_slot(const StateHash& path_hash);
+  void note_absent(NodeIndex parent, const Step& step, const StateHash& hash);
+  void forget_absence(const Node& node);
   bool is_known_absent(NodeIndex parent, const Step& step, const StateHash& hash);
 
   bool is_unindexed_expiry_map(NodeIndex parent, const Step& step) const;
@@ -162,7 +168,7 @@ class Pager final : public ChildLoader {
   Store& store_;
   NodeTree& tree_;
   const std::shared_ptr<CellSource> source_;
-  const std::shared_ptr<CellCache> cache_;
+  std::shared_ptr<CellCache> cache_;
   CheckpointIndex index_;
   SegmentCache& segments_;
   GarbageSweep garbage_;
@@ -176,6 +182,8 @@ class Pager final : public ChildLoader {
   std::map<std::string, std::uint64_t, std::less<>> deleted_;
   std::vector<std::string> deleted_summaries_;
   std::vector<std::optional<Absence>> absent_;  // a direct-mapped cache
+  // A host looks for these children of the root after every change, so they are never displaced.
+  std::vector<Step> absent_reserved_;
   // By the path hash of a map: no evicted child with a lesser name is live. A queue that is kept in
   // a map would otherwise pass all of its tombstones on every read.
   std::map<std::pair<std::uint64_t, std::uint64_t>, std::string> first_live_names_;

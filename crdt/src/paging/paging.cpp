@@ -82,6 +82,10 @@ std::size_t deleted_key_bytes(const Document& document) {
 
 std::size_t resident_bytes(const Document& document) { return pager_of(document).resident_bytes(); }
 
+void count_in(Document& document, std::shared_ptr<CellCache> cache) {
+  pager_of(document).count_in(std::move(cache));
+}
+
 std::size_t evict(Document& document, std::size_t bytes) { return pager_of(document).evict(bytes); }
 
 Result<bool> load_garbage(Document& document, const Clock& stable, std::size_t removed_min) {

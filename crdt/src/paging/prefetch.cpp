@@ -64,7 +64,7 @@ bool Pager::install(const std::string& key, const StoredCells& cells) {
   if (tree_.depth_of(parent) + 1 != steps.size()) return false;  // its parent was evicted
   const NodeIndex top = add_unit(parent, step, cells);
   if (top == no_node) {
-    absence_slot(tree_.hash_of_child(parent, step)) = {tree_.ref(parent), step};
+    note_absent(parent, step, tree_.hash_of_child(parent, step));
     return false;
   }
   tree_.node(top).used = true;

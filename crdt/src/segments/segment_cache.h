@@ -39,6 +39,7 @@ class SegmentCache {
   std::size_t unsegmented_bytes_max() const;
   std::size_t segment_bytes() const { return unsegmented_bytes_max() / 4; }
 
+  void count_in(const std::shared_ptr<CellCache>& cache) { paging_.cache = cache; }
   bool has_stubs() const { return partial_sequences_ > 0; }
   std::size_t bytes() const { return bytes_; }
   // Evicts from the sequences that were used least recently. Returns how much that was.
@@ -57,7 +58,7 @@ class SegmentCache {
  private:
   friend class Segments;
 
-  const Paging paging_;
+  Paging paging_;
   const Writers& writers_;
   Memos& memos_;
   Mode mode_ = Mode::limited;

@@ -207,7 +207,7 @@ DecodedCell Segments::read(const Segment& stub) const {
     return cell;
   } catch (const LoadError&) {
     REJOIN_ASSERT(cache_.mode_ != SegmentCache::Mode::preloaded);
-    cache_.memos_.invalidate_all();  // the exception may interrupt the update of one
+    cache_.memos_.invalidate_in_use();
     throw;
   }
 }

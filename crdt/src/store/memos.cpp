@@ -16,6 +16,7 @@ std::unique_ptr<Memo>& Memos::at(NodeIndex index) {
     });
   }
   tree_.node(index).has_memo = true;
+  if (in_use_.empty() || in_use_.back() != index) in_use_.push_back(index);
   return memos_[index];
 }
 
@@ -44,6 +45,10 @@ void Memos::begin_anew(NodeIndex index) {
 
 void Memos::invalidate_all() {
   for (const auto& [index, memo] : memos_) memo->begin_anew();
+}
+
+void Memos::invalidate_in_use() {
+  for (const NodeIndex index : in_use_) begin_anew(index);
 }
 
 void Memos::undone(NodeIndex index, ReplicaIndex own, Sequence from) {

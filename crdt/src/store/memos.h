@@ -4,6 +4,7 @@
 #include <memory>
 #include <mutex>
 #include <unordered_map>
+#include <vector>
 
 #include "nodes/node_tree.h"
 #include "store/memo.h"
@@ -41,8 +42,14 @@ class Memos {
       tree_.node(index).has_memo = true;
     }
     auto* memo = dynamic_cast<Kind*>(kept.get());
-    if (memo != nullptr) use(*memo);
-    return memo != nullptr;
+    if (memo == nullptr) return false;
+    try {
+      use(*memo);
+    } catch (...) {
+      kept->begin_anew();
+      throw;
+    }
+    return true;
   }
   void drop(NodeIndex index);
 
@@ -50,6 +57,9 @@ class Memos {
   void tell(NodeIndex index);
   void begin_anew(NodeIndex index);
   void invalidate_all();
+  // Those that of() has returned since a transaction began. A failed load may interrupt their update.
+  void begin_transaction() { in_use_.clear(); }
+  void invalidate_in_use();
   // That elements of a list are gone by undo: those of this replica from there on.
   void undone(NodeIndex index, ReplicaIndex own, Sequence from);
 
@@ -58,6 +68,7 @@ class Memos {
 
   NodeTree& tree_;
   std::unordered_map<NodeIndex, std::unique_ptr<Memo>> memos_;  // looked up, never iterated
+  std::vector<NodeIndex> in_use_;
   std::size_t made_ = 0;  // by at(), since it last dropped memos
   mutable std::mutex readers_;
 };

@@ -12,6 +12,7 @@ namespace rejoin {
 
 void LocalWrites::begin(TransactionOptions options) {
   undo_.open();
+  memos_.begin_transaction();
   event_->clear();
   as_first_release = false;
   check_new_sorted_set = nullptr;

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "rejoin/crdt/assert.h"
+
 namespace rejoin::node {
 namespace {
 
@@ -61,6 +63,12 @@ BlockedWait::BlockedWait(const void* resource) : resource_(resource) {
   for (const HeldResource* held = innermost_holding; held != nullptr; held = held->outer_) {
     graph.edges.emplace(held->resource_, resource);
   }
+}
+
+void require_no_deadlock(const BlockedWait& for_a_node) {
+  REJOIN_REQUIRE(!for_a_node.is_deadlock(),
+                 "callbacks of two nodes wait for each other; do not use another node inside a "
+                 "callback of transact() or read()");
 }
 
 BlockedWait::~BlockedWait() {

@@ -40,4 +40,16 @@ class BlockedWait {
   bool is_deadlock_ = false;
 };
 
+void require_no_deadlock(const BlockedWait& for_a_node);  // aborts with a message
+
+// Takes a lock of `node`, or aborts if the application's callbacks have formed a deadlock.
+template <class Lock>
+void lock_or_abort(Lock& lock, const void* node) {
+  if (!HeldResource::is_any_held()) return lock.lock();
+  if (lock.try_lock()) return;
+  const BlockedWait blocking(node);
+  require_no_deadlock(blocking);
+  lock.lock();
+}
+
 }  // namespace rejoin::node

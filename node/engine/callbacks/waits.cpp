@@ -105,7 +105,8 @@ std::string how_far(const Core& core, const std::string& space, const WaitCondit
 
 std::uint64_t Waits::add(const Core& core, const std::string& space, Test test, Done done) {
   const bool is_awake = core.is_awake(space);
-  const bool is_over = (is_awake || !core.has_space(space)) && test(core);
+  const bool is_over =
+      (is_awake ? core.take_or_defer(space) : !core.has_space(space)) && test(core);
   const std::lock_guard guard(mutex_);
   ++last_id_;
   if (is_over || closed_ || !is_awake) {

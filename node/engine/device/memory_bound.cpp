@@ -81,13 +81,14 @@ void MemoryBound::measure_use(const Core& core) {
   surveyed_at_ = now;
   latent_ = reusable_ = 0;
   for (const std::string& space : core.awake_spaces()) {
+    if (!core.try_take(space)) continue;  // in use, so mostly unpacked
     const LatentMemory latent = latent_memory(core.document(space));
     latent_ += latent.packed;
     reusable_ += latent.vacant;
   }
   std::erase_if(rewritten_, [&](const auto& space) { return !core.is_awake(space.first); });
   for (const auto& [space, last] : rewritten_) {
-    if (core.document(space).cell_count() < last.cells) continue;
+    if (core.try_take(space) && core.document(space).cell_count() < last.cells) continue;
     latent_ += rewritten_copies * excess(last.bytes, max_ / 32);
   }
   used_ = platform::resident_memory().all + latent_;

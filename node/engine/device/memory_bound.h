@@ -34,7 +34,7 @@ class MemoryBound {
   void note_removal(const std::string& space) { rewritten_.erase(space); }
   // For the node's health; empty while nothing is refused.
   std::string flaw(const Core& core) const;
-  // Whether callers' writes are rejected. The core's lock must be held, shared or not.
+  // Whether callers' writes are rejected. The core's lock must be held.
   bool is_full() const;
 
  private:

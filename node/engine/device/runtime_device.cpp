@@ -4,34 +4,49 @@
 
 namespace rejoin::node {
 
+Status Runtime::check_readiness(const SharedCore::Mover& core, const std::string& space) {
+  if (readiness_.accepts_writes(*core, network_.discovery(), time_now())) return {};
+  return make_error(ErrorCode::busy,
+                    "this node was away for longer than forget_after_ms, and accepts writes "
+                    "once it has caught up; retry, or use another node",
+                    space);
+}
+
 Result<Committed> Runtime::commit_for_caller(const SharedCore::Mover& core,
                                              const std::string& space, const std::string& author,
-                                             const std::string& note,
-                                             const std::function<Status(Transaction&)>& write) {
+                                             const std::string& note, const Write& write) {
+  REJOIN_TRY(check_readiness(core, space));
   const Now now = time_now();
-  if (!readiness_.accepts_writes(*core, network_.discovery(), now)) {
-    return make_error(ErrorCode::busy,
-                      "this node was away for longer than forget_after_ms, and accepts writes "
-                      "once it has caught up; retry, or use another node",
-                      space);
-  }
   const HeldResource lock(&core_);
-  const CacheLookups::Lookup lookup(cache_lookups_, *core);
-  Status room = memory_.check_room(*core);
-  const auto commit = [&](const std::function<Status(Transaction&)>& change) {
-    Result<Committed> committed = core->transact(space, author, note, change, now);
-    if (committed && committed->event)
-      attachments::renew_references(*core, space, *committed->event, now);
-    return committed;
-  };
-  if (room && !is_clock_unset(now)) return commit(write);
+  const CacheLookups::Lookup lookup(cache_lookups_, core->cache());
+  const Status room = memory_.check_room(*core);
+  const bool is_durable = core->space_options(space).value_or(SpaceOptions()).durable;
+  return commit_checked({space, is_durable, room, now}, author, note, write,
+                        [&](const std::string& by, const std::string& why, const Write& change) {
+                          return core->transact(space, by, why, change, now);
+                        });
+}
+
+Result<Committed> Runtime::commit_checked(const Conditions& conditions, const std::string& author,
+                                          const std::string& note, const Write& write,
+                                          const Commit& commit) {
+  const Status& room = conditions.room;
+  const bool has_time = !is_clock_unset(conditions.now);
   const auto checked = [&](Transaction& transaction) -> Status {
-    if (auto written = write(transaction); !written) return written;
+    REJOIN_TRY(write(transaction));
+    // The caller repeats the transaction, even if `write` has ignored the error.
+    if (NoDiskWaits::has_refused()) return make_error(ErrorCode::busy, "not cached");
     if (!room && !only_removes(transaction)) return room;
-    if (!room && transaction.size() > 0) memory_.note_removal(space);
-    return is_clock_unset(now) ? check_expiries(transaction, now) : Status();
+    if (!room && transaction.size() > 0) memory_.note_removal(conditions.space);
+    return has_time ? Status() : check_expiries(transaction, conditions.now);
   };
-  return commit(checked);
+  Result<Committed> committed = commit(author, note, std::cref(checked));
+  if (!committed || !committed->event || !conditions.is_durable) return committed;
+  NoDiskWaits* const suspended = NoDiskWaits::suspend();  // the commit cannot be repeated
+  attachments::renew_references(*committed->event,
+                                [&](const Write& renew) { (void)commit("", "", renew); });
+  NoDiskWaits::resume(suspended);
+  return committed;
 }
 
 void Runtime::sync_now() {
@@ -47,7 +62,7 @@ void Runtime::end_sync_window_for(const std::string& space, const WaitCondition&
       goal.kind == WaitCondition::Kind::durable_beyond) {
     return;
   }
-  const auto core = core_.move();
+  const auto core = core_.move(space);
   if (core.is_closing() || core->durable_here(space, goal.clock)) return;
   core->sync_now();
   core.publish(false);

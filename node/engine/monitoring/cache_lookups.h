@@ -11,11 +11,11 @@ namespace rejoin::node {
 struct CacheLookups {
   enum class Count : std::uint8_t { both, misses_only };
 
-  // One read, transaction or prefetch, while it holds the core's lock.
+  // One read, transaction or prefetch, while it holds its lock. The cache may be null.
   class Lookup {
    public:
-    Lookup(CacheLookups& counts, const Core& core, Count count = Count::both)
-        : counts_(counts), cache_(core.cache()), loads_before_(loads()), count_(count) {}
+    Lookup(CacheLookups& counts, const CellCache* cache, Count count = Count::both)
+        : counts_(counts), cache_(cache), loads_before_(loads()), count_(count) {}
     ~Lookup() {
       if (loads() != loads_before_) {
         counts_.misses.fetch_add(1, std::memory_order_relaxed);

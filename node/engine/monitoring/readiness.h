@@ -30,8 +30,10 @@ class Readiness {
   bool is_ready(const Core& core, const Discovery& discovery, Now now);
   // The same. A write to outdated state could diverge, so it must wait until the node has joined.
   bool accepts_writes(const Core& core, const Discovery& discovery, Now now) {
-    return !is_outdated_ || has_joined(core, discovery, now);
+    if (is_outdated_ && has_joined(core, discovery, now)) is_outdated_ = false;
+    return !is_outdated_;
   }
+  bool may_refuse_writes() const { return is_outdated_; }  // it needs no lock
 
  private:
   bool has_joined(const Core& core, const Discovery& discovery, Now now);
@@ -39,7 +41,7 @@ class Readiness {
 
   std::atomic<bool> is_stopping_ = false;
   std::chrono::microseconds started_at_{0};
-  bool is_outdated_ = false;
+  std::atomic<bool> is_outdated_ = false;
   std::mutex mutex_;
   bool has_joined_;
   std::map<std::string, CatchUpGoals> goals_;  // by space

@@ -34,6 +34,8 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"dormant_after_ms", now.dormant_after == wanted.dormant_after},
       {"awake_spaces_max", now.awake_spaces_max == wanted.awake_spaces_max},
       {"sync_every", now.sync_every == wanted.sync_every},
+      {"replicate_before_sync", now.replicate_before_sync == wanted.replicate_before_sync},
+      {"server_threads", now.server_threads == wanted.server_threads},
       {"metered", now.metered == wanted.metered && now.metered_peers == wanted.metered_peers},
       {"member_away_after_ms", now.member_away_after == wanted.member_away_after},
       {"forget_after_ms", now.forget_after == wanted.forget_after},

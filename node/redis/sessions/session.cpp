@@ -243,7 +243,7 @@ class Session {
     return database.has_evicted;
   }
 
-  // Reads the keys from disk without the node's lock. A failure shows when the command runs.
+  // Reads the keys from disk without the space's lock. A failure shows when the command runs.
   Task<> prefetch() {
     std::vector<Path> paths;
     for (const Job& job : client_.jobs) {

@@ -73,9 +73,9 @@ void Core::trim_cache() { impl_->cache.trim(); }
 
 Status Core::forget_deleted(const std::string& name) {
   REJOIN_TRY_ASSIGN(OpenSpace* const space, impl_->waker.find(name));
-  if (!space || !is_paged(space->replica.document)) return {};
+  if (!space || !is_paged(space->replica.document())) return {};
   impl_->driver.run(*space, copies::discard);
-  return forget_deleted_keys(space->replica.document);
+  return forget_deleted_keys(space->replica.document());
 }
 
 Status Core::open_space(const std::string& name, SpaceOptions options, Now now) {
@@ -126,7 +126,7 @@ Status Core::delete_space(const std::string& name, const std::string& author, No
 
 Status Core::repair_space(const std::string& name, const std::string& peer, Now now) {
   return impl_->run_on(name, now, [&](OpenSpace& space) -> Status {
-    if (!is_paged(space.replica.document))
+    if (!is_paged(space.replica.document()))
       return make_error(ErrorCode::invalid_argument, "the space is not read from disk", name);
     const Result<const Peer*> source = find_copying_peer(impl_->peers, peer);
     return source ? impl_->driver.run(space, copies::repair, **source) : source.error();
@@ -134,7 +134,7 @@ Status Core::repair_space(const std::string& name, const std::string& peer, Now 
 }
 
 void Core::track_changes(const std::string& name, bool enabled) {
-  if (OpenSpace* space = impl_->catalog.find(name)) space->replica.document.track_changes(enabled);
+  if (OpenSpace* space = impl_->catalog.find(name)) space->replica.document().track_changes(enabled);
 }
 
 void Core::checkpoint(const std::string& name, bool whole) {
@@ -158,7 +158,12 @@ Result<Committed> Core::take_up(const std::string& space, const EventPtr& event,
 }
 
 const char* Core::receive(const std::string& from, std::string_view bytes, Now now) {
-  return impl_->run(now, [&] { return impl_->inbox.receive(from, bytes); });
+  return receive_decoded(from, transport::decode(bytes), now);
+}
+
+const char* Core::receive_decoded(const std::string& from, Result<transport::Message> message,
+                                  Now now) {
+  return impl_->run(now, [&] { return impl_->inbox.receive(from, message); });
 }
 
 void Core::tick(Now now) {

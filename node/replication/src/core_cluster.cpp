@@ -26,7 +26,7 @@ std::vector<std::string> blocking_members(const Part& node, const NodeView& view
     const auto waits_for_it = [&](const auto& space) {
       return space->replica.kind == Replica::Kind::user &&
              (driver.ask(*space, collection::is_held_up_by, member) ||
-              ((is_missed || peer) && has_due_expiries(space->replica.document)));
+              ((is_missed || peer) && has_due_expiries(space->replica.document())));
     };
     if (std::ranges::any_of(catalog.all(), waits_for_it)) names.push_back(member);
   }
@@ -34,7 +34,7 @@ std::vector<std::string> blocking_members(const Part& node, const NodeView& view
 }
 
 bool has_unsent_writes(const Replica& replica, const PeerTable& peers) {
-  const Document& document = replica.document;
+  const Document& document = replica.document();
   const auto is_own = [&](const auto& entry) { return entry.first.is_kin_of(document.self()); };
   return std::ranges::any_of(peers.all(), [&](const Peer& hub) {
     const Progress* progress = replica.find(hub);
@@ -166,7 +166,7 @@ std::vector<std::string> Core::earlier_peers() const {
 }
 
 std::vector<std::string> Core::members_stalled_by_sorted_sets() const {
-  const auto has_one = [](const auto& space) { return had_sorted_set(space->replica.document); };
+  const auto has_one = [](const auto& space) { return had_sorted_set(space->replica.document()); };
   if (std::ranges::none_of(impl_->catalog.all(), has_one)) return {};
   const std::set<std::string> names = commits::earlier_members(impl_->view);
   return {names.begin(), names.end()};

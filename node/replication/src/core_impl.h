@@ -58,7 +58,7 @@ struct Core::Impl {
     const OpenSpace* space = catalog.find(name);
     for (const Peer& peer : peers.all()) {
       const Progress* progress = space && peer.policy.primary ? space->replica.find(peer) : nullptr;
-      if (progress && holds(space->replica.document, *progress)) names.push_back(peer.name);
+      if (progress && holds(space->replica.document(), *progress)) names.push_back(peer.name);
     }
     return names;
   }
@@ -86,6 +86,7 @@ struct Core::Impl {
   Agenda agenda{context, catalog};
   TransferSlots slots{context, catalog, peers};
   Driver driver{context, view, {agenda, catalog, log, peers, sender, slots}};
+  Leases leases{context, view, catalog, driver};
   Cache cache{context, catalog, driver, log};
   Loads loads{context, {cache, catalog, driver, peers}};
   IdleMemory idle_memory{context, catalog, driver};
@@ -94,10 +95,10 @@ struct Core::Impl {
   Opener opener{context, {catalog, driver, peers, sender, waker}};
   HeldLedger held{catalog, devices, opener};
   LocalHeldWrites local_held{context, catalog, opener};
-  RangeWalk walk{context, {catalog, dormancy, dormant, driver, log, peers, sender}};
+  RangeWalk walk{context, {catalog, dormancy, dormant, driver, leases, log, peers, sender}};
   AntiEntropy anti_entropy{
       context,
-      {catalog, dormant, driver, hubs, log, members, opener, peers, sender, slots, waker, walk}};
+      {catalog, dormant, driver, hubs, leases, log, members, opener, peers, sender, slots, waker, walk}};
   Batches batches{context, {agenda, anti_entropy, catalog, dormancy, dormant, driver, log}};
   Removals removals{context,
                     {agenda, catalog, devices, dormant, driver, held, loads, local_held, log, members, opener, peers, sender, waker}};
@@ -132,7 +133,7 @@ struct Core::Impl {
                        registry, removals, succession}};
   Inbox inbox{context,
               {admission, anti_entropy, catalog,  clocks,  driver,     gossip,     handshake,
-               hellos,    links,        loads,    members, membership, neighbours, opener,
+               hellos, leases,   links,        loads,    members, membership, neighbours, opener,
                peers,     rare,         removals, sender,  slots,      uplink,     waker}};
   Scheduler scheduler{
       context, {absences, agenda,  catalog,    devices,    dormancy,   driver, gossip,   links,

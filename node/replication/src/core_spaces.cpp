@@ -23,7 +23,7 @@ std::map<std::string, std::vector<std::string>> Core::spaces_elsewhere() const {
 }
 
 const Document& Core::document(const std::string& name) const {
-  if (const OpenSpace* space = impl_->catalog.find(name)) return space->replica.document;
+  if (const OpenSpace* space = impl_->catalog.find(name)) return space->replica.document();
   REJOIN_ASSERT(impl_->catalog.was_removed(name));
   return impl_->removed_document;
 }
@@ -94,7 +94,7 @@ PeerStatus Core::Impl::peer_status(OpenSpace& space, const Peer& peer,
     status.carries = !progress->is(Progress::State::absent);
     status.replica = progress->writer;
   }
-  status.lag = replica.document.clock().distance_beyond(status.applied);
+  status.lag = replica.clock().distance_beyond(status.applied);
   if (context.grant && !peer.policy.may_read(replica.name)) {
     status.carries = false;
     if (peer.alive) status.trouble = "its [[devices]] rule does not include this space";
@@ -106,16 +106,18 @@ SpaceStatus Core::status(const std::string& name, Now now) const {
   OpenSpace* space = impl_->catalog.find(name);
   if (!space) return impl_->dormant_status(name, now);
   const Replica& replica = space->replica;
-  const Document& document = replica.document;
+  Replica::State state;
+  replica.try_take();
+  replica.describe(state);
   SpaceStatus status;
   status.name = name;
   status.durable = replica.durable;
-  status.replica = document.self();
-  status.clock = document.clock();
+  status.replica = state.writer;
+  status.clock = std::move(state.clock);
   status.durable_clock = replica.durable_clock();
-  status.hash = document.hash();
-  status.cells = document.cell_count();
-  status.touches = document.touch_count();
+  status.hash = state.hash;
+  status.cells = state.cells;
+  status.touches = state.touches;
   status.waiting_events = replica.waiting.count();
   const std::vector<ClockFlaw> flaws = wrong_clocks(now);
   // A hub lists its devices in devices().
@@ -199,8 +201,9 @@ Status Core::check_invariants() const {
   const BatchQueue& log = impl_->log;
   for (const auto& space : impl_->catalog.all()) {
     const Replica& replica = space->replica;
-    if (Status status = replica.document.check_invariants(); !status.ok()) return status;
-    if (const char* wrong = replica.check(log.barrier())) return broken(wrong, replica.name);
+    if (Status status = replica.document().check_invariants(); !status.ok()) return status;
+    if (const char* wrong = replica.check(log.barrier(), log.durable()))
+      return broken(wrong, replica.name);
     if (replica.waiting.bytes() > options().waiting_bytes_max) {
       return broken("too many events are waiting for dependencies", replica.name);
     }

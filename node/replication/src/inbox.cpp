@@ -26,17 +26,36 @@ bool brings_writes(const transport::Body& body) {
          std::holds_alternative<transport::Chunk>(body);
 }
 
+const std::string* space_named_in(const transport::Body& body) {
+  return std::visit(
+      [](const auto& message) -> const std::string* {
+        if constexpr (requires { message.space; }) return &message.space;
+        return nullptr;
+      },
+      body);
+}
+
+// An estimate of its memory. Messages of the other kinds are small, or come one at a time.
+std::size_t payload_bytes(const transport::Body& body) {
+  if (const auto* chunk = std::get_if<transport::Chunk>(&body)) return chunk->bytes.size();
+  const auto* message = std::get_if<transport::Events>(&body);
+  constexpr std::size_t other_bytes = 16U << 10;
+  if (message == nullptr) return other_bytes;
+  std::size_t bytes = 0;
+  for (const EventPtr& event : message->events) bytes += sizeof(Event) + event->encoded().size();
+  return bytes;
+}
+
 }  // namespace
 
 // ---- Checks ----
 
-const char* Inbox::receive(const std::string& from, std::string_view bytes) {
+const char* Inbox::receive(const std::string& from, Result<transport::Message>& decoded) {
   constexpr const char* unknown = "unknown";
   if (!transport::is_valid_name(from) || from == options().name) {
     malformed("", "", "a message from a node with an invalid name");
     return unknown;
   }
-  Result<transport::Message> decoded = transport::decode(bytes);
   if (decoded.ok()) {
     const char* kind = transport::kind_name(decoded->body);
     take(from, *decoded);
@@ -100,6 +119,22 @@ void Inbox::take(const std::string& from, transport::Message& message) {
     return malformed(from, "", "its message kind is not one that this node advertised");
   }
   note_heard(peer);
+  const std::string* name = space_named_in(body);
+  OpenSpace* space = name != nullptr ? uses_.catalog.find_for(peer, *name) : nullptr;
+  if (space && space->loan && uses_.leases.defer(*space, peer, body, payload_bytes(body))) return;
+  deliver(peer, body);
+}
+
+void Inbox::deliver_deferred(Loan& loan) {
+  loan.message_bytes = 0;
+  for (Loan::Message& message : std::exchange(loan.messages, {})) {
+    const Peer& peer = uses_.peers.at(message.peer);
+    if (peer.epoch == message.epoch && peer.alive) deliver(uses_.peers.edit(peer), message.body);
+  }
+}
+
+void Inbox::deliver(Peer& peer, transport::Body& body) {
+  const std::string from = peer.name;
   if (uses_.members.is_stopping && brings_writes(body)) return;  // see departure.h
   if (const Status woken = wake_space_of(peer, body); !woken)
     return load_failed("", woken.error(), from);
@@ -131,15 +166,11 @@ void Inbox::note_heard(const Peer& peer) {
 
 // A late acknowledgement is not worth a load.
 Status Inbox::wake_space_of(const Peer& peer, const transport::Body& body) {
-  return std::visit(
-      [&]<class Body>(const Body& message) -> Status {
-        if constexpr (requires { message.space; } && !std::is_same_v<Body, transport::Ack> &&
-                      !std::is_same_v<Body, transport::ChunkAck>) {
-          if (peer.policy.may_read(message.space)) return uses_.waker.find(message.space);
-        }
-        return {};
-      },
-      body);
+  const std::string* name = space_named_in(body);
+  const bool is_acknowledgement = std::holds_alternative<transport::Ack>(body) ||
+                                  std::holds_alternative<transport::ChunkAck>(body);
+  if (name == nullptr || is_acknowledgement || !peer.policy.may_read(*name)) return {};
+  return uses_.waker.find(*name);
 }
 
 OpenSpace* Inbox::find_or_decline(const Peer& peer, const std::string& name) {

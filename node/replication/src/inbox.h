@@ -2,7 +2,6 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -26,6 +25,7 @@ class Inbox : Part {
     Gossip& gossip;
     Handshake& handshake;
     Hellos& hellos;
+    Leases& leases;
     Links& links;
     Loads& loads;
     const MemberList& members;
@@ -43,13 +43,15 @@ class Inbox : Part {
   Inbox(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   // Returns the kind of the message.
-  const char* receive(const std::string& from, std::string_view bytes);
+  const char* receive(const std::string& from, Result<transport::Message>& decoded);
+  void deliver_deferred(Loan& loan);  // it may end the loan
   // The protocol does not interpret these; its host does.
   std::vector<HistoryMessage> take_history() { return std::exchange(history_, {}); }
   std::vector<AttachmentMessage> take_attachments() { return std::exchange(attachments_, {}); }
 
  private:
   void take(const std::string& from, transport::Message& message);
+  void deliver(Peer& peer, transport::Body& body);
   bool check_envelope(const std::string& from, const transport::Message& message);
   void on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello);
   void note_heard(const Peer& peer);

@@ -13,7 +13,9 @@ namespace rejoin::node {
 
 void Scheduler::flush() {
   uses_.gossip.send_news();
-  for (OpenSpace* space : uses_.agenda.take_unflushed()) uses_.driver.run(*space, push::flush);
+  for (OpenSpace* space : uses_.agenda.take_unflushed()) {
+    if (space->replica.take_or_defer()) uses_.driver.run(*space, push::flush);
+  }
 }
 
 // Chunks go last, and get the room that other messages leave.
@@ -92,17 +94,41 @@ void Scheduler::tick_link(const Peer& peer) {
 
 void Scheduler::tick_spaces() {
   Agenda& agenda = uses_.agenda;
-  for (OpenSpace* space : agenda.take_expired()) uses_.driver.run(*space, expired_entries::visit);
+  const auto is_taken = [&](OpenSpace& space) {
+    if (space.replica.take_or_defer()) return true;
+    agenda.suspend_deadlines(space);
+    return false;
+  };
+  for (OpenSpace* space : agenda.take_expired()) {
+    if (is_taken(*space)) {
+      uses_.driver.run(*space, expired_entries::visit);
+    } else {
+      space->loan->has_missed_expiry = true;
+    }
+  }
   for (;;) {
     uses_.router.route_all();
     if (uses_.succession.deadline() <= now()) {
       uses_.succession.tick();
     } else if (agenda.next_timer() <= now()) {
-      uses_.driver.run(agenda.next_space(), machine::tick);
+      if (OpenSpace& space = agenda.next_space(); is_taken(space))
+        uses_.driver.run(space, machine::tick);
     } else {
       return;
     }
   }
+}
+
+// The space may be in use again at the next tick, so nothing is left for then.
+void Scheduler::resume(OpenSpace& space) {
+  uses_.driver.run(space, [](Step& step) { step.effects.has_progressed = true; });
+  const std::optional<WallTime>& expiry = space.replica.expiry.next;
+  if (std::exchange(space.loan->has_missed_expiry, false) ||
+      (expiry && *expiry <= WallTime(std::chrono::milliseconds(wall_millis())))) {
+    uses_.driver.run(space, expired_entries::visit);
+  }
+  if (space.replica.deadline <= now()) uses_.driver.run(space, machine::tick);
+  uses_.driver.run(space, push::flush);
 }
 
 Micros Scheduler::deadline() const {

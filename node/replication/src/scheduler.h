@@ -45,6 +45,7 @@ class Scheduler : Part {
   Scheduler(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
   void tick();
+  void resume(OpenSpace& space);  // does what was deferred while another thread was using it
   Micros deadline() const;
   // Turns the queued events, acknowledgements and gossip into messages.
   void flush();

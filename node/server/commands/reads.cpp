@@ -46,38 +46,46 @@ Response list_children(Request& request) {
     refuse(ErrorCode::wrong_type, "the path is not a map, or has an ancestor that is not a map",
            path.to_string());
   }
-  std::vector<Child> children;
-  request.space().read([&](const Document& document) {
-    const MapView map = document.root().at(path);
-    children = children_from(map, prefix, after ? *after + '\0' : "", children_max + 1);
-  });
+  const auto list = [&] {
+    return request.space().read([&](const Document& document) {
+      const MapView map = document.root().at(path);
+      return children_from(map, prefix, after ? *after + '\0' : "", children_max + 1);
+    });
+  };
+  const std::vector<Child> children = co_await request.session.use_space(list);
   const bool more = children.size() > children_max;
   json all = json::array();
   for (const auto& [name, type] : children) {
     if (more && name == children[children_max].name) break;  // those of one name stay together
     all.push_back({{"name", name}, {"type", to_string(type)}});
   }
-  return json{{"children", std::move(all)}, {"more", more}};
+  json response{{"children", std::move(all)}, {"more", more}};
+  co_return response;
 }
 
 Response export_value(Request& request) {
   const NamedPath path = request.fields.named_path();
-  std::optional<Result<Excerpt>> subtree;
-  request.space().read([&](const Document& document) {
-    if (const auto found = path.find(document)) subtree.emplace(Excerpt::of(document, *found));
-  });
+  const auto copy = [&] {
+    std::optional<Result<Excerpt>> copied;
+    request.space().read([&](const Document& document) {
+      if (const auto found = path.find(document)) copied.emplace(Excerpt::of(document, *found));
+    });
+    return copied;
+  };
+  std::optional<Result<Excerpt>> subtree = co_await request.session.use_space(copy);
   if (!subtree) {
     refuse(ErrorCode::not_found, "nothing exists at this path in space " + request.space().name(),
            path.text());
   }
   Excerpt excerpt = require(*std::move(subtree));
   request.session.is_large = excerpt.bytes() > large_json_bytes;
-  return request.session.connection.on_pool_if(request.session.is_large,
-                                               [excerpt = std::move(excerpt)] {
-                                                 json response;
-                                                 response["json"] = excerpt.to_json();
-                                                 return response;
-                                               });
+  const auto describe = [&] {
+    const Excerpt owned = std::move(excerpt);  // freeing it takes time too
+    json response;
+    response["json"] = owned.to_json();
+    return response;
+  };
+  co_return co_await request.session.connection.on_pool_if(request.session.is_large, describe);
 }
 
 Response read_queries(Request& request) {
@@ -95,6 +103,7 @@ Response read_queries(Request& request) {
   std::vector<Finding> findings;
   const auto find = [&] {
     Reading reading;
+    findings.clear();
     request.space().read([&](const Document& document) {
       response["token"] = request.token_of(document.clock());
       for (const Query& query : queries)
@@ -102,7 +111,7 @@ Response read_queries(Request& request) {
     });
     return reading.bytes() > large_json_bytes;
   };
-  session.is_large = co_await session.connection.on_pool_if(session.is_large, find);
+  session.is_large = co_await session.use_space(find);
   const auto describe = [&] {
     json& results = response["results"] = json::array();
     for (Finding& found : std::exchange(findings, {})) {

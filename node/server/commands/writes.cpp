@@ -86,11 +86,12 @@ Response apply_request(Request& request) {
   if (fields.has("after")) co_await request.wait_for_after();
 
   const auto transact = [&] {
+    write.start_over();
     return require(defaults ? request.space().write_defaults(std::ref(write))
                             : request.space().transact_buffered(commit.options(), std::ref(write)));
   };
   ClientSession& session = request.session;
-  const Receipt receipt = co_await session.connection.on_pool_if(session.is_large, transact);
+  const Receipt receipt = co_await session.use_space(transact);
   session.server.flush_after_turn(session.connection, request.space());
   json response;
   if (write.unmet) {

@@ -45,9 +45,9 @@ std::string Connection::peer_address() const {
 }
 
 void Connection::set_working(bool is_working) {
-  load_.working -= idle_since_ == no_deadline ? 1 : 0;
-  idle_since_ = is_working && !has_input_ended_ ? no_deadline : steady_now();
-  load_.working += idle_since_ == no_deadline ? 1 : 0;
+  const bool works = is_working && !has_input_ended_;
+  const bool has_worked = idle_since_.exchange(works ? no_deadline : steady_now()) == no_deadline;
+  if (works != has_worked) works ? ++load_.working : --load_.working;
 }
 
 void Connection::close() {
@@ -59,6 +59,14 @@ void Connection::close() {
   }
   waits_->timer.cancel();
   resume();
+}
+
+void Connection::close_if_idle() {
+  is_leaving_ = true;
+  asio::post(io_.loop, [self = shared_from_this()] {
+    if (self->idle_since() != no_deadline) self->close();
+    self->is_leaving_ = false;
+  });
 }
 
 // ---- Waiting ----
@@ -107,7 +115,15 @@ void Connection::wake() {
   asio::post(io_.loop, [self = shared_from_this()] { self->resume(); });
 }
 
-void Connection::after_turn(std::function<void()> work) { asio::post(io_.loop, std::move(work)); }
+bool Connection::has_after_turn() const { return io_.has_after_turn; }
+
+void Connection::after_turn(std::function<void()> work) {
+  asio::post(io_.loop, [&io = io_, work = std::move(work)] {
+    io.has_after_turn = false;
+    work();
+  });
+  io_.has_after_turn = true;
+}
 
 Task<> Connection::run_on_pool(std::function<void()> job) {
   const auto keeps_the_loop_running = asio::make_work_guard(io_.loop);

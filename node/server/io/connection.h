@@ -1,6 +1,7 @@
 // One client connection, as the coroutine that serves it sees it.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <future>
@@ -21,13 +22,14 @@ struct IoContexts;
 
 // The number of connections of one listener whose requests are in progress.
 struct ServiceLoad {
-  std::size_t working = 0;
   std::size_t connections_max = 0;
-  bool is_draining = false;  // each connection ends after its present request
+  std::atomic<std::size_t> working = 0;
+  std::atomic<bool> is_draining = false;  // each connection ends after its present request
 };
 
 // While its coroutine waits, a connection keeps receiving into input() and sending from output().
-// Only wake() may be called from another thread than the event loop's.
+// Other threads than that of its event loop may call only wake(), idle_since(), delays_stop(),
+// is_leaving() and close_if_idle().
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   // A client has one timeout for each piece of this size.
@@ -65,7 +67,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   NextEvent next_event(Deadline deadline) { return {{}, *this, deadline, false}; }
   void wake();
 
-  // Runs `work` on the loop, after the connections that are ready now have had their turn.
+  // Runs `work` on the loop, after the connections that are ready now have had their turn. A loop
+  // has one such function at a time.
+  bool has_after_turn() const;
   void after_turn(std::function<void()> work);
 
   // Runs work that may block, or take long, on the thread pool, and returns its result.
@@ -89,8 +93,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool may_wait_long() const { return load_.working <= load_.connections_max * 3 / 4; }
   // A graceful stop waits for a connection that is working, unless it only streams changes.
   void set_streaming() { is_streaming_ = true; }
-  bool delays_stop() const { return idle_since_ == no_deadline && !is_streaming_; }
+  bool delays_stop() const { return idle_since() == no_deadline && !is_streaming_; }
   void close();  // the coroutine is resumed, and all its waits fail
+  // On its loop, unless it has begun to work by then. Until then, is_leaving() is true.
+  void close_if_idle();
+  bool is_leaving() const { return is_leaving_ || is_closed_; }
 
  private:
   struct Waits;
@@ -109,10 +116,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::string input_;
   std::string output_;
   std::size_t sent_ = 0;  // of output_
-  Deadline idle_since_ = steady_now();
+  std::atomic<Deadline> idle_since_ = steady_now();
   bool has_input_ended_ = false;
-  bool is_closed_ = false;
-  bool is_streaming_ = false;
+  std::atomic<bool> is_closed_ = false;
+  std::atomic<bool> is_leaving_ = false;
+  std::atomic<bool> is_streaming_ = false;
   bool needs_to_write_ = false;  // the last operation waits for room in the socket
 };
 

@@ -19,9 +19,13 @@ using LoopTimer =
     asio::basic_waitable_timer<std::chrono::steady_clock,
                                asio::wait_traits<std::chrono::steady_clock>, LoopExecutor>;
 
+// Of one event loop.
 struct IoContexts {
+  explicit IoContexts(asio::io_context& shared_pool) : pool(shared_pool) {}
+
   asio::io_context loop{1};
-  asio::io_context pool;
+  asio::io_context& pool;
+  bool has_after_turn = false;           // Connection::after_turn()
   std::array<char, 64U << 10> buffer{};  // shared, so that an idle connection needs none
 };
 

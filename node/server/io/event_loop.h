@@ -1,12 +1,14 @@
-// One thread that serves all connections, and a small pool for work that blocks.
+// The threads that serve connections, and a small pool for work that blocks. A connection stays on
+// the thread that had the fewest when it was accepted.
 #pragma once
 
-#include <thread>
 #include <vector>
 
 #include "server/io/connection.h"
 
 namespace rejoin::node {
+
+class LoopThreads;
 
 class EventLoop {
  public:
@@ -19,11 +21,11 @@ class EventLoop {
     bool outlasts_drain = false;
   };
 
-  EventLoop();
+  explicit EventLoop(std::size_t threads = 1);
   // Closes all connections, and waits for the work that they have given to the pool.
   ~EventLoop();
 
-  void post(std::function<void()> work);  // from any thread; it runs on the loop
+  void post(std::function<void()> work);  // from any thread; it runs on the first one
 
   void listen(Descriptor socket, Service service);  // before start()
   // Serves a connected, non-blocking socket. From any thread. It outlasts drain().
@@ -33,17 +35,15 @@ class EventLoop {
   void start();
   void wake_all();  // from any thread
   // Stops accepting, and ends each connection after its present request. Returns whether all
-  // requests have finished; call it until they have. From another thread than the loop's.
+  // requests have finished; call it until they have. From a thread that serves none.
   bool drain();
 
  private:
   class Listener;
 
-  const std::unique_ptr<IoContexts> io_;
+  const std::unique_ptr<LoopThreads> threads_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   Listener* adopted_;  // one of them, without a socket
-  std::thread loop_thread_;
-  std::vector<std::thread> pool_threads_;
 };
 
 }  // namespace rejoin::node

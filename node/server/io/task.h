@@ -9,7 +9,7 @@
 
 namespace rejoin::node {
 
-// A task starts at once, and runs until it has to wait. All tasks run on the event loop's thread.
+// A task starts at once, and runs until it has to wait. It stays on the thread of its event loop.
 // Each must be awaited, or kept, until it is done. A function that never waits can return a plain
 // value as a task, which allocates nothing.
 //

@@ -18,6 +18,11 @@ struct GuardedWrite {
   bool is_repeated = false;
   std::optional<std::string> unmet = {};
 
+  void start_over() {
+    done = {};
+    is_repeated = false;
+    unmet.reset();
+  }
   Status operator()(Transaction& transaction);
 };
 

@@ -71,8 +71,9 @@ Result<std::uint64_t> DiskStore::write_snapshot(const std::string& directory, sq
     return apply_commits(directory, vfs, job, connection, let_in, updated_bytes);
   };
   // With a catalog, spaces are loaded under the node's lock, which must not wait for an fsync.
-  Status status = job.layout.format == catalog_format_version ? reader->with_deferred_writes(apply)
-                                                              : reader->with_database(apply);
+  Status status = job.layout.format == catalog_format_version
+                      ? reader->connections().with_deferred_writes(apply)
+                      : reader->connections().with_database(apply);
   if (status && job.reader) status = reader->end_snapshot(job.until.commits);
   if (!status) return std::move(status).error();
   return updated_bytes;
@@ -126,8 +127,8 @@ Result<std::vector<StoreFile>> DiskStore::hold() {
   }
   // A failed update may have left the file half written.
   const auto nothing = [](Connection&, const LetReadersIn&) { return Status(); };
-  const Status opened =
-      reader_ ? reader_->with_database(nothing) : Status(open_without_journal(vfs_, path_));
+  const Status opened = reader_ ? reader_->connections().with_database(nothing)
+                                : Status(open_without_journal(vfs_, path_));
   if (!opened.ok()) return opened.error();
   is_held_ = true;
   std::vector<StoreFile> files;

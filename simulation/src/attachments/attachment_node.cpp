@@ -74,7 +74,9 @@ Status AttachmentNode::transact(const std::function<Status(Transaction&)>& write
     const Result<node::Committed> committed = core.transact(attachment_space, "", "", write, now);
     written = committed;
     if (!committed || !committed->event) return;
-    node::attachments::renew_references(core, attachment_space, *committed->event, now);
+    node::attachments::renew_references(*committed->event, [&](const auto& renew) {
+      (void)core.transact(attachment_space, "", "", renew, now);
+    });
   });
   return ran ? written : ran;
 }

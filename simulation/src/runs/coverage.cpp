@@ -25,6 +25,7 @@ constexpr const char* run_states[] = {
     "backups restored",
     "budgets spent",
     "clocks noticed ahead",
+    "commits in leases",
     "commits refused as busy",
     "connections found silent",
     "connections refused",
@@ -35,6 +36,7 @@ constexpr const char* run_states[] = {
     "damaged attachments found",
     "decrements given up",
     "decrements that waited",
+    "deferred inputs",
     "devices replaced",
     "devices revoked",
     "devices seen in sync",
@@ -84,6 +86,7 @@ constexpr const char* run_states[] = {
     "waits with a token",
     "winners displaced",
     "writes lost in crashes",
+    "writes sent before a crash undid them",
 };
 
 std::string fault_state(FaultKind kind) { return "fault " + std::string(to_string(kind)); }

@@ -129,7 +129,7 @@ const std::vector<Knob>& knobs_in_order() {
        true,
        {0, 2 * s},
        [](CoreOptions& o, std::uint64_t v) { o.sync_every = micros(v); }},
-      // Of the host, not of one process: draw_upgrade_time().
+      // Of the host, not of one process: draw_host_duration().
       {"upgraded_after", true, {0, 0}, [](CoreOptions&, std::uint64_t) {}},
       {"leaves_max",
        false,
@@ -190,6 +190,13 @@ const std::vector<Knob>& knobs_in_order() {
        false,
        {0, 8},
        [](CoreOptions& o, std::uint64_t v) { o.compact_after_removals = size(v); }},
+      // Only where a scenario says so, because it weakens what the checks may assume.
+      {"replicate_before_sync",
+       false,
+       {0, 0},
+       [](CoreOptions& o, std::uint64_t v) { o.sends_before_durable |= v > 0; }},
+      // Of the host: draw_host_duration().
+      {"uses_spaces_for", true, {0, 0}, [](CoreOptions&, std::uint64_t) {}},
   };
   return knobs;
 }
@@ -290,8 +297,8 @@ void draw_core_options(const Scenario& scenario, const Random& random, CoreOptio
   }
 }
 
-Duration draw_upgrade_time(const Scenario& scenario, Random& random) {
-  const auto named = scenario.core.find("upgraded_after");
+Duration draw_host_duration(const Scenario& scenario, const std::string& knob, Random& random) {
+  const auto named = scenario.core.find(knob);
   return named == scenario.core.end() ? Duration(0) : micros(random.draw(named->second));
 }
 
@@ -304,7 +311,7 @@ void leave_out_capabilities(CoreOptions& options) {
   options.metered = false;
   options.protocol_level = transport::ProtocolLevel::base;
   options.takes_rebases = !options.devices.empty();
-  options.takes_attachments = false;
+  options.takes_attachments = options.sends_before_durable = false;
   options.compact_after_removals = 0;
   options.idle_interval = options.sync_every = Duration(0);
 }

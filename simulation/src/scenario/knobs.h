@@ -13,8 +13,8 @@ class TomlTable;
 // wild range. Tiny limits make rare paths common. Each option has a generator of its own.
 void draw_core_options(const Scenario& scenario, const Random& random, node::CoreOptions& options);
 
-// A process that a node starts before this time simulates release 761828f.
-Duration draw_upgrade_time(const Scenario& scenario, Random& random);
+// For the knobs that belong to a host, and not to its core; 0 if the scenario does not set it.
+Duration draw_host_duration(const Scenario& scenario, const std::string& knob, Random& random);
 void leave_out_capabilities(node::CoreOptions& options);
 
 // The table `core` of a scenario.

@@ -66,12 +66,17 @@ void RandomWorkload::write_expiring(std::uint64_t step) {
 std::optional<std::string> RandomWorkload::wrong_expiry(NodeIndex node) const {
   constexpr Duration rounding = std::chrono::milliseconds(2);
   if (!has_exact_clocks(cluster_->scenario())) return std::nullopt;
+  // A real read would first wait for the thread that holds the space, and then let entries expire.
+  const CoreKnobs& knobs = cluster_->scenario().core;
+  const auto use = knobs.find("uses_spaces_for");
+  const Duration turn(use == knobs.end() ? 0 : static_cast<std::int64_t>(use->second.high));
   const Document& document = cluster_->document(node, expiring_space);
   for (const Expiring& entry : expiring_) {
     if (document.seen(entry.dot.replica) < entry.dot.sequence) continue;
     const Duration left = entry.deadline - cluster_->now();
     const bool is_shown = document.root().contains(entry.key, Type::map);
-    if (is_shown && left < -rounding) return entry.key + " is visible after its TTL has ended";
+    if (is_shown && left < -rounding - turn)
+      return entry.key + " is visible after its TTL has ended";
     if (!is_shown && left > rounding) return entry.key + " is missing before its TTL has ended";
   }
   return std::nullopt;

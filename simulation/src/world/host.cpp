@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "rejoin/crdt/hosting.h"
 #include "rejoin/node/startup.h"
 #include "runs/counter_names.h"
 #include "scenario/knobs.h"
@@ -196,6 +197,8 @@ void Host::crash(bool keep_disk) {
   held_loads_.clear();
   add(past_counters_, core_->counters());
   dormant_.clear();
+  space_locks_.clear();
+  uncollected_.clear();
   core_.reset();
   if (!keep_disk) lose_disk();
   times_.restart_from(last_time_on_disk_);
@@ -269,7 +272,9 @@ bool Host::receive(const std::string& from, std::string bytes) {
 Result<node::Committed> Host::transact(const std::string& space, const std::string& author,
                                        const std::function<Status(Transaction&)>& write) {
   limit_loads(true);
-  auto committed = core_->transact(space, author, {}, write, local_now());
+  const bool is_lent = lends() && !node::is_system_space(space);
+  auto committed = is_lent ? transact_in_lease(space, author, write)
+                           : core_->transact(space, author, {}, write, local_now());
   limit_loads(false);
   if (committed.ok() && committed->event != nullptr) check_write(space, *committed->event);
   if (committed.ok() && committed->event != nullptr && services_.trace.enabled()) {
@@ -278,12 +283,13 @@ Result<node::Committed> Host::transact(const std::string& space, const std::stri
   if (committed.ok() && committed->event != nullptr && services_.trace.recorder() != nullptr) {
     services_.trace.recorder()->committed(index_, space, *committed->event);
   }
-  pump_soon();
+  // Until then, other inputs find the commit in its lease.
+  pump_soon(is_lent ? std::chrono::milliseconds(1) : Duration(0));
   return committed;
 }
 
-void Host::pump_soon() {
-  services_.queue.after(Duration(0), [this, life = life_] {
+void Host::pump_soon(Duration delay) {
+  services_.queue.after(delay, [this, life = life_] {
     if (life == life_ && !paused_) pump();
   });
 }
@@ -347,9 +353,11 @@ bool Host::answer_requests() {
 // Everything the core wants after an input. The observer hears of changes last, when the core is at
 // rest, and may call back (transact) then.
 void Host::pump() {
+  if (lends()) collect_leases();
   Duration deadline = pump_once();
   while (answer_requests()) deadline = pump_once();
   set_timer(deadline);
+  if (lends()) release_spaces();
   look_for_changes();
 }
 
@@ -378,6 +386,7 @@ void Host::check_memory() {
 }
 
 Duration Host::pump_once() {
+  for (const auto& [space, view] : spaces_) note_early_sends(space);
   core_->set_room(room_);
   limit_loads(true);
   node::Outputs outputs = core_->take();
@@ -529,10 +538,19 @@ WriteTimes::Wall Host::wall() const {
           static_cast<std::uint64_t>(options_.core.clock_ahead_max.count())};
 }
 
+void Host::note_early_sends(const std::string& space) {
+  if (!core_->options().sends_before_durable || node::is_system_space(space)) return;
+  const auto view = spaces_.find(space);
+  const Document& state = document(space);
+  if (view != spaces_.end() && !may_hold_rights(state) && state.seen(state.self()) > 0)
+    view->second.sent_early.advance({state.self(), state.seen(state.self())});
+}
+
 void Host::check_write(const std::string& space, const Event& event) {
   if (borrowed_.erase(event.writer()) > 0) {
     services_.observer.writes_as(*this, space, event.writer());
   }
+  note_early_sends(space);
   const HybridTime time = event.time();
   if (const auto why = times_.check(time, wall())) {
     return services_.observer.broken(Promise::times, name() + " writes " + event.id().to_string() +

@@ -76,6 +76,8 @@ struct HostOptions {
   bool trusts_notices = false;
   bool has_load_faults = true;  // loads of evicted cells stall and fail
   Duration upgraded_after{0};   // a process that starts earlier simulates release 761828f
+  // Unless it is 0, the application commits through leases, and holds a space for up to so long.
+  Duration uses_spaces_for{0};
 };
 
 // Drives a Core as the runtime does: each input is followed by sending what it wants to send,
@@ -90,6 +92,7 @@ class Host {
     std::optional<StateHash> retired;
     Clock on_disk;       // what a restart would show now, if the disk does not lie
     Clock ever_on_disk;  // the same, over all disks that this host ever had
+    Clock sent_early;    // own writes that may have left before they were durable
     ReplicaId writer;
     StateHash loaded;  // of the state that the process found on its disk
     std::optional<WallTime> next_expiry;
@@ -228,7 +231,13 @@ class Host {
   Result<std::vector<node::StoredSpace>> load_all(const std::shared_ptr<CellCache>& cache,
                                                   std::size_t& returned);
   void note_dormancy(node::Outputs& outputs);
-  void pump_soon();
+  struct SpaceLock;
+  bool lends() const { return options_.uses_spaces_for > Duration(0); }
+  Result<node::Committed> transact_in_lease(const std::string& space, const std::string& author,
+                                            const std::function<Status(Transaction&)>& write);
+  void collect_leases();
+  void release_spaces();
+  void pump_soon(Duration delay = Duration(0));
   void lose_disk();
   node::Badge complete(const node::Badge& badge);
   void take_config(HostOptions options);
@@ -256,6 +265,7 @@ class Host {
   void find_document(const std::string& name, SpaceView& space);
   void look_for_changes();
   WriteTimes::Wall wall() const;
+  void note_early_sends(const std::string& space);
   void check_write(const std::string& space, const Event& event);
   void set_timer(Duration deadline);
   Duration virtual_time_of(Duration monotonic) const;
@@ -275,6 +285,9 @@ class Host {
 
   std::unique_ptr<node::Core> core_;
   node::RightsAnswers answers_;
+  std::map<std::string, std::shared_ptr<SpaceLock>> space_locks_;
+  std::set<std::string> uncollected_;
+  Random lease_random_ = random_.fork(UINT64_MAX);
   std::uint64_t life_ = 0;  // of this process: what is scheduled for an earlier one means nothing
   const Document nothing_{ReplicaId{}};
   std::vector<Workload::Space> declared_;  // for this node

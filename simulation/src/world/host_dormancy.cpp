@@ -25,6 +25,10 @@ Result<std::vector<node::StoredSpace>> Host::load_all(const std::shared_ptr<Cell
 }
 
 const Document& Host::document(const std::string& space) const {
+  // The core would record the commits of a lease.
+  if (lends() && core_->is_awake(space) && uncollected_.contains(space) &&
+      this->space(space).document)
+    return *this->space(space).document;
   if (core_->is_awake(space)) return core_->document(space);
   const auto found = dormant_.find(space);
   if (found == dormant_.end()) return nothing_;

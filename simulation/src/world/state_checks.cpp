@@ -42,8 +42,9 @@ void StateChecks::check_origins(Host& host, const std::string& space, const Cloc
     const NodeIndex origin = writer->second.host;
     if (origin == host.index()) continue;
     if (!durable) continue;
-    const Sequence kept = world_.hosts_[origin]->space(space).ever_on_disk.get(replica);
-    if (sequence > kept) {
+    const Host::SpaceView& there = world_.hosts_[origin]->space(space);
+    const Sequence kept = there.ever_on_disk.get(replica);
+    if (sequence > std::max(kept, there.sent_early.get(replica))) {
       world_.fail(Promise::durable_first,
                   host.name() + " shows write " + Dot{replica, sequence}.to_string() + " of " +
                       world_.hosts_[origin]->name() + " in " + space + ", but only " +

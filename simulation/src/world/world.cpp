@@ -220,7 +220,12 @@ void World::crash(NodeIndex node, bool keep_disk) {
     const Host::SpaceView& view = host.space(space.name);
     const auto writer = writers_.find(view.writer);
     if (writer == writers_.end() || writer->second.host != node) continue;  // of a copied disk
-    const Sequence kept = view.ever_on_disk.get(view.writer);
+    const Sequence on_disk = view.ever_on_disk.get(view.writer);
+    const Sequence kept = std::max(on_disk, view.sent_early.get(view.writer));
+    if (kept > on_disk) {  // they survive if they have reached a peer
+      count("writes sent before a crash undid them", kept - on_disk);
+      workload_->disk_lost(node);
+    }
     if (written[space.name] <= kept) continue;
     checks_.forget(space.name);
     count("writes lost in crashes", written[space.name] - kept);

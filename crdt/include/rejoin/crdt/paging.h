@@ -176,6 +176,8 @@ bool has_unsaved(const Document& document);  // whether a checkpoint would let m
 // The subtree removals that are in memory.
 std::size_t uncollected_removals(const Document& document);
 std::size_t resident_bytes(const Document& document);
+// From now on the document updates the counters of this cache. The caller moves its share of them.
+void count_in(Document& document, std::shared_ptr<CellCache> cache);
 // Of the cells that the next checkpoint deletes. The document need not be paged.
 std::size_t deleted_key_bytes(const Document& document);
 // Evicts about `bytes` of the least recently used subtrees, and returns how much that was. No

@@ -166,7 +166,7 @@ class NodeHandle {
   // Returns a sentence for each failing health check (docs/how-to/operating.md), or nothing if the
   // node is healthy. A peer's lag is timed from the first call of this or metrics() that sees it.
   std::vector<std::string> health() const;
-  // Returns whether the network thread gets the node's lock and answers in time, for watchdogs.
+  // For watchdogs: whether the network thread answers in time, and no space stays locked so long.
   bool responds(std::chrono::milliseconds within) const;
 
   // Problems of other nodes, and recent problems that are over.

@@ -184,6 +184,12 @@ struct NodeOptions {
   // A list, log or text keeps its removed elements until it has this many. Until then, an insertion
   // of any age has the same position on every node.
   std::int64_t compact_after_removals = defaults::compact_after_removals;
+  // Sends commits to peers without waiting for this node's disk, except in spaces with escrow
+  // rights. After a crash, peers may then have a write that this node lacks until they return it.
+  bool replicate_before_sync = false;
+  // The threads that serve the admin socket and HTTP. 0: one for every two processors, at most 8,
+  // and only one with `memory_max`.
+  std::int64_t server_threads = 0;
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;

@@ -72,8 +72,8 @@ class Space {
   // visible at once; wait on the receipt for durability. If `write` returns an error or throws,
   // nothing is written, and the error or exception is passed on.
   //
-  // `write` holds the node's lock, so keep it short and do no I/O in it. A call to the same node
-  // from it aborts with a message.
+  // `write` holds the space's lock, so keep it short and do no I/O in it. Transactions on other
+  // spaces run in parallel. A call to the same node from it aborts with a message.
   //
   // Returns `busy` while the disk or the memory limit holds up writes, `closed` if the node has
   // stopped, and `io` or `corrupt` if stored data cannot be loaded.
@@ -122,8 +122,8 @@ class Space {
   // ---- Reading ----
 
   // Runs `look` on a consistent snapshot, on the calling thread. Reads run in parallel and block
-  // writes. Once the state exceeds the cache, reads take turns and load cells from disk. A call to
-  // the same node from `look` aborts with a message, and an exception is passed on.
+  // this space's writes. Once the state exceeds the cache, reads take turns and load cells from
+  // disk. A call to the same node from `look` aborts with a message, and an exception is passed on.
   //
   // Throws LoadError (rejoin/crdt/paging.h), a std::runtime_error, if the space was removed or
   // stored data cannot be loaded. try_read() returns that error instead.
@@ -148,7 +148,7 @@ class Space {
 
   // ---- State larger than memory (docs/internals/larger-than-memory.md) ----
 
-  // These first load the evicted cells at `paths` without the node's lock, so that the disk delays
+  // These first load the evicted cells at `paths` without the space's lock, so that the disk delays
   // no other caller. The callback may use other paths too. A path to a large map, such as
   // /sessions, does not load its children.
   void read(std::span<const Path> paths, const std::function<void(const Document&)>& look) const;

@@ -224,6 +224,10 @@ struct CoreOptions {
 
   // A list, log or text keeps its removed elements until it has this many.
   std::size_t compact_after_removals = defaults::compact_after_removals;
+
+  // Own events go to peers while they are being written to the disk, except in spaces with escrow
+  // rights. A crash can then lose a write here that peers have, until they return it.
+  bool sends_before_durable = false;
 };
 
 struct Send {
@@ -423,6 +427,9 @@ struct Outputs {
   std::vector<std::string> woken = {};
 };
 
+class Lease;  // rejoin/node/lease.h
+class SpaceLock;
+
 class Core {
  public:
   explicit Core(CoreOptions options, Now now);
@@ -502,6 +509,27 @@ class Core {
   // The first `count` names of open spaces that are greater than `after`, in byte order.
   Result<std::vector<std::string>> space_names(const std::string& after, std::size_t count) const;
 
+  // ---- Lending spaces to other threads (rejoin/node/lease.h) ----
+  // Any function that needs the document of a lent space takes its lock, also a const one. The core
+  // then records the lease's commits, so it may have new outputs.
+
+  enum class Access : std::uint8_t { read, write };
+  // Returns the space's lease, which is renewed at the next release_spaces(), or the error with
+  // which transact() would refuse a write. A space has one lease and one lock for as long as it is
+  // awake. System spaces cannot be lent.
+  Result<std::shared_ptr<Lease>> lend(const std::string& space,
+                                      const std::shared_ptr<SpaceLock>& lock, Access access,
+                                      Now now);
+  // Records the commits of the lease. Also does the work that the core has deferred because the
+  // space was in use, and returns whether there was any. It never waits for the lock.
+  bool collect(const std::string& space, Now now);
+  // These return false instead of waiting for the lock. After the second, the space gets a
+  // `progress` notice when it is free.
+  bool try_take(const std::string& space) const;
+  bool take_or_defer(const std::string& space) const;
+  // Unlocks the spaces that the core has taken. References to their documents become invalid.
+  void release_spaces();
+
   // ---- Inputs ----
   // Runs `write` in a transaction and commits it; what it returns in error aborts and is passed on.
   // `not_found` for a space that is not open, `limit_exceeded` for a long author or note, `busy`
@@ -514,6 +542,8 @@ class Core {
   Result<Committed> take_up(const std::string& space, const EventPtr& event, Now now);
   // Gives the kind of the message (kind_name of its body), "unknown" where it does not parse.
   const char* receive(const std::string& from, std::string_view bytes, Now now);
+  // The same for the result of transport::decode(), which can run on any thread.
+  const char* receive_decoded(const std::string& from, Result<transport::Message> message, Now now);
   void tick(Now now);
   // The batch with this ticket is durable, or could not be written (it is handed out again).
   void persisted(std::uint64_t ticket, const Status& outcome, Now now);

@@ -21,9 +21,13 @@ void Agenda::update(OpenSpace& space, const Effects& effects) {
     unreported_.push_back(&space);
 }
 
-void Agenda::remove(OpenSpace& space) {
+void Agenda::suspend_deadlines(OpenSpace& space) {
   set_timer(space, never);
   set_expiry(space, std::nullopt);
+}
+
+void Agenda::remove(OpenSpace& space) {
+  suspend_deadlines(space);
   for (auto* spaces : {&unflushed_, &unbatched_, &unreported_}) std::erase(*spaces, &space);
 }
 
@@ -82,11 +86,13 @@ std::vector<OpenSpace*> Agenda::take_unbatched() {
 void Agenda::take_notices(std::vector<Notice>& notices) {
   for (OpenSpace* space : unreported_) {
     Replica& replica = space->replica;
+    const bool is_taken = replica.take_or_defer();
+    space->has_progressed = false;
+    if (!is_taken) continue;
     if (std::exchange(space->has_changed, false)) {
       notices.push_back(
-          Notice{Notice::Kind::changed, replica.name, "", "", replica.document.take_changes()});
+          Notice{Notice::Kind::changed, replica.name, "", "", replica.document().take_changes()});
     }
-    space->has_progressed = false;
     notices.push_back(Notice{Notice::Kind::progress, replica.name, "", "", {}});
   }
   unreported_.clear();

@@ -23,10 +23,12 @@ class Agenda : Part {
   OpenSpace& next_space() const { return *catalog_.find(timers_.begin()->second); }
   // The spaces in which an entry has expired or, if the wall clock was set back, all with expiries.
   std::vector<OpenSpace*> take_expired();
+  void suspend_deadlines(OpenSpace& space);  // until its next step
 
   // ---- Outputs ----
   std::vector<OpenSpace*> take_unflushed();
   bool has_unbatched() const { return !unbatched_.empty(); }
+  const std::vector<OpenSpace*>& unbatched() const { return unbatched_; }
   void join_batch(OpenSpace& space);
   std::vector<OpenSpace*> take_unbatched();
   void take_notices(std::vector<Notice>& notices);

@@ -100,8 +100,11 @@ void AntiEntropy::send_deferred() {
   for (const Slot slot : uses_.peers.take_deferred()) {
     const Peer& peer = uses_.peers.at(slot);
     if (!peer.alive) continue;
-    for (OpenSpace* space : uses_.catalog.spaces_of(peer))
-      uses_.driver.run(*space, reports::send_deferred, peer);
+    for (OpenSpace* space : uses_.catalog.spaces_of(peer)) {
+      const Progress* progress = space->replica.find(peer);
+      if (progress && progress->reports.is_deferred)
+        uses_.driver.run(*space, reports::send_deferred, peer);
+    }
     restart(peer);
   }
 }
@@ -132,7 +135,12 @@ void AntiEntropy::note_equal_summary(const Peer& peer) {
     link.sync.dormant_agreed = uses_.dormant.last_number();
   }
   const auto run_if_shared = [&](OpenSpace& space, const auto& input) {
-    if (space.replica.is_shared_with(peer)) uses_.driver.run(space, input, peer);
+    if (!space.replica.is_shared_with(peer)) return;
+    if (uses_.leases.is_as_summarized(space, peer)) {
+      uses_.driver.run(space, input, peer);
+    } else if (is_unsynced(space, peer)) {
+      link.sync.unsynced.push_back(space.replica.id);
+    }
   };
   const std::vector<SpaceId> unsynced = std::exchange(link.sync.unsynced, {});
   if (std::exchange(link.sync.is_listed, true)) {
@@ -213,8 +221,7 @@ void AntiEntropy::send_digests(const Peer& peer) {
     if (is_rebasing_leaf()) uses_.driver.run(*space, currency::on_digest_sent, peer);
     // The member list must not wait for its turn in a long walk.
     const bool goes_first = replica.kind != Replica::Kind::user && is_unsynced(*space, peer);
-    if (!walks || goes_first)
-      digests.push_back({replica.name, replica.digest(), replica.document.hash()});
+    if (!walks || goes_first) digests.push_back({replica.name, replica.digest(), replica.hash()});
   }
   send_pages(peer, digests);
   if (peer.sync.differing_summaries >= differing_summaries_max) request_unconfirmed(peer);
@@ -249,6 +256,10 @@ Status AntiEntropy::on_digest(const Peer& peer, const transport::SpaceDigest& di
                               transport::Digests& declined) {
   Peer::Sync& sync = uses_.peers.edit(peer).sync;
   OpenSpace* space = uses_.catalog.find_for(peer, digest.space);
+  if (space && !space->replica.take_or_defer()) {
+    transport::Body alone = transport::Digests{{digest}};
+    if (uses_.leases.defer(*space, peer, alone, 0)) return {};
+  }
   std::optional<DormantRow> row;
   if (!space && peer.policy.may_read(digest.space)) {
     REJOIN_TRY_ASSIGN(row, uses_.dormant.find(digest.space));

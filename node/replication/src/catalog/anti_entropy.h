@@ -18,6 +18,7 @@ class AntiEntropy : Part {
     const DormantIndex& dormant;
     Driver& driver;
     HubTimes& hubs;
+    Leases& leases;
     BatchQueue& log;
     const MemberList& members;
     Opener& opener;

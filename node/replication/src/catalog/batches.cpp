@@ -25,6 +25,7 @@ void Batches::checkpoint_oldest() {
   for (const SpaceId id : logs.oldest_first()) {
     if (logs.total() - truncated <= limit || truncated > 2 * uses_.log.bytes()) break;
     OpenSpace& space = *uses_.catalog.find(id);
+    if (!space.replica.try_take()) continue;
     truncated += space.log.bytes;
     uses_.driver.run(space, [](Step& step) { step.checkpoint(); });
   }
@@ -37,11 +38,20 @@ std::shared_ptr<const PersistBatch> Batches::take() {
       log.has_records() || uses_.agenda.has_unbatched() || uses_.dormant.needs_batch();
   if (!has_work || log.is_window_open()) return nullptr;
   checkpoint_oldest();
+  // The latest commits of their leases join the batch. Only a checkpoint waits for a space.
+  for (const OpenSpace* space : uses_.agenda.unbatched()) {
+    if (!space->replica.try_take() && space->loan->has_due_checkpoint)
+      (void)space->replica.document();
+  }
   std::vector<CheckpointRecord> checkpoints;
   for (OpenSpace* space : uses_.agenda.take_unbatched()) {
-    in_flight_.push_back(space->replica.id);
-    if (auto checkpoint = uses_.driver.run(*space, persistence::begin_batch))
+    Replica& replica = space->replica;
+    in_flight_.push_back(replica.id);
+    if (replica.lent.is_out) {
+      replica.log.in_flight = replica.clock();
+    } else if (auto checkpoint = uses_.driver.run(*space, persistence::begin_batch)) {
       checkpoints.push_back(std::move(*checkpoint));
+    }
   }
   uses_.dormant.begin_batch();
   std::shared_ptr<const PersistBatch> batch = log.begin(std::move(checkpoints));
@@ -52,7 +62,14 @@ std::shared_ptr<const PersistBatch> Batches::take() {
 bool Batches::end(std::uint64_t ticket, const Status& outcome) {
   if (!uses_.log.end(ticket, outcome)) return false;
   for (const SpaceId id : in_flight_) {
-    if (OpenSpace* space = uses_.catalog.find(id)) uses_.driver.run(*space, persistence::end_batch);
+    OpenSpace* space = uses_.catalog.find(id);
+    if (space == nullptr) continue;
+    Clock written = persistence::take_in_flight(space->replica);
+    if (space->replica.take_or_defer()) {
+      uses_.driver.run(*space, persistence::end_batch, std::move(written));
+    } else {
+      space->loan->written = std::move(written);
+    }
   }
   in_flight_.clear();
   uses_.dormant.end_batch();

@@ -12,6 +12,11 @@ namespace {
 constexpr std::size_t turns_to_empty_a_space = 16;
 // A checkpoint is requested only beyond this fraction of the cache size, so that it frees enough.
 constexpr std::size_t tolerated_excess_fraction = 8;
+
+// A space that another thread is using gets its turn when that thread has loaded more of it.
+bool is_evictable(const Replica& replica) {
+  return replica.durable && replica.try_take() && is_paged(replica.document());
+}
 }  // namespace
 
 // Cells are measured at checkpoints. Until then, the log stands for their growth.
@@ -22,7 +27,7 @@ std::size_t Cache::excess() const {
 }
 
 void Cache::release(OpenSpace& space) {
-  if (!is_paged(space.replica.document)) return;
+  if (!is_paged(space.replica.document())) return;
   checkpoint(space);
   released_.insert(space.replica.id);
 }
@@ -31,8 +36,9 @@ void Cache::evict_released() {
   std::erase_if(released_, [&](SpaceId id) {
     OpenSpace* space = catalog_.find(id);
     if (space == nullptr) return true;
+    if (!space->replica.try_take()) return false;
     if (space->replica.log.needs_checkpoint || space->replica.log.in_flight) return false;
-    evict(space->replica.document, SIZE_MAX);
+    evict(space->replica.document(), SIZE_MAX);
     return true;
   });
 }
@@ -49,9 +55,10 @@ void Cache::trim() {
   const auto& spaces = catalog_.all();
   for (std::size_t idle_turns = 0; excess() > 0 && idle_turns <= spaces.size();) {
     if (quota_ == 0) ++hand_;
-    Document& document = spaces[hand_ % spaces.size()]->replica.document;
+    Replica& replica = spaces[hand_ % spaces.size()]->replica;
     std::size_t evicted = 0;
-    if (is_paged(document)) {
+    if (is_evictable(replica)) {
+      Document& document = replica.document();
       if (quota_ == 0) quota_ = 1 + resident_bytes(document) / turns_to_empty_a_space;
       evicted = evict(document, std::min(quota_, excess()));
     }
@@ -63,8 +70,7 @@ void Cache::trim() {
   stuck_at_position_ = log_.durable();
   if (excess() <= cache.bytes_max / tolerated_excess_fraction) return;
   for (const auto& space : spaces) {
-    if (is_paged(space->replica.document) && has_unsaved(space->replica.document))
-      checkpoint(*space);
+    if (is_evictable(space->replica) && has_unsaved(space->replica.document())) checkpoint(*space);
   }
 }
 

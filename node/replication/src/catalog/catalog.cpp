@@ -42,7 +42,7 @@ std::vector<OpenSpace*> Catalog::spaces_of(const Peer& peer) const {
 
 std::optional<Value> Catalog::local_value(std::string_view map, std::string_view name) const {
   const OpenSpace* local = find(local_space);
-  return local ? local->replica.document.root().map(map).reg(name).get() : std::nullopt;
+  return local ? local->replica.document().root().map(map).reg(name).get() : std::nullopt;
 }
 
 // ---- Names ----
@@ -56,7 +56,7 @@ Status Catalog::check_name(const std::string& name) {
 
 bool Catalog::is_deleted(const std::string& name) const {
   return member_list_ != nullptr && name != members_space &&
-         is_deleted_in(member_list_->replica.document, name);
+         is_deleted_in(member_list_->replica.document(), name);
 }
 
 Status Catalog::check_available(const std::string& name) const {
@@ -120,7 +120,7 @@ void Catalog::remove(OpenSpace& space) {
 }
 
 Document Catalog::suspend(OpenSpace& space) {
-  Document document = std::move(space.replica.document);
+  Document document = std::move(space.replica.document());
   for (const Peer& peer : peers_.all()) peers_.edit(peer).sync.offered.erase(space.replica.name);
   erase(space);
   return document;
@@ -128,6 +128,11 @@ Document Catalog::suspend(OpenSpace& space) {
 
 void Catalog::erase(OpenSpace& space) {
   const Replica& replica = space.replica;
+  REJOIN_ASSERT(!replica.lent.is_out);
+  if (space.loan) {
+    space.loan->lease->document_ = nullptr;
+    space.loan->lock->unlock();
+  }
   for (const Peer& peer : PeerTable::Audience(peers_, replica.devices)) {
     Peer& link = peers_.edit(peer);
     for (auto* ids : {&link.sync.unsynced, &link.sync.absent, &link.device.spaces})
@@ -195,7 +200,7 @@ const StateHash& Catalog::summary() {
     Replica& replica = space->replica;
     space->is_summary_stale = false;
     summary_ -= space->summary_part;
-    space->summary_part = combine_hashes(replica.digest(), replica.document.hash(), replica.name);
+    space->summary_part = combine_hashes(replica.digest(), replica.hash(), replica.name);
     summary_ += space->summary_part;
   }
   stale_.clear();

@@ -15,6 +15,7 @@
 
 #include "catalog/byte_ledger.h"
 #include "catalog/dormant_index.h"
+#include "catalog/loan.h"
 #include "peers/peer_table.h"
 #include "replica/replica.h"
 
@@ -28,6 +29,8 @@ struct OpenSpace {
   bool is_summary_stale = false;
   ByteLedger::Entry log = {};
   ByteLedger::Entry recent = {};
+
+  std::unique_ptr<Loan> loan = {};  // leases.h
 
   // agenda.h
   Micros timer = never;

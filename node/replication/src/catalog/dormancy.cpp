@@ -125,7 +125,9 @@ void Dormancy::examine(SpaceId id) {
     return defer_pinned(*space);
   space->use.pinned_since = never;
   const auto is_busy = [&] {
-    return uses_.loads.is_loading(*space) || driver.ask(*space, suspension::is_busy);
+    return uses_.loads.is_loading(*space) || !space->replica.try_take() ||
+           (space->loan && space->loan->has_deferred_work) ||
+           driver.ask(*space, suspension::is_busy);
   };
   const bool is_idle = !space->use.is_recent.exchange(false) && !is_busy();
   if (is_idle && !is_writing(*space)) driver.run(*space, suspension::prepare);
@@ -183,7 +185,7 @@ void Dormancy::suspend(OpenSpace& space) {
   }
   DormantRow row = uses_.driver.run(space, [&](Step& step) { return make_row(step, space); });
   dormant.add(row);
-  if (may_hold_rights(space.replica.document)) dormant.note_rights();
+  if (may_hold_rights(space.replica.document())) dormant.note_rights();
   const auto stores_it = [](const DormantRow::Link& link) {
     return link.memo.copy && link.memo.copy != Progress::State::absent;
   };

@@ -43,7 +43,7 @@ void Driver::apply_to_log(OpenSpace& space, Effects& effects) {
   BatchQueue& log = uses_.log;
   for (Record& record : effects.records) log.add(std::move(record));
   if (effects.joins_batch || !effects.records.empty()) {
-    log.note_work(effects.record_bytes > 0 ? dirty_cell_bytes(replica.document) : 0);
+    log.note_work(effects.record_bytes > 0 ? dirty_cell_bytes(replica.document()) : 0);
     // No message reveals a write to local_space.
     if (replica.log.barrier == log.next() && replica.kind != Replica::Kind::local)
       log.raise_barrier();
@@ -101,7 +101,7 @@ void Driver::note_member_list_at(const Peer& peer) {
   if (members == nullptr || peer.sync.absent.empty()) return;
   const Progress* progress = members->replica.find(peer);
   uses_.peers.edit(peer).sync.has_member_list =
-      progress && progress->has(members->replica.document.clock());
+      progress && progress->has(members->replica.document().clock());
 }
 
 // Beyond twice `recent_bytes_max` in total, the least recently written spaces lose their events.

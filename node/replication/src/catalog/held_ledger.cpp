@@ -12,7 +12,7 @@ constexpr char held_counts_map[] = "held";
 }  // namespace
 
 void HeldLedger::restore() {
-  const MapView stored = catalog_.find(local_space)->replica.document.root().map(held_counts_map);
+  const MapView stored = catalog_.find(local_space)->replica.document().root().map(held_counts_map);
   for (const Child& space : stored.children()) {
     const Value value = stored.reg(space.name).get().value_or(Value());
     for (Reader in(value.contents()); in.ok() && !in.at_end();) {

@@ -69,18 +69,22 @@ std::size_t IdleMemory::free_some() {
   const auto& spaces = catalog_.all();
   if (plan_at_ <= now()) {
     plan_at_ = now() + about_a_second;
-    for (const auto& space : spaces) plan_packing(space->replica.document, space->packing);
+    for (const auto& space : spaces) {
+      if (space->replica.try_take()) plan_packing(space->replica.document(), space->packing);
+    }
   }
   std::size_t freed = 0;
   // Events go first: they lie between the cells, and packed cells move into the gaps.
   for (const auto& space : spaces) {
     const std::size_t kept = std::min(event_bytes_per_space, event_bytes_in_all / spaces.size());
     if (freed >= bytes_at_once || space->replica.recent.bytes() <= kept) continue;
+    if (!space->replica.try_take()) continue;
     freed += driver_.run(*space, drop_delivered_events, kept, bytes_at_once - freed);
   }
   for (const auto& space : spaces) {
+    if (space->packing.parts_due == 0 || !space->replica.try_take()) continue;
     for (std::size_t& due = space->packing.parts_due; due > 0 && freed < bytes_at_once; --due) {
-      freed += space->replica.document.pack_idle(1);
+      freed += space->replica.document().pack_idle(1);
     }
   }
   return freed;

@@ -17,7 +17,7 @@ std::size_t event_bytes(const transport::Events& message) {
 void Loads::on_events(OpenSpace& space, const Peer& peer, transport::Events& message) {
   Replica& replica = space.replica;
   const bool is_loading = queues_.contains(replica.id);
-  if (!is_loading && !has_evicted(replica.document))
+  if (!is_loading && !has_evicted(replica.document()))
     return uses_.driver.run(space, machine::on_events, peer, message);
   if (is_loading && held_bytes_ > options().waiting_bytes_max) {
     counters().events_waiting_dropped += message.events.size();
@@ -36,7 +36,7 @@ void Loads::loaded(Load& load) {
 
 // Returns whether the events need another prefetch.
 bool Loads::install(OpenSpace& space, Prefetch& prefetch) {
-  const Result<bool> needs_more = prefetch.install(space.replica.document);
+  const Result<bool> needs_more = prefetch.install(space.replica.document());
   if (needs_more) return *needs_more;
   // The peers send them again. Other errors are dealt with when an event is applied.
   if (needs_more.error().code == ErrorCode::io) {
@@ -79,8 +79,8 @@ void Loads::advance(OpenSpace& space, bool needs_more) {
     Prefetch prefetch;
     for (const Held& held : queue.loading) {
       for (const EventPtr& event : held.message.events) {
-        if (event->last() > replica.document.seen(event->writer()))
-          prefetch.add(replica.document, *event);
+        if (event->last() > replica.document().seen(event->writer()))
+          prefetch.add(replica.document(), *event);
       }
     }
     if (!prefetch.read_cached()) {

@@ -12,13 +12,13 @@ constexpr int intervals_between_reviews = 5;
 }  // namespace
 
 void LocalHeldWrites::restore() {
-  for (const HeldWrite& write : held_writes(catalog_.find(local_space)->replica.document))
+  for (const HeldWrite& write : held_writes(catalog_.find(local_space)->replica.document()))
     spaces_.try_emplace(std::string(write.path.steps().front().key.contents()));
 }
 
 std::vector<HeldWrite> LocalHeldWrites::list(const std::string& space) const {
   if (!has_any(space)) return {};
-  std::vector<HeldWrite> writes = held_writes(catalog_.find(local_space)->replica.document);
+  std::vector<HeldWrite> writes = held_writes(catalog_.find(local_space)->replica.document());
   std::erase_if(writes, [&](const HeldWrite& write) {
     return write.path.steps().front().key.contents() != space;
   });
@@ -54,21 +54,21 @@ Status LocalHeldWrites::discard_all(const std::string& space) {
 Status LocalHeldWrites::discard_erased(const Replica& replica) {
   if (!has_any(replica.name)) return {};
   std::vector<HiddenPlace> erased;
-  REJOIN_TRY(catch_load_error([&] { erased = erased_places(replica.document); }));
+  REJOIN_TRY(catch_load_error([&] { erased = erased_places(replica.document()); }));
   return discard_if(replica.name,
                     [&](const HeldWrite& write) { return is_erased(write.path, erased); });
 }
 
 void LocalHeldWrites::discard_restored(const Replica& replica) {
   const auto found = spaces_.find(replica.name);
-  if (found == spaces_.end() || found->second == replica.document.hash() ||
+  if (found == spaces_.end() || found->second == replica.document().hash() ||
       !limit("held " + replica.name, intervals_between_reviews * options().exchange_interval)) {
     return;
   }
-  found->second = replica.document.hash();
+  found->second = replica.document().hash();
   // After a failure, the next change of the space starts another review.
   (void)discard_if(replica.name,
-                   [&](const HeldWrite& write) { return has_value_of(replica.document, write); });
+                   [&](const HeldWrite& write) { return has_value_of(replica.document(), write); });
 }
 
 Status LocalHeldWrites::discard_if(const std::string& space,

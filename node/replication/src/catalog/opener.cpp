@@ -57,7 +57,7 @@ Result<OpenSpace*> Opener::open(const std::string& name, const SpaceOptions& wan
     space = &add(name, wanted.durable, Document(writer::draw_id(*this)));
     const PagedStorage& paged = context().paged;
     if (wanted.durable && paged.store && !is_system_space(name)) {
-      start_paging(space->replica.document, {paged.store->cells_of(name), paged.cache});
+      start_paging(space->replica.document(), {paged.store->cells_of(name), paged.cache});
     }
     uses_.driver.run(*space, writer::on_create);
   }

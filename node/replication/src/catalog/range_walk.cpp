@@ -65,7 +65,7 @@ void RangeWalk::describe(const Peer& peer, const SpaceRange& range) {
     for (const auto& [position, space] : uses_.catalog.in(range)) {
       Replica& replica = space->replica;
       if (replica.is_shared_with(peer))
-        message.digests.push_back({replica.name, replica.digest(), replica.document.hash()});
+        message.digests.push_back({replica.name, replica.digest(), replica.hash()});
     }
     // Only names that were chosen to collide can exceed it.
     message.digests.resize(std::min(message.digests.size(), transport::digests_max));
@@ -105,7 +105,7 @@ Status RangeWalk::compare_sums(const Peer& peer, const transport::Range& message
     const SpaceRange part = message.range.part(index);
     if (message.sums[index] == ours[index].hash) {
       for (const auto& [position, space] : uses_.catalog.in(part)) {
-        if (space->replica.is_shared_with(peer))
+        if (space->replica.is_shared_with(peer) && uses_.leases.is_as_summarized(*space, peer))
           uses_.driver.run(*space, peer_reports::on_agreement, peer);
       }
     } else if (message.sums[index] != StateHash{}) {

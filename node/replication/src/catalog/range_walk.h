@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "catalog/dormancy.h"
+#include "catalog/leases.h"
 
 namespace rejoin::node {
 
@@ -18,6 +19,7 @@ class RangeWalk : Part {
     const Dormancy& dormancy;
     const DormantIndex& dormant;
     Driver& driver;
+    Leases& leases;
     const BatchQueue& log;
     PeerTable& peers;
     Sender& sender;

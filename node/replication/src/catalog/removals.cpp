@@ -25,7 +25,7 @@ std::string check_for(const Replica& replica, std::uint64_t nonce) {
   Writer out(check);
   out.fixed64(nonce);
   out.u8(replica.durable ? 1 : 0);
-  out.raw(replica.document.clock_with_retired().encoded());
+  out.raw(replica.document().clock_with_retired().encoded());
   return check;
 }
 }  // namespace
@@ -42,6 +42,7 @@ Result<const Peer*> find_copying_peer(const PeerTable& peers, const std::string&
 
 void Removals::remove(OpenSpace& space, bool is_deleted) {
   const Replica& replica = space.replica;
+  (void)replica.document();  // ends its use by other threads
   ++counters().spaces_removed;
   removed_.push_back({replica.name, is_deleted, replica.durable});
   if (replica.durable) {
@@ -165,10 +166,10 @@ bool Removals::is_outside_rule(const Replica& replica) const {
 }
 
 bool Removals::can_return(const Replica& replica) const {
-  if (!is_outside_rule(replica) || replica.document.clock_with_retired().empty()) return false;
+  if (!is_outside_rule(replica) || replica.document().clock_with_retired().empty()) return false;
   bool has_attachments = true;
   (void)catch_load_error(
-      [&] { has_attachments = replica.document.root().contains(attachments_map, Type::map); });
+      [&] { has_attachments = replica.document().root().contains(attachments_map, Type::map); });
   return !has_attachments || replica.attachments.is_all_shared;
 }
 
@@ -213,7 +214,7 @@ Status Removals::write_tombstone(const std::string& space, const std::string& au
   OpenSpace* members = uses_.catalog.member_list();
   if (members == nullptr)
     return make_error(ErrorCode::not_found, "the member list is not open on this node");
-  if (!is_deleted_in(members->replica.document, space)) {
+  if (!is_deleted_in(members->replica.document(), space)) {
     if (Status valid = Catalog::check_name(space); !valid) return valid;
     if (Status supported = check_support(); !supported) return supported;
     const auto written =
@@ -231,7 +232,8 @@ Status Removals::write_tombstone(const std::string& space, const std::string& au
 
 std::size_t Removals::count_tombstones() const {
   return uses_.catalog.member_list()
-      ->replica.document.root()
+      ->replica.document()
+      .root()
       .map(deleted_spaces_map)
       .children()
       .size();
@@ -249,7 +251,7 @@ void Removals::on_load(const OpenSpace& space) {
 Status Removals::discard_deleted() {
   if (uses_.dormant.total().count == 0) return {};
   const MapView tombstones =
-      uses_.catalog.member_list()->replica.document.root().map(deleted_spaces_map);
+      uses_.catalog.member_list()->replica.document().root().map(deleted_spaces_map);
   for (const Child& tombstone : tombstones.children()) {
     const std::uint64_t position = position_in_deleted_key(tombstone.name);
     if (swept_.contains(position)) continue;

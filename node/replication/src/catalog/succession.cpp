@@ -17,7 +17,7 @@ OpenSpace* Succession::members() const {
 std::vector<Dot> Succession::claims() const {
   std::vector<Dot> dots;
   for (const Sibling& claim :
-       members()->replica.document.root().map(claims_map).reg(key_).siblings()) {
+       members()->replica.document().root().map(claims_map).reg(key_).siblings()) {
     dots.push_back(claim.dot);
   }
   return dots;
@@ -27,7 +27,7 @@ void Succession::start() {
   const OpenSpace* space = members();
   if (space == nullptr) return;
   constexpr std::size_t lineage_digits_from = 16;
-  key_ = space->replica.document.self().to_string().substr(lineage_digits_from);
+  key_ = space->replica.document().self().to_string().substr(lineage_digits_from);
   known_ = claims();
   claim_.reset();
   confirmed_by_.clear();
@@ -48,7 +48,7 @@ void Succession::start_new_lineage(const std::string& reason, const OpenSpace* e
 
 void Succession::look_for_rivals() {
   if (key_.empty() || !options().confirm_replica_ids) return;
-  const ReplicaId& self = members()->replica.document.self();
+  const ReplicaId& self = members()->replica.document().self();
   const std::vector<Dot> present = claims();
   const bool has_rival = std::ranges::any_of(present, [&](const Dot& dot) {
     return dot.replica != self && std::ranges::count(known_, dot) == 0;
@@ -93,7 +93,7 @@ void Succession::request_claim() {
 
 void Succession::review(OpenSpace& space) {
   if (!space.replica.writer.awaits_rights) return;
-  if (may_hold_rights(space.replica.document)) request_claim();
+  if (may_hold_rights(space.replica.document())) request_claim();
   review_at_ =
       std::min(review_at_, uses_.driver.run(space, writer::review, is_won_ || !needs_claim()));
 }

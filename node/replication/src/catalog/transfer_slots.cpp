@@ -39,7 +39,7 @@ bool TransferSlots::has_device_slot(const Peer& device) const {
     ++slots;
     own_slots += peer.name == device.name ? 1 : 0;
     bytes += transfer ? transfer->chunks.bytes().size()
-                      : catalog_.find(entry.space)->replica.document.cell_count() *
+                      : catalog_.find(entry.space)->replica.document().cell_count() *
                             OutgoingReconciliation::cell_bytes;
   }
   return own_slots < slots_per_device &&

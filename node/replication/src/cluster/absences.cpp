@@ -110,7 +110,7 @@ void Absences::give_up_leaves() {
 }
 
 void Absences::give_up(const std::string& leaf) {
-  if (!uses_.catalog.member_list()->replica.document.root().contains(leaf, Type::reg)) return;
+  if (!uses_.catalog.member_list()->replica.document().root().contains(leaf, Type::reg)) return;
   const Status written =
       uses_.membership.write(options().name, "stops waiting", [&](Transaction& transaction) {
         const Status removed = remove_member_from(transaction, leaf);
@@ -125,7 +125,7 @@ void Absences::give_up(const std::string& leaf) {
 
 bool Absences::end_absence(const std::string& name, const std::string& author) {
   const OpenSpace* space = uses_.catalog.member_list();
-  if (space == nullptr || !space->replica.document.root().map(absent_leaves_map).flag(name).get())
+  if (space == nullptr || !space->replica.document().root().map(absent_leaves_map).flag(name).get())
     return false;
   const auto remove_flag = [&](Transaction& transaction) {
     return transaction.root().map(absent_leaves_map).remove(name, Type::enable_flag);
@@ -137,7 +137,7 @@ std::vector<std::string> Absences::absent_leaves() const {
   std::vector<std::string> names;
   const OpenSpace* space = uses_.catalog.member_list();
   if (space == nullptr || is_device()) return names;
-  for (const Child& child : space->replica.document.root().map(absent_leaves_map).children()) {
+  for (const Child& child : space->replica.document().root().map(absent_leaves_map).children()) {
     if (!uses_.members.entries.contains(child.name)) names.push_back(child.name);
   }
   return names;

@@ -15,7 +15,7 @@ bool Departure::may_leave() const {
 bool Departure::has(const Peer& peer, const Replica& space) const {
   const Progress* progress = space.find(peer);
   if (progress == nullptr) return false;
-  if (may_leave()) return progress->durable().includes(space.document.clock());
+  if (may_leave()) return progress->durable().includes(space.document().clock());
   return clocks_ && progress->has(clocks_->at(space.name));
 }
 
@@ -52,7 +52,7 @@ StopProgress Departure::hand_over() {
     begun_ = now();
     clocks_.emplace();
     for (const auto& open : uses_.catalog.all()) {
-      clocks_->emplace(open->replica.name, open->replica.document.clock());
+      clocks_->emplace(open->replica.name, open->replica.document().clock());
     }
   }
   const OpenSpace* members = uses_.catalog.member_list();
@@ -60,7 +60,7 @@ StopProgress Departure::hand_over() {
   std::set<std::string> awaited;
   for (const auto& open : uses_.catalog.all()) {
     const Replica& space = open->replica;
-    if (space.name == local_space || space.document.clock().empty() ||
+    if (space.name == local_space || space.document().clock().empty() ||
         (!leaves && !clocks_->contains(space.name))) {
       continue;
     }

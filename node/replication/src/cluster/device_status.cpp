@@ -125,9 +125,8 @@ DeviceSync::DeviceSync(const Catalog& catalog, const Peer& device)
   for (const SpaceId id : device.device.spaces) {
     const Replica& replica = catalog.find(id)->replica;
     if (!replica.is_shared_with(device)) continue;
-    const Document& document = replica.document;
     const Progress* progress = replica.find(device);
-    for (const auto& [writer, last] : document.clock())
+    for (const auto& [writer, last] : replica.clock())
       lag += last - std::min(last, progress ? progress->applied().get(writer) : 0);
     is_reported = is_reported && progress != nullptr && progress->is_known();
     if (device.policy.may_write(replica.name))
@@ -137,8 +136,8 @@ DeviceSync::DeviceSync(const Catalog& catalog, const Peer& device)
     if (progress->staleness.is_stale && !progress->is(Progress::State::in_sync) && !first_stale)
       first_stale = &replica;
     for (const auto& [writer, last] : progress->reports.ahead)
-      unsent += last - std::min(last, document.seen(writer));
-    for (const auto& [writer, last] : document.clock())
+      unsent += last - std::min(last, replica.document().seen(writer));
+    for (const auto& [writer, last] : replica.clock())
       is_stored &=
           std::min(last, progress->applied().get(writer)) <= replica.durable_clock().get(writer);
     if (unsent > 0 && first_unsent == nullptr) first_unsent = &replica;

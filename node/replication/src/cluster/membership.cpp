@@ -42,12 +42,12 @@ void Membership::read() {
   const OpenSpace* space = uses_.catalog.member_list();
   if (!space || !std::exchange(members.is_stale, false)) return;
   const MemberList::Entries former = std::move(members.entries);
-  read_entries(space->replica.document.root());
+  read_entries(space->replica.document().root());
   enter_self();
   std::erase_if(unentered_, [&](const auto& name) {
     return members.entries.contains(name) || enter(name, "");
   });
-  read_complete_from(space->replica.document.root());
+  read_complete_from(space->replica.document().root());
   members.device_patience = options().devices.empty() ? Micros{0} : options().member_away_after;
   for (const auto& [name, entry] : members.entries) {
     members.device_patience =
@@ -78,6 +78,7 @@ void Membership::read_entries(const MapView& root) {
       entries.emplace_hint(entries.end(), child.name, entry->as_string());
   }
   uses_.members.entries = std::move(entries);
+  ++uses_.members.version;
 }
 
 // A wall clock that was far ahead delays nothing for longer than a correct one would.
@@ -114,6 +115,7 @@ void Membership::carry_spaces_of_members() {
 void Membership::set_members(std::vector<std::string> names) {
   MemberList& members = uses_.members;
   context().options.members = names;
+  ++members.version;
   members.liveness.set_members(names);
   const Roster before = std::exchange(members.roster, Roster(std::move(names), options().name));
   uses_.driver.run_all(machine::on_members_changed, before.names);
@@ -154,6 +156,7 @@ bool Membership::enter(const std::string& name, const std::string& entry) {
   });
   if (written) {
     uses_.members.entries[name] = entry;
+    ++uses_.members.version;
   } else {  // the disk is slow
     uses_.members.is_stale = true;
     uses_.members.review_in(options().exchange_interval);
@@ -209,7 +212,7 @@ void Membership::enter_self() {
     return;
   const std::string entry = own_entry();
   const bool is_current = found != members.entries.end() && found->second == entry;
-  const MapView root = uses_.catalog.member_list()->replica.document.root();
+  const MapView root = uses_.catalog.member_list()->replica.document().root();
   if (!is_current || root.reg(name).siblings().size() > concurrent_entries_max) enter(name, entry);
 }
 
@@ -257,7 +260,7 @@ Status Membership::recall(const std::vector<std::string>& members) {
 
 Status Membership::remove(const std::string& member, const std::string& author) {
   const OpenSpace* space = uses_.catalog.member_list();
-  if (!space || !space->replica.document.root().contains(member, Type::reg)) {
+  if (!space || !space->replica.document().root().contains(member, Type::reg)) {
     return make_error(ErrorCode::not_found, "this cluster has no such member", member);
   }
   const bool is_self = member == options().name;

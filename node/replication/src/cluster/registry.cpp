@@ -149,7 +149,7 @@ void Registry::on_changed() {
 
 bool Registry::has_unread_writes() const {
   const OpenSpace* space = uses_.catalog.find(devices_space);
-  return space != nullptr && space->replica.document.clock_with_retired() != read_clock_;
+  return space != nullptr && space->replica.document().clock_with_retired() != read_clock_;
 }
 
 void Registry::tick() {
@@ -174,7 +174,7 @@ void Registry::tick() {
 
 // The names that the events since the last reading wrote, or all if some of those are missing.
 Registry::Names Registry::names_to_read(const Replica& replica) {
-  const Clock before = std::exchange(read_clock_, replica.document.clock_with_retired());
+  const Clock before = std::exchange(read_clock_, replica.document().clock_with_retired());
   Names names;
   bool is_complete = replica.recent.bytes_beyond(before, read_clock_).has_value();
   if (is_complete) {
@@ -188,14 +188,14 @@ Registry::Names Registry::names_to_read(const Replica& replica) {
   }
   if (is_complete) return names;
   for (const auto& [name, record] : uses_.index.records) names.insert(name);
-  for (const Child& child : replica.document.root().children()) names.insert(child.name);
+  for (const Child& child : replica.document().root().children()) names.insert(child.name);
   return names;
 }
 
 void Registry::read() {
   if (!has_unread_writes()) return;
   const OpenSpace* space = uses_.catalog.find(devices_space);
-  const MapView root = space->replica.document.root();
+  const MapView root = space->replica.document().root();
   bool has_other_keys = false;
   std::map<std::string, DeviceIndex::Site> former_sites;
   for (const std::string& name : names_to_read(space->replica)) {

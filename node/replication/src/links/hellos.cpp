@@ -17,7 +17,7 @@ bool Hellos::owns_all_ids() const {
 bool Hellos::is_merged(std::uint64_t cluster) const {
   const OpenSpace* members = uses_.catalog.member_list();
   if (members == nullptr || cluster == identity().cluster) return false;
-  const MapView merged = members->replica.document.root().map(merged_clusters_map);
+  const MapView merged = members->replica.document().root().map(merged_clusters_map);
   return merged.flag(std::to_string(cluster)).get() &&
          merged.flag(std::to_string(identity().cluster)).get();
 }

@@ -27,14 +27,13 @@ Status Reporter::note_erased(const std::string& space, const Dot& request) {
 }
 
 void Reporter::find_problems(const Replica& replica, const Peer* hub, DeviceReport& report) const {
-  const Document& document = replica.document;
   const bool is_replicated = own_grant().permissions.may_read(replica.name) &&
                              (hub == nullptr || !replica.is_absent_at(*hub));
   if (!is_replicated) {
     // A space that exists only in memory, and never was synced, is scratch data.
     const bool matters =
         replica.durable || (replica.staleness.synced_at != 0 && !replica.staleness.is_provisional);
-    if (matters && !(document.clock().empty() && document.retired().empty()))
+    if (matters && !(replica.clock().empty() && replica.document().retired().empty()))
       report.problems.push_back({ProblemKind::unreplicated, replica.name});
     return;
   }

@@ -131,6 +131,8 @@ void WallClocks::confirm() {
   // of this node's clock. Only a larger lead proves that this node's clock was too far ahead.
   const auto tolerated = 2 * static_cast<std::uint64_t>(options().clock_ahead_max.count());
   if (context().clock.last().millis() <= context().now.wall_millis + tolerated) return;
+  // The commits in leases must not raise the time again afterwards.
+  for (const auto& space : uses_.catalog.all()) (void)space->replica.document();
   if (!context().clock.confirm(context().now.wall_millis)) return;
   // The next start must not continue from the stored times either.
   uses_.driver.run_all([](Step& step) { step.checkpoint(); });
@@ -144,7 +146,7 @@ void WallClocks::compare_with_events(const Replica& space) {
   const RecentEvents& recent = space.recent;
   for (std::uint64_t number = recent.begin_number(); number < recent.end_number(); ++number) {
     const EventPtr& event = recent.entry(number).event;
-    if (event && !event->writer().is_kin_of(space.document.self())) {
+    if (event && !event->writer().is_kin_of(space.document().self())) {
       latest = std::max(latest, event->time());
     }
   }

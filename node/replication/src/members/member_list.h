@@ -57,7 +57,8 @@ class MemberList : Part {
   // Schedules the maintenance of the list and the overlay.
   void review_in(Micros delay) { review_at = std::min(review_at, now() + delay); }
 
-  Entries entries;  // an encoded MemberEntry for each name
+  Entries entries;            // an encoded MemberEntry for each name
+  std::uint64_t version = 0;  // grows when those or the roster change
   Roster roster;
   Liveness liveness;
   Micros complete_from{0};  // until then, members that hold data may be missing from the list

@@ -34,20 +34,33 @@ std::string Sender::encode(std::uint64_t receiver, transport::Body body) const {
                                               peers_.incarnation(), receiver, std::move(body)});
 }
 
+std::string Sender::encode_events(std::uint64_t receiver, transport::Events body) {
+  if (!last_events_ || last_events_->body.events != body.events ||
+      last_events_->body.space != body.space) {
+    transport::Message message{options().cluster, options().name, peers_.incarnation(), receiver,
+                               std::move(body)};
+    transport::SharedEncoding encoding(message);
+    last_events_ = {std::get<transport::Events>(std::move(message.body)), std::move(encoding)};
+  }
+  return last_events_->encoding.for_receiver(receiver);
+}
+
 void Sender::send(const Peer& peer, transport::Body body, Position barrier, SpaceId space) {
   REJOIN_ASSERT(peer.incarnation != 0);
   const char* kind = transport::kind_name(body);
   peers_.note_traffic(peer, body);
   if (barrier == log_.next()) log_.close_window();
   const std::optional<Outflow::Stream> stream = stream_of(body, space);
-  const auto* events = std::get_if<transport::Events>(&body);
+  auto* events = std::get_if<transport::Events>(&body);
   const bool resumes = (events && events->events.size() == 1) || stream == Flow::attachments;
   if (stream == Flow::attachments) ++peers_.edit(peer).flow.unqueued_chunks;
   if (const auto* chunk = std::get_if<transport::Chunk>(&body)) {
     const std::uint64_t bytes = chunk->bytes.size() + Flow::envelope_bytes(options(), chunk->space);
     peers_.edit(peer).flow.pace.spend(bytes, now());
   }
-  Send message{peer.name, encode(peer.incarnation, std::move(body)), kind, peer.incarnation};
+  std::string bytes = events ? encode_events(peer.incarnation, std::move(*events))
+                             : encode(peer.incarnation, std::move(body));
+  Send message{peer.name, std::move(bytes), kind, peer.incarnation};
   if (!outbox_.add({std::move(message), stream, resumes}, barrier, log_.durable())) {
     ++counters().messages_kept_back;
   }
@@ -72,6 +85,7 @@ void Sender::leave(Flow& flow, Send message, std::string_view content, std::vect
 }
 
 void Sender::take(std::vector<Send>& leaving) {
+  last_events_.reset();
   for (Outgoing& message : outbox_.take()) {
     Send& send = message.send;
     const Peer* peer = peers_.find(send.to, send.process);

@@ -13,6 +13,7 @@
 
 #include "log/batch_queue.h"
 #include "peers/peer_table.h"
+#include "rejoin/transport/shared_encoding.h"
 #include "sending/outbox.h"
 
 namespace rejoin::node {
@@ -49,12 +50,19 @@ class Sender : Part {
 
  private:
   std::string encode(std::uint64_t receiver, transport::Body body) const;
+  std::string encode_events(std::uint64_t receiver, transport::Events body);
   void leave(Flow& flow, Send message, std::string_view content, std::vector<Send>& leaving);
   void drain(const Peer& peer, std::vector<Send>& leaving);
 
   PeerTable& peers_;
   BatchQueue& log_;
   Outbox outbox_;
+  // The same events usually go to several peers in a row.
+  struct LastEvents {
+    transport::Events body;
+    transport::SharedEncoding encoding;
+  };
+  std::optional<LastEvents> last_events_;
   std::vector<Slot> scheduled_;
   std::uint64_t last_queued_ = 0;  // numbers the messages that wait for a link
 };

@@ -37,13 +37,15 @@ Status check_writable(const Step& step) {
                     space);
 }
 
-Status check_sorted_set_support(const NodeView& node) {
-  const std::set<std::string> lacking = earlier_members(node);
-  if (lacking.empty()) return {};
-  return make_error(ErrorCode::unsupported_version,
-                    "cannot create a sorted set: member '" + *lacking.begin() +
-                        "' has not announced that it supports them; upgrade it and let it "
-                        "connect, or remove it from the cluster");
+// A crash may undo an event that peers have. They then return it, as to a disk that has lost
+// writes, and the next process writes under another id. But if it spent escrow rights, these could
+// be spent again before it returns.
+bool must_be_held(const Step& step) {
+  const CoreOptions& options = step.options();
+  const bool may_leave = options.sends_before_durable && options.confirm_replica_ids &&
+                         !step.is_system() && !may_hold_rights(step.document) &&
+                         step.replica.log.held.empty();
+  return step.replica.durable && !may_leave;
 }
 
 // `retired` is the writer's entry among the retired ids before the event.
@@ -52,13 +54,13 @@ void record(Step& step, const EventPtr& event, const Dot& retired, bool is_held)
   currency::on_commit(step, *event);
   retired_ids::note_restored(step, retired);
   if (replica.durable) step.append(RecordKind::event, event->encoded());
+  const Position position = step.node.log.next();
   if (is_held) {
-    step.raise_barrier();
-    replica.log.held.emplace_back(replica.log.barrier, event);
+    replica.log.held.emplace_back(position, event);
   } else {
-    push::queue_own(step, {event});
+    push::queue_own(step, event);
   }
-  replica.recent.add(event, is_held ? replica.log.barrier : 0, RecentEvents::from_here, step.now());
+  replica.recent.add(event, is_held ? position : 0, RecentEvents::from_here, step.now());
   step.note_state();
 }
 
@@ -73,22 +75,65 @@ std::set<std::string> earlier_members(const NodeView& node) {
   return names;
 }
 
-Result<Committed> transact(Step& step, const std::string& author, const std::string& note,
-                           const Write& write) {
+Status check_sorted_set_support(const NodeView& node) {
+  const std::set<std::string> lacking = earlier_members(node);
+  if (lacking.empty()) return {};
+  return make_error(ErrorCode::unsupported_version,
+                    "cannot create a sorted set: member '" + *lacking.begin() +
+                        "' has not announced that it supports them; upgrade it and let it "
+                        "connect, or remove it from the cluster");
+}
+
+// ---- Without a step ----
+
+Status check_metadata(const std::string& space, const std::string& author,
+                      const std::string& note) {
   if (author.size() > limits::author_bytes_max || note.size() > limits::note_bytes_max) {
     return make_error(ErrorCode::limit_exceeded,
                       "a commit's author may have at most 256 bytes and its note at most 4096",
-                      step.replica.name);
+                      space);
   }
-  if (!is_valid_utf8(author) || !is_valid_utf8(note)) {
-    return make_error(ErrorCode::invalid_argument, "a commit's author or note is not valid UTF-8",
-                      step.replica.name);
+  if (is_valid_utf8(author) && is_valid_utf8(note)) return {};
+  return make_error(ErrorCode::invalid_argument, "a commit's author or note is not valid UTF-8",
+                    space);
+}
+
+Status lend(Transaction& transaction, const SortedSetSupport& support, const Write& write) {
+  guard_sorted_sets(transaction, std::cref(support));
+  return lend_transaction(transaction, write);
+}
+
+Result<Written> run_transaction(Document& document, TransactionOptions options,
+                                const SortedSetSupport& support, const Write& write) {
+  const Dot retired{document.self(), document.retired().get(document.self())};
+  Transaction transaction = document.begin(std::move(options));
+  list_retired_ids_if(transaction, [&] { return !support().ok(); });
+  Status status;
+  if (Status loaded = catch_load_error([&] { status = write(transaction); }); !loaded.ok()) {
+    status = std::move(loaded);
   }
-  if (Status writable = check_writable(step); !writable.ok()) return writable.error();
-  return commit(step, author, note, [&](Transaction& transaction) {
-    guard_sorted_sets(transaction, [&] { return check_sorted_set_support(step.node); });
-    return lend_transaction(transaction, write);
-  });
+  if (status.ok()) return Written{transaction.commit(), retired};
+  transaction.abort();
+  return status.error();
+}
+
+// ---- In a step ----
+
+Status prepare(Step& step) {
+  REJOIN_TRY(check_writable(step));
+  writer::prepare_write(step);
+  return {};
+}
+
+bool is_prepared(const Step& step) { return !writer::needs_new_id(step) && check_writable(step); }
+
+Result<Committed> transact(Step& step, const std::string& author, const std::string& note,
+                           const Write& write) {
+  REJOIN_TRY(check_metadata(step.replica.name, author, note));
+  REJOIN_TRY(check_writable(step));
+  const SortedSetSupport support = [&] { return check_sorted_set_support(step.node); };
+  return commit(step, author, note,
+                [&](Transaction& transaction) { return lend(transaction, support, write); });
 }
 
 Result<Committed> commit(Step& step, const std::string& author, const std::string& note,
@@ -102,29 +147,16 @@ Result<Committed> commit(Step& step, const std::string& author, const std::strin
 
 Result<Written> write_to(Step& step, Document& document, const std::string& author,
                          const std::string& note, const Write& write) {
-  const Dot retired{document.self(), document.retired().get(document.self())};
-  EventPtr event;
-  {
-    Transaction transaction = document.begin(
-        TransactionOptions{step.context().clock.tick(step.wall_millis()), author, note});
-    list_retired_ids_if(transaction, [&] { return !earlier_members(step.node).empty(); });
-    Status status;
-    if (Status loaded = catch_load_error([&] { status = write(transaction); }); !loaded.ok()) {
-      status = std::move(loaded);
-    }
-    if (!status.ok()) {
-      transaction.abort();
-      return status.error();
-    }
-    event = transaction.commit();
-  }
-  return Written{std::move(event), retired};
+  return run_transaction(
+      document, {step.context().clock.tick(step.wall_millis()), author, note},
+      [&] { return check_sorted_set_support(step.node); }, write);
 }
 
 void record_written(Step& step, const Written& written) {
   if (!written.event) return;
   if (step.is_counted()) ++step.counters().events_committed;
-  record(step, written.event, written.retired, step.replica.durable);
+  record(step, written.event, written.retired, must_be_held(step));
+  if (step.replica.durable) step.raise_barrier();
 }
 
 // It may leave before it is durable, because repeating the write produces the same event.

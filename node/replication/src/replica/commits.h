@@ -11,6 +11,26 @@ namespace rejoin::node::commits {
 
 using Write = std::function<Status(Transaction&)>;
 
+struct Written {
+  EventPtr event;  // null if nothing was written
+  Dot retired;     // the writer's entry among the retired ids before the event
+};
+
+// ---- Without a step: a Lease uses these too ----
+
+using SortedSetSupport = std::function<Status()>;  // returns check_sorted_set_support()
+Status check_metadata(const std::string& space, const std::string& author, const std::string& note);
+Result<Written> run_transaction(Document& document, TransactionOptions options,
+                                const SortedSetSupport& support, const Write& write);
+// Runs the application's `write`, with the checks that the core's own writes do not need.
+Status lend(Transaction& transaction, const SortedSetSupport& support, const Write& write);
+
+// ---- In a step ----
+
+// Makes the document ready for commits, or returns why they are refused.
+Status prepare(Step& step);
+bool is_prepared(const Step& step);
+
 Result<Committed> transact(Step& step, const std::string& author, const std::string& note,
                            const Write& write);
 // The same for a write that must not be refused, and whose author and note are valid.
@@ -18,10 +38,6 @@ Result<Committed> commit(Step& step, const std::string& author, const std::strin
                          const Write& write);
 // The two halves of commit(), for a document that replaces the replica's in between. It must have
 // the identity that the replica has after writer::prepare_write().
-struct Written {
-  EventPtr event;  // null if nothing was written
-  Dot retired;     // the writer's entry among the retired ids before the event
-};
 Result<Written> write_to(Step& step, Document& document, const std::string& author,
                          const std::string& note, const Write& write);
 void record_written(Step& step, const Written& written);
@@ -30,5 +46,6 @@ Result<Committed> take_up(Step& step, const EventPtr& event);
 
 // The members that may be below ProtocolLevel::sorted_sets.
 std::set<std::string> earlier_members(const NodeView& node);
+Status check_sorted_set_support(const NodeView& node);
 
 }  // namespace rejoin::node::commits

@@ -8,7 +8,11 @@ namespace rejoin::node::expiry {
 
 void tell_time(Step& step) {
   set_clock_doubt(step.document, step.node.time.doubt());
-  if (!set_time(step.document, WallTime(std::chrono::milliseconds(step.wall_millis())))) return;
+  if (set_time(step.document, WallTime(std::chrono::milliseconds(step.wall_millis()))))
+    on_expired(step);
+}
+
+void on_expired(Step& step) {
   step.effects.has_changed = step.effects.has_progressed = true;
   if (!step.replica.expiry.is_active) return;
   step.replica.expiry.rest_until = Micros{0};

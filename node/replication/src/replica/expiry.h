@@ -7,6 +7,7 @@
 namespace rejoin::node::expiry {
 
 void tell_time(Step& step);
+void on_expired(Step& step);  // the document was told a time that hides or shows an entry
 void on_change(Step& step);
 bool awaits_removal(const Step& step);
 void plan(Step& step);

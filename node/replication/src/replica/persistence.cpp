@@ -46,22 +46,28 @@ CheckpointRecord make_checkpoint(Step& step) {
 
 }  // namespace
 
-std::optional<CheckpointRecord> begin_batch(Step& step) {
+bool is_checkpoint_due(const Step& step) {
   const CoreOptions& options = step.options();
-  Replica::Log& log = step.replica.log;
-  log.in_flight = step.document.clock();
-  const bool is_due = log.needs_checkpoint || log.bytes >= options.checkpoint_log_bytes ||
-                      dirty_cell_bytes(step.document) >
-                          options.persist_queue_bytes_max / checkpoints_per_full_queue;
-  if (!is_due) return std::nullopt;
+  const Replica::Log& log = step.replica.log;
+  return log.needs_checkpoint || log.bytes >= options.checkpoint_log_bytes ||
+         dirty_cell_bytes(step.document) >
+             options.persist_queue_bytes_max / checkpoints_per_full_queue;
+}
+
+std::optional<CheckpointRecord> begin_batch(Step& step) {
+  step.replica.log.in_flight = step.document.clock();
+  if (!is_checkpoint_due(step)) return std::nullopt;
   return make_checkpoint(step);
 }
 
-void end_batch(Step& step) {
+Clock take_in_flight(Replica& replica) {
+  std::optional<Clock> written = std::exchange(replica.log.in_flight, std::nullopt);
+  REJOIN_ASSERT(written.has_value());
+  return *std::move(written);
+}
+
+void end_batch(Step& step, Clock written) {
   Replica::Log& log = step.replica.log;
-  REJOIN_ASSERT(log.in_flight.has_value());
-  Clock written = std::move(*log.in_flight);
-  log.in_flight.reset();
   const ReplicaId self = step.document.self();
   const bool has_others = std::ranges::any_of(written, [&](const auto& entry) {
     return entry.first != self && entry.second > log.durable.get(entry.first);
@@ -71,13 +77,10 @@ void end_batch(Step& step) {
 
   const auto end = std::ranges::find_if(
       log.held, [&](const auto& held) { return !step.is_durable(held.first); });
-  std::vector<EventPtr> released;
-  released.reserve(static_cast<std::size_t>(end - log.held.begin()));
   for (auto held = log.held.begin(); held != end; ++held)
-    released.push_back(std::move(held->second));
+    push::queue_own(step, std::move(held->second));
   log.held.erase(log.held.begin(), end);
   if (log.held.empty()) log.held.shrink_to_fit();
-  push::queue_own(step, std::move(released));
   push::note_durable(step, has_others);
   step.note_clock();
 

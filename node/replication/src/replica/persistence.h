@@ -9,6 +9,8 @@ namespace rejoin::node::persistence {
 
 // Returns a checkpoint if one is due.
 std::optional<CheckpointRecord> begin_batch(Step& step);
-void end_batch(Step& step);
+Clock take_in_flight(Replica& replica);
+void end_batch(Step& step, Clock written);  // the result of take_in_flight()
+bool is_checkpoint_due(const Step& step);
 
 }  // namespace rejoin::node::persistence

@@ -169,13 +169,8 @@ void send_ack(Step& step, const Peer& peer) {
 
 // ---- Events ----
 
-void queue_own(Step& step, std::vector<EventPtr> events) {
-  std::vector<EventPtr>& own = step.replica.push.own;
-  if (own.empty()) {
-    own = std::move(events);
-  } else {
-    std::ranges::move(events, std::back_inserter(own));
-  }
+void queue_own(Step& step, EventPtr event) {
+  step.replica.push.own.push_back(std::move(event));
   step.effects.needs_flush = true;
 }
 

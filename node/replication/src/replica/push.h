@@ -9,7 +9,7 @@
 namespace rejoin::node::push {
 
 // ---- Events ----
-void queue_own(Step& step, std::vector<EventPtr> events);  // they may leave now
+void queue_own(Step& step, EventPtr event);  // it may leave now
 void queue_relays(Step& step, const EventPtr& event, const Peer& from);
 void flush(Step& step);  // sends the queued events and acknowledgements
 // Sends the events beyond `base`, up to `catchup_bytes_max`. Returns false if they are not in

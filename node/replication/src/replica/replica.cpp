@@ -26,8 +26,20 @@ Replica::Replica(std::string name_in, SpaceId id_in, bool durable_in, Document d
       id(id_in),
       kind(kind_of_space(name)),
       durable(durable_in),
-      document(std::move(document_in)),
-      recent(recent_bytes_max) {}
+      recent(recent_bytes_max),
+      document_(std::move(document_in)) {}
+
+void Replica::describe(State& state) const {
+  if (lent.is_out) {
+    state = lent.state;
+    return;
+  }
+  state.clock = document_.clock();
+  state.hash = document_.hash();
+  state.writer = document_.self();
+  state.cells = document_.cell_count();
+  state.touches = document_.touch_count();
+}
 
 // ---- Peers ----
 
@@ -52,22 +64,22 @@ bool Replica::is_absent_at(const Peer& peer) const {
 // ---- Clocks ----
 
 Clock Replica::sendable_clock() const {
-  Clock clock = document.clock();
+  Clock clock = document().clock();
   for (const auto& [position, event] : log.held) {
     if (clock.get(event->writer()) >= event->first())
       clock.set(event->writer(), event->first() - 1);
-    if (event->writer() == document.self()) break;  // the events of former ids come first
+    if (event->writer() == document().self()) break;  // the events of former ids come first
   }
   return clock;
 }
 
 bool Replica::is_durable(const Dot& write, Position durable_position) const {
-  if (document.retired().includes(write)) return log.retired_barrier <= durable_position;
+  if (document().retired().includes(write)) return log.retired_barrier <= durable_position;
   return durable_clock().includes(write);
 }
 
 Clock Replica::without_retired(Clock clock) const {
-  const Clock& retired = document.retired();
+  const Clock& retired = document().retired();
   if (retired.empty()) return clock;
   Clock rest;
   for (const auto& [writer_id, sequence] : clock) {
@@ -77,25 +89,26 @@ Clock Replica::without_retired(Clock clock) const {
 }
 
 bool Replica::includes(const Clock& clock, const StateHash& retired) const {
-  const auto seen = document.seen_there(clock, retired);
-  return seen && document.includes(seen->clock);
+  const auto seen = document().seen_there(clock, retired);
+  return seen && document().includes(seen->clock);
 }
 
 const StateHash& Replica::digest() {
   if (cached_digest) return *cached_digest;
   StateHash stored = durable_clock().fingerprint();
-  stored += document.retired_hash();
-  return cached_digest.emplace(combine_hashes(document.fingerprint(), stored));
+  stored += document().retired_hash();
+  return cached_digest.emplace(combine_hashes(document().fingerprint(), stored));
 }
 
-const char* Replica::check(Position node_barrier) const {
-  const Clock& clock = document.clock();
-  const ReplicaId self = document.self();
+const char* Replica::check(Position node_barrier, Position durable_position) const {
+  const Clock& clock = document().clock();
+  const ReplicaId self = document().self();
   if (!clock.includes(durable_clock())) return "more is durable than was applied";
   if (kind != Kind::local && log.barrier > node_barrier) {
     return "the positions of the durability barrier are out of order";
   }
-  if (durable && log.held.empty() && clock.get(self) != log.durable.get(self)) {
+  if (durable && log.held.empty() && clock.get(self) != log.durable.get(self) &&
+      log.barrier <= durable_position) {
     return "own writes that are not durable are not counted as such";
   }
   return clock.includes(sendable_clock()) ? nullptr : "more may be sent than was applied";

@@ -5,11 +5,13 @@
 // After a restart the same dot would name another write, and a peer that saw the first would never
 // accept the second. Own events are therefore held until they are durable, and each message about
 // the state carries `log.barrier`, and leaves when that is durable. Others' writes may be relayed
-// at once, because they are durable at their writer.
+// at once, because they are durable at their writer. CoreOptions::sends_before_durable exempts own
+// events too (commits.cpp).
 #pragma once
 
 #include <array>
 #include <boost/container/flat_map.hpp>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -45,10 +47,41 @@ class Replica {
   const bool durable;
   HistoryPolicy history = HistoryPolicy::none();
   bool is_leaving = false;  // the local copy is being dropped, and takes no local writes
-  Document document;
   RecentEvents recent;
   WaitingEvents waiting;
   Micros deadline = never;  // for machine::tick()
+
+  // ---- The document, which may be lent to the application's threads (catalog/leases.h) ----
+  // These take it back, and wait for a thread that is using it.
+  Document& document() {
+    take(Urgency::now);
+    return document_;
+  }
+  const Document& document() const {
+    take(Urgency::now);
+    return document_;
+  }
+  // These return false instead of waiting. After the second, Core::collect() follows.
+  bool try_take() const { return take(Urgency::if_free); }
+  bool take_or_defer() const { return take(Urgency::soon); }
+  // These leave it lent, and describe it as it was then.
+  struct State {
+    Clock clock;
+    StateHash hash;
+    ReplicaId writer;
+    std::size_t cells = 0;
+    std::size_t touches = 0;
+  };
+  void describe(State& state) const;
+  const Clock& clock() const { return lent.is_out ? lent.state.clock : document_.clock(); }
+  StateHash hash() const { return lent.is_out ? lent.state.hash : document_.hash(); }
+
+  enum class Urgency : std::uint8_t { if_free, soon, now };
+  struct Lent {
+    bool is_out = false;
+    State state;
+    std::function<bool(Urgency)> take;
+  } lent;
 
   // ---- Peers ----
   std::vector<Slot> devices;  // the untrusted peers that are connected and may read the space
@@ -65,7 +98,7 @@ class Replica {
 
   // ---- Clocks ----
   // What a crash would leave. For an ephemeral space, everything.
-  const Clock& durable_clock() const { return durable ? log.durable : document.clock(); }
+  const Clock& durable_clock() const { return durable ? log.durable : clock(); }
   Clock sendable_clock() const;  // without the own writes that are not durable
   bool is_durable(const Dot& write, Position durable_position) const;
   Clock without_retired(Clock clock) const;
@@ -73,10 +106,11 @@ class Replica {
   bool includes(const Clock& clock, const StateHash& retired) const;
   // The hash of its applied and durable clocks. Equal digests prove that everything is durable at
   // the peer, so a lost acknowledgement costs nothing.
-  const StateHash& digest();
+  const StateHash& digest();  // it leaves the document lent
   std::optional<StateHash> cached_digest;
 
-  const char* check(Position node_barrier) const;  // a broken invariant, or null
+  // Returns a broken invariant, or null.
+  const char* check(Position node_barrier, Position durable_position) const;
 
   // ---- persistence.h ----
   struct Log {
@@ -231,6 +265,9 @@ class Replica {
   } size;
 
  private:
+  bool take(Urgency urgency) const { return !lent.is_out || lent.take(urgency); }
+
+  Document document_;
   boost::container::flat_map<Slot, std::unique_ptr<Progress>> progress_;
 };
 

@@ -35,7 +35,11 @@ struct NodeView {
 class Step : public Part {
  public:
   Step(Context& context, const NodeView& view, Replica& subject, Effects& output)
-      : Part(context), node(view), replica(subject), document(subject.document), effects(output) {}
+      : Part(context),
+        node(view),
+        replica(subject),
+        document(subject.document()),
+        effects(output) {}
 
   const NodeView& node;
   Replica& replica;

@@ -46,8 +46,12 @@ void on_load(Step& step) {
   state.has_loaded_id = state.awaits_rights = state.in_doubt = true;
 }
 
+bool needs_new_id(const Step& step) {
+  return step.replica.writer.has_loaded_id && step.options().confirm_replica_ids;
+}
+
 void prepare_write(Step& step) {
-  if (!step.replica.writer.has_loaded_id || !step.options().confirm_replica_ids) return;
+  if (!needs_new_id(step)) return;
   become_successor(step.document, step.document.self().successor(step.context().random.next()));
   announce_id(step);
 }
@@ -147,7 +151,7 @@ Micros review(Step& step, bool has_won_claim) {
 
 bool keeps_rights(const Replica& replica) {
   return !replica.writer.has_loaded_id || !replica.writer.awaits_rights ||
-         !may_hold_rights(replica.document);
+         !may_hold_rights(replica.document());
 }
 
 }  // namespace rejoin::node::writer

@@ -15,7 +15,8 @@ namespace rejoin::node::writer {
 ReplicaId draw_id(const Part& node);
 void on_create(Step& step);
 void on_load(Step& step);
-void prepare_write(Step& step);  // takes a new id if the current one was loaded
+bool needs_new_id(const Step& step);  // because the current one was loaded
+void prepare_write(Step& step);       // takes a new id if it needs one
 
 enum class Heir : std::uint8_t {
   yes,  // the new id inherits the old one's rights, once no peer can hold more of its writes

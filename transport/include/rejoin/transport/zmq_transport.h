@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <set>
 #include <string>
 #include <vector>
@@ -135,6 +136,10 @@ class ZmqTransport : public Transport {
   bool send_both_ways(const std::string& peer, const std::string& bytes);
   // A timeout is rounded up to whole milliseconds. One that is not positive only looks.
   std::optional<Incoming> receive(std::chrono::microseconds timeout) override;
+  // The same for all messages that are here, up to about `bytes_max`; it also ends a wake-up. `lock`
+  // guards this object, and is released while the call sleeps. Other threads may then send.
+  std::vector<Incoming> receive_some(std::chrono::microseconds timeout, std::size_t bytes_max,
+                                     std::unique_lock<std::mutex>& lock);
   void wake() override;
   TrafficCounters counters() const override;
 

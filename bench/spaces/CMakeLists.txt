@@ -1,0 +1,5 @@
+add_executable(parallel_spaces parallel_spaces.cpp)
+target_include_directories(parallel_spaces PRIVATE ${rejoin_SOURCE_DIR}/tests/node)
+target_link_libraries(parallel_spaces PRIVATE rejoin::node SQLite::SQLite3)
+rejoin_compile_options(parallel_spaces)
+add_dependencies(benchmarks parallel_spaces)

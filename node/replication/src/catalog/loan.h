@@ -1,0 +1,33 @@
+// What the core keeps about a space that has a lease (leases.h).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "peers/peer.h"
+#include "rejoin/node/lease.h"
+
+namespace rejoin::node {
+
+struct Loan {
+  std::shared_ptr<Lease> lease;
+  std::shared_ptr<SpaceLock> lock;
+  bool has_due_checkpoint = false;  // when it was last lent
+
+  // What could not be done while another thread was using the space.
+  struct Message {
+    Slot peer = 0;
+    std::uint32_t epoch = 0;
+    transport::Body body;
+  };
+  bool has_deferred_work = false;
+  bool has_missed_expiry = false;
+  std::vector<Message> messages = {};
+  std::size_t message_bytes = 0;
+  std::optional<Clock> written = {};  // by the batches that have ended
+};
+
+}  // namespace rejoin::node

@@ -1,0 +1,44 @@
+// The part of Core that lends spaces to the application's threads.
+#include <utility>
+
+#include "core_impl.h"
+
+namespace rejoin::node {
+
+Result<std::shared_ptr<Lease>> Core::lend(const std::string& name,
+                                          const std::shared_ptr<SpaceLock>& lock, Access access,
+                                          Now now) {
+  return impl_->run_on(name, now, [&](OpenSpace& space) -> Result<std::shared_ptr<Lease>> {
+    if (access == Access::write) REJOIN_TRY(impl_->driver.run(space, commits::prepare));
+    return impl_->leases.lend(space, lock);
+  });
+}
+
+bool Core::try_take(const std::string& name) const {
+  const OpenSpace* space = impl_->catalog.find(name);
+  return space == nullptr || space->replica.try_take();
+}
+
+bool Core::take_or_defer(const std::string& name) const {
+  const OpenSpace* space = impl_->catalog.find(name);
+  return space == nullptr || space->replica.take_or_defer();
+}
+
+bool Core::collect(const std::string& name, Now now) {
+  return impl_->run(now, [&] {
+    OpenSpace* space = impl_->catalog.find(name);
+    if (space == nullptr || !space->loan || !space->replica.take_or_defer() ||
+        !std::exchange(space->loan->has_deferred_work, false)) {
+      return false;
+    }
+    const SpaceId id = space->replica.id;
+    impl_->inbox.deliver_deferred(*space->loan);
+    space = impl_->catalog.find(id);  // a message may have removed it
+    if (space != nullptr) impl_->scheduler.resume(*space);
+    return true;
+  });
+}
+
+void Core::release_spaces() { impl_->leases.release_all(); }
+
+}  // namespace rejoin::node

@@ -1,0 +1,70 @@
+// A host whose application commits through leases, as the threads of a real node do, and sometimes
+// stays in a space for long.
+#include <memory>
+#include <utility>
+
+#include "rejoin/node/lease.h"
+#include "world/host.h"
+
+namespace rejoin::simulation {
+
+// Virtual time cannot pass within an input, so lock() succeeds at once.
+struct Host::SpaceLock final : node::SpaceLock {
+  bool try_lock(bool awaits) override {
+    is_awaited |= is_in_use && awaits;
+    return !is_in_use;
+  }
+  void lock() override {}
+  void unlock() override {}
+
+  bool is_in_use = false;
+  bool is_awaited = false;
+};
+
+Result<node::Committed> Host::transact_in_lease(const std::string& space, const std::string& author,
+                                                const std::function<Status(Transaction&)>& write) {
+  std::shared_ptr<SpaceLock>& lock = space_locks_[space];
+  if (!lock) lock = std::make_shared<SpaceLock>();
+  REJOIN_TRY_ASSIGN(const auto lease,
+                    core_->lend(space, lock, node::Core::Access::write, local_now()));
+  // The times of one node are checked as a sequence, which holds only among recorded commits.
+  for (const std::string& other : uncollected_) {
+    if (core_->is_awake(other)) (void)core_->document(other);
+  }
+  (void)core_->lend(space, lock, node::Core::Access::read, local_now());
+  limit_loads(false);
+  core_->release_spaces();
+  if (!lease->permits_writes(local_now()))
+    return core_->transact(space, author, {}, write, local_now());  // the log has just filled up
+  services_.observer.count("commits in leases", 1);
+  uncollected_.insert(space);
+  return lease->transact(author, {}, write, local_now());
+}
+
+// The checks assume that a batch has all earlier commits, so those are recorded in any case.
+void Host::collect_leases() {
+  for (const std::string& space : std::exchange(uncollected_, {})) {
+    if (core_->is_awake(space)) (void)core_->document(space);
+    if (core_->collect(space, local_now())) services_.observer.count("deferred inputs", 1);
+  }
+}
+
+void Host::release_spaces() {
+  constexpr std::uint64_t releases_per_long_use = 16;
+  core_->release_spaces();
+  for (const auto& [space, lock] : space_locks_) {
+    if (lock->is_in_use || lease_random_.below(releases_per_long_use) != 0) continue;
+    lock->is_in_use = true;
+    const auto micros =
+        lease_random_.between(1, static_cast<std::uint64_t>(options_.uses_spaces_for.count()));
+    services_.queue.after(Duration(static_cast<std::int64_t>(micros)),
+                          [this, space = space, lock = lock, life = life_] {
+                            lock->is_in_use = false;
+                            if (life != life_ || !std::exchange(lock->is_awaited, false)) return;
+                            uncollected_.insert(space);
+                            if (!paused_) pump();
+                          });
+  }
+}
+
+}  // namespace rejoin::simulation
