@@ -414,9 +414,7 @@ bool NetworkThread::responds(std::chrono::milliseconds within) {
     { const auto core = core_.move(); }
     answered->set_value();
   });
-  const auto deadline = std::chrono::steady_clock::now() + std::min(within, longest_wait);
-  return is_asked && answer.wait_until(deadline) == std::future_status::ready &&
-         core_.spaces().all_progress_by(deadline);
+  return is_asked && answer.wait_for(std::min(within, longest_wait)) == std::future_status::ready;
 }
 
 // ---- Links ----

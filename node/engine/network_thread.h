@@ -70,7 +70,7 @@ class NetworkThread {
   // Runs it on this thread, and waits for its outcome; `closed` when the thread has ended.
   using Request = std::function<Status(transport::ZmqTransport&)>;
   Status ask(Request request);
-  // Node::responds.
+  // Whether the thread gets the node's lock and answers in time.
   bool responds(std::chrono::milliseconds within);
   // On this thread. The keys of the configuration have changed; those of devices may have.
   Status set_keys(const transport::ZmqOptions& configured);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <thread>
 
 #include "engine/monitoring/metrics.h"
 #include "engine/runtime.h"
@@ -179,14 +180,22 @@ std::string NodeHandle::storage_error() const { return runtime_.without_lock().d
 std::string NodeHandle::metrics() const { return metrics_text(*runtime_); }
 std::vector<std::string> NodeHandle::health() const { return flaws_of(*runtime_); }
 bool NodeHandle::responds(std::chrono::milliseconds within) const {
-  return runtime_->network().responds(within);
+  const auto begin = std::chrono::steady_clock::now();
+  if (!runtime_->network().responds(within)) return false;
+  while (!runtime_->core().spaces().held_before(begin).empty()) {
+    if (std::chrono::steady_clock::now() - begin >= std::min(within, longest_wait)) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return true;
 }
 std::vector<std::string> NodeHandle::health_remarks() const { return remarks_of(*runtime_); }
 
 bool NodeHandle::is_ready() const {
+  constexpr std::chrono::seconds patience{2};
   const StorageStatus storage = storage_status();
   if (!storage.error.empty() || storage.unwritten > runtime_->options().acknowledge_within ||
-      !responds(std::chrono::seconds(2))) {
+      !runtime_->network().responds(patience) ||
+      !runtime_->core().spaces().held_before(std::chrono::steady_clock::now() - patience).empty()) {
     return false;
   }
   const auto core = runtime_->core().read();

@@ -116,6 +116,17 @@ TEST_F(ParallelSpaces, a_transaction_that_does_not_return_holds_up_no_other_spac
   must(must(slow.get()).wait_on_peers(1, patience));
 }
 
+TEST_F(ParallelSpaces, health_names_a_space_that_stays_locked) {
+  const std::jthread slow(
+      [&] { space(*a, "held").read([&](const Document& /*document*/) { gate.pass(); }); });
+  const std::vector<std::string> expected = {
+      "spaces have been locked for more than 2 s by a read or a transaction: held"};
+  EXPECT_TRUE(eventually([&] { return a->health() == expected; }));
+  EXPECT_FALSE(a->is_ready());
+  gate.open();
+  EXPECT_TRUE(eventually([&] { return a->health().empty() && a->is_ready(); }));
+}
+
 TEST_F(ParallelSpaces, a_read_from_the_disk_holds_up_no_other_space) {
   evict_held();
   auto slow = std::async(std::launch::async, [&] { return space(*a, "held").export_json(); });

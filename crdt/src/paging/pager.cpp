@@ -20,6 +20,10 @@ constexpr std::size_t passed_tombstones_min = 4;
 constexpr std::size_t first_live_names_max = 1024;
 constexpr char least_type = 1;
 
+bool is_reserved(NodeIndex parent, const Value& key) {
+  return parent == NodeTree::root && key.contents().starts_with("rejoin.");
+}
+
 Step decode_child_step(std::string_view bytes, Type parent = Type::map) {
   Reader in(bytes);
   Step step = decode_step(in, parent);
@@ -93,6 +97,7 @@ void Pager::open(const RootSummary& root, std::string_view header) {
   store_.cells.set_touch_count(root.touches);
   tree_.node(NodeTree::root).live = static_cast<std::uint32_t>(root.live);
   set_partial(NodeTree::root, true);
+  are_reserved_resident_ = false;
   if (!expiries.is_stored()) load(NodeTree::root, {Type::map, Value(expiry_map)});
 }
 
@@ -259,8 +264,7 @@ std::optional<Pager::Absence>& Pager::absence_slot(const StateHash& path_hash) {
 }
 
 void Pager::note_absent(NodeIndex parent, const Step& step, const StateHash& hash) {
-  if (parent == NodeTree::root && step.key.contents().starts_with("rejoin.") &&
-      absent_reserved_.size() < absent_reserved_max) {
+  if (is_reserved(parent, step.key) && absent_reserved_.size() < absent_reserved_max) {
     absent_reserved_.push_back(step);
   } else {
     absence_slot(hash) = {tree_.ref(parent), step};
@@ -269,14 +273,18 @@ void Pager::note_absent(NodeIndex parent, const Step& step, const StateHash& has
 
 void Pager::forget_absence(const Node& node) {
   if (!absent_.empty()) absence_slot(node.path_hash).reset();
-  if (node.parent != NodeTree::root) return;
+  if (!is_reserved(node.parent, node.key)) return;
+  are_reserved_resident_ = false;
   std::erase_if(absent_reserved_,
                 [&](const Step& step) { return step.type == node.type && step.key == node.key; });
 }
 
 bool Pager::is_known_absent(NodeIndex parent, const Step& step, const StateHash& hash) {
   if (is_unindexed_expiry_map(parent, step)) return true;
-  if (parent == NodeTree::root && std::ranges::count(absent_reserved_, step) > 0) return true;
+  if (is_reserved(parent, step.key) &&
+      (are_reserved_resident_ || std::ranges::count(absent_reserved_, step) > 0)) {
+    return true;
+  }
   const std::optional<Absence>& absence = absence_slot(hash);
   return absence && tree_.resolve(absence->parent) == parent && absence->step == step;
 }
@@ -302,6 +310,7 @@ void Pager::load_children(NodeIndex parent) {
     if (tree_.find_resident_child(parent, step.type, step.key) == no_node) load(parent, step);
   });
   set_partial(parent, false);
+  are_reserved_resident_ |= parent == NodeTree::root;
   tree_.doom(parent);
 }
 

@@ -182,8 +182,9 @@ class Pager final : public ChildLoader {
   std::map<std::string, std::uint64_t, std::less<>> deleted_;
   std::vector<std::string> deleted_summaries_;
   std::vector<std::optional<Absence>> absent_;  // a direct-mapped cache
-  // A host looks for these children of the root after every change, so they are never displaced.
+  // A host looks for the root's reserved children after every change, which must not need the disk.
   std::vector<Step> absent_reserved_;
+  bool are_reserved_resident_ = true;
   // By the path hash of a map: no evicted child with a lesser name is live. A queue that is kept in
   // a map would otherwise pass all of its tombstones on every read.
   std::map<std::pair<std::uint64_t, std::uint64_t>, std::string> first_live_names_;

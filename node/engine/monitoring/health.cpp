@@ -107,6 +107,14 @@ void find_slow_callbacks(Runtime& runtime, std::vector<std::string>& out) {
                 ", and delay later ones: " + listed(slow));
 }
 
+void find_locked_spaces(Runtime& runtime, std::vector<std::string>& out) {
+  const std::set<std::string> locked =
+      runtime.core().spaces().held_before(std::chrono::steady_clock::now() - answer_wait);
+  if (locked.empty()) return;
+  out.push_back("spaces have been locked for more than " + seconds_text(answer_wait) +
+                " by a read or a transaction: " + listed(locked));
+}
+
 void find_troubled_devices(Runtime& runtime, std::vector<std::string>& out) {
   const Now now = time_now();
   const auto patience = static_cast<std::uint64_t>(runtime.options().acknowledge_within.count());
@@ -171,6 +179,7 @@ std::vector<std::string> flaws_of(Runtime& runtime, const std::vector<SpaceStatu
   }
   find_storage_flaws(runtime, out);
   find_slow_callbacks(runtime, out);
+  find_locked_spaces(runtime, out);
   find_peer_flaws(runtime, spaces, out);
   std::ranges::move(runtime.core().ask(&Core::peer_problems, time_now()), std::back_inserter(out));
   find_key_flaws(runtime, out);

@@ -55,14 +55,16 @@ void SharedSpace::unlock() {
 void SharedSpace::enter() {
   std::unique_lock guard(mutex_);
   wait(guard, [&] { return !is_taken_ && !is_awaited_; });
-  ++callers_;
+  if (++callers_ == 1) held_since_ = std::chrono::steady_clock::now();
 }
 
 bool SharedSpace::leave(bool may_have_changed) {
   const std::lock_guard guard(mutex_);
   if (may_have_changed) note_state();
-  ++departures_;
-  if (--callers_ > 0) return false;
+  if (--callers_ > 0) {
+    held_since_ = std::chrono::steady_clock::now();
+    return false;
+  }
   if (is_taken_) changed_.notify_all();
   return is_awaited_;
 }
@@ -75,9 +77,9 @@ bool SharedSpace::is_streaming(std::chrono::microseconds now) {
   return busy_until_ > now + burst * interval;
 }
 
-std::optional<std::uint64_t> SharedSpace::progress() {
+std::optional<std::chrono::steady_clock::time_point> SharedSpace::held_since() {
   const std::lock_guard guard(mutex_);
-  return callers_ == 0 ? std::nullopt : std::optional(departures_);
+  return callers_ == 0 ? std::nullopt : std::optional(held_since_);
 }
 
 Clock SharedSpace::clock() {

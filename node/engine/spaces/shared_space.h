@@ -5,7 +5,6 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -47,8 +46,8 @@ class SharedSpace final : public SpaceLock {
 
   // These need no turn, and describe the state between two transactions.
   Clock clock();
-  // For a watchdog: nothing if no caller is in the space, and otherwise how many have left it.
-  std::optional<std::uint64_t> progress();
+  // Since when callers have been in the space without any of them leaving. Empty if it is free.
+  std::optional<std::chrono::steady_clock::time_point> held_since();
   bool has_evicted() const { return has_evicted_.load(std::memory_order_relaxed); }
 
   std::atomic<bool> is_listed = false;  // among the spaces that SpaceTable has to collect
@@ -69,7 +68,7 @@ class SharedSpace final : public SpaceLock {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::size_t callers_ = 0;
-  std::uint64_t departures_ = 0;
+  std::chrono::steady_clock::time_point held_since_;
   bool is_taken_ = false;
   bool is_awaited_ = false;  // by the core, so no further caller enters
   Clock clock_;

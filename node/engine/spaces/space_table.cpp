@@ -1,6 +1,5 @@
 #include "engine/spaces/space_table.h"
 
-#include <thread>
 #include <utility>
 
 namespace rejoin::node {
@@ -25,21 +24,15 @@ void SpaceTable::erase(std::string_view name) {
   shard.spaces.erase(name);
 }
 
-bool SpaceTable::all_progress_by(std::chrono::steady_clock::time_point deadline) const {
-  std::vector<std::pair<Entry, std::uint64_t>> in_use;
+std::set<std::string> SpaceTable::held_before(std::chrono::steady_clock::time_point time) const {
+  std::set<std::string> names;
   for (Shard& shard : shards_) {
     const std::lock_guard guard(shard.mutex);
     for (const auto& [name, space] : shard.spaces) {
-      if (const auto progress = space->progress()) in_use.emplace_back(space, *progress);
+      if (const auto since = space->held_since(); since && *since < time) names.emplace(name);
     }
   }
-  for (const auto& [space, before] : in_use) {
-    while (space->progress() == before) {
-      if (std::chrono::steady_clock::now() >= deadline) return false;
-      std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    }
-  }
-  return true;
+  return names;
 }
 
 void SpaceTable::note_changed(const Entry& space) {

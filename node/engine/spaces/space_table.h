@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -24,8 +25,8 @@ class SpaceTable {
   void put(const Entry& space);             // replaces one of that name
   void erase(std::string_view name);
 
-  // Waits until a caller has left each space that is in use. False if one is stuck.
-  bool all_progress_by(std::chrono::steady_clock::time_point deadline) const;
+  // The spaces that callers entered before `time`, and that none has left since.
+  std::set<std::string> held_before(std::chrono::steady_clock::time_point time) const;
 
   void note_changed(const Entry& space);
   std::vector<Entry> take_changed();

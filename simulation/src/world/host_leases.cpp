@@ -44,8 +44,10 @@ Result<node::Committed> Host::transact_in_lease(const std::string& space, const 
 // The checks assume that a batch has all earlier commits, so those are recorded in any case.
 void Host::collect_leases() {
   for (const std::string& space : std::exchange(uncollected_, {})) {
+    limit_loads(true);
     if (core_->is_awake(space)) (void)core_->document(space);
     if (core_->collect(space, local_now())) services_.observer.count("deferred inputs", 1);
+    limit_loads(false);
   }
 }
 

@@ -43,15 +43,7 @@ void Cache::evict_released() {
   });
 }
 
-void Cache::trim() {
-  if (!context().paged.cache) return;
-  CellCache& cache = *context().paged.cache;
-  cache.loaded_bytes = 0;
-  evict_released();
-  if (excess() == 0 || (cache.bytes == stuck_at_bytes_ && log_.durable() == stuck_at_position_ &&
-                        excess() <= cache.bytes_max / tolerated_excess_fraction)) {
-    return;
-  }
+void Cache::evict_in_turns() {
   const auto& spaces = catalog_.all();
   for (std::size_t idle_turns = 0; excess() > 0 && idle_turns <= spaces.size();) {
     if (quota_ == 0) ++hand_;
@@ -65,11 +57,28 @@ void Cache::trim() {
     quota_ = evicted == 0 ? 0 : quota_ - std::min(quota_, evicted);
     idle_turns = evicted == 0 ? idle_turns + 1 : 0;
   }
+}
+
+void Cache::trim() {
+  if (!context().paged.cache) return;
+  CellCache& cache = *context().paged.cache;
+  cache.loaded_bytes = 0;
+  evict_released();
+  if (excess() == 0 || (cache.bytes == stuck_at_bytes_ && log_.durable() == stuck_at_position_ &&
+                        excess() <= cache.bytes_max / tolerated_excess_fraction)) {
+    return;
+  }
+  evict_in_turns();
+  if (options().memory_max != 0 && excess() > cache.bytes_max / tolerated_excess_fraction) {
+    // The memory limit outranks latency, so wait for the spaces that are in use.
+    for (const auto& space : catalog_.all()) (void)space->replica.document();
+    evict_in_turns();
+  }
   if (excess() == 0) return;
   stuck_at_bytes_ = cache.bytes;
   stuck_at_position_ = log_.durable();
   if (excess() <= cache.bytes_max / tolerated_excess_fraction) return;
-  for (const auto& space : spaces) {
+  for (const auto& space : catalog_.all()) {
     if (is_evictable(space->replica) && has_unsaved(space->replica.document())) checkpoint(*space);
   }
 }

@@ -21,6 +21,7 @@ class Cache : Part {
  private:
   std::size_t excess() const;
   void evict_released();
+  void evict_in_turns();
   void checkpoint(OpenSpace& space) {
     driver_.run(space, [](Step& step) { step.checkpoint(); });
   }

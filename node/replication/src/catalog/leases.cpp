@@ -166,7 +166,8 @@ bool Leases::defer(OpenSpace& space, const Peer& from, transport::Body& body, st
   if (!space.loan) return false;
   Loan& loan = *space.loan;
   if (space.replica.take_or_defer() && loan.messages.empty()) return false;
-  if (loan.message_bytes + bytes > options().waiting_bytes_max) return false;
+  const std::size_t kept = loan.message_bytes + space.replica.waiting.bytes();
+  if (kept + bytes > options().waiting_bytes_max) return false;
   loan.message_bytes += bytes + sizeof(Loan::Message);
   loan.messages.push_back({from.slot, from.epoch, std::move(body)});
   return true;
