@@ -34,25 +34,28 @@ class Gate {
   Signal opened_;
 };
 
+// After the restart, the cells of "held" are in the database, and exceed its block cache.
+Node restarted_with_data(const std::string& directory) {
+  {
+    Node first = must(Node::open(quick_options("a", directory)));
+    Space space = must(first.open_space("held"));
+    for (int i = 0; i < 2000; ++i) must(set(space, std::to_string(i), std::string(1000, 'x')));
+    must(first.close_space("held"));
+    EXPECT_TRUE(eventually([&] { return space.has_evicted(); }));
+  }
+  return must(Node::open(quick_options("a", directory)));
+}
+
 // The space "held" of node a is held up, and "free" must not be.
 class ParallelSpaces : public ::testing::Test {
  protected:
   ParallelSpaces() {
-    {  // After a restart, the cells of "held" are in the database, and exceed its block cache.
-      Node first = must(Node::open(quick_options("a", a_directory.path())));
-      Space space = must(first.open_space("held"));
-      for (int i = 0; i < 2000; ++i) must(set(space, std::to_string(i), std::string(1000, 'x')));
-      must(first.close_space("held"));
-      EXPECT_TRUE(eventually([&] { return space.has_evicted(); }));
-    }
-    a.emplace(must(Node::open(quick_options("a", a_directory.path()))));
-    b.emplace(must(Node::open(quick_options("b", b_directory.path()))));
     for (const char* name : {"held", "free"}) {
-      must(a->open_space(name));
-      must(b->open_space(name));
+      must(a.open_space(name));
+      must(b.open_space(name));
     }
-    connect_all({&*a, &*b});
-    Space held = space(*a, "held");
+    connect_all({&a, &b});
+    Space held = space(a, "held");
     must(must(held.transact(add_one)).wait_on_peers(1, patience));
   }
   ~ParallelSpaces() override { gate.open(); }
@@ -60,8 +63,8 @@ class ParallelSpaces : public ::testing::Test {
   static Space space(Node& node, const char* name) { return must(node.space(name)); }
 
   void evict_held() {
-    must(a->close_space("held"));
-    Space held = space(*a, "held");
+    must(a.close_space("held"));
+    Space held = space(a, "held");
     const auto is_evicted = [](const Document& document) {
       return resident_bytes(document) < 10'000;
     };
@@ -71,24 +74,24 @@ class ParallelSpaces : public ::testing::Test {
 
   // It goes on for several anti-entropy rounds.
   void expect_free_space_to_work() {
-    Space here = space(*a, "free");
-    Space there = space(*b, "free");
-    Space held_there = space(*b, "held");
+    Space here = space(a, "free");
+    Space there = space(b, "free");
+    Space held_there = space(b, "held");
     must(held_there.transact(add_one));
-    const std::uint64_t checks = b->counters().certificate_checks;
-    for (int round = 0; round < 20 || b->counters().certificate_checks < checks + 3; ++round) {
+    const std::uint64_t checks = b.counters().certificate_checks;
+    for (int round = 0; round < 20 || b.counters().certificate_checks < checks + 3; ++round) {
       const Receipt own = must(here.transact(add_one));
       must(own.wait_durable(patience));
       must(own.wait_on_peers(1, patience));
       must(here.wait_for(must(there.transact(add_one)).token(), patience));
       ASSERT_EQ(count_in(here), 2 * (round + 1));
-      ASSERT_FALSE(a->metrics().empty());
+      ASSERT_FALSE(a.metrics().empty());
       ASSERT_FALSE(HasFailure());
     }
   }
   void expect_held_space_to_catch_up(std::int64_t count) {
     gate.open();
-    for (Node* node : {&*a, &*b})
+    for (Node* node : {&a, &b})
       EXPECT_TRUE(eventually([&] { return count_in(space(*node, "held")) == count; }));
   }
 
@@ -99,13 +102,13 @@ class ParallelSpaces : public ::testing::Test {
   }};
   const TempDirectory a_directory;
   const TempDirectory b_directory;
-  std::optional<Node> a;
-  std::optional<Node> b;
+  Node a = restarted_with_data(a_directory.path());
+  Node b = must(Node::open(quick_options("b", b_directory.path())));
 };
 
 TEST_F(ParallelSpaces, a_transaction_that_does_not_return_holds_up_no_other_space) {
   auto slow = std::async(std::launch::async, [&] {
-    return space(*a, "held").transact([&](Transaction& transaction) {
+    return space(a, "held").transact([&](Transaction& transaction) {
       gate.pass();
       return add_one(transaction);
     });
@@ -118,18 +121,18 @@ TEST_F(ParallelSpaces, a_transaction_that_does_not_return_holds_up_no_other_spac
 
 TEST_F(ParallelSpaces, health_names_a_space_that_stays_locked) {
   const std::jthread slow(
-      [&] { space(*a, "held").read([&](const Document& /*document*/) { gate.pass(); }); });
+      [&] { space(a, "held").read([&](const Document& /*document*/) { gate.pass(); }); });
   const std::vector<std::string> expected = {
       "spaces have been locked for more than 2 s by a read or a transaction: held"};
-  EXPECT_TRUE(eventually([&] { return a->health() == expected; }));
-  EXPECT_FALSE(a->is_ready());
+  EXPECT_TRUE(eventually([&] { return a.health() == expected; }));
+  EXPECT_FALSE(a.is_ready());
   gate.open();
-  EXPECT_TRUE(eventually([&] { return a->health().empty() && a->is_ready(); }));
+  EXPECT_TRUE(eventually([&] { return a.health().empty() && a.is_ready(); }));
 }
 
 TEST_F(ParallelSpaces, a_read_from_the_disk_holds_up_no_other_space) {
   evict_held();
-  auto slow = std::async(std::launch::async, [&] { return space(*a, "held").export_json(); });
+  auto slow = std::async(std::launch::async, [&] { return space(a, "held").export_json(); });
   ASSERT_TRUE(gate.is_reached());
   expect_free_space_to_work();
   expect_held_space_to_catch_up(2);
@@ -171,6 +174,7 @@ TEST(ParallelWriters, every_commit_of_many_threads_is_durable_and_replicated) {
   connect_all({&a, &b});
   {
     std::vector<std::jthread> threads;
+    threads.reserve(2 * spaces.size());
     for (std::size_t i = 0; i < 2 * spaces.size(); ++i) {
       threads.emplace_back([&, space = must(a.space(spaces[i / 2].first))]() mutable {
         for (std::int64_t made = 1; made <= commits; ++made) {
@@ -218,6 +222,7 @@ TEST(ServerThreads, connections_on_several_threads_share_spaces_and_watches) {
   watcher.receive();
   {
     std::vector<std::jthread> threads;
+    threads.reserve(clients);
     for (std::int64_t i = 0; i < clients; ++i) {
       threads.emplace_back([&] {
         AdminLines client(options.admin_socket_path());
