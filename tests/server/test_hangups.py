@@ -16,7 +16,8 @@ DESCRIPTORS = 160
 ADMIN_SLOTS = DESCRIPTORS * 3 // 4 * 3 // 4
 HTTP_SLOTS = 30
 SERVER = rule("root", "operate") + HTTP + "connections_max = 40\n"
-CONFIG = SPACE + SERVER
+# On one loop, a request that probes for a free slot never takes it from a concurrent request.
+CONFIG = "server_threads = 1\n" + SPACE + SERVER
 HELD_COMMANDS = ["reapply_held", "discard_held"]  # they need a hub, and have their own test
 
 
@@ -208,11 +209,12 @@ def test_a_write_is_committed_although_its_client_has_left(node, client):
 
 def test_a_thousand_streams_need_no_threads_and_all_get_their_change(folder):
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    with Node(folder, "many", SPACE + rule("root", "operate") + HTTP) as node:
+    config = "server_threads = 3\n" + SPACE + rule("root", "operate") + HTTP
+    with Node(folder, "many", config) as node:
         client, idle = Client(node), threads(node)
         streams = [client.get("watch", space="s", path=f"/m/k{i}") for i in range(1000)]
         assert all(stream.status == 200 for stream in streams)
-        assert threads(node) == idle
+        assert threads(node) <= idle + 2  # the other loops start on demand
         node.ask("apply", space="s", ops=[put(f"/m/k{i}", i) for i in range(1000)])
         for i, stream in enumerate(streams):
             assert f'k{i}"' in json.dumps(stream.event())
