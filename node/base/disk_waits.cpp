@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "rejoin/crdt/paging.h"
+
 namespace rejoin::node {
 namespace {
 
@@ -15,12 +17,20 @@ NoDiskWaits::~NoDiskWaits() { innermost_scope = outer_; }
 
 bool NoDiskWaits::is_active() { return innermost_scope != nullptr; }
 
-void NoDiskWaits::refuse() { innermost_scope->has_refused_ = true; }
+Error NoDiskWaits::refuse() {
+  innermost_scope->has_refused_ = true;
+  return not_cached();
+}
 
 bool NoDiskWaits::has_refused() { return is_active() && innermost_scope->has_refused_; }
 
-NoDiskWaits* NoDiskWaits::suspend() { return std::exchange(innermost_scope, nullptr); }
+NoDiskWaits::Suspension::Suspension() : suspended_(std::exchange(innermost_scope, nullptr)) {}
 
-void NoDiskWaits::resume(NoDiskWaits* suspended) { innermost_scope = suspended; }
+NoDiskWaits::Suspension::Suspension(Suspension&& other) noexcept
+    : suspended_(std::exchange(other.suspended_, nullptr)) {}
+
+NoDiskWaits::Suspension::~Suspension() {
+  if (suspended_ != nullptr) innermost_scope = suspended_;
+}
 
 }  // namespace rejoin::node

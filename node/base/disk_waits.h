@@ -1,6 +1,8 @@
 // Keeps an event loop from waiting for the disk.
 #pragma once
 
+#include "rejoin/crdt/result.h"
+
 namespace rejoin::node {
 
 // While one exists, a read or transaction on this thread fails with `busy` instead of waiting for
@@ -14,13 +16,20 @@ class NoDiskWaits {
 
   // These are about the calling thread.
   static bool is_active();
-  static void refuse();
+  static Error refuse();  // returns the error for the caller
   static bool has_refused();
 
-  // For work that the thread does for the whole node, and that cannot be repeated. The first
-  // returns the argument for the second.
-  static NoDiskWaits* suspend();
-  static void resume(NoDiskWaits* suspended);
+  // For work that cannot be repeated, such as what the thread does for the whole node.
+  class Suspension {
+   public:
+    Suspension();
+    Suspension(Suspension&& other) noexcept;
+    Suspension& operator=(Suspension&&) = delete;
+    ~Suspension();
+
+   private:
+    NoDiskWaits* suspended_;
+  };
 
  private:
   NoDiskWaits* const outer_;

@@ -54,11 +54,11 @@ void DiskThread::log_maintenance_error() {
               "store maintenance failed; no commit is lost: " + outcome.error().to_string()});
 }
 
-void DiskThread::write(std::shared_ptr<const PersistBatch> batch) {
+void DiskThread::write(BatchDraft draft) {
   const std::lock_guard guard(mutex_);
   if (!unwritten_since_) unwritten_since_ = std::chrono::steady_clock::now();
-  last_ticket_ = batch->ticket;
-  handed_over_ = std::move(batch);
+  last_ticket_ = draft.batch->ticket;
+  handed_over_ = std::move(draft);
   needs_wake_ = true;
 }
 
@@ -68,7 +68,12 @@ void DiskThread::wake() {
 
 void DiskThread::run() {
   bool failed = false;
-  while (const auto batch = next_batch(failed)) {
+  for (;;) {
+    const BatchDraft draft = next_batch(failed);
+    const PersistBatch* const batch = draft.batch.get();
+    if (batch == nullptr) break;
+    for (const BatchDraft::Checkpoint& checkpoint : draft.checkpoints) checkpoint.encode();
+    if (!draft.checkpoints.empty()) node_.encoded(draft);
     const auto begun = std::chrono::steady_clock::now();
     const Status outcome = write_now(*batch);
     failed = !outcome;
@@ -117,9 +122,9 @@ void DiskThread::note_memory(const PersistBatch& batch) {
 
 // Null when the node stops: everything is written, for a batch follows the other without a gap, or
 // a last attempt after a failure has failed too.
-std::shared_ptr<const PersistBatch> DiskThread::next_batch(bool last_failed) {
+BatchDraft DiskThread::next_batch(bool last_failed) {
   std::unique_lock guard(mutex_);
-  const auto handed_over = [&] { return handed_over_ != nullptr; };
+  const auto handed_over = [&] { return handed_over_.batch != nullptr; };
   const bool was_ending = ends_;
   const auto has_work = [&] { return handed_over() || ends_ || !requests_.empty(); };
   while (true) {
@@ -138,7 +143,7 @@ std::shared_ptr<const PersistBatch> DiskThread::next_batch(bool last_failed) {
   if (!handed_over() && last_failed && !was_ending) {
     wanted_.wait_for(guard, last_attempt_wait, handed_over);
   }
-  return std::exchange(handed_over_, nullptr);
+  return std::exchange(handed_over_, {});
 }
 
 Status DiskThread::between_batches(const StoreAccess& access) {

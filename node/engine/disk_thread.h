@@ -26,6 +26,7 @@ class DiskThread {
   struct Node {
     std::function<std::shared_ptr<history::Archive>()> archive;  // null: no space has a history
     std::function<void(const PersistBatch&)> archived;  // the archive and the store have it
+    std::function<void(const BatchDraft&)> encoded;     // if it had checkpoints to encode
     std::function<void(std::uint64_t ticket, const Status& outcome)> written;
   };
   DiskThread(std::string directory, LogQueue& log, Node node);
@@ -37,7 +38,7 @@ class DiskThread {
   void start(std::unique_ptr<SqliteStorage> storage);
   // The next batch, when the last one has been written: Node::written() may hand it over. The
   // write may not begin until wake().
-  void write(std::shared_ptr<const PersistBatch> batch);
+  void write(BatchDraft draft);
   void wake();
   // Runs something while the store is not being written. `closed` when the thread has ended,
   // `invalid_argument` where there is no store.
@@ -60,7 +61,7 @@ class DiskThread {
  private:
   void run();
   Status write_now(const PersistBatch& batch);
-  std::shared_ptr<const PersistBatch> next_batch(bool last_failed);
+  BatchDraft next_batch(bool last_failed);
   void log_maintenance_error();
   void note_memory(const PersistBatch& batch);
   void scrub_when_due(std::uint64_t ticket);
@@ -78,7 +79,7 @@ class DiskThread {
   mutable std::mutex mutex_;
   std::condition_variable wanted_;
   std::atomic<bool> needs_wake_ = false;
-  std::shared_ptr<const PersistBatch> handed_over_;
+  BatchDraft handed_over_;
   std::uint64_t last_ticket_ = 0;               // of what was handed over
   std::deque<std::function<void()>> requests_;  // to be run between two batches
   bool ends_ = false;

@@ -28,6 +28,11 @@ class PreparedStore : public CellStore {
     if (space) REJOIN_TRY(prepare_(*space));
     return space;
   }
+  Result<std::optional<StoredSpace>> read_space(const std::string& name,
+                                                const std::shared_ptr<CellCache>& cache) override {
+    return store_->read_space(name, cache);
+  }
+  Status accept_space(StoredSpace& space) override { return prepare_(space); }
   Result<std::vector<std::string>> space_names(const std::string& after,
                                                std::size_t count) override {
     return store_->space_names(after, count);

@@ -34,6 +34,7 @@ Status Runtime::open_space(const std::string& name, SpaceOptions options) {
     return make_error(ErrorCode::invalid_argument,
                       "a durable space requires a store; set the node's directory", name);
   }
+  const SpacePin awake = core_.wake_ahead(name);
   const auto core = core_.move();
   if (core.is_closing()) return node_stopped();
   if (Status available = core->check_available(name); !available) return available;
@@ -235,7 +236,6 @@ void Runtime::publish(const SharedCore::Mover& core, SharedCore::Outputs expecte
   take_dormancy(core);
   take_notices(core);
   take_removed(core);
-  loads_.add(core->take_loads());
   while (answer_requests(core)) {
     take_notices(core);  // an answer is a commit like others
     core->sync_now();    // for which somebody waits
@@ -245,12 +245,13 @@ void Runtime::publish(const SharedCore::Mover& core, SharedCore::Outputs expecte
     if (core.is_closing()) core->sync_now();
     fills_.save(*core);
     // Null while one is being written.
-    if (auto batch = core->take_batch()) {
-      memory_.note_batch(*core, *batch);
-      deleting_ = batch->dropped;
-      disk_.write(std::move(batch));
+    if (BatchDraft draft = core->take_draft(); draft.batch) {
+      if (draft.checkpoints.empty()) memory_.note_batch(*core, *draft.batch);
+      deleting_ = draft.batch->dropped;
+      disk_.write(std::move(draft));
     }
   }
+  loads_.add(core->take_loads());
   if (expected == Outputs::anything) {
     network_.wake();
   } else if (expected == Outputs::messages) {

@@ -10,7 +10,7 @@
 //   spaces/             the locks of spaces
 //   network_thread.h    owns the transport: receives, ticks the core, sends what it gives out
 //   disk_thread.h       writes one batch after the other, with no lock held
-//   load_thread.h       reads the cells that peers' events need, with no lock held
+//   load_threads.h      make the disk reads that the core asks for
 //   attachments/        the attachment protocol on this node
 //   callbacks/          the threads that run the application's callbacks, and what triggers them
 //   device/             little memory, a clock that is not set, a sync window
@@ -41,7 +41,7 @@
 #include "engine/device/memory_bound.h"
 #include "engine/disk_thread.h"
 #include "engine/histories.h"
-#include "engine/load_thread.h"
+#include "engine/load_threads.h"
 #include "engine/monitoring/cache_lookups.h"
 #include "engine/monitoring/fills.h"
 #include "engine/monitoring/health.h"
@@ -266,7 +266,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Histories histories_;
   NodeAttachments attachments_{options_, core_, histories_, log_};
   DiskThread disk_;
-  LoadThread loads_{core_};
+  LoadThreads loads_{core_, options_.memory_max != 0 ? 1U : 4U};  // each may load much
   NetworkThread network_;
   PeerChanges peer_changes_;
   Fills fills_{options_, core_, network_.discovery(), log_};

@@ -10,8 +10,6 @@
 namespace rejoin::node {
 namespace {
 
-Error would_wait() { return make_error(ErrorCode::busy, "not cached"); }
-
 bool is_behind_time(const Document& document) {
   const std::optional<WallTime> next = next_expiry(document);
   return next && *next <= WallTime(std::chrono::milliseconds(time_now().wall_millis));
@@ -42,12 +40,13 @@ Result<SpacePin> Runtime::renew_lease(const std::string& space, Core::Access acc
   const bool is_write = access == Core::Access::write;
   const bool is_dormant = !core_.spaces().find(space) && !core_.ask(&Core::note_use, space);
   if (is_dormant && NoDiskWaits::is_active()) {
-    NoDiskWaits::refuse();
-    return would_wait();
+    return NoDiskWaits::refuse();
   }
   SpacePin awake;
   if (is_dormant && is_write && !core_.is_closing()) {
     REJOIN_TRY_ASSIGN(awake, wake_to_write(space));
+  } else if (is_dormant) {
+    awake = core_.wake_ahead(space);
   }
   const auto core = core_.move(space);
   if (is_write && core.is_closing()) return node_stopped();
@@ -58,11 +57,8 @@ Result<SpacePin> Runtime::renew_lease(const std::string& space, Core::Access acc
     return space_not_open(*core, space);
   }
   awake = core->pin(space);
-  // What has expired is not shown, however late the network thread wakes.
-  const bool ticks = !is_write && !core.is_closing() && is_behind_time(core->document(space));
-  if (ticks) core->tick(time_now());
-  const Status lent = core.lend(space, access);
-  core.is_closing() ? core->trim_cache() : core.publish(ticks || has_resumed);
+  const Status lent = core->lend(space, access, time_now());
+  core.is_closing() ? core->trim_cache() : core.publish(has_resumed);
   if (!lent) return lent.error();
   return awake;
 }
@@ -89,15 +85,14 @@ Result<Committed> Runtime::transact(const std::string& space, const std::string&
     if (SpaceTable::Entry lent = core_.spaces().find(space)) {
       SharedSpace& shared = *lent;
       SpaceUse use(core_, std::move(lent), SpaceUse::Mode::exclusive);
-      if (!use) return would_wait();
+      if (!use) return NoDiskWaits::refuse();
       if (core_.is_closing()) return node_stopped();
       const Now now = time_now();
       if (Lease& lease = use.lease(); lease.permits_writes(now)) {
         lease.note_use();
         // Entries expire before the transaction begins, and that cannot be repeated.
         if (NoDiskWaits::is_active() && shared.has_evicted() && is_behind_time(*lease.document())) {
-          NoDiskWaits::refuse();
-          return would_wait();
+          return NoDiskWaits::refuse();
         }
         if (when == Publish::now) {
           use.submit(shared.is_streaming(now.monotonic) ? SpaceUse::Submit::soon
@@ -147,21 +142,24 @@ Status Runtime::read(const std::string& space, const std::function<void(const Do
     if (!core->is_awake(space)) return space_not_open(*core, space);
     return catch_load_error([&] { show(core->document(space), core->cache()); });
   }
-  for (SpacePin renewed;;) {
+  SpacePin renewed;
+  for (auto mode = SpaceUse::Mode::shared;;) {
     if (SpaceTable::Entry lent = core_.spaces().find(space)) {
-      const bool may_load = lent->has_evicted();
-      SpaceUse use(core_, std::move(lent),
-                   may_load ? SpaceUse::Mode::exclusive : SpaceUse::Mode::shared);
-      if (!use) return would_wait();
+      SpaceUse use(core_, std::move(lent), mode);
+      if (!use) return NoDiskWaits::refuse();
       Lease& lease = use.lease();
-      if (lease.permits_reads() && (renewed || !is_behind_time(*lease.document()))) {
-        if (!may_load && has_evicted(*lease.document())) continue;
+      bool is_current = lease.permits_reads();
+      // What has expired is not shown, however late the network thread wakes.
+      if (is_current && is_behind_time(*lease.document())) {
+        if (std::exchange(mode, SpaceUse::Mode::exclusive) == SpaceUse::Mode::shared) continue;
+        if (NoDiskWaits::is_active() && has_evicted(*lease.document()))
+          return NoDiskWaits::refuse();
+        use.submit(SpaceUse::Submit::now);
+        is_current = lease.set_time(time_now());
+      }
+      if (is_current) {
         lease.note_use();
-        if (!may_load) {
-          show(*lease.document(), lease.cache());
-          return {};
-        }
-        lease.begin_read();
+        if (mode == SpaceUse::Mode::exclusive) lease.begin_read();
         return catch_load_error([&] { show(*lease.document(), lease.cache()); });
       }
     }
@@ -194,7 +192,7 @@ Status Runtime::load(const std::string& space, std::span<const Path> paths, bool
     bool has_lease = false;
     if (SpaceTable::Entry lent = core_.spaces().find(space)) {
       const SpaceUse use(core_, std::move(lent), SpaceUse::Mode::exclusive);
-      if (!use) return would_wait();
+      if (!use) return NoDiskWaits::refuse();
       Lease& lease = use.lease();
       has_lease = lease.permits_reads();
       if (has_lease) {
@@ -208,7 +206,7 @@ Status Runtime::load(const std::string& space, std::span<const Path> paths, bool
       }
     }
     if (has_lease) {
-      if (!may_wait) return would_wait();
+      if (!may_wait) return not_cached();
       prefetch.read();
       continue;
     }

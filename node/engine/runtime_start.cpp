@@ -82,6 +82,12 @@ Runtime::Runtime(NodeOptions options, DecrementCheck check_decrement)
       disk_(options_.directory, log_,
             {.archive = [this] { return histories_.archive(); },
              .archived = [this](const PersistBatch& batch) { histories_.note_written(batch); },
+             .encoded =
+                 [this](const BatchDraft& draft) {
+                   if (options_.memory_max != 0) memory_.note_batch(*core_.read(), *draft.batch);
+                   for (const auto& checkpoint : draft.checkpoints)
+                     core_.collect_later(checkpoint.space);
+                 },
              .written =
                  [this](std::uint64_t ticket, const Status& outcome) {
                    const auto core = core_.move();

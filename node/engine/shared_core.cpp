@@ -1,6 +1,7 @@
 #include "engine/shared_core.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace rejoin::node {
@@ -8,21 +9,26 @@ namespace rejoin::node {
 SharedCore::SharedCore(CoreOptions options, Host host)
     : core_(std::move(options), time_now()),
       host_(std::move(host)),
-      sends_before_durable_(core_.options().sends_before_durable) {}
+      sends_before_durable_(core_.options().sends_before_durable) {
+  core_.lend_with(std::bind_front(&SharedCore::add_lease, this));
+}
+
+std::shared_ptr<SpaceLock> SharedCore::add_lease(const std::shared_ptr<Lease>& lease) {
+  const auto space = std::make_shared<SharedSpace>(lease, this, is_closing_);
+  spaces_.put(space);
+  return space;
+}
 
 // ---- Locking ----
 
 // Even a question can make the core take spaces, which must then be released.
 SharedCore::Reader::Reader(const SharedCore& shared, std::unique_lock<FairSharedMutex> lock)
-    : shared_(const_cast<SharedCore*>(&shared)),
-      lock_(std::move(lock)),
-      suspended_(NoDiskWaits::suspend()) {}
+    : shared_(const_cast<SharedCore*>(&shared)), lock_(std::move(lock)) {}
 
 SharedCore::Reader::~Reader() {
   if (!lock_) return;
   shared_->core_.release_spaces();
   lock_.unlock();
-  NoDiskWaits::resume(suspended_);
   if (has_published_) shared_->host_.after_publish();
 }
 
@@ -106,19 +112,6 @@ Status SharedCore::Mover::wake(const std::string& space) const {
   return woken;
 }
 
-Status SharedCore::Mover::lend(const std::string& space, Core::Access access) const {
-  SharedCore& node = shared();
-  forget_lease(space);
-  SpaceTable::Entry lent = node.spaces_.find(space);
-  if (lent) return node.core_.lend(space, lent, access, time_now());
-  const bool is_durable = node.core_.space_options(space).value_or(SpaceOptions()).durable;
-  lent = std::make_shared<SharedSpace>(space, is_durable, &node, node.is_closing_);
-  REJOIN_TRY_ASSIGN(auto lease, node.core_.lend(space, lent, access, time_now()));
-  lent->set_lease(std::move(lease));
-  node.spaces_.put(lent);
-  return {};
-}
-
 void SharedCore::Mover::forget_lease(const std::string& space) const {
   const SpaceTable::Entry lent = shared().spaces_.find(space);
   if (lent && lent->lease().document() == nullptr) shared().spaces_.erase(space);
@@ -131,9 +124,24 @@ Result<SharedCore::Reader> SharedCore::read_awake(const std::string& space) {
 }
 
 Result<SpacePin> SharedCore::pin(const std::string& space) {
+  if (SpacePin awake = wake_ahead(space)) return awake;
   const Mover core = move();
   REJOIN_TRY(core.wake(space));
   return core->pin(space);
+}
+
+SpacePin SharedCore::wake_ahead(const std::string& space) {
+  std::optional<Load> load;
+  if (const Mover core = move(); !(load = core->begin_wake(space))) return core->pin(space);
+  {
+    const NoDiskWaits::Suspension may_wait;
+    load->read_dormant();
+  }
+  const Mover core = move();
+  core->loaded(*std::move(load), time_now());
+  SpacePin awake = core->pin(space);
+  if (!core.is_closing()) core.publish(true);
+  return awake;
 }
 
 // ---- Collecting ----
@@ -147,6 +155,13 @@ void SharedCore::collect_now() {
 
 void SharedCore::collect_soon() {
   if (stream_ != Stream::flowing && stream_.exchange(Stream::flowing) == Stream::idle) host_.wake();
+}
+
+void SharedCore::collect_later(const std::string& space) {
+  const SpaceTable::Entry lent = spaces_.find(space);
+  if (!lent) return;
+  spaces_.note_changed(lent);
+  host_.wake();
 }
 
 bool SharedCore::is_polling() {

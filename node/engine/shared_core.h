@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <mutex>
 
 #include "base/disk_waits.h"
@@ -53,7 +54,7 @@ class SharedCore {
    private:
     SharedCore* shared_;
     std::unique_lock<FairSharedMutex> lock_;
-    NoDiskWaits* suspended_;
+    NoDiskWaits::Suspension may_wait_;
 
    protected:
     mutable bool has_published_ = false;
@@ -73,7 +74,6 @@ class SharedCore {
     void close() const;
     // Notes the use of a space, and wakes it if it is dormant. It need not be open.
     Status wake(const std::string& space) const;
-    Status lend(const std::string& space, Core::Access access) const;
     void forget_lease(const std::string& space) const;  // of one that is removed or dormant
 
    private:
@@ -90,6 +90,9 @@ class SharedCore {
   // With the space awake, unless it is not open.
   Result<Reader> read_awake(const std::string& space);
   Result<SpacePin> pin(const std::string& space);  // wakes it; null if it is not open
+  // Wakes a dormant space, and holds no lock while it reads the disk. It returns null after a
+  // failure, which Mover::wake() then reports.
+  SpacePin wake_ahead(const std::string& space);
   // One question: gives a copy of the answer, and holds the lock for no longer.
   template <class Question, class... Arguments>
   auto ask(Question question, const Arguments&... arguments) const {
@@ -104,7 +107,8 @@ class SharedCore {
   bool is_closing() const { return is_closing_; }
   // Publishes the commits of leases: on this thread if the node is free, and otherwise on another.
   void collect_now();
-  void collect_soon();  // within `poll_interval`
+  void collect_soon();                           // within `poll_interval`
+  void collect_later(const std::string& space);  // on another thread
   bool has_delayed_commits() const { return stream_ == Stream::flowing; }
 
   // For the thread that Host::wake wakes, before it collects: whether it must do so again within
@@ -120,6 +124,7 @@ class SharedCore {
  private:
   enum class Stream : std::uint8_t { idle, polled, flowing };
 
+  std::shared_ptr<SpaceLock> add_lease(const std::shared_ptr<Lease>& lease);
   std::unique_lock<FairSharedMutex> lock() const;
   std::unique_lock<FairSharedMutex> wait_for_turn(const SpaceTable::Entry& space) const;
 

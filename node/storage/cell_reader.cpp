@@ -12,8 +12,6 @@ namespace {
 
 constexpr std::size_t cached_block_bytes_max = 1u << 20;
 
-Error not_cached() { return make_error(ErrorCode::busy, "not cached"); }
-
 }  // namespace
 
 class CellReader::Source : public CellSource {

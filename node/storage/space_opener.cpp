@@ -14,7 +14,8 @@ SpaceOpener::SpaceOpener(const DiskStore& store, std::shared_ptr<CellCache> cach
       verifies_(store.is_small()),
       is_uncertain_(store.uncertain()) {}
 
-Result<std::optional<StoredSpace>> SpaceOpener::load_space(const std::string& name) {
+Result<std::optional<StoredSpace>> SpaceOpener::read_space(
+    const std::string& name, const std::shared_ptr<CellCache>& cache) {
   if (is_auxiliary_name(name)) return std::optional<StoredSpace>();
   const auto found = reader_->read_space(name);
   if (!found) return found.error();
@@ -22,8 +23,8 @@ Result<std::optional<StoredSpace>> SpaceOpener::load_space(const std::string& na
   if (!stored) return std::optional<StoredSpace>();
   PagedLoader loader;
   REJOIN_TRY(deliver_space(*stored, loader, path_));
-  const UnlimitedLoads replay(*cache_);
-  auto opened = loader.open({reader_, cache_}, SpaceLoader::refuse_to_index, verifies_);
+  const UnlimitedLoads replay(*cache);
+  auto opened = loader.open({reader_, cache}, SpaceLoader::refuse_to_index, verifies_);
   if (!opened) return in_file(std::move(opened).error(), path_);
   opened->front().last_writes_uncertain = is_uncertain_;
   return std::optional(std::move(opened->front()));

@@ -21,7 +21,11 @@ class SpaceOpener : public CellStore {
     return reader_->cells_of(space);
   }
   bool loads_on_demand() const override { return true; }
-  Result<std::optional<StoredSpace>> load_space(const std::string& name) override;
+  Result<std::optional<StoredSpace>> load_space(const std::string& name) override {
+    return read_space(name, cache_);
+  }
+  Result<std::optional<StoredSpace>> read_space(const std::string& name,
+                                                const std::shared_ptr<CellCache>& cache) override;
   Result<std::vector<std::string>> space_names(const std::string& after,
                                                std::size_t count) override {
     return reader_->names_after(after, count);

@@ -31,13 +31,14 @@ class CoreLeases : public ::testing::Test {
     w.add_mesh({"a", "b"}, {}, {{"s", true}, {"t", true}});
     w.put("a", "first", 1);
     w.run_for(seconds(5));
+    a().lend_with([this](const std::shared_ptr<Lease>& /*lease*/) { return lock; });
     renew();
   }
 
   Core& a() { return w.core("a"); }
   Core& b() { return w.core("b"); }
   void renew() {
-    lease = a().lend("s", lock, Core::Access::write, w.now_of("a")).value();
+    lease = a().lend("s", Core::Access::write, w.now_of("a")).value();
     a().release_spaces();
   }
   static std::function<Status(Transaction&)> setting(const std::string& key) {
@@ -103,6 +104,23 @@ TEST_F(CoreLeases, other_spaces_replicate_while_one_is_in_use_and_the_core_never
   EXPECT_TRUE(lease->document()->clock().includes(remote)) << "without a retransmission";
   EXPECT_TRUE(b().document("s").clock().includes(own));
   EXPECT_EQ(lock->waits, 0);
+  EXPECT_TRUE(a().check_invariants());
+}
+
+TEST_F(CoreLeases, a_peer_leaves_and_restarts_while_the_space_is_in_use) {
+  const Dot own = commit_in_lease("own");
+  leave_space();
+  lock->is_in_use = true;
+  w.now += a().options().peer_timeout + seconds(1);
+  a().tick(w.now_of("a"));
+  w.crash("b");
+  w.start("b");
+  run_for(seconds(10));
+  EXPECT_EQ(lock->waits, 0);
+
+  leave_space();
+  run_for(seconds(5));
+  EXPECT_THAT(a().durable_at("s", own), ::testing::ElementsAre("b"));
   EXPECT_TRUE(a().check_invariants());
 }
 
@@ -183,6 +201,54 @@ TEST_F(CoreLeases, an_entry_expires_when_the_space_is_free_again) {
   leave_space();
   EXPECT_FALSE(lease->document()->root().reg("brief").get());
   EXPECT_EQ(lock->waits, 0);
+}
+
+// ---- Checkpoints ----
+
+class DeferredCheckpoints : public CoreLeases {
+ protected:
+  DeferredCheckpoints() {
+    for (int key = 0; key < cells; ++key) commit_in_lease("key" + std::to_string(key));
+    a().checkpoint("s", false);
+    draft = a().take_draft();
+    a().release_spaces();
+  }
+  std::size_t encoded_cells() const { return draft.batch->checkpoints.at(0).dirty_cells.size(); }
+
+  static constexpr int cells = 100;
+  BatchDraft draft;
+};
+
+TEST_F(DeferredCheckpoints, the_core_neither_encodes_one_nor_waits_for_it) {
+  ASSERT_EQ(draft.checkpoints.size(), 1U);
+  const Dot remote = b().transact("s", "", "", setting("remote"), w.now_of("b"))->event->id();
+  run_for(seconds(1));
+  EXPECT_EQ(encoded_cells(), 0U);
+
+  draft.checkpoints[0].encode();
+  EXPECT_GE(encoded_cells(), cells);
+  EXPECT_TRUE(a().collect("s", w.now_of("a")));
+  EXPECT_TRUE(a().document("s").clock().includes(remote));
+  EXPECT_NE(draft.batch->checkpoints[0].hash, a().document("s").hash());
+}
+
+TEST_F(DeferredCheckpoints, a_commit_that_comes_first_is_not_part_of_it) {
+  const StateHash before = lease->document()->hash();
+  lease->prepare();
+  const Dot later = commit_in_lease("later");
+  draft.checkpoints.at(0).encode();
+  EXPECT_EQ(draft.batch->checkpoints[0].hash, before);
+  a().persisted(draft.batch->ticket, {}, w.now_of("a"));
+  EXPECT_FALSE(a().durable_here("s", later));
+  leave_space();
+  EXPECT_TRUE(a().durable_here("s", later));
+}
+
+TEST_F(DeferredCheckpoints, an_input_that_cannot_be_deferred_encodes_it_first) {
+  const StateHash before = lease->document()->hash();
+  ASSERT_TRUE(a().transact("s", "", "", setting("later"), w.now_of("a")));
+  EXPECT_GE(encoded_cells(), cells);
+  EXPECT_EQ(draft.batch->checkpoints[0].hash, before);
 }
 
 // ---- Sending before the disk has a write ----

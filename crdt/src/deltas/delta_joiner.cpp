@@ -132,6 +132,24 @@ Result<Applied> DeltaJoiner::join(const Delta& delta) {
   return Applied::applied;
 }
 
+void DeltaJoiner::read_ahead(const Delta& delta) {
+  std::optional<Clock> retired = delta.retired;
+  if (retired->empty()) retired = writers_.retired_there(delta.clock, delta.retired_hash);
+  if (!retired || !writers_.includes(delta.base) || writers_.includes(delta.clock)) return;
+  const SeenThere seen_there{delta.clock, *retired};
+  const bool may_forget = delta.scope != Delta::Scope::since;
+  const Status loaded = load([&] {
+    for (const std::string_view body : delta.bodies()) {
+      const Result<DecodedBody> decoded = decode_body(body, may_forget, seen_there);
+      if (!decoded) return;
+      load_targets(*decoded, delta, seen_there);
+    }
+    if (may_forget) load_judged(delta, seen_there);
+  });
+  if (!loaded) throw LoadError(loaded.error());
+  cells_.sweep();
+}
+
 void DeltaJoiner::take_clocks(const Delta& delta, const Clock& retired_there,
                               Writers::Floors floors) {
   auto& [floor, element_floor, forgotten] = floors;

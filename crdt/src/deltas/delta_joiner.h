@@ -20,6 +20,7 @@ class DeltaJoiner : StoreWorker {
   using StoreWorker::StoreWorker;
 
   Result<Applied> join(const Delta& delta);
+  void read_ahead(const Delta& delta);  // only loads what join() would load
 
   // One replica's part of a counter. It includes increments that the sender has reset and
   // forgotten, and later ones.

@@ -19,7 +19,9 @@ class DeltaWriter {
         writers_(store.writers),
         written_(store.written),
         cells_(store.cells),
-        pager_(store.pager.get()) {}
+        pager_(store.pager.get()) {
+    store.exclude_readers();
+  }
 
   bool tells_since(const Clock& base, Delta::Scope scope = Delta::Scope::since) const;
   Delta since(const Clock& base) const;

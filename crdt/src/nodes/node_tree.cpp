@@ -1,6 +1,7 @@
 #include "nodes/node_tree.h"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "nodes/hash_input.h"
@@ -55,7 +56,8 @@ NodeIndex NodeTree::find_or_load_child(NodeIndex parent, Type type, const Value&
                                        const StateHash& hash) const {
   const NodeIndex found = find_child_hashed(parent, type, key, hash);
   if (found == no_node) return loader_->load_child(parent, type, key, hash);
-  pool_[found].used = true;
+  const std::atomic_ref used(pool_[found].used);  // readers may share the tree
+  if (!used.load(std::memory_order_relaxed)) used.store(true, std::memory_order_relaxed);
   return found;
 }
 

@@ -143,9 +143,10 @@ bool CheckpointIndex::for_each_entry_since(const std::vector<Sequence>& since,
 
 // ---- Garbage ----
 
-std::optional<std::vector<std::string>> CheckpointIndex::ripe_garbage(const Clock& stable) const {
-  if (!has_garbage()) return std::nullopt;
-  const std::optional<std::string> bytes = read_entry(GarbageEntry::key(collected_end_));
+std::optional<std::vector<std::string>> CheckpointIndex::ripe_garbage(std::uint64_t number,
+                                                                      const Clock& stable) const {
+  if (number >= root_.garbage.end) return std::nullopt;
+  const std::optional<std::string> bytes = read_entry(GarbageEntry::key(number));
   GarbageEntry entry = bytes ? GarbageEntry::decode(*bytes) : GarbageEntry();
   const bool is_ripe = std::ranges::all_of(entry.clock, [&](const auto& write) {
     return write.second <= std::max(stable.get(write.first), writers_.retired().get(write.first));

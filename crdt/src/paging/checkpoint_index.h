@@ -53,8 +53,9 @@ class CheckpointIndex {
   bool has_garbage() const { return collected_end_ < root_.garbage.end; }
   EntryRange garbage() const { return {collected_end_, root_.garbage.end}; }
   std::size_t collected_count() const { return collected_end_ - root_.garbage.first; }
-  // The keys of the first entry, if `stable` includes its clock.
-  std::optional<std::vector<std::string>> ripe_garbage(const Clock& stable) const;
+  // The keys of an entry, if there is one and `stable` includes its clock.
+  std::optional<std::vector<std::string>> ripe_garbage(std::uint64_t number,
+                                                       const Clock& stable) const;
   void pop_garbage() { ++collected_end_; }
   void filter_garbage(FunctionRef<bool(const std::string&)> is_kept);
 

@@ -14,10 +14,10 @@ Result<bool> GarbageSweep::load(Store& store, const Clock& stable, std::size_t r
   std::size_t bytes = std::min(segment_bytes_per_call, store.pager->cache().load_bytes_max / 8);
   std::size_t count = 0;
   const Status loaded = catch_load_error([&] {
-    while (count < cells_per_call) {
-      const auto keys = index.ripe_garbage(stable);
+    for (std::uint64_t entry = index.garbage().first; count < cells_per_call; ++entry) {
+      const auto keys = index.ripe_garbage(entry, stable);
       if (!keys) return;
-      if (stable != epoch_stable_ || index.garbage().first >= epoch_end_) {
+      if (stable != epoch_stable_ || entry >= epoch_end_) {
         epoch_stable_ = stable;
         epoch_end_ = index.garbage().end;
         passed_.clear();
@@ -27,12 +27,19 @@ Result<bool> GarbageSweep::load(Store& store, const Clock& stable, std::size_t r
       ++count;
       for (const std::string& key : *keys) count += GarbageEntry::weight_of(key);
       if (!is_done) return;
-      index.pop_garbage();
+      if (!only_loads_) index.pop_garbage();
     }
   });
   // What was loaded before a failure must be collected now: its entries have left the queue.
   if (!loaded && count == 0) return loaded.error();
   return count > 0;
+}
+
+void GarbageSweep::read_ahead(Store& store, const Clock& stable, std::size_t removed_min) const {
+  GarbageSweep copy = *this;
+  copy.only_loads_ = true;
+  if (const Result<bool> loaded = copy.load(store, stable, removed_min); !loaded)
+    throw LoadError(loaded.error());
 }
 
 bool GarbageSweep::load_entry(Store& store, const std::vector<std::string>& keys,
@@ -42,8 +49,10 @@ bool GarbageSweep::load_entry(Store& store, const std::vector<std::string>& keys
     const NodeIndex index = store.pager->load_key(*key);
     if (index == no_node) continue;
     const Node& node = store.tree.node(index);
-    store.cells.remember_for_prune(index);
-    if (is_sequence(node.type)) store.cells.remember_for_settling(index);
+    if (!only_loads_) {
+      store.cells.remember_for_prune(index);
+      if (is_sequence(node.type)) store.cells.remember_for_settling(index);
+    }
     const Segments* segments = Segments::of(node);
     if (segments == nullptr || !segments->has_garbage() || passed_.contains(*key)) continue;
 

@@ -18,11 +18,15 @@ class GarbageSweep {
  public:
   // See load_garbage() in rejoin/crdt/paging.h.
   Result<bool> load(Store& store, const Clock& stable, std::size_t removed_min);
+  // Loads the same cells, but leaves them in the queue. Throws LoadError.
+  void read_ahead(Store& store, const Clock& stable, std::size_t removed_min) const;
 
  private:
   // Deducts the segments that it loads from `bytes`. Returns whether the entry is done.
   bool load_entry(Store& store, const std::vector<std::string>& keys, std::size_t removed_min,
                   std::size_t& bytes);
+
+  bool only_loads_ = false;
 
   // Where it has stopped within the first entry: a key, and how many of its elements remain.
   std::string key_;

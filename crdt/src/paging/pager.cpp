@@ -179,6 +179,7 @@ std::optional<std::pair<Step, std::string>> Pager::stored_child(NodeIndex parent
 }
 
 void Pager::fail(Error error) const {
+  exclude_readers();
   store_.memos.invalidate_in_use();
   throw LoadError(std::move(error));
 }
@@ -279,13 +280,14 @@ void Pager::forget_absence(const Node& node) {
                 [&](const Step& step) { return step.type == node.type && step.key == node.key; });
 }
 
-bool Pager::is_known_absent(NodeIndex parent, const Step& step, const StateHash& hash) {
+bool Pager::is_known_absent(NodeIndex parent, const Step& step, const StateHash& hash) const {
   if (is_unindexed_expiry_map(parent, step)) return true;
   if (is_reserved(parent, step.key) &&
       (are_reserved_resident_ || std::ranges::count(absent_reserved_, step) > 0)) {
     return true;
   }
-  const std::optional<Absence>& absence = absence_slot(hash);
+  if (absent_.empty()) return false;
+  const std::optional<Absence>& absence = absent_[hash.low % absence_slots];
   return absence && tree_.resolve(absence->parent) == parent && absence->step == step;
 }
 
@@ -300,12 +302,14 @@ bool Pager::is_unindexed_expiry_map(NodeIndex parent, const Step& step) const {
 NodeIndex Pager::load_child(NodeIndex parent, Type type, const Value& key, const StateHash& hash) {
   const Step step{type, key};
   if (is_building_ || is_known_absent(parent, step, hash)) return no_node;
+  if (exclude_readers()) return tree_.find_child(parent, type, key);
   const NodeIndex child = load(parent, step);
   if (child == no_node) note_absent(parent, step, hash);
   return child;
 }
 
 void Pager::load_children(NodeIndex parent) {
+  if (exclude_readers() && !tree_.node(parent).partial) return;
   for_each_stored_child(parent, [&](const Step& step) {
     if (tree_.find_resident_child(parent, step.type, step.key) == no_node) load(parent, step);
   });
@@ -346,6 +350,7 @@ NodeIndex Pager::load_key(std::string_view key) {
 }
 
 bool Pager::load_matching(NodeIndex index, FunctionRef<bool(NodeIndex)> is_wanted) {
+  if (tree_.node(index).partial) exclude_readers();
   bool has_wanted = is_wanted(index);
   tree_.for_each_resident_child(
       index, [&](NodeIndex child) { has_wanted |= load_matching(child, is_wanted); });
@@ -371,6 +376,7 @@ void Pager::visit_evicted(NodeIndex parent, std::string_view from,
                           FunctionRef<bool(std::string_view)> is_end,
                           FunctionRef<void(NodeIndex)> visit) {
   if (!tree_.node(parent).partial) return;
+  exclude_readers();
   const std::string prefix = stored_key(tree_, parent);
   const std::pair place(tree_.node(parent).path_hash.low, tree_.node(parent).path_hash.high);
   const auto known = first_live_names_.find(place);

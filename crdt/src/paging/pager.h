@@ -47,6 +47,8 @@ class Pager final : public ChildLoader {
     segments_.count_in(cache);
     cache_ = std::move(cache);
   }
+  // Call it before a read changes anything, and before it relies on what is resident (ReadGate).
+  bool exclude_readers() const { return cache_->gate != nullptr && cache_->gate->exclude_others(); }
   bool has_evicted() const { return partial_maps_ > 0 || segments_.has_stubs(); }
   bool has_unsaved() const { return !unsaved_.empty(); }
   std::size_t resident_bytes() const { return counted_bytes_ + segments_.bytes(); }
@@ -150,7 +152,7 @@ class Pager final : public ChildLoader {
   std::optional<Absence>& absence_slot(const StateHash& path_hash);
   void note_absent(NodeIndex parent, const Step& step, const StateHash& hash);
   void forget_absence(const Node& node);
-  bool is_known_absent(NodeIndex parent, const Step& step, const StateHash& hash);
+  bool is_known_absent(NodeIndex parent, const Step& step, const StateHash& hash) const;
 
   bool is_unindexed_expiry_map(NodeIndex parent, const Step& step) const;
   Size measure(NodeIndex top) const;

@@ -88,6 +88,10 @@ void count_in(Document& document, std::shared_ptr<CellCache> cache) {
 
 std::size_t evict(Document& document, std::size_t bytes) { return pager_of(document).evict(bytes); }
 
+bool has_stored_garbage(const Document& document) {
+  return pager_of(document).index().has_garbage();
+}
+
 Result<bool> load_garbage(Document& document, const Clock& stable, std::size_t removed_min) {
   return pager_of(document).garbage().load(store_of(document), stable, removed_min);
 }

@@ -18,6 +18,16 @@ SegmentCache::Scope::~Scope() {
 SegmentCache::SegmentCache(Paging paging, const Writers& writers, Memos& memos)
     : paging_(std::move(paging)), writers_(writers), memos_(memos) {}
 
+bool SegmentCache::exclude_readers() const {
+  ReadGate* gate = paging_.cache->gate;
+  return gate != nullptr && gate->exclude_others();
+}
+
+bool SegmentCache::are_readers_waiting() const {
+  ReadGate* gate = paging_.cache->gate;
+  return gate != nullptr && gate->are_others_waiting();
+}
+
 std::size_t SegmentCache::unsegmented_bytes_max() const {
   constexpr std::size_t bytes_min = 512;  // so that a segment has room for a run
   return std::max(paging_.cache->unit_bytes_max, bytes_min);

@@ -58,6 +58,10 @@ class SegmentCache {
  private:
   friend class Segments;
 
+  // See ReadGate.
+  bool exclude_readers() const;
+  bool are_readers_waiting() const;
+
   Paging paging_;
   const Writers& writers_;
   Memos& memos_;

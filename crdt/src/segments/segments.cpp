@@ -250,13 +250,16 @@ void Segments::install(Segment& stub, DecodedCell cell) {
   cache_.sequences_.splice(cache_.sequences_.end(), cache_.sequences_, place_);
 }
 
-void Segments::load(Segment& stub) { install(stub, read(stub)); }
+void Segments::load(Segment& stub) {
+  if (!cache_.exclude_readers() || !stub.is_loaded) install(stub, read(stub));
+}
 
 bool Segments::load_lowest(ElementRange ids) {
   if (ids.id.is_boundary()) return false;
   for (Candidate best{ids};; best.rejected.insert(std::exchange(best.stub, nullptr))) {
     best.search(root_);
     if (best.stub == nullptr) return false;
+    if (cache_.exclude_readers()) return true;  // another reader may have loaded it
     DecodedCell cell = read(*best.stub);
     const auto is_wanted = [&](const auto& piece) { return overlap({piece.id, piece.count}, ids); };
     if (cache_.mode_ != SegmentCache::Mode::streaming || best.stub->is_directory ||
@@ -336,7 +339,7 @@ void Segments::evict_removed() {
 }
 
 void Segments::relieve() {
-  if (cache_.mode_ != SegmentCache::Mode::streaming ||
+  if (cache_.mode_ != SegmentCache::Mode::streaming || cache_.are_readers_waiting() ||
       streamed_bytes_ <= streamed_segments_max * cache_.segment_bytes()) {
     return;
   }

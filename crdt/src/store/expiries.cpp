@@ -242,6 +242,7 @@ bool Expiries::shows_below(NodeIndex index, NodeIndex mirror) const {
     const NodeIndex next = below(mirror, tree_.node(child).key);
     return until(record_at(next)) > now_ && shows_below(child, next);
   };
+  if (node.partial) pager_->exclude_readers();
   for (NodeIndex child = node.first_child; child != no_node;
        child = tree_.node(child).next_sibling) {
     if (is_shown(child)) return true;

@@ -121,6 +121,7 @@ class Expiries {
     std::string within_entry = {};
   };
   Sweep& sweep() { return sweep_; }
+  const Sweep& sweep() const { return sweep_; }
 
  private:
   // What the keys of a record were made of.

@@ -53,6 +53,10 @@ class Store {
 
   std::unique_ptr<Pager> pager;  // null unless the document is paged
   bool has_evicted() const { return pager && pager->has_evicted(); }
+  // For a read that must not see another reader's loads halfway (Pager::exclude_readers()).
+  void exclude_readers() const {
+    if (has_evicted()) pager->exclude_readers();
+  }
   SegmentCache* segment_cache() { return segments ? &*segments : nullptr; }
 };
 

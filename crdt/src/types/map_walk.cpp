@@ -18,6 +18,7 @@ std::vector<Child> list_children(const MapView& map, std::string_view prefix, st
   if (parent == no_node || most == 0) return out;
   const Store& store = *ViewAccess::store(map);
   from = std::max(from, prefix);
+  if (store.tree.node(parent).partial) store.exclude_readers();
 
   const auto append = [&](NodeIndex child) {
     const Node& node = store.tree.node(child);

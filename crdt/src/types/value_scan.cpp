@@ -40,6 +40,7 @@ class ValueScan::Page {
   }
 
   void scan_children(NodeIndex map, const Position& at) {
+    store_.exclude_readers();
     const std::vector<NodeIndex> resident =
         store_.tree.child_order().page(map, "", at.from, children_max + 1);
     std::optional<std::string> until;
@@ -81,6 +82,7 @@ class ValueScan::Page {
     }
     std::string text;
     with_existing_sequence(node, [&](const auto& sequence) {
+      if (sequence.is_partial()) store_.exclude_readers();
       const SegmentCache::Scope streaming(sequence.is_partial() ? store_.segment_cache() : nullptr,
                                           SegmentCache::Mode::streaming);
       sequence.stream_pieces([&](const auto& piece) {

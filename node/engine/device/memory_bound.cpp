@@ -159,7 +159,7 @@ void MemoryBound::note_batch(const Core& core, const PersistBatch& batch) {
   const std::uint64_t joined = core.counters().deltas_joined;
   if (std::exchange(deltas_joined_, joined) != joined) return;
   for (const CheckpointRecord& checkpoint : batch.checkpoints) {
-    if (checkpoint.whole) continue;
+    if (checkpoint.whole || !core.is_awake(checkpoint.space)) continue;
     std::size_t bytes = 0;
     for (const Document::StoredCell& cell : checkpoint.dirty_cells) {
       if (cell.bytes.size() >= large_cell_bytes && !is_segment_key(cell.key))

@@ -35,17 +35,16 @@ Result<Committed> Runtime::commit_checked(const Conditions& conditions, const st
   const auto checked = [&](Transaction& transaction) -> Status {
     REJOIN_TRY(write(transaction));
     // The caller repeats the transaction, even if `write` has ignored the error.
-    if (NoDiskWaits::has_refused()) return make_error(ErrorCode::busy, "not cached");
+    if (NoDiskWaits::has_refused()) return not_cached();
     if (!room && !only_removes(transaction)) return room;
     if (!room && transaction.size() > 0) memory_.note_removal(conditions.space);
     return has_time ? Status() : check_expiries(transaction, conditions.now);
   };
   Result<Committed> committed = commit(author, note, std::cref(checked));
   if (!committed || !committed->event || !conditions.is_durable) return committed;
-  NoDiskWaits* const suspended = NoDiskWaits::suspend();  // the commit cannot be repeated
+  const NoDiskWaits::Suspension may_wait;  // the commit cannot be repeated
   attachments::renew_references(*committed->event,
                                 [&](const Write& renew) { (void)commit("", "", renew); });
-  NoDiskWaits::resume(suspended);
   return committed;
 }
 

@@ -1,7 +1,9 @@
 #include "engine/spaces/shared_space.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "base/disk_waits.h"
 #include "engine/callbacks/deadlock_detection.h"
 
 namespace rejoin::node {
@@ -52,21 +54,41 @@ void SharedSpace::unlock() {
 
 // ---- For callers ----
 
-void SharedSpace::enter() {
+bool SharedSpace::enter(bool is_exclusive, bool may_wait) {
   std::unique_lock guard(mutex_);
-  wait(guard, [&] { return !is_taken_ && !is_awaited_; });
+  const auto is_loading = [&] { return is_exclusive_ || waiting_to_load_ > 0; };
+  wait(guard, [&] { return is_loading() ? !may_wait : !is_taken_ && !is_awaited_; });
+  if (is_loading()) return false;
+  is_exclusive_ = is_exclusive;
   if (++callers_ == 1) held_since_ = std::chrono::steady_clock::now();
+  return true;
 }
 
-bool SharedSpace::leave(bool may_have_changed) {
+bool SharedSpace::exclude_others() {
+  std::unique_lock guard(mutex_);
+  if (is_exclusive_) return false;
+  if (callers_ > 1 && NoDiskWaits::is_active()) throw LoadError(NoDiskWaits::refuse());
+  ++waiting_to_load_;
+  changed_.notify_all();
+  changed_.wait(guard, [&] { return !is_exclusive_ && waiting_to_load_ == callers_; });
+  --waiting_to_load_;
+  is_exclusive_ = true;
+  lease_->begin_read();
+  return true;
+}
+
+bool SharedSpace::are_others_waiting() {
   const std::lock_guard guard(mutex_);
-  if (may_have_changed) note_state();
-  if (--callers_ > 0) {
-    held_since_ = std::chrono::steady_clock::now();
-    return false;
-  }
-  if (is_taken_) changed_.notify_all();
-  return is_awaited_;
+  return waiting_to_load_ > 0;
+}
+
+bool SharedSpace::leave() {
+  const std::lock_guard guard(mutex_);
+  const bool was_exclusive = std::exchange(is_exclusive_, false);
+  if (was_exclusive) note_state();
+  if (--callers_ > 0) held_since_ = std::chrono::steady_clock::now();
+  if (was_exclusive || waiting_to_load_ > 0 || (is_taken_ && callers_ == 0)) changed_.notify_all();
+  return callers_ == 0 && is_awaited_;
 }
 
 // That is the case beyond 50,000 commits a second, after a burst of 16.

@@ -14,7 +14,7 @@ class SpaceUse {
   // When the commits reach the core.
   enum class Submit : std::uint8_t { at_flush, now, soon };
 
-  // Fails only within NoDiskWaits, if the space has evicted cells and is in use.
+  // Fails only within NoDiskWaits, if it would wait for a thread that may be reading the disk.
   SpaceUse(SharedCore& core, SpaceTable::Entry space, Mode mode);
   // Passes on what has changed, and does the work that the core has deferred meanwhile.
   ~SpaceUse();
@@ -24,6 +24,8 @@ class SpaceUse {
   explicit operator bool() const { return has_entered_; }
   Lease& lease() const { return space_->lease(); }
   void submit(Submit when) { submit_ = when; }
+  // Leaves the space to the core, before another caller gets a turn. The caller must publish.
+  SharedCore::Mover hand_to_core();
 
  private:
   std::uint64_t loads() const;
@@ -31,6 +33,7 @@ class SpaceUse {
   SharedCore& core_;
   const SpaceTable::Entry space_;
   const Mode mode_;
+  bool has_turn_ = false;
   bool has_entered_ = false;
   std::uint64_t loads_before_ = 0;
   Submit submit_ = Submit::at_flush;

@@ -180,7 +180,10 @@ void Core::persisted(std::uint64_t ticket, const Status& outcome, Now now) {
 }
 
 void Core::loaded(Load load, Now now) {
-  impl_->run(now, [&] { impl_->loads.loaded(load); });
+  impl_->run(now, [&] {
+    if (load.read_dormant) return impl_->inbox.deliver_deferred(impl_->waker.loaded(load));
+    load.read_ahead ? impl_->read_aheads.loaded(load.ticket) : impl_->loads.loaded(load);
+  });
 }
 
 void Core::sync_now() { impl_->log.close_window(); }
@@ -296,7 +299,7 @@ std::vector<Send> Core::take_sends() { return impl_->scheduler.take_sends(); }
 
 std::shared_ptr<const PersistBatch> Core::take_batch() {
   trim_cache();
-  return impl_->batches.take();
+  return impl_->batches.take(false).batch;
 }
 
 std::vector<Notice> Core::take_notices() {
@@ -309,7 +312,12 @@ std::vector<Dial> Core::take_dials() { return impl_->neighbours.take_dials(); }
 
 std::vector<HistoryMessage> Core::take_history() { return impl_->inbox.take_history(); }
 
-std::vector<Load> Core::take_loads() { return impl_->loads.take(); }
+std::vector<Load> Core::take_loads() {
+  std::vector<Load> loads = impl_->loads.take();
+  impl_->waker.take_loads(loads);
+  impl_->read_aheads.take(loads);
+  return loads;
+}
 
 std::vector<RemovedSpace> Core::take_removed() { return impl_->removals.take(); }
 

@@ -7,6 +7,7 @@
 
 #include "catalog/batches.h"
 #include "catalog/idle_memory.h"
+#include "catalog/read_aheads.h"
 #include "cluster/departure.h"
 #include "inbox.h"
 #include "scheduler.h"
@@ -89,6 +90,7 @@ struct Core::Impl {
   Leases leases{context, view, catalog, driver};
   Cache cache{context, catalog, driver, log};
   Loads loads{context, {cache, catalog, driver, peers}};
+  ReadAheads read_aheads{context, {catalog, driver, leases, peers, slots}};
   IdleMemory idle_memory{context, catalog, driver};
   Waker waker{context, {catalog, dormant, driver, peers}};
   Dormancy dormancy{context, {agenda, catalog, dormant, driver, loads, log, peers, waker}};
@@ -99,7 +101,7 @@ struct Core::Impl {
   AntiEntropy anti_entropy{
       context,
       {catalog, dormant, driver, hubs, leases, log, members, opener, peers, sender, slots, waker, walk}};
-  Batches batches{context, {agenda, anti_entropy, catalog, dormancy, dormant, driver, log}};
+  Batches batches{context, {agenda, anti_entropy, catalog, dormancy, dormant, driver, leases, log}};
   Removals removals{context,
                     {agenda, catalog, devices, dormant, driver, held, loads, local_held, log, members, opener, peers, sender, waker}};
   Succession succession{context, {catalog, dormant, driver, members, peers}};
@@ -132,7 +134,7 @@ struct Core::Impl {
   EffectRouter router{{catalog, clocks, driver, gossip, held, links, local_held, log, membership, opener, peers, rare,
                        registry, removals, succession}};
   Inbox inbox{context,
-              {admission, anti_entropy, catalog,  clocks,  driver,     gossip,     handshake,
+              {admission, anti_entropy, catalog,  clocks,  dormant, driver,     gossip,     handshake,
                hellos, leases,   links,        loads,    members, membership, neighbours, opener,
                peers,     rare,         removals, sender,  slots,      uplink,     waker}};
   Scheduler scheduler{

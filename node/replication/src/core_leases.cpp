@@ -5,13 +5,23 @@
 
 namespace rejoin::node {
 
-Result<std::shared_ptr<Lease>> Core::lend(const std::string& name,
-                                          const std::shared_ptr<SpaceLock>& lock, Access access,
-                                          Now now) {
+void Core::lend_with(Lender lender) { impl_->leases.lend_with(std::move(lender)); }
+
+Result<std::shared_ptr<Lease>> Core::lend(const std::string& name, Access access, Now now) {
   return impl_->run_on(name, now, [&](OpenSpace& space) -> Result<std::shared_ptr<Lease>> {
     if (access == Access::write) REJOIN_TRY(impl_->driver.run(space, commits::prepare));
-    return impl_->leases.lend(space, lock);
+    space.replica.wait_for_users();
+    return impl_->leases.lend(space);
   });
+}
+
+BatchDraft Core::take_draft() {
+  trim_cache();
+  return impl_->batches.take(true);
+}
+
+std::optional<Load> Core::begin_wake(const std::string& name) {
+  return is_awake(name) ? std::nullopt : impl_->waker.begin_for_host(name);
 }
 
 bool Core::try_take(const std::string& name) const {
@@ -32,7 +42,9 @@ bool Core::collect(const std::string& name, Now now) {
       return false;
     }
     const SpaceId id = space->replica.id;
-    impl_->inbox.deliver_deferred(*space->loan);
+    impl_->driver.run_deferred(*space);
+    space->loan->message_bytes = 0;
+    impl_->inbox.deliver_deferred(std::exchange(space->loan->messages, {}));
     space = impl_->catalog.find(id);  // a message may have removed it
     if (space != nullptr) impl_->scheduler.resume(*space);
     return true;

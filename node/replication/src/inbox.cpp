@@ -125,9 +125,8 @@ void Inbox::take(const std::string& from, transport::Message& message) {
   deliver(peer, body);
 }
 
-void Inbox::deliver_deferred(Loan& loan) {
-  loan.message_bytes = 0;
-  for (Loan::Message& message : std::exchange(loan.messages, {})) {
+void Inbox::deliver_deferred(std::vector<DeferredMessage> messages) {
+  for (DeferredMessage& message : messages) {
     const Peer& peer = uses_.peers.at(message.peer);
     if (peer.epoch == message.epoch && peer.alive) deliver(uses_.peers.edit(peer), message.body);
   }
@@ -136,8 +135,9 @@ void Inbox::deliver_deferred(Loan& loan) {
 void Inbox::deliver(Peer& peer, transport::Body& body) {
   const std::string from = peer.name;
   if (uses_.members.is_stopping && brings_writes(body)) return;  // see departure.h
-  if (const Status woken = wake_space_of(peer, body); !woken)
-    return load_failed("", woken.error(), from);
+  const Result<bool> is_awake = wake_space_of(peer, body);
+  if (!is_awake) return load_failed("", is_awake.error(), from);
+  if (!*is_awake) return;
   if (!peer.policy.trusted && !uses_.admission.admits(peer, body)) return;
   // An answer that needs unreadable cells is like a lost one: the peer asks again.
   const Status handled = catch_load_error([&] { dispatch(peer, body); });
@@ -165,12 +165,20 @@ void Inbox::note_heard(const Peer& peer) {
 // ---- Routing ----
 
 // A late acknowledgement is not worth a load.
-Status Inbox::wake_space_of(const Peer& peer, const transport::Body& body) {
+Result<bool> Inbox::wake_space_of(const Peer& peer, transport::Body& body) {
   const std::string* name = space_named_in(body);
   const bool is_acknowledgement = std::holds_alternative<transport::Ack>(body) ||
                                   std::holds_alternative<transport::ChunkAck>(body);
-  if (name == nullptr || is_acknowledgement || !peer.policy.may_read(*name)) return {};
-  return uses_.waker.find(*name);
+  if (name == nullptr || is_acknowledgement || !peer.policy.may_read(*name)) return true;
+  if (OpenSpace* space = uses_.catalog.find(*name)) {
+    space->note_use();
+    return true;
+  }
+  REJOIN_TRY_ASSIGN(const std::optional<DormantRow> row, uses_.dormant.find(*name));
+  if (!row) return true;
+  if (uses_.waker.wakes_later(*row, peer, body, payload_bytes(body))) return false;
+  REJOIN_TRY(uses_.waker.wake(*row));
+  return true;
 }
 
 OpenSpace* Inbox::find_or_decline(const Peer& peer, const std::string& name) {

@@ -21,6 +21,7 @@ class Inbox : Part {
     AntiEntropy& anti_entropy;
     Catalog& catalog;
     WallClocks& clocks;
+    DormantIndex& dormant;
     Driver& driver;
     Gossip& gossip;
     Handshake& handshake;
@@ -44,7 +45,7 @@ class Inbox : Part {
 
   // Returns the kind of the message.
   const char* receive(const std::string& from, Result<transport::Message>& decoded);
-  void deliver_deferred(Loan& loan);  // it may end the loan
+  void deliver_deferred(std::vector<DeferredMessage> messages);
   // The protocol does not interpret these; its host does.
   std::vector<HistoryMessage> take_history() { return std::exchange(history_, {}); }
   std::vector<AttachmentMessage> take_attachments() { return std::exchange(attachments_, {}); }
@@ -55,7 +56,8 @@ class Inbox : Part {
   bool check_envelope(const std::string& from, const transport::Message& message);
   void on_hello(const Peer& from, std::uint64_t sender, const transport::Hello& hello);
   void note_heard(const Peer& peer);
-  Status wake_space_of(const Peer& peer, const transport::Body& body);
+  // Returns false if the message is kept until the space is awake.
+  Result<bool> wake_space_of(const Peer& peer, transport::Body& body);
   void dispatch(const Peer& peer, transport::Body& body);
   // Null, after telling the peer, if the space is not shared with it.
   OpenSpace* find_or_decline(const Peer& peer, const std::string& name);

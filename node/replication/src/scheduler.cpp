@@ -38,7 +38,8 @@ bool Scheduler::send_chunks() {
     const Progress* progress = space ? space->replica.find(peer) : nullptr;
     if (progress == nullptr || !progress->is_sending()) {
       turn = turns.erase(turn);
-    } else if (uses_.driver.run(*space, transfers::send_chunk, peer)) {
+    } else if (space->replica.take_or_defer() &&
+               uses_.driver.run(*space, transfers::send_chunk, peer)) {
       has_sent = true;
       std::rotate(turn, turn + 1, turns.end());
       turn = turns.begin();
@@ -121,7 +122,12 @@ void Scheduler::tick_spaces() {
 
 // The space may be in use again at the next tick, so nothing is left for then.
 void Scheduler::resume(OpenSpace& space) {
-  uses_.driver.run(space, [](Step& step) { step.effects.has_progressed = true; });
+  uses_.driver.run(space, [](Step& step) {
+    step.effects.has_progressed = true;
+    if (step.replica.log.needs_checkpoint) step.checkpoint_soon();
+    if (step.replica.writer.awaits_rights)
+      step.effects.cluster.emplace_back(cluster_effect::ReviewWriter{});
+  });
   const std::optional<WallTime>& expiry = space.replica.expiry.next;
   if (std::exchange(space.loan->has_missed_expiry, false) ||
       (expiry && *expiry <= WallTime(std::chrono::milliseconds(wall_millis())))) {

@@ -28,13 +28,18 @@ class ModelDisk::Cells : public node::CellStore {
   bool loads_on_demand() const override { return true; }
 
   Result<std::optional<node::StoredSpace>> load_space(const std::string& name) override {
+    return read_space(name, cache_);
+  }
+
+  Result<std::optional<node::StoredSpace>> read_space(
+      const std::string& name, const std::shared_ptr<CellCache>& cache) override {
     REJOIN_TRY(disk_.count_read());
     const auto kept = disk_.spaces_.find(name);
     if (kept == disk_.spaces_.end() || node::is_auxiliary_name(name)) {
       return std::optional<node::StoredSpace>();
     }
-    const node::UnlimitedLoads replay(*cache_);
-    auto space = disk_.open_space(name, kept->second, cache_, node::SpaceLoader::refuse_to_index);
+    const node::UnlimitedLoads replay(*cache);
+    auto space = disk_.open_space(name, kept->second, cache, node::SpaceLoader::refuse_to_index);
     if (!space) return std::move(space).error();
     space->last_writes_uncertain = disk_.uncertain_;
     return std::optional(*std::move(space));

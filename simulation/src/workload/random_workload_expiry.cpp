@@ -66,10 +66,14 @@ void RandomWorkload::write_expiring(std::uint64_t step) {
 std::optional<std::string> RandomWorkload::wrong_expiry(NodeIndex node) const {
   constexpr Duration rounding = std::chrono::milliseconds(2);
   if (!has_exact_clocks(cluster_->scenario())) return std::nullopt;
-  // A real read would first wait for the thread that holds the space, and then let entries expire.
+  // This bypasses the lease. A real read would wait for the thread that holds the space, and then
+  // let entries expire itself, while the core may still be reading ahead.
   const CoreKnobs& knobs = cluster_->scenario().core;
   const auto use = knobs.find("uses_spaces_for");
-  const Duration turn(use == knobs.end() ? 0 : static_cast<std::int64_t>(use->second.high));
+  constexpr Duration load_max = std::chrono::seconds(1);  // world/host_loads.cpp
+  const Duration turn = use == knobs.end()
+                            ? Duration(0)
+                            : Duration(static_cast<std::int64_t>(use->second.high)) + load_max;
   const Document& document = cluster_->document(node, expiring_space);
   for (const Expiring& entry : expiring_) {
     if (document.seen(entry.dot.replica) < entry.dot.sequence) continue;

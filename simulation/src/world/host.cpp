@@ -112,6 +112,7 @@ bool Host::start() {
   core_ = std::make_unique<node::Core>(std::move(options), local_now());
   cache_ = disk_->cell_store() ? cache : nullptr;
   if (cache_) core_->use_paging({disk_->cell_store(), cache_});
+  if (lends()) lend_spaces();
   limit_loads(false);  // as in a real node, while it replays its log
   answers_ = {};
   timer_at_ = Duration::max();
@@ -389,7 +390,9 @@ Duration Host::pump_once() {
   for (const auto& [space, view] : spaces_) note_early_sends(space);
   core_->set_room(room_);
   limit_loads(true);
+  std::shared_ptr<const node::PersistBatch> drafted = lends() ? take_draft() : nullptr;
   node::Outputs outputs = core_->take();
+  if (drafted) outputs.batch = std::move(drafted);
   limit_loads(false);
   note_dormancy(outputs);
   check_memory();

@@ -235,7 +235,11 @@ class Host {
   bool lends() const { return options_.uses_spaces_for > Duration(0); }
   Result<node::Committed> transact_in_lease(const std::string& space, const std::string& author,
                                             const std::function<Status(Transaction&)>& write);
+  void lend_spaces();
   void collect_leases();
+  std::shared_ptr<const node::PersistBatch> take_draft();
+  void read_ahead(const node::Load& load);
+  void expire_in_lease(const std::string& space);
   void release_spaces();
   void pump_soon(Duration delay = Duration(0));
   void lose_disk();

@@ -37,7 +37,9 @@ const Document& Host::document(const std::string& space) const {
 }
 
 void Host::wake(const std::string& space) {
-  if (!up() || paused_ || core_->note_use(space) || !dormant_.contains(space)) return;
+  if (!up() || paused_) return;
+  if (core_->note_use(space)) return expire_in_lease(space);
+  if (!dormant_.contains(space)) return;
   if (const Status woken = core_->wake(space, local_now()); !woken) {
     services_.observer.broken(Promise::durability,
                               name() + " cannot wake " + space + ": " + woken.error().to_string());

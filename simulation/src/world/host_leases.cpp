@@ -21,17 +21,54 @@ struct Host::SpaceLock final : node::SpaceLock {
   bool is_awaited = false;
 };
 
+void Host::lend_spaces() {
+  core_->lend_with([this](const std::shared_ptr<node::Lease>& lease) {
+    std::shared_ptr<SpaceLock>& lock = space_locks_[lease->space()];
+    if (!lock) lock = std::make_shared<SpaceLock>();
+    return lock;
+  });
+}
+
+std::shared_ptr<const node::PersistBatch> Host::take_draft() {
+  const node::BatchDraft draft = core_->take_draft();
+  for (const node::BatchDraft::Checkpoint& checkpoint : draft.checkpoints) {
+    checkpoint.encode();
+    core_->collect(checkpoint.space, local_now());
+    services_.observer.count("checkpoints in leases", 1);
+  }
+  return draft.batch;
+}
+
+void Host::read_ahead(const node::Load& load) {
+  const auto lease = core_->is_awake(load.space) && !paused_
+                         ? core_->lend(load.space, node::Core::Access::read, local_now())
+                         : make_error(ErrorCode::not_found, "not awake");
+  if (!lease) return;
+  core_->release_spaces();
+  (*lease)->read_ahead(load.read_ahead);
+  services_.observer.count("reads ahead", 1);
+  uncollected_.insert(load.space);
+}
+
+void Host::expire_in_lease(const std::string& space) {
+  if (!lends() || node::is_system_space(space)) return;
+  const std::optional<WallTime> next = next_expiry(document(space));
+  if (!next || *next > WallTime(std::chrono::milliseconds(local_now().wall_millis))) return;
+  const auto lease = core_->lend(space, node::Core::Access::read, local_now());
+  core_->release_spaces();
+  if (!lease || !(*lease)->set_time(local_now())) return;
+  uncollected_.insert(space);
+  pump_soon();
+}
+
 Result<node::Committed> Host::transact_in_lease(const std::string& space, const std::string& author,
                                                 const std::function<Status(Transaction&)>& write) {
-  std::shared_ptr<SpaceLock>& lock = space_locks_[space];
-  if (!lock) lock = std::make_shared<SpaceLock>();
-  REJOIN_TRY_ASSIGN(const auto lease,
-                    core_->lend(space, lock, node::Core::Access::write, local_now()));
+  REJOIN_TRY_ASSIGN(const auto lease, core_->lend(space, node::Core::Access::write, local_now()));
   // The times of one node are checked as a sequence, which holds only among recorded commits.
   for (const std::string& other : uncollected_) {
     if (core_->is_awake(other)) (void)core_->document(other);
   }
-  (void)core_->lend(space, lock, node::Core::Access::read, local_now());
+  (void)core_->lend(space, node::Core::Access::read, local_now());
   limit_loads(false);
   core_->release_spaces();
   if (!lease->permits_writes(local_now()))

@@ -23,7 +23,14 @@ void Host::begin_load(node::Load load) {
 
   const auto shared = std::make_shared<node::Load>(std::move(load));
   services_.queue.after(until_read, [this, shared, life = life_] {
-    if (life == life_) give_input([&] { shared->prefetch.read(); });
+    if (life != life_) return;
+    give_input([&] {
+      shared->prefetch.read();
+      if (shared->read_dormant) shared->read_dormant();
+      if (shared->read_ahead) read_ahead(*shared);
+    });
+    if (shared->read_dormant) services_.observer.count("wakes in the background", 1);
+    if (shared->read_ahead && !paused_) pump();
   });
   services_.queue.after(until_done, [this, shared, life = life_] {
     if (life == life_) finish_load(std::move(*shared));

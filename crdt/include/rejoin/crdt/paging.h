@@ -2,9 +2,10 @@
 // (docs/internals/larger-than-memory.md).
 //
 // A paged document loads a subtree when it is first used. Reading a document that has evicted cells
-// therefore changes it, and needs exclusive access.
+// may therefore change it, and needs exclusive access or a ReadGate.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -23,6 +24,9 @@ namespace rejoin {
 
 using StoredCells = std::vector<Document::StoredCell>;
 
+// What a read returns instead of waiting for the disk.
+inline Error not_cached() { return make_error(ErrorCode::busy, "not cached"); }
+
 // The stored cells of one document, as of its last durable checkpoint or a later one.
 class CellSource {
  public:
@@ -35,7 +39,7 @@ class CellSource {
   virtual Status scan(std::string_view from, const Visitor& visit) = 0;
   // Like scan(), but fails instead of waiting for the disk or for another thread.
   virtual Status scan_cached(std::string_view /*from*/, const Visitor& /*visit*/) {
-    return make_error(ErrorCode::busy, "not cached");
+    return not_cached();
   }
 };
 
@@ -63,6 +67,17 @@ Status catch_load_error(const Work& work) {
   return {};
 }
 
+// Lets threads read a paged document together, until one of them has to load cells.
+class ReadGate {
+ public:
+  virtual ~ReadGate() = default;
+  // Returns when each other reader has finished or waits here. They then wait until the caller's
+  // read ends. The result is false if that was so already; otherwise, others may have loaded cells
+  // meanwhile. It may throw LoadError instead of waiting.
+  virtual bool exclude_others() = 0;
+  virtual bool are_others_waiting() = 0;
+};
+
 // The settings and the memory use that all paged documents of a node share.
 struct CellCache {
   std::size_t bytes_max = std::size_t{128} << 20;  // the host evicts down to this
@@ -75,6 +90,8 @@ struct CellCache {
   std::size_t partial_maps = 0;  // or sequences, with evicted parts; 0: no read can load anything
   std::uint64_t loads = 0;
   std::uint64_t evictions = 0;
+
+  ReadGate* gate = nullptr;  // null if each reader has exclusive access
 };
 
 struct Paging {
@@ -157,6 +174,14 @@ class Prefetch {
   Status outcome_;
 };
 
+// These load most of what the named operation would load, and change nothing else. They need
+// exclusive access, and throw LoadError.
+void read_ahead_of_garbage(const Document& document, const Clock& stable,
+                           std::size_t removed_min);  // load_garbage()
+void read_ahead_of_expiry(const Document& document,
+                          std::chrono::milliseconds wall_time);  // set_time(), collect_expired()
+void read_ahead_of_join(const Document& document, const Delta& delta);
+
 // ---- Checkpoints ----
 
 // Completes a checkpoint that consists of `header` and `dirty_cells`. Returns the index cells,
@@ -184,6 +209,7 @@ std::size_t deleted_key_bytes(const Document& document);
 // transaction may be open, and views become invalid.
 std::size_t evict(Document& document, std::size_t bytes);
 
+bool has_stored_garbage(const Document& document);
 // Loads the next few cells whose tombstones `stable` includes, for Document::prune(). Returns false
 // if there are none. `removed_min` is as for Document::forget_elements().
 Result<bool> load_garbage(Document& document, const Clock& stable, std::size_t removed_min = 0);

@@ -59,6 +59,7 @@ void RankIndex::read(const View& view, Type child_type, FunctionRef<void(const R
   const NodeIndex container = ViewAccess::node(view);
   if (container == no_node) return use(RankIndex());
   Store& store = *ViewAccess::store(view);
+  store.exclude_readers();  // a reader must not wait for that while it holds the memos
   const auto update_and_use = [&](RankIndex& index) {
     index.update(store, container, child_type);
     use(index);

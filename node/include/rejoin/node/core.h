@@ -384,11 +384,24 @@ struct Committed {
   Clock clock;     // of the space right after: the causal token of this commit
 };
 
-// Cells that peers' events need. The host calls prefetch.read() on any thread, and then
-// Core::loaded().
+// Disk reads that the core needs. The host makes them on any thread, and then calls Core::loaded().
 struct Load {
   std::string space;
-  Prefetch prefetch;
+  Prefetch prefetch;  // for peers' events: call read()
+  // Only a host that lends spaces gets one of these instead.
+  std::function<void()> read_dormant = {};               // call it; it needs no lock
+  std::function<void(const Document&)> read_ahead = {};  // pass it to Lease::read_ahead()
+  std::uint64_t ticket = 0;
+};
+
+// A batch whose larger checkpoints are not encoded yet.
+struct BatchDraft {
+  struct Checkpoint {
+    std::string space;
+    std::function<void()> encode;  // it needs no lock; Core::collect() must follow
+  };
+  std::shared_ptr<const PersistBatch> batch;  // complete when all checkpoints are encoded
+  std::vector<Checkpoint> checkpoints = {};
 };
 
 // A space that has left this node.
@@ -513,13 +526,21 @@ class Core {
   // Any function that needs the document of a lent space takes its lock, also a const one. The core
   // then records the lease's commits, so it may have new outputs.
 
+  // Returns a locked lock for a new lease. The core also lends spaces by itself, for reading ahead
+  // and for checkpoints.
+  using Lender = std::function<std::shared_ptr<SpaceLock>(const std::shared_ptr<Lease>&)>;
+  void lend_with(Lender lender);  // call it once, before the functions below
+
   enum class Access : std::uint8_t { read, write };
   // Returns the space's lease, which is renewed at the next release_spaces(), or the error with
   // which transact() would refuse a write. A space has one lease and one lock for as long as it is
   // awake. System spaces cannot be lent.
-  Result<std::shared_ptr<Lease>> lend(const std::string& space,
-                                      const std::shared_ptr<SpaceLock>& lock, Access access,
-                                      Now now);
+  Result<std::shared_ptr<Lease>> lend(const std::string& space, Access access, Now now);
+  // Replaces take_batch(). The next thread to use a space of the draft encodes its checkpoint, if
+  // the host has not done so yet.
+  BatchDraft take_draft();
+  // The load that wakes a dormant space without a wait in wake(). Nothing if it is not dormant.
+  std::optional<Load> begin_wake(const std::string& space);
   // Records the commits of the lease. Also does the work that the core has deferred because the
   // space was in use, and returns whether there was any. It never waits for the lock.
   bool collect(const std::string& space, Now now);

@@ -25,11 +25,20 @@ class SpaceLock {
   virtual bool try_lock(bool is_awaited) = 0;
   virtual void lock() = 0;
   virtual void unlock() = 0;
+  // For readers that share the lock. Null if they never do so while cells are evicted.
+  virtual ReadGate* gate() { return nullptr; }
 };
+
+class DeferredCheckpoint;
 
 // Each function needs the space's lock. The const ones can share it.
 class Lease {
  public:
+  const std::string& space() const { return space_; }
+  bool is_durable() const { return is_durable_; }
+  // Call it first after taking the lock. It completes a checkpoint of Core::take_draft().
+  void prepare() const;
+
   // Null once the space has been removed, or has become dormant.
   const Document* document() const { return document_; }
   void note_use() const;  // as Core::note_use()
@@ -38,8 +47,11 @@ class Lease {
   bool permits_reads() const;
   bool permits_writes(Now now) const;
 
-  // Call it before a read that may load cells. It needs the lock exclusively, as that read does.
+  // Call it before a read loads cells, which it does with exclusive access (ReadGate).
   void begin_read() { cache_->loaded_bytes = 0; }
+  // Lets entries expire. Returns false if the lease must be renewed first.
+  bool set_time(Now now);
+  void read_ahead(const std::function<void(const Document&)>& read);  // Load::read_ahead
   // As Core::transact(). The commit reaches the disk and the peers after Core::collect().
   Result<Committed> transact(const std::string& author, const std::string& note,
                              const std::function<Status(Transaction&)>& write, Now now);
@@ -57,7 +69,10 @@ class Lease {
     Dot retired;  // commits::Written
   };
 
+  bool knows_clock(Now now) const;
+
   std::string space_;
+  bool is_durable_ = false;
   Document* document_ = nullptr;
   std::atomic<bool>* is_used_ = nullptr;
   std::shared_ptr<const Terms> terms_;
@@ -69,6 +84,7 @@ class Lease {
   std::size_t cached_before_ = 0;
   std::size_t partial_before_ = 0;
 
+  std::shared_ptr<DeferredCheckpoint> checkpoint_;
   std::vector<Commit> commits_;
   std::size_t commit_bytes_ = 0;
   bool has_expired_ = false;  // a commit has found that an entry's TTL has ended

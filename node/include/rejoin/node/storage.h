@@ -133,6 +133,13 @@ class CellStore {
   virtual Result<std::optional<StoredSpace>> load_space(const std::string& /*name*/) {
     return make_error(ErrorCode::unsupported_version, "this storage cannot load a single space");
   }
+  // load_space() in two steps. The first counts in `cache` instead, and may run while batches change
+  // the space, which makes its result meaningless. The second is for a result that is used.
+  virtual Result<std::optional<StoredSpace>> read_space(
+      const std::string& /*name*/, const std::shared_ptr<CellCache>& /*cache*/) {
+    return make_error(ErrorCode::unsupported_version, "this storage cannot read a space ahead");
+  }
+  virtual Status accept_space(StoredSpace& /*space*/) { return {}; }
   // The first `count` names of stored spaces that are greater than `after`, in byte order.
   virtual Result<std::vector<std::string>> space_names(const std::string& /*after*/,
                                                        std::size_t /*count*/) {

@@ -103,7 +103,7 @@ void AntiEntropy::send_deferred() {
     for (OpenSpace* space : uses_.catalog.spaces_of(peer)) {
       const Progress* progress = space->replica.find(peer);
       if (progress && progress->reports.is_deferred)
-        uses_.driver.run(*space, reports::send_deferred, peer);
+        uses_.driver.run_when_free(*space, reports::send_deferred, peer);
     }
     restart(peer);
   }
@@ -277,6 +277,8 @@ Status AntiEntropy::on_digest(const Peer& peer, const transport::SpaceDigest& di
   if (row) {
     const bool is_equal = digest.clock == row->digest && digest.state == row->state;
     if (is_equal && !sync.dormant_absent.contains(row->entry())) return {};
+    transport::Body alone = transport::Digests{{digest}};
+    if (uses_.waker.wakes_later(*row, peer, alone, 0)) return {};
     REJOIN_TRY_ASSIGN(space, uses_.waker.wake(*row));
   }
   if (!space) space = uses_.opener.on_offer(peer, digest.space);
@@ -303,10 +305,13 @@ bool AntiEntropy::may_request(const Peer& peer, std::size_t window) {
 
 void AntiEntropy::request(const Peer& peer, SpaceId id) {
   OpenSpace* space = uses_.catalog.find(id);
-  if (space && space->replica.is_shared_with(peer) &&
-      uses_.driver.run(*space, reports::ask, peer)) {
+  if (space == nullptr || !space->replica.is_shared_with(peer)) return;
+  const auto ask_later = [](Step& step, const Peer& later) {
+    if (step.replica.reaches(later)) reports::ask(step, later);
+  };
+  if (!space->replica.take_or_defer()) return uses_.driver.run_when_free(*space, ask_later, peer);
+  if (uses_.driver.run(*space, reports::ask, peer))
     uses_.peers.edit(peer).sync.reports.unanswered.push_back({id, now()});
-  }
 }
 
 // An equal digest gets no answer, and the summary that would confirm it may differ for long.

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "replica/persistence.h"
-
 namespace rejoin::node {
 
 namespace {
@@ -27,36 +25,69 @@ void Batches::checkpoint_oldest() {
     OpenSpace& space = *uses_.catalog.find(id);
     if (!space.replica.try_take()) continue;
     truncated += space.log.bytes;
-    uses_.driver.run(space, [](Step& step) { step.checkpoint(); });
+    uses_.driver.run(space, [](Step& step) { step.checkpoint_soon(); });
   }
 }
 
-std::shared_ptr<const PersistBatch> Batches::take() {
+BatchDraft Batches::take(bool defers_checkpoints) {
   BatchQueue& log = uses_.log;
-  if (log.is_writing()) return log.take_retry();
+  if (log.is_writing()) return {log.take_retry()};
   const bool has_work =
       log.has_records() || uses_.agenda.has_unbatched() || uses_.dormant.needs_batch();
-  if (!has_work || log.is_window_open()) return nullptr;
+  if (!has_work || log.is_window_open()) return {};
   checkpoint_oldest();
-  // The latest commits of their leases join the batch. Only a checkpoint waits for a space.
+  // The latest commits of their leases join the batch.
   for (const OpenSpace* space : uses_.agenda.unbatched()) {
-    if (!space->replica.try_take() && space->loan->has_due_checkpoint)
-      (void)space->replica.document();
+    const Replica& replica = space->replica;
+    const bool is_taken =
+        replica.log.needs_checkpoint ? replica.take_or_defer() : replica.try_take();
+    if (!is_taken && space->loan->has_overdue_checkpoint) replica.wait_for_users();
   }
   std::vector<CheckpointRecord> checkpoints;
+  Deferred deferred;
   for (OpenSpace* space : uses_.agenda.take_unbatched()) {
     Replica& replica = space->replica;
     in_flight_.push_back(replica.id);
     if (replica.lent.is_out) {
       replica.log.in_flight = replica.clock();
-    } else if (auto checkpoint = uses_.driver.run(*space, persistence::begin_batch)) {
-      checkpoints.push_back(std::move(*checkpoint));
+      continue;
     }
+    auto due = uses_.driver.run(*space, persistence::begin_batch);
+    if (!due) continue;
+    if (defers_checkpoints && !due->is_small && replica.kind == Replica::Kind::user) {
+      deferred.emplace_back(space, *std::move(due));
+      continue;
+    }
+    StoredCells index;
+    checkpoints.push_back(due->encode(replica.document(), index));
+    if (is_paged(replica.document())) log.add(CellsRecord{replica.name, std::move(index)});
   }
   uses_.dormant.begin_batch();
-  std::shared_ptr<const PersistBatch> batch = log.begin(std::move(checkpoints));
+  for (const auto& [space, due] : deferred) checkpoints.push_back(due.record);
+  const std::shared_ptr<PersistBatch> batch = log.begin(std::move(checkpoints));
+  BatchDraft draft{batch, defer(std::move(deferred), batch)};
   uses_.anti_entropy.send_deferred();
-  return batch;
+  return draft;
+}
+
+// They are the last checkpoints of the batch. Each encoder fills in its own elements.
+std::vector<BatchDraft::Checkpoint> Batches::defer(Deferred deferred,
+                                                   const std::shared_ptr<PersistBatch>& batch) {
+  std::vector<BatchDraft::Checkpoint> checkpoints;
+  batch->cells.reserve(batch->cells.size() + deferred.size());
+  auto record = batch->checkpoints.end() - std::ssize(deferred);
+  for (auto& [space, due] : deferred) {
+    const std::string& name = space->replica.name;
+    Document& document = space->replica.document();
+    StoredCells* const index =
+        is_paged(document) ? &batch->cells.emplace_back(CellsRecord{name, {}}).cells : nullptr;
+    auto encoder = [batch, &document, due = std::move(due), record = record++, index] {
+      StoredCells none;
+      *record = due.encode(document, index != nullptr ? *index : none);
+    };
+    checkpoints.push_back({name, uses_.leases.lend_for_checkpoint(*space, std::move(encoder))});
+  }
+  return checkpoints;
 }
 
 bool Batches::end(std::uint64_t ticket, const Status& outcome) {

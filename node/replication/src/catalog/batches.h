@@ -3,9 +3,11 @@
 #pragma once
 
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "catalog/anti_entropy.h"
+#include "replica/persistence.h"
 
 namespace rejoin::node {
 
@@ -18,15 +20,20 @@ class Batches : Part {
     Dormancy& dormancy;
     DormantIndex& dormant;
     Driver& driver;
+    Leases& leases;
     BatchQueue& log;
   };
   Batches(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
-  std::shared_ptr<const PersistBatch> take();
+  BatchDraft take(bool defers_checkpoints);
   bool end(std::uint64_t ticket, const Status& outcome);  // returns whether it is durable
 
  private:
+  using Deferred = std::vector<std::pair<OpenSpace*, persistence::DueCheckpoint>>;
+
   void checkpoint_oldest();
+  std::vector<BatchDraft::Checkpoint> defer(Deferred deferred,
+                                            const std::shared_ptr<PersistBatch>& batch);
 
   const Uses uses_;
   std::vector<SpaceId> in_flight_;

@@ -71,7 +71,7 @@ void Cache::trim() {
   evict_in_turns();
   if (options().memory_max != 0 && excess() > cache.bytes_max / tolerated_excess_fraction) {
     // The memory limit outranks latency, so wait for the spaces that are in use.
-    for (const auto& space : catalog_.all()) (void)space->replica.document();
+    for (const auto& space : catalog_.all()) space->replica.wait_for_users();
     evict_in_turns();
   }
   if (excess() == 0) return;

@@ -23,7 +23,7 @@ class Cache : Part {
   void evict_released();
   void evict_in_turns();
   void checkpoint(OpenSpace& space) {
-    driver_.run(space, [](Step& step) { step.checkpoint(); });
+    driver_.run(space, [](Step& step) { step.checkpoint_soon(); });
   }
 
   Catalog& catalog_;

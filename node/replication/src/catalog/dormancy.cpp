@@ -125,8 +125,8 @@ void Dormancy::examine(SpaceId id) {
     return defer_pinned(*space);
   space->use.pinned_since = never;
   const auto is_busy = [&] {
-    return uses_.loads.is_loading(*space) || !space->replica.try_take() ||
-           (space->loan && space->loan->has_deferred_work) ||
+    return uses_.loads.is_loading(*space) || space->replica.pending_reads > 0 ||
+           !space->replica.try_take() || (space->loan && space->loan->has_deferred_work) ||
            driver.ask(*space, suspension::is_busy);
   };
   const bool is_idle = !space->use.is_recent.exchange(false) && !is_busy();
@@ -216,6 +216,7 @@ void Dormancy::wake_due() {
     if (!found) return load_failed(name, found.error());
     std::optional<DormantRow>& row = *found;
     if (!row) continue;  // both of its deadlines had passed
+    if (uses_.waker.wakes_later(*row)) continue;
     const Result<OpenSpace*> woken = uses_.waker.wake(*row);
     if (woken) continue;
     load_failed(name, woken.error());

@@ -1,5 +1,7 @@
 #include "catalog/driver.h"
 
+#include <algorithm>
+
 #include "replica/machine.h"
 
 namespace rejoin::node {
@@ -8,6 +10,20 @@ namespace {
 // The most recently written spaces keep their events, so that these can be relayed.
 constexpr std::size_t spaces_with_spared_events = 4;
 }  // namespace
+
+void Driver::run_when_free(OpenSpace& space, DeferredInput::Function input, const Peer& peer) {
+  if (space.replica.take_or_defer()) return run(space, input, peer);
+  const DeferredInput deferred{input, peer.slot, peer.epoch};
+  std::vector<DeferredInput>& inputs = space.loan->inputs;
+  if (std::ranges::find(inputs, deferred) == inputs.end()) inputs.push_back(deferred);
+}
+
+void Driver::run_deferred(OpenSpace& space) {
+  for (const DeferredInput& input : std::exchange(space.loan->inputs, {})) {
+    const Peer& peer = uses_.peers.at(input.peer);
+    if (peer.epoch == input.epoch) run(space, input.function, peer);
+  }
+}
 
 void Driver::finish(OpenSpace& space, Step& step) {
   machine::finish(step);
@@ -21,6 +37,14 @@ void Driver::finish(OpenSpace& space, Step& step) {
   }
   for (cluster_effect::Any& effect : effects.cluster)
     pending_.emplace_back(replica.id, std::move(effect));
+  for (ReadAhead& ahead : effects.reads) {
+    const Peer* const peer = std::exchange(ahead.peer, nullptr);
+    Read& read = reads_.emplace_back(Read{replica.id, std::move(ahead)});
+    if (peer == nullptr) continue;
+    read.peer = peer->slot;
+    read.epoch = peer->epoch;
+    read.staleness_version = step.progress(*peer).staleness.version;
+  }
 
   if (effects.has_new_clock && uses_.catalog.invalidate_summary(space)) {
     for (const Peer& peer : step.audience()) {

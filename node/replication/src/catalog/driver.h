@@ -1,6 +1,7 @@
 // Runs the steps of replicas, and carries out their effects. Steps never nest.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -54,6 +55,10 @@ class Driver : Part {
   void run_all(const Input& input, const Arguments&... arguments) {
     for (const auto& space : uses_.catalog.all()) run(*space, input, arguments...);
   }
+  // If another thread is using the space, run_deferred() runs the input instead: once, and only if
+  // the peer's epoch has not ended.
+  void run_when_free(OpenSpace& space, DeferredInput::Function input, const Peer& peer);
+  void run_deferred(OpenSpace& space);
   // For an input that only reads. It is safe on several threads at once.
   template <class Query, class... Arguments>
   auto ask(OpenSpace& space, const Query& query, const Arguments&... arguments) const {
@@ -72,6 +77,16 @@ class Driver : Part {
   bool has_cluster_effects() const { return !pending_.empty(); }
   Pending take_cluster_effects() { return std::exchange(pending_, {}); }
 
+  // A request for the disk, with what identifies the peer's process and state at that time.
+  struct Read {
+    SpaceId space = 0;
+    ReadAhead ahead;  // its `peer` is invalid
+    std::optional<Slot> peer = {};
+    std::uint32_t epoch = 0;
+    std::uint32_t staleness_version = 0;
+  };
+  std::vector<Read> take_reads() { return std::exchange(reads_, {}); }
+
  private:
   void finish(OpenSpace& space, Step& step);
   void apply_to_log(OpenSpace& space, Effects& effects);
@@ -82,6 +97,7 @@ class Driver : Part {
   const NodeView& view_;
   const Uses uses_;
   Pending pending_;
+  std::vector<Read> reads_;
 };
 
 }  // namespace rejoin::node

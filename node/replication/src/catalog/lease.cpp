@@ -3,11 +3,20 @@
 #include <cstdlib>
 #include <utility>
 
+#include "catalog/deferred_checkpoint.h"
 #include "catalog/lease_terms.h"
 #include "rejoin/crdt/expiry.h"
 #include "replica/commits.h"
 
 namespace rejoin::node {
+
+namespace {
+WallTime wall_time_of(Now now) { return WallTime(std::chrono::milliseconds(now.wall_millis)); }
+}  // namespace
+
+void Lease::prepare() const {
+  if (checkpoint_) checkpoint_->encode();
+}
 
 // Most calls find the flag set, and then leave its cache line shared.
 void Lease::note_use() const {
@@ -20,8 +29,24 @@ bool Lease::permits_reads() const {
 
 bool Lease::permits_writes(Now now) const {
   return permits_reads() && is_writable_ && terms_->is_current &&
-         commit_bytes_ <= terms_->commit_bytes_max &&
-         std::abs(base_of(now) - terms_->clock) <= Terms::clock_tolerance;
+         commit_bytes_ <= terms_->commit_bytes_max && knows_clock(now);
+}
+
+bool Lease::knows_clock(Now now) const {
+  return std::abs(base_of(now) - terms_->clock) <= Terms::clock_tolerance;
+}
+
+bool Lease::set_time(Now now) {
+  if (!knows_clock(now)) return false;
+  has_expired_ |= rejoin::set_time(*document_, wall_time_of(now));
+  return true;
+}
+
+// The core reports a failure when it repeats the read.
+void Lease::read_ahead(const std::function<void(const Document&)>& read) {
+  if (document_ == nullptr || !is_paged(*document_)) return;
+  begin_read();
+  (void)catch_load_error([&] { read(*document_); });
 }
 
 Result<Committed> Lease::transact(const std::string& author, const std::string& note,
@@ -29,7 +54,7 @@ Result<Committed> Lease::transact(const std::string& author, const std::string& 
   REJOIN_ASSERT(document_ != nullptr && is_writable_);
   REJOIN_TRY(commits::check_metadata(space_, author, note));
   begin_read();
-  has_expired_ |= set_time(*document_, WallTime(std::chrono::milliseconds(now.wall_millis)));
+  has_expired_ |= rejoin::set_time(*document_, wall_time_of(now));
   const commits::SortedSetSupport support = [this] { return terms_->sorted_sets; };
   Result<commits::Written> written = commits::run_transaction(
       *document_, {clock_.tick(now.wall_millis), author, note}, support,

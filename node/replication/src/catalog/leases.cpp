@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "catalog/deferred_checkpoint.h"
 #include "rejoin/crdt/clock_doubt.h"
 #include "rejoin/crdt/paging.h"
 #include "replica/expiry.h"
@@ -28,21 +29,25 @@ bool is_same_doubt(const ClockDoubt& a, const ClockDoubt& b, std::chrono::millis
 
 // ---- Lending ----
 
-const std::shared_ptr<Lease>& Leases::lend(OpenSpace& space,
-                                           const std::shared_ptr<SpaceLock>& lock) {
+void Leases::lend_with(Core::Lender lender) {
+  lender_ = std::move(lender);
+  context().lends_spaces = true;
+}
+
+const std::shared_ptr<Lease>& Leases::lend(OpenSpace& space) {
   Replica& replica = space.replica;
   REJOIN_ASSERT(replica.kind == Replica::Kind::user);
-  Document& document = replica.document();
   if (space.loan) return space.loan->lease;
-  lock->lock();
   has_lent_ = true;
   taken_.push_back(replica.id);
-  space.loan = std::make_unique<Loan>(Loan{std::make_shared<Lease>(), lock});
+  space.loan = std::make_unique<Loan>(Loan{std::make_shared<Lease>(), nullptr});
   Lease& lease = *space.loan->lease;
   lease.space_ = replica.name;
-  lease.document_ = &document;
+  lease.is_durable_ = replica.durable;
+  lease.document_ = &replica.document();
   lease.is_paging_ = context().paged.cache != nullptr;
   lease.is_used_ = &space.use.is_recent;
+  space.loan->lock = lender_(space.loan->lease);
   replica.lent.take = [this, &space](Replica::Urgency urgency) { return take(space, urgency); };
   return space.loan->lease;
 }
@@ -51,12 +56,32 @@ void Leases::release_all() {
   if (!has_lent_) return;
   review_terms();
   for (const SpaceId id : taken_) {
-    if (OpenSpace* space = catalog_.find(id)) release(*space);
+    OpenSpace* space = catalog_.find(id);
+    if (space == nullptr) continue;
+    renew(*space);
+    space->loan->lock->unlock();
   }
   taken_.clear();
 }
 
-void Leases::release(OpenSpace& space) {
+std::function<void()> Leases::lend_for_checkpoint(OpenSpace& space, std::function<void()> encoder) {
+  Lease& lease = *lend(space);
+  review_terms();
+  renew(space);
+  std::erase(taken_, space.replica.id);
+  space.loan->has_overdue_checkpoint = false;
+  const auto checkpoint =
+      std::make_shared<DeferredCheckpoint>([cache = lease.cache_, encoder = std::move(encoder)] {
+        ReadGate* const gate = std::exchange(cache->gate, nullptr);  // the readers are waiting
+        encoder();
+        cache->gate = gate;
+      });
+  lease.checkpoint_ = checkpoint;
+  space.loan->lock->unlock();
+  return [checkpoint] { checkpoint->encode(); };
+}
+
+void Leases::renew(OpenSpace& space) {
   Replica& replica = space.replica;
   Document& document = replica.document();
   Loan& loan = *space.loan;
@@ -69,15 +94,16 @@ void Leases::release(OpenSpace& space) {
     const CellCache& shared = *context().paged.cache;
     *lease.cache_ = shared;
     lease.cache_->loads = lease.cache_->evictions = 0;
+    lease.cache_->gate = loan.lock->gate();
     lease.cached_before_ = shared.bytes;
     lease.partial_before_ = shared.partial_maps;
     count_in(document, lease.cache_);
   }
-  loan.has_due_checkpoint = replica.durable && driver_.ask(space, persistence::is_checkpoint_due);
+  loan.has_overdue_checkpoint =
+      replica.durable && driver_.ask(space, persistence::is_checkpoint_overdue);
   replica.digest();
   replica.describe(replica.lent.state);
   replica.lent.is_out = true;
-  loan.lock->unlock();
 }
 
 // ---- Terms ----
@@ -123,12 +149,15 @@ void Leases::review_terms() {
 bool Leases::take(OpenSpace& space, Replica::Urgency urgency) {
   Loan& loan = *space.loan;
   const bool is_awaited = urgency == Replica::Urgency::soon;
+  const std::shared_ptr<DeferredCheckpoint>& checkpoint = loan.lease->checkpoint_;
   if (urgency == Replica::Urgency::now) {
     loan.lock->lock();
-  } else if (!loan.lock->try_lock(is_awaited)) {
+  } else if ((checkpoint && !checkpoint->is_encoded()) || !loan.lock->try_lock(is_awaited)) {
     loan.has_deferred_work |= is_awaited;
     return false;
   }
+  loan.lease->prepare();
+  loan.lease->checkpoint_.reset();
   space.replica.lent.is_out = false;
   taken_.push_back(space.replica.id);
   if (Document& document = space.replica.document(); is_paged(document)) {
@@ -168,7 +197,7 @@ bool Leases::defer(OpenSpace& space, const Peer& from, transport::Body& body, st
   if (space.replica.take_or_defer() && loan.messages.empty()) return false;
   const std::size_t kept = loan.message_bytes + space.replica.waiting.bytes();
   if (kept + bytes > options().waiting_bytes_max) return false;
-  loan.message_bytes += bytes + sizeof(Loan::Message);
+  loan.message_bytes += bytes + sizeof(DeferredMessage);
   loan.messages.push_back({from.slot, from.epoch, std::move(body)});
   return true;
 }

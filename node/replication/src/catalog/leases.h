@@ -5,6 +5,7 @@
 // frequent inputs call Replica::take_or_defer() first, and Core::collect() completes them later.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -18,9 +19,13 @@ class Leases : Part {
   Leases(Context& context, const NodeView& view, const Catalog& catalog, Driver& driver)
       : Part(context), view_(view), catalog_(catalog), driver_(driver) {}
 
-  // The space is lent at the next release_all(). `lock` is ignored if it has a lease already.
-  const std::shared_ptr<Lease>& lend(OpenSpace& space, const std::shared_ptr<SpaceLock>& lock);
+  void lend_with(Core::Lender lender);
+  // A space that the core has taken is lent at the next release_all().
+  const std::shared_ptr<Lease>& lend(OpenSpace& space);
   void release_all();
+  // Lends the space now, on the condition that `encoder` runs before anything else uses it. Returns
+  // a function that makes sure of that.
+  std::function<void()> lend_for_checkpoint(OpenSpace& space, std::function<void()> encoder);
 
   // Returns true if it has kept a message until the space is free, or behind others that wait.
   bool defer(OpenSpace& space, const Peer& from, transport::Body& body, std::size_t bytes);
@@ -31,13 +36,14 @@ class Leases : Part {
  private:
   bool take(OpenSpace& space, Replica::Urgency urgency);
   void record(OpenSpace& space);
-  void release(OpenSpace& space);
+  void renew(OpenSpace& space);
   void review_terms();
   Lease::Terms::Versions versions() const;
 
   const NodeView& view_;
   const Catalog& catalog_;
   Driver& driver_;
+  Core::Lender lender_;
   std::shared_ptr<const Lease::Terms> terms_;  // null until the first space is lent
   std::vector<SpaceId> taken_;
   bool has_lent_ = false;

@@ -12,20 +12,33 @@
 
 namespace rejoin::node {
 
+struct DeferredMessage {
+  Slot peer = 0;
+  std::uint32_t epoch = 0;
+  transport::Body body;
+};
+
+class Step;
+
+struct DeferredInput {
+  using Function = void (*)(Step&, const Peer&);
+  Function function = nullptr;
+  Slot peer = 0;
+  std::uint32_t epoch = 0;
+
+  friend bool operator==(const DeferredInput&, const DeferredInput&) = default;
+};
+
 struct Loan {
   std::shared_ptr<Lease> lease;
   std::shared_ptr<SpaceLock> lock;
-  bool has_due_checkpoint = false;  // when it was last lent
+  bool has_overdue_checkpoint = false;  // when it was last lent
 
   // What could not be done while another thread was using the space.
-  struct Message {
-    Slot peer = 0;
-    std::uint32_t epoch = 0;
-    transport::Body body;
-  };
   bool has_deferred_work = false;
   bool has_missed_expiry = false;
-  std::vector<Message> messages = {};
+  std::vector<DeferredInput> inputs = {};
+  std::vector<DeferredMessage> messages = {};
   std::size_t message_bytes = 0;
   std::optional<Clock> written = {};  // by the batches that have ended
 };

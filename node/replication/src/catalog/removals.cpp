@@ -42,7 +42,7 @@ Result<const Peer*> find_copying_peer(const PeerTable& peers, const std::string&
 
 void Removals::remove(OpenSpace& space, bool is_deleted) {
   const Replica& replica = space.replica;
-  (void)replica.document();  // ends its use by other threads
+  replica.wait_for_users();
   ++counters().spaces_removed;
   removed_.push_back({replica.name, is_deleted, replica.durable});
   if (replica.durable) {

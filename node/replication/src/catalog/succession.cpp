@@ -101,7 +101,9 @@ void Succession::review(OpenSpace& space) {
 void Succession::tick() {
   if (review_at_ <= now()) {
     review_at_ = never;
-    for (const auto& space : uses_.catalog.all()) review(*space);
+    for (const auto& space : uses_.catalog.all()) {
+      if (space->replica.writer.awaits_rights && space->replica.take_or_defer()) review(*space);
+    }
     if (uses_.dormant.has_stored_rights()) request_claim();
   }
   if (due_ > now()) return;

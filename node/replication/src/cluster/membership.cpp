@@ -136,7 +136,9 @@ void Membership::update_link(const Peer& peer) {
     uses_.links.drop_waiting_events(peer);
   } else if (is_member && !was_member) {
     link.sync.is_listed = false;
-    if (peer.incarnation != 0) uses_.driver.run_all(machine::on_new_process, peer);
+    if (peer.incarnation != 0) {
+      for (const auto& space : uses_.catalog.all()) machine::on_new_process(space->replica, peer);
+    }
     if (peer.alive) uses_.anti_entropy.send_summary(peer);
   }
 }

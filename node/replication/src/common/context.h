@@ -31,10 +31,12 @@ struct Context {
   const Micros started_at;
   std::optional<Grant> grant;  // set while this node is a device
   PagedStorage paged;          // empty unless the host pages
+  bool lends_spaces = false;   // Core::lend_with()
 
   Random random;
   HybridClock clock;  // of local writes
   std::uint64_t last_transfer = 0;
+  std::uint64_t last_load = 0;
   std::uint64_t keys_version = 0;  // Core::keys_version()
   Room room;
   RateLimiter limiter;

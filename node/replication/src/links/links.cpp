@@ -72,7 +72,7 @@ void Links::note_replaced(const Peer& peer, std::uint64_t process) {
 
 void Links::end_epoch(const Peer& peer) {
   for (OpenSpace* space : uses_.catalog.spaces_of(peer))
-    uses_.driver.run(*space, machine::on_epoch_end, peer);
+    machine::on_epoch_end(space->replica, peer, counters());
   uses_.peers.wake(peer);
   Peer& link = uses_.peers.edit(peer);
   link.sync = {};
@@ -81,7 +81,8 @@ void Links::end_epoch(const Peer& peer) {
 
 void Links::restart_epoch(const Peer& peer) {
   end_epoch(peer);
-  if (peer.incarnation != 0) uses_.driver.run_all(machine::on_new_process, peer);
+  if (peer.incarnation == 0) return;
+  for (const auto& space : uses_.catalog.all()) machine::on_new_process(space->replica, peer);
 }
 
 // These came from a process that no longer counts, so no report may ever include them.
@@ -106,7 +107,7 @@ void Links::confirm(const Peer& peer, std::uint64_t process) {
     uses_.catalog.attach(peer);
   }
   for (OpenSpace* space : uses_.catalog.spaces_of(peer))
-    uses_.driver.run(*space, machine::on_new_process, peer);
+    machine::on_new_process(space->replica, peer);
   drop_waiting_events(peer);
 }
 
@@ -166,7 +167,7 @@ void Links::note_heard(const Peer& peer) {
   }
   uses_.anti_entropy.restart(peer);
   for (OpenSpace* space : uses_.catalog.spaces_of(peer))
-    uses_.driver.run(*space, machine::on_peer_up, peer);
+    uses_.driver.run_when_free(*space, machine::on_peer_up, peer);
 }
 
 void Links::doubt(const Peer& peer) {
@@ -192,8 +193,11 @@ bool Links::time_out(const Peer& peer) {
   notice(Notice::Kind::peer_down, "", peer.name,
          "no message received for " + std::to_string(silence.count()) + " ms");
   if (peer.policy.trusted) {  // its replica ids may be retired, unless it is a member
-    uses_.driver.run_all(schedule::retirement);
-    uses_.driver.run_all(schedule::collection);
+    const auto review = [](Step& step, const Peer& /*peer*/) {
+      schedule::retirement(step);
+      schedule::collection(step);
+    };
+    for (const auto& space : uses_.catalog.all()) uses_.driver.run_when_free(*space, review, peer);
   }
   return true;
 }
@@ -211,7 +215,10 @@ void Links::start_round(const Peer& peer) {
     if (options().badge && !peer.identity.is_introduced) uses_.hellos.challenge(peer);
     return uses_.anti_entropy.send_summary(peer);
   }
-  if (peer.policy.trusted && uses_.peers.is_away(&peer)) uses_.driver.run_all(schedule::collection);
+  if (peer.policy.trusted && uses_.peers.is_away(&peer)) {
+    const auto review = [](Step& step, const Peer& /*peer*/) { schedule::collection(step); };
+    for (const auto& space : uses_.catalog.all()) uses_.driver.run_when_free(*space, review, peer);
+  }
   if (!peer.configured) {
     link.next_round = never;
     return;

@@ -132,7 +132,7 @@ void WallClocks::confirm() {
   const auto tolerated = 2 * static_cast<std::uint64_t>(options().clock_ahead_max.count());
   if (context().clock.last().millis() <= context().now.wall_millis + tolerated) return;
   // The commits in leases must not raise the time again afterwards.
-  for (const auto& space : uses_.catalog.all()) (void)space->replica.document();
+  for (const auto& space : uses_.catalog.all()) space->replica.wait_for_users();
   if (!context().clock.confirm(context().now.wall_millis)) return;
   // The next start must not continue from the stored times either.
   uses_.driver.run_all([](Step& step) { step.checkpoint(); });

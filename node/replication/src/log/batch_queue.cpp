@@ -66,7 +66,7 @@ bool BatchQueue::is_full(std::size_t more_bytes, std::size_t dirty_bytes) const 
           cache->bytes > cached_before_flight_ + bytes_max);
 }
 
-std::shared_ptr<const PersistBatch> BatchQueue::begin(std::vector<CheckpointRecord> checkpoints) {
+std::shared_ptr<PersistBatch> BatchQueue::begin(std::vector<CheckpointRecord> checkpoints) {
   REJOIN_ASSERT(!flight_);
   for (const CheckpointRecord& checkpoint : checkpoints) {
     std::erase_if(next_.log, [&](LogRecord& record) {
@@ -77,7 +77,7 @@ std::shared_ptr<const PersistBatch> BatchQueue::begin(std::vector<CheckpointReco
   }
   next_.checkpoints = std::move(checkpoints);
   next_.ticket = ++last_ticket_;
-  flight_ = std::make_shared<const PersistBatch>(std::exchange(next_, {}));
+  flight_ = std::make_shared<PersistBatch>(std::exchange(next_, {}));
   flight_bytes_ = std::exchange(next_bytes_, 0);
   dirty_bytes_ = 0;
   has_work_ = false;

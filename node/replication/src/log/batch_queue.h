@@ -51,8 +51,9 @@ class BatchQueue : Part {
   // ---- The batch in flight ----
   bool is_writing() const { return flight_ != nullptr; }
   bool is_failing() const { return backoff_ > Micros{0}; }
-  // A checkpoint replaces its space's log records in the same batch.
-  std::shared_ptr<const PersistBatch> begin(std::vector<CheckpointRecord> checkpoints);
+  // A checkpoint replaces its space's log records in the same batch. The caller may fill in
+  // checkpoints and cells afterwards.
+  std::shared_ptr<PersistBatch> begin(std::vector<CheckpointRecord> checkpoints);
   // The batch in flight, once after each failure and its backoff; otherwise null.
   std::shared_ptr<const PersistBatch> take_retry();
   // Returns whether the batch is durable.
@@ -74,7 +75,7 @@ class BatchQueue : Part {
   bool has_work_ = false;
   Micros window_ends_at_ = never;
 
-  std::shared_ptr<const PersistBatch> flight_;
+  std::shared_ptr<PersistBatch> flight_;
   std::size_t flight_bytes_ = 0;
   std::size_t cached_before_flight_ = 0;
   Micros retry_at_ = never;

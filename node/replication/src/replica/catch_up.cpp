@@ -1,7 +1,10 @@
 #include "replica/catch_up.h"
 
 #include <algorithm>
+#include <functional>
+#include <memory>
 #include <optional>
+#include <utility>
 
 #include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/paging.h"
@@ -53,13 +56,54 @@ PlanLimits plan_limits(const Step& step) {
   return {step.options().catchup_bytes_max, step.options().compare_from_bytes};
 }
 
+using Resume = std::function<void(Step&, const Peer&, bool has_slot)>;
+
+// If ids are retired meanwhile, the peer must report again.
+bool reads_first(Step& step, ReadAhead::Purpose purpose, const Peer& peer,
+                 std::function<void(const Document&)> read, Resume resume) {
+  auto resume_if_current = [retired = step.document.retired_hash(), resume = std::move(resume)](
+                               Step& later, const Peer* to, bool has_slot) {
+    if (later.document.retired_hash() == retired) resume(later, *to, has_slot);
+  };
+  return has_evicted(step.document) &&
+         step.reads_first({purpose, &peer, std::move(read), std::move(resume_if_current)});
+}
+
+// For what plan() and copies::offer_if_needed() estimate.
+bool reads_journal_first(Step& step, const Peer& peer, const Clock& reported, Resume resume) {
+  const auto read = [reported,
+                     limit = copies::delta_bytes_max(step, reported)](const Document& document) {
+    if (total_bytes(document) > limit) (void)backlog_bytes(document, reported, limit);
+    (void)document.delta_bytes_estimate(reported);
+  };
+  return reads_first(step, ReadAhead::Purpose::journal, peer, read, std::move(resume));
+}
+
+// A delta that was made by another thread is like one that has been on its way for that long.
+void send_delta(Step& step, const Peer& peer, const Clock& reported, bool is_whole) {
+  const auto made = std::make_shared<transfers::EncodedDelta>();
+  const auto read = [made, reported, is_whole,
+                     part_bytes = step.options().part_bytes](const Document& document) {
+    *made = transfers::encode_state(document, is_whole ? nullptr : &reported, part_bytes);
+  };
+  const auto send = [made, read](Step& later, const Peer& to, bool has_slot) {
+    if (later.progress(to).is_sending()) return;
+    if (!has_slot) return later.tell_link(to, LinkEffect::Kind::needs_slot);
+    if (made->bytes.empty()) read(later.document);
+    transfers::start(later, to, std::move(*made));
+  };
+  const auto resume = [send, is_whole](Step& later, const Peer& to, bool has_slot) {
+    if (staleness::may_send_writes(later, to, is_whole)) send(later, to, has_slot);
+  };
+  if (!reads_first(step, ReadAhead::Purpose::delta, peer, read, resume)) send(step, peer, true);
+}
+
 void start_transfer(Step& step, const Peer& peer, const Clock& reported, CatchUpMethod method,
                     bool has_slot) {
   if (copies::offer_if_needed(step, peer, reported, method != CatchUpMethod::delta)) return;
   if (!has_slot) return step.tell_link(peer, LinkEffect::Kind::needs_slot);
   if (method == CatchUpMethod::reconciliation) return reconciliation::start(step, peer);
-  if (method == CatchUpMethod::whole) return transfers::start_whole(step, peer);
-  transfers::start_since(step, peer, reported);
+  send_delta(step, peer, reported, method == CatchUpMethod::whole);
 }
 
 }  // namespace
@@ -82,6 +126,10 @@ void send_missing(Step& step, const Peer& peer, const Clock& reported, bool gap,
     backlog.events = step.replica.recent.bytes_beyond(*base, have);
   const bool are_few = backlog.events && *backlog.events <= few_event_bytes;
   if (!are_few && step.now() < progress.transfer.next_at) return;
+  const auto resume = [reported, gap](Step& later, const Peer& to, bool is_free) {
+    send_missing(later, to, reported, gap, is_free);
+  };
+  if (!are_few && reads_journal_first(step, peer, reported, resume)) return;
   progress.delivery.go_back_to(*base);
   backlog.allows_delta = [&] { return document.tells_since(reported); };
   backlog.delta = [&] { return document.delta_bytes_estimate(reported); };
@@ -104,6 +152,10 @@ void send_state(Step& step, const Peer& peer, const Clock& reported, bool has_sl
   if (!staleness::may_send_writes(step, peer, true)) return;
   if (progress.is_sending() || step.now() < progress.transfer.next_at) return;
   if (!has_slot) return step.tell_link(peer, LinkEffect::Kind::needs_slot);
+  const auto resume = [reported](Step& later, const Peer& to, bool is_free) {
+    send_state(later, to, reported, is_free);
+  };
+  if (reads_journal_first(step, peer, {}, resume)) return;
   progress.delivery.go_back_to(reported);
   Backlog backlog;
   backlog.lacks_retired = true;

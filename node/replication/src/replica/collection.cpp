@@ -212,9 +212,20 @@ Micros next_round_at(const Step& step) {
 // Loads a few cells at a time, so that other work is not held up.
 bool load_stored_garbage(Step& step, const Clock& seen_by_all) {
   // Garbage of retired ids is ripe at once, but its elements are collected only by a stable clock.
-  if (!is_paged(step.document) || seen_by_all.empty()) return false;
-  const Result<bool> loaded =
-      load_garbage(step.document, seen_by_all, step.options().compact_after_removals);
+  if (!is_paged(step.document) || seen_by_all.empty() || !has_stored_garbage(step.document))
+    return false;
+  const std::size_t removed_min = step.options().compact_after_removals;
+  const auto read = [seen_by_all, removed_min](const Document& document) {
+    read_ahead_of_garbage(document, seen_by_all, removed_min);
+  };
+  const auto resume = [](Step& later, const Peer* /*peer*/, bool /*has_slot*/) {
+    later.replica.garbage.review_at = later.now();
+  };
+  if (!step.replica.garbage.is_unloading &&
+      step.reads_first({ReadAhead::Purpose::garbage, nullptr, read, resume})) {
+    return false;
+  }
+  const Result<bool> loaded = load_garbage(step.document, seen_by_all, removed_min);
   if (loaded && !*loaded) return false;
   if (!loaded) step.load_failed(step.replica.name, loaded.error());
   step.replica.garbage.review_at =
@@ -237,7 +248,7 @@ void prune(Step& step, const Seen& seen, bool is_ripe) {
   const std::size_t dirty = step.replica.durable ? document.dirty_count() : 0;
   const std::size_t bytes = dirty * stored_bytes_per_cell + deleted_key_bytes(document);
   const bool is_much = pruned > 0 && bytes >= step.options().checkpoint_log_bytes;
-  if (dirty > 0 && (is_much || stable.includes(document.clock()))) step.checkpoint();
+  if (dirty > 0 && (is_much || stable.includes(document.clock()))) step.checkpoint_soon();
 }
 
 void collect(Step& step) {

@@ -68,8 +68,15 @@ void send_page(Step& step, const Peer& peer, const std::string& position) {
       progress.copy.current_at ? *progress.copy.current_at : checkpoint_if_behind(step);
   progress.copy.current_at = current_at;
   const bool is_earlier = peer.policy.level < transport::ProtocolLevel::ranges;
-  Result<CopyPage> page = (is_earlier ? copy_page_for_earlier_release : copy_page)(
-      step.document, position, page_bytes(step, peer));
+  const auto read = [is_earlier, position,
+                     bytes = page_bytes(step, peer)](const Document& document) {
+    return (is_earlier ? copy_page_for_earlier_release : copy_page)(document, position, bytes);
+  };
+  const auto resume = [position](Step& later, const Peer* to, bool has_slot) {
+    if (has_slot) send_page(later, *to, position);
+  };
+  if (step.reads_first({ReadAhead::Purpose::copy_page, &peer, read, resume})) return;
+  Result<CopyPage> page = read(step.document);
   if (!page) {
     if (page.error().code == ErrorCode::busy) return;
     if (page.error().code == ErrorCode::not_found) return step.checkpoint();
@@ -179,6 +186,11 @@ Micros request_next_page(Step& step) {
 
 // ---- Sending ----
 
+std::size_t delta_bytes_max(const Step& step, const Clock& reported) {
+  const CoreOptions& options = step.options();
+  return std::min(reported.empty() ? options.copy_from_bytes : SIZE_MAX, options.delta_bytes_max);
+}
+
 bool offer_if_needed(Step& step, const Peer& peer, const Clock& reported, bool needs_whole) {
   const Document& document = step.document;
   const CoreOptions& options = step.options();
@@ -186,8 +198,7 @@ bool offer_if_needed(Step& step, const Peer& peer, const Clock& reported, bool n
   if (!peer.policy.takes_copies || !is_paged(document) || step.now() < state.refused_until)
     return false;
   if (step.now() < state.copies_until) return true;
-  const std::size_t limit =
-      std::min(reported.empty() ? options.copy_from_bytes : SIZE_MAX, options.delta_bytes_max);
+  const std::size_t limit = delta_bytes_max(step, reported);
   if (total_bytes(document) <= limit) return false;
   if (!needs_whole && backlog_bytes(document, reported, limit) <= limit) return false;
   if (step.now() >= state.offer_at) {

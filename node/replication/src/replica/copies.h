@@ -23,6 +23,8 @@ inline std::string duplicate_name(const std::string& space) {
 }
 
 // ---- Sending ----
+// A larger backlog is sent as a copy.
+std::size_t delta_bytes_max(const Step& step, const Clock& reported);
 // Offers a copy if a peer that has `reported` needs one. `needs_whole`: no delta can help it.
 bool offer_if_needed(Step& step, const Peer& peer, const Clock& reported, bool needs_whole);
 // `has_slot`: a transfer to the peer may start.

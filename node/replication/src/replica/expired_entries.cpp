@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "rejoin/crdt/paging.h"
 #include "replica/commits.h"
 #include "replica/expiry.h"
 
@@ -63,10 +64,23 @@ void vote_and_remove(Step& step) {
     state.rest_until = step.now() + std::min(patience / passes_per_patience, rest_max);
 }
 
+bool reads_first(Step& step) {
+  if (!has_evicted(step.document) || step.replica.garbage.is_unloading) return false;
+  const auto read = [now = std::chrono::milliseconds(step.wall_millis())](
+                        const Document& document) { read_ahead_of_expiry(document, now); };
+  const auto resume = [](Step& later, const Peer* /*peer*/, bool /*has_slot*/) { visit(later); };
+  return step.reads_first({ReadAhead::Purpose::expiry, nullptr, read, resume});
+}
+
 }  // namespace
 
 void visit(Step& step) {
   Replica::Expiry& state = step.replica.expiry;
+  if (reads_first(step)) {
+    state.next.reset();
+    state.collect_at = never;
+    return;
+  }
   expiry::tell_time(step);
   if (state.collect_from <= step.now() && expiry::awaits_removal(step)) vote_and_remove(step);
   expiry::plan(step);

@@ -56,7 +56,7 @@ void on_load(Step& step, StoredSpace& stored) {
   replica.recent.keep_only(step.document.clock());
   if (replica.kind == Replica::Kind::local) return;  // no other node ever sees its dots
   for (const Peer& peer : step.node.peers.all()) {
-    if (peer.incarnation != 0) on_new_process(step, peer);
+    if (peer.incarnation != 0) on_new_process(replica, peer);
   }
   writer::on_load(step);
   step.note_state();
@@ -103,14 +103,14 @@ void on_sketch(Step& step, const Peer& peer, const transport::Sketch& message) {
 
 // ---- Peers and members ----
 
-void on_new_process(Step& step, const Peer& peer) {
-  Progress& progress = step.progress(peer);
+void on_new_process(Replica& replica, const Peer& peer) {
+  Progress& progress = replica.progress(peer);
   // The member list has no sequences, and a newcomer's entry must spread as an event.
-  if (step.replica.kind != Replica::Kind::members)
-    progress.expect_takeover(step.replica.durable_clock());
+  if (replica.kind != Replica::Kind::members) progress.expect_takeover(replica.durable_clock());
 }
 
 void on_peer_up(Step& step, const Peer& peer) {
+  if (!peer.alive) return;  // the input was deferred
   reports::on_peer_up(step, peer);
   currency::on_peer_up(step, peer);
   if (peer.policy.trusted) rounds::on_contact(step, peer);
@@ -120,11 +120,11 @@ void on_peer_up(Step& step, const Peer& peer) {
   }
 }
 
-void on_epoch_end(Step& step, const Peer& peer) {
-  const Progress* progress = step.replica.find(peer);
+void on_epoch_end(Replica& replica, const Peer& peer, CoreCounters& counters) {
+  const Progress* progress = replica.find(peer);
   if (progress && (progress->is_sending() || progress->transfer.incoming))
-    ++step.counters().transfers_abandoned;
-  step.replica.forget(peer);
+    ++counters.transfers_abandoned;
+  replica.forget(peer);
 }
 
 void on_members_changed(Step& step, const std::vector<std::string>& before) {

@@ -24,9 +24,9 @@ void on_sketch(Step& step, const Peer& peer, const transport::Sketch& message);
 
 // ---- Peers and members ----
 // The peer is a new process, or a new member. It may have started empty.
-void on_new_process(Step& step, const Peer& peer);
+void on_new_process(Replica& replica, const Peer& peer);  // it leaves the document lent
 void on_peer_up(Step& step, const Peer& peer);
-void on_epoch_end(Step& step, const Peer& peer);
+void on_epoch_end(Replica& replica, const Peer& peer, CoreCounters& counters);  // likewise
 void on_members_changed(Step& step, const std::vector<std::string>& before);
 
 // Does what is due, and sets Replica::deadline.

@@ -161,13 +161,10 @@ void end_rebase(Step& step, const Peer& peer, Rebase& rebase, const Clock& unsen
   currency::on_rebased(step, peer);
 }
 
-void on_transfer(Step& step, const Peer& peer, std::string bytes) {
-  if (bytes.starts_with(copies::page_format)) return copies::on_page(step, peer, bytes);
+namespace {
+
+void on_delta(Step& step, const Peer& peer, const std::shared_ptr<Delta>& delta, std::size_t size) {
   if (step.replica.is_frozen()) return;
-  if (peer.policy.trusted) step.replica.catch_up.asked_until = step.now();  // the next peer's turn
-  const std::size_t size = bytes.size();
-  Result<Delta> delta = Delta::decode(std::move(bytes));
-  if (!delta.ok()) return step.malformed(peer, delta.error().message);
   const ReplicaId self = step.document.self();
   if (!writer::accepts_claim(step, peer,
                              std::max(delta->clock.get(self), delta->retired.get(self))))
@@ -179,6 +176,15 @@ void on_transfer(Step& step, const Peer& peer, std::string bytes) {
   const bool rebases = staleness::wants_rebase(step, peer) && delta->scope != Delta::Scope::since;
   if (!rebases && (!staleness::is_level(step, peer) || has_nothing_new(step, peer, *delta))) return;
   if (rebases && has_large_backlog(step, *delta) && copies::request(step, peer)) return;
+  const auto read = [delta](const Document& document) { read_ahead_of_join(document, *delta); };
+  const auto resume = [delta, size](Step& later, const Peer* from, bool /*has_slot*/) {
+    on_delta(later, *from, delta, size);
+  };
+  // The cells of a reconciliation are in memory already.
+  if (has_evicted(step.document) && delta->scope != Delta::Scope::cells &&
+      step.reads_first({ReadAhead::Purpose::join, &peer, read, resume})) {
+    return;
+  }
   Room& room = step.context().room;
   if (!room.take(step.replica.name, *delta)) {
     if (!room.is_exhausted()) copies::request(step, peer);
@@ -191,6 +197,18 @@ void on_transfer(Step& step, const Peer& peer, std::string bytes) {
   // A read-only replica could not send what a rebase writes.
   join(step, peer, *delta, size);
   if (rebases && step.document.includes(delta->clock)) currency::on_rebased(step, peer);
+}
+
+}  // namespace
+
+void on_transfer(Step& step, const Peer& peer, std::string bytes) {
+  if (bytes.starts_with(copies::page_format)) return copies::on_page(step, peer, bytes);
+  if (step.replica.is_frozen()) return;
+  if (peer.policy.trusted) step.replica.catch_up.asked_until = step.now();  // the next peer's turn
+  const std::size_t size = bytes.size();
+  Result<Delta> delta = Delta::decode(std::move(bytes));
+  if (!delta.ok()) return step.malformed(peer, delta.error().message);
+  on_delta(step, peer, std::make_shared<Delta>(*std::move(delta)), size);
 }
 
 void join(Step& step, const Peer& peer, const Delta& delta, std::size_t bytes) {

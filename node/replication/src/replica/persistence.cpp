@@ -15,49 +15,53 @@ namespace {
 
 // A checkpoint is due when the changed cells take this fraction of `persist_queue_bytes_max`.
 constexpr std::size_t checkpoints_per_full_queue = 4;
+constexpr std::size_t small_checkpoint_cells = 32;
+constexpr std::size_t small_checkpoint_log_fraction = 64;  // of `checkpoint_log_bytes`
 
-CheckpointRecord make_checkpoint(Step& step) {
-  Replica& replica = step.replica;
-  Document& document = step.document;
-  Replica::Log& log = replica.log;
-  // If the cells cannot be loaded, the host asks for all of them again.
-  const bool is_whole = std::exchange(log.needs_all_cells, false) &&
-                        catch_load_error([&] { document.make_all_dirty(); }).ok();
-  // A history follows the cells through their changes. Those of an adopted copy are not among them.
-  const bool can_be_followed = !std::exchange(log.was_replaced, false) || is_whole;
-  CheckpointRecord record{.space = replica.name,
-                          .header = document.header(),
-                          .dirty_cells = {},
-                          .last_time = step.context().clock.last(),
-                          .hash = document.hash(),
-                          .whole = is_whole,
-                          .archived = replica.history.is_kept() && can_be_followed};
-  record.dirty_cells.reserve(document.dirty_count());
-  document.take_dirty(
-      [&](Document::StoredCell cell) { record.dirty_cells.push_back(std::move(cell)); });
-  if (is_paged(document)) {
-    step.append_now(
-        CellsRecord{replica.name, take_index_changes(document, record.header, record.dirty_cells)});
-  }
-  log.needs_checkpoint = false;
-  log.bytes = 0;
-  return record;
+// Whether the log or the changed cells have reached `times` their limit.
+bool has_grown(const Step& step, std::size_t times) {
+  const CoreOptions& options = step.options();
+  return step.replica.log.bytes / times >= options.checkpoint_log_bytes ||
+         dirty_cell_bytes(step.document) / times >
+             options.persist_queue_bytes_max / checkpoints_per_full_queue;
 }
 
 }  // namespace
 
-bool is_checkpoint_due(const Step& step) {
-  const CoreOptions& options = step.options();
-  const Replica::Log& log = step.replica.log;
-  return log.needs_checkpoint || log.bytes >= options.checkpoint_log_bytes ||
-         dirty_cell_bytes(step.document) >
-             options.persist_queue_bytes_max / checkpoints_per_full_queue;
+CheckpointRecord DueCheckpoint::encode(Document& document, StoredCells& index) const {
+  CheckpointRecord encoded = record;
+  // If the cells cannot be loaded, the host asks for all of them again.
+  encoded.whole = wants_all_cells && catch_load_error([&] { document.make_all_dirty(); }).ok();
+  // A history follows the cells through their changes. Those of an adopted copy are not among them.
+  encoded.archived &= !was_replaced || encoded.whole;
+  encoded.header = document.header();
+  encoded.hash = document.hash();
+  encoded.dirty_cells.reserve(document.dirty_count());
+  document.take_dirty(
+      [&](Document::StoredCell cell) { encoded.dirty_cells.push_back(std::move(cell)); });
+  if (is_paged(document)) index = take_index_changes(document, encoded.header, encoded.dirty_cells);
+  return encoded;
 }
 
-std::optional<CheckpointRecord> begin_batch(Step& step) {
-  step.replica.log.in_flight = step.document.clock();
-  if (!is_checkpoint_due(step)) return std::nullopt;
-  return make_checkpoint(step);
+bool is_checkpoint_overdue(const Step& step) {
+  return step.replica.log.needs_it_next || has_grown(step, 2);
+}
+
+std::optional<DueCheckpoint> begin_batch(Step& step) {
+  Replica::Log& log = step.replica.log;
+  log.in_flight = step.document.clock();
+  if (!log.needs_checkpoint && !has_grown(step, 1)) return std::nullopt;
+  DueCheckpoint due;
+  due.record.space = step.replica.name;
+  due.record.last_time = step.context().clock.last();
+  due.record.archived = step.replica.history.is_kept();
+  due.wants_all_cells = std::exchange(log.needs_all_cells, false);
+  due.was_replaced = std::exchange(log.was_replaced, false);
+  due.is_small = !due.wants_all_cells && step.document.dirty_count() <= small_checkpoint_cells &&
+                 log.bytes <= step.options().checkpoint_log_bytes / small_checkpoint_log_fraction;
+  log.needs_checkpoint = log.needs_it_next = false;
+  log.bytes = 0;
+  return due;
 }
 
 Clock take_in_flight(Replica& replica) {

@@ -48,7 +48,7 @@ void send_cells(Step& step, const Peer& peer, const transport::SketchAnswer& ans
   auto delta = step.document.delta_of(places_of(sketch->cells, answer.wanted), sketch->id,
                                       then->clock, progress.may_lack_retired(step.document));
   if (!delta) return start(step, peer);  // more was collected in the meantime
-  transfers::start(step, peer, *std::move(delta));
+  transfers::start(step, peer, transfers::encode(*std::move(delta)));
 }
 
 // A comparison keeps a hash of each cell in memory.

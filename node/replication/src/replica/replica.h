@@ -61,6 +61,7 @@ class Replica {
     take(Urgency::now);
     return document_;
   }
+  void wait_for_users() const { take(Urgency::now); }
   // These return false instead of waiting. After the second, Core::collect() follows.
   bool try_take() const { return take(Urgency::if_free); }
   bool take_or_defer() const { return take(Urgency::soon); }
@@ -112,6 +113,9 @@ class Replica {
   // Returns a broken invariant, or null.
   const char* check(Position node_barrier, Position durable_position) const;
 
+  // ---- read_ahead.h ----
+  std::size_t pending_reads = 0;
+
   // ---- persistence.h ----
   struct Log {
     Clock durable;
@@ -121,6 +125,7 @@ class Replica {
     std::vector<std::pair<Position, EventPtr>> held;  // own events
     std::size_t bytes = 0;                            // since the last checkpoint
     bool needs_checkpoint = false;
+    bool needs_it_next = false;    // it cannot be left to a later batch
     bool needs_all_cells = false;  // in that checkpoint
     bool was_replaced = false;     // by a copy, since the last checkpoint
   } log;

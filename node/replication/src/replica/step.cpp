@@ -51,9 +51,22 @@ void Step::append_now(Record record) {
 
 void Step::checkpoint(bool of_all_cells) {
   if (!replica.durable) return;
-  replica.log.needs_checkpoint = true;
+  checkpoint_soon();
+  replica.log.needs_it_next = true;
   replica.log.needs_all_cells |= of_all_cells;
+}
+
+void Step::checkpoint_soon() {
+  if (!replica.durable) return;
+  replica.log.needs_checkpoint = true;
   effects.joins_batch = effects.is_urgent = true;
+}
+
+bool Step::reads_first(ReadAhead ahead) {
+  if (!context().lends_spaces || is_system() || resumes == ahead.purpose) return false;
+  ++replica.pending_reads;
+  effects.reads.push_back(std::move(ahead));
+  return true;
 }
 
 void Step::note_state() {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -89,6 +90,12 @@ class Step : public Part {
     replica.log.barrier = replica.log.retired_barrier = node.log.next();
   }
   void checkpoint(bool of_all_cells = false);  // with the next batch
+  void checkpoint_soon();                      // a later batch may have it, if the space is in use
+
+  // ---- The disk ----
+  // Returns true if the host reads first. The caller then leaves its work to `ahead.resume`.
+  bool reads_first(ReadAhead ahead);
+  std::optional<ReadAhead::Purpose> resumes;  // the read that has just ended
 
   // ---- Changes ----
   void note_state();  // and with it the clock

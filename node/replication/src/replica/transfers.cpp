@@ -24,8 +24,12 @@ void start_bytes(Step& step, const Peer& peer, std::string bytes, Clock brings) 
 }
 
 // Parts are decoded one at a time, which takes less memory.
-bool is_sent_in_parts(const Step& step) {
-  return step.document.whole_bytes_estimate() / parts_min >= step.options().part_bytes;
+Delta state_of(const Document& document, const Clock* since, std::size_t part_bytes) {
+  Clock common = since != nullptr ? *since : Clock();
+  common.meet(document.clock());
+  if (common.empty() && document.whole_bytes_estimate() / parts_min >= part_bytes)
+    return document.whole_in_parts(part_bytes);
+  return since != nullptr ? document.delta_since(*since) : document.whole();
 }
 
 bool is_within_bounds(const transport::Chunk& chunk) {
@@ -71,27 +75,25 @@ Micros tick_outgoing(Step& step, const Peer& peer, std::unique_ptr<OutgoingTrans
 
 // ---- Sending ----
 
-void start(Step& step, const Peer& peer, Delta delta) {
-  const Clock brings = delta.clock;
-  start_bytes(step, peer, std::move(delta).encoded(), brings);
+EncodedDelta encode(Delta delta) {
+  Clock brings = delta.clock;
+  return {std::move(delta).encoded(), std::move(brings)};
+}
+
+EncodedDelta encode_state(const Document& document, const Clock* since, std::size_t part_bytes) {
+  return encode(state_of(document, since, part_bytes));
+}
+
+void start(Step& step, const Peer& peer, EncodedDelta delta) {
+  start_bytes(step, peer, std::move(delta.bytes), delta.brings);
   ++step.counters().deltas_sent;
   Delivery& delivery = step.progress(peer).delivery;
   delivery.stop();
-  delivery.mark_sent(brings, step.now(), step.node.peers.resend_after(peer));
+  delivery.mark_sent(delta.brings, step.now(), step.node.peers.resend_after(peer));
 }
 
 void start_whole(Step& step, const Peer& peer) {
-  const Document& document = step.document;
-  start(step, peer,
-        is_sent_in_parts(step) ? document.whole_in_parts(step.options().part_bytes)
-                               : document.whole());
-}
-
-void start_since(Step& step, const Peer& peer, const Clock& reported) {
-  Clock common = reported;
-  common.meet(step.document.clock());
-  if (common.empty() && is_sent_in_parts(step)) return start_whole(step, peer);
-  start(step, peer, step.document.delta_since(reported));
+  start(step, peer, encode_state(step.document, nullptr, step.options().part_bytes));
 }
 
 void start_page(Step& step, const Peer& peer, std::string bytes) {

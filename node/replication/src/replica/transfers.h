@@ -10,9 +10,16 @@
 namespace rejoin::node::transfers {
 
 // ---- Sending ----
-void start(Step& step, const Peer& peer, Delta delta);
+struct EncodedDelta {
+  std::string bytes;
+  Clock brings;
+};
+EncodedDelta encode(Delta delta);
+// What a peer that has `since` lacks. If that is null, the whole state.
+EncodedDelta encode_state(const Document& document, const Clock* since, std::size_t part_bytes);
+
+void start(Step& step, const Peer& peer, EncodedDelta delta);
 void start_whole(Step& step, const Peer& peer);
-void start_since(Step& step, const Peer& peer, const Clock& reported);
 void start_page(Step& step, const Peer& peer, std::string bytes);
 bool send_chunk(Step& step, const Peer& peer);  // returns false if none can be sent now
 void on_chunk_ack(Step& step, const Peer& peer, const transport::ChunkAck& message);
