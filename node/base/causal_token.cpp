@@ -32,11 +32,14 @@ void CausalToken::join(const CausalToken& other) {
 }
 
 std::string CausalToken::to_string() const {
+  constexpr std::size_t entry_bytes_max = sizeof(ReplicaId) + 10;
   std::string body;
+  body.reserve(space_.size() + (clock_.size() + 1) * entry_bytes_max);
   Writer out(body);
   out.bytes(space_);
   clock_.encode(out);
-  return std::string(prefix) + base64url_encode(body + checksum(body));
+  body += checksum(body);
+  return std::string(prefix) + base64url_encode(body);
 }
 
 Result<CausalToken> CausalToken::parse(std::string_view text) {

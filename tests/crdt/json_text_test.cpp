@@ -1,7 +1,9 @@
 // The JSON reader and writer agree with nlohmann's on everything but very long numbers.
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <nlohmann/json.hpp>
+#include <random>
 #include <string>
 
 #include "rejoin/crdt/json.h"
@@ -47,6 +49,34 @@ TEST(JsonText, leaves_nothing_of_the_previous_result) {
     for (const std::string& second : samples) {
       expect_same_reading(first, reused);
       expect_same_reading(second, reused);
+    }
+  }
+}
+
+TEST(JsonText, reuses_objects_of_any_size_and_order) {
+  std::mt19937 random(1);
+  const std::function<std::string(int)> object = [&](int depth) {
+    std::string text = "{";
+    for (auto count = random() % (depth == 0 ? 30 : 4); count > 0; --count) {
+      text += "\"k" + std::to_string(random() % (depth == 0 ? 25 : 4)) + "\":";  // some twice
+      text += depth < 3 && random() % 2 == 0 ? object(depth + 1) : std::to_string(random() % 9);
+      if (count > 1) text += ',';
+    }
+    return text + '}';
+  };
+  json reused;
+  for (int round = 0; round < 2000; ++round) expect_same_reading(object(0), reused);
+}
+
+TEST(JsonText, finds_the_first_escape_beside_any_other_byte) {
+  json reused;
+  for (std::size_t at = 0; at < 18; ++at) {
+    for (const char special : {'"', '\\', '\0', '\x1f'}) {
+      for (const char* beside : {" ", "!", "#", "]", "\x7f", "¢", "Ü"}) {
+        const json text = std::string(at, 'x') + beside + special + beside + "xxxxxxxx";
+        ASSERT_EQ(json_text(text), text.dump());
+        expect_same_reading(text.dump(), reused);
+      }
     }
   }
 }

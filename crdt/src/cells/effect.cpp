@@ -151,6 +151,7 @@ void EffectReader::read_path(Effect& effect) {
   types_.resize(effect.shared);
   effect.steps.clear();
   effect.steps.reserve(more);
+  types_.reserve(effect.shared + more);
   for (std::size_t i = 0; i < more && reader_.ok(); ++i) {
     effect.steps.push_back(decode_step(reader_, types_.empty() ? Type::map : types_.back()));
     types_.push_back(effect.steps.back().type);

@@ -134,6 +134,7 @@ void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& s
     sink({std::move(key), std::move(bytes)});
   };
   const auto deleted = [&](std::string key) { replace(std::move(key), {}); };
+  std::string bytes;  // grows once for all cells; each gets a copy of its exact size
   store.cells.take_dirty(deleted, [&](NodeIndex index) {
     Node& n = store.tree.node(index);
     with_existing_sequence(n, [](auto& sequence) { sequence.removals().coarsen_pins(); });
@@ -148,13 +149,13 @@ void take_dirty(Store& store, const std::function<void(Document::StoredCell)>& s
     }
     n.stored = true;
     if (head) return sink({stored_key(store.tree, index), *std::move(head)});
-    std::string bytes;
+    bytes.clear();
     Writer out(bytes);
     encode_removals(removals_in_cell(store, n), out);
     CellWriters column{out, out, out, out, {}};
     const auto number = [](ReplicaIndex r) { return std::uint64_t{r}; };
     encode_cell(n, store.writers, nullptr, number, column);
-    replace(stored_key(store.tree, index), std::move(bytes));
+    replace(stored_key(store.tree, index), bytes);
   });
 }
 

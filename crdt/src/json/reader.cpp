@@ -51,9 +51,10 @@ class JsonReader {
  private:
   struct Container {
     nlohmann::json* value;
+    std::size_t first_unused;  // its part of `unused_` begins here
     std::size_t count = 0;
-    nlohmann::json::object_t unused = {};  // members of the previous result
   };
+  using Object = nlohmann::json::object_t;
 
   bool fail(const std::string& reason, std::size_t at) {
     outcome_ = not_json(reason, at);
@@ -100,6 +101,8 @@ class JsonReader {
       auto* const array = container.value->get_ptr<nlohmann::json::array_t*>();
       if (take_mark(array != nullptr ? ']' : '}')) {
         if (array != nullptr) array->resize(container.count);
+        for (; unused_.size() > container.first_unused; unused_.pop_back())
+          container.value->get_ref<Object&>().erase(unused_.back());
         continue;
       }
       if (container.count++ > 0 && !take_mark(',')) {
@@ -118,9 +121,21 @@ class JsonReader {
         !(take_mark(':') || expected("':'"))) {
       return nullptr;
     }
-    auto& object = container.value->get_ref<nlohmann::json::object_t&>();
-    auto member = container.unused.extract(name_);
-    return member ? &object.insert(std::move(member)).position->second : &object[name_];
+    for (std::size_t i = container.first_unused; i < unused_.size(); ++i) {
+      if (unused_[i]->first != name_) continue;
+      nlohmann::json* const reused = &unused_[i]->second;
+      unused_[i] = unused_.back();
+      unused_.pop_back();
+      return reused;
+    }
+    return &container.value->get_ref<Object&>()[name_];
+  }
+
+  // Its members stay in place until it ends, unless there are too many to search one by one.
+  void open_object(Object& object) {
+    constexpr std::size_t reused_members_max = 16;
+    if (object.size() > reused_members_max) object.clear();
+    for (auto member = object.begin(); member != object.end(); ++member) unused_.push_back(member);
   }
 
   bool read_value(nlohmann::json& into) {
@@ -128,9 +143,9 @@ class JsonReader {
     if (const char c = peek(); c == '[' || c == '{') {
       if (open_.size() >= depth_max_) return fail("it nests too deep", at_);
       ++at_;
-      open_.push_back({&into});
+      open_.push_back({&into, unused_.size()});
       if (c == '[') reused_as<nlohmann::json::array_t>(into);
-      if (c == '{') open_.back().unused.swap(reused_as<nlohmann::json::object_t>(into));
+      if (c == '{') open_object(reused_as<Object>(into));
     } else if (c == '-' || (c >= '0' && c <= '9')) {
       return read_number(into);
     } else if (take("true") || take("false")) {
@@ -177,7 +192,7 @@ class JsonReader {
     into.clear();
     for (;;) {
       const std::size_t plain = unescaped_bytes(text_.substr(at_));
-      into.append(text_, at_, plain);
+      into.append(text_.data() + at_, plain);
       at_ += plain;
       if (take("\"")) return true;
       if (at_ == text_.size()) return expected("'\"'");
@@ -222,6 +237,8 @@ class JsonReader {
   const std::size_t depth_max_;
   std::size_t at_ = 0;
   boost::container::small_vector<Container, 8> open_;
+  // The members of the previous result that the open objects have not named so far.
+  boost::container::small_vector<Object::iterator, 32> unused_;
   std::string name_;
   Status outcome_;
 };

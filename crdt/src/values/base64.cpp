@@ -9,6 +9,8 @@ namespace {
 
 constexpr std::string_view alphabet =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+constexpr std::string_view url_alphabet =
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 constexpr std::uint8_t no_base64_digit = 0xFF;
 constexpr auto base64_digits = [] {
@@ -19,21 +21,29 @@ constexpr auto base64_digits = [] {
   return digits;
 }();
 
-}  // namespace
-
-std::string base64_encode(std::string_view bytes) {
+std::string encode_in_base64(std::string_view bytes, std::string_view digits, bool is_padded) {
+  const auto byte = [&](std::size_t i) -> std::uint32_t {
+    return i < bytes.size() ? static_cast<std::uint8_t>(bytes[i]) : 0;
+  };
   std::string text((bytes.size() + 2) / 3 * 4, '=');
   char* out = text.data();
   for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    std::uint32_t group = 0;
-    for (std::size_t k = 0; k < 3; ++k) {
-      group = group << 8 | (i + k < bytes.size() ? static_cast<std::uint8_t>(bytes[i + k]) : 0u);
-    }
-    for (std::size_t k = 0; k < 4; ++k) {
-      *out++ = i + k <= bytes.size() ? alphabet[group >> (18 - 6 * k) & 63] : '=';
-    }
+    const std::uint32_t group = byte(i) << 16 | byte(i + 1) << 8 | byte(i + 2);
+    *out++ = digits[group >> 18];
+    *out++ = digits[group >> 12 & 63];
+    *out++ = digits[group >> 6 & 63];
+    *out++ = digits[group & 63];
   }
+  const std::size_t padding = (3 - bytes.size() % 3) % 3;
+  text.resize(text.size() - padding);
+  if (is_padded) text.append(padding, '=');
   return text;
+}
+
+}  // namespace
+
+std::string base64_encode(std::string_view bytes) {
+  return encode_in_base64(bytes, alphabet, true);
 }
 
 std::optional<std::string> base64_decode(std::string_view text) {
@@ -63,11 +73,7 @@ std::optional<std::string> base64_decode(std::string_view text) {
 }
 
 std::string base64url_encode(std::string_view bytes) {
-  std::string text = base64_encode(bytes);
-  text.erase(text.find_last_not_of('=') + 1);
-  std::ranges::replace(text, '+', '-');
-  std::ranges::replace(text, '/', '_');
-  return text;
+  return encode_in_base64(bytes, url_alphabet, false);
 }
 
 std::optional<std::string> base64url_decode(std::string_view text) {

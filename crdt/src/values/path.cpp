@@ -210,11 +210,15 @@ Result<Step> parse_step(std::string_view text, Type above, Type untyped) {
     if (!key) return wrong("a path step has an extra ':'; write it as %3A inside a name");
     step.key = *std::move(key);
   } else {
-    const std::optional<std::string> plain = unescape(name);
-    if (!plain) return wrong("a '%' in a path is not followed by two hexadecimal digits");
-    if (!is_valid_utf8(*plain)) return wrong("a name in a path is not valid UTF-8");
-    step.key = Value(*plain);
-    if (above == Type::tree && plain->empty()) return wrong("a tree node requires a name");
+    std::optional<std::string> plain;
+    if (name.find('%') != std::string_view::npos) {
+      plain = unescape(name);
+      if (!plain) return wrong("a '%' in a path is not followed by two hexadecimal digits");
+      name = *plain;
+    }
+    if (!is_valid_utf8(name)) return wrong("a name in a path is not valid UTF-8");
+    step.key = Value(name);
+    if (above == Type::tree && name.empty()) return wrong("a tree node requires a name");
   }
   if (below_bounded && !(step.key.is_bytes() && step.key.contents().size() == sizeof(ReplicaId))) {
     return wrong("the children of a bounded counter are named by replica ids, as bytes:<32 hex>");
@@ -294,6 +298,8 @@ Result<Path> Path::parse(std::string_view text, Type last) {
   }
   std::vector<Step> steps;
   if (text == "/") return Path();
+  const auto depth = static_cast<std::size_t>(std::ranges::count(text, '/'));
+  steps.reserve(std::min(depth, limits::path_depth_max));
   Type above = Type::map;
   for (std::size_t at = 1; at <= text.size();) {
     const std::size_t end = std::min(text.find('/', at), text.size());

@@ -310,12 +310,9 @@ std::size_t valid_utf8_bytes(std::string_view text) {
       if ((word & 0x8080808080808080u) != 0) break;
       p += 8;
     }
+    while (p != end && *p < 0x80) ++p;
     if (p == end) break;
     const std::uint8_t lead = *p;
-    if (lead < 0x80) {
-      ++p;
-      continue;
-    }
     // Well-formed sequences, Unicode standard table 3-7: only the second byte's range depends on
     // the first (no overlong forms, no surrogates, nothing above U+10FFFF).
     std::size_t size = 0;
