@@ -1,9 +1,11 @@
 #include "storage/changes.h"
 
 #include <algorithm>
+#include <bit>
 #include <limits>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "rejoin/crdt/codec.h"
 
@@ -15,6 +17,11 @@ constexpr std::size_t any_size = std::numeric_limits<std::size_t>::max();
 // A batch that drops, moves or writes cells outside a checkpoint begins with this in place of its
 // number of space records.
 constexpr std::uint64_t paging_marker = UINT32_MAX;
+
+// The size of what append_record() writes: a kind, a length as a varint, and the bytes.
+std::size_t appended_record_size(std::string_view bytes) {
+  return 1 + (static_cast<std::size_t>(std::bit_width(bytes.size() | 1)) + 6) / 7 + bytes.size();
+}
 
 void append_cells(Writer& to, const StoredCells& cells) {
   to.varint(cells.size());
@@ -50,15 +57,17 @@ void append_changes(std::string& out, const PersistBatch& batch) {
   for (const CheckpointRecord& checkpoint : batch.checkpoints) {
     checkpointed.insert(checkpoint.space);
   }
-  std::map<std::string_view, std::string> records;
+  std::map<std::string_view, std::vector<const LogRecord*>> records;
   for (const LogRecord& record : batch.log) {
-    if (checkpointed.contains(record.space)) continue;
-    append_record(records[record.space], record.kind, record.bytes);
+    if (!checkpointed.contains(record.space)) records[record.space].push_back(&record);
   }
   to.varint(records.size());
-  for (const auto& [space, bytes] : records) {
+  for (const auto& [space, its] : records) {
+    std::size_t bytes = 0;
+    for (const LogRecord* record : its) bytes += appended_record_size(record->bytes);
     to.bytes(space);
-    to.bytes(bytes);
+    to.varint(bytes);
+    for (const LogRecord* record : its) append_record(out, record->kind, record->bytes);
   }
   to.varint(batch.checkpoints.size());
   for (const CheckpointRecord& checkpoint : batch.checkpoints) {

@@ -12,7 +12,10 @@ std::size_t entry_bytes(std::string_view key) { return location_overhead_bytes +
 }  // namespace
 
 void Overlay::put_cell(std::string_view key, const LogLocation& bytes, OverlayBytes& used) {
-  const auto [entry, is_new] = cells_.try_emplace(std::string(key));
+  const std::size_t count = cells_.size();
+  // Keys that contain a time or a sequence number arrive in ascending order.
+  const auto entry = cells_.try_emplace(cells_.end(), std::string(key));
+  const bool is_new = cells_.size() > count;
   if (is_new) used.all += entry_bytes(key);
   if (!is_new && entry->second.size == 0) used.deleted -= entry_bytes(key);
   if (bytes.size == 0) used.deleted += entry_bytes(key);

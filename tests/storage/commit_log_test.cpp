@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "disks/sqlite_vfs.h"
+#include "storage/changes.h"
 #include "storage/commits.h"
 
 namespace rejoin::node::sqlite::commit_log_test {
@@ -25,6 +26,32 @@ class CommitLogTest : public testing::Test {
   sqlite3_vfs* vfs_ = sqlite3_vfs_find(disk_.name().c_str());
   std::unique_ptr<CommitLog> log_ = CommitLog::open(vfs_, "/store", {}).value();
 };
+
+TEST(Commit, has_the_records_of_each_space_together_whatever_their_sizes) {
+  struct Records : BatchVisitor {
+    void dropped(std::string_view) override {}
+    void moved(std::string_view, std::string_view) override {}
+    void replica(std::string_view, const ReplicaId&, HybridTime) override {}
+    void cell(std::string_view, std::string_view, std::string_view) override {}
+    void records(std::string_view space, std::string_view bytes) override {
+      by_space.emplace(space, bytes);
+    }
+    std::map<std::string, std::string> by_space;
+  };
+  PersistBatch batch;
+  std::map<std::string, std::string> expected;
+  for (const std::size_t size : {0, 1, 127, 128, 16'383, 16'384, 2'097'151, 2'097'152}) {
+    for (const char* space : {"b", "a"}) {
+      batch.log.push_back({space, RecordKind::event, std::string(size, *space)});
+      append_record(expected[space], RecordKind::event, batch.log.back().bytes);
+    }
+  }
+  std::string bytes;
+  append_changes(bytes, batch);
+  Records read;
+  ASSERT_TRUE(read_changes(bytes, read));
+  EXPECT_TRUE(read.by_space == expected);
+}
 
 TEST_F(CommitLogTest, damage_at_any_offset_is_reported_if_it_hides_a_commit_after_the_snapshot) {
   append();
