@@ -94,9 +94,9 @@ class AdminConnection {
     session_.is_large = line.size() > large_json_bytes;
     const std::string copy(session_.is_large ? line : "");
     const std::string_view text = session_.is_large ? copy : line;
-    nlohmann::json response =
+    Reply response =
         co_await connection_.on_pool_if(session_.is_large, [&] { return parse(text); });
-    if (response.is_null()) response = co_await run_request(session_, request_);
+    if (response.is_ok()) response = co_await run_request(session_, request_);
     if (peer_ == AdminPeer::local_commands && (session_.watch || session_.held_files)) {
       co_await refuse_state(response);
     }
@@ -107,13 +107,13 @@ class AdminConnection {
   }
 
   // The next command on this connection may be another caller's.
-  Task<> refuse_state(nlohmann::json& response) {
+  Task<> refuse_state(Reply& response) {
     session_.watch.reset();
     co_await connection_.run_on_pool([this] { session_.held_files.reset(); });
-    response = {{"ok", false},
-                {"error", error_json(make_error(ErrorCode::invalid_argument,
-                                                "this command needs a connection of its own; use "
-                                                "rejoin_watch_open()"))}};
+    response = {};
+    response.fields["error"] = error_json(
+        make_error(ErrorCode::invalid_argument,
+                   "this command needs a connection of its own; use rejoin_watch_open()"));
     co_return {};
   }
 
@@ -122,15 +122,13 @@ class AdminConnection {
     return local_send_timeout;
   }
 
-  // Returns null, or the response to a request that cannot be read.
-  nlohmann::json parse(std::string_view text) try {
+  // Returns an error if the request cannot be read.
+  Reply parse(std::string_view text) try {
     parse_request(text, request_);
-    return nullptr;
+    return {};
   } catch (const RequestError& refusal) {
     request_ = nullptr;
-    nlohmann::json response{{"ok", false}, {"error", error_json(refusal.error)}};
-    if (nlohmann::json id = id_of_malformed(text); !id.is_null()) response["id"] = std::move(id);
-    return response;
+    return {.fields = {{"error", error_json(refusal.error)}}, .id = id_of_malformed(text)};
   }
 
   // Until the client sends anything, leaves, or does not take its lines.

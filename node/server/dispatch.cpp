@@ -52,6 +52,21 @@ std::chrono::milliseconds timeout_of(const ClientSession& session, const Command
   return timeout;
 }
 
+std::optional<Space> space_of(const Command& command, const Request& running) {
+  if (!command.takes("space")) return {};
+  auto space = running.node().space(running.fields.text("space"));
+  if (!space && (command.name == "open" || command.name == "delete_space")) return {};
+  return require(std::move(space));
+}
+
+Task<> wait_for_session(Request& running, const Clock& seen, json& response) {
+  const WaitCondition applied{.clock = seen};
+  const Status outcome = co_await running.session.wait(running.space(), applied, running.deadline);
+  if (!outcome && outcome.error().code == ErrorCode::timeout) response["behind"] = true;
+  require(outcome);
+  co_return {};
+}
+
 // Reads evicted cells on the thread pool, so that neither the node nor the event loop waits for the
 // disk. A command that needs cells that cannot be loaded reports the error itself.
 Task<> load_places(const Command& command, const json& request, Request& running) {
@@ -78,9 +93,10 @@ void parse_request(std::string_view text, json& request) {
     refuse(ErrorCode::malformed, "the request is " + parsed.error().message, parsed.error().where);
 }
 
-Response run_request(ClientSession& session, json& request) {
+Task<Reply> run_request(ClientSession& session, json& request) {
   session.objection.reset();
-  json response;
+  Reply reply;
+  json& response = reply.fields;
   try {
     const Command& command = command_of(request);
     check_access(session, command, request);
@@ -102,21 +118,15 @@ Response run_request(ClientSession& session, json& request) {
       co_await session.require_filled(fields.text("space"));
     }
     Request running{session, fields, steady_now() + timeout};
-    if (command.takes("space")) {
-      auto space = running.node().space(fields.text("space"));
-      if (space || (command.name != "open" && command.name != "delete_space"))
-        running.open_space = require(std::move(space));
-    }
+    running.open_space = space_of(command, running);
     if (running.open_space && session.after && !session.after->clock().empty()) {
-      const WaitCondition applied{.clock = session.after->clock()};
-      const Status outcome = co_await session.wait(running.space(), applied, running.deadline);
-      if (!outcome && outcome.error().code == ErrorCode::timeout) response["behind"] = true;
-      require(outcome);
+      co_await wait_for_session(running, session.after->clock(), response);
     }
     if (running.open_space && running.space().has_evicted()) {
       co_await load_places(command, request, running);
     }
     response = co_await command.run(running);
+    reply.commit = std::move(running.commit);
   } catch (const RequestError& refusal) {
     response["error"] = error_json(refusal.error);
   } catch (const LoadError& failure) {
@@ -124,21 +134,15 @@ Response run_request(ClientSession& session, json& request) {
   } catch (const std::exception& failure) {  // of the JSON library, or out of memory
     response["error"] = error_json(make_error(ErrorCode::invalid_argument, failure.what()));
   }
-  response["ok"] = !response.contains("error");
-  if (const json& id = member_of(request, "id"); !id.is_null()) response["id"] = id;
+  reply.id = member_of(request, "id");
   if (session.objection) response["error"]["code"] = "forbidden";
-  co_return response;
+  co_return reply;
 }
 
-Task<std::string> response_line(ClientSession& session, json response) {
-  return session.connection.on_pool_if(
-      session.is_large, [response = std::move(response)]() mutable {
-        std::string line;
-        line.reserve(256);
-        append_json_text(line, std::exchange(response, nullptr));  // freeing it takes time too
-        line += '\n';
-        return line;
-      });
+Task<std::string> response_line(ClientSession& session, Reply reply) {
+  return session.connection.on_pool_if(session.is_large, [reply = std::move(reply)]() mutable {
+    return reply_line(std::move(reply));  // frees it, which takes time too
+  });
 }
 
 std::string refusal_line(std::string_view code, std::string_view message) {

@@ -11,9 +11,9 @@ namespace rejoin::node {
 // Reuses the memory of `request`. Throws RequestError.
 void parse_request(std::string_view text, nlohmann::json& request);
 // Checks access and fields, and runs the command. Every failure becomes a response.
-Response run_request(ClientSession& session, nlohmann::json& request);
+Task<Reply> run_request(ClientSession& session, nlohmann::json& request);
 // Returns the response as a line.
-Task<std::string> response_line(ClientSession& session, nlohmann::json response);
+Task<std::string> response_line(ClientSession& session, Reply reply);
 // The response to a request that was not run.
 std::string refusal_line(std::string_view code, std::string_view message);
 

@@ -6,6 +6,7 @@
 
 #include "base/disk_waits.h"
 #include "server/commands/watch.h"
+#include "server/reply.h"
 #include "server/requests/fields.h"
 #include "server/server.h"
 
@@ -61,6 +62,7 @@ struct Request {
   const Fields& fields;
   Deadline deadline;  // from "timeout_ms"
   std::optional<Space> open_space = {};
+  std::optional<Reply::Commit> commit = {};  // set by RequestedCommit
 
   NodeHandle& node() const { return session.server.node(); }
   // The space that the request names.

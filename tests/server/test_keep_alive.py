@@ -1,6 +1,7 @@
 """Idle HTTP connections stay open for keep_alive_ms, and delay neither new clients nor a stop."""
 
 import http.client
+import json
 import os
 import re
 import resource
@@ -63,3 +64,24 @@ def test_idle_connections_do_not_delay_a_stop(folder):
         for _ in range(20):
             stack.enter_context(idle_connection(Client(node)))
         node.stop()
+
+
+def test_a_request_inherits_no_field_from_the_previous_one(client):
+    with idle_connection(client) as connection:
+
+        def post(url, body):
+            connection.request("POST", f"/v1/{url}", body, client.headers)
+            return json.loads(connection.getresponse().read())
+
+        def add(operation, **fields):
+            operations = [{"op": "add", "path": "/n"} | operation]
+            return post("apply", json.dumps({"space": "s", "ops": operations} | fields))
+
+        assert add({"amount": 10}, id=7, note="first", wait={"durable": True})["id"] == 7
+        assert "id" not in add({})
+        assert post("apply", '{"space": "s", "ops": [')["error"]["code"] == "malformed"
+        assert add({})["ok"]
+        assert "is missing" in post("export", "")["error"]["message"]
+        assert post("export?space=s", "{}")["json"] == {"n": 12}
+        events = post("history", '{"space": "s"}')["events"]
+        assert [event["note"] for event in events] == ["", "", "first"]

@@ -6,6 +6,7 @@ import time
 from email.utils import parsedate_to_datetime
 
 from http_client import heard, token_of
+from real_nodes import wait_until
 
 AUTHORIZATION = f"Authorization: Bearer {token_of('root')}\r\n"
 OWN = "Host: localhost\r\n" + AUTHORIZATION
@@ -73,6 +74,11 @@ def test_every_response_has_a_date(client):
         date = client.request("GET", url).headers["Date"]
         assert date.endswith(" GMT")
         assert abs(parsedate_to_datetime(date).timestamp() - time.time()) < 300
+
+
+def test_the_date_advances(client):
+    first = client.request("GET", "/healthz").headers["Date"]
+    wait_until(lambda: client.request("GET", "/healthz").headers["Date"] != first, "a later date")
 
 
 def test_allow_lists_the_methods_that_work(client):

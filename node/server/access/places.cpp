@@ -37,7 +37,8 @@ void visit_queries(const json& queries, const PlaceVisitor& visit) {
 void visit_operations(const json& operations, const PlaceVisitor& visit) {
   for (const json& operation : operations) {
     const json& session = member_of(operation, "session");
-    if (member_of(operation, "op") == "when") {
+    const auto* name = member_of(operation, "op").get_ptr<const std::string*>();
+    if (name != nullptr && *name == "when") {
       visit_queries(member_of(operation, "if"), visit);
       visit_operations(member_of(operation, "ops"), visit);
       visit_operations(member_of(operation, "else"), visit);
@@ -54,13 +55,16 @@ void visit_request(const Command& command, const json& request, const PlaceVisit
   bool is_told = false;
   for (const Field& field : command.request.fields()) {
     const std::string_view kind = field.kind;
-    const json& said = request.contains(field.name) ? request[field.name] : field.otherwise;
+    const auto said = [&]() -> const json& {
+      const auto found = request.find(field.name);
+      return found == request.end() ? field.otherwise : *found;
+    };
     if (kind == "path") {
-      visit(path_or_everything(said));
+      visit(path_or_everything(said()));
     } else if (kind == "queries" || kind == "conditions") {
-      visit_queries(said, visit);
+      visit_queries(said(), visit);
     } else if (kind == "operations") {
-      visit_operations(said, visit);
+      visit_operations(said(), visit);
     } else if (kind == "attachment" || kind == "upload_id") {
       // Content has no path: its reference grants access within the space.
     } else if (kind != "event") {  // judged when it is found: Caller::objection_to

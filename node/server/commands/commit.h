@@ -11,8 +11,8 @@ class RequestedCommit {
   explicit RequestedCommit(Request& request);
 
   const CommitOptions& options() const { return options_; }
-  // Waits as "wait" says, and returns the commit's dot and token. If the wait fails, the write
-  // still stands, so they are returned together with the error.
+  // Adds the commit's dot and token to the reply, and waits as "wait" specifies. Returns null, or
+  // the error of the wait. The write stands in either case.
   Response respond(const Receipt& receipt);
 
  private:

@@ -10,14 +10,6 @@ using nlohmann::json;
 
 namespace {
 
-json dot_json(const Dot& dot) {
-  json object;
-  if (dot.sequence == 0) return object;
-  object["replica"] = dot.replica.to_string();
-  object["sequence"] = dot.sequence;
-  return object;
-}
-
 // Without its clock.
 WaitCondition safety_of(const json& wait) {
   static const Shape shape = named_shape("safety");
@@ -104,7 +96,7 @@ Response apply_request(Request& request) {
   for (OperationResult& result : write.done.results)
     response["results"].push_back(std::move(result.value));
   if (write.is_repeated) {
-    response["dot"] = dot_json(write.done.event);
+    request.commit = {write.done.event, receipt.token().to_string()};
     response["repeated"] = true;
   }
   co_return response;
@@ -177,9 +169,14 @@ RequestedCommit::RequestedCommit(Request& request)
 
 Response RequestedCommit::respond(const Receipt& receipt) {
   json response;
-  response["dot"] = dot_json(receipt.dot());
-  response["token"] = receipt.token().to_string();
+  request_.commit = {receipt.dot(), receipt.token().to_string()};
   if (!safety_) co_return response;
+  // Starting a wait hands the space's commits to the node. After the other requests of this turn,
+  // that happens once for all of them.
+  if (Connection& connection = request_.session.connection; connection.has_after_turn()) {
+    connection.wake();
+    co_await connection.next_event(no_deadline);
+  }
   safety_->clock = receipt.writes();
   const Status safe = co_await request_.session.wait(request_.space(), *safety_, request_.deadline);
   if (!safe) response["error"] = error_json(safe.error());

@@ -104,7 +104,7 @@ class AttachmentTransfer {
     }
     const auto finish = [&] { return require(writer.finish()); };
     const AttachmentReference reference = co_await connection.on_pool(finish);
-    co_return json::object({{"ok", true}, {"reference", reference.to_string()}});
+    co_return json::object({{"reference", reference.to_string()}});
   }
 
   Response download() {
@@ -183,7 +183,7 @@ class AttachmentTransfer {
 }  // namespace
 
 Response serve_attachment(HttpExchange& exchange, ClientSession& session, std::string token) {
-  json response = json::object({{"ok", false}});
+  json response;
   try {
     AttachmentTransfer transfer(exchange, session, std::move(token));
     co_return co_await transfer.run();

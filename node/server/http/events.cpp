@@ -107,7 +107,8 @@ Task<> EventStream::send_feed(nlohmann::json& request, nlohmann::json& response)
     // At most the default, so that a stream that has begun is never refused as a long wait.
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(next_check() - steady_now());
     request["timeout_ms"] = std::clamp(left, std::chrono::milliseconds(0), default_timeout).count();
-    response = co_await run_request(session_, request);
+    Reply reply = co_await run_request(session_, request);
+    response = reply_json(std::move(reply));
   }
   co_return {};
 }

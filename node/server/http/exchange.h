@@ -5,6 +5,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -40,6 +41,8 @@ class HttpExchange {
   // The next part of a body of any size, which is empty at its end. Nothing as above.
   Task<std::optional<std::string>> read_body_part(std::size_t bytes);
   std::optional<std::uint64_t> content_length() const;
+  // A parsed request that is no longer needed, or null. The next one reuses its memory.
+  nlohmann::json& spare_json() { return spare_json_; }
 
   void add_header(std::string_view name, std::string_view value);
   void close_afterwards() { goes_on_ = false; }
@@ -69,6 +72,7 @@ class HttpExchange {
   std::unique_ptr<Parser> parser_;
   RequestTarget target_;
   std::string headers_;  // of the answer
+  nlohmann::json spare_json_;
   bool goes_on_ = true;
 };
 

@@ -27,6 +27,8 @@ constexpr std::string_view bearer_challenge = R"(Bearer realm="rejoin")";
 constexpr std::string_view same_origin_header = "Rejoin-Same-Origin";
 constexpr std::string_view node_header = "Rejoin-Node";
 constexpr std::size_t login_bytes_max = 1024;
+// An idle connection keeps the memory of a request of up to this size, for its next one.
+constexpr std::size_t kept_request_bytes_max = 1024;
 constexpr std::size_t huge_body_bytes = 1U << 20;
 
 std::string bearer_token(const HttpExchange& exchange) {
@@ -55,9 +57,8 @@ void answer_preflight(HttpExchange& exchange) {
   exchange.answer(200, "text/plain", "");
 }
 
-// Whether the request is one for the feed as a stream; it then begins where the last one ended.
+// Whether a request for the feed asks for a stream; it then begins where the last one ended.
 bool make_feed_stream(const HttpExchange& exchange, json& request) {
-  if (request["command"] != "feed") return false;
   const std::string accept = exchange.header("Accept");
   const int weight = accept_weight(accept, EventStream::type);
   if (weight == 0 || weight < accept_weight(accept, "application/json")) return false;
@@ -68,18 +69,18 @@ bool make_feed_stream(const HttpExchange& exchange, json& request) {
 
 // A client that reconnects repeats its first request, and adds the position that it has reached.
 void resume_tail(const HttpExchange& exchange, json& request) {
-  if (request["command"] != "watch" || member_of(request, "position").is_null()) return;
+  if (member_of(request, "position").is_null()) return;
   if (const std::string last = exchange.header("Last-Event-ID"); !last.empty())
     request["position"] = last;
 }
 
 // A node applies an event only after everything that its writer had seen. So the dot of a new event
 // is a complete token, however many writers the space has.
-std::optional<CausalToken> token_of_new_event(const std::string& space, const json& answer) {
-  const json& dot = member_of(answer, "dot");
-  if (dot.is_null() || answer.contains("repeated")) return {};
+std::optional<CausalToken> token_of_new_event(const std::string& space, const Reply& reply) {
+  if (!reply.commit || reply.commit->dot.sequence == 0 || reply.fields.contains("repeated"))
+    return {};
   Clock clock;
-  clock.set(*ReplicaId::parse(dot["replica"].get<std::string>()), dot["sequence"].get<Sequence>());
+  clock.advance(reply.commit->dot);
   return CausalToken(space, std::move(clock));
 }
 
@@ -143,16 +144,20 @@ bool let_in(HttpExchange& exchange, ClientSession& session) {
 
 // Identifies the process and not its store, because a disk can be replaced or rolled back between
 // two starts, and a write that is resent after that would not be recognised.
-std::string process_id(Server& server) {
+const std::string& process_id(Server& server) {
   constexpr std::size_t digits = 24;
   static const std::string secret = require(make_access_token());
-  const std::string hash = hash_of_access_token(secret + server.options().name);
-  return hash.substr(hash.size() - digits);
+  // An event loop's thread serves one node only.
+  thread_local const std::string id = [&] {
+    const std::string hash = hash_of_access_token(secret + server.options().name);
+    return hash.substr(hash.size() - digits);
+  }();
+  return id;
 }
 
 // Lets a client resend a write to the process that may have run it (docs/reference/failover.md).
 bool check_addressee(Server& server, HttpExchange& exchange) {
-  const std::string own = process_id(server);
+  const std::string& own = process_id(server);
   exchange.add_header(node_header, own);
   const std::string wanted = exchange.header(node_header);
   if (wanted.empty() || wanted == own) return true;
@@ -160,7 +165,7 @@ bool check_addressee(Server& server, HttpExchange& exchange) {
   return false;
 }
 
-Task<> send_response(HttpExchange& exchange, ClientSession& session, json response) {
+Task<> send_response(HttpExchange& exchange, ClientSession& session, Reply response) {
   if (session.objection) {
     session.server.tokens().refused(
         AccessRefusal::rule,
@@ -169,7 +174,7 @@ Task<> send_response(HttpExchange& exchange, ClientSession& session, json respon
     exchange.add_header("WWW-Authenticate",
                         std::string(bearer_challenge) + R"(, error="insufficient_scope")");
   }
-  const unsigned status = status_of(response);
+  const unsigned status = status_of(response.fields);
   const std::string line = co_await response_line(session, std::move(response));
   exchange.answer(status, "application/json", line);
   co_return {};
@@ -193,17 +198,16 @@ Task<> log_in(Server& server, HttpExchange& exchange) {
 Task<> send_metrics(HttpExchange& exchange, ClientSession& session) {
   json request;
   request["command"] = "metrics";
-  json response = co_await run_request(session, request);
-  if (response["ok"] != true)
-    co_return co_await send_response(exchange, session, std::move(response));
+  Reply response = co_await run_request(session, request);
+  if (!response.is_ok()) co_return co_await send_response(exchange, session, std::move(response));
   exchange.answer(200, "text/plain; version=0.0.4; charset=utf-8",
-                  response["text"].get<std::string>());
+                  response.fields["text"].get<std::string>());
   co_return {};
 }
 
 // Sets Rejoin-After to a token that covers what the client has now written or seen.
 void advance_after(AfterHeader& after, HttpExchange& exchange, ClientSession& session,
-                   const json& request, const json& response) {
+                   const json& request, const Reply& response) {
   const CausalToken& before = *session.after;  // NOLINT(bugprone-unchecked-optional-access)
   // Defaults are events that depend on nothing.
   const bool wrote_defaults = member_of(request, "defaults") == true;
@@ -212,7 +216,7 @@ void advance_after(AfterHeader& after, HttpExchange& exchange, ClientSession& se
   } else if (const auto space = session.server.node().space(before.space());
              space && session.caller->reaches_space(before.space())) {
     CausalToken token = space->token();
-    if (response["ok"] != true) token.join(before);  // it may not have been reached
+    if (!response.is_ok()) token.join(before);  // it may not have been reached
     after.advance(std::move(token));
   }
   after.add_to(exchange);
@@ -234,7 +238,10 @@ Task<json> read_request(HttpExchange& exchange, ClientSession& session, const Co
   if (!body || (is_slow && !let_in(exchange, session))) co_return json();
   session.is_large = body->size() > large_json_bytes;
   session.was_huge = body->size() > huge_body_bytes;
-  const auto parse = [&] { return request_of(command, exchange.query(), std::move(*body)); };
+  const auto parse = [&] {
+    return request_of(command, exchange.query(), std::move(*body),
+                      std::move(exchange.spare_json()));
+  };
   co_return co_await session.connection.on_pool_if(session.is_large, parse);
 }
 
@@ -244,21 +251,25 @@ Task<> answer_command(HttpExchange& exchange, ClientSession& session, const Comm
   AfterHeader after = require(AfterHeader::parse(exchange.header(AfterHeader::name)));
   const json& space = member_of(request, "space");
   session.after = after.of(space.is_string() ? space.get<std::string>() : "");
-  resume_tail(exchange, request);
-  const bool is_feed_stream = make_feed_stream(exchange, request);
+  if (command.name == "watch") resume_tail(exchange, request);
+  const bool is_feed_stream = command.name == "feed" && make_feed_stream(exchange, request);
   if (is_feed_stream && !session.connection.may_wait_long()) {
     exchange.refuse(503, "busy", "too many requests are waiting or watching on this node; end one");
     co_return {};
   }
-  json response = co_await run_request(session, request);
+  Reply response = co_await run_request(session, request);
   advance_after(after, exchange, session, request, response);
-  if (response["ok"] == true && (session.watch || is_feed_stream)) {
+  if (response.is_ok() && (session.watch || is_feed_stream)) {
     EventStream stream(exchange, session, bearer_token(exchange));
     if (session.watch) co_return co_await stream.send_changes();
-    co_return co_await stream.send_feed(request, response);
+    json page = reply_json(std::move(response));
+    co_return co_await stream.send_feed(request, page);
   }
   co_await send_response(exchange, session, std::move(response));
-  if (session.was_huge) {
+  if (const auto length = exchange.content_length();
+      length && *length + exchange.query().size() <= kept_request_bytes_max) {
+    exchange.spare_json() = std::move(request);
+  } else if (session.was_huge) {
     co_await session.connection.run_on_pool([&request] {
       request = nullptr;
       give_back_spare_memory();
@@ -268,8 +279,9 @@ Task<> answer_command(HttpExchange& exchange, ClientSession& session, const Comm
 }
 
 Task<> answer_attachment(HttpExchange& exchange, ClientSession& session) {
-  json response = co_await serve_attachment(exchange, session, bearer_token(exchange));
-  if (!response.is_null()) co_await send_response(exchange, session, std::move(response));
+  Reply response;
+  response.fields = co_await serve_attachment(exchange, session, bearer_token(exchange));
+  if (!response.fields.is_null()) co_await send_response(exchange, session, std::move(response));
   co_return {};
 }
 

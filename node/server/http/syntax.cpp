@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cstdio>
 #include <ctime>
+#include <utility>
 
 namespace rejoin::node {
 namespace {
@@ -52,13 +53,12 @@ bool is_unreserved(char c) {
 
 std::optional<RequestTarget> parse_target(std::string_view text) {
   RequestTarget target;
-  if (boost::istarts_with(text, "http://") || boost::istarts_with(text, "https://")) {
+  if (!text.starts_with('/') && text != "*") {
+    if (!boost::istarts_with(text, "http://") && !boost::istarts_with(text, "https://")) return {};
     text.remove_prefix(text.find("//") + 2);
     target.authority = text.substr(0, text.find_first_of("/?"));
     text.remove_prefix(target.authority.size());
     if (target.authority.empty() || !is_valid_host(target.authority)) return {};
-  } else if (!text.starts_with('/') && text != "*") {
-    return {};
   }
   const std::size_t mark = text.find('?');
   target.path = normalized_path(text.substr(0, mark));
@@ -117,9 +117,11 @@ std::string current_http_date() {
   constexpr const char* months[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
                                     "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
   const std::time_t now = std::time(nullptr);
+  thread_local std::time_t formatted = -1;
+  thread_local char text[80];
+  if (std::exchange(formatted, now) == now) return text;
   std::tm parts{};
   ::gmtime_r(&now, &parts);
-  char text[80];
   std::snprintf(text, sizeof text, "%s, %02d %s %04d %02d:%02d:%02d GMT", days[parts.tm_wday],
                 parts.tm_mday, months[parts.tm_mon], parts.tm_year + 1900, parts.tm_hour,
                 parts.tm_min, parts.tm_sec);

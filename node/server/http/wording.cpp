@@ -35,9 +35,8 @@ std::optional<std::string> percent_decoded(std::string_view text) {
   return plain;
 }
 
-json fields_in_body(std::string body) {
-  json fields = json::object();
-  if (body.empty()) return fields;
+json fields_in_body(std::string body, json fields) {
+  if (body.empty()) return json::object();
   if (!body.starts_with('{'))
     body = require(to_utf8(std::move(body), "the body"));  // UTF-16, perhaps
   parse_request(body, fields);
@@ -69,8 +68,8 @@ void add_fields_in_query(const Command& command, std::string_view query, json& f
 
 }  // namespace
 
-json request_of(const Command& command, std::string_view query, std::string body) {
-  json request = fields_in_body(std::move(body));
+json request_of(const Command& command, std::string_view query, std::string body, json spare) {
+  json request = fields_in_body(std::move(body), std::move(spare));
   add_fields_in_query(command, query, request);
   if (const auto [named, is_new] = request.emplace("command", command.name);
       !is_new && *named != command.name) {
