@@ -59,7 +59,8 @@ void append_changes(std::string& out, const PersistBatch& batch) {
   }
   std::map<std::string_view, std::vector<const LogRecord*>> records;
   for (const LogRecord& record : batch.log) {
-    if (!checkpointed.contains(record.space)) records[record.space].push_back(&record);
+    if (checkpointed.contains(record.space)) continue;
+    records[record.space].push_back(&record);
   }
   to.varint(records.size());
   for (const auto& [space, its] : records) {
