@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <cstdio>
 #include <map>
 #include <string>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "nodes.h"
+#include "rejoin/crdt/expiry.h"
 #include "slow_reads.h"
 #include "temp_directory.h"
 
@@ -74,14 +76,26 @@ void fill_cold_space(const NodeOptions& options) {
   }
 }
 
-// One thread reads the cold space and one writes it, each ten times a second.
-std::jthread use_cold_space(Space cold, bool writes) {
+enum ColdUse : std::uint8_t { reading, writing, expiring, removing, writing_on_peer, cold_uses };
+
+Status change(Transaction& transaction, const std::string& key, ColdUse use) {
+  if (use == expiring)
+    return expire_after(transaction, Path().child(Type::reg, key), milliseconds(200));
+  auto cell = transaction.root().reg(key);
+  return use == removing ? cell.clear() : cell.set("new");
+}
+
+// Five times a second. Each use has its own keys.
+std::jthread use_cold_space(Space cold, ColdUse use) {
   return std::jthread([=](const std::stop_token& stop) mutable {
-    for (int key = writes ? 1 : 2; !stop.stop_requested(); key = (key + 7919) % cold_keys) {
-      const auto next = Steady::now() + milliseconds(100);
+    for (int key = use; !stop.stop_requested(); key = (key + 7919 * cold_uses) % cold_keys) {
+      const auto next = Steady::now() + milliseconds(200);
       const std::string name = std::to_string(key);
-      REJOIN_REQUIRE(writes ? set(cold, name, "new").ok() : get(cold, name).has_value(),
-                     "the cold space has failed");
+      if (use == reading) {
+        REJOIN_REQUIRE(get(cold, name).has_value(), "a key of the cold space is missing");
+      } else {
+        must(cold.transact([&](Transaction& in) { return change(in, name, use); }));
+      }
       std::this_thread::sleep_until(next);
     }
   });
@@ -126,16 +140,24 @@ void measure_isolation() {
   Node node = must(Node::open(options));
   Space hot = must(node.open_space("hot"));
   const Space cold = must(node.space("cold"));
+  Node peer = must(Node::open(options_of("b")));  // without a disk
+  const Space hot_on_peer = must(peer.open_space("hot", {.durable = false}));
+  const Space cold_on_peer = must(peer.open_space("cold", {.durable = false}));
+  connect_all({&node, &peer});
+  must(cold_on_peer.wait_for(cold.token(), patience));
   std::map<bool, Latencies> found;
   {
-    const std::jthread reader = use_cold_space(cold, false);
-    const std::jthread writer = use_cold_space(cold, true);
+    std::vector<std::jthread> users;
+    for (const ColdUse use : {reading, writing, expiring, removing, writing_on_peer})
+      users.push_back(use_cold_space(use == writing_on_peer ? cold_on_peer : cold, use));
     for (int round = 0; round < 10; ++round) {
       is_slow = round % 2 == 1;
       add_percentiles(hot, found[is_slow]);
     }
     is_slow = false;
   }
+  must(hot_on_peer.wait_for(hot.token(), patience));
+  must(cold.wait_for(cold_on_peer.token(), patience));
   REJOIN_REQUIRE(delayed_reads > 100, "the cold space was not read from the disk");
   for (const auto& [name, kind] :
        {std::pair("reads", &Latencies::reads), std::pair("durable writes", &Latencies::writes)}) {

@@ -46,142 +46,39 @@ Status check_turn(const Turn& turn) {
   return {};
 }
 
-// Takes whatever can be understood of a record out of its text, as nlohmann::json::sax_parse comes
-// upon it: a session is read turn by turn, and a tree of each would cost more than the text.
-class TurnReader {
- public:
-  explicit TurnReader(Turn& turn) : turn_(turn) {}
+// Null unless the member is an array.
+const Json& array_at(const Json& record, const char* key) {
+  static const Json none;
+  const auto found = record.find(key);
+  return found != record.end() && found->is_array() ? *found : none;
+}
 
-  bool key(const std::string& name) {
-    if (depth_ == 1) {
-      field_ = field_named(name);
-      forget(field_);  // the last of several counts
-    } else if (is_in_call()) {
-      call_field_ = call_field_named(name);
-      if (call_field_ != nullptr) (turn_.tool_calls.back().*call_field_).clear();
-    }
-    return true;
+// Ignores unknown fields and those of the wrong type.
+Turn turn_in(const Json& record) {
+  Turn turn;
+  turn.role_name = text_at(record, "role");
+  if (const auto known = parse_role(turn.role_name)) {
+    turn.role = *known;
+    turn.role_name.clear();
   }
-  bool string(std::string& text) {
-    if (depth_ == 1 && field_ == Field::content) {
-      turn_.content = std::move(text);
-    } else if (depth_ == 1 && text_of(field_) != nullptr) {
-      turn_.*text_of(field_) = std::move(text);
-    } else if (depth_ == 2 && field_ == Field::attachments) {
-      if (const auto named = ContentHash::parse(text)) turn_.attachments.push_back(*named);
-    } else if (is_in_call() && call_field_ != nullptr) {
-      turn_.tool_calls.back().*call_field_ = std::move(text);
-    }
-    return true;
+  if (const auto content = record.find("content"); content != record.end() && content->is_string())
+    turn.content = content->get_ref<const std::string&>();
+  turn.tool_call_id = text_at(record, "tool_call_id");
+  turn.name = text_at(record, "name");
+  turn.author = text_at(record, "author");
+  turn.id = text_at(record, "id");
+  turn.time_millis = time_at(record, "time");
+  for (const Json& hash : array_at(record, "attachments")) {
+    if (!hash.is_string()) continue;
+    if (const auto named = ContentHash::parse(hash.get_ref<const std::string&>()))
+      turn.attachments.push_back(*named);
   }
-  bool number_unsigned(std::uint64_t number) {
-    if (depth_ == 1 && field_ == Field::time) turn_.time_millis = number;
-    return true;
+  for (const Json& call : array_at(record, "tool_calls")) {
+    if (!call.is_object()) continue;
+    turn.tool_calls.push_back(
+        {text_at(call, "id"), text_at(call, "name"), text_at(call, "arguments")});
   }
-  bool start_object(std::size_t) {
-    if (depth_ == 1) field_ = Field::other;  // none of those that are known is an object
-    if (depth_ == 2 && field_ == Field::tool_calls) turn_.tool_calls.emplace_back();
-    ++depth_;
-    return true;
-  }
-  bool end_object() { return --depth_, true; }
-  bool start_array(std::size_t) {
-    if (depth_ == 0) return false;  // no record
-    call_field_ = nullptr;          // what stands in an array among the calls is of none of them
-    ++depth_;
-    return true;
-  }
-  bool end_array() { return --depth_, true; }
-  bool null() { return true; }
-  bool boolean(bool) { return true; }
-  bool number_integer(std::int64_t) { return true; }
-  bool number_float(double, const std::string&) { return true; }
-  bool binary(Json::binary_t&) { return true; }
-  template <class Exception>
-  bool parse_error(std::size_t, const std::string&, const Exception&) {
-    return false;
-  }
-
- private:
-  enum class Field {
-    other,
-    role,
-    content,
-    tool_call_id,
-    name,
-    author,
-    id,
-    time,
-    attachments,
-    tool_calls
-  };
-
-  static Field field_named(std::string_view name) {
-    static constexpr std::pair<std::string_view, Field> fields[] = {
-        {"role", Field::role},
-        {"content", Field::content},
-        {"time", Field::time},
-        {"id", Field::id},
-        {"author", Field::author},
-        {"tool_call_id", Field::tool_call_id},
-        {"name", Field::name},
-        {"attachments", Field::attachments},
-        {"tool_calls", Field::tool_calls}};
-    for (const auto& [known, field] : fields) {
-      if (name == known) return field;
-    }
-    return Field::other;
-  }
-  static std::string Turn::*text_of(Field field) {
-    switch (field) {
-      case Field::role:
-        return &Turn::role_name;
-      case Field::tool_call_id:
-        return &Turn::tool_call_id;
-      case Field::name:
-        return &Turn::name;
-      case Field::author:
-        return &Turn::author;
-      case Field::id:
-        return &Turn::id;
-      default:
-        return nullptr;
-    }
-  }
-  static std::string ToolCall::*call_field_named(std::string_view name) {
-    if (name == "id") return &ToolCall::id;
-    if (name == "name") return &ToolCall::name;
-    return name == "arguments" ? &ToolCall::arguments : nullptr;
-  }
-  bool is_in_call() const { return depth_ == 3 && field_ == Field::tool_calls; }
-  void forget(Field field) {
-    if (text_of(field) != nullptr) (turn_.*text_of(field)).clear();
-    if (field == Field::content) turn_.content.reset();
-    if (field == Field::time) turn_.time_millis = 0;
-    if (field == Field::attachments) turn_.attachments.clear();
-    if (field == Field::tool_calls) turn_.tool_calls.clear();
-  }
-
-  Turn& turn_;
-  int depth_ = 0;
-  Field field_ = Field::other;
-  std::string ToolCall::*call_field_ = nullptr;
-};
-
-// Passes a record whose fields were checked to the reader. False if it has invalid UTF-8.
-bool read_checked(const Json& value, TurnReader& reader) {
-  if (value.is_string()) {
-    std::string text = value.get<std::string>();
-    return is_valid_utf8(text) && reader.string(text);
-  }
-  if (value.is_number_unsigned()) return reader.number_unsigned(value.get<std::uint64_t>());
-  if (!value.is_structured()) return true;
-  value.is_object() ? reader.start_object(0) : reader.start_array(0);
-  for (auto item = value.begin(); item != value.end(); ++item) {
-    if (value.is_object()) reader.key(item.key());
-    if (!read_checked(*item, reader)) return false;
-  }
-  return value.is_object() ? reader.end_object() : reader.end_array();
+  return turn;
 }
 
 Status check_call_field(const std::string& key, const Json& value) {
@@ -265,9 +162,10 @@ Result<Role> parse_role(std::string_view name) {
       "unknown role '" + std::string(name) + "'; it must be system, user, assistant or tool");
 }
 
-Result<Value> encode_turn(const Turn& turn) {
+Result<Json> turn_to_json(const Turn& turn) {
   if (auto ok = check_turn(turn); !ok) return ok.error();
-  Json record = {{"role", to_string(turn.role)}};
+  Json record;
+  record["role"] = to_string(turn.role);
   if (turn.content) record["content"] = *turn.content;
   if (!turn.tool_call_id.empty()) record["tool_call_id"] = turn.tool_call_id;
   if (!turn.name.empty()) record["name"] = turn.name;
@@ -282,22 +180,20 @@ Result<Value> encode_turn(const Turn& turn) {
     if (!call.id.empty()) written["id"] = call.id;
     record["tool_calls"].push_back(std::move(written));
   }
+  return record;
+}
+
+Result<Value> encode_turn(const Turn& turn) {
+  REJOIN_TRY_ASSIGN(const Json record, turn_to_json(turn));
   return Value(json_text(record));  // nlohmann keeps keys sorted: equal turns give equal text
 }
 
 Turn decode_turn(const Value& value) {
-  Turn turn;
-  TurnReader reader(turn);
-  if (value.is_string() && Json::sax_parse(value.as_string(), &reader)) {
-    if (const auto known = parse_role(turn.role_name)) {
-      turn.role = *known;
-      turn.role_name.clear();
-    }
-    return turn;
+  if (value.is_string()) {
+    const Result<Json> record = parse_json(value.as_string());
+    if (record && record->is_object()) return turn_in(*record);
   }
-  turn = Turn();
-  turn.content = foreign_text(value);
-  return turn;
+  return {.content = foreign_text(value)};
 }
 
 Result<Turn> turn_from_json(const Json& record) {
@@ -309,13 +205,7 @@ Result<Turn> turn_from_json(const Json& record) {
   }
   const auto role = parse_role(text_at(record, "role"));
   if (!role) return role.error();
-  Turn turn;
-  TurnReader reader(turn);
-  if (!read_checked(record, reader)) {
-    return make_error(ErrorCode::invalid_argument, "a turn's text is not valid UTF-8");
-  }
-  turn.role = *role;
-  turn.role_name.clear();
+  Turn turn = turn_in(record);
   if (auto ok = check_turn(turn); !ok) return ok.error();
   return turn;
 }

@@ -137,7 +137,7 @@ TEST(AgentTurn, what_stands_where_it_does_not_belong_is_passed_over) {
 }
 
 TEST(AgentTurn, any_value_reads_as_a_turn_of_unknown_role) {
-  for (const Value& value : {Value("not json {"), Value("[1,2]"), Value("1e999"), Value(5), Value(),
+  for (const Value& value : {Value("not json {"), Value("[1,2]"), Value("1e999"), Value("7"), Value(5), Value(),
                              Value(std::string(100'000, '[')), Value::bytes("\xff")}) {
     const Turn turn = decode_turn(value);
     EXPECT_EQ(turn.role, Role::unknown);

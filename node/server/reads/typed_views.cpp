@@ -18,8 +18,8 @@ json turns_json(const std::vector<agent::Turn>& turns, const Slice& slice) {
   const auto [from, to] = slice.within(turns.size());
   json all = json::array();
   for (const agent::Turn& turn : std::span(turns).subspan(from, to - from)) {
-    if (const auto record = agent::encode_turn(turn)) {
-      all.push_back(json::parse(record->contents()));
+    if (auto record = agent::turn_to_json(turn)) {
+      all.push_back(*std::move(record));
     } else {  // of a foreign writer
       all.push_back({{"role", turn.role_name}, {"content", turn.content.value_or("")}});
     }

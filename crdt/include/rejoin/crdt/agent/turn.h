@@ -57,6 +57,8 @@ struct Turn {
 // `limit_exceeded` for a label (id, author, name, tool_call_id, a call's id and name) beyond
 // label_bytes_max.
 Result<Value> encode_turn(const Turn& turn);
+// The same record as a JSON tree, with the same errors.
+Result<nlohmann::json> turn_to_json(const Turn& turn);
 
 // What can be read of any value: fields of the wrong type and unknown ones are passed over. A value
 // that is no JSON object reads as a turn of role `unknown` whose content is the value's text, so
