@@ -194,11 +194,18 @@ class JsonReader {
       const std::size_t plain = unescaped_bytes(text_.substr(at_));
       into.append(text_.data() + at_, plain);
       at_ += plain;
-      if (take("\"")) return true;
       if (at_ == text_.size()) return expected("'\"'");
-      if (peek() != '\\') return fail("a control character in a string must be escaped", at_);
-      if (!read_escape(into)) return false;
+      if (text_[at_] == '"') break;
+      if (text_[at_] != '\\') return fail("a control character in a string must be escaped", at_);
+      if (at_ + 1 < text_.size() && text_[at_ + 1] == '"') {  // frequent where text contains JSON
+        into += '"';
+        at_ += 2;
+      } else if (!read_escape(into)) {
+        return false;
+      }
     }
+    ++at_;
+    return true;
   }
 
   bool read_escape(std::string& into) {

@@ -50,10 +50,14 @@ class JsonWriter {
     out_ += '"';
     for (std::string_view rest = text;; rest.remove_prefix(1)) {
       const std::size_t plain = unescaped_bytes(rest);
-      out_.append(rest, 0, plain);
+      out_.append(rest.data(), plain);
       rest.remove_prefix(plain);
       if (rest.empty()) break;
-      if (const std::size_t at = escaped_characters.find(rest[0]); at != std::string_view::npos) {
+      if (rest[0] == '"') {  // frequent where text contains JSON
+        out_ += '\\';
+        out_ += '"';
+      } else if (const std::size_t at = escaped_characters.find(rest[0]);
+                 at != std::string_view::npos) {
         out_.append({'\\', escape_letters[at]});
       } else {
         std::array<char, 8> escape{};

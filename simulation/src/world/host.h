@@ -291,6 +291,7 @@ class Host {
   node::RightsAnswers answers_;
   std::map<std::string, std::shared_ptr<SpaceLock>> space_locks_;
   std::set<std::string> uncollected_;
+  std::shared_ptr<node::Lease> in_transaction_;  // the core must not take it back meanwhile
   Random lease_random_ = random_.fork(UINT64_MAX);
   std::uint64_t life_ = 0;  // of this process: what is scheduled for an earlier one means nothing
   const Document nothing_{ReplicaId{}};

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "rejoin/node/lease.h"
 #include "world/host.h"
 
 namespace rejoin::simulation {
@@ -25,6 +26,7 @@ Result<std::vector<node::StoredSpace>> Host::load_all(const std::shared_ptr<Cell
 }
 
 const Document& Host::document(const std::string& space) const {
+  if (in_transaction_ && in_transaction_->space() == space) return *in_transaction_->document();
   // The core would record the commits of a lease.
   if (lends() && core_->is_awake(space) && uncollected_.contains(space) &&
       this->space(space).document)

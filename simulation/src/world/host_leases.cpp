@@ -11,12 +11,16 @@ namespace rejoin::simulation {
 // Virtual time cannot pass within an input, so lock() succeeds at once.
 struct Host::SpaceLock final : node::SpaceLock {
   bool try_lock(bool awaits) override {
+    lock();
     is_awaited |= is_in_use && awaits;
     return !is_in_use;
   }
-  void lock() override {}
+  void lock() override {
+    REJOIN_REQUIRE(!has_transaction, "a transaction has called into the core");
+  }
   void unlock() override {}
 
+  bool has_transaction = false;
   bool is_in_use = false;
   bool is_awaited = false;
 };
@@ -51,7 +55,7 @@ void Host::read_ahead(const node::Load& load) {
 }
 
 void Host::expire_in_lease(const std::string& space) {
-  if (!lends() || node::is_system_space(space)) return;
+  if (!lends() || in_transaction_ || node::is_system_space(space)) return;
   const std::optional<WallTime> next = next_expiry(document(space));
   if (!next || *next > WallTime(std::chrono::milliseconds(local_now().wall_millis))) return;
   const auto lease = core_->lend(space, node::Core::Access::read, local_now());
@@ -75,7 +79,13 @@ Result<node::Committed> Host::transact_in_lease(const std::string& space, const 
     return core_->transact(space, author, {}, write, local_now());  // the log has just filled up
   services_.observer.count("commits in leases", 1);
   uncollected_.insert(space);
-  return lease->transact(author, {}, write, local_now());
+  SpaceLock& lock = *space_locks_.at(space);
+  lock.has_transaction = true;
+  in_transaction_ = lease;
+  Result<node::Committed> committed = lease->transact(author, {}, write, local_now());
+  in_transaction_.reset();
+  lock.has_transaction = false;
+  return committed;
 }
 
 // The checks assume that a batch has all earlier commits, so those are recorded in any case.
