@@ -5,6 +5,16 @@
 #include <utility>
 
 namespace rejoin::node {
+namespace {
+
+// The caller has its turn, and does not hold the node's lock.
+void finish_checkpoint(SharedCore& core, SharedSpace& space) {
+  space.enter(false, true);
+  space.lease().prepare();
+  if (space.leave()) core.collect_later(space.name());
+}
+
+}  // namespace
 
 SharedCore::SharedCore(CoreOptions options, Host host)
     : core_(std::move(options), time_now()),
@@ -52,19 +62,17 @@ SharedCore::Reader SharedCore::read() const { return {*this, lock()}; }
 SharedCore::Mover SharedCore::move() { return {*this, lock()}; }
 
 SharedCore::Reader SharedCore::read(const std::string& space) const {
-  const SpaceTable::Entry lent = spaces_.find(space);
-  const auto turn = wait_for_turn(lent);
-  Reader core = read();
-  core->try_take(space);
-  return core;
+  return const_cast<SharedCore*>(this)->move(space);
 }
 
+// The turn excludes other callers, but a checkpoint can still keep the core from the space.
 SharedCore::Mover SharedCore::move(const std::string& space) {
-  const SpaceTable::Entry lent = spaces_.find(space);
-  const auto turn = wait_for_turn(lent);
-  Mover core = move();
-  core->try_take(space);
-  return core;
+  for (;;) {
+    const SpaceTable::Entry lent = spaces_.find(space);
+    const auto turn = wait_for_turn(lent);
+    if (Mover core = move(); core->try_take(space)) return core;
+    if (lent) finish_checkpoint(*this, *lent);
+  }
 }
 
 void SharedCore::require_not_held() const {

@@ -119,10 +119,13 @@ void Indexer::stop() {
   lock.unlock();
   for (const auto& [name, followed] : spaces) {
     std::string state;
+    // A stopping node reports no expiries.
+    const auto note_state = [&, &reported = followed.next_expiry](const Document& now) {
+      if (next_expiry(now) == reported) state = state_of(now);
+    };
     (void)attempt([&, &space = name] {
-      if (node) must(node->space(space)).read([&](const Document& now) { state = state_of(now); });
+      if (node) must(node->space(space)).read(note_state);
     });
-    // That read may have let something expire, which changed() then reports here.
     for (const auto& [index, entry] : followed.entries) {
       lock.lock();
       const bool is_current = entry->is_idle() && !entry->is_damaged && !missed_.contains(name);
@@ -163,6 +166,7 @@ bool Indexer::changed(const Core& core, const std::string& space, const std::vec
     found = spaces_.try_emplace(space).first;
   }
   Followed& followed = found->second;
+  followed.next_expiry = next_expiry(core.document(space));
   for (const auto& [name, entry] : followed.entries) {
     for (auto path = paths.begin(); entry->index && path != paths.end(); ++path) {
       if (auto key = entry->index->layout().affected_by(*path)) note(entry, std::move(key));

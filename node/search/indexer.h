@@ -17,6 +17,7 @@
 
 #include "base/log_entry.h"
 #include "base/space_observer.h"
+#include "rejoin/crdt/expiry.h"
 #include "rejoin/node/node_handle.h"
 #include "search/index.h"
 #include "search/space_files.h"
@@ -102,7 +103,8 @@ class Indexer final : public SpaceObserver {
   struct Followed {
     std::map<std::string, EntryPtr> entries;
     std::string erasures;
-    bool is_unread = true;  // the definitions or the erasures must be read again
+    bool is_unread = true;                // the definitions or the erasures must be read again
+    std::optional<WallTime> next_expiry;  // at the last call of changed()
   };
   // File operations run in order and before any round, because a new index may have the same file
   // as one that is retired.

@@ -35,6 +35,7 @@ Connection::Connection(IoContexts& io, Descriptor socket, ServiceLoad& load)
 Connection::~Connection() = default;
 
 void Connection::use_tls(const TlsContext& tls) {
+  tls_context_ = tls;
   tls_.reset(SSL_new(tls.get()));
   if (!tls_ || SSL_set_fd(tls_.get(), waits_->socket.native_handle()) != 1) throw std::bad_alloc();
   SSL_set_accept_state(tls_.get());

@@ -111,6 +111,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   IoContexts& io_;
   ServiceLoad& load_;
   const std::unique_ptr<Waits> waits_;
+  TlsContext tls_context_;  // ThreadSanitizer cannot see the reference that OpenSSL counts
   std::unique_ptr<ssl_st, void (*)(ssl_st*)> tls_;
   std::coroutine_handle<> waiting_;
   std::string input_;
