@@ -39,7 +39,7 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
 
   std::shared_ptr<CellSource> cells_of(const std::string& space) override;
 
-  Result<std::optional<SpaceWithLog>> read_space(const std::string& name);
+  Result<std::optional<SpaceWithLog>> read_with_log(const std::string& name);
   // In byte order, without auxiliary names.
   Result<std::vector<std::string>> names_after(const std::string& after, std::size_t count);
   // Those of `names` that exist.

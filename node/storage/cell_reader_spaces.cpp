@@ -246,7 +246,7 @@ Result<std::vector<std::string>> CellReader::names_after(const std::string& afte
 // ---- Rows ----
 
 // No commit changes the space meanwhile (CellStore::load_space).
-Result<std::optional<SpaceWithLog>> CellReader::read_space(const std::string& name) {
+Result<std::optional<SpaceWithLog>> CellReader::read_with_log(const std::string& name) {
   REJOIN_TRY_ASSIGN(const auto reading, connections_.begin_reading());
   const ReaderConnections::Borrowed database(connections_);
   REJOIN_TRY_ASSIGN(Connection* const connection, database->open());

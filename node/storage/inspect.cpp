@@ -76,7 +76,7 @@ void describe_loaded(sqlite::DiskStore& store, std::vector<InspectedSpace> space
 Result<InspectedSpace> inspect_space(const sqlite::DiskStore& store, const std::string& name,
                                      bool verifies) {
   const PagedStorage paged{store.cell_reader(), std::make_shared<CellCache>()};
-  REJOIN_TRY_ASSIGN(const auto stored, store.cell_reader()->read_space(name));
+  REJOIN_TRY_ASSIGN(const auto stored, store.cell_reader()->read_with_log(name));
   if (!stored) return make_error(ErrorCode::corrupt, "space " + name + " is lost", store.path());
   sqlite::PagedLoader loader;
   CountingVisitor counter(loader);

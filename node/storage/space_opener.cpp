@@ -17,7 +17,7 @@ SpaceOpener::SpaceOpener(const DiskStore& store, std::shared_ptr<CellCache> cach
 Result<std::optional<StoredSpace>> SpaceOpener::read_space(
     const std::string& name, const std::shared_ptr<CellCache>& cache) {
   if (is_auxiliary_name(name)) return std::optional<StoredSpace>();
-  const auto found = reader_->read_space(name);
+  const auto found = reader_->read_with_log(name);
   if (!found) return found.error();
   const std::optional<SpaceWithLog>& stored = *found;
   if (!stored) return std::optional<StoredSpace>();

@@ -208,7 +208,7 @@ TEST(SnapshotUpdate, the_first_start_after_a_crash_in_an_update_can_load_lazily)
     ContentsVisitor visitor;
     const Status loaded = store->load_lazily(visitor);
     ASSERT_TRUE(loaded) << loaded.error().to_string();
-    const auto space = store->cell_reader()->read_space("s");
+    const auto space = store->cell_reader()->read_with_log("s");
     ASSERT_TRUE(space) << space.error().to_string();
   }
   EXPECT_GT(journals, 10);

@@ -34,7 +34,7 @@ SqliteOptions on(const SqliteVfs& disk, std::size_t commit_bytes = 4u << 10) {
 // Has no entry if the space does not exist.
 Contents read_one(sqlite::CellReader& reader, const std::string& name) {
   ContentsVisitor visitor;
-  const auto found = reader.read_space(name).value();
+  const auto found = reader.read_with_log(name).value();
   if (!found) return {};
   const std::int64_t id = found->row.id;
   visitor.space(found->row).value();
@@ -165,7 +165,7 @@ TEST(SpaceLookup, sees_each_record_once_while_snapshots_are_written) {
     ASSERT_GE(log.size(), known);
     for (std::size_t at = 0; at < log.size(); ++at) ASSERT_EQ(log[at].second, record_of(at));
     if (known > 0) {
-      ASSERT_TRUE(reader->read_space(name_of(spaces + i % known)).value());
+      ASSERT_TRUE(reader->read_with_log(name_of(spaces + i % known)).value());
     }
   }
   writer.join();
@@ -321,8 +321,8 @@ class DamagedSpaces : public testing::Test {
 TEST_F(DamagedSpaces, a_row_is_not_read_by_a_start_or_by_an_update_of_other_spaces) {
   execute("UPDATE spaces SET last_time = 7 WHERE name = 'user-150'");
   auto store = open_store(options_);
-  EXPECT_EQ(store->cell_reader()->read_space("user-150").error().code, ErrorCode::corrupt);
-  EXPECT_TRUE(store->cell_reader()->read_space("user-151").value());
+  EXPECT_EQ(store->cell_reader()->read_with_log("user-150").error().code, ErrorCode::corrupt);
+  EXPECT_TRUE(store->cell_reader()->read_with_log("user-151").value());
   PersistBatch batch;
   batch.log.push_back({"user-150", RecordKind::event, "record"});
   EXPECT_EQ(store->write(batch).error().code, ErrorCode::corrupt);
@@ -342,7 +342,7 @@ TEST_F(DamagedSpaces, a_name_in_the_index_is_not_taken_for_an_absent_space) {
       std::string damaged = intact;
       damaged[at] = first;
       write_whole(database_, damaged);
-      const auto found = open_store(options_)->cell_reader()->read_space(name);
+      const auto found = open_store(options_)->cell_reader()->read_with_log(name);
       if (found) {  // the bytes were unused
         ASSERT_TRUE(*found);
         continue;
@@ -358,7 +358,7 @@ TEST_F(DamagedSpaces, a_name_in_the_index_is_not_taken_for_an_absent_space) {
 TEST_F(DamagedSpaces, a_lost_log_row_is_noticed_at_startup_and_later) {
   auto store = open_store(options_);
   execute("DELETE FROM log");
-  EXPECT_EQ(store->cell_reader()->read_space("awake").error().code, ErrorCode::corrupt);
+  EXPECT_EQ(store->cell_reader()->read_with_log("awake").error().code, ErrorCode::corrupt);
   store.reset();
   store = sqlite::DiskStore::open(options_).value();
   EXPECT_EQ(store->load_on_demand().error().code, ErrorCode::corrupt);

@@ -71,7 +71,7 @@ Status SqliteDisk::write(const node::PersistBatch& batch) {
   spoil_operations();
   const std::uint64_t before = vfs_.operations;
   Status status = storage_->write(batch);
-  if (status.ok()) write_operations_ = vfs_.operations - before;
+  if (status.ok() && vfs_.operations > before) write_operations_ = vfs_.operations - before;
   write_operations_max_ = std::max(write_operations_max_, write_operations_);
   end_spoiling();
   return status;

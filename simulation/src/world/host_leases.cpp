@@ -11,18 +11,23 @@ namespace rejoin::simulation {
 // Virtual time cannot pass within an input, so lock() succeeds at once.
 struct Host::SpaceLock final : node::SpaceLock {
   bool try_lock(bool awaits) override {
-    lock();
+    require_no_transaction();
     is_awaited |= is_in_use && awaits;
     return !is_in_use;
   }
   void lock() override {
-    REJOIN_REQUIRE(!has_transaction, "a transaction has called into the core");
+    require_no_transaction();
+    was_waited_for = true;
   }
   void unlock() override {}
+  void require_no_transaction() const {
+    REJOIN_REQUIRE(!has_transaction, "a transaction has called into the core");
+  }
 
   bool has_transaction = false;
   bool is_in_use = false;
   bool is_awaited = false;
+  bool was_waited_for = false;
 };
 
 void Host::lend_spaces() {
@@ -34,7 +39,10 @@ void Host::lend_spaces() {
 }
 
 std::shared_ptr<const node::PersistBatch> Host::take_draft() {
+  // A use ends if the core waits for it, but not if a check does.
+  for (const auto& [space, lock] : space_locks_) lock->was_waited_for = false;
   const node::BatchDraft draft = core_->take_draft();
+  for (const auto& [space, lock] : space_locks_) lock->is_in_use &= !lock->was_waited_for;
   for (const node::BatchDraft::Checkpoint& checkpoint : draft.checkpoints) {
     checkpoint.encode();
     core_->collect(checkpoint.space, local_now());
