@@ -136,7 +136,7 @@ TEST_F(SlowDisk, entries_expire_and_are_collected) {
   for (int key = 0; key < keys; key += 400) {
     must(space.transact([&](Transaction& transaction) {
       return expire_after(transaction, Path().child(Type::reg, std::to_string(key)),
-                          std::chrono::seconds(2));
+                          milliseconds(4000 + key / 40));
     }));
   }
   restart_a();

@@ -22,7 +22,9 @@ void read_ahead_of_expiry(const Document& document, std::chrono::milliseconds wa
   (void)expiries.index().first_in(ExpiryIndex::due_within(now + 1, ExpiryIndex::never - 1));
   (void)expiries.index().first_in(ExpiryIndex::all_copies());
 
-  ExpiryIndex::Range due = ExpiryIndex::due_within(0, now);
+  constexpr std::int64_t horizon_ms = 10'000;  // more entries expire while a slow disk is read
+  ExpiryIndex::Range due =
+      ExpiryIndex::due_within(0, std::min(now + horizon_ms, Lifetime::time_max));
   const Expiries::Sweep& sweep = expiries.sweep();
   if (sweep.has_passed_copies) due.from = std::max(due.from, sweep.position);
   ExpiryIndex::Scan scan(expiries.index(), std::move(due));
