@@ -31,6 +31,20 @@ Clock joined_clock(const Workload::Space& space, const std::vector<Host*>& hosts
   return clock;
 }
 
+// A wrong clock passes deadlines at any time, and its node then writes a vote. Votes that never end
+// exceed the run's limit on steps.
+std::vector<Clock> clocks_of_late_voters(const std::vector<Host*>& hosts) {
+  std::vector<Clock> clocks;
+  for (const Host* host : hosts) {
+    if (!host->up() || host->clock_error() == Duration(0)) continue;
+    for (const auto& [space, view] : host->spaces()) {
+      if (const Document& document = host->document(space); has_expiries(document))
+        clocks.push_back(document.clock());
+    }
+  }
+  return clocks;
+}
+
 }  // namespace
 
 void Healing::begin() {
@@ -321,7 +335,7 @@ void Healing::listen(Phase phase, const std::vector<Host*>& hosts, Duration limi
   const Duration listened = idle_exchanges * longest;
   idle_kinds_.clear();
   idle_bytes_ = idle_messages_ = 0;
-  world_.queue_.after(listened, [this, phase, hosts, limit, listened, then] {
+  world_.queue_.after(listened, [=, this, clocks_before = clocks_of_late_voters(hosts)] {
     const std::string noise = idle_noise(hosts, listened);
     // A node must answer a message that a fault has delayed until now.
     const bool was_disturbed =
@@ -330,7 +344,7 @@ void Healing::listen(Phase phase, const std::vector<Host*>& hosts, Duration limi
     const bool is_overdue = world_.queue_.now() >= limit_began_ + limit;
     if (noise.empty()) {
       then();
-    } else if (is_overdue && !was_disturbed) {
+    } else if (is_overdue && !was_disturbed && clocks_of_late_voters(hosts) == clocks_before) {
       world_.fail(phase == Phase::idle ? Promise::silence : Promise::progress,
                   "converged peers are not idle" + who_is_alone() + ": " + noise);
     } else {
