@@ -140,7 +140,11 @@ Result<SpacePin> SharedCore::pin(const std::string& space) {
 
 SpacePin SharedCore::wake_ahead(const std::string& space) {
   std::optional<Load> load;
-  if (const Mover core = move(); !(load = core->begin_wake(space))) return core->pin(space);
+  {
+    const Mover core = move();
+    load = core->begin_wake(space);
+    if (!load) return core->pin(space);
+  }
   {
     const NoDiskWaits::Suspension may_wait;
     load->read_dormant();

@@ -4,8 +4,8 @@
 #include <atomic>
 #include <future>
 #include <list>
+#include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -39,8 +39,8 @@ class SlowDisk : public ::testing::Test {
     options.forget_after = milliseconds(100);
     options.cache_bytes = 1'000'000;
     options.awake_spaces_max = awake_spaces_max;
-    a = must(Node::open(options));
-    hot = must(a->open_space("hot"));
+    a = std::make_unique<Node>(must(Node::open(options)));
+    hot = std::make_unique<Space>(must(a->open_space("hot")));
   }
   // Afterwards the cells are in the database, and no events are kept.
   void restart_a(std::int64_t awake_spaces_max = 100) {
@@ -62,7 +62,7 @@ class SlowDisk : public ::testing::Test {
     options.members = members;
     Node b = must(Node::open(options));
     const Space there = must(b.open_space("cold", {.durable = false}));
-    connect_all({&*a, &b});
+    connect_all({a.get(), &b});
     must(there.wait_for(cold().token(), patience));
     return b;
   }
@@ -93,9 +93,9 @@ class SlowDisk : public ::testing::Test {
   std::mutex mutex;
   const SlowReads disk{[this] { before_read(); }};
   const TempDirectory directory;
-  std::optional<Space> hot;
+  std::unique_ptr<Space> hot;
   std::list<std::future<void>> writes;
-  std::optional<Node> a;
+  std::unique_ptr<Node> a;
 };
 
 TEST_F(SlowDisk, a_read_wakes_a_dormant_space) {
@@ -112,7 +112,7 @@ TEST_F(SlowDisk, a_peer_wakes_a_dormant_space) {
   Space there = must(b.space("cold"));
   const Receipt receipt = must(set(there, "7", "new"));
   is_slow = true;
-  connect_all({&*a, &b});
+  connect_all({a.get(), &b});
   must(receipt.wait_on_peers(1, patience));
   expect_reads_to_delay_nothing();
 }
@@ -126,7 +126,7 @@ TEST_F(SlowDisk, a_peer_catches_up) {
   const CausalToken all = cold().token();
   EXPECT_TRUE(get(cold(), "7"));
   is_slow = true;
-  connect_all({&*a, &b});
+  connect_all({a.get(), &b});
   must(there.wait_for(all, patience));
   expect_reads_to_delay_nothing();
 }
@@ -163,7 +163,7 @@ TEST_F(SlowDisk, tombstones_are_collected) {
   const auto has_tombstones = [](const Document& document) { return document.touch_count() > 0; };
   EXPECT_TRUE(space.read(has_tombstones));
   is_slow = true;
-  connect_all({&*a, &b});
+  connect_all({a.get(), &b});
   EXPECT_TRUE(eventually([&] { return !space.read(has_tombstones); }));
   expect_reads_to_delay_nothing();
 }

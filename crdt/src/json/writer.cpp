@@ -50,7 +50,7 @@ class JsonWriter {
     out_ += '"';
     for (std::string_view rest = text;; rest.remove_prefix(1)) {
       const std::size_t plain = unescaped_bytes(rest);
-      out_.append(rest.data(), plain);
+      out_.append(rest.substr(0, plain));
       rest.remove_prefix(plain);
       if (rest.empty()) break;
       if (rest[0] == '"') {  // frequent where text contains JSON
