@@ -37,7 +37,7 @@ void Driver::finish(OpenSpace& space, Step& step) {
   }
   for (cluster_effect::Any& effect : effects.cluster)
     pending_.emplace_back(replica.id, std::move(effect));
-  for (ReadAhead& ahead : effects.reads) {
+  for (ReadAhead& ahead : step.reads) {
     const Peer* const peer = std::exchange(ahead.peer, nullptr);
     Read& read = reads_.emplace_back(Read{replica.id, std::move(ahead)});
     if (peer == nullptr) continue;

@@ -9,6 +9,7 @@
 
 #include "peers/peer.h"
 #include "rejoin/node/lease.h"
+#include "replica/step.h"
 
 namespace rejoin::node {
 
@@ -17,8 +18,6 @@ struct DeferredMessage {
   std::uint32_t epoch = 0;
   transport::Body body;
 };
-
-class Step;
 
 struct DeferredInput {
   using Function = void (*)(Step&, const Peer&);

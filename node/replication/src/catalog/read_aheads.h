@@ -1,4 +1,4 @@
-// Hands the replicas' disk reads (replica/read_ahead.h) to the host, and resumes their work.
+// Hands the replicas' disk reads (Step::ReadAhead) to the host, and resumes their work.
 #pragma once
 
 #include <cstdint>

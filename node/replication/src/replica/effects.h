@@ -10,7 +10,6 @@
 #include "members/device_index.h"
 #include "peers/peer.h"
 #include "rejoin/crdt/repair.h"
-#include "replica/read_ahead.h"
 
 namespace rejoin::node {
 
@@ -87,7 +86,6 @@ struct Effects {
   boost::container::small_vector<Message, 2> messages;
   boost::container::small_vector<LinkEffect, 2> links;
   std::vector<cluster_effect::Any> cluster;
-  std::vector<ReadAhead> reads;
 
   boost::container::small_vector<Record, 1> records;
   std::size_t record_bytes = 0;

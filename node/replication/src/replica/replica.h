@@ -113,7 +113,7 @@ class Replica {
   // Returns a broken invariant, or null.
   const char* check(Position node_barrier, Position durable_position) const;
 
-  // ---- read_ahead.h ----
+  // ---- Step::ReadAhead ----
   std::size_t pending_reads = 0;
 
   // ---- persistence.h ----

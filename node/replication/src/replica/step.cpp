@@ -64,8 +64,9 @@ void Step::checkpoint_soon() {
 
 bool Step::reads_first(ReadAhead ahead) {
   if (!context().lends_spaces || is_system() || resumes == ahead.purpose) return false;
+  if (options().memory_max != 0) return false;  // the core must account for all that is loaded
   ++replica.pending_reads;
-  effects.reads.push_back(std::move(ahead));
+  reads.push_back(std::move(ahead));
   return true;
 }
 

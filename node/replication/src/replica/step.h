@@ -2,10 +2,13 @@
 // A Step exists only during that input.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "members/device_index.h"
 #include "members/member_list.h"
@@ -93,13 +96,28 @@ class Step : public Part {
   void checkpoint_soon();                      // a later batch may have it, if the space is in use
 
   // ---- The disk ----
+  // Reads that the host makes under the lock of the space alone. The replica then resumes its work,
+  // and finds the cells in memory, or takes the result.
+  struct ReadAhead {
+    enum class Purpose : std::uint8_t { garbage, expiry, journal, delta, copy_page, join };
+
+    // Until it has resumed, further requests with the same purpose and peer are dropped.
+    Purpose purpose = Purpose::garbage;
+    const Peer* peer = nullptr;
+    std::function<void(const Document&)> read;  // on another thread; it may throw LoadError
+    // Not called if the peer has restarted, or if one of the two has rebased.
+    std::function<void(Step&, const Peer* peer, bool has_slot)> resume;
+  };
   // Returns true if the host reads first. The caller then leaves its work to `ahead.resume`.
   bool reads_first(ReadAhead ahead);
+  std::vector<ReadAhead> reads;               // the requests of this step
   std::optional<ReadAhead::Purpose> resumes;  // the read that has just ended
 
   // ---- Changes ----
   void note_state();  // and with it the clock
   void note_clock();  // applied or durable
 };
+
+using ReadAhead = Step::ReadAhead;
 
 }  // namespace rejoin::node
