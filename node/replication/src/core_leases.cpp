@@ -17,7 +17,8 @@ Result<std::shared_ptr<Lease>> Core::lend(const std::string& name, Access access
 
 BatchDraft Core::take_draft() {
   trim_cache();
-  return impl_->batches.take(true);
+  // With a memory limit, the core must account for the encoded cells at once.
+  return impl_->batches.take(options().memory_max == 0);
 }
 
 std::optional<Load> Core::begin_wake(const std::string& name) {
