@@ -28,6 +28,7 @@ class Work:
     body: Callable[[str, str], str]  # of a key and a value
     expected: str
     token: str = ""
+    prepare: Callable[[], None] = lambda: None  # before each run
 
     def once(self, key: str) -> bool:
         headers = {"Authorization": f"Bearer {self.token}"} if self.token else {}
@@ -40,6 +41,7 @@ class Work:
             return False
 
     def a_second(self, folder: Path, connections: int) -> float:
+        self.prepare()
         bodies = folder / "bodies"
         bodies.write_text("".join(self.body(key, value) + "\n" for value in VALUES for key in KEYS))
         wrk = ["wrk", "-t1", f"-c{connections}", "-d2", "-s", Path(__file__).with_name("load.lua")]
@@ -93,9 +95,18 @@ def redis(stack: ExitStack, folder: Path) -> tuple[Work, Work]:
         "verbosity": 0,
     }
     (folder / "webdis.json").write_text(json.dumps(config))
-    start(stack, folder, "webdis webdis.json")
     url = f"http://127.0.0.1:{front}/"
-    return Work(url, "GET/{}".format, STEM), Work(url, "SET/{}/{}".format, '"OK"')
+    webdis = stack.enter_context(ExitStack())
+
+    # Webdis can send a response that was pending at the end of one run to a connection of the next.
+    def restart() -> None:
+        webdis.close()
+        start(webdis, folder, "webdis webdis.json")
+        wait_until(lambda: write.once(KEYS[0]), url)
+
+    write = Work(url, "SET/{}/{}".format, '"OK"', prepare=restart)
+    restart()
+    return Work(url, "GET/{}".format, STEM, prepare=restart), write
 
 
 def etcd(stack: ExitStack, folder: Path) -> tuple[Work, Work]:
@@ -125,8 +136,6 @@ def main() -> None:
         for _, write in stores.values():
             for key in KEYS:
                 wait_until(lambda write=write, key=key: write.once(key), write.url)
-        # No server has two consecutive runs. Webdis can send a response that was pending at the end
-        # of one run to a connection of the next.
         for connections in [1, 32] * 3:
             for index, kind in enumerate(["reads", "durable writes"]):
                 for name, works in stores.items():
