@@ -317,6 +317,8 @@ TEST(Campaign, the_swarm_goes_through_every_way_to_catch_up_and_every_fault) {
   for (int i = 0; i < fault_kinds; ++i) {
     // copied_disks has it.
     if (static_cast<FaultKind>(i) == FaultKind::disk_copy) continue;
+    // These need an application's clients, which client_links_test.cpp has.
+    if (static_cast<FaultKind>(i) >= FaultKind::client_cut) continue;
     EXPECT_GT(total.faults[static_cast<std::size_t>(i)], 0u)
         << to_string(static_cast<FaultKind>(i));
   }

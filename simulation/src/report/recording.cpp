@@ -38,6 +38,8 @@ const char* to_string(Recording::MarkKind kind) {
       return "clock jump";
     case Recording::MarkKind::disk:
       return "disk";
+    case Recording::MarkKind::application:
+      return "application";
   }
   return "unknown";
 }
@@ -72,6 +74,10 @@ const char* to_string(Recording::SpanKind kind) {
       return "other version";
     case Recording::SpanKind::priority_schedule:
       return "order by priority";
+    case Recording::SpanKind::client_cut:
+      return "clients cut off";
+    case Recording::SpanKind::lost_replies:
+      return "replies lost";
   }
   return "unknown";
 }

@@ -136,6 +136,14 @@ class Teller {
              what + " are scheduled normally again");
         break;
       }
+      case Kind::client_cut:
+        both(StoryLine::Kind::fault, "clients cannot reach " + first,
+             "clients reach " + first + " again");
+        break;
+      case Kind::lost_replies:
+        both(StoryLine::Kind::fault, first + " receives requests, but its replies are lost",
+             first + "'s replies arrive again");
+        break;
       case Kind::slow:
         both(StoryLine::Kind::process, first + " stalls intermittently",
              first + " is back to normal speed");
@@ -173,6 +181,9 @@ class Teller {
       case Kind::clock_jump:
       case Kind::disk:
         add(StoryLine::Kind::fault, mark.at, "at " + name(mark.node) + ' ' + mark.text);
+        break;
+      case Kind::application:
+        add(StoryLine::Kind::write, mark.at, mark.text);
         break;
       case Kind::durable:
       case Kind::refused_write:

@@ -61,6 +61,10 @@ std::string_view to_string(FaultKind kind) {
       return "impostor";
     case FaultKind::memory_pressure:
       return "memory_pressure";
+    case FaultKind::client_cut:
+      return "client_cut";
+    case FaultKind::lost_replies:
+      return "lost_replies";
   }
   return "unknown";
 }

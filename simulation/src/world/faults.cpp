@@ -17,6 +17,10 @@ bool is_of_a_disk(FaultKind kind) {
          kind == FaultKind::slow_sync || kind == FaultKind::lying_sync;
 }
 
+bool is_of_clients(FaultKind kind) {
+  return kind == FaultKind::client_cut || kind == FaultKind::lost_replies;
+}
+
 }  // namespace
 
 Faults::Faults(const Scenario& scenario, Random random, EventQueue& queue, Network& network,
@@ -50,56 +54,67 @@ NodeIndex Faults::index_of(const std::string& name) const {
   return 0;
 }
 
+void Faults::strike(const PlannedFault& fault) {
+  switch (fault.kind) {
+    case FaultKind::partition: {
+      std::vector<bool> side(hosts_.size());
+      for (const auto& name : fault.nodes) side[index_of(name)] = true;
+      partition(std::move(side), fault.lasts);
+      break;
+    }
+    case FaultKind::one_way:
+      one_way(index_of(fault.nodes[0]), index_of(fault.nodes[1]), fault.lasts);
+      break;
+    case FaultKind::link_cut:
+      cut_link(index_of(fault.nodes[0]), index_of(fault.nodes[1]), fault.lasts);
+      break;
+    case FaultKind::flapping:
+      flap(index_of(fault.nodes[0]), index_of(fault.nodes[1]), fault.lasts);
+      break;
+    case FaultKind::slow_drip:
+      drip(index_of(fault.nodes[0]), index_of(fault.nodes[1]), fault.lasts);
+      break;
+    case FaultKind::disk_copy:
+      copy_disk(index_of(fault.nodes[0]), index_of(fault.nodes[1]), fault.lasts);
+      break;
+    case FaultKind::clone:
+    case FaultKind::priority_schedule: {
+      std::vector<NodeIndex> nodes;
+      for (const auto& name : fault.nodes) nodes.push_back(index_of(name));
+      fault.kind == FaultKind::clone ? clone(nodes, fault.lasts)
+                                     : prioritize(nodes, fault.lasts);
+      break;
+    }
+    default:
+      for (const auto& name : fault.nodes) {
+        const NodeIndex node = index_of(name);
+        if (fault.kind == FaultKind::crash) stop_process(node, true, fault.lasts);
+        if (fault.kind == FaultKind::disk_loss) stop_process(node, false, fault.lasts);
+        if (fault.kind == FaultKind::pause) pause(node, fault.lasts);
+        if (fault.kind == FaultKind::slow) slow_down(node, fault.lasts);
+        if (fault.kind == FaultKind::other_version) change_version(node, fault.lasts);
+        if (fault.kind == FaultKind::clock_jump) jump(node, fault.jump, fault.lasts);
+        if (fault.kind == FaultKind::bit_flip) flip_bit(node);
+        if (fault.kind == FaultKind::rollback) roll_back(node, fault.lasts);
+        if (fault.kind == FaultKind::impostor) impersonate(node, fault.lasts);
+        if (fault.kind == FaultKind::memory_pressure) limit_memory(node, fault.lasts);
+        if (is_of_clients(fault.kind)) disturb_clients(node, fault.kind, fault.lasts);
+        if (is_of_a_disk(fault.kind)) spoil_disk(node, fault.kind, fault.lasts);
+      }
+  }
+}
+
+// The application injects it again in a replay, so a shrunk scenario must not state it.
+void Faults::inject(const PlannedFault& fault) {
+  if (healed_) return;
+  const std::size_t stated = struck_.size();
+  strike(fault);
+  struck_.resize(stated);
+}
+
 void Faults::start() {
   for (const auto& fault : scenario_.planned) {
-    queue_.at(fault.at, [this, &fault] {
-      switch (fault.kind) {
-        case FaultKind::partition: {
-          std::vector<bool> side(hosts_.size());
-          for (const auto& name : fault.nodes) side[index_of(name)] = true;
-          partition(std::move(side), fault.lasts);
-          break;
-        }
-        case FaultKind::one_way:
-          one_way(index_of(fault.nodes[0]), index_of(fault.nodes[1]), fault.lasts);
-          break;
-        case FaultKind::link_cut:
-          cut_link(index_of(fault.nodes[0]), index_of(fault.nodes[1]), fault.lasts);
-          break;
-        case FaultKind::flapping:
-          flap(index_of(fault.nodes[0]), index_of(fault.nodes[1]), fault.lasts);
-          break;
-        case FaultKind::slow_drip:
-          drip(index_of(fault.nodes[0]), index_of(fault.nodes[1]), fault.lasts);
-          break;
-        case FaultKind::disk_copy:
-          copy_disk(index_of(fault.nodes[0]), index_of(fault.nodes[1]), fault.lasts);
-          break;
-        case FaultKind::clone:
-        case FaultKind::priority_schedule: {
-          std::vector<NodeIndex> nodes;
-          for (const auto& name : fault.nodes) nodes.push_back(index_of(name));
-          fault.kind == FaultKind::clone ? clone(nodes, fault.lasts)
-                                         : prioritize(nodes, fault.lasts);
-          break;
-        }
-        default:
-          for (const auto& name : fault.nodes) {
-            const NodeIndex node = index_of(name);
-            if (fault.kind == FaultKind::crash) stop_process(node, true, fault.lasts);
-            if (fault.kind == FaultKind::disk_loss) stop_process(node, false, fault.lasts);
-            if (fault.kind == FaultKind::pause) pause(node, fault.lasts);
-            if (fault.kind == FaultKind::slow) slow_down(node, fault.lasts);
-            if (fault.kind == FaultKind::other_version) change_version(node, fault.lasts);
-            if (fault.kind == FaultKind::clock_jump) jump(node, fault.jump, fault.lasts);
-            if (fault.kind == FaultKind::bit_flip) flip_bit(node);
-            if (fault.kind == FaultKind::rollback) roll_back(node, fault.lasts);
-            if (fault.kind == FaultKind::impostor) impersonate(node, fault.lasts);
-            if (fault.kind == FaultKind::memory_pressure) limit_memory(node, fault.lasts);
-            if (is_of_a_disk(fault.kind)) spoil_disk(node, fault.kind, fault.lasts);
-          }
-      }
-    });
+    queue_.at(fault.at, [this, &fault] { strike(fault); });
   }
   for (std::size_t i = 0; i < scenario_.random.size(); ++i) {
     Random random = random_.fork(i);
@@ -195,6 +210,10 @@ void Faults::strike(Recurring& recurring) {
       break;
     case FaultKind::memory_pressure:
       limit_memory(node, lasts);
+      break;
+    case FaultKind::client_cut:
+    case FaultKind::lost_replies:
+      disturb_clients(node, fault.kind, lasts);
       break;
   }
 }
@@ -501,6 +520,16 @@ void Faults::spoil_disk(NodeIndex node, FaultKind kind, Duration lasts) {
       {kind, {}, lasts, {hosts_[node]->name()}, {}}, span, {node},
       std::string(to_string(kind)) + ' ' + hosts_[node]->name(),
       [&, fault = fault] { disk.begin(fault); }, [&disk, fault = fault] { disk.end(fault); });
+}
+
+void Faults::disturb_clients(NodeIndex node, FaultKind kind, Duration lasts) {
+  using Span = Recording::SpanKind;
+  hold(
+      {kind, {}, lasts, {hosts_[node]->name()}, {}},
+      kind == FaultKind::client_cut ? Span::client_cut : Span::lost_replies, {node},
+      std::string(to_string(kind)) + ' ' + hosts_[node]->name(),
+      [&] { client_faults_.emplace(node, kind); },
+      [this, node, kind] { client_faults_.erase(client_faults_.find({node, kind})); });
 }
 
 void Faults::flip_bit(NodeIndex node) {

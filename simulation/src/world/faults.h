@@ -6,6 +6,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "network/luck.h"
@@ -40,6 +42,10 @@ class Faults {
          FaultTargets& targets);
 
   void start();
+  void inject(const PlannedFault& fault);  // now, unless all is healed
+  bool has_client_fault(NodeIndex node, FaultKind kind) const {
+    return client_faults_.contains({node, kind});
+  }
   // Ends every fault: all nodes up, all links open, all disks writable. Wrong clocks stay wrong,
   // unless their fault has a duration.
   void heal();
@@ -61,6 +67,7 @@ class Faults {
   };
   void schedule(Recurring& recurring);
   void strike(Recurring& recurring);
+  void strike(const PlannedFault& fault);
   // Counts the fault and notes it.
   void note(PlannedFault fault);
   // Notes the fault and calls `end` after a while, or when all is healed.
@@ -94,6 +101,7 @@ class Faults {
   void jump(NodeIndex node, Duration by, Duration lasts);
   void shift_clock(NodeIndex node, Duration by);
   void spoil_disk(NodeIndex node, FaultKind kind, Duration lasts);
+  void disturb_clients(NodeIndex node, FaultKind kind, Duration lasts);
   void flip_bit(NodeIndex node);
   void trace(const std::string& text);
   void record(bool begins, Recording::SpanKind kind, const std::vector<NodeIndex>& nodes);
@@ -110,6 +118,7 @@ class Faults {
   FaultTargets& targets_;
   std::vector<Recurring> recurring_;
   std::map<std::uint64_t, std::function<void()>> active_;
+  std::multiset<std::pair<NodeIndex, FaultKind>> client_faults_;
   std::uint64_t next_id_ = 0;
   bool healed_ = false;
   bool awaits_clock_correction_ = false;

@@ -107,6 +107,21 @@ void World::fail(const std::string& check, const std::string& what) {
   result_.check = check;
 }
 
+void World::check(PropertyKind kind, const std::string& name, bool holds,
+                  const std::string& detail) {
+  if (failed()) return;
+  PropertyCounts& counts = result_.properties.try_emplace(name, PropertyCounts{kind}).first->second;
+  ++counts.checks;
+  if (holds) ++counts.held;
+  if (!holds && kind != PropertyKind::sometimes) fail(name, detail.empty() ? name : detail);
+}
+
+void World::narrate(std::optional<NodeIndex> node, const std::string& line) {
+  trace(line);
+  if (!recorder_ || !recorder_->is_in_part()) return;
+  node ? recorder_->mark(Recording::MarkKind::application, *node, line) : recorder_->moment(line);
+}
+
 Result<node::Committed> World::transact(NodeIndex node, const std::string& space,
                                         const std::string& author,
                                         const std::function<Status(Transaction&)>& write) {

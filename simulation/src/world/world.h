@@ -85,6 +85,9 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   using Cluster::fail;
   void fail(Promise promise, const std::string& what) override;
   void fail(const std::string& check, const std::string& what) override;
+  void check(PropertyKind kind, const std::string& name, bool holds,
+             const std::string& detail) override;
+  void narrate(std::optional<NodeIndex> node, const std::string& line) override;
   bool failed() const override { return !result_.failure.empty(); }
   void count(const std::string& what, std::uint64_t by) override { result_.counts[what] += by; }
   void trace(const std::string& line) override { trace_.line(queue_.now(), line); }

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "rejoin/node/core.h"
 #include "rejoin/node/rights.h"
 #include "rejoin/simulation/promise.h"
+#include "rejoin/simulation/property.h"
 #include "rejoin/simulation/random.h"
 #include "rejoin/simulation/scenario.h"
 
@@ -79,6 +81,11 @@ class Cluster {
   // The same of one of several checks of a workload of your own, by its name: a run is made smaller
   // only as long as the same one fails.
   virtual void fail(const std::string& /*check*/, const std::string& what) { fail(what); }
+  // Counts one evaluation of a property, and fails the run as its kind requires.
+  virtual void check(PropertyKind kind, const std::string& name, bool holds,
+                     const std::string& detail) {
+    if (!holds && kind != PropertyKind::sometimes) fail(name, detail);
+  }
   virtual bool failed() const = 0;
   // Counts something for the summary ("reads with token").
   virtual void count(const std::string& what, std::uint64_t by = 1) = 0;
@@ -86,6 +93,8 @@ class Cluster {
   virtual void trace(const std::string& line) = 0;
   // A line in the trace, and in the story of a run that fails: what may explain the failure.
   virtual void explain(const std::string& line) = 0;
+  // Adds an action of the application to the trace and the timeline, with the node that it uses.
+  virtual void narrate(std::optional<NodeIndex> /*node*/, const std::string& line) { trace(line); }
 };
 
 }  // namespace rejoin::simulation

@@ -41,7 +41,16 @@ struct Recording {
     std::vector<PathIndex> paths;
   };
 
-  enum class MarkKind { commit, learned, durable, refused_write, start, clock_jump, disk };
+  enum class MarkKind {
+    commit,
+    learned,
+    durable,
+    refused_write,
+    start,
+    clock_jump,
+    disk,
+    application  // Cluster::narrate()
+  };
   // Something at one node.
   struct Mark {
     MarkKind kind = MarkKind::commit;
@@ -67,7 +76,9 @@ struct Recording {
     lying_sync,
     slow_drip,
     other_version,
-    priority_schedule
+    priority_schedule,
+    client_cut,
+    lost_replies
   };
   // A time during which something was wrong with some nodes.
   struct Span {

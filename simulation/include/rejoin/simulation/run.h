@@ -87,6 +87,7 @@ struct RunResult {
   std::map<std::string, std::uint64_t> counts;  // of protocol and workload, by name
   std::string check;                            // of the workload, where it has a name
   std::vector<Loss> losses = {};                // by time
+  Properties properties = {};
 };
 
 // Runs `scenario` to its end or its first failure. Deterministic: the result, and every byte of the

@@ -182,8 +182,11 @@ enum class FaultKind {
   // A device with the wrong key, or from another cluster, connects under the node's name.
   impostor,
   memory_pressure,  // the node has almost no memory for the data that its peers send
+  // These two affect only the connections of an application's clients.
+  client_cut,    // nothing passes between the node and its clients
+  lost_replies,  // the node runs requests, but each connection breaks before the reply arrives
 };
-inline constexpr int fault_kinds = 22;
+inline constexpr int fault_kinds = 24;
 // Those of a moment, which need no duration.
 constexpr bool is_momentary(FaultKind kind) {
   return kind == FaultKind::clock_jump || kind == FaultKind::bit_flip;
