@@ -17,6 +17,14 @@ rejoin_example(agent_training "^at step 2000, best 0.93, which failed\nv1 is tha
 rejoin_example(agent_decisions "settled:\ncarol takes the window\nboth nodes agree\n$")
 rejoin_example(agent_capacity "^180 came back\n120 spent, 880 available\n20 expected in the next minute\nboth nodes agree\n$")
 
+if(TARGET rejoin::simulation)
+  rejoin_example(seats "passed: application, seeds 1..200" escrow run application --seeds 1..200)
+  target_link_libraries(example_seats PRIVATE rejoin::simulation)
+  add_test(NAME examples.seats_are_sold_twice COMMAND example_seats naive run application --seeds 1..20)
+  set_tests_properties(examples.seats_are_sold_twice PROPERTIES LABELS examples
+                       PASS_REGULAR_EXPRESSION "no seat is sold twice.*seeds failed")
+endif()
+
 add_test(NAME examples.the_readme_shows_the_first_program
          COMMAND ${CMAKE_COMMAND} -D source=${rejoin_SOURCE_DIR} -P
                  ${CMAKE_CURRENT_SOURCE_DIR}/readme_shows_first_program.cmake)

@@ -1,15 +1,17 @@
-// Reads the real monotonic and wall clocks.
+// Reads the monotonic and wall clocks.
 #pragma once
 
 #include <algorithm>
 #include <chrono>
 
+#include "base/machine.h"
 #include "rejoin/node/core.h"
 
 namespace rejoin::node {
 
 inline Now time_now() {
   using std::chrono::duration_cast;
+  if (const Machine* machine = Machine::current) return machine->now();
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   return Now{
       duration_cast<std::chrono::microseconds>(std::chrono::steady_clock::now().time_since_epoch()),

@@ -148,6 +148,11 @@ void NetworkThread::end() {
   requests_.clear();  // breaks their promises
 }
 
+void NetworkThread::leave_to_driver() {
+  is_left_to_driver_ = true;
+  end();
+}
+
 void NetworkThread::close_transport() {
   const std::lock_guard guard(transport_mutex_);
   if (!transport_) return;
@@ -408,6 +413,7 @@ Status NetworkThread::ask(Request request) {
 }
 
 bool NetworkThread::responds(std::chrono::milliseconds within) {
+  if (is_left_to_driver_) return true;
   auto answered = std::make_shared<std::promise<void>>();
   auto answer = answered->get_future();
   const bool is_asked = add_request([this, answered = std::move(answered)] {
@@ -436,8 +442,8 @@ void NetworkThread::make_sure_of(const std::string& peer) {
     const auto core = core_.read();
     return !core.is_closing() && core->is_in_doubt(peer);
   };
-  if (is_open()) wake();
-  while (is_open()) std::this_thread::sleep_for(look_again);
+  if (is_open()) core_.move().publish(true);
+  while (is_open()) sleep_for(look_again);
 }
 
 std::vector<std::string> NetworkThread::links_down() const {

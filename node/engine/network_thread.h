@@ -59,6 +59,7 @@ class NetworkThread {
   // After a last turn that takes nothing in.
   void end();
   void close_transport();
+  void leave_to_driver();  // instead of open_transport() and start()
 
   void wake();
   // With the core's lock held: takes the core's messages, or wakes this thread if it has more to do.
@@ -113,6 +114,7 @@ class NetworkThread {
   MemoryBound& memory_;
   TakeHistory take_history_;
   std::string listen_endpoint_;
+  bool is_left_to_driver_ = false;
 
   // Used under `use_mutex_`, which this thread holds unless it is asleep. wake() and counters() need
   // only `transport_mutex_`, because close_transport() ends it.

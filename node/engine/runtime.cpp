@@ -1,7 +1,6 @@
 #include "engine/runtime.h"
 
 #include <algorithm>
-#include <future>
 #include <optional>
 #include <utility>
 
@@ -30,7 +29,8 @@ Error space_not_open(const Core& core, const std::string& space) {
 // ---- Callers ----
 
 Status Runtime::open_space(const std::string& name, SpaceOptions options) {
-  if (options.durable && options_.directory.empty()) {
+  if (options.history && options.history->is_kept()) REJOIN_TRY(require_real("history"));
+  if (options.durable && options_.directory.empty() && !is_driven()) {
     return make_error(ErrorCode::invalid_argument,
                       "a durable space requires a store; set the node's directory", name);
   }
@@ -48,6 +48,10 @@ Status Runtime::open_space(const std::string& name, SpaceOptions options) {
   }
   const bool is_elsewhere = has_started_ && !known && core->spaces_elsewhere().contains(name);
   if (auto opened = core->open_space(name, options, time_now()); !opened) return opened;
+  if (is_driven()) {
+    core->track_changes(name, true);
+    driver_->opened(name, options.durable);
+  }
   if (has_started_) {
     if (!known) fills_.opened(name, is_elsewhere);
     histories_.look_again(*core, name);
@@ -60,7 +64,7 @@ Status Runtime::open_space(const std::string& name, SpaceOptions options) {
 // write before that could not use them.
 void Runtime::wait_for_own_id(const std::string& space) {
   const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
-      started_at_ + own_id_wait - std::chrono::steady_clock::now());
+      started_at_ + own_id_wait - steady_now());
   if (left.count() <= 0) {
     just_started_ = false;
     return;
@@ -71,7 +75,7 @@ void Runtime::wait_for_own_id(const std::string& space) {
 // A space that was dormant at the start gets its rights confirmed only now.
 Result<SpacePin> Runtime::wake_to_write(const std::string& space) {
   REJOIN_TRY_ASSIGN(SpacePin awake, core_.pin(space));
-  const auto now = std::chrono::steady_clock::now();
+  const auto now = steady_now();
   if (awake && now >= rights_wait_from_.load() && !wait_for_rights(space, own_id_wait))
     rights_wait_from_ = now + own_id_wait_pause;
   return awake;
@@ -104,7 +108,9 @@ Result<Committed> Runtime::write_defaults(const std::string& space,
     if (auto room = memory_.check_room(*core); !room) return room.error();
   }
   auto committed = core->take_up(space, *event, time_now());
-  if (committed && committed->event) core.publish(true);
+  if (!committed || !committed->event) return committed;
+  if (is_driven()) driver_->took_up_defaults(**event);
+  core.publish(true);
   return committed;
 }
 
@@ -135,7 +141,7 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
   });
   if (!read_counter) return read_counter.error();
   if (!allowed) return allowed.error();
-  const auto deadline = std::chrono::steady_clock::now() + std::min(timeout, longest_wait);
+  const auto deadline = steady_now() + std::min(timeout, longest_wait);
   // Rights belong to a replica id. One that was started again gets to keep its own by waiting.
   if (auto kept = wait_for_rights(space, timeout); !kept) return kept.error();
 
@@ -162,7 +168,7 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
           [&] { outcome = decrement.step(core->document(space), time_now().monotonic, commit); });
       if (!loaded) return loaded.error();
       hash_at_step = core->document(space).hash();
-      if (!outcome && std::chrono::steady_clock::now() >= deadline) {
+      if (!outcome && steady_now() >= deadline) {
         outcome = decrement.give_up(commit);
       }
       if (!outcome) core->sync_now();  // its request is to leave
@@ -179,12 +185,20 @@ Result<Committed> Runtime::decrement_or_ask(const std::string& space, const Path
 
 std::optional<bool> Runtime::wait_until(const std::string& space, const Waits::Test& test,
                                         std::chrono::steady_clock::time_point deadline) {
-  std::promise<bool> outcome;
-  std::future<bool> future = outcome.get_future();
-  const std::uint64_t id = add_wait(space, test, [&](bool holds) { outcome.set_value(holds); });
-  const bool is_over = future.wait_until(deadline) == std::future_status::ready;
-  waits_.remove(space, id);
-  if (is_over) return future.get();
+  std::mutex mutex;
+  Condition ended;
+  std::optional<bool> outcome;
+  {
+    const Waits::Guard waiting{waits_, space, add_wait(space, test, [&](bool holds) {
+                                 std::unique_lock lock(mutex);
+                                 outcome = holds;
+                                 lock.unlock();
+                                 ended.notify_one();
+                               })};
+    std::unique_lock lock(mutex);
+    ended.wait_until(lock, deadline, [&] { return outcome.has_value(); });
+  }
+  if (outcome) return outcome;
   // It has not been tested if the space was in use all the time.
   const auto core = core_.read(space);
   return core->is_awake(space) && test(*core) ? std::optional(true) : std::nullopt;
@@ -193,7 +207,7 @@ std::optional<bool> Runtime::wait_until(const std::string& space, const Waits::T
 Status Runtime::wait_or_explain(const std::string& space, const Waits::Test& test,
                                 std::chrono::milliseconds timeout,
                                 const std::function<std::string()>& explain) {
-  const auto deadline = std::chrono::steady_clock::now() + std::min(timeout, longest_wait);
+  const auto deadline = steady_now() + std::min(timeout, longest_wait);
   const std::optional<bool> holds = wait_until(space, test, deadline);
   if (!holds) {
     return make_error(ErrorCode::timeout,
@@ -233,12 +247,13 @@ Status Runtime::check(const std::string& space, const WaitCondition& condition) 
 
 void Runtime::publish(const SharedCore::Mover& core, SharedCore::Outputs expected) {
   using Outputs = SharedCore::Outputs;
-  take_dormancy(core);
-  take_notices(core);
-  take_removed(core);
+  if (is_driven()) return driver_->published();
+  note_dormancy(core, core->take_suspended(), core->take_woken());
+  note_notices(core, core->take_notices());
+  note_removed(core, core->take_removed());
   while (answer_requests(core)) {
-    take_notices(core);  // an answer is a commit like others
-    core->sync_now();    // for which somebody waits
+    note_notices(core, core->take_notices());  // an answer is a commit like others
+    core->sync_now();                          // for which somebody waits
     expected = Outputs::anything;
   }
   if (!options_.directory.empty()) {
@@ -261,9 +276,9 @@ void Runtime::publish(const SharedCore::Mover& core, SharedCore::Outputs expecte
   }
 }
 
-void Runtime::take_notices(const SharedCore::Mover& core) {
+void Runtime::note_notices(const SharedCore::Mover& core, const std::vector<Notice>& notices) {
   const std::uint64_t now = time_now().wall_millis;
-  for (const Notice& notice : core->take_notices()) {
+  for (const Notice& notice : notices) {
     member_changes_.note(*core, notice, now);
     fills_.note(*core, notice);
     switch (notice.kind) {
@@ -358,6 +373,7 @@ bool Runtime::answer_requests(const SharedCore::Mover& core) {
       log_.write({log_debug, "rights_given",
                   "transferred " + std::to_string(answer.given) + " rights of " + where,
                   answer.space});
+      if (is_driven()) driver_->committed(answer.space, answer.committed->event);
       any = true;
     } else {
       log_.write({log_warn, "rights_wait",

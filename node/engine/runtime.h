@@ -6,6 +6,7 @@
 //   runtime_erasing.cpp erasure requests
 //   runtime_access.cpp  reads, transactions, and loading ahead of them
 //   runtime_spaces.cpp  waking, closing, repairing, dropping and deleting a space
+//   runtime_driven.cpp  the same runtime in the simulator, without those threads that do I/O
 //   shared_core.h       the core and its lock
 //   spaces/             the locks of spaces
 //   network_thread.h    owns the transport: receives, ticks the core, sends what it gives out
@@ -40,6 +41,7 @@
 #include "engine/callbacks/watches.h"
 #include "engine/device/memory_bound.h"
 #include "engine/disk_thread.h"
+#include "engine/driver.h"
 #include "engine/histories.h"
 #include "engine/load_threads.h"
 #include "engine/monitoring/cache_lookups.h"
@@ -84,6 +86,20 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   bool is_in_forked_child() const { return platform::fork_depth() != fork_depth_; }
   StopProgress hand_over();  // Core::hand_over
   void log(LogEntry entry) { log_.write(std::move(entry)); }
+
+  // ---- In the simulator. The driver must be the current machine, and outlive stop() ----
+  static std::shared_ptr<Runtime> driven_by(RuntimeDriver& driver, NodeOptions options,
+                                            CoreOptions core, DecrementCheck check_decrement);
+  std::shared_ptr<Core> driven_core();  // the driver uses it while no other thread runs
+  NodeHandle handle();
+  void start_driven();  // once the stored spaces are open
+  bool is_driven() const { return driver_ != nullptr; }
+  void enter_machine() const;  // before a call through a handle
+  void collect();              // before the driver takes the core's outputs
+  // Passes the outputs on to watches and waits. Returns whether that has moved the core again.
+  bool follow(const Outputs& outputs);
+  void crash();  // refuses all writes and ends all waits; call stop() on a thread afterwards
+  Status require_real(const std::string& feature) const;
 
   // ---- Spaces, as Space has it ----
   Status open_space(const std::string& name, SpaceOptions options);
@@ -183,7 +199,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
                                            const std::optional<std::string>& region);
 
  private:
-  Runtime(NodeOptions options, DecrementCheck check_decrement);
+  Runtime(NodeOptions options, CoreOptions core, DecrementCheck check_decrement);
   Status start();
   void stop_step(bool& is_done, const std::function<void()>& step);
   void stop_engine(const std::function<void()>& stop_clients);
@@ -218,6 +234,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // Commits a caller's `write`, within the limits of the memory and of a clock that is not set.
   struct Conditions {
     const std::string& space;
+    const Document* document;  // null if the space is not awake
     bool is_durable;
     Status room;  // MemoryBound::check_room()
     Now now;
@@ -234,9 +251,10 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
                                       const std::function<Status(Transaction&)>& write);
   Status check_readiness(const SharedCore::Mover& core, const std::string& space);
   void publish(const SharedCore::Mover& core, SharedCore::Outputs expected);
-  void take_notices(const SharedCore::Mover& core);
-  void take_removed(const SharedCore::Mover& core);
-  void take_dormancy(const SharedCore::Mover& core);
+  void note_notices(const SharedCore::Mover& core, const std::vector<Notice>& notices);
+  void note_removed(const SharedCore::Mover& core, const std::vector<RemovedSpace>& removed);
+  void note_dormancy(const SharedCore::Mover& core, const std::vector<SuspendedSpace>& suspended,
+                     const std::vector<std::string>& woken);
   void note_written(const SharedCore::Mover& core);
   bool answer_requests(const SharedCore::Mover& core);
   void log_load_failure(const std::string& space, const Status& loaded);
@@ -250,6 +268,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Status scrub_storage(const std::set<std::string>& spaces);
 
   NodeOptions options_;  // who the peers are may change (PeerChanges)
+  RuntimeDriver* driver_ = nullptr;  // null on a real machine, and after stop()
   std::string set_aside_store_;
   const std::uint64_t fork_depth_ = platform::fork_depth();
   LogQueue log_;

@@ -104,7 +104,7 @@ Result<Committed> Runtime::transact(const std::string& space, const std::string&
                                 const Write& change) {
           return lease.transact(by, why, change, now);
         };
-        return commit_checked({space, shared.is_durable(), {}, now}, author, note, write,
+        return commit_checked({space, lease.document(), shared.is_durable(), {}, now}, author, note, write,
                               std::cref(commit));
       }
     }
@@ -135,7 +135,9 @@ Status Runtime::read(const std::string& space, const std::function<void(const Do
     const HeldResource lock(&core_);
     const ViewScope views(document.root());
     const CacheLookups::Lookup lookup(cache_lookups_, cache);
+    if (is_driven()) driver_->begin_access();
     look(document);
+    if (is_driven()) driver_->only_read(space, document, {});
   };
   if (is_system_space(space)) {
     const auto core = core_.move();

@@ -78,7 +78,7 @@ Runtime::Cancel Runtime::wait_then(const std::string& space, const WaitCondition
     callbacks_.schedule(callback);
   });
   progress->id = id;
-  const auto deadline = std::chrono::steady_clock::now() +
+  const auto deadline = steady_now() +
                         std::clamp(timeout, std::chrono::milliseconds(0), longest_wait);
   if (!callbacks_.schedule(callback, deadline)) callbacks_.run_here(callback);
   return cancellation([space, id, callback](Runtime& self) {
@@ -100,7 +100,7 @@ Runtime::Cancel Runtime::watch(const std::string& space, NamedPath path,
     self.core_.require_not_held();
     self.watches_.remove(watcher);
     const auto core = self.core_.move(space);
-    if (!self.observed_.contains(space) && !self.watches_.is_watched(space) &&
+    if (!self.is_driven() && !self.observed_.contains(space) && !self.watches_.is_watched(space) &&
         !self.attachments_.follows(space)) {
       core->track_changes(space, false);
     }

@@ -30,6 +30,7 @@ void add_device(const std::string& name, const DeviceRecord& record, const std::
 
 Result<Runtime::EraseCommit> Runtime::erase(const Space& handle, const Path& path,
                                             const std::string& author, const std::string& note) {
+  REJOIN_TRY(require_real("erasure"));
   const std::string& space = handle.name();
   auto former = attachments_.former_references(handle, path);
   if (!former) return former.error();

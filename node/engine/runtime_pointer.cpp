@@ -15,6 +15,7 @@ Runtime& RuntimePointer::without_lock() const {
 Runtime& RuntimePointer::operator*() const {
   Runtime& runtime = without_lock();
   runtime.core().require_not_held();
+  if (runtime.is_driven()) runtime.enter_machine();
   return runtime;
 }
 

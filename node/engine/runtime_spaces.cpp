@@ -14,6 +14,7 @@ Status Runtime::close_space(const std::string& name) {
 
 Status Runtime::repair_space(const std::string& name, const std::string& peer,
                              std::chrono::milliseconds timeout) {
+  REJOIN_TRY(require_real("repairing a space"));
   {
     const auto core = core_.move();
     if (core.is_closing()) return node_stopped();
@@ -30,6 +31,7 @@ Status Runtime::repair_space(const std::string& name, const std::string& peer,
 
 Status Runtime::drop_space(const std::string& name, const std::string& peer,
                            std::chrono::milliseconds timeout) {
+  REJOIN_TRY(require_real("dropping a space"));
   if (Status is_safe = attachments_.check_drop(name, peer); !is_safe) return is_safe;
   {
     const auto core = core_.move();
@@ -53,6 +55,7 @@ Status Runtime::drop_space(const std::string& name, const std::string& peer,
 
 Status Runtime::delete_space(const std::string& name, const std::string& author,
                              std::chrono::milliseconds timeout) {
+  REJOIN_TRY(require_real("deleting a space"));
   WaitCondition recorded{WaitCondition::Kind::durable};
   {
     const auto core = core_.move();
@@ -67,8 +70,8 @@ Status Runtime::delete_space(const std::string& name, const std::string& author,
   return wait(members_space, recorded, timeout);
 }
 
-void Runtime::take_removed(const SharedCore::Mover& core) {
-  for (const RemovedSpace& space : core->take_removed()) {
+void Runtime::note_removed(const SharedCore::Mover& core, const std::vector<RemovedSpace>& removed) {
+  for (const RemovedSpace& space : removed) {
     if (space.was_durable) still_stored_.insert(space.name);
     // The hub counts a device without the space as one that has carried out its erasures.
     const Grant* grant = core->grant();
@@ -92,8 +95,8 @@ void Runtime::take_removed(const SharedCore::Mover& core) {
   }
 }
 
-void Runtime::take_dormancy(const SharedCore::Mover& core) {
-  for (const SuspendedSpace& space : core->take_suspended()) {
+void Runtime::note_dormancy(const SharedCore::Mover& core, const std::vector<SuspendedSpace>& suspended, const std::vector<std::string>& woken) {
+  for (const SuspendedSpace& space : suspended) {
     core.forget_lease(space.name);
     histories_.release(*core, space.name);
     waits_.forget(space.name);
@@ -101,7 +104,7 @@ void Runtime::take_dormancy(const SharedCore::Mover& core) {
     attachments_.suspended(space.name);
     if (observed_.erase(space.name) > 0) observer_->suspended(space.name, *space.document);
   }
-  for (const std::string& space : core->take_woken()) {
+  for (const std::string& space : woken) {
     histories_.woken(*core, space);
     fills_.woken(*core, space);
     if (has_started_) attachments_.loaded(*core, space);

@@ -60,23 +60,25 @@ Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options, DecrementChe
   canonicalize(options);
   if (auto valid = validate(options); !valid) return valid.error();
   options.admin_socket = options.admin_socket_path();
-  std::shared_ptr<Runtime> runtime(new Runtime(std::move(options), check_decrement));
+  CoreOptions core = options_of_process(options);
+  std::shared_ptr<Runtime> runtime(
+      new Runtime(std::move(options), std::move(core), check_decrement));
   runtime->observer_ = std::move(observer);
   if (auto started = runtime->start(); !started) return started.error();
   return runtime;
 }
 
-Runtime::Runtime(NodeOptions options, DecrementCheck check_decrement)
+Runtime::Runtime(NodeOptions options, CoreOptions core, DecrementCheck check_decrement)
     : options_(std::move(options)),
       log_(options_),
       callbacks_(callback_threads_max, "callbacks", std::bind_front(&Runtime::log_exception, this)),
-      core_(options_of_process(options_), {.publish = std::bind_front(&Runtime::publish, this),
+      core_(std::move(core), {.publish = std::bind_front(&Runtime::publish, this),
                                            .after_publish =
                                                [this] {
                                                  network_.send_queued();
                                                  disk_.wake();
                                                },
-                                           .wake = [this] { network_.wake(); }}),
+                                           .wake = [this] { driver_ ? driver_->published() : network_.wake(); }}),
       contacts_(options_, log_),
       histories_(options_, core_, log_),
       disk_(options_.directory, log_,
@@ -90,10 +92,10 @@ Runtime::Runtime(NodeOptions options, DecrementCheck check_decrement)
                  },
              .written =
                  [this](std::uint64_t ticket, const Status& outcome) {
-                   const auto core = core_.move();
-                   core->persisted(ticket, outcome, time_now());
-                   if (outcome) note_written(core);
-                   core.publish(SharedCore::Outputs::messages);
+                   const auto moved = core_.move();
+                   moved->persisted(ticket, outcome, time_now());
+                   if (outcome) note_written(moved);
+                   moved.publish(SharedCore::Outputs::messages);
                  }}),
       network_(options_, core_, contacts_, log_, memory_),
       peer_changes_(options_, core_, contacts_, network_, log_),
@@ -156,7 +158,7 @@ Status Runtime::start() {
     histories_.receive(core, std::move(messages));
     attachments_.take_messages(core);
   });
-  started_at_ = std::chrono::steady_clock::now();
+  started_at_ = steady_now();
   just_started_ = true;
   return {};
 }
@@ -258,6 +260,7 @@ void Runtime::stop(const std::function<void()>& stop_clients) {
   watches_.close();
   stop_step(are_files_closed_, [&] { close_files(); });
   log_.stop();
+  if (is_driven()) driver_ = nullptr;
 }
 
 void Runtime::stop_step(bool& is_done, const std::function<void()>& step) {

@@ -21,7 +21,7 @@ class StepwiseRemoval {
   StepwiseRemoval(Space& space, const CommitOptions& options, std::chrono::milliseconds timeout)
       : space_(space),
         options_(options),
-        deadline_(std::chrono::steady_clock::now() + std::min(timeout, longest_wait)) {}
+        deadline_(steady_now() + std::min(timeout, longest_wait)) {}
 
   // Throws LoadError.
   Status remove(const Path& path) {
@@ -88,7 +88,7 @@ class StepwiseRemoval {
   std::chrono::milliseconds time_left() const {
     using std::chrono::milliseconds;
     return std::max(milliseconds(0),
-                    std::chrono::ceil<milliseconds>(deadline_ - std::chrono::steady_clock::now()));
+                    std::chrono::ceil<milliseconds>(deadline_ - steady_now()));
   }
 
   Space& space_;

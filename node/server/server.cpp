@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "platform/tcp_socket.h"
+#include "rejoin/node/access_token.h"
 #include "server/admin_socket.h"
 #include "server/http/metrics_routes.h"
 #include "server/http/routes.h"
@@ -20,6 +21,7 @@ namespace {
 
 constexpr std::size_t admin_connections_max = 16384;
 constexpr std::size_t scrapers_max = 100;
+constexpr std::size_t process_id_digits = 24;
 
 // The other processors are for the disk, the network and the pool.
 std::size_t server_threads(const NodeOptions& options) {
@@ -73,11 +75,9 @@ Status Server::open() try {
          "serving " + http_url_ +
              (is_bare ? " to the network without TLS: tokens and data can be read in transit"
                       : "")});
-    const auto serve = [this](Connection& client) {
-      if (const TlsContext context = credentials_.tls("http")) client.use_tls(context);
-      return HttpExchange::serve(client, options_.http.client_timeout, options_.http.keep_alive,
-                                 [this](HttpExchange& exchange) { return route(*this, exchange); });
-    };
+    const std::string random = hash_of_access_token(require(make_access_token()));
+    process_id_ = random.substr(random.size() - process_id_digits);
+    const auto serve = std::bind_front(&Server::serve_http, this);
     const auto wanted = static_cast<std::size_t>(options_.http.connections_max);
     loop->listen(std::move(http), {fitted_connections(wanted, options_.memory_max),
                                    has_tls ? "" : HttpExchange::busy_answer(), serve, true});
@@ -89,6 +89,18 @@ Status Server::open() try {
   return refusal.error;
 } catch (const std::exception& failure) {  // no more threads or descriptors
   return make_error(ErrorCode::io, std::string("cannot start the server: ") + failure.what());
+}
+
+void Server::open_simulated(std::string process_id) {
+  process_id_ = std::move(process_id);
+  is_simulated_ = true;
+  set_access(options_.access);
+}
+
+Task<> Server::serve_http(Connection& client) {
+  if (const TlsContext context = credentials_.tls("http")) client.use_tls(context);
+  return HttpExchange::serve(client, options_.http.client_timeout, options_.http.keep_alive,
+                             [this](HttpExchange& exchange) { return route(*this, exchange); });
 }
 
 void Server::start_loop(std::unique_ptr<EventLoop> loop) {

@@ -34,6 +34,9 @@ class Server {
 
   Status open();  // listens where the options say; after a first reload()
   void close();
+  // Instead of open(), for a caller that provides the connections. Any Host header is accepted.
+  void open_simulated(std::string process_id);
+  Task<> serve_http(Connection& client);
   // Returns a socket that speaks the protocol of the admin socket, even if the node has none. The
   // node waits for its reader without a time limit. Unless `may_watch`, it refuses the commands
   // that leave state on a connection.
@@ -56,6 +59,10 @@ class Server {
   const std::string& http_url() const { return http_url_; }
   const std::string& metrics_address() const { return metrics_address_; }
   const std::string& redis_address() const { return redis_address_; }
+  // Identifies the process and not its store, because a disk can be replaced or rolled back between
+  // two starts, and a write that is resent after that would not be recognised.
+  const std::string& process_id() const { return process_id_; }
+  bool is_simulated() const { return is_simulated_; }
   std::string metrics() const;
   bool encrypts_backups() const { return encrypts_backups_; }
   // The limit on a request, which is lower on a node with little memory.
@@ -93,6 +100,8 @@ class Server {
   std::string http_url_;
   std::string metrics_address_;
   std::string redis_address_;
+  std::string process_id_;
+  bool is_simulated_ = false;
   bool has_admin_socket_ = false;
   std::atomic<bool> encrypts_backups_ = false;
   std::atomic<bool> is_stopping_ = false;

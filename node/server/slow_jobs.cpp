@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "rejoin/transport/blocked_signals.h"
 #include "server/request.h"
 
 namespace rejoin::node {
@@ -15,7 +14,7 @@ class SlowJobs::Queued {
     const std::lock_guard guard(jobs_.mutex_);
     jobs_.queue_.push_back(job_);
     if (!jobs_.thread_.joinable() && !jobs_.ends_) {
-      jobs_.thread_ = transport::background_thread([&jobs] { jobs.work_through_queue(); });
+      jobs_.thread_ = Thread([&jobs] { jobs.work_through_queue(); });
     }
     jobs_.wanted_.notify_one();
   }

@@ -3,13 +3,11 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <functional>
 #include <list>
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <thread>
 
 #include "server/io/connection.h"
 
@@ -45,10 +43,10 @@ class SlowJobs {
   void work_through_queue();
 
   std::mutex mutex_;
-  std::condition_variable wanted_;
+  Condition wanted_;
   std::list<std::shared_ptr<Job>> queue_;
   bool ends_ = false;
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace rejoin::node

@@ -5,14 +5,26 @@
 
 #include "expiry/timetable.h"
 #include "rejoin/crdt/assert.h"
+#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/types/map_walk.h"
 #include "store/store.h"
 #include "types/view_access.h"
 
 namespace rejoin {
 
+thread_local constinit std::vector<Path>* looked_up_paths = nullptr;
+
+namespace {
+
+[[gnu::cold]] void note_lookup(const Store* store, NodeIndex map, Type type, std::string_view name) {
+  if (map != no_node) looked_up_paths->push_back(store->tree.path_of(map).child(type, name));
+}
+
+}  // namespace
+
 NodeRef MapView::find(Type type, std::string_view name) const {
   const NodeIndex i = index();
+  if (looked_up_paths != nullptr) note_lookup(store_, i, type, name);
   return i == no_node ? NodeRef{} : store_->tree.ref(store_->tree.find_child(i, type, Value(name)));
 }
 
@@ -86,6 +98,7 @@ NodeRef MapRef::child(Type type, std::string_view name) {
   require_transaction();
   const NodeIndex i = ViewAccess::held_node(*this);
   REJOIN_REQUIRE(i != no_node, stale_reference);
+  if (looked_up_paths != nullptr) note_lookup(store_, i, type, name);
   return store_->tree.ref(store_->tree.find_or_create_child(i, type, Value(name)));
 }
 

@@ -81,6 +81,7 @@ Status NodeAttachments::remove_files(const std::string& space) {
 }
 
 Status NodeAttachments::check_space(const std::string& space) const {
+  if (Machine::current != nullptr) return not_simulated("attachments");
   const auto core = core_.read();
   if (core.is_closing()) return node_stopped();
   if (!core->has_space(space)) return space_not_open(*core, space);

@@ -1,7 +1,6 @@
 #include "engine/callbacks/callback_threads.h"
 
 #include <algorithm>
-#include <condition_variable>
 #include <csignal>
 #include <cstring>
 #include <deque>
@@ -9,13 +8,12 @@
 #include <mutex>
 #include <optional>
 #include <system_error>
-#include <thread>
 #include <utility>
 
+#include "base/machine.h"
 #include "engine/callbacks/deadlock_detection.h"
 #include "engine/callbacks/exceptions.h"
 #include "platform/system.h"
-#include "rejoin/transport/blocked_signals.h"
 
 namespace rejoin::node {
 namespace {
@@ -32,7 +30,7 @@ sigset_t current_signal_mask() {
 
 // The mutable fields of these three are under State::mutex_.
 struct CallbackWorker {
-  std::thread thread;
+  Thread thread;
   sigset_t own_mask{};
   CallbackThreads::CallbackPtr running;
   CallbackThreads::Time since;
@@ -111,7 +109,7 @@ class CallbackThreads::State : public std::enable_shared_from_this<State> {
       const BlockedWait blocking(&worker);
       if (blocking.is_deadlock()) continue;
       call_ended_.wait(lock, [&] { return worker.has_exited; });
-      std::thread thread = std::move(worker.thread);
+      Thread thread = std::move(worker.thread);
       lock.unlock();
       if (thread.joinable()) thread.join();
       lock.lock();
@@ -129,7 +127,7 @@ class CallbackThreads::State : public std::enable_shared_from_this<State> {
 
   std::vector<Running> running() {
     const std::lock_guard guard(mutex_);
-    const Time now = Time::clock::now();
+    const Time now = steady_now();
     std::vector<Running> all;
     for (const CallbackWorker& worker : workers_) {
       if (worker.running) all.push_back({worker.running->label, now - worker.since});
@@ -172,8 +170,7 @@ class CallbackThreads::State : public std::enable_shared_from_this<State> {
     if (workers_.size() == threads_max_) return;
     CallbackWorker& worker = workers_.emplace_back();
     try {
-      worker.thread = transport::background_thread(
-          [self = shared_from_this(), &worker] { self->work(worker); });
+      worker.thread = Thread([self = shared_from_this(), &worker] { self->work(worker); });
       ++idle_;
     } catch (const std::system_error&) {
       workers_.pop_back();  // the next request tries again
@@ -186,7 +183,7 @@ class CallbackThreads::State : public std::enable_shared_from_this<State> {
     std::unique_lock lock(mutex_);
     for (--idle_; !is_stopping_ || !runnable_.empty();) {
       planned_wake_ = Time::max();
-      const Time now = Time::clock::now();
+      const Time now = steady_now();
       while (!timers_.empty() && timers_.begin()->first <= now) make_due(timers_.begin()->second);
       if (!runnable_.empty() && now >= turn_ends_) {
         run_next_group(lock, worker, now);
@@ -194,11 +191,7 @@ class CallbackThreads::State : public std::enable_shared_from_this<State> {
       }
       planned_wake_ = next_work();
       ++idle_;
-      if (planned_wake_ == Time::max()) {
-        has_work_.wait(lock);
-      } else {
-        has_work_.wait_until(lock, Time(planned_wake_));
-      }
+      has_work_.wait_until(lock, planned_wake_);
       --idle_;
     }
     worker.has_exited = true;
@@ -244,7 +237,7 @@ class CallbackThreads::State : public std::enable_shared_from_this<State> {
       call_ended_.notify_all();
     }
     callback->run = std::move(run);
-    callback->was_slow = Time::clock::now() - now > turn;
+    callback->was_slow = steady_now() - now > turn;
     callback->worker = nullptr;
     worker.running = nullptr;
     if (turn_ends_ == own_turn_ends) turn_ends_ = Time();
@@ -254,6 +247,10 @@ class CallbackThreads::State : public std::enable_shared_from_this<State> {
   static std::optional<std::string> run_with_signal_mask(const CallbackWorker& worker,
                                                          const Callback& callback,
                                                          const std::function<void()>& run) {
+    if (Machine* const machine = Machine::current) {
+      machine->run_application(run);
+      return std::nullopt;
+    }
     const sigset_t& mask = callback.signal_mask ? *callback.signal_mask : worker.own_mask;
     const bool differs = std::memcmp(&mask, &worker.own_mask, sizeof mask) != 0;
     if (differs) pthread_sigmask(SIG_SETMASK, &mask, nullptr);
@@ -267,8 +264,8 @@ class CallbackThreads::State : public std::enable_shared_from_this<State> {
 
   std::mutex mutex_;
   OnException on_exception_;
-  std::condition_variable has_work_;
-  std::condition_variable call_ended_;  // of a cancelled callback, or a thread has exited
+  Condition has_work_;
+  Condition call_ended_;  // of a cancelled callback, or a thread has exited
   std::deque<CallbackWorker> workers_;
   std::size_t idle_ = 0;  // threads that are waiting or starting
   std::deque<GroupPtr> runnable_;

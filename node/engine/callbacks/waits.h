@@ -41,6 +41,14 @@ class Waits {
   void remove(const std::string& space, std::uint64_t id);
   void close();  // ends all waits, and those that are added later
 
+  // Removes a wait at the end of a scope.
+  struct Guard {
+    Waits& waits;
+    const std::string& space;
+    std::uint64_t id;
+    ~Guard() { waits.remove(space, id); }
+  };
+
  private:
   struct Waiter {
     Test test;

@@ -21,7 +21,8 @@ Result<Committed> Runtime::commit_for_caller(const SharedCore::Mover& core,
   const CacheLookups::Lookup lookup(cache_lookups_, core->cache());
   const Status room = memory_.check_room(*core);
   const bool is_durable = core->space_options(space).value_or(SpaceOptions()).durable;
-  return commit_checked({space, is_durable, room, now}, author, note, write,
+  const Document* document = core->is_awake(space) ? &core->document(space) : nullptr;
+  return commit_checked({space, document, is_durable, room, now}, author, note, write,
                         [&](const std::string& by, const std::string& why, const Write& change) {
                           return core->transact(space, by, why, change, now);
                         });
@@ -40,7 +41,16 @@ Result<Committed> Runtime::commit_checked(const Conditions& conditions, const st
     if (!room && transaction.size() > 0) memory_.note_removal(conditions.space);
     return has_time ? Status() : check_expiries(transaction, conditions.now);
   };
+  if (is_driven()) driver_->begin_access();
   Result<Committed> committed = commit(author, note, std::cref(checked));
+  if (is_driven()) {
+    if (committed && committed->event) {
+      driver_->committed(conditions.space, committed->event);
+    } else if (conditions.document != nullptr) {
+      driver_->only_read(conditions.space, *conditions.document, Status(committed));
+    }
+    return committed;
+  }
   if (!committed || !committed->event || !conditions.is_durable) return committed;
   const NoDiskWaits::Suspension may_wait;  // the commit cannot be repeated
   attachments::renew_references(*committed->event,

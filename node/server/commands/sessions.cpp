@@ -38,7 +38,7 @@ class SessionSearch {
       refuse(ErrorCode::expired, "the session at the cursor was removed; restart the search",
              *after);
     }
-    const auto deadline = std::chrono::steady_clock::now() + search_a_request;
+    const auto deadline = steady_now() + search_a_request;
     do {
       const auto copies = copy_behind(after);
       if (copies.empty()) return answer(nullptr);
@@ -47,12 +47,12 @@ class SessionSearch {
         judge(copy);
         after = copy.id;
       }
-    } while (std::chrono::steady_clock::now() < deadline);
+    } while (steady_now() < deadline);
     return answer(*after);
   }
 
   json recent() {
-    const auto deadline = std::chrono::steady_clock::now() + search_a_request;
+    const auto deadline = steady_now() + search_a_request;
     std::set<std::string> met;
     std::size_t events = 0;
     const auto visit = [&](const EventPtr& event) {
@@ -62,7 +62,7 @@ class SessionSearch {
         if (!is_hidden(path.steps()) && met.insert(id).second) look_at(id);
         if (found_.size() == limit_) return false;
       }
-      return ++events < recent_events_max && std::chrono::steady_clock::now() < deadline;
+      return ++events < recent_events_max && steady_now() < deadline;
     };
     require(require(space_.open_history()).for_each_event({&path_, 1}, visit));
     return answer(nullptr);

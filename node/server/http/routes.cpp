@@ -106,7 +106,7 @@ bool check_site(Server& server, HttpExchange& exchange) {
   }
   // Browsers always send Host, so a request without one cannot be a DNS rebinding attack.
   const std::optional<std::string> host = exchange.host();
-  if (host && !is_own_host(config, *host)) {
+  if (host && !is_own_host(config, *host) && !server.is_simulated()) {
     return turn_away(server, exchange, AccessRefusal::host,
                      "the host \"" + *host + "\" is not allowed; add it to hosts in [http]");
   }
@@ -142,22 +142,9 @@ bool let_in(HttpExchange& exchange, ClientSession& session) {
   return true;
 }
 
-// Identifies the process and not its store, because a disk can be replaced or rolled back between
-// two starts, and a write that is resent after that would not be recognised.
-const std::string& process_id(Server& server) {
-  constexpr std::size_t digits = 24;
-  static const std::string secret = require(make_access_token());
-  // An event loop's thread serves one node only.
-  thread_local const std::string id = [&] {
-    const std::string hash = hash_of_access_token(secret + server.options().name);
-    return hash.substr(hash.size() - digits);
-  }();
-  return id;
-}
-
 // Lets a client resend a write to the process that may have run it (docs/reference/failover.md).
 bool check_addressee(Server& server, HttpExchange& exchange) {
-  const std::string& own = process_id(server);
+  const std::string& own = server.process_id();
   exchange.add_header(node_header, own);
   const std::string wanted = exchange.header(node_header);
   if (wanted.empty() || wanted == own) return true;

@@ -7,6 +7,8 @@
 #include <ctime>
 #include <utility>
 
+#include "base/time_now.h"
+
 namespace rejoin::node {
 namespace {
 
@@ -116,7 +118,7 @@ std::string current_http_date() {
   constexpr const char* days[] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
   constexpr const char* months[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
                                     "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-  const std::time_t now = std::time(nullptr);
+  const std::time_t now = static_cast<std::time_t>(time_now().wall_millis / 1000);
   thread_local std::time_t formatted = -1;
   thread_local char text[80];
   if (std::exchange(formatted, now) == now) return text;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "base/machine.h"
 #include "platform/unix_socket.h"
 #include "server/io/task.h"
 #include "server/io/tls.h"
@@ -16,9 +17,6 @@ namespace rejoin::node {
 
 using Deadline = std::chrono::steady_clock::time_point;
 inline constexpr Deadline no_deadline = Deadline::max();
-inline Deadline steady_now() { return std::chrono::steady_clock::now(); }
-
-struct IoContexts;
 
 // The number of connections of one listener whose requests are in progress.
 struct ServiceLoad {
@@ -28,17 +26,16 @@ struct ServiceLoad {
 };
 
 // While its coroutine waits, a connection keeps receiving into input() and sending from output().
-// Other threads than that of its event loop may call only wake(), idle_since(), delays_stop(),
-// is_leaving() and close_if_idle().
+// Other threads than that of its event loop may call only wake(), idle_since() and delays_stop().
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   // A client has one timeout for each piece of this size.
   static constexpr std::size_t piece_bytes = 16U << 10;
 
-  Connection(IoContexts& io, Descriptor socket, ServiceLoad& load);
-  ~Connection();
-  void use_tls(const TlsContext& tls);
-  std::string peer_address() const;
+  explicit Connection(ServiceLoad& load) : load_(load) {}
+  virtual ~Connection() = default;
+  virtual void use_tls(const TlsContext& tls) = 0;
+  virtual std::string peer_address() const = 0;
 
   std::string& input() { return input_; }
   std::string& output() { return output_; }
@@ -59,18 +56,19 @@ class Connection : public std::enable_shared_from_this<Connection> {
     Deadline deadline;
     bool wants_input;
     void await_suspend(std::coroutine_handle<> waiting) const {
-      connection.suspend(waiting, *this);
+      connection.waiting_ = waiting;
+      connection.wait_for(*this);
     }
   };
   // Waits for wake(), the deadline, or any change of the connection. It may also end for no reason.
   // Once the connection is closed, only wake() ends it.
   NextEvent next_event(Deadline deadline) { return {{}, *this, deadline, false}; }
-  void wake();
+  virtual void wake() = 0;
 
   // Runs `work` on the loop, after the connections that are ready now have had their turn. A loop
   // has one such function at a time.
-  bool has_after_turn() const;
-  void after_turn(std::function<void()> work);
+  virtual bool has_after_turn() const = 0;
+  virtual void after_turn(std::function<void()> work) = 0;
 
   // Runs work that may block, or take long, on the thread pool, and returns its result.
   template <class Work>
@@ -84,7 +82,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     return is_large ? on_pool(std::move(work)) : work();
   }
 
-  Task<> run_on_pool(std::function<void()> job);  // which must not throw
+  virtual Task<> run_on_pool(std::function<void()> job) = 0;  // which must not throw
 
   // A connection that is not working may be closed to make room for a new one.
   void set_working(bool is_working);
@@ -95,24 +93,15 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void set_streaming() { is_streaming_ = true; }
   bool delays_stop() const { return idle_since() == no_deadline && !is_streaming_; }
   void close();  // the coroutine is resumed, and all its waits fail
-  // On its loop, unless it has begun to work by then. Until then, is_leaving() is true.
-  void close_if_idle();
-  bool is_leaving() const { return is_leaving_ || is_closed_; }
 
- private:
-  struct Waits;
-
-  void suspend(std::coroutine_handle<> waiting, const NextEvent& until);
+ protected:
+  virtual void wait_for(const NextEvent& event) = 0;  // arranges a call of resume()
+  virtual void send() = 0;                            // as much of the output as is possible now
+  virtual void end_output() = 0;
+  virtual void shut_down() = 0;
   void resume();
-  void receive();
-  void send();
-  bool may_retry(long outcome);
 
-  IoContexts& io_;
   ServiceLoad& load_;
-  const std::unique_ptr<Waits> waits_;
-  TlsContext tls_context_;  // ThreadSanitizer cannot see the reference that OpenSSL counts
-  std::unique_ptr<ssl_st, void (*)(ssl_st*)> tls_;
   std::coroutine_handle<> waiting_;
   std::string input_;
   std::string output_;
@@ -120,9 +109,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::atomic<Deadline> idle_since_ = steady_now();
   bool has_input_ended_ = false;
   std::atomic<bool> is_closed_ = false;
-  std::atomic<bool> is_leaving_ = false;
   std::atomic<bool> is_streaming_ = false;
-  bool needs_to_write_ = false;  // the last operation waits for room in the socket
 };
 
 }  // namespace rejoin::node

@@ -7,6 +7,7 @@
 
 #include "platform/system.h"
 #include "server/io/loop_threads.h"
+#include "server/io/socket_connection.h"
 
 namespace rejoin::node {
 namespace {
@@ -42,7 +43,7 @@ class EventLoop::Listener {
     try {
       LoopThreads::Place place = threads_.least_busy();
       IoContexts& io = *place;
-      auto connection = std::make_shared<Connection>(io, std::move(socket), load_);
+      auto connection = std::make_shared<SocketConnection>(io, std::move(socket), load_);
       const std::lock_guard guard(mutex_);
       clients_.push_front({std::move(place), std::move(connection)});
       asio::post(io.loop, [this, client = clients_.begin(), protocol = std::move(protocol)] {
@@ -78,7 +79,7 @@ class EventLoop::Listener {
  private:
   struct Client {
     LoopThreads::Place place;
-    std::shared_ptr<Connection> connection;
+    std::shared_ptr<SocketConnection> connection;
     std::optional<Task<>> task = {};
   };
 
@@ -106,7 +107,7 @@ class EventLoop::Listener {
     const std::lock_guard guard(mutex_);
     if (clients_.size() < limit) return true;
     std::size_t open = 0;
-    Connection* idlest = nullptr;
+    SocketConnection* idlest = nullptr;
     Deadline idle_since = no_deadline;
     for (const Client& client : clients_) {
       if (client.connection->is_leaving()) continue;

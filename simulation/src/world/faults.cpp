@@ -114,7 +114,9 @@ void Faults::inject(const PlannedFault& fault) {
 
 void Faults::start() {
   for (const auto& fault : scenario_.planned) {
-    queue_.at(fault.at, [this, &fault] { strike(fault); });
+    queue_.at(fault.at, [this, &fault] {
+      if (!healed_) strike(fault);
+    });
   }
   for (std::size_t i = 0; i < scenario_.random.size(); ++i) {
     Random random = random_.fork(i);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "application/application.h"
 #include "attachments/attachment_clients.h"
 #include "fleet/fleet.h"
 #include "world/growth.h"
@@ -48,15 +49,29 @@ std::vector<Clock> clocks_of_late_voters(const std::vector<Host*>& hosts) {
 }  // namespace
 
 void Healing::begin() {
-  phase_ = Phase::converging;
+  if (has_begun()) return;
+  phase_ = world_.application_ != nullptr ? Phase::application : Phase::converging;
   world_.faults_->heal();
   if (world_.fleet_ != nullptr) world_.fleet_->heal();
   converge_within_ = world_.scenario_.converge_within + time_on_recorded_links();
-  if (draw_core()) {
+  if (world_.application_ != nullptr) {
+    start_all(world_.all_hosts());
+    world_.application_->begin_healing();
+  } else if (draw_core()) {
     heal_core();
   } else {
     heal_all();
   }
+}
+
+void Healing::end_application() { heal_all(); }
+
+std::string Healing::why_not_converged() const {
+  const std::vector<Host*> hosts = world_.all_hosts();
+  for (const Host* host : hosts) {
+    if (!host->up()) return host->name() + " is down";
+  }
+  return agree(hosts) ? "" : disagreement(hosts);
 }
 
 void Healing::restart_deadline() { limit_began_ = world_.queue_.now(); }
@@ -185,7 +200,7 @@ void Healing::check_agreement() {
     world_.result_.state += document.hash();
   }
   // Real nodes take days to collect their garbage.
-  if (world_.scenario_.deployment) return check_end();
+  if (runs_as_in_production()) return check_end();
   restart_deadline();
   check_settled();
 }
@@ -394,10 +409,14 @@ std::string Healing::idle_noise(const std::vector<Host*>& hosts, Duration listen
   return {};
 }
 
+bool Healing::runs_as_in_production() const {
+  return world_.scenario_.deployment || world_.application_ != nullptr;
+}
+
 void Healing::check_end() {
   world_.checks_.look(true);
   if (!world_.failed()) world_.workload_->finished();
-  if (!world_.failed() && !world_.scenario_.deployment) restart_from_disk();
+  if (!world_.failed() && !runs_as_in_production()) restart_from_disk();
   phase_ = Phase::done;
 }
 

@@ -21,7 +21,9 @@ class Healing {
  public:
   explicit Healing(World& world) : world_(world) {}
 
-  void begin();
+  void begin();  // unless it has begun
+  void end_application();
+  std::string why_not_converged() const;  // empty if all nodes are up and have the same writes
   bool has_begun() const { return phase_ != Phase::storm; }
   bool is_over() const { return phase_ == Phase::done; }
   // Some host's clock did.
@@ -40,6 +42,7 @@ class Healing {
  private:
   enum class Phase {
     storm,       // load and faults
+    application,  // all faults have ended, and an application is finishing
     core_alone,  // faults have ended for a core of the nodes
     core_idle,   // it agrees, and may say nothing but the fixed exchange
     converging,  // all faults have ended
@@ -73,6 +76,7 @@ class Healing {
   void listen(Phase phase, const std::vector<Host*>& hosts, Duration limit,
               const std::function<void()>& then);
   std::string idle_noise(const std::vector<Host*>& hosts, Duration listened) const;
+  bool runs_as_in_production() const;  // so the run ends when the nodes have converged
   void check_end();
   void restart_from_disk();
 

@@ -14,7 +14,6 @@ namespace {
 
 constexpr std::size_t held_messages_max = 1000;  // as many as a socket would queue
 constexpr std::uint64_t slow_sync_factor = 100;
-constexpr std::int64_t epoch_micros = 1'750'000'000'000'000;
 
 std::string durable_words(const std::map<std::string, Clock>& clocks) {
   std::string words;
@@ -109,7 +108,12 @@ bool Host::start() {
   }
   Random ids = random_.fork(life_);
   for (auto& word : options.random_seed) word = ids.next();
-  core_ = std::make_unique<node::Core>(std::move(options), local_now());
+  if (services_.make_process) {
+    process_ = services_.make_process(*this, std::move(options));
+    core_ = process_->core();
+  } else {
+    core_ = std::make_shared<node::Core>(std::move(options), local_now());
+  }
   cache_ = disk_->cell_store() ? cache : nullptr;
   if (cache_) core_->use_paging({disk_->cell_store(), cache_});
   if (lends()) lend_spaces();
@@ -159,8 +163,15 @@ bool Host::start() {
   }
   for (auto& [space_name, space] : spaces_) find_document(space_name, space);
   node::join_cluster(*core_, "sim://" + member_name(), local_now());
+  if (process_) process_->start();
   pump();
   return true;
+}
+
+void Host::declare(const Workload::Space& space) {
+  declared_.push_back(space);
+  spaces_[space.name];
+  if (unacknowledged_ && space.durable) unacknowledged_->clocks[space.name];
 }
 
 void Host::find_document(const std::string& name, SpaceView& space) {
@@ -178,6 +189,7 @@ bool Host::has_all_spaces() const {
 }
 
 void Host::crash(bool keep_disk) {
+  if (process_) std::exchange(process_, nullptr)->crash();
   ++life_;
   const bool lied = disk_->has(DiskFault::lies);
   const auto left = disk_->crash(writing_ ? writing_->batch.get() : nullptr);
@@ -277,16 +289,19 @@ Result<node::Committed> Host::transact(const std::string& space, const std::stri
   auto committed = is_lent ? transact_in_lease(space, author, write)
                            : core_->transact(space, author, {}, write, local_now());
   limit_loads(false);
-  if (committed.ok() && committed->event != nullptr) check_write(space, *committed->event);
-  if (committed.ok() && committed->event != nullptr && services_.trace.enabled()) {
-    trace("commit " + name() + ' ' + space + ' ' + committed->event->id().to_string());
-  }
-  if (committed.ok() && committed->event != nullptr && services_.trace.recorder() != nullptr) {
-    services_.trace.recorder()->committed(index_, space, *committed->event);
+  if (committed.ok() && committed->event != nullptr) {
+    check_write(space, *committed->event);
+    record_commit(space, *committed->event);
   }
   // Until then, other inputs find the commit in its lease.
   pump_soon(is_lent ? std::chrono::milliseconds(1) : Duration(0));
   return committed;
+}
+
+void Host::record_commit(const std::string& space, const Event& event) {
+  if (services_.trace.enabled())
+    trace("commit " + name() + ' ' + space + ' ' + event.id().to_string());
+  if (Recorder* recorder = services_.trace.recorder()) recorder->committed(index_, space, event);
 }
 
 void Host::pump_soon(Duration delay) {
@@ -354,7 +369,8 @@ bool Host::answer_requests() {
 // Everything the core wants after an input. The observer hears of changes last, when the core is at
 // rest, and may call back (transact) then.
 void Host::pump() {
-  if (lends()) collect_leases();
+  if (process_) process_->collect();
+  if (lends() || process_) collect_leases();
   Duration deadline = pump_once();
   while (answer_requests()) deadline = pump_once();
   set_timer(deadline);
@@ -394,6 +410,7 @@ Duration Host::pump_once() {
   node::Outputs outputs = core_->take();
   if (drafted) outputs.batch = std::move(drafted);
   limit_loads(false);
+  const bool has_moved_again = process_ && process_->follow(outputs);
   note_dormancy(outputs);
   check_memory();
   for (auto& send : outputs.sends) services_.observer.send(*this, std::move(send));
@@ -429,7 +446,7 @@ Duration Host::pump_once() {
       space->second.is_noticed = true;
     }
   }
-  return outputs.deadline;
+  return has_moved_again ? pump_once() : outputs.deadline;
 }
 
 void Host::begin_writing(std::shared_ptr<const node::PersistBatch> batch) {
@@ -549,11 +566,15 @@ void Host::note_early_sends(const std::string& space) {
     view->second.sent_early.advance({state.self(), state.seen(state.self())});
 }
 
-void Host::check_write(const std::string& space, const Event& event) {
+void Host::note_writer(const std::string& space, const Event& event) {
   if (borrowed_.erase(event.writer()) > 0) {
     services_.observer.writes_as(*this, space, event.writer());
   }
   note_early_sends(space);
+}
+
+void Host::check_write(const std::string& space, const Event& event) {
+  note_writer(space, event);
   const HybridTime time = event.time();
   if (const auto why = times_.check(time, wall())) {
     return services_.observer.broken(Promise::times, name() + " writes " + event.id().to_string() +

@@ -24,11 +24,14 @@
 #include "rejoin/simulation/random.h"
 #include "rejoin/simulation/workload.h"
 #include "world/event_queue.h"
+#include "world/host_process.h"
 #include "world/trace.h"
 
 namespace rejoin::simulation {
 
 class Host;
+
+inline constexpr std::int64_t epoch_micros = 1'750'000'000'000'000;  // the Unix time of each start
 
 // Who hears what happens on a host.
 class HostObserver {
@@ -62,6 +65,8 @@ struct HostServices {
   std::vector<Workload::Space> spaces;
   std::unordered_map<std::string, NodeIndex> index_of;  // by name, also a former one
   std::unordered_set<std::string> former_names = {};    // nobody answers to them
+  // Unless it is null, it makes the core of each start, and the application's runtime around it.
+  std::function<std::shared_ptr<HostProcess>(Host&, node::CoreOptions)> make_process = {};
 };
 
 struct HostOptions {
@@ -148,6 +153,7 @@ class Host {
     return found == spaces_.end() ? absent : found->second;
   }
   node::Now local_now() const;
+  Duration virtual_time_of(Duration monotonic) const;
   Duration clock_error() const;  // of the wall clock
   // Of all processes that ran here and have ended.
   const node::CoreCounters& past_counters() const { return past_counters_; }
@@ -202,6 +208,11 @@ class Host {
     pump();
   }
 
+  // ---- For a HostProcess ----
+  void declare(const Workload::Space& space);  // it is opened at each start from now on
+  void record_commit(const std::string& space, const Event& event);  // does not use the core
+  void note_writer(const std::string& space, const Event& event);
+
   // From the members; false when it is none.
   bool take_out(const std::string& member);
   // From now on also talks to this peer.
@@ -232,7 +243,7 @@ class Host {
                                                   std::size_t& returned);
   void note_dormancy(node::Outputs& outputs);
   struct SpaceLock;
-  bool lends() const { return options_.uses_spaces_for > Duration(0); }
+  bool lends() const { return !services_.make_process && options_.uses_spaces_for > Duration(0); }
   Result<node::Committed> transact_in_lease(const std::string& space, const std::string& author,
                                             const std::function<Status(Transaction&)>& write);
   void lend_spaces();
@@ -272,7 +283,6 @@ class Host {
   void note_early_sends(const std::string& space);
   void check_write(const std::string& space, const Event& event);
   void set_timer(Duration deadline);
-  Duration virtual_time_of(Duration monotonic) const;
   void trace(const std::string& text);
   void mark(Recording::MarkKind kind, const std::string& text);
 
@@ -287,7 +297,8 @@ class Host {
   std::unique_ptr<Disk> disk_;
   Duration sync_median_{0};
 
-  std::unique_ptr<node::Core> core_;
+  std::shared_ptr<node::Core> core_;
+  std::shared_ptr<HostProcess> process_;  // null without an application
   node::RightsAnswers answers_;
   std::map<std::string, std::shared_ptr<SpaceLock>> space_locks_;
   std::set<std::string> uncollected_;

@@ -32,6 +32,7 @@ void StateChecks::certify(Host& host, const std::string& space) {
 void StateChecks::check_origins(Host& host, const std::string& space, const Clock& shown) {
   const bool durable = world_.is_durable(space);
   for (const auto& [replica, sequence] : shown) {
+    if (world_.default_writers_.contains(replica)) continue;
     const auto writer = world_.writers_.find(replica);
     if (writer == world_.writers_.end()) {
       world_.fail(Promise::durable_first, host.name() + " shows writes of " + replica.short_name() +

@@ -25,6 +25,7 @@ enum Stream : std::uint64_t {
   for_fleet,
   for_attachments,
   for_discovery,
+  for_application,
 };
 
 // Of a node's own generators: by its name, so that a cluster that lacks another draws the same.

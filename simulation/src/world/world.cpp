@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "application/application.h"
 #include "attachments/attachment_clients.h"
 #include "fleet/fleet.h"
 #include "measure/goals.h"
@@ -87,7 +88,8 @@ void World::step() {
   }
   if (place_ != nullptr) place_->messages = network_->counters().sent;
   if (progress_ && result_.steps % steps_a_progress == 0) progress_(now());
-  const auto asked = std::max<std::uint64_t>(result_.commits, result_.client_steps.size());
+  const auto asked = std::max<std::uint64_t>(result_.commits, result_.client_steps.size()) +
+                     (application_ != nullptr ? application_->activity() : 0);
   if (step_limit_->is_passed(result_.steps, now(), asked)) {
     fail(Promise::rest, step_limit_->why(*this, result_.steps, asked));
   }
@@ -435,6 +437,7 @@ std::vector<Host*> World::all_hosts() const {
 }
 
 void World::finish() {
+  if (application_ != nullptr) std::exchange(application_, nullptr)->stop();
   result_.losses = commits_.losses(all_hosts());
   for (const Loss& loss : result_.losses) count("acknowledged commits lost", loss.acknowledged);
   if (meter_) {

@@ -27,6 +27,7 @@
 
 namespace rejoin::simulation {
 
+class Application;
 class AttachmentClients;
 class Fleet;
 
@@ -97,6 +98,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   }
 
  private:
+  friend class Application;
   friend class Clones;
   friend class Connections;
   friend class Fleet;
@@ -170,12 +172,14 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   Trace trace_;
   std::unique_ptr<Workload> workload_;
   Fleet* fleet_ = nullptr;  // the workload, if it is one
+  Application* application_ = nullptr;  // likewise
   std::unique_ptr<Network> network_;
   std::unique_ptr<HostServices> services_;
   std::vector<std::unique_ptr<Host>> hosts_;
   std::unique_ptr<Faults> faults_;
   std::unique_ptr<AttachmentClients> attachments_;  // null without them
   std::map<ReplicaId, Writer> writers_;
+  std::set<ReplicaId> default_writers_;  // of Space::write_defaults(), which belong to no node
   std::vector<std::pair<const char*, std::uint64_t>> sent_kinds_;  // few, and found by address
   std::optional<StepLimit> step_limit_;
   Commits commits_;

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "application/application.h"
 #include "attachments/attachment_clients.h"
 #include "fleet/fleet.h"
 #include "network/topology.h"
@@ -56,6 +57,11 @@ World::World(const Scenario& scenario, const RunOptions& options)
   network_ = std::make_unique<Network>(scenario, random_, queue_, schedule_, trace_, connections_);
   services_ = std::make_unique<HostServices>(
       HostServices{queue_, schedule_, *network_, trace_, *this, workload_->spaces(), {}});
+  application_ = dynamic_cast<Application*>(workload_.get());
+  if (application_ != nullptr) {
+    application_->attach(*this);
+    services_->make_process = std::bind_front(&Application::make_process, application_);
+  }
   if (fleet_ != nullptr || members_.are_found_out() || can_list_members(scenario)) {
     services_->spaces.push_back({.name = node::members_space, .durable = true});
   }
@@ -76,7 +82,9 @@ World::World(const Scenario& scenario, const RunOptions& options)
   }
 }
 
-World::~World() = default;
+World::~World() {
+  if (application_ != nullptr) application_->stop();
+}
 
 // The node.toml that an operator would write for this node, unless the scenario names one.
 node::NodeOptions World::config_of(NodeIndex node, const std::vector<NodeIndex>& peers) const {

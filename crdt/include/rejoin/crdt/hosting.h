@@ -26,6 +26,10 @@ class ViewScope {
   const Store* outer_store_;
 };
 
+// While this is set, the thread adds the path of each entry that it looks up in a map. A lookup in a
+// map that does not exist adds nothing.
+extern thread_local constinit std::vector<Path>* looked_up_paths;
+
 // Calls the application's `write` in a ViewScope, and returns its outcome. `write` cannot end the
 // transaction: if it tries, the result is an error. The caller commits after success only.
 Status lend_transaction(Transaction& transaction, const std::function<Status(Transaction&)>& write);

@@ -183,6 +183,7 @@ class NodeHandle {
 
  private:
   friend class Node;
+  friend class Runtime;
   explicit NodeHandle(RuntimePointer runtime) : runtime_(std::move(runtime)) {}
 
   RuntimePointer runtime_;
