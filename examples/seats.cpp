@@ -14,8 +14,8 @@ using namespace std::chrono_literals;
 
 // Sells the seat if it looks free on this node.
 Status book_naively(node::Space& space, const std::string& seat, const std::string& customer) {
-  const bool is_taken = space.read(
-      [&](const Document& now) { return now.root().map("seats").reg(seat).exists(); });
+  const bool is_taken =
+      space.read([&](const Document& now) { return now.root().map("seats").reg(seat).exists(); });
   if (is_taken) return make_error(ErrorCode::busy, "the seat is taken");
   REJOIN_TRY_ASSIGN(const node::Receipt receipt, space.transact({customer}, [&](Transaction& t) {
     return t.root().map("seats").reg(seat).set(customer);

@@ -267,7 +267,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // Writes checkpoints of these spaces and then leaves nothing else of them in the store's files.
   Status scrub_storage(const std::set<std::string>& spaces);
 
-  NodeOptions options_;  // who the peers are may change (PeerChanges)
+  NodeOptions options_;              // who the peers are may change (PeerChanges)
   RuntimeDriver* driver_ = nullptr;  // null on a real machine, and after stop()
   std::string set_aside_store_;
   const std::uint64_t fork_depth_ = platform::fork_depth();

@@ -104,8 +104,8 @@ Result<Committed> Runtime::transact(const std::string& space, const std::string&
                                 const Write& change) {
           return lease.transact(by, why, change, now);
         };
-        return commit_checked({space, lease.document(), shared.is_durable(), {}, now}, author, note, write,
-                              std::cref(commit));
+        return commit_checked({space, lease.document(), shared.is_durable(), {}, now}, author, note,
+                              write, std::cref(commit));
       }
     }
     REJOIN_TRY_ASSIGN(renewed, renew_lease(space, Core::Access::write));

@@ -78,8 +78,8 @@ Runtime::Cancel Runtime::wait_then(const std::string& space, const WaitCondition
     callbacks_.schedule(callback);
   });
   progress->id = id;
-  const auto deadline = steady_now() +
-                        std::clamp(timeout, std::chrono::milliseconds(0), longest_wait);
+  const auto deadline =
+      steady_now() + std::clamp(timeout, std::chrono::milliseconds(0), longest_wait);
   if (!callbacks_.schedule(callback, deadline)) callbacks_.run_here(callback);
   return cancellation([space, id, callback](Runtime& self) {
     self.waits_.remove(space, id);

@@ -70,7 +70,8 @@ Status Runtime::delete_space(const std::string& name, const std::string& author,
   return wait(members_space, recorded, timeout);
 }
 
-void Runtime::note_removed(const SharedCore::Mover& core, const std::vector<RemovedSpace>& removed) {
+void Runtime::note_removed(const SharedCore::Mover& core,
+                           const std::vector<RemovedSpace>& removed) {
   for (const RemovedSpace& space : removed) {
     if (space.was_durable) still_stored_.insert(space.name);
     // The hub counts a device without the space as one that has carried out its erasures.
@@ -95,7 +96,9 @@ void Runtime::note_removed(const SharedCore::Mover& core, const std::vector<Remo
   }
 }
 
-void Runtime::note_dormancy(const SharedCore::Mover& core, const std::vector<SuspendedSpace>& suspended, const std::vector<std::string>& woken) {
+void Runtime::note_dormancy(const SharedCore::Mover& core,
+                            const std::vector<SuspendedSpace>& suspended,
+                            const std::vector<std::string>& woken) {
   for (const SuspendedSpace& space : suspended) {
     core.forget_lease(space.name);
     histories_.release(*core, space.name);

@@ -72,13 +72,14 @@ Runtime::Runtime(NodeOptions options, CoreOptions core, DecrementCheck check_dec
     : options_(std::move(options)),
       log_(options_),
       callbacks_(callback_threads_max, "callbacks", std::bind_front(&Runtime::log_exception, this)),
-      core_(std::move(core), {.publish = std::bind_front(&Runtime::publish, this),
-                                           .after_publish =
-                                               [this] {
-                                                 network_.send_queued();
-                                                 disk_.wake();
-                                               },
-                                           .wake = [this] { driver_ ? driver_->published() : network_.wake(); }}),
+      core_(std::move(core),
+            {.publish = std::bind_front(&Runtime::publish, this),
+             .after_publish =
+                 [this] {
+                   network_.send_queued();
+                   disk_.wake();
+                 },
+             .wake = [this] { driver_ ? driver_->published() : network_.wake(); }}),
       contacts_(options_, log_),
       histories_(options_, core_, log_),
       disk_(options_.directory, log_,

@@ -87,8 +87,7 @@ class StepwiseRemoval {
 
   std::chrono::milliseconds time_left() const {
     using std::chrono::milliseconds;
-    return std::max(milliseconds(0),
-                    std::chrono::ceil<milliseconds>(deadline_ - steady_now()));
+    return std::max(milliseconds(0), std::chrono::ceil<milliseconds>(deadline_ - steady_now()));
   }
 
   Space& space_;

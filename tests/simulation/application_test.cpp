@@ -93,8 +93,8 @@ TEST(Application, an_asynchronous_wait_times_out_in_virtual_time) {
   Duration ended_at{0};
   expect_passes([&](Simulation& sim) {
     sim.on_node("a", [&](Process& a) {
-      const auto waiting = a.space("main").transact(add_one_call)->when_on_peers(5, 7s).then(
-          [&](Status status) {
+      const auto waiting =
+          a.space("main").transact(add_one_call)->when_on_peers(5, 7s).then([&](Status status) {
             outcome = std::move(status);
             ended_at = sim.now();
           });
@@ -232,7 +232,9 @@ void spend_a_budget(Simulation& sim) {
   bool is_funded = false;
   sim.on_each_node([&](Process& own) {
     node::Space space = own.space("main");
-    const auto fund = [](Transaction& t) { return t.root().bounded_counter("budget").increment(funds); };
+    const auto fund = [](Transaction& t) {
+      return t.root().bounded_counter("budget").increment(funds);
+    };
     if (!std::exchange(is_funded, true)) (void)space.transact(fund);
     (void)space.answer_requests(budget);
     const node::Subscription watch = space.watch(Path(), [&](const node::ChangeNotice&) {
@@ -254,8 +256,8 @@ TEST(Application, escrow_holds_through_faults_and_extreme_options) {
   scenario.disk.store = DiskStore::either;
   scenario.clocks = {.skew = {-2s, 2s}, .drift_ppm = {0, 200}};
   scenario.random.push_back({FaultKind::pause, {20s, 20s}, {1s, 5s}});
-  const CampaignResult result =
-      run_campaign(scenario, {.last_seed = 20, .threads = 2, .workload = application(spend_a_budget)});
+  const CampaignResult result = run_campaign(
+      scenario, {.last_seed = 20, .threads = 2, .workload = application(spend_a_budget)});
   for (const RunResult& failure : result.failures)
     ADD_FAILURE() << "seed " << failure.seed << ": " << failure.check << ": " << failure.failure;
   EXPECT_GT(result.total.counts.at("requests for rights answered"), 20U);
@@ -293,8 +295,8 @@ void elect_a_leader(Simulation& sim) {
 }
 
 TEST(Application, a_failure_shrinks_to_two_steps_whose_reads_and_writes_are_shown) {
-  const Scenario scenario =
-      calm_scenario("[[fault]]\nkind = \"partition\"\nnodes = [\"a\"]\nat = \"1s\"\nlasts = \"20s\"\n");
+  const Scenario scenario = calm_scenario(
+      "[[fault]]\nkind = \"partition\"\nnodes = [\"a\"]\nat = \"1s\"\nlasts = \"20s\"\n");
   const auto workload = application(elect_a_leader);
   const auto shrunk = shrink(scenario, 1, {.keep_seed = true, .workload = workload});
   ASSERT_TRUE(shrunk.ok()) << shrunk.error().to_string();

@@ -90,9 +90,11 @@ void SocketConnection::wait_for(const NextEvent& until) {
     is_waiting = true;
   };
   if (!has_input_ended_ && (until.wants_input || input_.size() < io_.buffer.size())) {
-    watch(WatchedSocket::wait_read, waits_->for_input, [](SocketConnection& self) { self.receive(); });
+    watch(WatchedSocket::wait_read, waits_->for_input,
+          [](SocketConnection& self) { self.receive(); });
   } else {
-    watch(WatchedSocket::wait_error, waits_->for_hangup, [](SocketConnection& self) { self.close(); });
+    watch(WatchedSocket::wait_error, waits_->for_hangup,
+          [](SocketConnection& self) { self.close(); });
   }
   if (needs_to_write_) {
     watch(WatchedSocket::wait_write, waits_->for_room, [](SocketConnection& self) {

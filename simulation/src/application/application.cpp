@@ -91,7 +91,9 @@ void Application::note_commit(Host& host, const std::string& space, const Event&
   world_->note_commit(host, space, event);
 }
 
-void Application::note_defaults(const Event& event) { world_->default_writers_.insert(event.writer()); }
+void Application::note_defaults(const Event& event) {
+  world_->default_writers_.insert(event.writer());
+}
 
 // ---- Faults ----
 
@@ -130,9 +132,9 @@ void Application::begin_healing() {
   const Duration limit = std::max<Duration>(world_->scenario().converge_within, time_to_finish_min);
   world_->after(limit, [this, limit] {
     if (has_finished_) return;
-    cluster().fail("the application finishes",
-                   "the application is still running " + std::to_string(limit.count() / 1'000'000) +
-                       " s after the scenario's duration has ended");
+    cluster().fail("the application finishes", "the application is still running " +
+                                                   std::to_string(limit.count() / 1'000'000) +
+                                                   " s after the scenario's duration has ended");
   });
   healed();
 }

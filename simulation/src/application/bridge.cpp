@@ -66,7 +66,10 @@ class Bridge final : public Application {
     using Kind = ClientLinks::Packet::Kind;
     if (packet.kind == Kind::data) return add_event({"data", id, base64_encode(packet.bytes)});
     const bool is_connected = packet.kind == Kind::connected;
-    add_event({is_connected ? "connected" : packet.kind == Kind::refused ? "refused" : "closed", id});
+    add_event({is_connected                   ? "connected"
+               : packet.kind == Kind::refused ? "refused"
+                                              : "closed",
+               id});
   }
 
   void add_event(json::array_t event) {

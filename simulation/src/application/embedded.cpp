@@ -75,9 +75,7 @@ class EmbeddedProcess final : public Process {
     return WallTime(std::chrono::milliseconds(process_.now().wall_millis));
   }
 
-  void log(const std::string& line) override {
-    cluster_.narrate(code_.node, name() + ": " + line);
-  }
+  void log(const std::string& line) override { cluster_.narrate(code_.node, name() + ": " + line); }
 
   void keep_running() override {
     become_idle();

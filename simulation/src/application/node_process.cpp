@@ -174,7 +174,8 @@ void NodeProcess::only_read(const std::string& space, const Document& document,
   if (std::exchange(looked_up_paths, nullptr) == nullptr) return;
   std::string line = describe_reads(space, document, looked_up_);
   if (!outcome) {
-    line += std::string(line.empty() ? "" : "; ") + "a transaction fails: " + outcome.error().message;
+    line +=
+        std::string(line.empty() ? "" : "; ") + "a transaction fails: " + outcome.error().message;
   }
   if (!line.empty()) application_.cluster().narrate(host_.index(), host_.name() + ": " + line);
 }

@@ -27,11 +27,12 @@ class Process {
   virtual node::Space space(const std::string& name) = 0;
 
   // Waits for the next step, and returns false once the scenario's duration is over. Steps come at
-  // random times, at the mean interval `every`. Shrinking removes those that a failure does not need.
+  // random times, at the mean interval `every`. Shrinking removes those that a failure does not
+  // need.
   virtual bool next_step(Duration every) = 0;
   virtual Random& random() = 0;  // each step has a generator of its own
   virtual void sleep(Duration duration) = 0;
-  virtual WallTime wall_time() const = 0;  // by the node's clock
+  virtual WallTime wall_time() const = 0;         // by the node's clock
   virtual void log(const std::string& line) = 0;  // adds a line to the timeline
   // Never returns, so that watches stay active. Simulation::run() does not wait for this process.
   virtual void keep_running() = 0;
@@ -61,8 +62,8 @@ class Simulation {
   // Fails a campaign unless `holds` in some run. Call it with false first, in case no run gets to
   // the other calls.
   virtual void sometimes(const std::string& name, bool holds = true) = 0;
-  // Fails the run unless `holds` returns true within the scenario's converge_within, once the faults
-  // have ended, the processes have finished and the nodes have converged.
+  // Fails the run unless `holds` returns true within the scenario's converge_within, once the
+  // faults have ended, the processes have finished and the nodes have converged.
   virtual void eventually(const std::string& name, std::function<bool()> holds) = 0;
 
   // Runs the processes through the faults, and checks the eventually() properties. The processes
@@ -72,7 +73,8 @@ class Simulation {
   virtual node::Space space(const std::string& node, const std::string& name) = 0;
 };
 
-// Makes the workload that calls `test` once in each run. Pass it to main(), or set it in RunOptions.
+// Makes the workload that calls `test` once in each run. Pass it to main(), or set it in
+// RunOptions.
 std::function<std::unique_ptr<Workload>()> application(std::function<void(Simulation&)> test);
 
 }  // namespace rejoin::simulation
