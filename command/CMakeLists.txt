@@ -1,8 +1,3 @@
-# What the pages have in common.
-add_library(rejoin_page STATIC src/page/page.cpp)
-target_include_directories(rejoin_page PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/src)
-rejoin_compile_options(rejoin_page)
-
 # The demo is a library of its own, so that its parts can be tested; its sample and its page are built in.
 file(READ ${rejoin_SOURCE_DIR}/examples/sessions.jsonl REJOIN_DEMO_SAMPLE)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
@@ -18,7 +13,7 @@ add_library(rejoin_demo STATIC ${demo_units} ${CMAKE_CURRENT_BINARY_DIR}/demo_sa
                                ${CMAKE_CURRENT_BINARY_DIR}/demo_page_html.cpp)
 target_include_directories(rejoin_demo PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/src)
 target_link_libraries(rejoin_demo PUBLIC rejoin::node nlohmann_json::nlohmann_json
-                                  PRIVATE rejoin_page Threads::Threads)
+                                  PRIVATE Threads::Threads)
 if(TARGET rejoin::simulation)
   target_link_libraries(rejoin_demo PUBLIC rejoin::simulation)
 else()  # The demo needs only the simulator's parser of recorded sessions.
@@ -30,27 +25,24 @@ rejoin_compile_options(rejoin_demo)
 
 # The one binary, `rejoin`: above every library, because its sub-commands reach into all of them.
 file(GLOB command_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp
-     ${CMAKE_CURRENT_SOURCE_DIR}/src/running/*.cpp ${CMAKE_CURRENT_SOURCE_DIR}/src/sim/*.cpp
+     ${CMAKE_CURRENT_SOURCE_DIR}/src/running/*.cpp
      ${CMAKE_CURRENT_SOURCE_DIR}/src/top/*.cpp ${CMAKE_CURRENT_SOURCE_DIR}/src/redis/*.cpp)
 if(TARGET rejoin::simulation)
   list(FILTER command_sources EXCLUDE REGEX "/no_sim_command\\.cpp$")
 else()
-  list(FILTER command_sources EXCLUDE REGEX "/src/(sim/[a-z_]+|sim_command)\\.cpp$")
+  list(FILTER command_sources EXCLUDE REGEX "/src/sim_command\\.cpp$")
 endif()
 rejoin_units(command_units ${command_sources})
 add_executable(rejoin_cli ${command_units})
 set_target_properties(rejoin_cli PROPERTIES OUTPUT_NAME rejoin)
 target_include_directories(rejoin_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src)
 target_compile_definitions(rejoin_cli PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
-target_link_libraries(rejoin_cli PRIVATE rejoin_demo rejoin_page rejoin::node CLI11::CLI11 PkgConfig::ncursesw PkgConfig::utf8proc
+target_link_libraries(rejoin_cli PRIVATE rejoin_demo rejoin::node CLI11::CLI11 PkgConfig::ncursesw PkgConfig::utf8proc
                                          nlohmann_json::nlohmann_json Threads::Threads OpenSSL::SSL)
 rejoin_use_layers(rejoin_cli platform text)
 rejoin_compile_options(rejoin_cli)
 if(TARGET rejoin::simulation)
-  file(READ src/sim/story.html REJOIN_STORY_PAGE)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/sim/story.html)
-  configure_file(src/sim/story_html.cpp.in ${CMAKE_CURRENT_BINARY_DIR}/story_html.cpp @ONLY)
-  target_sources(rejoin_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/story_html.cpp)
+  rejoin_use_layers(rejoin_cli cli)
   target_link_libraries(rejoin_cli PRIVATE rejoin::simulation)
 endif()
 if(TARGET PkgConfig::rdkafka)

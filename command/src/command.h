@@ -4,7 +4,7 @@
 // add_<name>_command(app, exit_code): it adds itself with app.add_subcommand(name, what it does),
 // its options, a footer with examples, and a callback that does the work and puts 0 (done) or 1
 // (failed) into `exit_code`. Both references live until main returns. Those of `rejoin sim` are
-// add_sim_<name> in sim/<name>_command.cpp. Wrong usage that only the callback can see: throw
+// in simulation/cli. Wrong usage that only the callback can see: throw
 // CLI::ValidationError, and main prints it and exits with 2.
 #pragma once
 

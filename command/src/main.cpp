@@ -11,6 +11,7 @@
 #include "command.h"
 #include "plain_output.h"
 #include "rejoin/node/plain_text.h"
+#include "text/command_line.h"
 
 namespace rejoin::command {
 namespace {
@@ -20,26 +21,6 @@ std::string one_line(std::string text) {
   std::replace(text.begin(), text.end(), '\n', ' ');
   return node::plain_text(text);
 }
-
-// The sub-command that was being parsed, for the hint at its help.
-std::string invocation(const CLI::App& app) {
-  const auto chosen = app.get_subcommands();
-  return chosen.empty() ? app.get_name() : app.get_name() + ' ' + invocation(*chosen.front());
-}
-
-// Prints descriptions and footers verbatim. CLI11 2.5 and later reflow them, which breaks the
-// alignment of the examples.
-class VerbatimHelp : public CLI::Formatter {
- public:
-  std::string make_help(const CLI::App* app, std::string name,
-                        CLI::AppFormatMode mode) const override {
-    if (mode == CLI::AppFormatMode::Sub) return Formatter::make_help(app, name, mode);
-    const std::string footer = app->get_footer();
-    return make_description(app) + make_usage(app, name) + make_positionals(app) +
-           make_groups(app, mode) + make_subcommands(app, mode) + '\n' +
-           (footer.empty() ? "" : footer + '\n');
-  }
-};
 
 int run(int argc, char** argv) {
   CLI::App app(
@@ -99,11 +80,7 @@ int run(int argc, char** argv) {
 void add_group(CLI::App& app, int& exit_code, const std::string& task,
                std::initializer_list<AddCommand> commands) {
   for (const AddCommand add : commands) add(app, exit_code);
-  // New subcommands inherit the group of `app`. Hidden ones have cleared it, and stay hidden.
-  const auto is_ungrouped = [&](CLI::App* command) {
-    return command->get_group() == app.get_group();
-  };
-  for (CLI::App* command : app.get_subcommands(is_ungrouped)) command->group("Commands to " + task);
+  group_new_commands(app, task);
 }
 
 int fail(const std::string& sentence) {

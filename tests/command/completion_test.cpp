@@ -59,7 +59,7 @@ TEST(Completion, offers_sub_commands_and_options) {
   EXPECT_THAT(offered("rejoin "),
               AllOf(Contains("node"), Contains("get"), Contains("sim"), Not(Contains("complete"))));
   EXPECT_THAT(offered("rejoin me"), ElementsAre("members", "metrics"));
-  EXPECT_THAT(offered("rejoin sim s"), ElementsAre("shrink", "<files>"));
+  EXPECT_THAT(offered("rejoin sim s"), ElementsAre("shrink", "story", "<files>"));
   EXPECT_THAT(offered("rejoin status --"),
               ElementsAre("--after", "--awake", "--config", "--help", "--json", "--limit",
                           "--prefix", "--socket", "--space"));

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
@@ -47,6 +48,9 @@ TEST_F(SimCommandTest, list_names_every_shipped_scenario_and_what_it_is_about) {
     EXPECT_THAT('\n' + listed.out, HasSubstr('\n' + entry.path().stem().string() + "  "));
   }
   EXPECT_THAT(listed.out, HasSubstr("Wall clocks are hours apart"));
+  const std::size_t of_rejoin = listed.out.find("Scenarios that test Rejoin itself:");
+  EXPECT_LT(listed.out.find("\npartition_heal "), of_rejoin);
+  EXPECT_GT(listed.out.find("\nabsent_devices "), of_rejoin);
 }
 
 TEST_F(SimCommandTest, a_new_deployment_is_planned_in_every_form) {
@@ -111,11 +115,12 @@ TEST_F(SimCommandTest, run_is_what_sim_with_a_name_does) {
   const auto hash = [](const std::string& out) { return out.substr(0, out.find('\n')); };
   EXPECT_THAT(hash(with.out), HasSubstr("trace hash "));
   EXPECT_EQ(hash(with.out), hash(without.out));
+  EXPECT_EQ(std::ranges::count(with.out, '\n'), 3) << with.out;
 }
 
 TEST_F(SimCommandTest, summary_names_what_was_reached_and_json_holds_the_same) {
   const Finished ran =
-      run({"sim", "run", "partition_heal", "--seeds", "1..4", "--json", path("out.json")});
+      run({"sim", "run", "partition_heal", "--seeds", "1..4", "--internals", "--json", path("out.json")});
   ASSERT_EQ(ran.exit_code, 0) << ran.err;
   EXPECT_THAT(ran.out, AllOf(HasSubstr("simulated seconds"), HasSubstr("real seconds"),
                              HasSubstr("fault partition"), HasSubstr("message events"),
@@ -146,7 +151,7 @@ TEST_F(SimCommandTest, a_failing_campaign_names_seeds_promises_and_how_to_run_th
   EXPECT_EQ(ran.exit_code, 1);
   EXPECT_THAT(ran.err, AllOf(HasSubstr("seed 3 failed at"), HasSubstr("more than 500 steps"),
                              HasSubstr("violated: the cluster becomes quiescent"),
-                             HasSubstr("replay:   rejoin sim " + failing() + " --seed 3"),
+                             HasSubstr("replay:   rejoin sim run " + failing() + " --seed 3"),
                              HasSubstr("3 of 3 seeds failed")));
   const json failures = json::parse(text_of("out.json")).at("failures");
   ASSERT_EQ(failures.size(), 3u);
@@ -243,6 +248,9 @@ TEST_F(SimCommandTest, wrong_usage_is_said_so) {
       {{"sim", "run", "lossy_mesh", "--seeds", "9..1"}, "less than the first"},
       {{"sim", "run", "lossy_mesh", "--seeds", "1..2", "--trace", "t"}, "single --seed"},
       {{"sim", "shrink", "lossy_mesh"}, "--seed"},
+      {{"sim", "--seeds", "1..2", "run", "lossy_mesh"}, "--seeds"},
+      {{"sim", "explore", "--crashes", "1"}, "specify a scope"},
+      {{"sim", "explore", "two_writes", "--choices", "1", "--json", "x"}, "excludes"},
       {{"sim", "shrink", "lossy_mesh", "--seed", "1", "--budget", "soon"}, "--budget"},
       {{"sim", "replay", "lossy_mesh", "--story", "s", "--from", "9h"}, "within the duration"}};
   for (const auto& [arguments, word] : wrong) {

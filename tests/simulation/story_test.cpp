@@ -111,7 +111,8 @@ TEST(Story, ends_with_what_failed_and_the_promise_that_broke) {
   EXPECT_EQ(run.story.back().at, run.result.failed_at);
   EXPECT_THAT(run.story.back().text, HasSubstr("ada is unhappy"));
   EXPECT_EQ(run.story[run.story.size() - 2].text, "nobody read what she wrote");
-  EXPECT_THAT(run.story.back().text, HasSubstr("the workload's own checks pass"));
+  EXPECT_THAT(run.story[run.story.size() - 3].text, HasSubstr("/notes/last (register) reads 6"));
+  EXPECT_THAT(run.story.back().text, HasSubstr("Violated property: an unnamed check"));
 }
 
 TEST(Story, a_long_one_keeps_faults_and_the_last_of_the_rest_and_says_so) {

@@ -3,11 +3,17 @@
 #include <algorithm>
 #include <string_view>
 
+#include "rejoin/node/plain_text.h"
+#include "report/printable.h"
+#include "runs/amounts.h"
 #include "runs/seconds.h"
 
 namespace rejoin::simulation {
 
 namespace {
+
+constexpr std::size_t told_text_bytes_max = 300;
+constexpr std::size_t told_readings_bytes_max = 240;
 
 std::string listed(const std::vector<std::string>& names) {
   std::string text;
@@ -23,10 +29,17 @@ class Teller {
   explicit Teller(const Recording& recording) : recording_(recording) {}
 
   std::vector<StoryLine> tell(const RunResult& result) {
-    beginning();
+    if (!recording_.nodes.empty()) beginning();
     for (const auto& span : recording_.spans) tell(span);
     for (const auto& mark : recording_.marks) tell(mark);
-    for (const auto& message : recording_.messages) tell(message);
+    if (recording_.has_internals) {
+      for (const auto& message : recording_.messages) tell(message);
+    }
+    for (const Loss& loss : result.losses) {
+      add(StoryLine::Kind::loss, loss.at,
+          loss.node + " loses " + count_text(loss.commits, "commit") + " made at " +
+              loss.written_at + " since " + seconds(loss.since) + ", which no other node has");
+    }
     for (const auto& moment : recording_.moments) {
       add(StoryLine::Kind::moment, moment.at, moment.text);
     }
@@ -34,8 +47,9 @@ class Teller {
       for (const auto& line : recording_.explanations) {
         add(StoryLine::Kind::note, result.failed_at, line);
       }
-      add(StoryLine::Kind::failure, result.failed_at,
-          result.failure + ". Violated invariant: " + std::string(meaning(*result.promise)) + '.');
+      const std::string detail =
+          result.failure == result.check ? "" : printable(result.failure, 2 * told_text_bytes_max) + ". ";
+      add(StoryLine::Kind::failure, result.failed_at, detail + violation_sentence(result));
     }
     // Where times are equal: what went wrong, then what was done, then what it led to.
     std::stable_sort(lines_.begin(), lines_.end(),
@@ -44,8 +58,8 @@ class Teller {
   }
 
  private:
-  void add(StoryLine::Kind kind, Duration at, std::string text) {
-    lines_.push_back({kind, at, std::move(text)});
+  void add(StoryLine::Kind kind, Duration at, const std::string& text) {
+    lines_.push_back({kind, at, node::plain_text(text)});
   }
   const std::string& name(NodeIndex node) const { return recording_.nodes[node]; }
   std::vector<std::string> names(const std::vector<NodeIndex>& nodes) const {
@@ -154,7 +168,11 @@ class Teller {
   std::string readings(const Recording::Mark& mark) const {
     std::string text;
     for (std::size_t i = 0; i < mark.paths.size(); ++i) {
-      text += (i == 0 ? ": " : "; ") + recording_.paths[mark.paths[i]] + ' ' + mark.readings[i];
+      const std::string next = recording_.paths[mark.paths[i]] + ' ' + mark.readings[i];
+      if (i > 0 && !recording_.has_internals && text.size() + next.size() > told_readings_bytes_max) {
+        return text + "; and " + count_text(mark.paths.size() - i, "more path");
+      }
+      text += (i == 0 ? ": " : "; ") + next;
     }
     return text;
   }
@@ -163,11 +181,11 @@ class Teller {
     using Kind = Recording::MarkKind;
     switch (mark.kind) {
       case Kind::commit:
-        add(StoryLine::Kind::write, mark.at, mark.text + " at " + name(mark.node) + readings(mark));
+        add(StoryLine::Kind::write, mark.at, mark.text + readings(mark));
         break;
       case Kind::learned: {
         std::string how = name(mark.node) + ' ' + mark.text;
-        if (mark.cause >= 0) {
+        if (mark.cause >= 0 && recording_.has_internals) {
           const auto& message = recording_.messages[static_cast<std::size_t>(mark.cause)];
           how += std::string(" (") + message.kind + " sent at " + seconds(message.sent) + ')';
         }
@@ -183,7 +201,7 @@ class Teller {
         add(StoryLine::Kind::fault, mark.at, "at " + name(mark.node) + ' ' + mark.text);
         break;
       case Kind::application:
-        add(StoryLine::Kind::write, mark.at, mark.text);
+        add(StoryLine::Kind::write, mark.at, printable(mark.text, told_text_bytes_max));
         break;
       case Kind::durable:
       case Kind::refused_write:
@@ -233,6 +251,11 @@ const char* to_string(StoryLine::Kind kind) {
       return "failure";
   }
   return "unknown";
+}
+
+std::string violation_sentence(const RunResult& result) {
+  const char* noun = result.promise == Promise::workload ? "property" : "invariant";
+  return std::string("Violated ") + noun + ": " + printable(violated(result), told_text_bytes_max) + '.';
 }
 
 std::vector<StoryLine> tell(const Recording& recording, const RunResult& result,

@@ -29,6 +29,27 @@ void add(RunResult& total, const RunResult& one) {
 
 }  // namespace
 
+void add_run(CampaignResult& campaign, const RunResult& one) {
+  ++campaign.runs;
+  add(campaign.total, one);
+  for (const auto& [name, counts] : one.properties) {
+    PropertyCounts& sum = campaign.total.properties[name];
+    sum.kind = std::max(sum.kind, counts.kind);
+    sum.checks += counts.checks;
+    sum.held += counts.held;
+    const bool has_held =
+        counts.kind == PropertyKind::sometimes ? counts.held > 0 : counts.held == counts.checks;
+    campaign.seeds_held[name] += has_held ? 1 : 0;
+  }
+  if (!one.ok) {
+    ++campaign.failed;
+    auto& failures = campaign.failures;
+    failures.insert(std::ranges::upper_bound(failures, one.seed, {}, &RunResult::seed), one);
+    if (failures.size() > failures_kept) failures.pop_back();
+  }
+  campaign.total.ok = campaign.failed == 0;
+}
+
 CampaignResult run_campaign(const Scenario& scenario, const CampaignOptions& options) {
   CampaignResult result;
   if (options.last_seed < options.first_seed) return result;
@@ -42,17 +63,9 @@ CampaignResult run_campaign(const Scenario& scenario, const CampaignOptions& opt
       run_options.seed = options.first_seed + i;
       run_options.workload = options.workload;
       if (options.starting) options.starting(run_options.seed);
-      const RunResult one = run(scenario, run_options);
+      const RunResult one = options.twice ? run_twice(scenario, run_options) : run(scenario, run_options);
       const std::lock_guard lock(mutex);
-      ++result.runs;
-      add(result.total, one);
-      if (!one.ok) {
-        ++result.failed;
-        const auto after = std::find_if(result.failures.begin(), result.failures.end(),
-                                        [&](const RunResult& r) { return r.seed > one.seed; });
-        result.failures.insert(after, one);
-        if (result.failures.size() > failures_kept) result.failures.pop_back();
-      }
+      add_run(result, one);
       if (options.progress) options.progress(one, result.runs, of);
     }
   };
@@ -63,7 +76,6 @@ CampaignResult run_campaign(const Scenario& scenario, const CampaignOptions& opt
   for (unsigned i = 1; i < threads; ++i) workers.emplace_back(work);
   work();
   for (auto& worker : workers) worker.join();
-  result.total.ok = result.failed == 0;
   return result;
 }
 

@@ -35,12 +35,7 @@ class Shrinker {
     promise_ = *at_.result.promise;
     check_ = at_.result.check;
     at_.scenario.breaks = promise_;
-    descend();
-    best_ = at_;
-    if (!options_.keep_seed) pass("other seeds", [&] { look_around(); });
-    at_ = std::move(best_);
-    pass("rounding times", [&] { round_times(); });
-    at_.complete = !over();
+    options_.workload ? shrink_own_workload() : shrink_built_in_workload();
     at_.runs = runs_;
     at_.scenario.name = scenario.name + '-' + std::to_string(seed);
     at_.scenario.description =
@@ -50,12 +45,54 @@ class Shrinker {
   }
 
  private:
+  void shrink_built_in_workload() {
+    descend();
+    best_ = at_;
+    if (!options_.keep_seed) pass("other seeds", [&] { look_around(3'000, options_.runs_max); });
+    at_ = std::move(best_);
+    pass("rounding times", [&] { round_times(); });
+    at_.complete = !over();
+  }
+
+  // An application's runs are slow. So this seed is finished first, and few others are tried.
+  void shrink_own_workload() {
+    constexpr int other_seeds_max = 30;
+    constexpr std::uint64_t other_runs_max = 100;
+    const auto finish = [&] {
+      descend();
+      pass("rounding times", [&] { round_times(); });
+      at_.complete = !over();
+    };
+    finish();
+    best_ = at_;
+    const std::uint64_t size_before = size(best_);
+    const bool is_small = at_.scenario.nodes.size() <= 2 && at_.scenario.planned.size() <= 1 &&
+                          at_.result.client_steps.size() <= 3;
+    if (options_.keep_seed || is_small) return;
+    pass("other seeds", [&] { look_around(other_seeds_max, runs_ + other_runs_max); });
+    at_ = std::move(best_);
+    if (size(at_) < size_before) finish();
+  }
+
+  // Removes nodes, faults and steps until none can go.
+  void drop_parts() {
+    std::uint64_t smaller_before = 0;
+    do {
+      smaller_before = smaller_;
+      if (at_.result.failed_at < at_.scenario.duration) pass("duration", [&] { shorten(); });
+      pass("nodes", [&] { drop_nodes(); });
+      pass("faults", [&] { drop_faults(); });
+      pass("steps", [&] { drop_steps(); });
+    } while (smaller_ != smaller_before && !over());
+  }
+
   // Makes the run as small as it gets without another seed.
   void descend() {
     state_the_run();
     std::uint64_t smaller_before = 0;
     do {
       smaller_before = smaller_;
+      if (options_.workload) drop_parts();
       pass("duration", [&] { shorten(); });
       pass("faults", [&] { drop_faults(); });
       pass("nodes", [&] { drop_nodes(); });
@@ -81,16 +118,21 @@ class Shrinker {
 
   // No part of the best run can go, but another seed may break the promise in a smaller one: draws
   // simpler scenarios and seeds, descends from those that fail, and ends when many did not help.
-  void look_around() {
-    constexpr int patience = 3'000;
+  void look_around(int patience, std::uint64_t runs_max) {
     Random random(*best_.scenario.seed);
-    for (int in_vain = 0; in_vain < patience && !over(); ++in_vain) {
+    for (int in_vain = 0; in_vain < patience && runs_ < runs_max && !over(); ++in_vain) {
       Scenario candidate = simpler(random);
+      undo_needless_changes(candidate, best_.scenario);
       if (candidate.deployment && !candidate.validate().ok()) continue;
       RunResult result = run(bounded(candidate, best_.result.steps));
       if (!is_same(result)) continue;
       at_ = {std::move(candidate), std::move(result)};
-      descend();
+      if (options_.workload) {
+        state_the_run();
+        drop_parts();
+      } else {
+        descend();
+      }
       if (size(at_) >= size(best_)) continue;
       best_ = at_;
       in_vain = 0;
@@ -121,6 +163,17 @@ class Shrinker {
     return s;
   }
 
+  // The options of the built-in workload mean nothing to another one. And a network or a disk that
+  // has the defaults is simplest as it is.
+  void undo_needless_changes(Scenario& candidate, const Scenario& before) const {
+    if (!options_.workload) return;
+    auto steps = std::move(candidate.workload.steps);
+    candidate.workload = before.workload;
+    candidate.workload.steps = std::move(steps);
+    if (before.network == NetworkOptions()) candidate.network = before.network;
+    if (before.disk == DiskOptions()) candidate.disk = before.disk;
+  }
+
   bool over() const {
     return runs_ >= options_.runs_max || std::chrono::steady_clock::now() >= deadline_;
   }
@@ -137,7 +190,7 @@ class Shrinker {
     options.seed = *candidate.seed;
     options.workload = options_.workload;
     // A process for each run costs more than most of the runs do.
-    if (promise_ && promise_ != Promise::survival) return simulation::run(candidate, options);
+    if (!options_.may_fork || (promise_ && promise_ != Promise::survival)) return simulation::run(candidate, options);
     const Trial trial(candidate, options);
     if (!promise_ || trial.promise() == promise_) return trial.result();
     RunResult another;
@@ -161,9 +214,15 @@ class Shrinker {
 
   // Whether `candidate` breaks the promise too; then it is the best so far.
   bool accept(Scenario candidate) {
+    undo_needless_changes(candidate, at_.scenario);
     if (over() || candidate == at_.scenario || !candidate.validate().ok()) return false;
+    if (std::ranges::find(rejected_, candidate) != rejected_.end()) return false;
     RunResult result = run(bounded(candidate, at_.result.steps));
-    if (!is_same(result)) return false;
+    if (!is_same(result)) {
+      if (options_.workload) rejected_.push_back(std::move(candidate));
+      return false;
+    }
+    rejected_.clear();
     at_.scenario = std::move(candidate);
     at_.result = std::move(result);
     ++smaller_;
@@ -232,7 +291,9 @@ class Shrinker {
       try_to([&](Scenario& s) { set_duration(s, failed_at + milliseconds(1)); });
       return;
     }
-    for (Duration less = at_.scenario.duration / 2; less >= milliseconds(10); less /= 2) {
+    const Duration least =
+        std::max<Duration>(milliseconds(10), options_.workload ? at_.scenario.duration / 8 : Duration(0));
+    for (Duration less = at_.scenario.duration / 2; less >= least; less /= 2) {
       while (at_.scenario.duration > less &&
              try_to([&](Scenario& s) { set_duration(s, s.duration - less); })) {
       }
@@ -427,6 +488,7 @@ class Shrinker {
   Shrunk best_;                     // the smallest one so far
   std::optional<Promise> promise_;  // of the first run
   std::string check_;
+  std::vector<Scenario> rejected_;  // since the last smaller run, with a workload of your own
   std::string pass_ = "the original run";
   std::uint64_t runs_ = 0;
   std::uint64_t smaller_ = 0;  // how often something could go

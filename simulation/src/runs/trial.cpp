@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <cstdio>
 #include <cstring>
 #include <new>
 
@@ -95,6 +96,7 @@ Trial::Trial(const Scenario& scenario, const RunOptions& options)
   const SharedPlace place;
   int words[2];
   REJOIN_ASSERT(::pipe(words) == 0);
+  std::fflush(nullptr);  // or the child could write the buffers again
   const pid_t child = ::fork();
   REJOIN_ASSERT(child >= 0);
   if (child == 0) {

@@ -1,52 +1,18 @@
 #include "world/recorder.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
+#include <set>
 
-#include "rejoin/crdt/json.h"
 #include "rejoin/transport/message.h"
+#include "report/cell_text.h"
+#include "report/printable.h"
 
 namespace rejoin::simulation {
 
 namespace {
 
-constexpr std::size_t reading_bytes_max = 60;
 constexpr std::size_t listed_max = 6;  // events or digests of one message
-
-// The cell or map that a change at `path` is seen in: what lies below a set, a list, ... is part
-// of it.
-Path visible(const Path& path) {
-  std::vector<Step> steps;
-  for (const Step& step : path.steps()) {
-    steps.push_back(step);
-    if (step.type != Type::map) break;
-  }
-  return Path(std::move(steps));
-}
-
-std::string shown(const std::string& space, const Path& path) {
-  std::string text = space + " ";
-  for (const Step& step : path.steps()) {
-    text += '/' + (step.key.is_string() ? std::string(step.key.as_string()) : step.key.to_string());
-  }
-  return text + " (" + std::string(to_string(path.type())) + ')';
-}
-
-std::string reading(const Document& document, const Path& path) {
-  if (path.type() == Type::map) return document.exists(path) ? "exists" : "is removed";
-  const auto json = to_json(document, path);
-  if (!json.ok()) return "is removed";
-  std::string text = json->dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  if (text.size() > reading_bytes_max) {
-    text.resize(reading_bytes_max);
-    while (!text.empty() && (static_cast<unsigned char>(text.back()) & 0xC0) == 0x80) {
-      text.pop_back();
-    }
-    if (!text.empty() && static_cast<unsigned char>(text.back()) >= 0x80) text.pop_back();
-    text += "...";
-  }
-  return "reads " + text;
-}
+constexpr std::size_t author_bytes_max = 40;
 
 std::string range_of(const Event& event) {
   std::string text = Dot{event.writer(), event.first()}.to_string();
@@ -201,6 +167,7 @@ Recorder::Recorder(Recording& into, std::vector<std::string> nodes, const EventQ
     : into_(into), queue_(queue), part_(part) {
   into_ = Recording();
   into_.nodes = std::move(nodes);
+  into_.has_internals = part.has_internals;
 }
 
 std::string Recorder::contents_of(std::string_view bytes,
@@ -213,7 +180,7 @@ std::string Recorder::contents_of(std::string_view bytes,
       if (written != paths_of_.end()) add(paths, written->second);
     }
   }
-  return std::visit(Words(), message->body);
+  return part_.has_internals ? std::visit(Words(), message->body) : "";
 }
 
 std::size_t Recorder::sent(NodeIndex from, NodeIndex to, const char* kind, std::string_view bytes) {
@@ -255,47 +222,74 @@ Recording::PathIndex Recorder::index_of(const std::string& path) {
   return found->second;
 }
 
+bool Recorder::is_hidden(const std::string& space, const Path& cell) const {
+  return !part_.has_internals && is_internal_cell(space, cell);
+}
+
 void Recorder::committed(NodeIndex node, const std::string& space, const Event& event) {
   if (!is_in_part()) return;
-  std::string who(event.author());
-  if (who.empty()) who = "the node itself";
-  mark(Recording::MarkKind::commit, node, who + " writes " + range_of(event));
-  untold_[{node, space}].push_back(into_.marks.size() - 1);
-  written_by_[into_.marks.size() - 1] = event.id();
+  std::vector<CellWrite> writes = cell_writes(event);
+  std::erase_if(writes, [&](const CellWrite& write) { return is_hidden(space, write.cell); });
+  if (writes.empty() && !part_.has_internals) return;
+  const std::string& name = into_.nodes[node];
+  const std::string verb = " writes" + (part_.has_internals ? ' ' + range_of(event) : "");
+  mark(Recording::MarkKind::commit, node,
+       event.author().empty() ? name + verb
+                              : printable(event.author(), author_bytes_max) + verb + " at " + name);
+  Recording::Mark& commit = into_.marks.back();
+  for (const auto& [cell, text] : writes) {
+    recent_[{node, space}].push_back({cell, into_.marks.size() - 1, commit.paths.size(), !text});
+    commit.paths.push_back(index_of(cell_name(space, cell)));
+    commit.readings.push_back(text.value_or("changes"));
+  }
+  paths_of_[event.id()] = commit.paths;
+}
+
+// The document has the result of only the last write to each cell.
+void Recorder::read_results(const std::vector<RecentWrite>& writes, const Document& document) {
+  std::set<Path> seen;
+  for (auto write = writes.rbegin(); write != writes.rend(); ++write) {
+    if (!seen.insert(write->cell).second || !write->needs_reading) continue;
+    into_.marks[write->mark].readings[write->position] = cell_reading(document, write->cell);
+  }
 }
 
 void Recorder::learned(NodeIndex node, const std::string& space, const Document& document,
                        const std::vector<Path>& paths) {
+  const std::vector<RecentWrite> own = std::exchange(recent_[{node, space}], {});
+  read_results(own, document);
   if (!is_in_part()) return;
-  std::vector<Recording::PathIndex> indices;
-  std::vector<std::string> readings;
-  for (const Path& path : paths) {
-    const Path cell = visible(path);
-    const auto index = index_of(shown(space, cell));
-    if (std::find(indices.begin(), indices.end(), index) != indices.end()) continue;
-    indices.push_back(index);
-    readings.push_back(reading(document, cell));
+  std::vector<Path> cells = cells_of(paths);
+  std::erase_if(cells, [&](const Path& cell) {
+    return is_hidden(space, cell) || std::ranges::any_of(own, [&](const RecentWrite& write) {
+             return cell.starts_with(write.cell) || write.cell.starts_with(cell);
+           });
+  });
+  if (cells.empty()) return;
+  mark(Recording::MarkKind::learned, node,
+       handling_ < 0 ? "applies writes"
+                     : "applies writes from " +
+                           into_.nodes[into_.messages[static_cast<std::size_t>(handling_)].from]);
+  Recording::Mark& applied = into_.marks.back();
+  applied.cause = handling_;
+  for (const Path& cell : cells) {
+    applied.paths.push_back(index_of(cell_name(space, cell)));
+    applied.readings.push_back(cell_reading(document, cell));
   }
-  if (indices.empty()) return;
-  // What was committed since the last call is what has changed; else it came from elsewhere.
-  auto commits = std::exchange(untold_[{node, space}], {});
-  if (commits.empty()) {
-    mark(Recording::MarkKind::learned, node,
-         handling_ < 0 ? "applies writes"
-                       : "applies writes from " +
-                             into_.nodes[into_.messages[static_cast<std::size_t>(handling_)].from]);
-    into_.marks.back().cause = handling_;
-    commits.push_back(into_.marks.size() - 1);
-  }
-  for (const std::size_t commit : commits) {
-    into_.marks[commit].paths = indices;
-    into_.marks[commit].readings = readings;
-    const auto event = written_by_.find(commit);
-    if (event != written_by_.end()) add(paths_of_[event->second], indices);
+}
+
+void Recorder::read_last_commits(
+    const std::function<const Document*(NodeIndex, const std::string& space)>& document_of) {
+  for (const auto& [place, writes] : std::exchange(recent_, {})) {
+    if (writes.empty()) continue;
+    if (const Document* document = document_of(place.first, place.second)) {
+      read_results(writes, *document);
+    }
   }
 }
 
 void Recorder::mark(Recording::MarkKind kind, NodeIndex node, std::string text) {
+  if (kind == Recording::MarkKind::durable && !part_.has_internals) return;
   Recording::Mark mark;
   mark.kind = kind;
   mark.node = node;
@@ -305,6 +299,9 @@ void Recorder::mark(Recording::MarkKind kind, NodeIndex node, std::string text) 
 }
 
 void Recorder::begin(Recording::SpanKind kind, std::vector<NodeIndex> nodes, bool disk_lost) {
+  if (kind == Recording::SpanKind::down) {
+    std::erase_if(recent_, [&](const auto& entry) { return entry.first.first == nodes.front(); });
+  }
   open_spans_.push_back(into_.spans.size());
   into_.spans.push_back({kind, std::move(nodes), queue_.now(), queue_.now(), disk_lost});
 }
@@ -319,6 +316,8 @@ void Recorder::end(Recording::SpanKind kind, const std::vector<NodeIndex>& nodes
 }
 
 void Recorder::moment(std::string text) {
+  if (!part_.has_internals && text == "settled") return;
+  if (!part_.has_internals && text == "agreed") text = "all nodes have converged";
   into_.moments.push_back({queue_.now(), std::move(text)});
 }
 

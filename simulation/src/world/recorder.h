@@ -1,6 +1,7 @@
 // Fills a Recording while a run goes on. Asked for through Trace: there is none when nobody looks.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -30,7 +31,7 @@ class Recorder {
   // What nodes learn until the next call came with this message; -1: with none.
   void handling(std::ptrdiff_t message) { handling_ = message; }
 
-  // What it wrote is told by the node's next learned().
+  // Results that the event does not contain, like a counter's value, come with the next learned().
   void committed(NodeIndex node, const std::string& space, const Event& event);
   // These paths of the document have changed there.
   void learned(NodeIndex node, const std::string& space, const Document& document,
@@ -40,11 +41,25 @@ class Recorder {
   void end(Recording::SpanKind kind, const std::vector<NodeIndex>& nodes);  // the last one alike
   void moment(std::string text);
   void explain(std::string text) { into_.explanations.push_back(std::move(text)); }
+  // Completes the commits that no learned() has followed. The function returns null for a node
+  // that is down.
+  void read_last_commits(
+      const std::function<const Document*(NodeIndex, const std::string& space)>& document_of);
   void finish();
 
  private:
   static constexpr std::size_t left_out = ~std::size_t{0};  // in the place of a message's index
 
+  // A cell of a commit that no learned() has followed yet.
+  struct RecentWrite {
+    Path cell;
+    std::size_t mark = 0;
+    std::size_t position = 0;  // in the mark's paths
+    bool needs_reading = false;
+  };
+
+  void read_results(const std::vector<RecentWrite>& writes, const Document& document);
+  bool is_hidden(const std::string& space, const Path& cell) const;
   bool is_before_part() const {
     return messages_ < part_.messages_before || queue_.now() < part_.from.value_or(Duration(0));
   }
@@ -56,8 +71,7 @@ class Recorder {
   const RecordedPart part_;
   std::uint64_t messages_ = 0, messages_in_part_ = 0;
   std::map<std::string, Recording::PathIndex> path_indices_;
-  std::map<std::pair<NodeIndex, std::string>, std::vector<std::size_t>> untold_;  // commits
-  std::map<std::size_t, Dot> written_by_;                      // the event of each commit's mark
+  std::map<std::pair<NodeIndex, std::string>, std::vector<RecentWrite>> recent_;  // by node and space
   std::map<Dot, std::vector<Recording::PathIndex>> paths_of_;  // by event
   std::vector<std::size_t> open_spans_;
   std::ptrdiff_t handling_ = -1;

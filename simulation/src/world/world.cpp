@@ -1,6 +1,7 @@
 #include "world/world.h"
 
 #include <algorithm>
+#include <exception>
 #include <utility>
 
 #include "application/application.h"
@@ -8,8 +9,11 @@
 #include "fleet/fleet.h"
 #include "measure/goals.h"
 #include "rejoin/crdt/clock_doubt.h"
+#include "rejoin/crdt/paging.h"
 #include "rejoin/transport/message.h"
 #include "runs/counter_names.h"
+#include "runs/exception_failure.h"
+#include "world/misuse.h"
 #include "world/streams.h"
 
 namespace rejoin::simulation {
@@ -47,7 +51,42 @@ NodeIndex World::draw_node() {
   return highest;
 }
 
+NodeIndex World::node_index(const std::string& name) const {
+  const auto found = services_->index_of.find(name);
+  if (found == services_->index_of.end()) throw NoSuchNode("there is no node \"" + name + '"');
+  return found->second;
+}
+
+void World::throw_misuse(NodeIndex node, const char* call) const {
+  if (node >= hosts_.size()) {
+    throw NoSuchNode("there is no node with index " + std::to_string(node) +
+                     "; Cluster::node_count() is " + std::to_string(hosts_.size()));
+  }
+  throw NodeIsDown(std::string("Cluster::") + call + "() was called for " + node_name(node) +
+                   ", which is down; check Cluster::reachable() first");
+}
+
 RunResult World::run() {
+  if (has_own_workload_) {
+    try {
+      run_steps();
+    } catch (...) {
+      const auto [check, message] = current_exception_failure();
+      fail(check, message);
+    }
+  } else {
+    run_steps();
+  }
+  if (recorder_) {
+    recorder_->read_last_commits([this](NodeIndex node, const std::string& space) {
+      return hosts_[node]->up() ? &hosts_[node]->document(space) : nullptr;
+    });
+  }
+  finish();
+  return std::move(result_);
+}
+
+void World::run_steps() {
   for (auto& host : hosts_) {
     if (!members_.joins_later(host->index())) host->start();
   }
@@ -62,8 +101,6 @@ RunResult World::run() {
   while (!failed() && !healing_.is_over() && !queue_.empty() && !broken_off()) step();
   if (!failed() && !healing_.is_over() && !broken_off())
     fail(Promise::rest, "the event queue is empty before the end of the run");
-  finish();
-  return std::move(result_);
 }
 
 void World::moment(const std::string& text) {
@@ -98,7 +135,7 @@ void World::step() {
 void World::fail(Promise promise, const std::string& what) {
   if (failed()) return;
   result_.promise = promise;
-  result_.failure = what;
+  result_.failure = what.empty() ? "a check failed" : what;
   result_.failed_at = queue_.now();
   trace("FAILED " + what);
 }
@@ -119,19 +156,37 @@ void World::check(PropertyKind kind, const std::string& name, bool holds,
 }
 
 void World::narrate(std::optional<NodeIndex> node, const std::string& line) {
+  if (node) host_at(*node);
   trace(line);
   if (!recorder_ || !recorder_->is_in_part()) return;
-  node ? recorder_->mark(Recording::MarkKind::application, *node, line) : recorder_->moment(line);
+  recorder_->mark(Recording::MarkKind::application, node.value_or(Recording::no_node), line);
 }
 
 Result<node::Committed> World::transact(NodeIndex node, const std::string& space,
                                         const std::string& author,
                                         const std::function<Status(Transaction&)>& write) {
-  auto committed = hosts_[node]->transact(space, author, write);
+  bool is_rejected_by_callback = false;
+  std::exception_ptr thrown;  // it is thrown again once the host has ended the transaction
+  const auto guarded_write = [&](Transaction& transaction) -> Status {
+    try {
+      Status status = write(transaction);
+      is_rejected_by_callback = !status.ok();
+      return status;
+    } catch (const LoadError&) {
+      throw;
+    } catch (...) {
+      thrown = std::current_exception();
+      return make_error(ErrorCode::invalid_argument, "the transaction threw an exception");
+    }
+  };
+  Host& host = running_host(node, "transact");
+  auto committed = has_own_workload_ ? host.transact(space, author, guarded_write)
+                                     : host.transact(space, author, write);
+  if (thrown) std::rethrow_exception(thrown);
   if (committed.ok() && committed->event != nullptr) {
     note_commit(*hosts_[node], space, *committed->event);
   }
-  if (!committed.ok() && committed.error().code == ErrorCode::busy) {
+  if (!committed.ok() && committed.error().code == ErrorCode::busy && !is_rejected_by_callback) {
     count("commits refused as busy", 1);
     const bool refuses_ttls = !ttl_correction(hosts_[node]->document(space).root());
     if (!hosts_[node]->is_writing() && !refuses_ttls) {
@@ -154,7 +209,7 @@ void World::note_losses(const Host& host) {
 
 void World::answer_requests(NodeIndex node, const std::string& space,
                             const node::AnswerRule& rule) {
-  if (auto status = hosts_[node]->answer_requests(space, rule); !status.ok()) {
+  if (auto status = running_host(node, "answer_requests").answer_requests(space, rule); !status.ok()) {
     fail(Promise::accepted_writes,
          hosts_[node]->name() + " cannot answer requests: " + status.error().to_string());
   }
@@ -395,7 +450,7 @@ void World::notice(Host& host, const node::Notice& notice) {
 }
 
 bool World::durable_here(NodeIndex node, const std::string& space, const Dot& dot) {
-  Host& host = *hosts_[node];
+  Host& host = running_host(node, "durable_here");
   host.wake(space);
   if (!host.is_durable(space, dot)) return false;
   if (is_durable(space) && !host.space(space).on_disk.includes(dot)) {
@@ -407,7 +462,7 @@ bool World::durable_here(NodeIndex node, const std::string& space, const Dot& do
 
 std::vector<std::string> World::durable_at(NodeIndex node, const std::string& space,
                                            const Dot& dot) {
-  Host& host = *hosts_[node];
+  Host& host = running_host(node, "durable_at");
   host.wake(space);
   auto peers = host.core().durable_at(space, dot);
   for (const auto& peer : peers) {

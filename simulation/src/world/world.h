@@ -49,25 +49,24 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   const Scenario& scenario() const override { return scenario_; }
   bool healing() const override { return healing_.has_begun(); }
   std::size_t node_count() const override { return hosts_.size(); }
-  const std::string& node_name(NodeIndex node) const override { return hosts_[node]->name(); }
-  NodeIndex node_index(const std::string& name) const override {
-    return services_->index_of.at(name);
-  }
+  const std::string& node_name(NodeIndex node) const override { return host_at(node).name(); }
+  NodeIndex node_index(const std::string& name) const override;
   bool reachable(NodeIndex node) const override { return up(node) && !hosts_[node]->paused(); }
   bool up(NodeIndex node) const override {
-    return hosts_[node]->up() && hosts_[node]->has_all_spaces();
+    return host_at(node).up() && hosts_[node]->has_all_spaces();
   }
   const Document& document(NodeIndex node, const std::string& space) const override {
-    if (!is_inspecting_) hosts_[node]->wake(space);
-    return hosts_[node]->document(space);
+    Host& host = running_host(node, "document");
+    if (!is_inspecting_) host.wake(space);
+    return host.document(space);
   }
   bool shows(NodeIndex node, const std::string& space, const Clock& token) const override {
-    hosts_[node]->wake(space);
+    running_host(node, "shows").wake(space);
     if (hosts_[node]->core().is_awake(space)) return hosts_[node]->core().shows(space, token);
     return hosts_[node]->document(space).includes(token);
   }
   std::vector<node::AffinityCandidate> affinity_candidates(NodeIndex node) const override {
-    return hosts_[node]->core().affinity_candidates();
+    return running_host(node, "affinity_candidates").core().affinity_candidates();
   }
   Result<node::Committed> transact(NodeIndex node, const std::string& space,
                                    const std::string& author,
@@ -78,7 +77,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   std::vector<std::string> durable_at(NodeIndex node, const std::string& space,
                                       const Dot& dot) override;
   const node::CoreCounters& counters(NodeIndex node) const override {
-    return hosts_[node]->core().counters();
+    return running_host(node, "counters").core().counters();
   }
   std::vector<std::pair<std::string, std::uint64_t>> messages_sent() const override {
     return {sent_kinds_.begin(), sent_kinds_.end()};
@@ -140,6 +139,18 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
     if (meter_) meter_->cuts().ended(id);
   }
 
+  // For the calls of a workload. They throw the exceptions of misuse.h.
+  Host& host_at(NodeIndex node) const {
+    if (node >= hosts_.size()) throw_misuse(node, "");
+    return *hosts_[node];
+  }
+  Host& running_host(NodeIndex node, const char* call) const {
+    if (!host_at(node).up()) throw_misuse(node, call);
+    return *hosts_[node];
+  }
+  [[noreturn]] void throw_misuse(NodeIndex node, const char* call) const;
+
+  void run_steps();
   void sending(Host& from, NodeIndex to, const node::Send& send);
   bool is_durable(const std::string& space) const;
   static bool is_of_workload(const std::string& space) { return space != node::members_space; }
@@ -160,6 +171,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   void finish();
 
   const Scenario& scenario_;
+  const bool has_own_workload_;
   RunPlace* const place_;
   const std::function<void(Duration)> progress_;
   const std::uint64_t steps_end_;  // the run is broken off there

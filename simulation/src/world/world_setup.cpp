@@ -34,6 +34,7 @@ std::unique_ptr<Workload> workload_of(const Scenario& scenario, const RunOptions
 
 World::World(const Scenario& scenario, const RunOptions& options)
     : scenario_(scenario),
+      has_own_workload_(options.workload != nullptr),
       place_(options.place),
       progress_(options.progress),
       steps_end_(options.steps.value_or(std::numeric_limits<std::uint64_t>::max())),

@@ -6,12 +6,12 @@
 #include "demo/report/page_data.h"
 #include "demo/report/picture.h"
 #include "demo/report/table.h"
-#include "page/page.h"
+#include "text/page.h"
 
 namespace rejoin::demo {
 namespace {
 
-using command::escaped;
+using html::escaped;
 
 constexpr std::string_view style = R"css(
 body { max-width: 1400px; margin: 1.5em auto; padding: 0 1em; }
@@ -97,7 +97,7 @@ std::string colours() {
 
 std::string render_page(const Story& story) {
   std::ostringstream out;
-  out << command::page_head("Rejoin demo report", colours().append(style)) << "<body>\n"
+  out << html::page_head("Rejoin demo report", colours().append(style)) << "<body>\n"
       << "<h1>Rejoin demo report</h1>\n<p>" << story.sessions << " agent sessions with "
       << story.turns << " turns (" << escaped(story.input)
       << "), written in three regions during a network partition and a node crash. Each panel "
@@ -112,7 +112,7 @@ std::string render_page(const Story& story) {
       << draw_picture(story) << "</div>\n<pre>" << escaped(render_table(rows_of(story))) << "\n"
       << escaped(story.history_outcome) << "\n"
       << escaped(story.outcome) << "</pre>\n"
-      << command::data_element(
+      << html::data_element(
              page_data(story).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace))
       << page_html() << "</body></html>\n";
   return out.str();

@@ -5,7 +5,7 @@
 #include <iomanip>
 #include <sstream>
 
-#include "page/page.h"
+#include "text/page.h"
 
 namespace rejoin::demo {
 namespace {
@@ -20,7 +20,7 @@ constexpr double gap = 24;
 constexpr double bottom = 44;
 constexpr double height = top + region_count * (panel + gap) + bottom;
 
-using command::escaped;
+using html::escaped;
 
 class Picture {
  public:

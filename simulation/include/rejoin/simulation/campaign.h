@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -21,6 +22,7 @@ struct CampaignOptions {
   std::function<void(const RunResult&, std::uint64_t done, std::uint64_t of)> progress = {};
   // Makes the workload of each run; empty: the built-in one.
   std::function<std::unique_ptr<Workload>()> workload = {};
+  bool twice = false;  // see run_twice()
 };
 
 struct CampaignResult {
@@ -28,7 +30,12 @@ struct CampaignResult {
   std::uint64_t failed = 0;
   std::vector<RunResult> failures;  // of the lowest seeds, at most ten, in order
   RunResult total;                  // everything summed up; converged_after: the longest
+  // By property, the runs in which it held: once for `sometimes`, and else in all of its checks.
+  std::map<std::string, std::uint64_t> seeds_held = {};
 };
+
+// Adds one run. The order of the calls does not matter.
+void add_run(CampaignResult& campaign, const RunResult& one);
 
 // The result does not depend on the number of threads.
 CampaignResult run_campaign(const Scenario& scenario, const CampaignOptions& options);

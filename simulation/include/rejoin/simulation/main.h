@@ -12,9 +12,8 @@
 
 namespace rejoin::simulation {
 
-// Does what the command line says, which `--help` explains: runs a scenario with one seed or many,
-// makes a failing run small, and tells what happened in one. Gives the exit code: 0 passed or done,
-// 1 failed, 2 wrong usage.
+// Runs the commands and flags of `rejoin sim` with this workload; see `--help`. Returns the exit
+// code: 0 success, 1 failure, 2 usage error, 3 an expected state or property was never reached.
 int main(int argc, const char* const* argv,
          const std::function<std::unique_ptr<Workload>()>& workload);
 

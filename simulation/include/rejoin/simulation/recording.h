@@ -16,10 +16,13 @@ struct RecordedPart {
   std::optional<Duration> from = {};
   std::uint64_t messages_max = std::numeric_limits<std::uint64_t>::max();
   std::uint64_t messages_before = 0;  // so many are left out in any case
+  // False leaves out system spaces, reserved keys, dots and the contents of messages.
+  bool has_internals = true;
 };
 
 struct Recording {
   using PathIndex = std::uint32_t;  // into `paths`
+  static constexpr NodeIndex no_node = std::numeric_limits<NodeIndex>::max();
 
   enum class Fate {
     under_way,  // when the run ended
@@ -54,7 +57,7 @@ struct Recording {
   // Something at one node.
   struct Mark {
     MarkKind kind = MarkKind::commit;
-    NodeIndex node = 0;
+    NodeIndex node = 0;  // an action of the application may have no_node
     Duration at{0};
     std::string text;  // in words
     std::vector<PathIndex> paths;
@@ -103,6 +106,7 @@ struct Recording {
   std::vector<std::string> explanations;
   Duration ended{0};
   Duration part_from{0}, part_to{0};  // of which messages and writes are here
+  bool has_internals = true;          // see RecordedPart
 };
 
 const char* to_string(Recording::Fate fate);

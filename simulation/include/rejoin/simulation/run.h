@@ -10,6 +10,7 @@
 #include <ostream>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "rejoin/crdt/hash.h"
@@ -90,8 +91,12 @@ struct RunResult {
   Properties properties = {};
 };
 
+// The name of the check that failed, or else the meaning of the invariant. Empty if the run passed.
+std::string violated(const RunResult& result);
+
 // Runs `scenario` to its end or its first failure. Deterministic: the result, and every byte of the
 // trace, depend on the arguments alone. Any number of runs may go on in different threads.
+// An exception from RunOptions::workload fails the run; the check's name is the exception's type.
 RunResult run(const Scenario& scenario, const RunOptions& options);
 
 // The same for a run that may end its process, by an assertion or a signal: tries it in a child
@@ -99,5 +104,11 @@ RunResult run(const Scenario& scenario, const RunOptions& options);
 // run has failed: it breaks Promise::survival, `failure` is what the child said last, and trace and
 // recording go up to the last step before.
 RunResult run_apart(const Scenario& scenario, const RunOptions& options);
+
+// Calls `run_once` twice, and returns the first run, with its trace and recording. If the traces
+// differ, it fails `repeatability_check` instead, at the time of the first line that differs.
+RunResult run_twice(const Scenario& scenario, const RunOptions& options,
+                    RunResult (*run_once)(const Scenario&, const RunOptions&) = run);
+inline constexpr std::string_view repeatability_check = "the same seed gives the same run";
 
 }  // namespace rejoin::simulation

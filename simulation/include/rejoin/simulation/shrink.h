@@ -31,6 +31,8 @@ struct ShrinkOptions {
   std::function<std::unique_ptr<Workload>()> workload = {};
   // Called before each run with the scenario that is about to run.
   std::function<void(const Scenario& candidate, const ShrinkProgress&)> trying = {};
+  // A child process tries the first run, so that a crash can be shrunk too (see run_apart()).
+  bool may_fork = true;
 };
 
 struct Shrunk {
@@ -45,8 +47,9 @@ struct Shrunk {
 // clients, steps, types, kinds of bad luck; shorter. Random faults become stated ones first. Keeps
 // a smaller one only when its run breaks the same promise as the first (delta debugging: Zeller,
 // Hildebrandt: "Simplifying and isolating failure-inducing input", 2002). `invalid_argument` when
-// the run of `scenario` does not fail. Without a budget that ends it, the result depends on the
-// arguments alone.
+// the run of `scenario` does not fail. A workload of your own keeps the scenario's WorkloadOptions,
+// except for `steps`, and is tried with fewer other seeds. Without a budget that ends it, the
+// result depends on the arguments alone.
 Result<Shrunk> shrink(const Scenario& scenario, std::uint64_t seed, const ShrinkOptions& options);
 
 }  // namespace rejoin::simulation

@@ -27,6 +27,9 @@ struct StoryLine {
 };
 const char* to_string(StoryLine::Kind kind);
 
+// "Violated property: no seat is sold twice." or "Violated invariant: ...", for a run that failed.
+std::string violation_sentence(const RunResult& result);
+
 // What happened, in order, and which promise broke. Of more than `lines_max` lines the earliest
 // writes, lessons and losses are left out; a note says so.
 std::vector<StoryLine> tell(const Recording& recording, const RunResult& result,

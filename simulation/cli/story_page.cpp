@@ -1,23 +1,19 @@
-#include "sim/story_page.h"
+#include "cli/story_page.h"
 
 #include <algorithm>
-#include <cstdio>
+#include <map>
 #include <nlohmann/json.hpp>
 
-#include "page/page.h"
-#include "sim/sim.h"
+#include "report/printable.h"
+#include "runs/seconds.h"
+#include "text/page.h"
 
-namespace rejoin::command {
+namespace rejoin::simulation::cli {
 
 namespace {
 
+using html::escaped;
 using nlohmann::json;
-using simulation::Duration;
-using simulation::Recording;
-using simulation::RunResult;
-
-// More than this of a run is not drawn.
-constexpr std::size_t messages_max = 30'000;
 
 constexpr std::string_view style = R"css(
 body { margin: 0; height: 100vh; display: flex; flex-direction: column; }
@@ -30,6 +26,7 @@ h1 { font-size: 1.15em; margin: 0; }
 #controls fieldset { border: 0; padding: 0; margin: 0; display: flex; flex-wrap: wrap;
                      gap: 2px 10px; align-items: center; }
 #controls legend { float: left; padding: 0; margin-right: 8px; color: var(--faint); }
+#controls fieldset[hidden] { display: none; }
 #controls label { white-space: nowrap; cursor: pointer; }
 #controls input { vertical-align: -2px; margin: 0 3px 0 0; }
 #path { font: inherit; width: 17em; color: inherit; background: var(--panel); padding: 2px 6px;
@@ -87,32 +84,58 @@ json of(const Recording::Message& message, std::size_t kind) {
           message.paths};
 }
 
-json data_of(const simulation::Scenario& scenario, const Recording& recording,
-             const RunResult& result) {
+// The indices of the messages to draw. Without internals, these are the ones that delivered writes.
+std::vector<std::size_t> drawn_messages(const Recording& recording) {
+  std::vector<bool> is_drawn(recording.messages.size(), recording.has_internals);
+  for (const auto& mark : recording.marks) {
+    if (mark.cause >= 0) is_drawn.at(static_cast<std::size_t>(mark.cause)) = true;
+  }
+  std::vector<std::size_t> drawn;
+  for (std::size_t i = 0; i < is_drawn.size(); ++i) {
+    if (is_drawn[i]) drawn.push_back(i);
+  }
+  return drawn;
+}
+
+Duration first_drawn(const Recording& recording) {
+  const std::vector<std::size_t> drawn = drawn_messages(recording);
+  if (drawn.size() <= drawn_messages_max) return recording.part_from;
+  return recording.messages[drawn[drawn.size() - drawn_messages_max]].sent;
+}
+
+json data_of(const Scenario& scenario, const Recording& recording, const RunResult& result) {
   json data;
+  data["internals"] = recording.has_internals;
   data["nodes"] = recording.nodes;
   data["paths"] = recording.paths;
   data["ended"] = recording.part_to.count();
   data["failed"] = result.ok ? json() : json(result.failed_at.count());
   data["scenario"] = scenario.to_toml();
 
-  const Duration from = recording.part_from;
+  const Duration from = first_drawn(recording);
   data["from"] = from.count();
 
   std::vector<std::string> kinds;
+  std::map<std::ptrdiff_t, std::size_t> positions;  // on the page, by index in the recording
   data["messages"] = json::array();
-  for (const Recording::Message& message : recording.messages) {
-    const auto known = std::find(kinds.begin(), kinds.end(), message.kind);
+  for (const std::size_t index : drawn_messages(recording)) {
+    const Recording::Message& message = recording.messages[index];
+    if (message.sent < from) continue;
+    const std::string name = recording.has_internals ? message.kind : "replication";
+    const auto known = std::ranges::find(kinds, name);
     const auto kind = static_cast<std::size_t>(known - kinds.begin());
-    if (known == kinds.end()) kinds.emplace_back(message.kind);
+    if (known == kinds.end()) kinds.push_back(name);
+    positions[static_cast<std::ptrdiff_t>(index)] = data["messages"].size();
     data["messages"].push_back(of(message, kind));
   }
   data["kinds"] = kinds;
   data["marks"] = json::array();
   for (const auto& mark : recording.marks) {
-    if (mark.at < from) continue;
+    if (mark.at < from || mark.node == Recording::no_node) continue;
+    const auto cause = positions.find(mark.cause);
     data["marks"].push_back({to_string(mark.kind), mark.node, mark.at.count(), mark.text,
-                             mark.paths, mark.readings, mark.cause});
+                             mark.paths, mark.readings,
+                             cause == positions.end() ? json(-1) : json(cause->second)});
   }
   data["spans"] = json::array();
   for (const auto& span : recording.spans) {
@@ -136,40 +159,29 @@ json data_of(const simulation::Scenario& scenario, const Recording& recording,
 
 std::string verdict(const RunResult& result) {
   if (result.ok) return "Passed: all nodes converged.";
-  return "<b>Violated invariant: " + escaped(meaning(*result.promise)) + ".</b> " +
-         escaped(result.failure) + '.';
-}
-
-std::string part_told(const Recording& recording) {
-  if (recording.part_from == Duration(0) && recording.part_to == recording.ended) return "";
-  return " The timeline shows all faults, and the messages from " + seconds(recording.part_from) +
-         " to " + seconds(recording.part_to) + "; use replay --from TIME for another interval.";
+  const std::string heading = "<b>" + escaped(violation_sentence(result)) + "</b>";
+  if (result.failure == result.check) return heading;
+  return heading + ' ' + escaped(printable(result.failure, 2'000));
 }
 
 }  // namespace
 
-std::string story_page(const simulation::Scenario& scenario, const Recording& recording,
+std::string note_on_drawn_part(const Recording& recording) {
+  const Duration from = first_drawn(recording);
+  if (from == Duration(0) && recording.part_to == recording.ended) return "";
+  return " The timeline shows all faults, and the messages from " + seconds(from) + " to " +
+         seconds(recording.part_to) + "; use replay --from TIME for another interval.";
+}
+
+std::string story_page(const Scenario& scenario, const Recording& recording,
                        const RunResult& result) {
   const std::string title = scenario.name + ", seed " + std::to_string(result.seed);
-  std::string page = page_head("Rejoin: " + title, style);
+  std::string page = html::page_head("Rejoin: " + title, style);
   page += "<body>\n<header><h1>" + escaped(title) + "</h1><p id=\"verdict\">" + verdict(result) +
-          part_told(recording) + "</p></header>\n" +
-          data_element(data_of(scenario, recording, result)
-                           .dump(-1, ' ', false, json::error_handler_t::replace));
+          note_on_drawn_part(recording) + "</p></header>\n" +
+          html::data_element(data_of(scenario, recording, result)
+                                 .dump(-1, ' ', false, json::error_handler_t::replace));
   return page.append(story_html()).append("</body></html>\n");
 }
 
-void Story::record(simulation::RunOptions& options) {
-  options.recording = &recording_;
-  options.recorded = {from_, messages_max};
-}
-
-bool Story::write(const simulation::Scenario& scenario, const RunResult& result,
-                  const std::string& path) const {
-  if (!write_file(path, story_page(scenario, recording_, result))) return false;
-  std::printf("  timeline: %s\n", path.c_str());
-  if (const auto part = part_told(recording_); !part.empty()) std::printf(" %s\n", part.c_str());
-  return true;
-}
-
-}  // namespace rejoin::command
+}  // namespace rejoin::simulation::cli

@@ -1,6 +1,6 @@
-#include "page/page.h"
+#include "text/page.h"
 
-namespace rejoin::command {
+namespace rejoin::html {
 
 namespace {
 
@@ -57,4 +57,4 @@ std::string data_element(std::string_view json) {
   return element.append("</script>\n");
 }
 
-}  // namespace rejoin::command
+}  // namespace rejoin::html

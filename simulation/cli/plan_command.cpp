@@ -2,15 +2,16 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 
+#include "cli/sim.h"
 #include "rejoin/simulation/plan.h"
-#include "sim/sim.h"
 
-namespace rejoin::command {
+namespace rejoin::simulation::cli {
 namespace {
 
-void make_sim_plan(CLI::App& command, bool compares, int& exit_code) {
-  const auto wanted = std::make_shared<simulation::PlanCommand>();
+void make_sim_plan(CLI::App& command, const Program& program, bool compares, int& exit_code) {
+  const auto wanted = std::make_shared<PlanCommand>();
   wanted->compares = compares;
+  wanted->workload = program.workload;
   command.add_option("scenario", wanted->scenarios, "TOML file or name of a built-in scenario")
       ->required()
       ->expected(1, compares ? 8 : 1);
@@ -28,7 +29,10 @@ void make_sim_plan(CLI::App& command, bool compares, int& exit_code) {
   command.add_option("--page", wanted->page, "Write the report with charts to this HTML file");
   command.add_option("--json", wanted->json, "Write all tables to this JSON file");
   command.add_option("--csv", wanted->csv, "Write each table to a CSV file in this directory");
-  command.callback([wanted, &exit_code] {
+  command.callback([wanted, is_external = program.is_external, &exit_code] {
+    if (is_external) {
+      throw CLI::ValidationError("plan and compare cannot run an application in another process");
+    }
     const Result<bool> is_ok = wanted->run();
     exit_code = !is_ok.ok() ? fail(is_ok.error()) : *is_ok ? exit_done : exit_failed;
   });
@@ -36,21 +40,23 @@ void make_sim_plan(CLI::App& command, bool compares, int& exit_code) {
 
 }  // namespace
 
-void add_sim_plan(CLI::App& sim, int& exit_code) {
+void add_sim_plan(CLI::App& sim, const Program& program, int& exit_code) {
   auto* plan = sim.add_subcommand("plan", "Estimate a deployment's latency, traffic and data loss");
-  make_sim_plan(*plan, false, exit_code);
-  plan->footer(
+  make_sim_plan(*plan, program, false, exit_code);
+  set_footer(
+      *plan, program,
       "Examples:\n"
       "  rejoin sim new --deployment my.toml          create a template\n"
       "  rejoin sim plan my.toml --page report.html   print the report and write it as HTML\n\n"
       "Exit codes: 0 all goals are met, 1 a goal is missed or a seed failed, 2 usage error.");
   auto* compare = sim.add_subcommand("compare", "Compare deployments or network providers");
-  make_sim_plan(*compare, true, exit_code);
-  compare->footer(
+  make_sim_plan(*compare, program, true, exit_code);
+  set_footer(
+      *compare, program,
       "Examples:\n"
       "  rejoin sim compare a.toml b.toml   run both with the same seeds\n"
       "  rejoin sim compare my.toml         run once per provider, using it on all mobile links\n\n"
       "Exit codes: 0 at least one meets its goals, 1 none does or a seed failed, 2 usage error.");
 }
 
-}  // namespace rejoin::command
+}  // namespace rejoin::simulation::cli

@@ -9,20 +9,17 @@
 #include <nlohmann/json.hpp>
 
 #include "rejoin/simulation/explore.h"
-#include "sim/sim.h"
+#include "cli/sim.h"
 
-namespace rejoin::command {
+namespace rejoin::simulation::cli {
 namespace {
 
-using simulation::ExploreResult;
-using simulation::Scope;
-using simulation::Violation;
 
 struct ExploreArguments {
   std::string scope;
   std::string choices;
   std::string json;
-  std::uint64_t states_max = simulation::ExploreOptions{}.states_max;
+  std::uint64_t states_max = ExploreOptions{}.states_max;
   std::int64_t crashes = -1, losses = -1, duplicates = -1, timers = -1;  // -1: as the scope says
 };
 
@@ -120,7 +117,6 @@ int replay(const Scope& scope, const ExploreArguments& arguments) {
 }
 
 int explore(const ExploreArguments& arguments) {
-  if (arguments.scope.empty()) return list_scopes();
   auto scope = simulation::find_scope(arguments.scope);
   if (!scope.ok()) return fail(scope.error());
   if (!can_write(arguments.json)) return exit_failed;
@@ -133,8 +129,9 @@ int explore(const ExploreArguments& arguments) {
   bound(arguments.timers, scope->timers);
   if (!arguments.choices.empty()) return replay(*scope, arguments);
 
-  remember_run("rejoin sim explore " + arguments.scope);
-  simulation::ExploreOptions options;
+  const CrashHint hint;
+  CrashHint::set("rejoin sim explore " + arguments.scope);
+  ExploreOptions options;
   options.states_max = arguments.states_max;
   const auto began = std::chrono::steady_clock::now();
   const ExploreResult result = [&] {
@@ -176,11 +173,21 @@ int explore(const ExploreArguments& arguments) {
 
 }  // namespace
 
-void add_sim_explore(CLI::App& sim, int& exit_code) {
+void add_sim_explore(CLI::App& sim, const Program& program, int& exit_code) {
+  if (program.workload) {
+    sim.add_subcommand("explore", "Not available with your own workload")
+        ->allow_extras()
+        ->callback([] {
+          throw CLI::ValidationError(
+              "explore checks fixed scopes and cannot run your workload; use run --seeds, or "
+              "`rejoin sim explore` for a scope");
+        });
+    return;
+  }
   auto* command =
       sim.add_subcommand("explore", "Model-check a small cluster in every interleaving");
   const auto arguments = std::make_shared<ExploreArguments>();
-  command->add_option("scope", arguments->scope,
+  auto* scope = command->add_option("scope", arguments->scope,
                       "TOML file or name of a built-in scope (omit to list the scopes)");
   const auto bound = [&](const char* name, std::int64_t& value, const char* what) {
     command->add_option(name, value, what)->check(CLI::Range(0, 16));
@@ -190,11 +197,11 @@ void add_sim_explore(CLI::App& sim, int& exit_code) {
   bound("--losses", arguments->losses, "Allow at most this many lost messages");
   bound("--duplicates", arguments->duplicates, "Allow at most this many duplicated messages");
   bound("--timers", arguments->timers, "Allow at most this many timer firings");
-  command->add_option("--states-max", arguments->states_max,
+  auto* states_max = command->add_option("--states-max", arguments->states_max,
                       "Stop after this many states (default: 10000000)");
-  command->add_option("--choices", arguments->choices,
+  auto* choices = command->add_option("--choices", arguments->choices,
                       "Replay and print one path, as reported with a violation");
-  command->add_option("--json", arguments->json, "Also write the result to this JSON file");
+  auto* json = command->add_option("--json", arguments->json, "Also write the result to this JSON file");
   command->footer(
       "Explores every interleaving of message deliveries, disk write completions, client\n"
       "operations, timers, crashes and restarts. docs/internals/simulator.md describes the\n"
@@ -205,7 +212,13 @@ void add_sim_explore(CLI::App& sim, int& exit_code) {
       "  rejoin sim explore add_remove --crashes 2   allow more faults\n\n"
       "Exit codes: 0 all states passed, 1 an invariant was violated, 2 usage error, 3 stopped at\n"
       "--states-max without a violation.");
-  command->callback([arguments, &exit_code] { exit_code = explore(*arguments); });
+  choices->excludes(states_max, json);
+  command->callback([command, scope, arguments, &exit_code] {
+    if (scope->empty() && !command->parse_order().empty()) {
+      throw CLI::ValidationError("specify a scope");
+    }
+    exit_code = scope->empty() ? list_scopes() : explore(*arguments);
+  });
 }
 
-}  // namespace rejoin::command
+}  // namespace rejoin::simulation::cli

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace rejoin::command {
+namespace rejoin::html {
 
 // For the text of an element or the value of an attribute.
 std::string escaped(std::string_view text);
@@ -16,4 +16,4 @@ std::string page_head(std::string_view title, std::string_view style);
 // JSON text as an element for the page's script, which reads it by the id "data".
 std::string data_element(std::string_view json);
 
-}  // namespace rejoin::command
+}  // namespace rejoin::html

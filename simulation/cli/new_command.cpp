@@ -4,10 +4,10 @@
 #include <filesystem>
 #include <memory>
 
+#include "cli/sim.h"
 #include "rejoin/node/text_file.h"
-#include "sim/sim.h"
 
-namespace rejoin::command {
+namespace rejoin::simulation::cli {
 
 namespace {
 
@@ -71,17 +71,17 @@ Result<std::string> deployment_starter() {
 
 }  // namespace
 
-void add_sim_new(CLI::App& sim, int& exit_code) {
+void add_sim_new(CLI::App& sim, const Program& program, int& exit_code) {
   auto* command = sim.add_subcommand("new", "Create a commented scenario template");
   const auto path = std::make_shared<std::string>();
   command->add_option("file", *path, "File to create; must not exist (default: standard output)");
   auto* deployment = command->add_flag("--deployment")
                          ->description("Create a deployment template for `rejoin sim plan`");
-  command->footer(
-      "Examples:\n"
-      "  rejoin sim new my.toml && rejoin sim run my.toml --seeds 1..100\n"
-      "  rejoin sim new --deployment my.toml && rejoin sim plan my.toml");
-  command->callback([path, deployment, &exit_code] {
+  set_footer(*command, program,
+             "Examples:\n"
+             "  rejoin sim new my.toml && rejoin sim run my.toml --seeds 1..100\n"
+             "  rejoin sim new --deployment my.toml && rejoin sim plan my.toml");
+  command->callback([program, path, deployment, &exit_code] {
     const bool plans = deployment->count() > 0;
     const Result<std::string> text = plans ? deployment_starter() : std::string(starter);
     std::error_code ignored;
@@ -93,11 +93,12 @@ void add_sim_new(CLI::App& sim, int& exit_code) {
       exit_code = fail(*path + " already exists; specify a new file");
     } else if (write_file(*path, *text)) {
       const std::string next = plans ? "plan " + *path : "run " + *path + " --seeds 1..100";
-      std::printf("wrote %s; run it with: rejoin sim %s\n", path->c_str(), next.c_str());
+      std::printf("wrote %s; run it with: %s %s\n", path->c_str(), program.name.c_str(),
+                  next.c_str());
     } else {
       exit_code = exit_failed;
     }
   });
 }
 
-}  // namespace rejoin::command
+}  // namespace rejoin::simulation::cli
