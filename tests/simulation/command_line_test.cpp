@@ -287,14 +287,14 @@ TEST_F(CommandLine, a_story_shows_the_application_and_not_the_protocol) {
   for (std::string line; std::getline(lines, line);) EXPECT_LT(line.size(), 300U) << line;
   const auto has_no_internals =
       AllOf(Not(HasSubstr("rejoin.members")), Not(HasSubstr("rejoin.private")),
-            Not(HasSubstr("events from")), Not(HasSubstr("own checks")));
+            Not(HasSubstr("events sent")), Not(HasSubstr("own checks")));
   EXPECT_THAT(output.out, has_no_internals);
   EXPECT_THAT(text_of("page.html"),
               AllOf(has_no_internals, HasSubstr("Violated property: one owner."), HasSubstr("bob"),
                     Not(HasSubstr("<b>opens"))));
   EXPECT_THAT(app(book_twice, {"story", scenario_, "--internals"}).out,
               AllOf(HasSubstr("rejoin.members"), HasSubstr("rejoin.private"),
-                    HasSubstr("events from a to b")));
+                    HasSubstr("(events sent at")));
 }
 
 // Each node sells the last seat if it sees no sale, so a partition sells it twice.

@@ -14,6 +14,7 @@
 namespace rejoin::simulation {
 namespace {
 
+constexpr std::string_view reserved_key_prefix = "rejoin.";
 constexpr std::size_t key_bytes_max = 40;
 constexpr std::size_t path_bytes_max = 120;
 
@@ -78,7 +79,7 @@ std::vector<Path> cells_of(const std::vector<Path>& paths) {
 
 bool is_internal_cell(const std::string& space, const Path& cell) {
   return node::is_system_space(space) ||
-         (!cell.is_root() && cell.steps().front().key.contents().starts_with("rejoin."));
+         (!cell.is_root() && cell.steps().front().key.contents().starts_with(reserved_key_prefix));
 }
 
 std::string cell_name(const std::string& space, const Path& cell) {
@@ -94,10 +95,14 @@ std::string cell_name(const std::string& space, const Path& cell) {
 std::string cell_reading(const Document& document, const Path& cell) {
   // Reading a whole map would load its cells, and so change the run.
   if (cell.type() == Type::map && is_paged(document)) {
-    return document.exists(cell) ? "exists" : "is removed";
+    return document.exists(cell) || cell.is_root() ? "changes" : "is removed";
   }
   auto json = to_json(document, cell);
   if (!json.ok()) return "is removed";
+  if (cell.is_root()) {
+    std::erase_if(json->get_ref<nlohmann::json::object_t&>(),
+                  [](const auto& entry) { return entry.first.starts_with(reserved_key_prefix); });
+  }
   if (const auto value = value_from_json(*json)) return "reads " + printable_value(*value);
   return "reads " + printable(json_text(*json), printed_value_bytes_max);
 }

@@ -316,7 +316,7 @@ void Recorder::end(Recording::SpanKind kind, const std::vector<NodeIndex>& nodes
 }
 
 void Recorder::moment(std::string text) {
-  if (!part_.has_internals && text == "settled") return;
+  if (!part_.has_internals && text == "settled") text = "the final checks begin; they restart the nodes";
   if (!part_.has_internals && text == "agreed") text = "all nodes have converged";
   into_.moments.push_back({queue_.now(), std::move(text)});
 }
