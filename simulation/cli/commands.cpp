@@ -6,6 +6,17 @@
 #include "text/command_line.h"
 
 namespace rejoin::simulation::cli {
+namespace {
+
+// An empty value, as from an unset shell variable, would mean that the option was not given.
+void refuse_empty_values(CLI::App& command) {
+  for (CLI::Option* option : command.get_options()) {
+    if (option->get_items_expected_max() == 0) continue;
+    option->check([](const std::string& value) { return value.empty() ? "it is empty" : ""; });
+  }
+}
+
+}  // namespace
 
 void add_commands(CLI::App& app, const Program& program, int& exit_code) {
   make_sim_run(app, program, exit_code);
@@ -22,8 +33,10 @@ void add_commands(CLI::App& app, const Program& program, int& exit_code) {
   group_new_commands(app, "plan a deployment");
 
   app.require_subcommand(0, 1);
-  // A subcommand would ignore the flags of `run` that come before its name.
+  refuse_empty_values(app);
   for (CLI::App* command : app.get_subcommands([](CLI::App*) { return true; })) {
+    refuse_empty_values(*command);
+    // A subcommand would ignore the flags of `run` that come before its name.
     for (CLI::Option* option : app.get_options()) {
       if (option != app.get_help_ptr()) command->excludes(option);
     }

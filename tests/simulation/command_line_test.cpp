@@ -100,6 +100,7 @@ TEST_F(CommandLine, every_spelling_runs_the_seeds_that_it_names) {
 TEST_F(CommandLine, a_flag_that_does_not_apply_is_refused) {
   const std::vector<std::pair<std::vector<std::string>, std::string>> refused{
       {{"run", scenario_, "--out", "x"}, "--out"},
+      {{"run", scenario_, "--seeds", ""}, "--seeds: it is empty"},
       {{"run", scenario_, "--threads", "2"}, "--threads requires --seeds"},
       {{"run", scenario_, "--from", "1s"}, "--from requires --story"},
       {{"campaign", scenario_, "--story", path("x")}, "--story needs a single --seed"},
@@ -275,10 +276,10 @@ TEST_F(CommandLine, a_story_shows_the_application_and_not_the_protocol) {
   std::size_t at = 0;
   for (const char* line :
        {"b is partitioned from a and c", "the sale <b>opens</b>\\u001b[2J\n",
-        "ada writes at a: main /seat (register) reads \"ada\"\n",
-        "k\\n (register) reads b\"..rowvv", "vv\" (5005 bytes)\n",
+        "ada writes at a: main /seat (register) = \"ada\"\n", "k\\n (register) = b\"..rowvv",
+        "vv\" (5005 bytes)\n",
         "c applies writes from a: ", "c receives requests, but its replies are lost",
-        "b writes: main /seat (register) reads \"bob\"; main /sold (counter) reads 2\n",
+        "b writes: main /seat (register) = \"bob\"; main /sold (counter) = 2\n",
         "ada and bob have it. Violated property: one owner.\n"}) {
     at = output.out.find(line, at);
     ASSERT_NE(at, std::string::npos) << line << " is missing in\n" << output.out;

@@ -81,17 +81,17 @@ TEST(Story, tells_faults_writes_and_what_others_learn_in_their_order) {
   const std::vector<std::vector<std::string>> in_order = {
       {"c pauses"},
       {"c resumes"},
-      {"ada writes", "at a", "main /notes/last (register) reads 1"},
-      {"b applies writes from", "main /notes/last (register) reads 1"},
+      {"ada writes", "at a", "main /notes/last (register) = 1"},
+      {"b applies writes from", "main /notes/last (register) = 1"},
       {"b is partitioned from a and c"},
-      {"ada writes", "reads 3"},
-      {"c applies writes from a", "reads 3"},
+      {"ada writes", "= 3"},
+      {"c applies writes from a", "= 3"},
       {"b reaches a and c again"},
-      {"b applies writes from", "reads 3"},
-      {"ada writes", "reads 6"},
+      {"b applies writes from", "= 3"},
+      {"ada writes", "= 6"},
       {"c crashes and loses its disk"},
       {"c starts"},
-      {"c applies writes from", "reads 6"},
+      {"c applies writes from", "= 6"},
       {"all faults end"},
       {"agreed"},
       {"settled"}};
@@ -111,7 +111,7 @@ TEST(Story, ends_with_what_failed_and_the_promise_that_broke) {
   EXPECT_EQ(run.story.back().at, run.result.failed_at);
   EXPECT_THAT(run.story.back().text, HasSubstr("ada is unhappy"));
   EXPECT_EQ(run.story[run.story.size() - 2].text, "nobody read what she wrote");
-  EXPECT_THAT(run.story[run.story.size() - 3].text, HasSubstr("/notes/last (register) reads 6"));
+  EXPECT_THAT(run.story[run.story.size() - 3].text, HasSubstr("/notes/last (register) = 6"));
   EXPECT_THAT(run.story.back().text, HasSubstr("Violated property: an unnamed check"));
 }
 
@@ -119,7 +119,7 @@ TEST(Story, a_long_one_keeps_faults_and_the_last_of_the_rest_and_says_so) {
   const Recorded whole(three_nodes(), true);
   // The nodes' entries in the member list come before the first write of the workload.
   const auto through_first_write =
-      static_cast<std::ptrdiff_t>(whole.find({"ada writes", "reads 1"})) + 1;
+      static_cast<std::ptrdiff_t>(whole.find({"ada writes", "= 1"})) + 1;
   const auto omitted = static_cast<std::size_t>(
       std::count_if(whole.story.begin(), whole.story.begin() + through_first_write, [](auto& line) {
         return line.kind == StoryLine::Kind::write || line.kind == StoryLine::Kind::learn;
@@ -129,8 +129,8 @@ TEST(Story, a_long_one_keeps_faults_and_the_last_of_the_rest_and_says_so) {
   EXPECT_EQ(cut.story.size(), lines_max + 1);  // and the note
   EXPECT_LT(cut.find({std::to_string(omitted) + " writes", "omitted"}), cut.story.size());
   EXPECT_LT(cut.find({"b is partitioned"}), cut.story.size());
-  EXPECT_EQ(cut.find({"ada writes", "reads 1"}), cut.story.size());  // the earliest went
-  EXPECT_LT(cut.find({"ada writes", "reads 3"}), cut.story.size());
+  EXPECT_EQ(cut.find({"ada writes", "= 1"}), cut.story.size());  // the earliest went
+  EXPECT_LT(cut.find({"ada writes", "= 3"}), cut.story.size());
   EXPECT_EQ(cut.story.back().text, whole.story.back().text);
 }
 

@@ -41,7 +41,7 @@ std::optional<std::string> describe_writes(const Path& cell,
   }
   if (type == Type::map) return last.kind == Kind::put ? "exists" : "is removed";
   if (type == Type::reg || type == Type::multi_register) {
-    return last.values.empty() ? "is removed" : "reads " + printable_value(last.values.front());
+    return last.values.empty() ? "is removed" : "= " + printable_value(last.values.front());
   }
   if (type != Type::set && type != Type::list && type != Type::log) return std::nullopt;
   std::string added;
@@ -103,8 +103,8 @@ std::string cell_reading(const Document& document, const Path& cell) {
     std::erase_if(json->get_ref<nlohmann::json::object_t&>(),
                   [](const auto& entry) { return entry.first.starts_with(reserved_key_prefix); });
   }
-  if (const auto value = value_from_json(*json)) return "reads " + printable_value(*value);
-  return "reads " + printable(json_text(*json), printed_value_bytes_max);
+  if (const auto value = value_from_json(*json)) return "= " + printable_value(*value);
+  return "= " + printable(json_text(*json), printed_value_bytes_max);
 }
 
 std::vector<CellWrite> cell_writes(const Event& event) {

@@ -18,11 +18,11 @@ std::vector<Path> cells_of(const std::vector<Path>& paths);
 bool is_internal_cell(const std::string& space, const Path& cell);
 
 std::string cell_name(const std::string& space, const Path& cell);     // "main /seats/1 (register)"
-std::string cell_reading(const Document& document, const Path& cell);  // "reads 3", "is removed"
+std::string cell_reading(const Document& document, const Path& cell);  // "= 3", "is removed"
 
 struct CellWrite {
   Path cell;
-  // "reads 3", "gains 3" or "is removed". Unset if only the document has the result.
+  // "= 3", "gains 3" or "is removed". Unset if only the document has the result.
   std::optional<std::string> text;
 };
 std::vector<CellWrite> cell_writes(const Event& event);
