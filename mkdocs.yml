@@ -72,6 +72,7 @@ nav:
       - how-to/langgraph.md
       - how-to/production.md
       - how-to/testing-agents.md
+      - how-to/simulate-python.md
       - how-to/simulate-applications.md
       - how-to/typescript.md
       - how-to/cpp.md

@@ -18,11 +18,14 @@ rejoin_example(agent_decisions "settled:\ncarol takes the window\nboth nodes agr
 rejoin_example(agent_capacity "^180 came back\n120 spent, 880 available\n20 expected in the next minute\nboth nodes agree\n$")
 
 if(TARGET rejoin::simulation)
-  rejoin_example(seats "passed: application, seeds 1..200" escrow run application --seeds 1..200)
+  rejoin_example(seats "seed 4 failed.*no seat is sold twice" run application --seeds 1..20)
   target_link_libraries(example_seats PRIVATE rejoin::simulation)
-  add_test(NAME examples.seats_are_sold_twice COMMAND example_seats naive run application --seeds 1..20)
-  set_tests_properties(examples.seats_are_sold_twice PROPERTIES LABELS examples
-                       PASS_REGULAR_EXPRESSION "no seat is sold twice.*seeds failed")
+  add_executable(example_seats_escrow seats.cpp)
+  target_link_libraries(example_seats_escrow PRIVATE rejoin::simulation)
+  target_compile_definitions(example_seats_escrow PRIVATE USES_ESCROW)
+  rejoin_compile_options(example_seats_escrow)
+  add_test(NAME examples.seats_escrow COMMAND example_seats_escrow run application --seeds 1..200)
+  set_tests_properties(examples.seats_escrow PROPERTIES TIMEOUT 300 LABELS examples)
 endif()
 
 add_test(NAME examples.the_readme_shows_the_first_program

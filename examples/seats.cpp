@@ -1,10 +1,9 @@
 // Agents on several nodes book seats, in the simulator:
 //
-//   example_seats naive run application --seeds 1..200    finds a seat that is sold twice
-//   example_seats escrow run application --seeds 1..200   passes
+//   example_seats run application --seeds 1..200          finds a seat that is sold twice
+//   example_seats_escrow run application --seeds 1..200   passes; it is built with USES_ESCROW
 #include <rejoin/simulation/application.h>
 
-#include <iostream>
 #include <map>
 
 using namespace rejoin;
@@ -45,7 +44,13 @@ Status book_with_escrow(node::Space& space, const std::string& seat, const std::
 
 // ---- Its test ----
 
-void test_booking(simulation::Simulation& sim, bool uses_escrow) {
+#ifdef USES_ESCROW
+constexpr bool uses_escrow = true;
+#else
+constexpr bool uses_escrow = false;
+#endif
+
+void test_booking(simulation::Simulation& sim) {
   const std::vector<std::string> seats{"1A", "1B", "2A", "2B", "3A", "3B"};
   std::map<std::string, std::string> tickets;  // the customer of each seat
 
@@ -69,14 +74,5 @@ void test_booking(simulation::Simulation& sim, bool uses_escrow) {
 }
 
 int main(int argc, char** argv) {
-  const std::string version = argc > 1 ? argv[1] : "";
-  if (version != "naive" && version != "escrow") {
-    std::cerr << "usage: " << argv[0] << " naive|escrow COMMAND...\n";
-    return 2;
-  }
-  const std::string program = argv[0] + (' ' + version);  // for the printed replay commands
-  std::vector<const char*> arguments(argv + 1, argv + argc);
-  arguments[0] = program.c_str();
-  const auto test = [&](simulation::Simulation& sim) { test_booking(sim, version == "escrow"); };
-  return simulation::main(argc - 1, arguments.data(), simulation::application(test));
+  return simulation::main(argc, argv, simulation::application(test_booking));
 }

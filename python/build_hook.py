@@ -57,6 +57,10 @@ class AddProgram(BuildHookInterface):
         stripped = f"{self._scratch.name}/rejoin"
         subprocess.run(["strip", "-o", stripped, program], check=True)
         build_data["force_include"][stripped] = "rejoin/bin/rejoin"
+        # The simulator looks for them relative to the program.
+        for kind in ("scenarios", "scopes"):
+            folder = f"{self.root}/simulation/{kind}"
+            build_data["force_include"][folder] = f"rejoin/share/rejoin/{kind}"
         if notices := os.environ.get("REJOIN_WHEEL_NOTICES"):
             build_data["extra_metadata"][notices] = "NOTICES"
         build_data["pure_python"] = False

@@ -7,10 +7,9 @@
 namespace rejoin::command {
 
 void add_sim_command(CLI::App& app, int& exit_code) {
-  const simulation::cli::Program program{.name = "rejoin sim"};
   auto* command =
       app.add_subcommand("sim", "Test and plan clusters in the deterministic simulator");
-  simulation::cli::add_commands(*command, program, exit_code);
+  simulation::cli::add_commands(*command, simulation::cli::builtin_program(), exit_code);
 }
 
 }  // namespace rejoin::command

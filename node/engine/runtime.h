@@ -98,6 +98,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   void collect();              // before the driver takes the core's outputs
   // Passes the outputs on to watches and waits. Returns whether that has moved the core again.
   bool follow(const Outputs& outputs);
+  void read_ahead(const Load& load);  // as a load thread does
   void crash();  // refuses all writes and ends all waits; call stop() on a thread afterwards
   Status require_real(const std::string& feature) const;
 

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "engine/runtime.h"
+#include "engine/spaces/space_use.h"
 
 namespace rejoin::node {
 
@@ -43,6 +44,15 @@ bool Runtime::follow(const Outputs& outputs) {
   if (!answer_requests(core)) return false;
   core->sync_now();
   return true;
+}
+
+void Runtime::read_ahead(const Load& load) {
+  enter_machine();
+  if (SpaceTable::Entry lent = core_.spaces().find(load.space)) {
+    SpaceUse use(core_, std::move(lent), SpaceUse::Mode::exclusive);
+    use.lease().read_ahead(load.read_ahead);
+    (void)use.hand_to_core();
+  }
 }
 
 void Runtime::crash() {

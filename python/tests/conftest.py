@@ -3,7 +3,9 @@
 A test that uses these nodes runs over the admin socket, and again over HTTP.
 """
 
+import asyncio
 import hashlib
+import inspect
 import itertools
 import os
 import subprocess
@@ -19,6 +21,7 @@ import pytest
 
 import rejoin
 from rejoin.testing import Regions
+from rejoin.testing.simulation import simulate
 
 BUILD = Path(__file__).parents[2] / "build"
 os.environ.setdefault("REJOIN_PROGRAM", str(BUILD / "release/bin/rejoin"))
@@ -102,6 +105,40 @@ def space(node: rejoin.Node) -> rejoin.Space:
 def regions(tmp_path: Path, open_regions) -> Iterator[Regions]:
     with open_regions(tmp_path) as both:
         yield both
+
+
+class SimulatedRegions(Regions):
+    def __init__(self, sim, transport):
+        self.sim = sim
+        address = sim.url if transport == "http" else sim.admin_socket
+        self.a, self.b = (rejoin.connect(address(name), token=sim.token) for name in "ab")
+
+    def cut(self):
+        self.sim.partition("b")
+
+    def heal(self):
+        self.sim.end_faults()
+        self.settle()
+
+
+@pytest.fixture
+def simulate_regions(tmp_path, transport):
+    """Runs `schedule(regions, seed)` on two simulated nodes, and requires that a seed repeats."""
+
+    def run(schedule, seeds):
+        async def application(sim):
+            regions = SimulatedRegions(sim, transport)
+            if inspect.iscoroutinefunction(schedule):
+                await schedule(regions, sim.seed)
+            else:
+                await asyncio.to_thread(schedule, regions, sim.seed)
+
+        scenario = 'nodes = ["a", "b"]\nduration = "1h"\nbuggify = false'
+        options = {"shrink_for": 0, "output": tmp_path / "failure", "stall_timeout": 300}
+        assert simulate(application, scenario, seeds=seeds, **options).seeds > 0
+        simulate(application, scenario, seeds=1, twice=True, **options)
+
+    return run
 
 
 @pytest.fixture

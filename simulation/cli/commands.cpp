@@ -1,7 +1,11 @@
 #include "cli/commands.h"
 
+#include <charconv>
 #include <cstdio>
+#include <cstdlib>
+#include <string_view>
 
+#include "application/bridge.h"
 #include "cli/sim.h"
 #include "text/command_line.h"
 
@@ -17,6 +21,18 @@ void refuse_empty_values(CLI::App& command) {
 }
 
 }  // namespace
+
+Program builtin_program() {
+  Program program{.name = "rejoin sim"};
+  const char* variable = std::getenv("REJOIN_SIM_FD");  // NOLINT(concurrency-mt-unsafe)
+  const std::string_view text = variable != nullptr ? variable : "";
+  int socket = 0;
+  if (std::from_chars(text.data(), text.data() + text.size(), socket).ec == std::errc()) {
+    program.workload = bridged_application(socket);
+    program.is_external = true;
+  }
+  return program;
+}
 
 void add_commands(CLI::App& app, const Program& program, int& exit_code) {
   make_sim_run(app, program, exit_code);

@@ -22,6 +22,10 @@ struct Program {
   bool is_external = false;
 };
 
+// `rejoin sim`. If the environment variable REJOIN_SIM_FD names an inherited socket, the workload is
+// the application at its other end.
+Program builtin_program();
+
 // Adds all commands and flags to `app`. The command that runs sets `exit_code`, and throws
 // CLI::ValidationError for a usage error.
 void add_commands(CLI::App& app, const Program& program, int& exit_code);

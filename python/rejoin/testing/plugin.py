@@ -1,4 +1,4 @@
-"""The pytest fixture. Enable it with `pytest_plugins = ["rejoin.testing.plugin"]`.
+"""The pytest fixtures. Enable them with `pytest_plugins = ["rejoin.testing.plugin"]`.
 
 It has no entry point, so test runs that do not name it never import this package.
 """
@@ -6,15 +6,21 @@ It has no entry point, so test runs that do not name it never import this packag
 from __future__ import annotations
 
 import os
+import re
 import shlex
 from collections.abc import Callable, Generator, Iterator
 from contextlib import ExitStack
-from typing import Any
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from rejoin.testing._cluster import Cluster, default_seed
 
+if TYPE_CHECKING:
+    from rejoin.testing.simulation import Report
+
+_SUMMARY = "Rejoin simulation"
 _CLUSTERS = pytest.StashKey[list[Cluster]]()
 _SEED = pytest.StashKey[int]()
 
@@ -41,11 +47,43 @@ def rejoin_cluster(
         yield start
 
 
+@pytest.fixture
+def rejoin_simulate(request: pytest.FixtureRequest) -> Callable[..., Report]:
+    """Run an async function on simulated nodes. It takes the arguments of `simulate`.
+
+    A failure reports a shrunk timeline and how to replay it.
+    """
+    from rejoin.testing.simulation import simulate  # needs an extra
+
+    item: pytest.Item = request.node
+    name = re.sub(r"\W+", "_", item.nodeid.partition("::")[2]).strip("_")[-200:]
+    output = Path("simulation-failures", item.path.stem, name)
+
+    def run(*arguments: Any, **options: Any) -> Report:
+        __tracebackhide__ = True
+        defaults = {"output": output, "command": _pytest_command(item)}
+        report = simulate(*arguments, **(defaults | options))
+        item.add_report_section("call", _SUMMARY, report.text)
+        return report
+
+    return run
+
+
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    """Lists the properties of the simulations that passed, unless pytest runs with -q."""
+    for report in terminalreporter.getreports("passed") if terminalreporter.verbosity >= 0 else ():
+        for _, text in report.get_sections(f"Captured {_SUMMARY}"):
+            terminalreporter.write_sep("-", report.nodeid)
+            terminalreporter.write_line(text)
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(
-    item: pytest.Item,
+    item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
+    if call.excinfo and type(call.excinfo.value).__name__ == "SimulationFailed":
+        report.longrepr = call.excinfo.getrepr(style="value")  # the message has the location
     for cluster in item.stash.get(_CLUSTERS, []) if report.failed else []:
         lines = [*cluster.timeline, f"Seed: {cluster.seed}", f"Node logs: {cluster.folder}"]
         lines.append(f"Replay: {_replay_command(item, cluster)}")
@@ -58,7 +96,10 @@ def pytest_runtest_makereport(
 
 
 def _replay_command(item: pytest.Item, cluster: Cluster) -> str:
+    seed, command = item.stash[_SEED], _pytest_command(item)
+    return f"REJOIN_SEED={seed} {command}" if seed == cluster.seed else command
+
+
+def _pytest_command(item: pytest.Item) -> str:
     file = os.path.relpath(item.path, item.config.invocation_params.dir)
-    test = shlex.quote(f"{file}::{item.nodeid.partition('::')[2]}")
-    seed = item.stash[_SEED]
-    return f"REJOIN_SEED={seed} pytest {test}" if seed == cluster.seed else f"pytest {test}"
+    return "pytest " + shlex.quote(f"{file}::{item.nodeid.partition('::')[2]}")

@@ -150,9 +150,7 @@ async def test_a_summary_stays_if_the_other_turns_are_later(regions):
     assert await b.say("4") == "[012]34"
 
 
-@pytest.mark.slow_over_http
-@pytest.mark.parametrize("seed", range(int(os.environ.get("REJOIN_SEEDS", "3"))))
-async def test_random_partitions_show_each_turn_once(regions, seed):
+async def say_and_compact(regions, seed):
     chance = random.Random(seed)
     agents = [Agent(space, chance.randint(2, 4)) for space in regions.spaces("s")]
     cities = "abcdefghijklmnopqrstuvwx"
@@ -167,6 +165,16 @@ async def test_random_partitions_show_each_turn_once(regions, seed):
     assert sorted(shown.replace("[", "").replace("]", "")) == list(cities)
     shown = await agents[0].say("1234")
     assert not set(re.sub(r"\[.*?]", "", shown)) & set(cities), "a turn was never summarized"
+
+
+@pytest.mark.slow_over_http
+@pytest.mark.parametrize("seed", range(int(os.environ.get("REJOIN_SEEDS", "3"))))
+async def test_random_partitions_show_each_turn_once(regions, seed):
+    await say_and_compact(regions, seed)
+
+
+def test_simulated_partitions_show_each_turn_once(simulate_regions):
+    simulate_regions(say_and_compact, 2)
 
 
 async def test_the_next_summary_covers_the_turns_of_a_partition(regions):

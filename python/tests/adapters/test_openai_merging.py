@@ -258,11 +258,8 @@ async def test_an_output_goes_with_a_call_that_another_region_removed(regions, s
     assert shown[-1] == "done" and "out:c" not in shown
 
 
-@pytest.mark.parametrize("seed", range(4))
-@pytest.mark.slow_over_http
-async def test_random_partitions_keep_each_message_once(regions, split, seed):
+async def say_and_rewrite(regions, sessions, seed):
     draw = random.Random(seed)
-    sessions = await split()
     asked = []
     for _ in range(6):
         regions.cut()
@@ -285,6 +282,23 @@ async def test_random_partitions_keep_each_message_once(regions, split, seed):
         assert len({shown[index] for index in calls}) == len(calls)
         outputs = [(index, name) for index, name in enumerate(shown) if name.startswith("out:")]
         assert outputs == [(index + 1, shown[index].replace("call", "out")) for index in calls]
+
+
+@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.slow_over_http
+async def test_random_partitions_keep_each_message_once(regions, split, seed):
+    await say_and_rewrite(regions, await split(), seed)
+
+
+def test_simulated_partitions_keep_each_message_once(simulate_regions):
+    async def schedule(regions, seed):
+        sessions = [RejoinSession("s", space) for space in regions.spaces("s")]
+        await say_and_rewrite(regions, sessions, seed)
+        agent = Agent(name="travel", model=ScriptedModel([[assistant_message("Booked.")]]))
+        await Runner.run(agent, "Book it.", session=sessions[0])
+        assert (await merged(regions, *sessions))[-2:] == ["Book it.", "Booked."]
+
+    simulate_regions(schedule, 4)
 
 
 @pytest.mark.parametrize("seed", range(5))

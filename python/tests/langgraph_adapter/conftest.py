@@ -248,5 +248,10 @@ class Agent:
 
 
 @pytest.fixture
+def agent_on() -> type[Agent]:
+    return Agent
+
+
+@pytest.fixture
 def agents(regions: Regions) -> Callable[..., list[Agent]]:
     return lambda **options: [Agent(space, **options) for space in regions.spaces("threads")]

@@ -1,6 +1,6 @@
 """Properties of an agent's thread under random turns, edits, approvals, partitions and merges.
 
-REJOIN_SEEDS=300 runs more seeds than the default.
+Each schedule runs on real and on simulated nodes. REJOIN_SEEDS=300 runs more seeds.
 """
 
 import os
@@ -12,7 +12,7 @@ from itertools import islice
 import pytest
 from langchain_core.messages import HumanMessage
 
-from rejoin.langgraph import ResumeRefused, auto_merge
+from rejoin.langgraph import RejoinSaver, ResumeRefused, auto_merge
 
 PLANS = ["", "look", "pay", "pay", "pay pay look", "look then pay", "pay then pay", "delegate look"]
 
@@ -81,9 +81,7 @@ class Turns:
         assert not is_complete or set(self.said) - self.optional <= set(shown)
 
 
-@pytest.mark.parametrize("seed", range(SEEDS // 2))
-@pytest.mark.slow_over_http
-def test_all_channels_have_the_same_turns_after_edits_and_overlapping_runs(regions, a, b, seed):
+def edit_and_overlap(regions, a, b, seed):
     chance = random.Random(seed)
     turns = Turns(chance, [a, b], [""])
     for _ in range(4):
@@ -112,9 +110,7 @@ def test_all_channels_have_the_same_turns_after_edits_and_overlapping_runs(regio
     assert (values["turns"], values["tags"]) == (len(shown), set(shown))
 
 
-@pytest.mark.parametrize("seed", range(SEEDS))
-@pytest.mark.slow_over_http
-def test_the_conversation_stays_valid_and_repeats_are_reported(regions, agents, seed):
+def converse_and_approve(regions, agent_on, seed):
     chance = random.Random(seed)
     resume_once, is_automatic = seed % 4 == 0, seed % 2 == 0
     options = {
@@ -124,7 +120,7 @@ def test_the_conversation_stays_valid_and_repeats_are_reported(regions, agents, 
         "durability": chance.choice(["sync", "sync", "async", "exit"]),
     }
     print(options)
-    both, reports = agents(**options), []
+    both, reports = [agent_on(space, **options) for space in regions.spaces("threads")], []
     turns = Turns(chance, both, PLANS)
     said, overlapped = turns.said, []
     for agent in both if is_automatic else ():
@@ -204,3 +200,29 @@ def test_the_conversation_stays_valid_and_repeats_are_reported(regions, agents, 
     if options["durability"] != "exit":
         assert repeated <= reported
     assert not (resume_once and (repeated or reported))
+
+
+@pytest.mark.parametrize("seed", range(SEEDS // 2))
+@pytest.mark.slow_over_http
+def test_all_channels_have_the_same_turns_after_edits_and_overlapping_runs(regions, a, b, seed):
+    edit_and_overlap(regions, a, b, seed)
+
+
+@pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.slow_over_http
+def test_the_conversation_stays_valid_and_repeats_are_reported(regions, agent_on, seed):
+    converse_and_approve(regions, agent_on, seed)
+
+
+@pytest.mark.slow_over_http
+def test_edits_and_overlapping_runs_in_the_simulator(simulate_regions, chat_on):
+    def schedule(regions, seed):
+        a, b = (chat_on(RejoinSaver(space)) for space in regions.spaces("threads"))
+        edit_and_overlap(regions, a, b, seed)
+
+    simulate_regions(schedule, SEEDS // 2)
+
+
+@pytest.mark.slow_over_http
+def test_approvals_and_merges_in_the_simulator(simulate_regions, agent_on):
+    simulate_regions(lambda regions, seed: converse_and_approve(regions, agent_on, seed), SEEDS)

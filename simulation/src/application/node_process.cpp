@@ -81,6 +81,11 @@ bool NodeProcess::follow(const node::Outputs& outputs) {
   return has_moved;
 }
 
+void NodeProcess::read_ahead(const node::Load& load) {
+  const Scope machine(this);
+  runtime_->read_ahead(load);
+}
+
 void NodeProcess::pass_on_commits() {
   for (const auto& [space, event] : std::exchange(commits_, {}))
     application_.note_commit(host_, space, *event);

@@ -52,6 +52,7 @@ class NodeProcess final : public HostProcess, public node::RuntimeDriver {
   void start() override;
   void collect() override;
   bool follow(const node::Outputs& outputs) override;
+  void read_ahead(const node::Load& load) override;
   void crash() override;
 
   // ---- RuntimeDriver ----

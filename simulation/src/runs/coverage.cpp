@@ -68,6 +68,7 @@ constexpr const char* run_states[] = {
     "reads ahead",
     "receipts",
     "repairs begun",
+    "replies lost",
     "requests for rights answered",
     "sites cut off",
     "sites switched off",

@@ -62,6 +62,7 @@ class Shrinker {
       descend();
       pass("rounding times", [&] { round_times(); });
       at_.complete = !over();
+      pass("fault durations", [&] { prolong_faults(); });
     };
     finish();
     best_ = at_;
@@ -215,7 +216,8 @@ class Shrinker {
   // Whether `candidate` breaks the promise too; then it is the best so far.
   bool accept(Scenario candidate) {
     undo_needless_changes(candidate, at_.scenario);
-    if (over() || candidate == at_.scenario || !candidate.validate().ok()) return false;
+    const bool is_valid = candidate.duration > Duration(0) && candidate.validate().ok();
+    if (over() || candidate == at_.scenario || !is_valid) return false;
     if (std::ranges::find(rejected_, candidate) != rejected_.end()) return false;
     RunResult result = run(bounded(candidate, at_.result.steps));
     if (!is_same(result)) {
@@ -451,6 +453,17 @@ class Shrinker {
           nodes.erase(nodes.begin() + static_cast<std::ptrdiff_t>(n));
         });
       }
+    }
+  }
+
+  // A fault that ends just before the failure looks irrelevant, because the timeline does not show
+  // that the nodes are still reconnecting.
+  void prolong_faults() {
+    for (std::size_t i = 0; i < at_.scenario.planned.size(); ++i) {
+      try_to([&](Scenario& s) {
+        PlannedFault& fault = s.planned[i];
+        if (fault.lasts > Duration(0)) fault.lasts = std::max(fault.lasts, s.duration - fault.at);
+      });
     }
   }
 

@@ -57,7 +57,7 @@ void Host::read_ahead(const node::Load& load) {
                          : make_error(ErrorCode::not_found, "not awake");
   if (!lease) return;
   core_->release_spaces();
-  (*lease)->read_ahead(load.read_ahead);
+  process_ ? process_->read_ahead(load) : (*lease)->read_ahead(load.read_ahead);
   services_.observer.count("reads ahead", 1);
   uncollected_.insert(load.space);
 }

@@ -15,6 +15,7 @@ class HostProcess {
   virtual void collect() = 0;  // before the core's outputs are taken
   // Returns whether it has given the core a new input.
   virtual bool follow(const node::Outputs& outputs) = 0;
+  virtual void read_ahead(const node::Load& load) = 0;
   virtual void crash() = 0;
 };
 

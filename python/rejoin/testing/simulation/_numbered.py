@@ -1,0 +1,21 @@
+"""Futures that a set orders in the same way in every run."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from rejoin.testing.simulation._scheduler import current, is_simulated
+
+
+class Numbered:
+    """`asyncio.wait` and `concurrent.futures.wait` return sets, and the default hash is an address."""
+
+    _number: int
+
+    def __new__(cls, *_: Any, **__: Any) -> Any:
+        instance = super().__new__(cls)
+        instance._number = next(current().numbers) if is_simulated() else id(instance)
+        return instance
+
+    def __hash__(self) -> int:
+        return self._number
