@@ -22,8 +22,8 @@ struct Program {
   bool is_external = false;
 };
 
-// `rejoin sim`. If the environment variable REJOIN_SIM_FD names an inherited socket, the workload is
-// the application at its other end.
+// `rejoin sim`. If the environment variable REJOIN_SIM_FD names an inherited socket, the workload
+// is the application at its other end.
 Program builtin_program();
 
 // Adds all commands and flags to `app`. The command that runs sets `exit_code`, and throws

@@ -61,8 +61,8 @@ def rejoin_simulate(request: pytest.FixtureRequest) -> Callable[..., Report]:
 
     def run(*arguments: Any, **options: Any) -> Report:
         __tracebackhide__ = True
-        defaults = {"output": output, "command": _pytest_command(item)}
-        report = simulate(*arguments, **(defaults | options))
+        options = {"output": output, "command": _pytest_command(item), **options}
+        report = simulate(*arguments, **options)
         item.add_report_section("call", _SUMMARY, report.text)
         return report
 

@@ -31,9 +31,11 @@ def test_the_wheel_runs_the_first_program_with_its_own_libraries(tmp_path: Path)
     bare = {"cwd": tmp_path, "env": {"PATH": ""}}
     assert run(python, "-c", program, **bare) == output
     assert Path(wheel).name.split("-")[1] in run(venv / "bin/rejoin", "--version", **bare)
+    assert "passed" in run(venv / "bin/rejoin", "sim", "application", **bare)
 
     (package,) = venv.glob("lib/*/site-packages/rejoin")
     assert (package / "py.typed").exists()
+    assert (package / "share/rejoin/scenarios/application.toml").exists()
     libraries = re.findall(r"lib(\S+?)\.so\S* => (\S+)", run("ldd", package / "bin/rejoin"))
     assert {"c"} <= {name for name, path in libraries if str(venv) not in path} <= ON_EVERY_LINUX
 

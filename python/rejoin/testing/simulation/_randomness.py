@@ -20,9 +20,7 @@ _LAST_TIMESTAMPS = {
     "uuid": ("_last_timestamp", "_last_timestamp_v6", "_last_timestamp_v7"),
     "langgraph.checkpoint.base.id": ("_last_v6_timestamp",),
 }
-_MODULE_FUNCTIONS = [
-    name for name in random.__all__ if hasattr(getattr(random, name), "__self__")
-]
+_MODULE_FUNCTIONS = [name for name in random.__all__ if hasattr(getattr(random, name), "__self__")]
 
 
 @contextmanager
