@@ -54,7 +54,7 @@ void test_booking(simulation::Simulation& sim) {
   const std::vector<std::string> seats{"1A", "1B", "2A", "2B", "3A", "3B"};
   std::map<std::string, std::string> tickets;  // the customer of each seat
 
-  sim.on_each_node([&](simulation::Process& agent) {
+  sim.on_each_node([&](simulation::Simulation::Process& agent) {
     node::Space flight = agent.space("flight");
     for (const std::string& seat : uses_escrow ? seats : std::vector<std::string>()) {
       if (agent.name() == sim.nodes().front()) (void)offer(flight, seat);

@@ -13,6 +13,7 @@ namespace rejoin::simulation {
 namespace {
 
 using namespace std::chrono_literals;
+using Process = Simulation::Process;
 using testing::HasSubstr;
 using AppTest = std::function<void(Simulation&)>;
 

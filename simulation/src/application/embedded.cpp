@@ -32,7 +32,7 @@ struct NodeCode {
   Duration step_at{0};
 };
 
-class EmbeddedProcess final : public Process {
+class EmbeddedProcess final : public Simulation::Process {
  public:
   EmbeddedProcess(Application& application, NodeProcess& process, NodeCode& code,
                   std::function<void()> on_idle)

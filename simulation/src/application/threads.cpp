@@ -112,8 +112,7 @@ void Threads::give_turn(Member& member) {
     if (!member.passed.wait_for(lock, long_turn, is_back)) {
       std::fputs(
           "The simulation is stuck in the application's code. Virtual time passes only in the "
-          "waits "
-          "of Space, Receipt and Process, not in a future, a lock or a real sleep.\n",
+          "waits of Space, Receipt and Process, not in a future, a lock or a real sleep.\n",
           stderr);
       member.passed.wait(lock, is_back);
     }

@@ -112,7 +112,7 @@ std::optional<Broken> Explorer::check_healed(const ClusterState& state) {
       })) {
     return std::nullopt;
   }
-  std::vector<std::unique_ptr<ExploredProcess>> processes;
+  std::vector<std::unique_ptr<Process>> processes;
   Clock known;
   for (const HistoryId id : state.nodes) {
     processes.push_back(histories_.rebuild(id));

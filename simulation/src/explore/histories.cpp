@@ -29,14 +29,14 @@ std::size_t Histories::HashKey::operator()(const Key& key) const {
 }
 
 Result<std::vector<HistoryId>> Histories::begin() {
-  std::vector<std::unique_ptr<ExploredProcess>> processes;
+  std::vector<std::unique_ptr<Process>> processes;
   for (NodeIndex node = 0; node < scope_.nodes.size(); ++node) {
-    processes.push_back(std::make_unique<ExploredProcess>(scope_, keys_, messages_, node));
+    processes.push_back(std::make_unique<Process>(scope_, keys_, messages_, node));
   }
   beginnings_.assign(processes.size(), {});
   std::vector<History> begun(processes.size());
   LiveCluster cluster(std::move(processes), messages_,
-                      [&](NodeIndex node, const NodeInput& input, ExploredProcess::Outcome& outcome) {
+                      [&](NodeIndex node, const NodeInput& input, Process::Outcome& outcome) {
                         beginnings_[node].push_back(input);
                         if (!outcome.commit) return;
                         begun[node].commits.push_back(static_cast<CommitId>(commits_.size()));
@@ -45,7 +45,7 @@ Result<std::vector<HistoryId>> Histories::begin() {
   const auto settle = [&] { return cluster.settle(settle_within); };
   const auto write = [&](const std::vector<ScopeStep>& steps) {
     return std::ranges::all_of(steps, [&](const ScopeStep& step) {
-      const ExploredProcess& receiver = *cluster.processes()[step.to];
+      const Process& receiver = *cluster.processes()[step.to];
       cluster.give(step.at, {.kind = NodeInput::Kind::step,
                              .step = &step,
                              .receiver = receiver.up() ? receiver.document().self() : ReplicaId()});
@@ -84,8 +84,8 @@ HistoryId Histories::after(HistoryId id, NodeInput input) {
   const History& before = histories_[id];
   input.at =
       input.kind == NodeInput::Kind::tick ? std::max(before.now, before.deadline) : before.now;
-  std::unique_ptr<ExploredProcess> process = take(id);
-  ExploredProcess::Outcome outcome = process->apply(input);
+  std::unique_ptr<Process> process = take(id);
+  Process::Outcome outcome = process->apply(input);
   if (!outcome.broken) outcome.broken = process->broken_invariant();
   History history;
   history.parent = id;
@@ -110,7 +110,7 @@ HistoryId Histories::after(HistoryId id, NodeInput input) {
   return next;
 }
 
-void Histories::describe(History& history, const ExploredProcess& process, ExploredProcess::Outcome outcome) {
+void Histories::describe(History& history, const Process& process, Process::Outcome outcome) {
   history.sent = std::move(outcome.sent);
   history.broken = std::move(outcome.broken);
   history.up = process.up();
@@ -133,27 +133,27 @@ void Histories::describe(History& history, const ExploredProcess& process, Explo
   }
 }
 
-std::unique_ptr<ExploredProcess> Histories::rebuild(HistoryId id) {
+std::unique_ptr<Process> Histories::rebuild(HistoryId id) {
   std::vector<const NodeInput*> inputs;
   for (HistoryId at = id; histories_[at].parent != History::none; at = histories_[at].parent) {
     inputs.push_back(&histories_[at].input);
   }
   const NodeIndex node = histories_[id].node;
-  auto process = std::make_unique<ExploredProcess>(scope_, keys_, messages_, node);
+  auto process = std::make_unique<Process>(scope_, keys_, messages_, node);
   for (const NodeInput& input : beginnings_[node]) process->apply(input);
   for (auto input = inputs.rbegin(); input != inputs.rend(); ++input) process->apply(**input);
   return process;
 }
 
-std::unique_ptr<ExploredProcess> Histories::take(HistoryId id) {
+std::unique_ptr<Process> Histories::take(HistoryId id) {
   const auto running = running_.find(id);
   if (running == running_.end()) return rebuild(id);
-  std::unique_ptr<ExploredProcess> process = std::move(running->second);
+  std::unique_ptr<Process> process = std::move(running->second);
   running_.erase(running);
   return process;
 }
 
-void Histories::keep(HistoryId id, std::unique_ptr<ExploredProcess> process) {
+void Histories::keep(HistoryId id, std::unique_ptr<Process> process) {
   running_[id] = std::move(process);
   running_order_.push_back(id);
   while (running_order_.size() > running_max) {
@@ -162,7 +162,7 @@ void Histories::keep(HistoryId id, std::unique_ptr<ExploredProcess> process) {
   }
 }
 
-const ExploredProcess& Histories::look_at(HistoryId id) {
+const Process& Histories::look_at(HistoryId id) {
   if (!running_.contains(id)) keep(id, rebuild(id));
   return *running_.at(id);
 }

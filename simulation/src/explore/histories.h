@@ -60,8 +60,8 @@ class Histories {
   const ExploredCommit& commit(CommitId id) const { return commits_[id]; }
 
   // The node as it is after this; valid until the next call.
-  const ExploredProcess& look_at(HistoryId history);
-  std::unique_ptr<ExploredProcess> rebuild(HistoryId history);
+  const Process& look_at(HistoryId history);
+  std::unique_ptr<Process> rebuild(HistoryId history);
 
  private:
   struct Key {
@@ -76,9 +76,9 @@ class Histories {
     std::size_t operator()(const Key& key) const;
   };
 
-  std::unique_ptr<ExploredProcess> take(HistoryId history);
-  void keep(HistoryId history, std::unique_ptr<ExploredProcess> process);
-  void describe(History& history, const ExploredProcess& process, ExploredProcess::Outcome outcome);
+  std::unique_ptr<Process> take(HistoryId history);
+  void keep(HistoryId history, std::unique_ptr<Process> process);
+  void describe(History& history, const Process& process, Process::Outcome outcome);
 
   const Scope& scope_;
   const KeySpace& keys_;
@@ -87,7 +87,7 @@ class Histories {
   std::deque<ExploredCommit> commits_;
   std::vector<std::vector<NodeInput>> beginnings_;  // by node
   std::unordered_map<Key, HistoryId, HashKey> next_;
-  std::unordered_map<HistoryId, std::unique_ptr<ExploredProcess>> running_;  // some, to go on from
+  std::unordered_map<HistoryId, std::unique_ptr<Process>> running_;  // some, to go on from
   std::deque<HistoryId> running_order_;
 };
 

@@ -12,7 +12,7 @@ constexpr std::size_t inputs_max = 100'000;
 
 }  // namespace
 
-LiveCluster::LiveCluster(std::vector<std::unique_ptr<ExploredProcess>> processes,
+LiveCluster::LiveCluster(std::vector<std::unique_ptr<Process>> processes,
                          const MessageTable& messages, Observer observer)
     : processes_(std::move(processes)), messages_(messages), observer_(std::move(observer)) {
   for (const auto& process : processes_) clocks_.push_back(process->now());
@@ -20,7 +20,7 @@ LiveCluster::LiveCluster(std::vector<std::unique_ptr<ExploredProcess>> processes
 
 void LiveCluster::give(NodeIndex node, NodeInput input) {
   input.at = clocks_[node];
-  ExploredProcess::Outcome outcome = processes_[node]->apply(input);
+  Process::Outcome outcome = processes_[node]->apply(input);
   if (observer_) observer_(node, input, outcome);
   if (outcome.broken && !broken_) broken_ = outcome.broken;
   under_way_.insert(under_way_.end(), outcome.sent.begin(), outcome.sent.end());
@@ -66,7 +66,7 @@ void LiveCluster::advance(Duration limit) {
 }
 
 std::string LiveCluster::unsettled() const {
-  const ExploredProcess* first = nullptr;
+  const Process* first = nullptr;
   const bool all_up = std::ranges::all_of(processes_, [](const auto& one) { return one->up(); });
   for (const auto& process : processes_) {
     if (!process->up()) continue;

@@ -15,12 +15,12 @@ namespace rejoin::simulation {
 class LiveCluster {
  public:
   // Hears of each input before it is given, and of what it led to.
-  using Observer = std::function<void(NodeIndex, const NodeInput&, ExploredProcess::Outcome&)>;
+  using Observer = std::function<void(NodeIndex, const NodeInput&, Process::Outcome&)>;
 
-  LiveCluster(std::vector<std::unique_ptr<ExploredProcess>> processes, const MessageTable& messages,
+  LiveCluster(std::vector<std::unique_ptr<Process>> processes, const MessageTable& messages,
               Observer observer);
 
-  const std::vector<std::unique_ptr<ExploredProcess>>& processes() const { return processes_; }
+  const std::vector<std::unique_ptr<Process>>& processes() const { return processes_; }
   void give(NodeIndex node, NodeInput input);
   // Until all nodes that are up agree, keep everything and wait for nothing; false, and why(), when
   // they do not in `limit`.
@@ -35,7 +35,7 @@ class LiveCluster {
   void advance(Duration limit);
   std::string unsettled() const;
 
-  std::vector<std::unique_ptr<ExploredProcess>> processes_;
+  std::vector<std::unique_ptr<Process>> processes_;
   const MessageTable& messages_;
   Observer observer_;
   std::vector<Duration> clocks_;

@@ -30,7 +30,7 @@ MessageId MessageTable::intern(ExploredMessage message) {
   return id;
 }
 
-ExploredProcess::ExploredProcess(const Scope& scope, const KeySpace& keys, MessageTable& messages, NodeIndex index)
+Process::Process(const Scope& scope, const KeySpace& keys, MessageTable& messages, NodeIndex index)
     : keys_(keys), messages_(messages), index_(index), nodes_(scope.nodes) {
   options_.name = scope.nodes[index];
   if (scope.name_members) options_.members = scope.nodes;
@@ -45,16 +45,16 @@ ExploredProcess::ExploredProcess(const Scope& scope, const KeySpace& keys, Messa
   }
 }
 
-node::Now ExploredProcess::local_now() const {
+node::Now Process::local_now() const {
   const auto millis = std::chrono::duration_cast<std::chrono::milliseconds>(now_).count();
   return {now_, epoch_millis + static_cast<std::uint64_t>(millis)};
 }
 
-void ExploredProcess::broken(Outcome& outcome, Promise promise, const std::string& what) const {
+void Process::broken(Outcome& outcome, Promise promise, const std::string& what) const {
   if (!outcome.broken) outcome.broken = Broken{promise, name() + ' ' + what};
 }
 
-ExploredProcess::Outcome ExploredProcess::apply(const NodeInput& input) {
+Process::Outcome Process::apply(const NodeInput& input) {
   using Kind = NodeInput::Kind;
   Outcome outcome;
   now_ = input.at;
@@ -97,7 +97,7 @@ ExploredProcess::Outcome ExploredProcess::apply(const NodeInput& input) {
   return outcome;
 }
 
-void ExploredProcess::start(Outcome& outcome) {
+void Process::start(Outcome& outcome) {
   ++life_;
   auto stored = disk_.load();
   if (!stored.ok()) {
@@ -126,7 +126,7 @@ void ExploredProcess::start(Outcome& outcome) {
   core_->tick(local_now());
 }
 
-void ExploredProcess::keep_batch(Outcome& outcome) {
+void Process::keep_batch(Outcome& outcome) {
   if (auto status = disk_.write(*batch_); !status.ok()) {
     broken(outcome, Promise::durability,
            "produced a batch that the store cannot write: " + status.error().to_string());
@@ -137,7 +137,7 @@ void ExploredProcess::keep_batch(Outcome& outcome) {
   last_time_on_disk_ = batch_time_;
 }
 
-void ExploredProcess::take_step(const NodeInput& input, Outcome& outcome) {
+void Process::take_step(const NodeInput& input, Outcome& outcome) {
   ExploredCommit commit;
   commit.before = document().clock_with_retired();
   const auto committed = core_->transact(
@@ -163,7 +163,7 @@ void ExploredProcess::take_step(const NodeInput& input, Outcome& outcome) {
 }
 
 // What the core wants after an input, as Host does it.
-void ExploredProcess::pump(Outcome& outcome) {
+void Process::pump(Outcome& outcome) {
   node::Outputs outputs = core_->take();
   for (auto& send : outputs.sends) {
     const NodeIndex to = index_of_.at(send.to);
@@ -195,7 +195,7 @@ void ExploredProcess::pump(Outcome& outcome) {
 }
 
 // What can be said of this node alone.
-void ExploredProcess::check(Outcome& outcome) {
+void Process::check(Outcome& outcome) {
   const Clock& clock = document().clock_with_retired();
   if (!clock.includes(clock_)) {
     broken(outcome, Promise::clocks,
@@ -213,7 +213,7 @@ void ExploredProcess::check(Outcome& outcome) {
   }
 }
 
-std::optional<Broken> ExploredProcess::broken_invariant() const {
+std::optional<Broken> Process::broken_invariant() const {
   if (!up()) return std::nullopt;
   const Status status = core_->check_invariants();
   if (status.ok()) return std::nullopt;

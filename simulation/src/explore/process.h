@@ -68,7 +68,7 @@ struct Broken {
   std::string what;
 };
 
-class ExploredProcess {
+class Process {
  public:
   struct Outcome {
     std::vector<MessageId> sent;
@@ -76,7 +76,7 @@ class ExploredProcess {
     std::optional<Broken> broken;
   };
 
-  ExploredProcess(const Scope& scope, const KeySpace& keys, MessageTable& messages, NodeIndex index);
+  Process(const Scope& scope, const KeySpace& keys, MessageTable& messages, NodeIndex index);
   Outcome apply(const NodeInput& input);
   // What takes longer to see: the core's and the kernel's invariants.
   std::optional<Broken> broken_invariant() const;

@@ -12,35 +12,10 @@
 
 namespace rejoin::simulation {
 
-// One life of the application on a node. Its code runs on a thread of its own, in virtual time: one
-// thread runs at a time, until it waits.
-//
-// If the node crashes, the wait throws an exception that is not a std::exception. Let it pass, and
-// do not wait in a destructor.
-class Process {
- public:
-  virtual ~Process() = default;
-
-  virtual const std::string& name() const = 0;  // of the node
-  virtual node::NodeHandle& node() = 0;
-  // Opens a durable space on all nodes.
-  virtual node::Space space(const std::string& name) = 0;
-
-  // Waits for the next step, and returns false once the scenario's duration is over. Steps come at
-  // random times, at the mean interval `every`. Shrinking removes those that a failure does not
-  // need.
-  virtual bool next_step(Duration every) = 0;
-  virtual Random& random() = 0;  // each step has a generator of its own
-  virtual void sleep(Duration duration) = 0;
-  virtual WallTime wall_time() const = 0;         // by the node's clock
-  virtual void log(const std::string& line) = 0;  // adds a line to the timeline
-  // Never returns, so that watches stay active. Simulation::run() does not wait for this process.
-  virtual void keep_running() = 0;
-};
-
 // One run. Register the processes and properties, and then call run().
 class Simulation {
  public:
+  class Process;
   using Code = std::function<void(Process&)>;
 
   virtual ~Simulation() = default;
@@ -71,6 +46,32 @@ class Simulation {
   virtual void run() = 0;
   // Any node's space, for checks. It throws std::runtime_error while that node is down.
   virtual node::Space space(const std::string& node, const std::string& name) = 0;
+};
+
+// One life of the application on a node. Its code runs on a thread of its own, in virtual time: one
+// thread runs at a time, until it waits.
+//
+// If the node crashes, the wait throws an exception that is not a std::exception. Let it pass, and
+// do not wait in a destructor.
+class Simulation::Process {
+ public:
+  virtual ~Process() = default;
+
+  virtual const std::string& name() const = 0;  // of the node
+  virtual node::NodeHandle& node() = 0;
+  // Opens a durable space on all nodes.
+  virtual node::Space space(const std::string& name) = 0;
+
+  // Waits for the next step, and returns false once the scenario's duration is over. Steps come at
+  // random times, at the mean interval `every`. Shrinking removes those that a failure does not
+  // need.
+  virtual bool next_step(Duration every) = 0;
+  virtual Random& random() = 0;  // each step has a generator of its own
+  virtual void sleep(Duration duration) = 0;
+  virtual WallTime wall_time() const = 0;         // by the node's clock
+  virtual void log(const std::string& line) = 0;  // adds a line to the timeline
+  // Never returns, so that watches stay active. Simulation::run() does not wait for this process.
+  virtual void keep_running() = 0;
 };
 
 // Makes the workload that calls `test` once in each run. Pass it to main(), or set it in
