@@ -230,13 +230,16 @@ void spend_a_budget(Simulation& sim) {
   constexpr std::int64_t funds = 40;
   const Path budget = Path().child(Type::bounded_counter, "budget");
   std::int64_t spent = 0;
-  bool is_funded = false;
+  std::string funder;
   sim.on_each_node([&](Process& own) {
     node::Space space = own.space("main");
     const auto fund = [](Transaction& t) {
       return t.root().bounded_counter("budget").increment(funds);
     };
-    if (!std::exchange(is_funded, true)) (void)space.transact(fund);
+    if (funder.empty()) {
+      funder = own.name();
+      (void)space.transact(fund);
+    }
     (void)space.answer_requests(budget);
     const node::Subscription watch = space.watch(Path(), [&](const node::ChangeNotice&) {
       sim.always("no more calls than funds", calls_in(space) <= funds);
@@ -244,7 +247,7 @@ void spend_a_budget(Simulation& sim) {
     while (own.next_step(2s)) {
       const auto receipt = space.decrement_or_ask(budget, 1, 1s, add_one_call);
       if (receipt && receipt->wait_durable(1s)) sim.always("within the budget", ++spent <= funds);
-      sim.sometimes("rights are missing", !receipt.ok());
+      sim.sometimes("another node gets rights", receipt.ok() && own.name() != funder);
     }
   });
   sim.eventually("no call is lost", [&] { return calls_in(sim.space("a", "main")) >= spent; });
@@ -261,7 +264,8 @@ TEST(Application, escrow_holds_through_faults_and_extreme_options) {
       scenario, {.last_seed = 20, .threads = 2, .workload = application(spend_a_budget)});
   for (const RunResult& failure : result.failures)
     ADD_FAILURE() << "seed " << failure.seed << ": " << failure.check << ": " << failure.failure;
-  EXPECT_GT(result.total.counts.at("requests for rights answered"), 20U);
+  EXPECT_GT(result.seeds_held.at("another node gets rights"), 10U);
+  EXPECT_GT(result.total.counts.at("reads ahead"), 0U);
 }
 
 TEST(Application, a_seed_gives_the_same_trace_whether_or_not_it_is_recorded) {

@@ -84,7 +84,7 @@ class BridgedApplication : public testing::Test {
   }
 
   const RunResult& finish(const json::array_t& command) {
-    EXPECT_TRUE(answer({command}).contains("end"));
+    EXPECT_TRUE(answer(json::array_t(1, json(command))).contains("end"));
     simulator_.join();
     return result_;
   }
