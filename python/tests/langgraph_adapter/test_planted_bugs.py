@@ -1,6 +1,7 @@
 """The simulator finds bugs in a LangGraph application, and passes it once they are fixed."""
 
 import asyncio
+import re
 import subprocess
 import sys
 from contextlib import suppress
@@ -131,6 +132,9 @@ def replayed(application, file, times):
 def test_a_bug_is_found_and_its_shrunk_run_repeats(application, tmp_path):
     failure = failure_of(application, seeds=100, shrink_for=5, output=tmp_path / "failure")
     assert failure.violated == BUGS[application], failure
+    assert re.search(r'reads at .: thread "\w+" is empty', str(failure)), failure
+    assert re.search(r'writes at .: thread "\w+" is updated', str(failure)), failure
+    assert "msgpack" not in str(failure)
     expected = f"{failure.violated} {failure.trace_hash}"
     assert replayed(application, failure.file, 10) == {expected}
     command = [sys.executable, __file__, application.__name__, failure.file]

@@ -47,7 +47,7 @@ def test_a_failure_is_shrunk_and_shown_in_the_terms_of_the_application(simulate)
     assert failure.violated == "one owner"
     assert re.search(r"2 nodes, [01] faults?, 2 client steps", text), text
     job = re.match(r"one owner: (job\d)", text)[1]
-    assert len(re.findall(rf"worker . reads /{job} \(absent\)", text)) == 2, text
+    assert len(re.findall(rf"worker . reads at .: jobs /{job} \(absent\)", text)) == 2, text
     assert len(re.findall(rf'/{job}.*"[abc]"', text)) >= 2, text
     assert 'sim.always("one owner"' in text and "again" not in text
     assert "rejoin." not in text and len(text.splitlines()) < 35, text

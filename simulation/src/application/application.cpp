@@ -32,6 +32,8 @@ bool Application::is_observed() const {
   return world_->trace_.enabled() || world_->recorder_ != nullptr;
 }
 
+Recorder* Application::recorder() const { return world_->recorder_.get(); }
+
 std::uint64_t Application::seed() const { return world_->result_.seed; }
 
 // ---- Processes ----

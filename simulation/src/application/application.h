@@ -14,6 +14,7 @@ namespace rejoin::simulation {
 
 class Host;
 class NodeProcess;
+class Recorder;
 class World;
 
 class Application : public Workload {
@@ -47,7 +48,8 @@ class Application : public Workload {
  protected:
   virtual void healed() = 0;  // all faults have ended for good
 
-  bool is_observed() const;  // by a trace or a recording
+  bool is_observed() const;    // by a trace or a recording
+  Recorder* recorder() const;  // may be null
   std::uint64_t seed() const;
   Status inject(PlannedFault fault);
   void end_faults();

@@ -10,6 +10,7 @@
 #include "application/node_process.h"
 #include "rejoin/crdt/base64.h"
 #include "server/io/socket_lines.h"
+#include "world/recorder.h"
 #include "world/streams.h"
 
 namespace rejoin::simulation {
@@ -148,6 +149,8 @@ class Bridge final : public Application {
       const json& node = command.at(1);
       cluster().narrate(node.is_null() ? std::nullopt : std::optional(node_named(node)),
                         command.at(2));
+    } else if (name == "group") {
+      if (recorder() != nullptr) recorder()->group(command.at(1), command.at(2), command.at(3));
     } else if (name == "inject") {
       const Status injected = inject({.kind = fault_kind_named(command.at(1)),
                                       .lasts = Duration(command.at(3).get<std::int64_t>()),

@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::size_t listed_max = 6;  // events or digests of one message
 constexpr std::size_t author_bytes_max = 40;
+constexpr std::string_view group_reading = "is updated";
 
 std::string range_of(const Event& event) {
   std::string text = Dot{event.writer(), event.first()}.to_string();
@@ -226,6 +227,41 @@ bool Recorder::is_hidden(const std::string& space, const Path& cell) const {
   return !part_.has_internals && is_internal_cell(space, cell);
 }
 
+void Recorder::group(const std::string& space, const std::string& key, const std::string& noun) {
+  if (!part_.has_internals) nouns_[{space, key}] = noun;
+}
+
+// Returns false if the cell is in no group.
+bool Recorder::add_group(Recording::Mark& mark, const std::string& space, const Path& cell) {
+  const auto& steps = cell.steps();
+  if (steps.empty()) return false;
+  const auto noun = nouns_.find({space, std::string(steps[0].key.contents())});
+  if (noun == nouns_.end()) return false;
+  const std::string name = steps.size() > 1 ? ' ' + printable_value(steps[1].key) : "s";
+  const Recording::PathIndex index = index_of(noun->second + name);
+  if (std::ranges::count(mark.paths, index) == 0) {
+    mark.paths.push_back(index);
+    mark.readings.emplace_back(group_reading);
+  }
+  return true;
+}
+
+// One change of a group often takes several commits.
+void Recorder::drop_repeated_mark() {
+  constexpr std::chrono::milliseconds interval{100};
+  const Recording::Mark& last = into_.marks.back();
+  if (std::ranges::any_of(last.readings, [](const auto& text) { return text != group_reading; }))
+    return;
+  const auto earlier =
+      std::find_if(into_.marks.rbegin() + 1, into_.marks.rend(), [&](const Recording::Mark& mark) {
+        return mark.node == last.node || last.at - mark.at > interval;
+      });
+  if (earlier != into_.marks.rend() && last.at - earlier->at <= interval && !last.paths.empty() &&
+      earlier->text == last.text && earlier->paths == last.paths) {
+    into_.marks.pop_back();
+  }
+}
+
 void Recorder::committed(NodeIndex node, const std::string& space, const Event& event) {
   if (!is_in_part()) return;
   std::vector<CellWrite> writes = cell_writes(event);
@@ -238,11 +274,15 @@ void Recorder::committed(NodeIndex node, const std::string& space, const Event& 
                               : printable(event.author(), author_bytes_max) + verb + " at " + name);
   Recording::Mark& commit = into_.marks.back();
   for (const auto& [cell, text] : writes) {
-    recent_[{node, space}].push_back({cell, into_.marks.size() - 1, commit.paths.size(), !text});
+    const bool is_grouped = add_group(commit, space, cell);
+    recent_[{node, space}].push_back(
+        {cell, into_.marks.size() - 1, commit.paths.size(), !text && !is_grouped});
+    if (is_grouped) continue;
     commit.paths.push_back(index_of(cell_name(space, cell)));
     commit.readings.push_back(text.value_or("changes"));
   }
   paths_of_[event.id()] = commit.paths;
+  drop_repeated_mark();
 }
 
 // The document has the result of only the last write to each cell.
@@ -273,9 +313,11 @@ void Recorder::learned(NodeIndex node, const std::string& space, const Document&
   Recording::Mark& applied = into_.marks.back();
   applied.cause = handling_;
   for (const Path& cell : cells) {
+    if (add_group(applied, space, cell)) continue;
     applied.paths.push_back(index_of(cell_name(space, cell)));
     applied.readings.push_back(cell_reading(document, cell));
   }
+  drop_repeated_mark();
 }
 
 void Recorder::read_last_commits(

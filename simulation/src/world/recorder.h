@@ -31,6 +31,8 @@ class Recorder {
   // What nodes learn until the next call came with this message; -1: with none.
   void handling(std::ptrdiff_t message) { handling_ = message; }
 
+  // Shows everything below /KEY/NAME as one object, for a library that spreads it over many cells.
+  void group(const std::string& space, const std::string& key, const std::string& noun);
   // Results that the event does not contain, like a counter's value, come with the next learned().
   void committed(NodeIndex node, const std::string& space, const Event& event);
   // These paths of the document have changed there.
@@ -60,6 +62,8 @@ class Recorder {
 
   void read_results(const std::vector<RecentWrite>& writes, const Document& document);
   bool is_hidden(const std::string& space, const Path& cell) const;
+  bool add_group(Recording::Mark& mark, const std::string& space, const Path& cell);
+  void drop_repeated_mark();
   bool is_before_part() const {
     return messages_ < part_.messages_before || queue_.now() < part_.from.value_or(Duration(0));
   }
@@ -73,6 +77,7 @@ class Recorder {
   std::map<std::string, Recording::PathIndex> path_indices_;
   std::map<std::pair<NodeIndex, std::string>, std::vector<RecentWrite>> recent_;  // by node and space
   std::map<Dot, std::vector<Recording::PathIndex>> paths_of_;  // by event
+  std::map<std::pair<std::string, std::string>, std::string> nouns_;  // by space and key
   std::vector<std::size_t> open_spans_;
   std::ptrdiff_t handling_ = -1;
 };

@@ -79,7 +79,7 @@ class Run:
                 _threads.replacements(),
                 _loop.replacements(self._new_loop),
                 self._network.replacements(),
-                Narrator(self._network).replacements(),
+                Narrator(self._network, self._begin["wall_us"]).replacements(),
             ):
                 stack.callback(setattr, owner, name, getattr(owner, name))
                 setattr(owner, name, value)
