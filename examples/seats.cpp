@@ -5,6 +5,7 @@
 #include <rejoin/simulation/application.h>
 
 #include <map>
+#include <utility>
 
 using namespace rejoin;
 using namespace std::chrono_literals;
@@ -29,8 +30,7 @@ Path stock_of(const std::string& seat) {
 // Each seat has one escrow right, and only the node that holds it can sell the seat.
 Status offer(node::Space& space, const std::string& seat) {
   REJOIN_TRY_ASSIGN(const node::Receipt receipt, space.transact({"airline"}, [&](Transaction& t) {
-    auto stock = t.root().map("stock").bounded_counter(seat);
-    return stock.exists() ? Status() : stock.increment(1);
+    return t.root().map("stock").bounded_counter(seat).increment(1);
   }));
   return receipt.wait_durable(5s);
 }
@@ -53,11 +53,13 @@ constexpr bool uses_escrow = false;
 void test_booking(simulation::Simulation& sim) {
   const std::vector<std::string> seats{"1A", "1B", "2A", "2B", "3A", "3B"};
   std::map<std::string, std::string> tickets;  // the customer of each seat
+  bool is_offered = false;
 
   sim.on_each_node([&](simulation::Simulation::Process& agent) {
     node::Space flight = agent.space("flight");
+    const bool is_airline = !std::exchange(is_offered, true);  // not again after a crash
     for (const std::string& seat : uses_escrow ? seats : std::vector<std::string>()) {
-      if (agent.name() == sim.nodes().front()) (void)offer(flight, seat);
+      if (is_airline) (void)offer(flight, seat);
       (void)flight.answer_requests(stock_of(seat));
     }
     while (agent.next_step(10s)) {

@@ -90,7 +90,8 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // ---- In the simulator. The driver must be the current machine, and outlive stop() ----
   static std::shared_ptr<Runtime> driven_by(RuntimeDriver& driver, NodeOptions options,
                                             CoreOptions core, DecrementCheck check_decrement);
-  std::shared_ptr<Core> driven_core();  // the driver uses it while no other thread runs
+  // The driver uses it while no other thread runs, and releases its spaces before one does.
+  std::shared_ptr<Core> driven_core();
   NodeHandle handle();
   void start_driven();  // once the stored spaces are open
   bool is_driven() const { return driver_ != nullptr; }

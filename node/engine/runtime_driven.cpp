@@ -29,10 +29,7 @@ void Runtime::start_driven() {
   just_started_ = true;
 }
 
-void Runtime::enter_machine() const {
-  Machine::current = driver_;
-  (void)core_.read();  // releases the spaces that the driver's use of the core has taken
-}
+void Runtime::enter_machine() const { Machine::current = driver_; }
 
 void Runtime::collect() { core_.move().collect(); }
 
@@ -47,7 +44,6 @@ bool Runtime::follow(const Outputs& outputs) {
 }
 
 void Runtime::read_ahead(const Load& load) {
-  enter_machine();
   if (SpaceTable::Entry lent = core_.spaces().find(load.space)) {
     SpaceUse use(core_, std::move(lent), SpaceUse::Mode::exclusive);
     use.lease().read_ahead(load.read_ahead);

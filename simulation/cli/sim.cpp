@@ -79,6 +79,11 @@ Status check_scenario(const Program& program, const Scenario& scenario) {
                       "needs your program; pass the file to the program or test that wrote it",
                       scenario.source);
   }
+  if (scenario.fleet && program.workload) {
+    return make_error(ErrorCode::invalid_argument,
+                      "a scenario with a [fleet] cannot run a workload of your own",
+                      scenario.source);
+  }
   print_warnings(scenario);
   return {};
 }

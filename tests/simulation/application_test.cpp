@@ -183,6 +183,19 @@ TEST(Application, features_that_are_not_simulated_return_an_error) {
   });
 }
 
+TEST(Application, a_node_reports_its_status) {
+  expect_passes([](Simulation& sim) {
+    sim.on_node("a", [](Process& a) {
+      a.sleep(5s);
+      EXPECT_TRUE(a.node().is_ready());
+      EXPECT_THAT(a.node().health(), testing::IsEmpty());
+      EXPECT_THAT(a.node().metrics(), HasSubstr("rejoin_"));
+      EXPECT_FALSE(a.space("main").history(Path()).ok());
+    });
+    sim.run();
+  });
+}
+
 TEST(Application, properties_are_counted_and_fail_by_name) {
   const RunResult result = run_app([](Simulation& sim) {
     sim.always("fine", true);
@@ -266,6 +279,12 @@ TEST(Application, escrow_holds_through_faults_and_extreme_options) {
     ADD_FAILURE() << "seed " << failure.seed << ": " << failure.check << ": " << failure.failure;
   EXPECT_GT(result.seeds_held.at("another node gets rights"), 10U);
   EXPECT_GT(result.total.counts.at("reads ahead"), 0U);
+}
+
+TEST(Application, the_built_in_clients_of_a_scenario_do_not_run) {
+  const RunResult result = run_app(spend_a_budget, *find_scenario("attachments"));
+  EXPECT_TRUE(result.ok) << result.failure;
+  EXPECT_FALSE(result.counts.contains("attachments uploaded"));
 }
 
 TEST(Application, a_seed_gives_the_same_trace_whether_or_not_it_is_recorded) {

@@ -22,7 +22,8 @@ Application::~Application() = default;
 
 void Application::attach(World& world) {
   world_ = &world;
-  threads_ = std::make_unique<Threads>(world.queue_, [this] { after_turn(); });
+  threads_ = std::make_unique<Threads>(
+      world.queue_, [this] { before_turn(); }, [this] { after_turn(); });
   latest_.resize(world.scenario().nodes.size());
 }
 
@@ -47,6 +48,10 @@ std::shared_ptr<HostProcess> Application::make_process(Host& host, node::CoreOpt
 NodeProcess* Application::process_of(NodeIndex node) const {
   NodeProcess* const process = latest_.at(node);
   return process != nullptr && !process->has_crashed() ? process : nullptr;
+}
+
+void Application::before_turn() {
+  for (const auto& process : processes_) process->before_turn();
 }
 
 void Application::after_turn() {

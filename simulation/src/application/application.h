@@ -59,6 +59,7 @@ class Application : public Workload {
   void finish();  // the run ends when the nodes have converged
 
  private:
+  void before_turn();
   void after_turn();
   void poll_convergence(Duration deadline, const std::function<void()>& then);
 

@@ -91,6 +91,10 @@ void NodeProcess::pass_on_commits() {
     application_.note_commit(host_, space, *event);
 }
 
+void NodeProcess::before_turn() {
+  if (runtime_) runtime_->driven_core()->release_spaces();
+}
+
 void NodeProcess::after_turn() {
   if (has_crashed()) return;
   pass_on_commits();

@@ -38,6 +38,7 @@ class NodeProcess final : public HostProcess, public node::RuntimeDriver {
   void start_application(std::function<void()> body);
   void kill_application();
   void open(const Workload::Space& space);
+  void before_turn();
   void after_turn();  // passes on what the threads have done
 
   // ---- The server, which starts with its first use ----

@@ -50,8 +50,9 @@ struct Threads::Member {
   std::list<std::shared_ptr<Member>>::iterator place;
 };
 
-Threads::Threads(EventQueue& queue, std::function<void()> after_turn)
-    : queue_(queue), after_turn_(std::move(after_turn)) {}
+Threads::Threads(EventQueue& queue, std::function<void()> before_turn,
+                 std::function<void()> after_turn)
+    : queue_(queue), before_turn_(std::move(before_turn)), after_turn_(std::move(after_turn)) {}
 
 Threads::~Threads() { REJOIN_REQUIRE(members_.empty(), "a simulated thread has outlived its run"); }
 
@@ -103,6 +104,7 @@ bool Threads::run_next(const std::function<bool(const Member*)>& may_run) {
 
 void Threads::give_turn(Member& member) {
   REJOIN_ASSERT(running_ == nullptr);
+  before_turn_();
   ++turns_;
   running_ = &member;
   member.pass_turn(true);

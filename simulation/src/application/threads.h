@@ -23,8 +23,8 @@ class Threads {
     bool is_killed = false;
   };
 
-  // `after_turn` runs on the simulator's thread whenever another one has blocked or ended.
-  Threads(EventQueue& queue, std::function<void()> after_turn);
+  // The functions run on the simulator's thread, before another one runs and after it has stopped.
+  Threads(EventQueue& queue, std::function<void()> before_turn, std::function<void()> after_turn);
   ~Threads();  // all threads must have ended
 
   void start(const Group& group, std::function<void()> body);
@@ -53,6 +53,7 @@ class Threads {
   void give_turn(Member& member);
 
   EventQueue& queue_;
+  const std::function<void()> before_turn_;
   const std::function<void()> after_turn_;
   std::list<std::shared_ptr<Member>> members_;
   std::list<Member*> ready_;

@@ -71,7 +71,7 @@ World::World(const Scenario& scenario, const RunOptions& options)
   make_hosts();
   faults_ = std::make_unique<Faults>(scenario, random_.fork(for_faults), queue_, *network_,
                                      schedule_, trace_, hosts_, *this);
-  if (scenario.workload.attachments) {
+  if (scenario.workload.attachments && application_ == nullptr) {
     attachments_ =
         std::make_unique<AttachmentClients>(*this, hosts_, random_.fork(for_attachments));
   }
