@@ -287,6 +287,22 @@ TEST(Application, the_built_in_clients_of_a_scenario_do_not_run) {
   EXPECT_FALSE(result.counts.contains("attachments uploaded"));
 }
 
+TEST(Application, spaces_may_be_opened_late_on_carriers_and_old_disks) {
+  const auto open_spaces = [](Simulation& sim) {
+    sim.on_each_node([&](Process& own) {
+      while (own.next_step(3s))
+        (void)own.space("s" + std::to_string(sim.now() / 5s)).transact(add_one_call);
+    });
+    sim.run();
+  };
+  for (const char* name : {"carriers", "old_disks"}) {
+    const CampaignResult result =
+        run_campaign(*find_scenario(name), {.last_seed = 3, .workload = application(open_spaces)});
+    for (const RunResult& failure : result.failures)
+      ADD_FAILURE() << name << ": " << failure.failure;
+  }
+}
+
 TEST(Application, a_seed_gives_the_same_trace_whether_or_not_it_is_recorded) {
   const Scenario scenario = *find_scenario("application");
   const auto trace_of = [&](std::uint64_t seed, Recording* recording) {

@@ -37,7 +37,8 @@ Host::Image Host::image() const {
 void Host::install(const Image& image) {
   disk_->copy(*image.disk);
   for (auto& [name, space] : spaces_) {
-    space.clock = space.on_disk = image.on_disk.at(name);
+    const auto stored = image.on_disk.find(name);  // an application may have opened it later
+    space.clock = space.on_disk = stored == image.on_disk.end() ? Clock() : stored->second;
     space.ever_on_disk.join(space.on_disk);
   }
   has_new_image_ = true;

@@ -111,7 +111,7 @@ node::NodeOptions World::config_of(NodeIndex node, const std::vector<NodeIndex>&
   for (const NodeIndex peer : peers) {
     if (members_.is_dialled_at_first(peer)) config.peers[scenario_.nodes[peer]] = "";
   }
-  if (std::ranges::count(scenario_.carriers, name) > 0) {
+  if (std::ranges::count(scenario_.carriers, name) > 0 && application_ == nullptr) {
     for (const auto& space : services_->spaces) {
       if (!space.is_at(node)) continue;
       config.carried.push_back({.pattern = space.name, .durable = space.durable});
