@@ -8,6 +8,7 @@
 #include <charconv>
 #include <cstdio>
 #include <cstring>
+#include <filesystem>
 #include <string_view>
 
 #include "rejoin/node/plain_text.h"
@@ -91,6 +92,9 @@ Status check_scenario(const Program& program, const Scenario& scenario) {
 Result<Scenario> load_scenario(const Program& program, const std::string& name_or_path) {
   REJOIN_TRY_ASSIGN(Scenario scenario, find_scenario(name_or_path));
   REJOIN_TRY(check_scenario(program, scenario));
+  // The states that a built-in scenario expects are those of the built-in workload.
+  std::error_code ignored;
+  if (program.workload && !std::filesystem::exists(name_or_path, ignored)) scenario.expects.clear();
   return scenario;
 }
 

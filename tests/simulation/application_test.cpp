@@ -190,7 +190,7 @@ TEST(Application, a_node_reports_its_status) {
       EXPECT_TRUE(a.node().is_ready());
       EXPECT_THAT(a.node().health(), testing::IsEmpty());
       EXPECT_THAT(a.node().metrics(), HasSubstr("rejoin_"));
-      EXPECT_FALSE(a.space("main").history(Path()).ok());
+      EXPECT_FALSE(a.space("main").version_before(Dot()).ok());
     });
     sim.run();
   });

@@ -111,6 +111,24 @@ def test_a_failure_at_the_very_start_is_shrunk_to_a_valid_file(failure_of):
     assert failure_of(application).file.exists()
 
 
+def test_a_function_that_is_not_async_is_explained(failure_of):
+    assert "expected `async def`" in str(failure_of(lambda sim: None, shrink_for=0))
+
+
+def test_a_built_in_scenario_does_not_expect_the_states_of_the_built_in_workload(simulate):
+    assert simulate(lambda sim: asyncio.sleep(1), "partition_heal", seeds=2).seeds == 2
+
+
+def test_text_cannot_control_the_terminal_or_the_page(failure_of):
+    async def application(sim):
+        sim.note("\x1b[2J<img src=x>")
+        sim.always("\x1b[31m", False, "</script><img src=x>\x1b[2J")
+
+    failure = failure_of(application)
+    assert "\x1b" not in str(failure)
+    assert "<img src=x>" not in failure.file.with_suffix(".html").read_text()
+
+
 def test_an_application_that_never_ends_is_shown_where_it_waits(failure_of):
     async def application(sim):
         await asyncio.Event().wait()

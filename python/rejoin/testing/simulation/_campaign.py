@@ -19,6 +19,7 @@ from rejoin.testing.simulation._results import Property, Report, SimulationFaile
 from rejoin.testing.simulation._run import Application
 
 _REPEATABILITY = "the same seed gives the same run"
+_CONTROL = re.compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]")
 _EXIT_NOT_REACHED = 3
 _TIMELINE_LINES_MAX = 60
 
@@ -134,6 +135,7 @@ class _Campaign:
         if violated == _REPEATABILITY:
             variables, timeline = f"{variables} REJOIN_TWICE=1", []
         headline = f"{violated}: {failure['failure']}".removesuffix(f": {violated}")
+        headline = _CONTROL.sub(lambda found: f"\\u{ord(found[0]):04x}", headline)
         ending = f"Timeline: {self._path('.html')}\nReplay: {variables} {self.command}"
         parts = ["\n".join([headline, *lines]), "\n".join(timeline), story.tracebacks.get(seed)]
         return SimulationFailed(

@@ -13,6 +13,7 @@ from typing import Any
 from unittest import mock
 
 from rejoin._link.wire import Json
+from rejoin.errors import WrongType
 from rejoin.testing.simulation import _clock, _loop, _randomness, _threads, _tracebacks
 from rejoin.testing.simulation._narration import Narrator
 from rejoin.testing.simulation._network import Network
@@ -91,7 +92,10 @@ class Run:
     def _main(self) -> None:
         async def main() -> None:
             try:
-                await self._application(self._sim)
+                work: object = self._application(self._sim)
+                if not isinstance(work, Awaitable):
+                    raise WrongType("expected `async def`; run sync code with asyncio.to_thread")
+                await work
             except BaseException as error:
                 self._fail(error)
             else:
