@@ -1,6 +1,7 @@
 #include "application/bridge.h"
 
 #include <cstdlib>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <stdexcept>
 #include <utility>
@@ -30,8 +31,8 @@ class Bridge final : public Application {
   explicit Bridge(int socket) : socket_(socket) {}
 
   void start(Cluster& /*cluster*/) override {
-    links_.emplace(*this, Random(seed()).fork(for_application),
-                   std::bind_front(&Bridge::deliver, this));
+    links_ = std::make_unique<ClientLinks>(*this, Random(seed()).fork(for_application),
+                                           std::bind_front(&Bridge::deliver, this));
     cluster().after(Duration(0), [this] { take_turn({{"begin", describe_run()}}); });
   }
 
@@ -191,7 +192,7 @@ class Bridge final : public Application {
 
   const int socket_;
   std::string received_;
-  std::optional<ClientLinks> links_;
+  std::unique_ptr<ClientLinks> links_;
   json::array_t events_;
   Duration wake_at_ = Duration::max();
   std::uint64_t turns_ = 0;

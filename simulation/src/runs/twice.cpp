@@ -25,7 +25,8 @@ Duration time_of_difference(std::string_view first_trace, const TraceDifference&
   if (first || second) {
     return std::min(first.value_or(Duration::max()), second.value_or(Duration::max()));
   }
-  std::string_view before(first_trace.data(), difference.first.data());
+  std::string_view before = first_trace.substr(
+      0, static_cast<std::size_t>(difference.first.begin() - first_trace.begin()));
   while (!before.empty()) {
     before.remove_suffix(1);
     const std::size_t start = before.rfind('\n') + 1;
