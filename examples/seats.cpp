@@ -50,6 +50,10 @@ constexpr bool uses_escrow = true;
 constexpr bool uses_escrow = false;
 #endif
 
+std::string both_sales(const std::string& seat, const std::string& first, const std::string& second) {
+  return seat + " was sold to " + first + " and to " + second;
+}
+
 void test_booking(simulation::Simulation& sim) {
   const std::vector<std::string> seats{"1A", "1B", "2A", "2B", "3A", "3B"};
   std::map<std::string, std::string> tickets;  // the customer of each seat
@@ -67,8 +71,7 @@ void test_booking(simulation::Simulation& sim) {
       const std::string customer = "customer-" + std::to_string(agent.random().below(1000));
       if (!(uses_escrow ? book_with_escrow : book_naively)(flight, seat, customer)) continue;
       const auto [ticket, is_first] = tickets.emplace(seat, customer);
-      sim.always("no seat is sold twice", is_first,
-                 seat + " was sold to " + ticket->second + " and to " + customer);
+      sim.always("no seat is sold twice", is_first, both_sales(seat, ticket->second, customer));
     }
   });
   sim.run();

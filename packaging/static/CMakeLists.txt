@@ -14,7 +14,7 @@ target_include_directories(rejoin_static PRIVATE ${rejoin_SOURCE_DIR}/command/sr
                                                  ${rejoin_SOURCE_DIR}/crdt/include)
 rejoin_compile_options(rejoin_static)
 # As files: their targets would bring the shared libraries along.
-foreach(library demo page simulation node transport crdt)
+foreach(library demo simulation node transport crdt)
   target_link_libraries(rejoin_static PRIVATE $<TARGET_FILE:rejoin_${library}>)
 endforeach()
 # The node refers to libcurl only weakly, which would extract nothing from the archive.

@@ -58,7 +58,7 @@ int conclude_replay(std::optional<Promise> breaks, const RunResult& result,
       (breaks == Promise::workload ? "fail a check of the workload"
                                    : "violate \"" + std::string(to_string(*breaks)) + '"');
   if (result.ok) return fail(stated + ", but it passes; the bug appears to be fixed");
-  if (result.promise != breaks) {
+  if (result.promise && result.promise != breaks) {
     return fail(stated + ", but it violates \"" + std::string(to_string(*result.promise)) + '"');
   }
   return exit_failed;

@@ -134,7 +134,7 @@ int shrink_run(const Program& program, const ShrinkArguments& arguments) {
   }
   if (flags.story.empty()) return exit_done;
   SingleRun again(program, shrunk->scenario, flags);
-  again.run(*shrunk->scenario.seed);
+  again.run(shrunk->scenario.seed.value_or(seed));
   return again.write_page() ? exit_done : exit_failed;
 }
 

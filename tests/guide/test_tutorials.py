@@ -70,6 +70,8 @@ def play(page, folder):
     programs = folder / "build/release/bin"
     programs.mkdir(parents=True)
     (programs / "rejoin").symlink_to(PROGRAM)
+    for example in ROOT.glob("build/release/bin/example_*"):
+        (programs / example.name).symlink_to(example)
     path = os.pathsep.join([str(programs), str(Path(sys.executable).parent), os.environ["PATH"]])
     with (folder / "errors").open("w") as errors:
         shell = subprocess.Popen(

@@ -263,7 +263,8 @@ void spend_a_budget(Simulation& sim) {
       sim.sometimes("another node gets rights", receipt.ok() && own.name() != funder);
     }
   });
-  sim.eventually("no call is lost", [&] { return calls_in(sim.space("a", "main")) >= spent; });
+  sim.eventually("no call is lost",
+                 [&] { return calls_in(sim.space(sim.nodes().front(), "main")) >= spent; });
   sim.run();
 }
 

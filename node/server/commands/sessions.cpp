@@ -43,12 +43,12 @@ class SessionSearch {
       const auto copies = copy_behind(after);
       if (copies.empty()) return answer(nullptr);
       for (const SessionFilter::Copy& copy : copies) {
-        if (found_.size() == limit_) return answer(*after);
+        if (found_.size() == limit_) return answer(after.value_or(""));
         judge(copy);
         after = copy.id;
       }
     } while (steady_now() < deadline);
-    return answer(*after);
+    return answer(after.value_or(""));
   }
 
   json recent() {

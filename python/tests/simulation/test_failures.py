@@ -49,7 +49,7 @@ def test_a_failure_is_shrunk_and_shown_in_the_terms_of_the_application(simulate)
     job = re.match(r"one owner: (job\d)", text)[1]
     assert len(re.findall(rf"worker . reads at .: jobs /{job} \(absent\)", text)) == 2, text
     assert len(re.findall(rf'/{job}.*"[abc]"', text)) >= 2, text
-    assert 'sim.always("one owner"' in text and "again" not in text
+    assert 'sim.always("one owner"' in text and text.lower().count("replay:") == 1
     assert "rejoin." not in text and len(text.splitlines()) < 35, text
     assert job in failure.file.with_suffix(".html").read_text()
     with pytest.raises(SimulationFailed) as again:
