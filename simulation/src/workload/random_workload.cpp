@@ -49,7 +49,7 @@ void RandomWorkload::start(Cluster& cluster) {
         continue;
       keeps_[{node, leaf}] = random.between_signed(0, 4);
     }
-    answer_requests(node);
+    if (cluster.up(node)) answer_requests(node);
   }
   for (std::size_t i = 0; i < clients_.size(); ++i) {
     if (!cluster.begin_step(i, 0)) continue;

@@ -209,7 +209,7 @@ void World::note_losses(const Host& host) {
 
 void World::answer_requests(NodeIndex node, const std::string& space,
                             const node::AnswerRule& rule) {
-  if (auto status = hosts_[node]->answer_requests(space, rule); !status.ok()) {
+  if (auto status = running_host(node, "answer_requests").answer_requests(space, rule); !status.ok()) {
     fail(Promise::accepted_writes,
          hosts_[node]->name() + " cannot answer requests: " + status.error().to_string());
   }
