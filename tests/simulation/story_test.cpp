@@ -163,16 +163,18 @@ TEST(Recording, accounts_for_every_message) {
 TEST(Recording, does_not_change_what_happens) {
   const auto scenario = find_scenario("everything");
   ASSERT_TRUE(scenario.ok());
-  RunOptions options;
-  options.seed = 2;
-  options.hash_trace = true;
   Scenario shorter = *scenario;
   shorter.duration = seconds(15);
-  const RunResult unseen = run(shorter, options);
-  Recording recording;
-  options.recording = &recording;
-  EXPECT_EQ(run(shorter, options).trace_hash, unseen.trace_hash);
-  EXPECT_FALSE(recording.paths.empty());
+  for (std::uint64_t seed = 1; seed <= 7; ++seed) {  // some have a cell cache
+    RunOptions options;
+    options.seed = seed;
+    options.hash_trace = true;
+    const RunResult unseen = run(shorter, options);
+    Recording recording;
+    options.recording = &recording;
+    EXPECT_EQ(run(shorter, options).trace_hash, unseen.trace_hash) << "seed " << seed;
+    EXPECT_FALSE(recording.paths.empty());
+  }
 }
 
 TEST(Coverage, names_what_was_reached_and_what_was_not) {

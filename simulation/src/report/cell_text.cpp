@@ -93,10 +93,8 @@ std::string cell_name(const std::string& space, const Path& cell) {
 }
 
 std::string cell_reading(const Document& document, const Path& cell) {
-  // Reading a whole map would load its cells, and so change the run.
-  if (cell.type() == Type::map && is_paged(document)) {
-    return document.exists(cell) || cell.is_root() ? "changes" : "is removed";
-  }
+  // Any read affects what is evicted, so recording a run would change it.
+  if (is_paged(document)) return "changes";
   auto json = to_json(document, cell);
   if (!json.ok()) return "is removed";
   if (cell.is_root()) {

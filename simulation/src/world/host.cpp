@@ -428,7 +428,7 @@ Duration Host::pump_once() {
     begin_writing(std::move(outputs.batch));
   }
   for (const auto& notice : outputs.notices) {
-    // Reading affects what is evicted. So it is done whether or not the run is recorded.
+    // Like a watcher's, these reads affect what is evicted.
     if (core_->cache() != nullptr && notice.kind == node::Notice::Kind::changed) {
       for (const Path& path : notice.paths) (void)core_->document(notice.space).exists(path);
     }
