@@ -86,6 +86,7 @@ nav:
       - how-to/operating.md
       - how-to/backups.md
       - how-to/fleets.md
+      - how-to/port-443.md
       - how-to/spaces.md
       - how-to/upgrading.md
       - how-to/small-devices.md

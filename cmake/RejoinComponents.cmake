@@ -58,9 +58,9 @@ macro(rejoin_find_what_libraries_need)
     enable_language(C)  # CapnProto's CMake file needs it
     rejoin_find(CapnProto::capnp CapnProto)
     rejoin_find(cppzmq cppzmq)
+    rejoin_find(OpenSSL::SSL OpenSSL COMPONENTS SSL)
   endif()
   if("node" IN_LIST rejoin_components)
-    rejoin_find(OpenSSL::SSL OpenSSL COMPONENTS SSL)
     rejoin_find(SQLite::SQLite3 SQLite3)
     if(TARGET SQLite::SQLite3)  # current CMake deprecates this name, but 3.25 has no other
       set_property(TARGET SQLite::SQLite3 PROPERTY DEPRECATION)
@@ -81,8 +81,8 @@ endmacro()
 
 # The same by the names of pkg-config.
 set(rejoin_crdt_modules "libcrypto libxxhash libzstd")
-set(rejoin_transport_modules "capnp libzmq")
-set(rejoin_node_modules "libssl sqlite3 spdlog tomlplusplus zlib prometheus-cpp-core")
+set(rejoin_transport_modules "capnp libzmq libssl")
+set(rejoin_node_modules "sqlite3 spdlog tomlplusplus zlib prometheus-cpp-core")
 if(REJOIN_S3)
   string(APPEND rejoin_node_modules " libsodium")
 endif()

@@ -14,7 +14,7 @@ rejoin_layer(history USES base storage LIBRARIES SQLite::SQLite3 PkgConfig::xxha
 rejoin_layer(attachments USES platform base LIBRARIES OpenSSL::Crypto)
 rejoin_layer(backup COLD USES platform base storage history attachments LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
 rejoin_layer(engine USES platform base config storage history attachments LIBRARIES SQLite::SQLite3 spdlog::spdlog PkgConfig::prometheus)
-rejoin_layer(server USES platform base config LIBRARIES OpenSSL::SSL PkgConfig::prometheus
+rejoin_layer(server USES platform websocket base config LIBRARIES OpenSSL::SSL PkgConfig::prometheus
              SOURCES ${CMAKE_CURRENT_BINARY_DIR}/console_page.cpp)
 
 # GCC warns about the frames of file-local coroutines in a file that another one includes.

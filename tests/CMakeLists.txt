@@ -6,7 +6,10 @@ target_link_libraries(crdt_history PUBLIC rejoin::crdt rapidcheck
                       PRIVATE nlohmann_json::nlohmann_json)
 rejoin_compile_options(crdt_history)
 rejoin_tests(crdt rejoin::crdt crdt_history nlohmann_json::nlohmann_json ZLIB::ZLIB)
-rejoin_tests(transport rejoin_schema cppzmq)
+add_library(transport_sources INTERFACE)
+target_include_directories(transport_sources INTERFACE ${rejoin_SOURCE_DIR}/transport/src
+                                                       ${rejoin_BINARY_DIR}/layers/websocket)
+rejoin_tests(transport transport_sources rejoin_schema cppzmq)
 add_library(replication_sources INTERFACE)
 target_include_directories(replication_sources INTERFACE ${rejoin_SOURCE_DIR}/node/replication/src)
 rejoin_tests(replication replication_sources rejoin::replication crdt_history)

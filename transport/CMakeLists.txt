@@ -1,8 +1,10 @@
 rejoin_library(transport)
-target_link_libraries(rejoin_transport PUBLIC rejoin::crdt PRIVATE CapnProto::capnp cppzmq)
+target_link_libraries(rejoin_transport PUBLIC rejoin::crdt
+                                       PRIVATE CapnProto::capnp cppzmq OpenSSL::SSL)
 
-rejoin_use_layers(rejoin_transport platform)
-target_sources(rejoin_transport PRIVATE $<TARGET_OBJECTS:rejoin_platform_layer>)
+rejoin_use_layers(rejoin_transport platform websocket)
+target_sources(rejoin_transport PRIVATE $<TARGET_OBJECTS:rejoin_platform_layer>
+                                        $<TARGET_OBJECTS:rejoin_websocket_layer>)
 
 # The code generated from the schema, without our warnings: it is not ours to correct.
 set(CAPNPC_SRC_PREFIX ${CMAKE_CURRENT_SOURCE_DIR}/schema)

@@ -27,6 +27,7 @@ struct EnrolOptions {
   std::string config;
   std::string directory;
   std::string site_address;
+  transport::WssOptions wss;
   bool is_metered = false;
   double timeout_seconds = 30;
 };
@@ -51,6 +52,10 @@ std::string device_config(const EnrolOptions& options, const node::Enrolment& en
   text += "\n[overlay]\nleaf = true\n";
   if (!options.site_address.empty())
     text += "advertise = " + toml_string(options.site_address) + '\n';
+  if (options.wss != transport::WssOptions()) text += "\n[wss]\n";
+  if (!options.wss.proxy.empty()) text += "proxy = " + toml_string(options.wss.proxy) + '\n';
+  if (!options.wss.ca_file.empty())
+    text += "ca_file = " + toml_string(std::filesystem::absolute(options.wss.ca_file)) + '\n';
   std::string keys = "\n[keys]\n";
   text += "\n[peers]\n";
   for (const auto& [name, hub] : enrolment.hubs) {
@@ -74,6 +79,9 @@ int run_enrol(EnrolOptions options) {
                            options.config));
   }
   // The token works once, so the options are checked before it is used.
+  if (Status valid = transport::check_proxy(options.wss.proxy); !valid) return fail(valid.error());
+  if (Status valid = transport::check_ca_file(options.wss.ca_file); !valid)
+    return fail(valid.error());
   const node::Enrolment example{
       "device", "cluster", {{"hub", {"tcp://hub:1", std::string(40, '0')}}}, {}, {}};
   const auto config =
@@ -94,12 +102,14 @@ int run_enrol(EnrolOptions options) {
   if (!keys && keys.error().code == ErrorCode::not_found) keys = node::make_key_file(key_file);
   if (!keys) return fail(keys.error());
   const auto timeout = in_millis(options.timeout_seconds);
-  const Result<node::Enrolment> enrolment = node::enrol(options.token, keys->public_key, timeout);
+  const Result<node::Enrolment> enrolment =
+      node::enrol(options.token, keys->public_key, timeout, options.wss);
   if (!enrolment) return fail(enrolment.error());
-  if (Status written = node::replace_file(options.config, device_config(options, *enrolment));
-      !written) {
-    return fail(written.error());
-  }
+  const bool has_password = options.wss.proxy.find('@') != std::string::npos;
+  const Status written =
+      node::replace_file(options.config, device_config(options, *enrolment),
+                         has_password ? node::Readers::owner : node::Readers::as_before);
+  if (!written) return fail(written.error());
   std::cout << "enrolled as " << node::plain_text(enrolment->name)
             << "; start it with: rejoin node --config " << options.config << '\n';
   return exit_done;
@@ -125,6 +135,12 @@ void add_enrol_command(CLI::App& app, int& exit_code) {
       ->add_option("--site-address", options->site_address,
                    "Listen at this LAN address for the other devices at the site")
       ->type_name("HOST:PORT");
+  command
+      ->add_option("--proxy", options->wss.proxy,
+                   "Reach a wss:// hub through this HTTP proxy (default: HTTPS_PROXY)")
+      ->type_name("URL");
+  command->add_option("--ca-file", options->wss.ca_file, "Also trust these CAs for a wss:// hub")
+      ->type_name("FILE");
   command->add_flag("--metered", options->is_metered, "Minimize idle traffic");
   add_timeout_option(*command, options->timeout_seconds, "Wait at most this long for the hub");
   command->footer(

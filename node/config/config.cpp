@@ -89,6 +89,13 @@ void read_http(ConfigTable& reader, HttpConfig& into) {
   reader.milliseconds("keep_alive_ms", into.keep_alive);
 }
 
+void read_wss(ConfigTable& reader, WssConfig& into) {
+  reader.read("accept", into.accept);
+  reader.read("proxy", into.proxy);
+  reader.file("ca_file", into.ca_file);
+  reader.milliseconds("ping_interval_ms", into.ping_interval);
+}
+
 void read_token_file(ConfigTable& reader, AccessRule& rule) {
   std::string file;
   reader.file("token_file", file);
@@ -310,6 +317,7 @@ Result<NodeOptions> read_options(const toml::table& table, ConfigReading& proble
   top.with_table("overlay", [&](auto& inner) { read_overlay(inner, options.overlay.emplace()); });
   top.with_table("metrics", [&](auto& inner) { inner.read("listen", options.metrics_listen); });
   top.with_table("http", [&](auto& inner) { read_http(inner, options.http); });
+  top.with_table("wss", [&](auto& inner) { read_wss(inner, options.wss); });
   top.with_table("redis", [&](auto& inner) { read_redis(inner, options.redis); });
   top.with_table("backup", [&](auto& inner) { read_backup(inner, options.backup); });
   top.with_tables("access", "access", "token",

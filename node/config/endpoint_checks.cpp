@@ -121,6 +121,9 @@ Status check_endpoints(const NodeOptions& options, std::vector<std::string>& war
       return unusable_endpoint("peers." + name, endpoint, valid.error().message);
     }
   }
+  if (Status valid = transport::check_ca_file(options.wss.ca_file); !valid) {
+    return make_error(ErrorCode::invalid_argument, valid.error().message, "wss.ca_file");
+  }
   TrialListeners listeners;
   if (Status opened = listeners.open_transport(options.listen); !opened) return opened;
   for (const auto& [option, address] : {std::pair{"http.listen", options.http.listen},

@@ -1,4 +1,4 @@
-// What [metrics], [http], [redis] and [[access]] must be like.
+// What [metrics], [http], [wss], [redis] and [[access]] must be like.
 #include <algorithm>
 #include <set>
 
@@ -55,6 +55,23 @@ Status check_http(const HttpConfig& http) {
     return wrong_option("http.client_timeout_ms", "must be at least 1");
   if (http.keep_alive.count() < 1) return wrong_option("http.keep_alive_ms", "must be at least 1");
   return {};
+}
+
+Status check_wss(const NodeOptions& options) {
+  const WssConfig& wss = options.wss;
+  if (const Status valid = transport::check_proxy(wss.proxy); !valid) {
+    return wrong_option("wss.proxy", valid.error().message);
+  }
+  if (wss.ping_interval.count() < 1 || wss.ping_interval > transport::ping_interval_max) {
+    return wrong_option("wss.ping_interval_ms", "must be between 1 ms and one hour");
+  }
+  if (!wss.accept) return {};
+  if (options.http.listen.empty() || options.listen.empty()) {
+    return wrong_option("wss.accept", "requires http.listen and listen, which may be on loopback");
+  }
+  if (!options.key_file.empty()) return {};
+  return wrong_option("wss.accept",
+                      "requires key_file, or any HTTP client could read and write all spaces");
 }
 
 Status check_redis(const RedisConfig& redis) {
@@ -148,6 +165,7 @@ Status validate_servers(const NodeOptions& options) {
     }
   }
   if (auto valid = check_redis(options.redis); !valid) return valid;
+  if (auto valid = check_wss(options); !valid) return valid;
   return check_http(options.http);
 }
 

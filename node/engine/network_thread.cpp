@@ -80,6 +80,7 @@ Status NetworkThread::open_transport() {
   zmq->name = options_.name;
   zmq->listen = options_.listen;
   zmq->peers = options_.peers;
+  zmq->wss = options_.wss;
   zmq->heartbeat_ms = 0;  // links may be idle
   zmq->on_connected = [this](const std::string& peer) {
     add_request([this, peer] { core_.move()->doubt(peer, time_now()); });

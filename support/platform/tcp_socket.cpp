@@ -1,11 +1,13 @@
 #include "platform/tcp_socket.h"
 
 #include <arpa/inet.h>
+#include <netdb.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include <cerrno>
 #include <charconv>
+#include <memory>
 #include <optional>
 #include <system_error>
 
@@ -68,6 +70,41 @@ Result<Descriptor> listen_tcp(const std::string& address) {
     return make_error(ErrorCode::address_in_use, std::generic_category().message(errno), address);
   }
   return socket;
+}
+
+Descriptor start_connecting(const std::string& address) {
+  std::string host(host_of(address));
+  const std::string port = address.substr(address.rfind(':') + 1);
+  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
+  addrinfo wanted{};
+  wanted.ai_socktype = SOCK_STREAM;
+  wanted.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
+  addrinfo* found = nullptr;
+  if (::getaddrinfo(host.c_str(), port.c_str(), &wanted, &found) != 0) {
+    errno = EINVAL;
+    return {};
+  }
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
+  Descriptor socket(::socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  const int on = 1;
+  if (socket.get() < 0 ||
+      ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) != 0 ||
+      (::connect(socket.get(), found->ai_addr, found->ai_addrlen) != 0 && errno != EINPROGRESS)) {
+    return {};
+  }
+  return socket;
+}
+
+std::error_code take_socket_error(int socket) {
+  int error = 0;
+  socklen_t size = sizeof error;
+  if (::getsockopt(socket, SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
+  return {error, std::generic_category()};
+}
+
+void limit_retransmission(int socket, std::chrono::milliseconds limit) {
+  const auto millis = static_cast<unsigned>(limit.count());
+  ::setsockopt(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, &millis, sizeof millis);
 }
 
 std::string own_address(int socket) { return address_by(::getsockname, socket); }

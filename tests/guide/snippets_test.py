@@ -13,6 +13,7 @@ A fenced block is taken by its language:
   bash    in how-to/redis.md is run by tests/redis/test_redis_page.py
   bash, yaml   in how-to/kubernetes.md are run by tests/kubernetes/test_pages.py
   bash, nginx   in how-to/production.md are run by test_production.py
+  nginx   in how-to/port-443.md is run by tests/wss/test_walled_site.py
 The tutorials in docs/getting-started are played by test_tutorials.py instead.
 A line `<!-- not run: REASON -->` before a block leaves it out.
 """

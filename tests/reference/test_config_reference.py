@@ -18,6 +18,7 @@ TABLES = {
     "overlay": "[overlay]\n",
     "metrics": "[metrics]\n",
     "http": "[http]\n",
+    "wss": "[wss]\n",
     "redis": "[redis]\n",
     "backup": "[backup]\n",
     "access": f'[[access]]\nname = "r"\ntoken_hash = "sha256:{"0" * 64}"\nspaces = ["s"]\n',

@@ -13,7 +13,7 @@ from real_nodes import ROOT
 
 # From the bottom to the top. Layers on one line are side by side, and do not include each other.
 LEVELS = [
-    ["support/platform", "support/text", "crdt/src"],
+    ["support/platform", "support/text", "support/websocket", "crdt/src"],
     ["transport", "crdt/agent"],
     ["node/replication", "node/base"],
     ["node/config", "node/storage"],

@@ -46,6 +46,7 @@ Result<std::vector<std::string>> look_up_in_system(const std::string& host, bool
 }
 
 std::string named_host(const std::string& endpoint) {
+  if (!endpoint.starts_with(scheme)) return "";  // a Tunnel resolves its own
   const auto colon = endpoint.rfind(':');
   const std::string host = endpoint.substr(scheme.size(), colon - scheme.size());
   in_addr address{};

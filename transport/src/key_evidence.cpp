@@ -1,11 +1,12 @@
 #include "key_evidence.h"
 
-#include <netdb.h>
 #include <sys/socket.h>
 
 #include <array>
 #include <cerrno>
 #include <string_view>
+
+#include "platform/tcp_socket.h"
 
 namespace rejoin::transport {
 namespace {
@@ -15,31 +16,10 @@ constexpr std::string_view zmtp_signature{"\xFF\0\0\0\0\0\0\0\x01\x7F", 10};
 constexpr std::chrono::seconds signature_timeout{10};
 constexpr std::chrono::seconds signature_probe_interval{2};
 
-Descriptor start_connecting(const std::string& endpoint) {
-  const std::size_t host_at = std::string_view("tcp://").size();
-  const std::size_t colon = endpoint.rfind(':');
-  std::string host = endpoint.substr(host_at, colon - host_at);
-  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
-  addrinfo wanted{};
-  wanted.ai_socktype = SOCK_STREAM;
-  wanted.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
-  addrinfo* found = nullptr;
-  if (::getaddrinfo(host.c_str(), endpoint.substr(colon + 1).c_str(), &wanted, &found) != 0) {
-    return {};
-  }
-  Descriptor socket(::socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (socket.get() >= 0 && ::connect(socket.get(), found->ai_addr, found->ai_addrlen) != 0 &&
-      errno != EINPROGRESS) {
-    socket = {};
-  }
-  ::freeaddrinfo(found);
-  return socket;
-}
-
 }  // namespace
 
 SignatureProbe::SignatureProbe(const std::string& endpoint)
-    : socket_(start_connecting(endpoint)),
+    : socket_(start_connecting(endpoint.substr(endpoint.rfind('/') + 1))),
       deadline_(std::chrono::steady_clock::now() + signature_timeout) {}
 
 std::optional<bool> SignatureProbe::advance() {

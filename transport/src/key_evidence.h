@@ -39,6 +39,7 @@ class KeyEvidence {
 
   void note_handshake_started() { handshake_counts_ = server_ == Server::present; }
   void note_handshake_closed(const std::string& key);
+  void note_wrong(const std::string& key) { wrong_.insert(key); }  // known without a probe
   // Probes `endpoint` once a handshake has been closed. Returns true if a probe found no server.
   bool advance(const std::string& endpoint);
 

@@ -232,6 +232,7 @@ Router listening_router(zmq::context_t& context, const ZmqOptions& options,
 Dealer& Dealer::operator=(Dealer&& other) noexcept {
   endpoint.swap(other.endpoint);
   std::swap(way, other.way);
+  tunnel.swap(other.tunnel);
   socket.swap(other.socket);
   monitor.swap(other.monitor);
   std::swap(connected, other.connected);
@@ -273,8 +274,13 @@ bool Dealer::read_monitor() {
         break;
       case ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL:
         // The value is errno. A handshake that timed out says nothing about keys.
-        if (event->value == EPIPE || event->value == ECONNRESET) {
+        if (event->value != EPIPE && event->value != ECONNRESET) break;
+        if (!tunnel) {
           failures.evidence.note_handshake_closed(way.key);
+        } else if (tunnel->was_closed_by_node()) {
+          failures.evidence.note_wrong(way.key);
+        } else {
+          failures = {};
         }
         break;
       default:  // disconnected, also after a failure
@@ -289,6 +295,10 @@ bool Dealer::read_monitor() {
 }
 
 Status check_peer_endpoint(const std::string& endpoint) {
+  if (is_wss(endpoint)) {
+    const Result<Url> url = parse_wss_endpoint(endpoint);
+    return url ? Status() : url.error();
+  }
   if (auto status = check_endpoint(endpoint, "tcp://10.0.0.7:7000"); !status) return status;
   if (endpoint.ends_with('*')) return invalid("a peer's endpoint requires a port", endpoint);
   // A name is resolved before ZeroMQ sees it.

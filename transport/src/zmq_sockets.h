@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "rejoin/transport/endpoint.h"
 #include "rejoin/transport/routes.h"
 #include "rejoin/transport/zmq_transport.h"
+#include "wss/tunnel.h"
 
 namespace rejoin::transport {
 
@@ -77,6 +79,8 @@ struct Dealer {
 
   std::string endpoint;  // as it was given
   Way way;               // of the present try; without an address there is none
+  // Of a wss:// endpoint. It is the only way, and outlasts redials.
+  std::unique_ptr<Tunnel> tunnel;
   zmq::socket_t socket;
   zmq::socket_t monitor;  // tells of connections made and lost; must outlive the telling
   bool connected = false;

@@ -73,9 +73,13 @@ Status ZmqTransport::Impl::dial(const std::string& peer, const std::string& at) 
     dealer.since = std::chrono::steady_clock::now();
     host_names.ask(host, std::chrono::seconds(0));
   } else {
-    auto dialled_there = dialled(context, options, peer, at, {at, keys_of(options, peer).front()});
-    if (!dialled_there) return std::move(dialled_there).error();
-    dealer = *std::move(dialled_there);
+    std::unique_ptr<Tunnel> tunnel;
+    if (is_wss(at)) {
+      REJOIN_TRY_ASSIGN(tunnel, Tunnel::open(at, options, wakeup));
+    }
+    const Way way{tunnel ? tunnel->local_endpoint() : at, keys_of(options, peer).front()};
+    REJOIN_TRY_ASSIGN(dealer, dialled(context, options, peer, at, way));
+    dealer.tunnel = std::move(tunnel);
   }
   if (known != peers.end()) note_disconnected(peer);
   peers.insert_or_assign(peer, std::move(dealer));
@@ -116,7 +120,7 @@ void ZmqTransport::Impl::redial_the_lost() {
 std::vector<Way> ZmqTransport::Impl::ways_to(const std::string& name, const Dealer& peer) const {
   std::vector<std::string> addresses;
   const std::string host = named_host(peer.endpoint);
-  if (host.empty()) addresses.push_back(peer.endpoint);
+  if (host.empty()) addresses.push_back(peer.way.address);
   for (const std::string& address : host_names.addresses(host)) {
     addresses.push_back(with_host(peer.endpoint, address));
   }
@@ -150,6 +154,7 @@ void ZmqTransport::Impl::redial(const std::string& name, Dealer& peer, const Way
   if (!again) return;
   if (peer.connected) note_disconnected(name);
   again->failures = std::move(peer.failures);
+  again->tunnel = std::move(peer.tunnel);
   peer = *std::move(again);
   rebuild_poll_items();
 }
@@ -438,6 +443,9 @@ std::map<std::string, std::string> ZmqTransport::not_found() const {
   std::map<std::string, std::string> reasons;
   for (const auto& [name, peer] : impl_->peers) {
     if (peer.connected) continue;
+    if (std::string failure = peer.tunnel ? peer.tunnel->failure() : ""; !failure.empty()) {
+      reasons.emplace(name, std::move(failure));
+    }
     const std::string host = named_host(peer.endpoint);
     const std::string& reason = impl_->host_names.failure(host);
     if (!reason.empty()) reasons.emplace(name, "cannot resolve " + host + ": " + reason);

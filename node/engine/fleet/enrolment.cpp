@@ -121,12 +121,13 @@ std::optional<std::string> answer_enrolment(Core& core, const transport::Incomin
 }
 
 Result<Enrolment> enrol(const std::string& text, const std::string& public_key,
-                        std::chrono::milliseconds timeout) {
+                        std::chrono::milliseconds timeout, const transport::WssOptions& wss) {
   const Result<EnrolmentToken> token = EnrolmentToken::parse(text);
   if (!token) return token.error();
   transport::ZmqOptions options;
   options.name = std::string(enrolling_prefix) + token->device;
   options.peers[token->hub] = token->hub_endpoint;
+  options.wss = wss;
   options.keys = token->keys;
   options.peer_public_keys[token->hub] = token->hub_key;
   const auto link = transport::ZmqTransport::open(std::move(options));
@@ -154,9 +155,11 @@ Result<Enrolment> enrol(const std::string& text, const std::string& public_key,
                           "ask for a new token",
                       token->hub_endpoint);
   }
+  const std::string reason = (*link)->not_found()[token->hub];
   return make_error(
       ErrorCode::timeout,
-      "the hub '" + token->hub + "' did not answer; check that it is running and reachable",
+      "the hub '" + token->hub + "' did not answer" +
+          (reason.empty() ? "; check that it is running and reachable" : ": " + reason),
       token->hub_endpoint);
 }
 

@@ -52,6 +52,7 @@ void ProofSender::connect(const transport::ZmqOptions& keys) {
   transport::ZmqOptions link;
   link.name = proving_name;
   link.peers = {*endpoint};
+  link.wss = options_.wss;
   link.keys = proving_keys(hub_key->second);
   link.peer_public_keys = {*hub_key};
   if (auto opened = transport::ZmqTransport::open(std::move(link))) link_ = *std::move(opened);

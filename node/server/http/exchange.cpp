@@ -244,6 +244,13 @@ void HttpExchange::refuse(unsigned status, std::string_view code, std::string_vi
   answer(status, "application/json", refusal_line(code, message));
 }
 
+void HttpExchange::switch_protocols(std::string_view protocol) {
+  goes_on_ = false;
+  add_header("Connection", "Upgrade");
+  add_header("Upgrade", protocol);
+  connection_.output().append("HTTP/1.1 101 Switching Protocols\r\n").append(headers_) += "\r\n";
+}
+
 bool HttpExchange::begin_stream(std::string_view type) {
   goes_on_ = false;
   send_head(200, type);

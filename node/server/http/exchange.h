@@ -52,6 +52,8 @@ class HttpExchange {
   bool begin_answer(unsigned status, std::string_view type, std::uint64_t bytes);
   // An answer that lasts as long as the connection. Returns false if it is to have no body.
   bool begin_stream(std::string_view type);
+  // Status 101. The caller then has the connection until it returns.
+  void switch_protocols(std::string_view protocol);
   Task<bool> flush() { return connection_.flush(patience_); }
 
  private:

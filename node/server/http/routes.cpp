@@ -11,6 +11,7 @@
 #include "server/http/console_files.h"
 #include "server/http/events.h"
 #include "server/http/openapi.h"
+#include "server/http/peer_route.h"
 #include "server/http/sites.h"
 #include "server/http/wording.h"
 
@@ -314,6 +315,7 @@ Task<> answer_api(Server& server, HttpExchange& exchange) try {
 Task<> route(Server& server, HttpExchange& exchange) {
   if (server.is_stopping()) exchange.close_afterwards();
   if (is_probe(exchange)) return answer_probe(server, exchange);
+  if (is_peer_link(exchange)) return serve_peer_link(server, exchange);
   if (!check_site(server, exchange)) return std::monostate();
   const std::string_view url = exchange.path();
   if (!exchange.has_known_method()) {

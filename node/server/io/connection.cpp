@@ -43,6 +43,11 @@ Task<bool> Connection::flush(std::chrono::milliseconds timeout) {
   co_return true;
 }
 
+bool Connection::try_flush() {
+  send();
+  return output_.empty();
+}
+
 Task<> Connection::finish(Deadline deadline) {
   output_.clear();
   end_output();

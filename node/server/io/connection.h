@@ -47,6 +47,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Task<bool> read(Deadline deadline);
   // Waits until all output is sent. Returns false if the client is gone or too slow.
   Task<bool> flush(std::chrono::milliseconds timeout);
+  // Sends what it can without waiting. Returns whether that was all.
+  bool try_flush();
   // Ends the output and discards the remaining input: closing with unread bytes would cost the
   // client the last response.
   Task<> finish(Deadline deadline);
@@ -64,6 +66,23 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Once the connection is closed, only wake() ends it.
   NextEvent next_event(Deadline deadline) { return {{}, *this, deadline, false}; }
   virtual void wake() = 0;
+
+  // Puts another socket on this connection's loop, for the same coroutine. It closes with the last
+  // copy of the result. Returns null if there is no socket.
+  virtual std::shared_ptr<Connection> open_beside(Descriptor /*socket*/) { return nullptr; }
+  struct EventOfEither : std::suspend_always {
+    NextEvent own;
+    NextEvent other;
+    void await_suspend(std::coroutine_handle<> waiting) const {
+      own.await_suspend(waiting);
+      other.await_suspend(waiting);
+    }
+    void await_resume() const { own.connection.waiting_ = other.connection.waiting_ = {}; }
+  };
+  // Like next_event(), but an event of the other connection ends it too.
+  EventOfEither next_event_with(Connection& other, Deadline deadline) {
+    return {{}, next_event(deadline), other.next_event(no_deadline)};
+  }
 
   // Runs `work` on the loop, after the connections that are ready now have had their turn. A loop
   // has one such function at a time.

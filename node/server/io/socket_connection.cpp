@@ -49,6 +49,13 @@ std::shared_ptr<SocketConnection> SocketConnection::shared() {
   return std::static_pointer_cast<SocketConnection>(shared_from_this());
 }
 
+// Pending waits share the connection until close() cancels them.
+std::shared_ptr<Connection> SocketConnection::open_beside(Descriptor socket) {
+  if (socket.get() < 0) return nullptr;
+  const auto opened = std::make_shared<SocketConnection>(io_, std::move(socket), load_);
+  return {opened.get(), [opened](Connection* connection) { connection->close(); }};
+}
+
 void SocketConnection::end_output() {
   if (tls_) SSL_shutdown(tls_.get());
   ERR_clear_error();

@@ -15,6 +15,7 @@ class SocketConnection final : public Connection {
   void use_tls(const TlsContext& tls) override;
   std::string peer_address() const override;
   void wake() override;
+  std::shared_ptr<Connection> open_beside(Descriptor socket) override;
   bool has_after_turn() const override;
   void after_turn(std::function<void()> work) override;
   Task<> run_on_pool(std::function<void()> job) override;

@@ -14,6 +14,7 @@
 #include "rejoin/api/space_options.h"
 #include "rejoin/node/backup_options.h"
 #include "rejoin/node/devices.h"
+#include "rejoin/transport/wss_options.h"
 
 namespace rejoin::node {
 
@@ -58,6 +59,13 @@ struct HttpConfig {
   std::chrono::milliseconds keep_alive{620'000};
 
   friend bool operator==(const HttpConfig&, const HttpConfig&) = default;
+};
+
+// Peer links over WebSocket and TLS (docs/how-to/port-443.md).
+struct WssConfig : transport::WssOptions {
+  bool accept = false;  // on the HTTP listener
+
+  friend bool operator==(const WssConfig&, const WssConfig&) = default;
 };
 
 // The listener for Redis clients (docs/how-to/redis.md).
@@ -190,6 +198,7 @@ struct NodeOptions {
   // The threads that serve the admin socket and HTTP. 0: one for every two processors, at most 8,
   // and only one with `memory_max`.
   std::int64_t server_threads = 0;
+  WssConfig wss = {};
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;

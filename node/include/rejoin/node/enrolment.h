@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "rejoin/crdt/result.h"
+#include "rejoin/transport/wss_options.h"
 
 namespace rejoin::node {
 
@@ -27,6 +28,6 @@ struct Enrolment {
 // repeated with the same key. Errors: `malformed` for a damaged token, `expired` for one that has
 // expired or was used or withdrawn, `timeout` if the hub does not answer.
 Result<Enrolment> enrol(const std::string& token, const std::string& public_key,
-                        std::chrono::milliseconds timeout);
+                        std::chrono::milliseconds timeout, const transport::WssOptions& wss = {});
 
 }  // namespace rejoin::node

@@ -14,6 +14,7 @@
 
 #include "rejoin/crdt/result.h"
 #include "rejoin/transport/transport.h"
+#include "rejoin/transport/wss_options.h"
 
 namespace rejoin::transport {
 
@@ -67,6 +68,8 @@ struct ZmqOptions {
   // Called inside receive() when an outgoing connection has been established. Messages sent before
   // then may have been dropped. Of the transport's functions, it may only call wake().
   std::function<void(const std::string& peer)> on_connected = {};
+
+  WssOptions wss = {};  // for peers with a wss:// endpoint
 };
 
 // What keeps nodes apart because of their keys.
@@ -98,7 +101,7 @@ struct KeyTroubles {
 //
 // Threads: all calls but wake() and counters() from one thread at a time; an I/O thread of ZeroMQ's
 // own, and with keys one that checks them, run beside it until destruction. A look-up has a thread
-// to itself, which nobody waits for.
+// to itself, which nobody waits for. Each wss:// peer has one too.
 class ZmqTransport : public Transport {
  public:
   // `address_in_use` names the endpoint; `invalid_argument` an endpoint, name or key that can never
@@ -111,8 +114,8 @@ class ZmqTransport : public Transport {
   // once: connecting goes on in the background for as long as it takes. `invalid_argument` as in
   // open().
   Status dial(const std::string& peer, const std::string& endpoint);
-  // Peers that are dialled at a host whose address cannot be found, and why; it is looked up again
-  // and again. By the thread that receives.
+  // Dialled peers whose host name does not resolve, or whose wss:// endpoint fails at some hop, with
+  // the reason. The transport keeps trying. Call it on the thread that receives.
   std::map<std::string, std::string> not_found() const;
   // Takes up the keys in `options`, and nothing else of it. Connections with keys that do not count
   // any more end; others go on, unless this node's own key is another one. `invalid_argument` as in

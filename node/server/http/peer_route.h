@@ -1,0 +1,13 @@
+// Accepts wss:// peer links, and relays each to this node's own transport. The route needs no token
+// and ignores Host and Origin, because the CURVE handshake inside authenticates both nodes.
+#pragma once
+
+#include "server/dispatch.h"
+#include "server/http/exchange.h"
+
+namespace rejoin::node {
+
+bool is_peer_link(const HttpExchange& exchange);
+Task<> serve_peer_link(Server& server, HttpExchange& exchange);
+
+}  // namespace rejoin::node
