@@ -26,7 +26,8 @@ def port_of(hub):
 
 
 def start_hub(chain, has_tls=True, accepts=True, known="edge"):
-    tls = 'certificate_file = "certificate.pem"\nkey_file = "key.pem"\n'
+    tls = f'certificate_file = "{chain.folder}/certificate.pem"\n'
+    tls += f'key_file = "{chain.folder}/key.pem"\n'
     chain.key("hub")
     return chain.host(
         "hub",
@@ -219,11 +220,13 @@ def test_a_request_without_an_upgrade_is_refused(chain):
         ('http.listen = "127.0.0.1:0"\nwss.accept = true', "requires key_file"),
         ("wss.accept = true", "requires http.listen"),
         ('wss.proxy = "socks5://ada:hunter2@proxy"', "expected an HTTP proxy"),
-        ('wss.ca_file = "key.pem"', "cannot load PEM certificates"),
+        ('wss.ca_file = "FOLDER/key.pem"', "key.pem: no certificate or crl found"),
         ('peers.hub = "wss://hub/?a"', "expected one like wss://"),
     ],
 )
 def test_a_wrong_config_is_refused(chain, config, expected):
-    checked = chain.host("a", config + "\n").run("node", "--check")
+    checked = chain.host("a", config.replace("FOLDER", str(chain.folder)) + "\n").run(
+        "node", "--check"
+    )
     assert expected in error_of(checked)
     assert "hunter2" not in checked.stderr
