@@ -85,6 +85,7 @@ nav:
       - how-to/kubernetes.md
       - how-to/operating.md
       - how-to/backups.md
+      - how-to/encryption.md
       - how-to/fleets.md
       - how-to/spaces.md
       - how-to/upgrading.md
@@ -115,6 +116,7 @@ nav:
       - internals/search.md
       - internals/redis.md
       - internals/formats.md
+      - internals/encryption.md
       - internals/larger-than-memory.md
       - internals/dormant-spaces.md
       - internals/repairs.md

@@ -7,7 +7,7 @@ add_custom_command(
   VERBATIM)
 
 # The layers, from the bottom up. Each may include only those that it uses.
-rejoin_layer(base USES platform LIBRARIES ZLIB::ZLIB PkgConfig::zstd)
+rejoin_layer(base USES platform LIBRARIES ZLIB::ZLIB PkgConfig::zstd PkgConfig::sodium)
 rejoin_layer(config COLD USES platform text base LIBRARIES tomlplusplus::tomlplusplus)
 rejoin_layer(storage USES platform base LIBRARIES SQLite::SQLite3 PkgConfig::xxhash)
 rejoin_layer(history USES base storage LIBRARIES SQLite::SQLite3 PkgConfig::xxhash PkgConfig::zstd)
@@ -38,7 +38,7 @@ endif()
 target_link_libraries(rejoin_node PUBLIC rejoin::crdt rejoin::transport
                       PRIVATE SQLite::SQLite3 spdlog::spdlog tomlplusplus::tomlplusplus
                               PkgConfig::xxhash PkgConfig::zstd ZLIB::ZLIB PkgConfig::prometheus
-                              Threads::Threads OpenSSL::SSL)
+                              PkgConfig::sodium Threads::Threads OpenSSL::SSL)
 
 if(REJOIN_S3)
   # libcurl is loaded at run time.
@@ -49,7 +49,7 @@ if(REJOIN_S3)
   target_sources(rejoin_node PRIVATE $<TARGET_OBJECTS:rejoin_s3_layer>)
   rejoin_use_layers(rejoin_node s3)
   target_compile_definitions(rejoin_node PRIVATE REJOIN_S3)
-  target_link_libraries(rejoin_node PRIVATE PkgConfig::sodium ${CMAKE_DL_LIBS})
+  target_link_libraries(rejoin_node PRIVATE ${CMAKE_DL_LIBS})
 endif()
 
 if(REJOIN_SEARCH)

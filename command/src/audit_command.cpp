@@ -10,8 +10,10 @@
 #include <vector>
 
 #include "command.h"
+#include "encryption_flags.h"
 #include "rejoin/node/audit.h"
 #include "rejoin/node/core.h"
+#include "rejoin/node/encryption.h"
 #include "rejoin/node/time_text.h"
 
 namespace rejoin::command {
@@ -24,6 +26,7 @@ struct AuditOptions {
   std::string directory;
   std::string against;
   std::string heads;
+  EncryptionFlags encryption;
 };
 
 json heads_json(const node::Heads& heads) {
@@ -126,6 +129,10 @@ int run_verify(const AuditOptions& options) {
   }
   const std::string& here = options.directory;
   const std::string& there = options.against;
+  const auto unlocked_here = node::unlock_directory(here, options.encryption.key());
+  if (!unlocked_here) return fail(unlocked_here.error());
+  const auto unlocked_there = node::unlock_directory(there, options.encryption.key());
+  if (!unlocked_there) return fail(unlocked_there.error());
   if (there.empty()) return verify(here, expected, "", nullptr);
   ExpectedHeads ours;
   ExpectedHeads theirs;
@@ -157,6 +164,8 @@ int run_heads(const AuditOptions& options) {
     if (held.size() > held_bytes_max) std::cout << std::exchange(held, {});
     return {};
   };
+  const auto unlocked = node::unlock_directory(options.directory, options.encryption.key());
+  if (!unlocked) return fail(unlocked.error());
   const Status audited = node::audit_each(options.directory, {}, add);
   if (!audited) return broken.empty() ? fail(audited.error()) : fail(broken);
   std::cout << held << (is_first ? "{}\n" : "\n}\n") << std::flush;
@@ -178,6 +187,7 @@ void add_audit_command(CLI::App& app, int& exit_code) {
     sub.add_option("directory", options->directory, "Data directory of the node")
         ->type_name("DIR")
         ->required();
+    options->encryption.add_options(sub);
   };
 
   CLI::App* verify =

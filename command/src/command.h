@@ -34,6 +34,7 @@ void add_group(CLI::App& app, int& exit_code, const std::string& task,
 
 void add_node_command(CLI::App& app, int& exit_code);
 void add_keys_command(CLI::App& app, int& exit_code);
+void add_encryption_command(CLI::App& app, int& exit_code);
 void add_access_command(CLI::App& app, int& exit_code);
 void add_console_command(CLI::App& app, int& exit_code);
 void add_status_command(CLI::App& app, int& exit_code);

@@ -10,8 +10,10 @@
 #include <utility>
 
 #include "command.h"
+#include "encryption_flags.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/core.h"
+#include "rejoin/node/encryption.h"
 #include "rejoin/node/inspect.h"
 #include "rejoin/node/time_text.h"
 #include "text/units.h"
@@ -25,6 +27,7 @@ struct InspectOptions {
   std::string directory;
   bool as_json = false;
   std::string exported;  // SPACE or SPACE:PATH
+  EncryptionFlags encryption;
 };
 
 struct Export {
@@ -184,6 +187,8 @@ Result<int> print_export(const std::string& directory, const Export& wanted) {
 
 int run_inspect(const InspectOptions& options) {
   const std::string& directory = options.directory;
+  const auto unlocked = node::unlock_directory(directory, options.encryption.key());
+  if (!unlocked) return fail(unlocked.error());
   const Result<int> exit_code = !options.exported.empty()
                                     ? print_export(directory, parse_export(options.exported))
                                 : options.as_json ? print_json(directory)
@@ -208,6 +213,7 @@ void add_inspect_command(CLI::App& app, int& exit_code) {
   command->add_option("--export", options->exported, "Print a space, or one path in it, as JSON")
       ->type_name("SPACE[:PATH]")
       ->excludes(as_json);
+  options->encryption.add_options(*command);
   command->footer(
       "Reads the whole store and runs the same checks as a starting node, without modifying it.\n"
       "Also works on a quarantined store.\n\n"

@@ -43,8 +43,8 @@ int run(int argc, char** argv) {
 
   int exit_code = exit_done;
   add_group(app, exit_code, "run a cluster",
-            {add_node_command, add_keys_command, add_access_command, add_members_command,
-             add_space_command, add_best_node_command});
+            {add_node_command, add_keys_command, add_encryption_command, add_access_command,
+             add_members_command, add_space_command, add_best_node_command});
   add_group(app, exit_code, "run a fleet of devices",
             {add_devices_command, add_enrol_command, add_held_command});
   add_group(app, exit_code, "monitor a node",

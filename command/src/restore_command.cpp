@@ -12,6 +12,7 @@
 #include <string>
 
 #include "command.h"
+#include "encryption_flags.h"
 #include "progress_line.h"
 #include "rejoin/node/backup.h"
 #include "rejoin/node/config_sources.h"
@@ -31,6 +32,7 @@ struct RestoreOptions {
   std::string at;
   bool only_check = false;
   bool peers_are_gone = false;
+  EncryptionFlags encryption;
 };
 
 std::string described(const node::Backup& backup) {
@@ -74,8 +76,10 @@ std::uint64_t point_in_time(const std::string& text) {
 
 // `config` is that of the node to restore, if one is given.
 int restore_url(const RestoreOptions& options, const node::BackupConfig& access,
-                const std::string& directory, const std::optional<node::NodeOptions>& config) {
+                const std::string& directory, const std::optional<node::NodeOptions>& config,
+                const node::EncryptionConfig& key) {
   node::RestoreRequest request{options.file, directory};
+  request.encryption = key;
   if (!options.at.empty()) request.at_millis = point_in_time(options.at);
   if (config) request.node = config->name;
   if (options.only_check) {
@@ -124,10 +128,12 @@ int run_restore(const RestoreOptions& options) {
        sources.environment.contains("REJOIN_DIRECTORY"));
   std::optional<node::NodeOptions> config;
   node::BackupConfig access;
+  node::EncryptionConfig key = options.encryption.key();
   if (restores_node || from_s3) {
     auto loaded = node::load_config(sources);
     if (!loaded) return fail(loaded.error());
     access = loaded->options.backup;
+    key = options.encryption.key_or(loaded->options.encryption);
     if (restores_node) config = std::move(loaded->options);
   }
   const std::string directory = config ? config->directory : options.directory;
@@ -138,7 +144,7 @@ int run_restore(const RestoreOptions& options) {
   const StopGuard guard([&] {
     if (!options.only_check) node::abandon_restore(directory);
   });
-  if (from_s3) return restore_url(options, access, directory, config);
+  if (from_s3) return restore_url(options, access, directory, config, key);
 
   const bool from_input = options.file == "-";
   const int descriptor =
@@ -149,10 +155,11 @@ int run_restore(const RestoreOptions& options) {
   if (options.only_check) {
     const auto backup = [&] {
       ProgressLine line("reading");
-      return node::check_backup(descriptor, name, [&](std::uint64_t done, std::uint64_t total) {
+      const auto progress = [&](std::uint64_t done, std::uint64_t total) {
         line.show(done, total);
         return Status();
-      });
+      };
+      return node::check_backup(descriptor, name, progress, key);
     }();
     if (!backup) return fail(backup.error());
     std::cout << "intact: " << described(*backup) << std::endl;
@@ -164,11 +171,12 @@ int run_restore(const RestoreOptions& options) {
   };
   const auto restored = [&] {
     ProgressLine line("restoring");
+    const auto progress = [&](std::uint64_t done, std::uint64_t total) {
+      line.show(done, total);
+      return Status();
+    };
     return node::restore_backup(descriptor, name, directory, config ? config->name : "", accept,
-                                [&](std::uint64_t done, std::uint64_t total) {
-                                  line.show(done, total);
-                                  return Status();
-                                });
+                                progress, key);
   }();
   if (!restored) return fail(restored.error());
   print_spaces(*restored);
@@ -198,6 +206,7 @@ void add_restore_command(CLI::App& app, int& exit_code) {
                     "Verify the backup and describe it without restoring");
   command->add_flag("--peers-are-gone", options->peers_are_gone,
                     "Omit the warning that a backup is older than forget_after_ms");
+  options->encryption.add_options(*command);
   command->footer(
       "The data directory must not contain a store. It is not modified until the whole backup has\n"
       "been verified. The restored node uses new replica IDs and fetches newer writes from its\n"

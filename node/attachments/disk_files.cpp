@@ -11,6 +11,7 @@
 #include <set>
 #include <system_error>
 
+#include "attachments/encrypted_files.h"
 #include "attachments/reference.h"
 #include "base/may_exist.h"
 #include "platform/unix_socket.h"
@@ -83,6 +84,12 @@ class FolderListing final : public Files::Listing {
 
 DiskFiles::DiskFiles(const std::string& directory, std::string_view space)
     : directory_(directory), folder_(space_folder(directory, space)) {}
+
+DiskFiles DiskFiles::in_folder(const std::string& directory, const std::string& space_hash) {
+  DiskFiles files(directory, "");
+  files.folder_ = top_path(directory) + '/' + space_hash;
+  return files;
+}
 
 bool DiskFiles::exist() const { return may_exist(folder_); }
 
@@ -221,7 +228,8 @@ bool is_complete_file(std::string_view relative_name) {
   return relative_name.starts_with(std::string(top_folder) + '/') &&
          relative_name.find_first_not_of("0123456789abcdef", hash_at) == slash_at &&
          relative_name[slash_at] == '/' &&
-         parse_file_name(relative_name.substr(slash_at + 1)).has_value();
+         (parse_file_name(relative_name.substr(slash_at + 1)).has_value() ||
+          EncryptedFiles::is_complete(relative_name.substr(slash_at + 1)));
 }
 
 }  // namespace rejoin::node::attachments

@@ -14,6 +14,7 @@ namespace rejoin::node::attachments {
 class DiskFiles final : public Files {
  public:
   DiskFiles(const std::string& directory, std::string_view space);
+  static DiskFiles in_folder(const std::string& directory, const std::string& space_hash);
 
   bool exist() const;
   Status remove_all() const;

@@ -2,9 +2,12 @@
 
 #include <unistd.h>
 
+#include <array>
+#include <bit>
 #include <cerrno>
 #include <cstring>
 
+#include "base/encryption/data_key.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hash.h"
 
@@ -12,15 +15,42 @@ namespace rejoin::node::backup {
 namespace {
 
 constexpr std::string_view magic = "RJNBAK1\n";
+constexpr std::string_view encrypted_magic = "RJNBAK2\n";
 constexpr std::string_view magic_of_all = "RJNBAK";
 constexpr std::size_t head_bytes = 9;  // kind, length
 constexpr std::size_t contents_max = 64u << 20;
 
+Cipher::Context block_context(std::uint64_t stream_id, std::uint64_t index, BlockKind kind) {
+  return {Cipher::Purpose::backup, {stream_id, index, static_cast<std::uint64_t>(kind)}};
+}
+
 }  // namespace
 
-Status BlockWriter::begin() { return out_(magic); }
+Result<StoreKey> store_key_of(const std::string& directory) {
+  REJOIN_TRY_ASSIGN(CipherPtr cipher, cipher_of(directory));
+  if (!cipher) return StoreKey();
+  REJOIN_TRY_ASSIGN(std::string wrapped, read_wrapped_key(directory));
+  if (!is_intact_wrapped_key(wrapped)) return damaged_key_error(data_key_path(directory));
+  return StoreKey{std::move(cipher), std::move(wrapped)};
+}
+
+Status BlockWriter::begin(const StoreKey& key) {
+  cipher_ = key.cipher;
+  if (!cipher_) return out_(magic);
+  std::array<unsigned char, sizeof stream_id_> random{};
+  Cipher::fill_random(random);
+  stream_id_ = std::bit_cast<std::uint64_t>(random);
+  std::string header = std::string(encrypted_magic) + key.wrapped;
+  Writer(header).fixed64(stream_id_);
+  return out_(header);
+}
 
 Status BlockWriter::write(BlockKind kind, std::string_view contents) {
+  std::string sealed;
+  if (cipher_) {
+    cipher_->seal(contents, block_context(stream_id_, blocks_++, kind), sealed);
+    contents = sealed;
+  }
   std::string block;
   Writer to(block);
   to.u8(static_cast<std::uint8_t>(kind));
@@ -31,14 +61,26 @@ Status BlockWriter::write(BlockKind kind, std::string_view contents) {
   return out_(block);
 }
 
-Status BlockReader::begin() {
+Status BlockReader::begin_encrypted(const Unwrap& unwrap) {
+  REJOIN_TRY_ASSIGN(const std::string header, read(wrapped_key_bytes + sizeof stream_id_));
+  if (header.size() < wrapped_key_bytes + sizeof stream_id_) return cut_short();
+  Reader in(header);
+  key_.wrapped = in.raw(wrapped_key_bytes);
+  stream_id_ = in.fixed64();
+  if (!is_intact_wrapped_key(key_.wrapped)) return damaged("its data key fails its checksum");
+  REJOIN_TRY_ASSIGN(key_.cipher, unwrap(key_.wrapped));
+  return {};
+}
+
+Status BlockReader::begin(const Unwrap& unwrap) {
   auto first = read(magic.size());
   if (!first) return std::move(first).error();
   if (*first == magic) return {};
+  if (*first == encrypted_magic) return begin_encrypted(unwrap);
   if (first->starts_with(magic_of_all) && first->size() == magic.size()) {
     return make_error(ErrorCode::unsupported_version,
                       "this backup has format " + first->substr(magic_of_all.size(), 1) +
-                          ", but this release reads only format 1; use a newer release",
+                          ", but this release reads only formats 1 and 2; use a newer release",
                       name_);
   }
   if (!first->empty() && magic.starts_with(*first)) return cut_short();
@@ -64,6 +106,10 @@ Result<Block> BlockReader::next() {
   const std::uint64_t said = Reader(std::string_view(*rest).substr(size)).fixed64();
   checksum_ = hash_bytes(*head + block.contents, checksum_).low;
   if (said != checksum_) return damaged("checksum mismatch");
+  if (!key_.cipher) return block;
+  auto plain = key_.cipher->opened(block.contents, block_context(stream_id_, blocks_++, block.kind));
+  if (!plain) return damaged("a block is not authentic");
+  block.contents = *std::move(plain);
   return block;
 }
 

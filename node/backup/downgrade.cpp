@@ -9,6 +9,7 @@
 #include "history/keep.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hosting.h"
+#include "rejoin/node/encryption.h"
 #include "storage/disk_store.h"
 
 namespace rejoin::node {
@@ -168,6 +169,12 @@ Status downgrade_store_to(const std::string& directory, int format) {
   }
   if (directory.empty() || sqlite::size_of(sqlite::database_path(directory)) == 0) {
     return make_error(ErrorCode::not_found, "no store found that this user can read", directory);
+  }
+  if (is_encrypted(directory)) {
+    return make_error(ErrorCode::invalid_argument,
+                      "earlier releases cannot read an encrypted store; first run `rejoin "
+                      "encryption disable`",
+                      directory);
   }
   if (format == sqlite::format_version) return convert_files(directory, format);
   if (Status prepared = prepare_downgrade(directory); !prepared) return prepared;

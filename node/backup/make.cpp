@@ -129,7 +129,8 @@ Result<std::unique_ptr<sqlite::Connection>> backup::open_held(const std::string&
   }
   const int flags =
       SQLITE_OPEN_READONLY | SQLITE_OPEN_URI | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE;
-  return sqlite::Connection::open(uri + "?immutable=1", flags, "");
+  return sqlite::Connection::open_in(std::filesystem::absolute(path).parent_path(),
+                                     uri + "?immutable=1", flags);
 }
 
 Result<sqlite::Position> backup::scan_held_store(const std::string& directory,
@@ -151,7 +152,8 @@ Result<sqlite::Position> backup::scan_held_store(const std::string& directory,
   auto root = sqlite::read_root(**connection);
   if (!root) return std::move(root).error();
   const auto found = sqlite::find_commits(std::move(commits), {root->commits, root->link},
-                                          std::numeric_limits<std::int64_t>::max());
+                                          std::numeric_limits<std::int64_t>::max(),
+                                          sqlite::EncryptingVfs::cipher_in((*connection)->vfs()));
   Status scanned = sqlite::scan_changed(**connection, found, visitor);
   if (scanned && (found.has_others() || found.has_torn_end)) {
     scanned = (*connection)->corrupt("commits are missing");
@@ -165,6 +167,7 @@ Result<sqlite::Position> backup::scan_held_store(const std::string& directory,
 Result<Backup> make_backup(const std::string& directory, const std::vector<StoreFile>& files,
                            Backup about, const std::function<Status(std::string_view)>& out,
                            const BackupProgress& progress) {
+  REJOIN_TRY_ASSIGN(const backup::StoreKey key, backup::store_key_of(directory));
   std::vector<CopiedFile> copied;
   std::vector<StoreFile> attached;  // too many to have them all open
   about.bytes = 0;
@@ -193,7 +196,7 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
   if (!sound) return std::move(sound).error();
 
   BlockWriter blocks(out);
-  Status done = blocks.begin();
+  Status done = blocks.begin(key);
   const nlohmann::json head{{"node", about.node},       {"cluster", about.cluster},
                             {"version", about.version}, {"time_ms", about.time_millis},
                             {"spaces", about.spaces},   {"unlisted_spaces", about.unlisted_spaces},

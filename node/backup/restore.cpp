@@ -16,6 +16,8 @@
 
 #include "attachments/disk_files.h"
 #include "backup/blocks.h"
+#include "base/encryption/data_key.h"
+#include "base/encryption/user_key.h"
 #include "base/may_exist.h"
 #include "base/packing.h"
 #include "base/time_now.h"
@@ -59,8 +61,16 @@ Result<json> fields_of(const BlockReader& blocks, const Block& block) {
   return blocks.damaged("a block header cannot be parsed");
 }
 
+Status begin_backup(BlockReader& blocks, const std::string& name, const EncryptionConfig& key) {
+  return blocks.begin([&](std::string_view wrapped) -> Result<CipherPtr> {
+    if (!key.has_key()) return missing_key_error(name);
+    REJOIN_TRY_ASSIGN(const Cipher::Key user_key, read_user_key(key));
+    REJOIN_TRY_ASSIGN(const Cipher::Key data_key, unwrap_data_key(wrapped, user_key, name));
+    return std::make_shared<const Cipher>(data_key);
+  });
+}
+
 Result<Backup> read_head(BlockReader& blocks) {
-  if (auto begun = blocks.begin(); !begun) return std::move(begun).error();
   auto block = blocks.next();
   if (!block) return std::move(block).error();
   if (block->kind != BlockKind::head) return blocks.damaged("it does not begin with a header");
@@ -114,10 +124,9 @@ Status read_file(BlockReader& blocks, const Block& head, const Receiver& receive
   return receiver.end_file();
 }
 
-Result<Backup> read_backup(int descriptor, const std::string& name, const Receiver& receiver,
+Result<Backup> read_backup(BlockReader& blocks, const Receiver& receiver,
                            const std::function<Status(const Backup&)>& accept,
                            const BackupProgress& progress) {
-  BlockReader blocks(descriptor, name);
   auto about = read_head(blocks);
   if (!about) return about;
   if (auto accepted = accept(*about); !accepted) return accepted.error();
@@ -312,7 +321,7 @@ ReplicaId backup::drawn_id() {
 
 Status backup::check_is_free(const std::string& directory) {
   for (const auto& path : {sqlite::database_path(directory), history::archive_path(directory),
-                           sqlite::acknowledged_path(directory),
+                           sqlite::acknowledged_path(directory), data_key_path(directory),
                            sqlite::journal_path(sqlite::database_path(directory))}) {
     if (!may_exist(path)) continue;
     return make_error(ErrorCode::busy,
@@ -346,22 +355,33 @@ void abandon_restore(const std::string& directory) {
   } while (failed == std::errc::directory_not_empty);
 }
 
-Result<Backup> check_backup(int descriptor, const std::string& name,
-                            const BackupProgress& progress) {
+Result<Backup> check_backup(int descriptor, const std::string& name, const BackupProgress& progress,
+                            const EncryptionConfig& key) {
   const Receiver nobody{[](std::string_view) { return Status(); },
                         [](std::string_view) { return Status(); }, [] { return Status(); }};
   const auto accept = [](const Backup&) { return Status(); };
-  return read_backup(descriptor, name, nobody, accept, progress);
+  BlockReader blocks(descriptor, name);
+  REJOIN_TRY(begin_backup(blocks, name, key));
+  return read_backup(blocks, nobody, accept, progress);
 }
 
 Result<Restored> restore_backup(int descriptor, const std::string& name,
                                 const std::string& directory, const std::string& node,
                                 const std::function<Status(const Backup&)>& accept,
-                                const BackupProgress& progress) {
+                                const BackupProgress& progress, const EncryptionConfig& key) {
+  REJOIN_TRY(backup::check_is_free(directory));
+  BlockReader blocks(descriptor, name);
+  REJOIN_TRY(begin_backup(blocks, name, key));
+  if (key.has_key() && !blocks.key().cipher) {
+    return make_error(ErrorCode::invalid_argument,
+                      "a key is given, but this backup is not encrypted; restore it without a key, "
+                      "for example with --directory, and then run `rejoin encryption enable`",
+                      name);
+  }
   const auto fill = [&](const std::string&, const Receiver& files) {
-    return read_backup(descriptor, name, files, accept, progress);
+    return read_backup(blocks, files, accept, progress);
   };
-  return backup::restore_store(name, directory, node, fill);
+  return backup::restore_store(name, directory, node, fill, blocks.key());
 }
 
 // Peers may have garbage-collected what they need to merge an older state with theirs.
@@ -378,10 +398,16 @@ bool is_too_old_to_rejoin(const Backup& backup, const NodeOptions& options) {
 }
 
 Result<Restored> backup::restore_store(const std::string& name, const std::string& directory,
-                                       const std::string& node, const FillStaging& fill) {
+                                       const std::string& node, const FillStaging& fill,
+                                       const StoreKey& key) {
   if (auto is_free = check_is_free(directory); !is_free) return std::move(is_free).error();
   auto workshop = Workshop::open(directory);
   if (!workshop) return std::move(workshop).error();
+  UnlockedDirectory unlocked;
+  if (key.cipher) {
+    REJOIN_TRY(replace_file(data_key_path(workshop->folder()), key.wrapped, Readers::owner));
+    unlocked = add_to_keyring(workshop->folder(), key.cipher);
+  }
   auto about = fill(workshop->folder(), workshop->receiver());
   if (!about) return std::move(about).error();
   const std::string owner = node.empty() ? about->node : node;

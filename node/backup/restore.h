@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "backup/blocks.h"
 #include "rejoin/node/backup.h"
 
 namespace rejoin::node::backup {
@@ -21,8 +22,10 @@ using FillStaging =
     std::function<Result<Backup>(const std::string& staging, const Receiver& files)>;
 
 // Calls `fill`, verifies the result, and moves it into `directory`. See restore_backup().
+// The staging directory has `key`, and is unlocked.
 Result<Restored> restore_store(const std::string& name, const std::string& directory,
-                               const std::string& node, const FillStaging& fill);
+                               const std::string& node, const FillStaging& fill,
+                               const StoreKey& key);
 
 // `busy` if the directory has a store, or a part of one.
 Status check_is_free(const std::string& directory);

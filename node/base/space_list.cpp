@@ -7,6 +7,7 @@
 #include <fstream>
 #include <system_error>
 
+#include "base/encryption/keyring.h"
 #include "base/may_exist.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hash.h"
@@ -24,13 +25,13 @@ Error list_error(const std::string& action, const std::string& path, int reason)
 }
 
 // Empty if there is no such file.
-Result<std::string> read_list_entry(const std::string& path) {
+Result<std::string> read_list_entry(const std::string& directory, const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   if (!file && errno != ENOENT && errno != ENOTDIR) return list_error("read", path, errno);
   std::string bytes;
   for (char byte = 0; file.get(byte);) bytes += byte;
   if (file.bad()) return list_error("read", path, EIO);
-  return bytes;
+  return open_small_file(directory, std::move(bytes));
 }
 
 Status make_list_folder(const fs::path& folder) {
@@ -45,7 +46,8 @@ Status make_list_folder(const fs::path& folder) {
 }  // namespace
 
 SpaceList::SpaceList(const std::string& directory, std::string_view name)
-    : folder_(directory.empty() ? "" : directory + "/lists/" + std::string(name)) {}
+    : directory_(directory),
+      folder_(directory.empty() ? "" : directory + "/lists/" + std::string(name)) {}
 
 std::string SpaceList::path_of(std::string_view space) const {
   return folder_ + '/' + hash_bytes(space).to_string();
@@ -60,7 +62,8 @@ Status SpaceList::add(const std::string& space, std::string_view note) const {
   if (!may_exist(folder_)) REJOIN_TRY(make_list_folder(folder_));
   std::string bytes;
   Writer(bytes).bytes(space);
-  return replace_file(path_of(space), bytes.append(note), Readers::owner);
+  REJOIN_TRY_ASSIGN(bytes, seal_small_file(directory_, bytes.append(note)));
+  return replace_file(path_of(space), bytes, Readers::owner);
 }
 
 Status SpaceList::add_unsynced(const std::string& space) const {
@@ -68,6 +71,7 @@ Status SpaceList::add_unsynced(const std::string& space) const {
   if (!may_exist(folder_)) REJOIN_TRY(make_list_folder(folder_));
   std::string bytes;
   Writer(bytes).bytes(space);
+  REJOIN_TRY_ASSIGN(bytes, seal_small_file(directory_, bytes));
   std::ofstream file(path_of(space), std::ios::binary);
   return file << bytes << std::flush ? Status() : list_error("write", folder_, errno);
 }
@@ -80,7 +84,7 @@ Status SpaceList::remove(const std::string& space) const {
 
 Result<std::string> SpaceList::note(const std::string& space) const {
   if (folder_.empty()) return std::string();
-  REJOIN_TRY_ASSIGN(const std::string bytes, read_list_entry(path_of(space)));
+  REJOIN_TRY_ASSIGN(const std::string bytes, read_list_entry(directory_, path_of(space)));
   Reader in(bytes);
   if (in.bytes(bytes.size()) != space) return std::string();
   return std::string(in.raw(in.remaining()));
@@ -92,7 +96,7 @@ Result<std::vector<std::string>> SpaceList::spaces(std::size_t most) const {
   std::error_code failed;
   for (fs::directory_iterator at(folder_, failed), end; at != end && names.size() < most;
        at.increment(failed)) {
-    REJOIN_TRY_ASSIGN(const std::string bytes, read_list_entry(at->path()));
+    REJOIN_TRY_ASSIGN(const std::string bytes, read_list_entry(directory_, at->path()));
     const std::string_view space = Reader(bytes).bytes(bytes.size());
     // Otherwise it is damaged, or a temporary file.
     if (at->path() == path_of(space)) names.emplace_back(space);

@@ -30,6 +30,7 @@ class SpaceList {
  private:
   std::string path_of(std::string_view space) const;
 
+  std::string directory_;
   std::string folder_;
 };
 

@@ -175,6 +175,10 @@ Status validate_backup(const NodeOptions& options) {
     if (auto url = S3Url::parse(*text); !url) return wrong_backup_option(key, url.error().message);
     if (options.directory.empty()) return wrong_backup_option(key, "requires `directory`");
   }
+  if (options.encryption.has_key() && !config.url.empty() && config.encryption_secret.empty()) {
+    return wrong_backup_option("encryption_secret",
+                               "is required with [encryption], or the backups would be plaintext");
+  }
   if (config.every.count() < 1) return wrong_backup_option("every_ms", "must be at least 1");
   if (config.keep.count() < 1) return wrong_backup_option("keep_ms", "must be at least 1");
   if (config.increments_max < 0 || config.increments_max > backup_increments_max) {

@@ -312,6 +312,10 @@ Result<NodeOptions> read_options(const toml::table& table, ConfigReading& proble
   top.with_table("http", [&](auto& inner) { read_http(inner, options.http); });
   top.with_table("redis", [&](auto& inner) { read_redis(inner, options.redis); });
   top.with_table("backup", [&](auto& inner) { read_backup(inner, options.backup); });
+  top.with_table("encryption", [&](auto& inner) {
+    inner.file("key_file", options.encryption.key_file);
+    inner.read("key_command", options.encryption.key_command);
+  });
   top.with_tables("access", "access", "token",
                   [&](auto& inner) { read_access(inner, options.access.emplace_back()); });
   top.with_tables("spaces", "spaces", "space",

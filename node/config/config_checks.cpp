@@ -315,6 +315,11 @@ Status validate(const NodeOptions& options) {
   if (auto flaw = check(options)) {
     return make_error(ErrorCode::invalid_argument, flaw->what, flaw->option);
   }
+  if (!options.encryption.key_file.empty() && !options.encryption.key_command.empty()) {
+    return make_error(ErrorCode::invalid_argument,
+                      "conflicts with encryption.key_file; set only one of them",
+                      "encryption.key_command");
+  }
   if (auto valid = validate_backup(options); !valid) return valid;
   return validate_servers(options);
 }

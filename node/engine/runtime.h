@@ -57,6 +57,7 @@
 #include "history/erasing/erasing.h"
 #include "platform/forks.h"
 #include "rejoin/node/core.h"
+#include "rejoin/node/encryption.h"
 #include "rejoin/node/node_handle.h"
 #include "rejoin/node/options.h"
 #include "rejoin/node/rights.h"
@@ -269,6 +270,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // Writes checkpoints of these spaces and then leaves nothing else of them in the store's files.
   Status scrub_storage(const std::set<std::string>& spaces);
 
+  UnlockedDirectory unlocked_;       // until the files are closed
   NodeOptions options_;              // who the peers are may change (PeerChanges)
   RuntimeDriver* driver_ = nullptr;  // null on a real machine, and after stop()
   std::string set_aside_store_;

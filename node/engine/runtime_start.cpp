@@ -1,8 +1,10 @@
 // How a node starts and stops: store, archive, transport, threads.
 #include <ctime>
+#include <filesystem>
 #include <random>
 #include <utility>
 
+#include "base/encryption/keyring.h"
 #include "base/owner_only.h"
 #include "config/config.h"
 #include "config/spellings.h"
@@ -18,6 +20,7 @@
 #include "rejoin/node/startup.h"
 #include "storage/badge_file.h"
 #include "storage/clock_file.h"
+#include "storage/unlock.h"
 
 namespace rejoin::node {
 namespace {
@@ -60,9 +63,12 @@ Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options, DecrementChe
   canonicalize(options);
   if (auto valid = validate(options); !valid) return valid.error();
   options.admin_socket = options.admin_socket_path();
+  REJOIN_TRY_ASSIGN(UnlockedDirectory unlocked,
+                    unlock_for_node(options.directory, options.encryption));
   CoreOptions core = options_of_process(options);
   std::shared_ptr<Runtime> runtime(
       new Runtime(std::move(options), std::move(core), check_decrement));
+  runtime->unlocked_ = std::move(unlocked);
   runtime->observer_ = std::move(observer);
   if (auto started = runtime->start(); !started) return started.error();
   return runtime;
@@ -113,6 +119,7 @@ Status Runtime::start() {
   // The store comes first: its lock keeps a second process from this directory.
   auto store = open_store();
   if (!store) return store.error();
+  REJOIN_TRY(attachments_.unlock());
   for (const SpaceConfig& space : options_.spaces) {
     if (core_.ask(&Core::is_deleted, space.name)) {
       log_.write({log_warn, "space_deleted",
@@ -202,6 +209,8 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
     outcome = open_and_load();
   }
   if (!outcome) return outcome.error();
+  std::error_code ignored;  // an interrupted decryption may have left plaintext there
+  std::filesystem::remove_all(conversion_staging_folder(options_.directory), ignored);
   if (store->migrated_from() != 0) {
     log_.write({log_info, "store_migrated",
                 "migrated the store from format " + std::to_string(store->migrated_from()) +
@@ -293,6 +302,7 @@ void Runtime::close_files() {
   network_.close_transport();
   disk_.close();
   histories_.close();
+  unlocked_.reset();
 }
 
 }  // namespace rejoin::node

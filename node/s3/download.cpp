@@ -5,10 +5,13 @@
 #include <utility>
 
 #include "backup/restore.h"
+#include "base/encryption/data_key.h"
+#include "base/encryption/user_key.h"
 #include "base/may_exist.h"
 #include "history/archive/archive.h"
 #include "rejoin/node/s3_backup.h"
 #include "rejoin/node/time_text.h"
+#include "s3/format/attachment_files.h"
 #include "s3/format/loaders.h"
 #include "s3/replay.h"
 #include "s3/selection.h"
@@ -42,8 +45,10 @@ class Download {
   Status write_store(const Manifest& manifest) const {
     sqlite::Layout layout = restored_layout;
     if (manifest.dump.needs_format_6) layout.format = sqlite::catalog_format_version;
+    sqlite3_vfs* const plain = sqlite3_vfs_find(nullptr);
+    REJOIN_TRY_ASSIGN(const auto encryption, sqlite::EncryptingVfs::of_directory(staging_, plain));
     auto store = sqlite::SnapshotWriter::open(
-        sqlite3_vfs_find(nullptr), sqlite::database_path(staging_), manifest.dump.position, layout);
+        encryption ? encryption->get() : plain, sqlite::database_path(staging_), manifest.dump.position, layout);
     if (!store) return std::move(store).error();
     DumpLoader loader(**store, history::archive_path(staging_), staging_, files_);
     REJOIN_TRY(download(folder_, manifest, loader, hooks_));
@@ -59,6 +64,8 @@ class Download {
     std::error_code failed;
     std::filesystem::create_directory(later_directory, failed);
     if (failed) return backup::not_written(later_directory, failed.value());
+    REJOIN_TRY_ASSIGN(const CipherPtr cipher, cipher_of(staging_));
+    const UnlockedDirectory unlocked = cipher ? add_to_keyring(later_directory, cipher) : nullptr;
     LogCollector log;
     DumpLoader loader(log, history::archive_path(later_directory), staging_, files_);
     if (auto loaded = download(folder_, later, loader, hooks_); !loaded) return loaded.error();
@@ -75,11 +82,24 @@ class Download {
   const TransferHooks& hooks_;
 };
 
+// A dump does not depend on the data key of its node, so the restored store gets a new one.
+Result<backup::StoreKey> new_store_key(const EncryptionConfig& source) {
+  if (!source.has_key()) return backup::StoreKey();
+  REJOIN_TRY_ASSIGN(const Cipher::Key user_key, read_user_key(source));
+  Cipher::Key data_key{};
+  Cipher::fill_random(data_key);
+  return backup::StoreKey{std::make_shared<const Cipher>(data_key),
+                          wrap_data_key(data_key, user_key)};
+}
+
 Result<RestoredFromS3> restore_selection(const Selection& selection, const RestoreRequest& request,
                                          const TransferHooks& hooks) {
   RestoredFromS3 result{selection.folder.describe(selection.first()).url, {}};
+  REJOIN_TRY_ASSIGN(const backup::StoreKey key, new_store_key(request.encryption));
   const auto fill = [&](const std::string& staging,
-                        const backup::Receiver& files) -> Result<Backup> {
+                        const backup::Receiver& plain_files) -> Result<Backup> {
+    const backup::Receiver files =
+        key.cipher ? encrypting_receiver(staging, key.cipher) : plain_files;
     const Download to_staging(selection, staging, files, hooks);
     if (selection.base) {
       if (auto written = to_staging.write_store(*selection.base); !written) return written.error();
@@ -96,7 +116,7 @@ Result<RestoredFromS3> restore_selection(const Selection& selection, const Resto
                           ", and not every space keeps its history",
                       result.url);
   };
-  auto restored = backup::restore_store(result.url, request.directory, request.node, fill);
+  auto restored = backup::restore_store(result.url, request.directory, request.node, fill, key);
   if (!restored) return std::move(restored).error();
   result.restored = *std::move(restored);
   return result;
@@ -130,6 +150,7 @@ Status seed_directory(const NodeOptions& options, const std::function<void(const
   if (!backup::check_is_free(options.directory)) return {};
 
   RestoreRequest request{config.seed_url, options.directory, options.name, options.cluster};
+  request.encryption = options.encryption;
   request.accept = [&](const Backup& backup) -> Status {
     if (!config.seed_any_age && is_too_old_to_rejoin(backup, options)) {
       log({log_warn, "seed_is_old",

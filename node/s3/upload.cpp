@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/time_now.h"
+#include "rejoin/node/encryption.h"
 #include "rejoin/node/replace_file.h"
 #include "s3/folder.h"
 #include "s3/format/differ.h"
@@ -188,6 +189,10 @@ Result<Uploaded> upload_with(const std::shared_ptr<CredentialSource>& credential
                              const TransferHooks& hooks) {
   if (options.backup.url.empty() || options.directory.empty()) {
     return make_error(ErrorCode::invalid_argument, "an upload requires backup.url and directory");
+  }
+  if (options.backup.encryption_secret.empty() && is_encrypted(options.directory)) {
+    return make_error(ErrorCode::invalid_argument,
+                      "the store is encrypted, so its backups require backup.encryption_secret");
   }
   auto lock = sqlite::Lock::take(options.directory + "/backup.lock", true);
   if (!lock && lock.error().code == ErrorCode::busy) {

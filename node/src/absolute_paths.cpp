@@ -22,7 +22,7 @@ void make_paths_absolute(NodeOptions& options, const std::string& working_direct
        {&options.directory, &options.key_file, &options.http.certificate_file,
         &options.http.key_file, &options.redis.certificate_file, &options.redis.key_file,
         &backup.ca_file, &backup.web_identity_token_file, &backup.access_key_id_file,
-        &backup.secret_access_key_file, &backup.session_token_file}) {
+        &backup.secret_access_key_file, &backup.session_token_file, &options.encryption.key_file}) {
     *path = absolute(*path);
   }
   for (AccessRule& rule : options.access) rule.token_file = absolute(rule.token_file);

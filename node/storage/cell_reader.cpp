@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/disk_waits.h"
+#include "storage/sqlite/encrypting_vfs.h"
 
 namespace rejoin::node::sqlite {
 
@@ -47,6 +48,7 @@ class CellReader::Source : public CellSource {
 
 CellReader::CellReader(sqlite3_vfs* vfs, std::string directory, std::string database)
     : vfs_(vfs),
+      cipher_(EncryptingVfs::cipher_in(vfs)),
       directory_(std::move(directory)),
       database_(std::move(database)),
       connections_(vfs_, database_) {}
@@ -172,6 +174,32 @@ Result<CellReader::Block> CellReader::read_covering_block(std::int64_t space,
   return block;
 }
 
+struct CellReader::StoredRange {
+  SealedBatch::Range stored;
+  std::uint64_t checksum = 0;
+  std::optional<SealedBatch> batch = {};
+  SealedBatch::Range in_batch = {};
+
+  // Nothing if the stored bytes are damaged.
+  std::optional<std::string> cell_in(std::string bytes) const {
+    std::optional<std::string> cell = batch ? batch->open(in_batch, bytes) : std::move(bytes);
+    if (cell && XXH3_64bits(cell->data(), cell->size()) != checksum) cell.reset();
+    return cell;
+  }
+};
+
+CellReader::StoredRange CellReader::stored_range(const LogLocation& location) const {
+  const auto& batches = batches_[location.file];
+  const auto next =
+      std::ranges::upper_bound(batches, location.offset, {}, &SealedBatch::Range::offset);
+  if (next == batches.begin()) return {{location.offset, location.size}, location.checksum};
+  const auto [start, plain_bytes] = *std::prev(next);
+  const SealedBatch batch(*cipher_, location.commit, plain_bytes);
+  const SealedBatch::Range in_batch{location.offset - start, location.size};
+  const SealedBatch::Range chunks = batch.chunks_of(in_batch);
+  return {{start + chunks.offset, chunks.size}, location.checksum, batch, in_batch};
+}
+
 Result<std::string> CellReader::read_recent(const LogLocation& location) {
   const auto path = [&] { return commits_path(directory_, location.file); };
   std::unique_lock lock(mutex_);
@@ -180,9 +208,11 @@ Result<std::string> CellReader::read_recent(const LogLocation& location) {
     REJOIN_TRY_ASSIGN(opened, File::open_to_read(vfs_, path()));
   }
   File* const file = opened.get();
+  const StoredRange range = stored_range(location);
   lock.unlock();
-  Result<std::string> bytes = file ? file->read(location.offset, location.size) : std::string();
-  if (!bytes || XXH3_64bits(bytes->data(), bytes->size()) == location.checksum) return bytes;
+  REJOIN_TRY_ASSIGN(std::string bytes,
+                    file ? file->read(range.stored.offset, range.stored.size) : std::string());
+  if (auto cell = range.cell_in(std::move(bytes))) return *std::move(cell);
   return make_error(ErrorCode::corrupt,
                     "the store is damaged: a part of commit " + std::to_string(location.commit) +
                         " fails its checksum",
@@ -196,9 +226,12 @@ Result<std::string> CellReader::read_recent_if_cached(const LogLocation& locatio
   Descriptor& file = descriptors_[location.file];
   if (file.get() < 0) file = platform::open_to_read(commits_path(directory_, location.file));
   if (file.get() < 0) return not_cached();
+  const StoredRange range = stored_range(location);
   lock.unlock();
-  std::optional<std::string> bytes = platform::read_if_cached(file, location.offset, location.size);
-  if (!bytes || XXH3_64bits(bytes->data(), bytes->size()) != location.checksum) return not_cached();
+  std::optional<std::string> bytes =
+      platform::read_if_cached(file, range.stored.offset, range.stored.size);
+  if (bytes) bytes = range.cell_in(*std::move(bytes));
+  if (!bytes) return not_cached();
   return *std::move(bytes);
 }
 

@@ -21,6 +21,7 @@
 #include "storage/commits.h"
 #include "storage/overlay.h"
 #include "storage/reader_connections.h"
+#include "storage/sealed_batch.h"
 #include "storage/snapshot/blocks.h"
 
 namespace rejoin::node::sqlite {
@@ -123,8 +124,12 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   Result<Block> read_covering_block(std::int64_t space, std::string_view key);
   Result<std::string> read_recent(const LogLocation& location);
   Result<std::string> read_recent_if_cached(const LogLocation& location);
+  // Where a cell is in its commit log. This needs `mutex_`.
+  struct StoredRange;
+  StoredRange stored_range(const LogLocation& location) const;
 
   sqlite3_vfs* const vfs_;
+  const Cipher* const cipher_;  // of `vfs_`, if any
   const std::string directory_;
   const std::string database_;
   ReaderConnections connections_;
@@ -134,6 +139,9 @@ class CellReader : public CellStore, public std::enable_shared_from_this<CellRea
   std::array<std::unique_ptr<File>, commit_files> files_;
   std::array<Descriptor, commit_files> descriptors_;  // of the same files, if they are real
   std::list<std::shared_ptr<const Block>> blocks_;    // the most recently used first
+  // In encrypted logs: the offset and the plain size of each batch, in order. A LogLocation is then
+  // the offset of the batch plus an offset in its plaintext.
+  std::array<std::vector<SealedBatch::Range>, commit_files> batches_;
 
   using Spaces = std::map<std::string, std::shared_ptr<Space>, std::less<>>;
   Spaces spaces_;

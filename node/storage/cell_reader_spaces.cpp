@@ -324,6 +324,11 @@ Status CellReader::add_commit(std::int64_t number, std::string_view batch, std::
 Status CellReader::add_commit(std::string_view batch, const LogLocation& start,
                               ReaderConnection* database) {
   const std::lock_guard lock(mutex_);
+  if (cipher_ != nullptr) {
+    auto& batches = batches_[start.file];
+    while (!batches.empty() && batches.back().offset >= start.offset) batches.pop_back();
+    batches.push_back({start.offset, batch.size()});
+  }
   CommitIndexer indexer(*this, batch, start, database);
   const bool is_parsed = read_changes(batch, indexer);
   publish_sizes();

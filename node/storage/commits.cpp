@@ -9,6 +9,8 @@
 #include <utility>
 
 #include "rejoin/crdt/codec.h"
+#include "storage/sealed_batch.h"
+#include "storage/sqlite/encrypting_vfs.h"
 
 namespace rejoin::node::sqlite {
 namespace {
@@ -55,7 +57,8 @@ struct FileOfCommits {
   Position last() const { return commits.empty() ? *before : commits.back().position; }
 };
 
-FileOfCommits parse_commits(std::string_view contents) {
+FileOfCommits parse_commits(std::string& file, const Cipher* cipher) {
+  const std::string_view contents = file;
   FileOfCommits out;
   out.before = begin_of(contents);
   if (!out.before) return out;
@@ -67,12 +70,17 @@ FileOfCommits parse_commits(std::string_view contents) {
     const std::uint64_t size = in.fixed64();
     const auto number = static_cast<std::int64_t>(in.fixed64());
     if (number != at.commits + 1 || size > rest.size() - frame_bytes_min) break;
-    const std::string_view changes = in.raw(static_cast<std::size_t>(size));
+    std::optional<std::string_view> changes = in.raw(static_cast<std::size_t>(size));
     const std::uint64_t link = XXH3_64bits_withSeed(rest.data(), in.position(), at.link);
     if (in.fixed64() != link) break;
+    if (cipher != nullptr) {
+      changes = SealedBatch::open_in_place(*cipher, number,
+                                           {&file[out.end + frame_header_bytes], changes->size()});
+    }
+    if (!changes) break;
     at = {number, link};
     out.end += in.position();
-    out.commits.push_back({at, changes});
+    out.commits.push_back({at, *changes});
     out.ends.push_back(out.end);
   }
   return out;
@@ -110,16 +118,17 @@ Result<FoundCommits> find_commits(sqlite3_vfs* vfs, const std::string& directory
                                   std::int64_t until) {
   auto files = read_commit_files(vfs, directory);
   if (!files.ok()) return std::move(files).error();
-  return find_commits(*std::move(files), from, until);
+  return find_commits(*std::move(files), from, until, EncryptingVfs::cipher_in(vfs));
 }
 
-FoundCommits find_commits(CommitFiles contents, Position from, std::int64_t until) {
+FoundCommits find_commits(CommitFiles contents, Position from, std::int64_t until,
+                          const Cipher* cipher) {
   FoundCommits out;
   out.contents = std::move(contents);
   out.last = from;
   std::array<FileOfCommits, commit_files> files;
   for (std::size_t i = 0; i < commit_files; ++i) {
-    files[i] = parse_commits(out.contents[i]);
+    files[i] = parse_commits(out.contents[i], cipher);
     if (!files[i].before) out.has_torn_end |= has_anything_behind(out.contents[i], 0);
   }
   const auto begin = [&](std::size_t i) { return files[i].before ? files[i].before->commits : -1; };
@@ -159,6 +168,7 @@ FoundCommits find_commits(CommitFiles contents, Position from, std::int64_t unti
 Result<std::unique_ptr<CommitLog>> CommitLog::open(sqlite3_vfs* vfs, const std::string& directory,
                                                    const FoundCommits& found) {
   std::unique_ptr<CommitLog> log(new CommitLog);
+  log->cipher_ = EncryptingVfs::cipher_in(vfs);
   log->last_ = found.last;
   log->file_ = found.file;
   log->end_ = log->size_ = found.end;
@@ -181,11 +191,20 @@ Result<std::unique_ptr<CommitLog>> CommitLog::open(sqlite3_vfs* vfs, const std::
 
 std::string CommitLog::begin_frame() { return std::string(frame_header_bytes, '\0'); }
 
-std::string_view CommitLog::batch_in(std::string_view frame, std::size_t batch_bytes) {
+std::string_view CommitLog::batch_in(std::string_view frame, std::size_t batch_bytes) const {
+  if (cipher_ != nullptr) return frame.substr(frame_header_bytes);
   return frame.substr(frame.size() - sizeof(Position::link) - batch_bytes, batch_bytes);
 }
 
 Status CommitLog::append(std::string& frame) {
+  if (cipher_ == nullptr) return write_frame(frame);
+  std::string sealed = begin_frame();
+  SealedBatch::seal(*cipher_, last_.commits + 1, std::string_view(frame).substr(frame_header_bytes),
+                    sealed);
+  return write_frame(sealed);
+}
+
+Status CommitLog::write_frame(std::string& frame) {
   File& file = *files_[file_];
   if (has_remains_) {
     if (auto status = file.truncate(end_); !status.ok()) return status;
@@ -221,6 +240,7 @@ Status CommitLog::append(std::string& frame) {
     return written;
   }
   has_remains_ = false;
+  batch_offset_ = std::max(end_, file_header_bytes) + frame_header_bytes;
   end_ = end;
   size_ = size;
   last_ = {next_before.commits + 1, link};

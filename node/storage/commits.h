@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "rejoin/node/cipher.h"
 #include "storage/sqlite/file.h"
 
 namespace rejoin::node::sqlite {
@@ -47,8 +48,9 @@ using CommitFiles = std::array<std::string, commit_files>;  // what is in them
 // `unread`: the number of one that is not needed.
 Result<CommitFiles> read_commit_files(sqlite3_vfs* vfs, const std::string& directory,
                                       std::size_t unread = commit_files);
-// Those beyond `from`, up to a commit.
-FoundCommits find_commits(CommitFiles files, Position from, std::int64_t until);
+// Those beyond `from`, up to a commit. With a cipher, it decrypts them in place.
+FoundCommits find_commits(CommitFiles files, Position from, std::int64_t until,
+                          const Cipher* cipher = nullptr);
 Result<FoundCommits> find_commits(sqlite3_vfs* vfs, const std::string& directory, Position from,
                                   std::int64_t until);
 
@@ -61,9 +63,10 @@ class CommitLog {
   // One commit: its changes are to be appended to what begin_frame() gives. Durable when it
   // succeeds; otherwise nothing of it is kept.
   static std::string begin_frame();
-  // `frame` then holds what was written, which ends at bytes() in file().
   Status append(std::string& frame);
-  static std::string_view batch_in(std::string_view frame, std::size_t batch_bytes);
+  // The changes in a frame that was appended, and where those of the last one begin in file().
+  std::string_view batch_in(std::string_view frame, std::size_t batch_bytes) const;
+  std::size_t batch_offset() const { return batch_offset_; }
   // From now on files do not grow in advance: syncs are slower, and less is written.
   void grow_as_needed() { grows_ahead_ = false; }
   // From now on commits go to the other file, whose own are lost.
@@ -81,6 +84,10 @@ class CommitLog {
 
  private:
   CommitLog() = default;
+  Status write_frame(std::string& frame);
+
+  const Cipher* cipher_ = nullptr;
+  std::size_t batch_offset_ = 0;
   std::array<std::unique_ptr<File>, commit_files> files_;
   std::size_t file_ = 0;
   std::size_t end_ = 0;       // of what is written there

@@ -39,7 +39,8 @@ std::uint64_t commit_bytes(const std::string& directory) {
 
 Result<std::unique_ptr<DiskStore>> DiskStore::open(SqliteOptions options) {
   std::unique_ptr<DiskStore> store(new DiskStore(std::move(options)));
-  for (auto step : {&DiskStore::prepare_directory, &DiskStore::connect}) {
+  for (auto step :
+       {&DiskStore::prepare_directory, &DiskStore::prepare_encryption, &DiskStore::connect}) {
     if (auto status = (store.get()->*step)(); !status.ok()) {
       Error error = std::move(status).error();
       if (error.code == ErrorCode::busy) error.where = store->options_.directory;
@@ -65,6 +66,16 @@ Status DiskStore::prepare_directory() {
   auto lock = Lock::take(acknowledged_path(options_.directory), !options_.read_only);
   if (!lock.ok()) return std::move(lock).error();
   lock_ = *std::move(lock);
+  return {};
+}
+
+Status DiskStore::prepare_encryption() {
+  if (options_.cipher) {
+    encryption_ = std::make_unique<EncryptingVfs>(vfs_, options_.cipher);
+  } else {
+    REJOIN_TRY_ASSIGN(encryption_, EncryptingVfs::of_directory(options_.directory, vfs_));
+  }
+  if (encryption_) vfs_ = encryption_->get();
   return {};
 }
 
@@ -100,7 +111,7 @@ Status DiskStore::connect() {
   if (!has_log.ok()) return has_log.error();
   had_write_ahead_log_ = *has_log;
   const int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE;
-  auto connection = Connection::open(path_, flags, options_.vfs);
+  auto connection = Connection::open(path_, flags, vfs_->zName);
   if (!connection.ok()) return std::move(connection).error();
   connection_ = *std::move(connection);
   if (auto status = configure(); !status.ok()) return status;
@@ -465,11 +476,16 @@ Status DiskStore::go_on(const FoundCommits& found) {
 // Commits behind one that is missing or damaged are of no use here, and make room for new ones.
 // They may be the only ones of their kind. Where there is no room for them they are lost.
 Status DiskStore::keep_unused(const FoundCommits& found) const {
+  CommitFiles encrypted;  // `found` has plaintext
+  if (encryption_) {
+    REJOIN_TRY_ASSIGN(encrypted, read_commit_files(vfs_, options_.directory));
+  }
+  const CommitFiles& contents = encryption_ ? encrypted : found.contents;
   for (std::size_t i = 0; i < commit_files; ++i) {
-    if (found.contents[i].empty()) continue;
+    if (contents[i].empty()) continue;
     auto file = File::open_to_write(vfs_, unused_path(options_.directory, i));
     Status status = file.ok() ? (*file)->truncate(0) : Status(file.error());
-    if (status.ok()) status = (*file)->write(found.contents[i], 0);
+    if (status.ok()) status = (*file)->write(contents[i], 0);
     if (status.ok()) status = (*file)->sync();
     if (!status.ok()) return status;
   }
@@ -548,10 +564,8 @@ Status DiskStore::append(const PersistBatch& batch) {
   append_changes(frame, batch);
   const std::size_t batch_bytes = frame.size() - header_bytes;
   if (auto status = log_->append(frame); !status.ok() || !reader_) return status;
-  const std::string_view written = CommitLog::batch_in(frame, batch_bytes);
-  const auto in_frame = static_cast<std::size_t>(written.data() - frame.data());
-  const Status added = reader_->add_commit(log_->last().commits, written, log_->file(),
-                                           log_->bytes() - frame.size() + in_frame);
+  const Status added = reader_->add_commit(log_->last().commits, log_->batch_in(frame, batch_bytes),
+                                           log_->file(), log_->batch_offset());
   REJOIN_ASSERT(added.ok());  // check() has looked up all names
   return {};
 }

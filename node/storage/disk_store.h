@@ -19,6 +19,7 @@
 #include "storage/commits.h"
 #include "storage/snapshot/scan.h"
 #include "storage/sqlite/connection.h"
+#include "storage/sqlite/encrypting_vfs.h"
 #include "storage/sqlite/lock.h"
 #include "storage/tail.h"
 
@@ -87,6 +88,7 @@ class DiskStore {
   explicit DiskStore(SqliteOptions options)
       : options_(std::move(options)), path_(database_path(options_.directory)) {}
   Status prepare_directory();
+  Status prepare_encryption();
   Status connect();
   Status configure();
   Status recognize();
@@ -152,6 +154,7 @@ class DiskStore {
 
   SqliteOptions options_;
   const std::string path_;
+  std::unique_ptr<EncryptingVfs> encryption_;
   sqlite3_vfs* vfs_ = nullptr;
   Lock lock_;
   std::unique_ptr<Connection> connection_;  // until it is loaded

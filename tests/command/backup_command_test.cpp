@@ -292,8 +292,8 @@ TEST_F(BackupCommand, a_damaged_one_is_refused_before_anything_changes) {
   EXPECT_THAT(refusal(whole + "x"), HasSubstr("trailing data after the end"));
   EXPECT_THAT(refusal("no backup at all"), HasSubstr("this file is not a Rejoin backup"));
   EXPECT_THAT(refusal(""), HasSubstr("this file is not a Rejoin backup"));
-  EXPECT_THAT(refusal("RJNBAK2\n..."),
-              HasSubstr("has format 2, but this release reads only format 1"));
+  EXPECT_THAT(refusal("RJNBAK3\n..."),
+              HasSubstr("has format 3, but this release reads only formats 1 and 2"));
 }
 
 TEST_F(BackupCommand, goes_through_pipes) {

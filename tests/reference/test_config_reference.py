@@ -20,6 +20,7 @@ TABLES = {
     "http": "[http]\n",
     "redis": "[redis]\n",
     "backup": "[backup]\n",
+    "encryption": "[encryption]\n",
     "access": f'[[access]]\nname = "r"\ntoken_hash = "sha256:{"0" * 64}"\nspaces = ["s"]\n',
     "spaces": '[[spaces]]\nname = "s"\n',
     "spaces.answers": '[[spaces]]\nname = "s"\n[[spaces.answers]]\ncounter = "/c"\n',

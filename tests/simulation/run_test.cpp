@@ -86,6 +86,7 @@ TEST(Run, seeds_of_failing_calls_pass) { expect_seeds_pass("failing_calls", 6); 
 TEST(Run, seeds_of_attachments_pass) { expect_seeds_pass("attachments", 10); }
 TEST(Run, seeds_of_attachments_relayed_pass) { expect_seeds_pass("attachments_relayed", 10); }
 TEST(Run, seeds_of_disk_faults_pass) { expect_seeds_pass("disk_faults", 12); }
+TEST(Run, seeds_of_encrypted_disk_faults_pass) { expect_seeds_pass("encrypted_disk_faults", 6); }
 TEST(Run, seeds_of_edge_link_pass) { expect_seeds_pass("edge_link", 10); }
 TEST(Run, seeds_of_mixed_versions_pass) { expect_seeds_pass("mixed_versions", 10); }
 TEST(Run, seeds_of_sorted_sets_pass) { expect_seeds_pass("sorted_sets", 10); }

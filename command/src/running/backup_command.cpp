@@ -17,8 +17,11 @@
 
 #include "answer_fields.h"
 #include "command.h"
+#include "encryption_flags.h"
 #include "progress_line.h"
 #include "rejoin/node/backup.h"
+#include "rejoin/node/config_sources.h"
+#include "rejoin/node/encryption.h"
 #include "rejoin/node/replace_file.h"
 #include "running_node.h"
 #include "s3_backup_command.h"
@@ -40,6 +43,7 @@ struct BackupOptions {
   bool uploads = false;
   bool is_full = false;
   bool lists = false;
+  EncryptionFlags encryption;
 };
 
 // Where a backup goes: standard output, or a file that has its name once it is whole.
@@ -107,8 +111,19 @@ std::uint64_t now_millis() {
           .count());
 }
 
+Result<node::UnlockedDirectory> unlock_for_backup(const BackupOptions& options,
+                                                  const std::string& directory) {
+  node::EncryptionConfig key = options.encryption.key();
+  if (options.node.socket.empty() && node::is_encrypted(directory)) {
+    REJOIN_TRY_ASSIGN(const auto loaded,
+                      node::load_config(node::ConfigSources::of_process(options.node.config)));
+    key = options.encryption.key_or(loaded.options.encryption);
+  }
+  return node::unlock_directory(directory, key);
+}
+
 int run_backup(const BackupOptions& options) {
-  if (options.uploads) return upload_to_s3(options.node, options.is_full);
+  if (options.uploads) return upload_to_s3(options.node, options.is_full, options.encryption);
   if (options.lists)
     return list_in_s3(options.node.config, options.file == "-" ? "" : options.file);
   if (is_s3_url(options.file)) {
@@ -123,6 +138,8 @@ int run_backup(const BackupOptions& options) {
   const json hold{{"command", "hold_files"}};
   const auto held = client->call(hold);
   if (!held) return fail(held.error());
+  const auto unlocked = unlock_for_backup(options, text_of(*held, "directory"));
+  if (!unlocked) return fail(unlocked.error());
   node::Backup about;
   about.node = text_of(*held, "name");
   about.cluster = text_of(*held, "cluster");
@@ -156,7 +173,7 @@ int run_backup(const BackupOptions& options) {
   std::ostream& out = options.file == "-" ? std::cerr : std::cout;
   out << "backed up " << about.node << ": " << made->space_count()
       << (made->space_count() == 1 ? " space, " : " spaces, ") << size_text(made->bytes)
-      << ", compressed to " << size_text(file->bytes());
+      << (*unlocked ? ", encrypted to " : ", compressed to ") << size_text(file->bytes());
   std::string left_out;
   for (const std::string& space : texts_of(*held, "ephemeral")) left_out += " " + space;
   if (!left_out.empty()) out << "; skipped ephemeral spaces:" << left_out;
@@ -183,6 +200,7 @@ void add_backup_command(CLI::App& app, int& exit_code) {
       ->add_flag("--list", options->lists,
                  "List the backups at backup.url, or at an s3:// URL given as the file")
       ->excludes(upload);
+  options->encryption.add_options(*command);
   command->footer(
       "The node keeps running. The backup contains everything that was durable when it started,\n"
       "and is verified as it is written. The output file appears only when the backup is\n"

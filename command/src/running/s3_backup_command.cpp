@@ -9,6 +9,7 @@
 #include "answer_fields.h"
 #include "command.h"
 #include "rejoin/node/config_sources.h"
+#include "rejoin/node/encryption.h"
 #include "rejoin/node/time_text.h"
 #include "s3_transfer.h"
 #include "stop_guard.h"
@@ -52,11 +53,14 @@ Result<node::PinnedFiles> pin_over_socket(const RunningNode& running,
 
 }  // namespace
 
-int upload_to_s3(const RunningNode& running, bool full) {
+int upload_to_s3(const RunningNode& running, bool full, const EncryptionFlags& encryption) {
   const auto config = node::load_config(node::ConfigSources::of_process(running.config));
   if (!config) return fail(config.error());
   const node::NodeOptions& options = config->options;
   if (options.backup.url.empty()) return fail(no_backup_url);
+  const auto unlocked =
+      node::unlock_directory(options.directory, encryption.key_or(options.encryption));
+  if (!unlocked) return fail(unlocked.error());
   const StopGuard guard;
   if (const auto client = running.connect(); !client) return fail(client.error());
   const auto uploaded = [&] {

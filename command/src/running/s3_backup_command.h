@@ -3,11 +3,12 @@
 
 #include <string>
 
+#include "encryption_flags.h"
 #include "running_node.h"
 
 namespace rejoin::command {
 
-int upload_to_s3(const RunningNode& running, bool full);
+int upload_to_s3(const RunningNode& running, bool full, const EncryptionFlags& encryption);
 // An empty `url` means the configured one.
 int list_in_s3(const std::string& config_file, const std::string& url);
 

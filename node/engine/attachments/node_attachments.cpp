@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "attachments/disk_files.h"
+#include "attachments/encrypted_files.h"
 #include "attachments/walks.h"
 #include "engine/node_stopped.h"
 #include "engine/runtime.h"
@@ -51,7 +52,13 @@ NodeAttachments::NodeAttachments(const NodeOptions& options, SharedCore& core, H
 // ---- The host ----
 
 std::shared_ptr<attachments::Files> NodeAttachments::files(const std::string& space) {
-  return std::make_shared<attachments::DiskFiles>(directory_, space);
+  return attachments::with_cipher(std::make_shared<attachments::DiskFiles>(directory_, space),
+                                  cipher_);
+}
+
+Status NodeAttachments::unlock() {
+  REJOIN_TRY_ASSIGN(cipher_, cipher_of(directory_));
+  return {};
 }
 
 Status NodeAttachments::with_core(const std::function<void(Core&, Now)>& work) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "attachments/service.h"
+#include "base/encryption/keyring.h"
 #include "base/space_list.h"
 #include "engine/histories.h"
 #include "engine/monitoring/log_queue.h"
@@ -50,6 +51,7 @@ class NodeAttachments final : attachments::Host {
   // The spaces in which only this node holds some content, or whose catalog is still being read. It
   // wakes none, and may omit some if it returns many.
   Result<std::set<std::string>> unshared_spaces();
+  Status unlock();  // before any other call
   // Returns the files for a backup. None is deleted until release_files().
   Result<std::vector<StoreFile>> hold_files();
   void release_files();
@@ -66,6 +68,7 @@ class NodeAttachments final : attachments::Host {
   Result<SpacePin> pin_if_followed(const std::string& space) const;
 
   const std::string directory_;
+  CipherPtr cipher_;
   SharedCore& core_;
   Histories& histories_;
   LogQueue& log_;

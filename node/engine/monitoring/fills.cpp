@@ -5,8 +5,10 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <sstream>
 #include <utility>
 
+#include "base/encryption/keyring.h"
 #include "engine/monitoring/log.h"
 #include "rejoin/node/replace_file.h"
 
@@ -24,8 +26,10 @@ std::string fill_record_path(const std::string& directory) { return directory + 
 std::set<std::string> read_fill_record(const std::string& directory) {
   std::set<std::string> spaces;
   if (directory.empty()) return spaces;
-  std::ifstream file(fill_record_path(directory));
-  for (const nlohmann::json& name : nlohmann::json::parse(file, nullptr, false)) {
+  std::ostringstream stored;
+  stored << std::ifstream(fill_record_path(directory), std::ios::binary).rdbuf();
+  const std::string text = open_small_file(directory, stored.str()).value_or("");
+  for (const nlohmann::json& name : nlohmann::json::parse(text, nullptr, false)) {
     if (name.is_string()) spaces.insert(name.get<std::string>());
   }
   return spaces;
@@ -36,7 +40,8 @@ Status write_fill_record(const std::string& directory, const std::set<std::strin
   if (std::error_code failure; spaces.empty() && std::filesystem::remove(path, failure)) return {};
   const std::string text =
       nlohmann::json(spaces).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  return replace_file(path, text + '\n', Readers::owner);
+  REJOIN_TRY_ASSIGN(const std::string stored, seal_small_file(directory, text + '\n'));
+  return replace_file(path, stored, Readers::owner);
 }
 
 bool has_no_writes(const Document& document) {

@@ -8,10 +8,10 @@
 #include <system_error>
 #include <utility>
 
-#include "attachments/disk_files.h"
 #include "backup/make.h"
 #include "history/archive/file/chunk.h"
 #include "rejoin/crdt/codec.h"
+#include "s3/format/attachment_files.h"
 #include "s3/format/differ.h"
 #include "s3/format/dump.h"
 #include "storage/history_files.h"
@@ -260,8 +260,9 @@ Status copy_attachment(const std::string& path, std::uint64_t bytes,
 }
 
 // The name determines the contents. The time changes if a damaged copy has been replaced.
-Status dump_attachment(const std::string& directory, const StoreFile& file, RowSink& rows) {
-  const std::string path = directory + '/' + file.name;
+Status dump_attachment(const std::string& directory, const DumpedAttachment& file,
+                       const CipherPtr& cipher, RowSink& rows) {
+  const std::string path = directory + '/' + file.stored_name;
   struct stat status {};
   if (::stat(path.c_str(), &status) != 0) return unreadable_attachment(path, errno);
   Writer out = rows.begin(RowKind::file);
@@ -270,7 +271,10 @@ Status dump_attachment(const std::string& directory, const StoreFile& file, RowS
   out.raw(file.name);
   return rows.end_with_contents(
       file.bytes, static_cast<std::uint64_t>(status.st_mtime),
-      [&](const auto& contents) { return copy_attachment(path, file.bytes, contents); });
+      [&](const auto& contents) {
+        return cipher ? decrypt_attachment(directory, file, cipher, contents)
+                      : copy_attachment(path, file.bytes, contents);
+      });
 }
 
 }  // namespace
@@ -279,21 +283,19 @@ Result<DumpSummary> write_dump(const std::string& directory, const std::vector<S
                                Differ& out, Backup& about, const TransferHooks& hooks) {
   const std::string history = history::archive_path(directory);
   bool has_history = false;
-  std::vector<const StoreFile*> attached;
+  REJOIN_TRY_ASSIGN(const CipherPtr cipher, cipher_of(directory));
   for (const StoreFile& file : files) {
     about.bytes += file.bytes;
     has_history = has_history || directory + '/' + file.name == history;
-    if (attachments::is_complete_file(file.name)) attached.push_back(&file);
   }
-  std::ranges::sort(attached, {}, &StoreFile::name);
 
   RowSink rows(out, about.bytes, hooks);
   StoreDumper store(rows, about);
   const auto position = backup::scan_held_store(directory, files, store);
   if (!position) return position.error();
   Status status = has_history ? dump_history(history, rows) : Status();
-  for (const StoreFile* file : attached) {
-    if (status) status = dump_attachment(directory, *file, rows);
+  for (const DumpedAttachment& file : attachments_to_dump(files, cipher.get())) {
+    if (status) status = dump_attachment(directory, file, cipher, rows);
   }
   rows.begin(RowKind::end);
   if (status) status = rows.end();

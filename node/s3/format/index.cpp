@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <utility>
 
 #include "backup/restore.h"
@@ -18,12 +19,17 @@ namespace {
 constexpr std::size_t index_block_bytes = 128U << 10;
 constexpr std::uint8_t index_format = 1;
 
+Result<backup::StoreKey> key_of_index(const std::string& path) {
+  return backup::store_key_of(std::filesystem::path(path).parent_path());
+}
+
 }  // namespace
 
 using backup::BlockKind;
 
 Result<std::unique_ptr<IndexWriter>> IndexWriter::create(const std::string& path,
                                                          const IndexHead& head) {
+  REJOIN_TRY_ASSIGN(const backup::StoreKey key, key_of_index(path));
   Descriptor file(
       ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR));
   if (file.get() < 0) return backup::not_written(path, errno);
@@ -33,7 +39,7 @@ Result<std::unique_ptr<IndexWriter>> IndexWriter::create(const std::string& path
   out.u8(index_format);
   out.bytes(head.id.to_string());
   out.bytes(head.fingerprint_key);
-  Status status = writer->blocks_.begin();
+  Status status = writer->blocks_.begin(key);
   if (status) status = writer->blocks_.write(BlockKind::head, encoded);
   if (!status) return std::move(status).error();
   return writer;
@@ -85,7 +91,11 @@ std::unique_ptr<IndexReader> IndexReader::open(const std::string& path) {
   Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (file.get() < 0) return nullptr;
   std::unique_ptr<IndexReader> reader(new IndexReader(path, std::move(file)));
-  if (!reader->blocks_.begin()) return nullptr;
+  const auto key = key_of_index(path);
+  if (!key || !reader->blocks_.begin([&](std::string_view) { return key->cipher; }) ||
+      reader->blocks_.key().cipher != key->cipher) {
+    return nullptr;
+  }
   const auto block = reader->blocks_.next();
   if (!block || block->kind != BlockKind::head) return nullptr;
   Reader in(block->contents);

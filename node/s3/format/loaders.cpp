@@ -1,6 +1,7 @@
 #include "s3/format/loaders.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 
 #include "base/may_exist.h"
@@ -73,8 +74,9 @@ Status DumpLoader::begin_history(std::string_view fields) {
   if (auto file = sqlite::File::open_to_write(sqlite3_vfs_find(nullptr), history_path_); !file) {
     return file.error();
   }
-  auto connection = sqlite::Connection::open(
-      history_path_, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE, "");
+  auto connection = sqlite::Connection::open_in(
+      std::filesystem::path(history_path_).parent_path(), history_path_,
+      SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE);
   if (!connection) return std::move(connection).error();
   history_ = *std::move(connection);
   Reader in(fields);

@@ -68,7 +68,9 @@ void IndexFile::Rows::floats(int column, std::vector<float>& numbers) const {
 IndexFile::IndexFile(const std::string& path, const Layout& layout, std::size_t cache_bytes)
     : layout_(layout) {
   constexpr int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
-  connection_ = must(sqlite::Connection::open(path.empty() ? ":memory:" : path, flags, ""));
+  const std::string directory = std::filesystem::path(path).parent_path().parent_path();
+  connection_ =
+      must(sqlite::Connection::open_in(directory, path.empty() ? ":memory:" : path, flags));
   if (!path.empty()) ::chmod(path.c_str(), S_IRUSR | S_IWUSR);  // its log inherits that
   const auto on_progress = [](void* self) {
     return static_cast<IndexFile*>(self)->is_cancelled() ? 1 : 0;

@@ -96,7 +96,8 @@ Status DiskStore::apply_commits(const std::string& directory, sqlite3_vfs* vfs,
   const auto read_commits = [&]() -> Status {
     auto files = read_commit_files(vfs, directory, job.unread_file);
     if (!files.ok()) return std::move(files).error();
-    found = find_commits(*std::move(files), {root->commits, root->link}, job.until.commits);
+    found = find_commits(*std::move(files), {root->commits, root->link}, job.until.commits,
+                         EncryptingVfs::cipher_in(vfs));
     if (found.last != job.until) {
       return connection.corrupt("commits that were written cannot be read back");
     }

@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "storage/sqlite/encrypting_vfs.h"
 #include "storage/sqlite/file.h"
 #include "storage/sqlite/lock.h"
 
@@ -165,7 +166,25 @@ Result<std::unique_ptr<Connection>> Connection::open(const std::string& path, in
   return std::unique_ptr<Connection>(new Connection(db, path));
 }
 
+Result<std::unique_ptr<Connection>> Connection::open_in(const std::string& directory,
+                                                        const std::string& path, int flags,
+                                                        const std::string& vfs) {
+  sqlite3_vfs* const base = sqlite3_vfs_find(vfs.empty() ? nullptr : vfs.c_str());
+  REJOIN_TRY_ASSIGN(auto encryption, EncryptingVfs::of_directory(directory, base));
+  auto connection = open(path, flags, encryption ? encryption->get()->zName : vfs);
+  if (connection) (*connection)->encryption_ = std::move(encryption);
+  return connection;
+}
+
+Connection::Connection(sqlite3* db, std::string path) : db_(db), path_(std::move(path)) {}
+
 Connection::~Connection() { sqlite3_close(db_); }
+
+sqlite3_vfs* Connection::vfs() const {
+  sqlite3_vfs* vfs = nullptr;
+  sqlite3_file_control(db_, "main", SQLITE_FCNTL_VFS_POINTER, static_cast<void*>(&vfs));
+  return vfs;
+}
 
 Status Connection::sync() {
   sqlite3_file* file = nullptr;
@@ -222,8 +241,7 @@ Result<std::string> Connection::query_text(const char* sql) {
 }
 
 Status Connection::scrub() {
-  sqlite3_vfs* vfs = nullptr;
-  sqlite3_file_control(db_, "main", SQLITE_FCNTL_VFS_POINTER, &vfs);
+  sqlite3_vfs* const vfs = this->vfs();
   auto pages = query_integer("PRAGMA page_count");
   if (!pages.ok()) return std::move(pages).error();
   auto page_bytes = query_integer("PRAGMA page_size");

@@ -15,6 +15,7 @@
 namespace rejoin::node::sqlite {
 
 class Connection;
+class EncryptingVfs;
 
 // Of a code that SQLite gave, with errno where there is one.
 bool is_out_of_space(int code, int system_error);
@@ -61,6 +62,10 @@ class Connection {
   // `flags` are SQLite's open flags. `vfs` empty: the default one. Errors name `path`.
   static Result<std::unique_ptr<Connection>> open(const std::string& path, int flags,
                                                   const std::string& vfs);
+  // The same for a database of the node in `directory`, which may be encrypted.
+  static Result<std::unique_ptr<Connection>> open_in(const std::string& directory,
+                                                     const std::string& path, int flags,
+                                                     const std::string& vfs = "");
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
   ~Connection();
@@ -83,15 +88,17 @@ class Connection {
   Error error(int code) const;
   Error corrupt(std::string what) const;
 
+  sqlite3_vfs* vfs() const;
   sqlite3* handle() const { return db_; }
   const std::string& path() const { return path_; }
 
  private:
-  Connection(sqlite3* db, std::string path) : db_(db), path_(std::move(path)) {}
+  Connection(sqlite3* db, std::string path);
   Status take_back_from(sqlite3_vfs* vfs, const std::string& copy);
 
   sqlite3* db_;
   std::string path_;
+  std::unique_ptr<EncryptingVfs> encryption_;  // of open_in()
 };
 
 }  // namespace rejoin::node::sqlite

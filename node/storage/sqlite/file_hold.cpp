@@ -5,6 +5,8 @@
 #include <limits>
 #include <utility>
 
+#include "storage/sqlite/encrypting_vfs.h"
+
 namespace rejoin::node::sqlite {
 
 Result<StoreFile> FileHold::begin(Connection& connection) {
@@ -23,8 +25,10 @@ Result<StoreFile> FileHold::begin(Connection& connection) {
                                                            std::numeric_limits<int>::max()));
   connection_ = &connection;
   sqlite3_wal_hook(db, &FileHold::after_commit, this);  // instead of SQLite's own
+  const std::int64_t stored_page_bytes =
+      EncryptingVfs::cipher_in(connection.vfs()) ? EncryptingVfs::stored_page_bytes : *page_bytes;
   return StoreFile{std::filesystem::path(connection.path()).filename(),
-                   static_cast<std::uint64_t>(*pages * *page_bytes)};
+                   static_cast<std::uint64_t>(*pages * stored_page_bytes)};
 }
 
 int FileHold::after_commit(void* self, sqlite3*, const char*, int log_pages) {

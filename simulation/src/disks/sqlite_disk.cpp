@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "rejoin/node/cipher.h"
+
 namespace rejoin::simulation {
 
 namespace {
@@ -11,6 +13,14 @@ constexpr Share reads_that_fail = percent(20);
 constexpr Share recoveries_that_are_cut_short = percent(20);
 constexpr std::uint64_t recovery_operations = 12;  // or about
 constexpr std::uint64_t calls_of_a_kind = 8;       // in one snapshot or recovery, at most
+
+// Its nonces derive from the seed, so that a run is repeatable.
+std::shared_ptr<const node::Cipher> seeded_cipher(Random random) {
+  return std::make_shared<const node::Cipher>(
+      node::Cipher::Key{}, [random](std::span<char> nonce) mutable {
+        for (char& byte : nonce) byte = static_cast<char>(random.next());
+      });
+}
 
 }  // namespace
 
@@ -22,6 +32,8 @@ Result<std::vector<node::StoredSpace>> SqliteDisk::open(const std::shared_ptr<Ce
   // Small enough to happen. Snapshots make most of the calls that `failing_calls` is about.
   options.vacuum_bytes_min = options_.failing_calls.ppm != 0 ? 2u << 10 : 64u << 10;
   options.loads_on_demand = loads_on_demand_;
+  if (options_.encrypted && !cipher_) cipher_ = seeded_cipher(luck_());
+  options.cipher = cipher_;
   auto opened = node::SqliteStorage::open(std::move(options));
   if (!opened.ok()) return std::move(opened).error();
   storage_ = *std::move(opened);

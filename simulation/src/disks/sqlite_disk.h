@@ -44,6 +44,7 @@ class SqliteDisk : public Disk {
   void lose_power(Random& random);
 
   SqliteVfs vfs_;
+  std::shared_ptr<const node::Cipher> cipher_;
   std::unique_ptr<node::SqliteStorage> storage_;
   std::uint64_t boots_ = 0;             // of the machine
   std::uint64_t write_operations_ = 8;  // of the last write, or about

@@ -209,6 +209,7 @@ void read_disk(TomlTable table, DiskOptions& disk) {
   table.read_ppm("spread", disk.spread_ppm, 8);
   table.read("power_loss", disk.power_loss);
   table.read("failing_calls", disk.failing_calls);
+  table.read("encrypted", disk.encrypted);
   table.read("torn_batch_kept", disk.torn_batch_kept);
   table.read("uncertain_after_crash", disk.uncertain_after_crash);
   table.finish();

@@ -174,6 +174,7 @@ void write_disk(Table table, const DiskOptions& disk) {
   table.differing_ppm("spread", disk.spread_ppm, standard.spread_ppm);
   table.differing("power_loss", disk.power_loss, standard.power_loss);
   table.differing("failing_calls", disk.failing_calls, standard.failing_calls);
+  table.differing("encrypted", disk.encrypted, standard.encrypted);
   table.differing("torn_batch_kept", disk.torn_batch_kept, standard.torn_batch_kept);
   table.differing("uncertain_after_crash", disk.uncertain_after_crash,
                   standard.uncertain_after_crash);

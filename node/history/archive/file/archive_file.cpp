@@ -73,7 +73,7 @@ Status fit_files(const ArchiveOptions& options) {
         return moved;
     }
     const int flags = SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE | SQLITE_OPEN_READWRITE;
-    auto connection = sqlite::Connection::open(path, flags, options.vfs);
+    auto connection = sqlite::Connection::open_in(options.directory, path, flags, options.vfs);
     if (!connection.ok()) return std::move(connection).error();
     sqlite3_db_config((*connection)->handle(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
     auto locked = (*connection)->execute("PRAGMA locking_mode=EXCLUSIVE");
@@ -117,7 +117,7 @@ Status ArchiveFile::connect(const ArchiveOptions& options) {
   }
   const int flags = SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE | SQLITE_OPEN_READWRITE |
                     (options.read_only ? 0 : SQLITE_OPEN_CREATE);
-  auto opened = sqlite::Connection::open(path, flags, options.vfs);
+  auto opened = sqlite::Connection::open_in(options.directory, path, flags, options.vfs);
   if (!opened.ok()) return std::move(opened).error();
   connection = *std::move(opened);
   cache_bytes_max_ = options.cache_bytes;

@@ -14,6 +14,7 @@
 #include "rejoin/api/space_options.h"
 #include "rejoin/node/backup_options.h"
 #include "rejoin/node/devices.h"
+#include "rejoin/node/encryption_options.h"
 
 namespace rejoin::node {
 
@@ -190,6 +191,7 @@ struct NodeOptions {
   // The threads that serve the admin socket and HTTP. 0: one for every two processors, at most 8,
   // and only one with `memory_max`.
   std::int64_t server_threads = 0;
+  EncryptionConfig encryption = {};  // of the files in `directory`
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;

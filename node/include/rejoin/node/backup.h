@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "rejoin/crdt/result.h"
+#include "rejoin/node/encryption_options.h"
 #include "rejoin/node/sqlite_storage.h"
 
 namespace rejoin::node {
@@ -50,6 +51,8 @@ using BackupProgress = std::function<Status(std::uint64_t done, std::uint64_t to
 // spaces and bytes are found out. Holds the commits since the database was written in memory. Never
 // from the node's own process, whose locks would go.
 //
+// The backup of an encrypted directory is encrypted; call unlock_directory() first.
+//
 // `corrupt` names the damaged row; `io` when a file cannot be read.
 Result<Backup> make_backup(const std::string& directory, const std::vector<StoreFile>& files,
                            Backup about, const std::function<Status(std::string_view)>& out,
@@ -57,9 +60,10 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
 
 // Reads a backup to its end and verifies it. `malformed` when it is none, `corrupt` when it is
 // damaged or cut short, with the byte; `unsupported_version` for one of a newer rejoin.
-// `descriptor` may be that of a pipe; `name` is what errors call it.
+// `descriptor` may be that of a pipe; `name` is what errors call it. An encrypted backup needs
+// the key that its node had at the time.
 Result<Backup> check_backup(int descriptor, const std::string& name,
-                            const BackupProgress& progress);
+                            const BackupProgress& progress, const EncryptionConfig& key = {});
 
 struct RestoredSpace {
   std::string name;
@@ -77,11 +81,13 @@ struct Restored {
 // gets its place, histories included. Who was a member of the cluster is left out: the node finds
 // out anew. Takes as much memory as the spaces do. `accept` is asked before anything is written.
 //
+// With `key`, the backup must be encrypted, and the store then is, too.
+//
 // Errors as above; `busy` when there is a store in that directory, `disk_full`, `io`.
 Result<Restored> restore_backup(int descriptor, const std::string& name,
                                 const std::string& directory, const std::string& node,
                                 const std::function<Status(const Backup&)>& accept,
-                                const BackupProgress& progress);
+                                const BackupProgress& progress, const EncryptionConfig& key = {});
 
 // For a process that is about to exit while another thread may be restoring or seeding. Afterwards
 // `directory` has either a whole store or no part of one. Restores in this process then block

@@ -69,6 +69,7 @@ struct RestoreRequest {
   std::optional<std::uint64_t> at_millis = {};  // a point in time; otherwise the newest backup
   // Can refuse a backup before it is downloaded. That of another node is then tried.
   std::function<Status(const Backup&)> accept = [](const Backup&) { return Status(); };
+  EncryptionConfig encryption = {};  // of the restored store
 };
 
 struct RestoredFromS3 {

@@ -11,6 +11,8 @@
 
 namespace rejoin::node {
 
+class Cipher;
+
 struct SqliteOptions {
   std::string directory;   // made when absent; the file is <directory>/rejoin.db
   bool read_only = false;  // for `rejoin inspect`: leaves every file as it is
@@ -39,6 +41,8 @@ struct SqliteOptions {
   // not depend on the number of spaces. CellStore::load_space() opens the others.
   // Otherwise, the first write to another space drops the catalog.
   bool loads_on_demand = false;
+  // Encrypts the files of a simulated disk. For a real directory, call unlock_directory() instead.
+  std::shared_ptr<const Cipher> cipher = {};
 };
 
 // One of a store's files, as it is at some moment.

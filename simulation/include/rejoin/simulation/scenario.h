@@ -92,6 +92,7 @@ struct DiskOptions {
   // Of an SQLite store: the share of disk failures that hit an open, a close, a stat or a sync of a
   // file or of the directory, instead of the next writes.
   Share failing_calls{0};
+  bool encrypted = false;  // of an SQLite store
 
   friend bool operator==(const DiskOptions&, const DiskOptions&) = default;
 };
