@@ -89,3 +89,5 @@ BENCHMARK_CAPTURE(encrypted_writes, history, {50'000, 1000, 1000, true})->Apply(
 BENCHMARK_CAPTURE(encrypted_writes, large, {10'000, 16'000, 100})->Apply(in_pairs);
 
 }  // namespace
+
+BENCHMARK_MAIN();

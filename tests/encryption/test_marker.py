@@ -13,7 +13,7 @@ def traced_program(tmp_path):
     """A `rejoin` that records all that it writes, including to files that it deletes later."""
     (tmp_path / "traces").mkdir()
     script = tmp_path / "traced"
-    options = "-D -ff -y -s 20000000 -e trace=write,pwrite64,writev,pwritev"
+    options = "-D -ff --seccomp-bpf -y -s 20000000 -e trace=write,pwrite64,writev,pwritev"
     script.write_text(f'#!/bin/sh\nexec strace {options} -o {tmp_path}/traces/t {PROGRAM} "$@"\n')
     script.chmod(0o700)
     return str(script)
@@ -49,6 +49,9 @@ def test_the_marker_reaches_files_only_without_a_key(make_node, tmp_path, traced
     a.upload()
     a.kill()
     b.stop()
+    # The index of that backup is compressed, which would hide the marker.
+    zstandard_magic = bytes.fromhex("28b52ffd")
+    assert (zstandard_magic in (a.directory / "backup.index").read_bytes()[:2000]) != has_key
 
     secrets = reference.split(":")[1::2]  # the attachment's hash and key
     found = {

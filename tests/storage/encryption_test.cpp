@@ -192,6 +192,7 @@ TEST(Encryption, temporary_files_are_encrypted) {
 TEST(Encryption, a_flipped_bit_or_a_moved_page_in_the_database_is_detected) {
   SqliteVfs disk;
   ASSERT_TRUE(DiskStore::open(on(disk)).value()->write(cells(1, 200)));
+  ASSERT_TRUE(DiskStore::open(on(disk)).value()->write(cells(2, 1, 20'000)));  // overflow pages
   const auto files = disk.contents();
   const auto expect_damage = [&](const std::function<void(std::string&)>& change) {
     auto damaged = files;

@@ -10,6 +10,7 @@
 #include "rejoin/crdt/limits.h"
 #include "storage/snapshot/blocks.h"
 #include "storage/snapshot/row_reader.h"
+#include "storage/sqlite/encrypting_vfs.h"
 
 namespace rejoin::node::sqlite {
 namespace {
@@ -101,6 +102,9 @@ class Scanner {
     auto verdict = connection_.query_text("PRAGMA quick_check(1)");
     if (!verdict.ok()) return std::move(verdict).error();
     if (*verdict == "ok") return {};
+    if (const auto page = EncryptingVfs::find_damaged_page(connection_)) {
+      return connection_.corrupt("page " + std::to_string(*page) + " fails authentication");
+    }
     if (!is_read_error(connection_, *verdict)) return connection_.corrupt(*verdict);
     return make_error(ErrorCode::io,
                       "the store cannot be read: " + *verdict +

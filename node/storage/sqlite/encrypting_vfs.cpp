@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/sqlite/connection.h"
 #include "storage/sqlite/file.h"
 
 namespace rejoin::node::sqlite {
@@ -269,6 +270,19 @@ Result<std::unique_ptr<EncryptingVfs>> EncryptingVfs::of_directory(const std::st
 
 const Cipher* EncryptingVfs::cipher_in(sqlite3_vfs* vfs) {
   return vfs->xOpen == open ? reinterpret_cast<Registered*>(vfs)->owner->cipher_.get() : nullptr;
+}
+
+std::optional<std::int64_t> EncryptingVfs::find_damaged_page(const Connection& connection) {
+  if (cipher_in(connection.vfs()) == nullptr) return std::nullopt;
+  sqlite3_file* file = nullptr;
+  sqlite3_file_control(connection.handle(), "main", SQLITE_FCNTL_FILE_POINTER,
+                       static_cast<void*>(&file));
+  std::array<char, page_bytes> page{};
+  for (std::int64_t index = 0;; ++index) {
+    const int code = file->pMethods->xRead(file, page.data(), page_bytes, index * page_bytes);
+    if (code == SQLITE_CORRUPT) return index + 1;
+    if (code != SQLITE_OK) return std::nullopt;
+  }
 }
 
 int EncryptingVfs::open(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags,

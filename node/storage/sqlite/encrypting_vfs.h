@@ -9,11 +9,14 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/encryption/keyring.h"
 
 namespace rejoin::node::sqlite {
+
+class Connection;
 
 // It has no shared memory, so a database in WAL mode needs an exclusive lock. Its files must be
 // closed before it is destroyed.
@@ -32,6 +35,9 @@ class EncryptingVfs {
                                                              sqlite3_vfs* base);
   // Null for any other kind of VFS.
   static const Cipher* cipher_in(sqlite3_vfs* vfs);
+  // The number of the first page that is not authentic, if the database is encrypted. O(file).
+  // SQLite's integrity check reports such a page like a failed read.
+  static std::optional<std::int64_t> find_damaged_page(const Connection& connection);
 
   sqlite3_vfs* get() { return &registered_.vfs; }
 
