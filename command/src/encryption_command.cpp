@@ -22,7 +22,8 @@ struct EncryptionOptions {
 };
 
 Result<node::NodeOptions> node_to_convert(const EncryptionOptions& options) {
-  REJOIN_TRY_ASSIGN(auto loaded, node::load_config(node::ConfigSources::of_process(options.config)));
+  REJOIN_TRY_ASSIGN(auto loaded,
+                    node::load_config(node::ConfigSources::of_process(options.config)));
   loaded.options.encryption = options.key.key_or(loaded.options.encryption);
   return std::move(loaded.options);
 }

@@ -35,10 +35,10 @@ namespace fs = std::filesystem;
 // A node rebuilds these files, or they are left over from interrupted work.
 bool is_disposable(const std::string& name) {
   return name.starts_with("filling.json.new-") ||
-         std::ranges::count(std::array{"rejoin.search", "rejoin.restoring", "rejoin.db.new",
-                                       "history.db.copy", "history.db.copy-journal", "backup.index",
-                                       "backup.index.new"},
-                            name) > 0;
+         std::ranges::count(
+             std::array{"rejoin.search", "rejoin.restoring", "rejoin.db.new", "history.db.copy",
+                        "history.db.copy-journal", "backup.index", "backup.index.new"},
+             name) > 0;
 }
 
 Result<std::vector<fs::path>> entries_of(const fs::path& folder) {
@@ -80,9 +80,9 @@ Status check_no_quarantine(const std::string& directory) {
 Result<std::unique_ptr<sqlite::DiskStore>> settle_store(const NodeOptions& options) {
   const std::string& directory = options.directory;
   REJOIN_TRY(check_no_quarantine(directory));
-  REJOIN_TRY_ASSIGN(auto store,
-                    sqlite::DiskStore::open({.directory = directory,
-                                             .has_sync_window = options.sync_every.count() > 0}));
+  REJOIN_TRY_ASSIGN(
+      auto store, sqlite::DiskStore::open(
+                      {.directory = directory, .has_sync_window = options.sync_every.count() > 0}));
   REJOIN_TRY(store->load());
   if (may_exist(history::archive_path(directory))) {
     REJOIN_TRY(

@@ -419,7 +419,8 @@ Result<Restored> backup::restore_store(const std::string& name, const std::strin
     sound.error().where = name + ", " + sound.error().where;
     return std::move(sound).error();
   }
-  if (auto saved = save_badge(workshop->folder(), {.owner = owner, .restore = std::move(restore)}); !saved) {
+  if (auto saved = save_badge(workshop->folder(), {.owner = owner, .restore = std::move(restore)});
+      !saved) {
     return std::move(saved).error();
   }
   if (auto moved = move_in(workshop->folder(), directory); !moved) return std::move(moved).error();

@@ -47,8 +47,9 @@ class Download {
     if (manifest.dump.needs_format_6) layout.format = sqlite::catalog_format_version;
     sqlite3_vfs* const plain = sqlite3_vfs_find(nullptr);
     REJOIN_TRY_ASSIGN(const auto encryption, sqlite::EncryptingVfs::of_directory(staging_, plain));
-    auto store = sqlite::SnapshotWriter::open(
-        encryption ? encryption->get() : plain, sqlite::database_path(staging_), manifest.dump.position, layout);
+    auto store = sqlite::SnapshotWriter::open(encryption ? encryption->get() : plain,
+                                              sqlite::database_path(staging_),
+                                              manifest.dump.position, layout);
     if (!store) return std::move(store).error();
     DumpLoader loader(**store, history::archive_path(staging_), staging_, files_);
     REJOIN_TRY(download(folder_, manifest, loader, hooks_));

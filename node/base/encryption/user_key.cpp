@@ -78,11 +78,11 @@ Result<std::string> run_key_command(const std::string& command, const std::strin
   while (::waitpid(process, &status, 0) < 0 && errno == EINTR) {
   }
   if (status == 0 || !text || text->size() == key_text_bytes_max) return text;
-  return key_error("cannot read the encryption key: the command " +
-                       (WIFEXITED(status)
-                            ? "exited with status " + std::to_string(WEXITSTATUS(status))
-                            : "was ended by signal " + std::to_string(WTERMSIG(status))),
-                   where);
+  return key_error(
+      "cannot read the encryption key: the command " +
+          (WIFEXITED(status) ? "exited with status " + std::to_string(WEXITSTATUS(status))
+                             : "was ended by signal " + std::to_string(WTERMSIG(status))),
+      where);
 }
 
 Result<std::string> read_key_from_file(const std::string& path) {

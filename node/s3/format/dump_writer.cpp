@@ -270,8 +270,7 @@ Status dump_attachment(const std::string& directory, const DumpedAttachment& fil
   out.varint(file.bytes);
   out.raw(file.name);
   return rows.end_with_contents(
-      file.bytes, static_cast<std::uint64_t>(status.st_mtime),
-      [&](const auto& contents) {
+      file.bytes, static_cast<std::uint64_t>(status.st_mtime), [&](const auto& contents) {
         return cipher ? decrypt_attachment(directory, file, cipher, contents)
                       : copy_attachment(path, file.bytes, contents);
       });

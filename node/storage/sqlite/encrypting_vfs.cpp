@@ -230,7 +230,8 @@ sqlite3_io_methods make_encrypting_methods() {
   out.xCheckReservedLock = call_base<&Methods::xCheckReservedLock>;
   out.xFileControl = [](sqlite3_file* handle, int operation, void* argument) {
     // These would extend the file with bytes that are not authentic.
-    const bool extends = operation == SQLITE_FCNTL_SIZE_HINT || operation == SQLITE_FCNTL_CHUNK_SIZE;
+    const bool extends =
+        operation == SQLITE_FCNTL_SIZE_HINT || operation == SQLITE_FCNTL_CHUNK_SIZE;
     return extends ? SQLITE_OK : call_base<&Methods::xFileControl>(handle, operation, argument);
   };
   out.xSectorSize = [](sqlite3_file*) { return static_cast<int>(journal_sector_bytes); };
