@@ -107,7 +107,8 @@ Result<Block> BlockReader::next() {
   checksum_ = hash_bytes(*head + block.contents, checksum_).low;
   if (said != checksum_) return damaged("checksum mismatch");
   if (!key_.cipher) return block;
-  auto plain = key_.cipher->opened(block.contents, block_context(stream_id_, blocks_++, block.kind));
+  auto plain =
+      key_.cipher->opened(block.contents, block_context(stream_id_, blocks_++, block.kind));
   if (!plain) return damaged("a block is not authentic");
   block.contents = *std::move(plain);
   return block;

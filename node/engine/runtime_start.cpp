@@ -116,10 +116,10 @@ Status Runtime::start() {
   for (const std::string& warning : options_.warnings) {
     log_.write({log_warn, "config_adjusted", warning});
   }
+  REJOIN_TRY(attachments_.unlock());
   // The store comes first: its lock keeps a second process from this directory.
   auto store = open_store();
   if (!store) return store.error();
-  REJOIN_TRY(attachments_.unlock());
   for (const SpaceConfig& space : options_.spaces) {
     if (core_.ask(&Core::is_deleted, space.name)) {
       log_.write({log_warn, "space_deleted",

@@ -75,8 +75,15 @@ Status DiskStore::prepare_encryption() {
   } else {
     REJOIN_TRY_ASSIGN(encryption_, EncryptingVfs::of_directory(options_.directory, vfs_));
   }
-  if (encryption_) vfs_ = encryption_->get();
-  return {};
+  if (!encryption_) return {};
+  vfs_ = encryption_->get();
+  if (options_.cipher) return {};
+  // The directory was unlocked before this process had its lock.
+  REJOIN_TRY(check_no_conversion(options_.directory));
+  if (is_encrypted(options_.directory)) return {};
+  return make_error(ErrorCode::invalid_argument,
+                    "the store was decrypted in the meantime; open it without a key",
+                    options_.directory);
 }
 
 Status DiskStore::connect() {

@@ -113,3 +113,14 @@ def test_a_node_deletes_the_plaintext_of_an_interrupted_decryption(stopped):
     assert files_with(staging)
     stopped.start().check()
     assert not staging.exists()
+
+
+def test_a_node_that_waits_for_its_key_during_a_decryption_quarantines_nothing(stopped):
+    key = f"--encryption-key-file {stopped.key_file}"
+    decrypt = " ".join(stopped.command("encryption", "disable"))
+    stopped.settings = "set_aside_damaged_store = true\n"
+    stopped.use_key(command=f"{decrypt} {key} >&2 && cat {stopped.key_file}")
+    with pytest.raises(AssertionError, match="was decrypted"):
+        stopped.start()
+    stopped.use_key(None)
+    stopped.start().check()
