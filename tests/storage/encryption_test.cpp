@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <xxhash.h>
 
+#include <array>
 #include <set>
 
 #include "../node/store_contents.h"
@@ -210,6 +211,23 @@ TEST(Encryption, a_flipped_bit_or_a_moved_page_in_the_database_is_detected) {
   expect_damage([](std::string& file) {
     std::swap_ranges(file.end() - page, file.end(), file.end() - 2 * page);
   });
+}
+
+TEST(Encryption, a_part_of_a_damaged_page_is_not_read_as_zeros) {
+  SqliteVfs disk;
+  ASSERT_TRUE(DiskStore::open(on(disk)).value()->write(cells(1, 100)));
+  auto files = disk.contents();
+  files.at(database).at(EncryptingVfs::stored_page_bytes + 50) ^= 1;
+  disk.replace_contents(files);
+  EncryptingVfs vfs(sqlite3_vfs_find(disk.name().c_str()), cipher());
+  const auto connection = Connection::open(database, SQLITE_OPEN_READONLY, vfs.get()->zName).value();
+  sqlite3_file* file = nullptr;
+  sqlite3_file_control(connection->handle(), "main", SQLITE_FCNTL_FILE_POINTER,
+                       static_cast<void*>(&file));
+  std::array<char, 200> part{};
+  EXPECT_EQ(file->pMethods->xRead(file, part.data(), part.size(), 4), SQLITE_OK);
+  EXPECT_EQ(file->pMethods->xRead(file, part.data(), part.size(), EncryptingVfs::page_bytes + 4),
+            SQLITE_CORRUPT);
 }
 
 TEST(Encryption, a_changed_commit_is_rejected_although_its_checksum_fits) {

@@ -18,6 +18,7 @@ namespace {
 
 constexpr auto unit_overhead = static_cast<std::int64_t>(Cipher::overhead);
 constexpr std::int64_t journal_sector_bytes = 512;
+constexpr std::int64_t database_header_bytes = 100;
 
 // Divides a file into units. After an optional header, the file repeats an optional prefix and a
 // body.
@@ -97,7 +98,7 @@ class EncryptedFile {
       const int code = read_unit(unit, count == unit.size ? target : plain_.data());
       if (code == SQLITE_CORRUPT) {
         std::fill_n(out, size, '\0');
-        return code_for_damage(size);
+        return code_for_damage(size, end);
       }
       if (code != SQLITE_OK) {
         std::fill_n(target, end - at, '\0');
@@ -143,7 +144,9 @@ class EncryptedFile {
 
   // SQLite reads headers and log frames before it has recovered from a crash, and takes zeros for a
   // torn write. A page that is not authentic ends a rollback, and is damage anywhere else.
-  int code_for_damage(std::int64_t read_bytes) const {
+  int code_for_damage(std::int64_t read_bytes, std::int64_t end) const {
+    // Some builds of SQLite read parts of overflow pages directly.
+    if (&layout_ == &database_layout && end > database_header_bytes) return SQLITE_CORRUPT;
     if (read_bytes != EncryptingVfs::page_bytes) return SQLITE_OK;
     return &layout_ == &journal_layout ? SQLITE_IOERR_SHORT_READ : SQLITE_CORRUPT;
   }
