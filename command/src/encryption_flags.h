@@ -2,8 +2,8 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
-#include <cstdlib>
 
+#include "rejoin/node/config_sources.h"
 #include "rejoin/node/encryption_options.h"
 
 namespace rejoin::command {
@@ -30,12 +30,9 @@ class EncryptionFlags {
 
   // For a subcommand without a config.
   node::EncryptionConfig key() const {
-    const auto variable = [](const char* name) {
-      const char* const value = std::getenv(name);
-      return value != nullptr ? value : "";
-    };
+    auto variables = node::ConfigSources::of_process("").environment;
     return key_or(
-        {variable("REJOIN_ENCRYPTION_KEY_FILE"), variable("REJOIN_ENCRYPTION_KEY_COMMAND")});
+        {variables["REJOIN_ENCRYPTION_KEY_FILE"], variables["REJOIN_ENCRYPTION_KEY_COMMAND"]});
   }
 
  private:

@@ -7,11 +7,11 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <filesystem>
 #include <mutex>
 #include <nlohmann/json.hpp>
 #include <random>
+#include <system_error>
 #include <utility>
 
 #include "attachments/disk_files.h"
@@ -309,7 +309,7 @@ Status move_in(const std::string& folder, const std::string& directory) {
 Error backup::not_written(const std::string& path, int reason) {
   const bool full = reason == ENOSPC || reason == EDQUOT || reason == EFBIG;
   return make_error(full ? ErrorCode::disk_full : ErrorCode::io,
-                    std::string("cannot be written: ") + std::strerror(reason), path);
+                    "cannot be written: " + std::generic_category().message(reason), path);
 }
 
 ReplicaId backup::drawn_id() {

@@ -15,8 +15,8 @@ constexpr const char* subkey_context = "rejoinAR";
 constexpr int name_alphabet = sodium_base64_VARIANT_URLSAFE_NO_PADDING;
 
 unsigned char* unsigned_bytes(char* bytes) { return reinterpret_cast<unsigned char*>(bytes); }
-const unsigned char* unsigned_bytes(const char* bytes) {
-  return reinterpret_cast<const unsigned char*>(bytes);
+const unsigned char* unsigned_bytes(std::string_view bytes) {
+  return reinterpret_cast<const unsigned char*>(bytes.data());
 }
 
 void initialize_sodium() {
@@ -56,7 +56,7 @@ void Cipher::fill_random(std::span<unsigned char> bytes) {
 void Cipher::encrypt(std::string_view plain, const Context& context, char* piece) const {
   const auto data = associated_data(context);
   crypto_aead_xchacha20poly1305_ietf_encrypt(
-      unsigned_bytes(piece + nonce_bytes), nullptr, unsigned_bytes(plain.data()), plain.size(),
+      unsigned_bytes(piece + nonce_bytes), nullptr, unsigned_bytes(plain), plain.size(),
       data.data(), data.size(), nullptr, unsigned_bytes(piece), key_.data());
 }
 
@@ -75,7 +75,7 @@ void Cipher::seal(std::string_view plain, const Context& context, std::string& o
 bool Cipher::open(std::string_view sealed, const Context& context, char* out) const {
   if (sealed.size() < overhead) return false;
   const auto data = associated_data(context);
-  const unsigned char* const nonce = unsigned_bytes(sealed.data());
+  const unsigned char* const nonce = unsigned_bytes(sealed);
   return crypto_aead_xchacha20poly1305_ietf_decrypt(
              unsigned_bytes(out), nullptr, nullptr, nonce + nonce_bytes,
              sealed.size() - nonce_bytes, data.data(), data.size(), nonce, key_.data()) == 0;
@@ -97,8 +97,8 @@ std::optional<std::string> Cipher::opened(std::string_view sealed, const Context
 // The nonce is a keyed hash of the name, so it repeats only together with the whole message.
 std::string Cipher::sealed_name(std::string_view name) const {
   std::string piece(name.size() + overhead, '\0');
-  crypto_generichash(unsigned_bytes(piece.data()), nonce_bytes, unsigned_bytes(name.data()),
-                     name.size(), name_key_.data(), name_key_.size());
+  crypto_generichash(unsigned_bytes(piece.data()), nonce_bytes, unsigned_bytes(name), name.size(),
+                     name_key_.data(), name_key_.size());
   encrypt(name, {Purpose::file_name}, piece.data());
   std::string text(sodium_base64_encoded_len(piece.size(), name_alphabet), '\0');
   sodium_bin2base64(text.data(), text.size(), unsigned_bytes(piece.data()), piece.size(),

@@ -109,7 +109,7 @@ Result<Cipher::Key> parse_user_key(const std::string& bytes, const std::string& 
   }
   Cipher::Key key{};
   if (length != 2 * key.size()) return invalid("has " + std::to_string(length) + " digits");
-  sodium_hex2bin(key.data(), key.size(), digits.data(), length, nullptr, nullptr, nullptr);
+  sodium_hex2bin(key.data(), key.size(), digits.data(), digits.size(), nullptr, nullptr, nullptr);
   return key;
 }
 
