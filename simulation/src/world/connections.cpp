@@ -16,24 +16,25 @@ constexpr Duration rejection_pause_min = std::chrono::milliseconds(500);
 }  // namespace
 
 void Connections::send(Host& from, node::Send message) {
-  if (!world_.services_->index_of.contains(message.to)) {
+  const auto named = world_.services_->index_of.find(message.to);
+  if (named == world_.services_->index_of.end()) {
     return world_.fail(Promise::invariants,
                        from.name() + " sends to " + message.to + ", which is not a known node");
   }
   const bool is_rejection = std::string_view(message.kind) == "reject";
   if (is_rejection) note_refused_leaf(from, message);
-  const std::optional<NodeIndex> to = route(from, message);
-  if (!to) return world_.healing_.overhear(from.index(), world_.node_index(message.to), message);
+  const std::optional<NodeIndex> to = route(from, named->second, message);
+  if (!to) return world_.healing_.overhear(from.index(), named->second, message);
   world_.sending(from, *to, message);
   if (is_rejection) check_rejection(from.index(), message.to);
   world_.network_->send(from.index(), *to, std::move(message.bytes), message.kind);
 }
 
-std::optional<NodeIndex> Connections::route(Host& from, const node::Send& message) {
+std::optional<NodeIndex> Connections::route(Host& from, NodeIndex named, const node::Send& message) {
   Table& table = hosts_[from.index()];
   const transport::Routes::Route route = table.routes.find(message.to, message.process);
   // The address that is configured or advertised for the name.
-  const Host& owner = *world_.hosts_[world_.node_index(message.to)];
+  const Host& owner = *world_.hosts_[named];
   const bool can_dial = route.try_outgoing && owner.listens() && owner.member_name() == message.to;
   if (can_dial &&
       (!route.incoming || (owner.up() && !world_.network_->blocked(from.index(), owner.index())))) {

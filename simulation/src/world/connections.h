@@ -47,7 +47,7 @@ class Connections final : public Endpoints {
     transport::Routes routes;
     std::unordered_map<NodeIndex, std::uint64_t> numbers;  // Network::connection() of each
   };
-  std::optional<NodeIndex> route(Host& from, const node::Send& message);
+  std::optional<NodeIndex> route(Host& from, NodeIndex named, const node::Send& message);
   void note_refused_leaf(const Host& from, const node::Send& rejection);
   void check_rejection(NodeIndex from, const std::string& to);
 
