@@ -47,6 +47,7 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"shutdown_delay_ms", now.shutdown_delay == wanted.shutdown_delay},
       {"shutdown_timeout_ms", now.shutdown_timeout == wanted.shutdown_timeout},
       {"http", now.http == wanted.http},
+      {"encryption", now.encryption.has_key() == wanted.encryption.has_key()},
       {"wss", now.wss == wanted.wss},
       {"redis", now.redis == wanted.redis},
       {"metrics", now.metrics_listen == wanted.metrics_listen},
