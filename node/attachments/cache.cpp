@@ -96,7 +96,7 @@ void Cache::tick() {
 
 void Cache::ask_peers(const Reference& reference) {
   const Result<CatalogEntry> entry = holdings_.entry(reference);
-  if (!entry) return;
+  if (!entry || entry->is_required) return;
   std::vector<AttachmentPeer> peers = holdings_.sources(reference, *entry);
   peers.resize(std::min(peers.size(), std::max(peers_asked_max, entry->holders.size())));
   for (const AttachmentPeer& peer : peers) {
@@ -122,7 +122,7 @@ void Cache::on_confirmation(const std::string& peer, const Reference& reference,
   const bool was_asked = checked_at > holdings_.used_at(reference) &&
                          holdings_.now() < checked_at + holdings_.options().peer_timeout;
   const Result<CatalogEntry> entry = holdings_.entry(reference);
-  if (!was_asked || is_in_use(reference) || !entry) return;
+  if (!was_asked || is_in_use(reference) || !entry || entry->is_required) return;
   if (kind == Message::Kind::pinned && entry->lists(holdings_.options().name)) return;
   if (std::ranges::count(holdings_.sources(reference, *entry), peer, &AttachmentPeer::name) == 0)
     return;

@@ -2,7 +2,8 @@
 //
 // A copy is evicted only when a peer has just confirmed that it has one. Two nodes must not rely on
 // each other, so the peer has to rank higher: a node that fetches everything ranks above a listed
-// holder, such as the uploader, and that ranks above a mere cache.
+// holder, such as the uploader, and that ranks above a mere cache. Required content is never
+// evicted.
 #pragma once
 
 #include <cstdint>

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "rejoin/crdt/hash.h"
 #include "rejoin/crdt/value_scan.h"
 
 namespace rejoin::node::attachments {
@@ -10,6 +11,7 @@ namespace {
 constexpr std::string_view holders_field = "holders";
 constexpr std::string_view used_field = "used";
 constexpr std::string_view erased_field = "erased";
+constexpr std::string_view required_field = "required";
 
 MapRef entry_in(Transaction& transaction, const Reference& reference) {
   return transaction.root().map(attachments_map).map(file_name(reference));
@@ -45,6 +47,7 @@ CatalogEntry read_entry(const Document& document, const Reference& reference) {
     if (holder.is_string()) entry.holders.emplace_back(holder.contents());
   }
   std::ranges::sort(entry.holders);
+  entry.is_required = stored.flag(required_field).get();
   return entry;
 }
 
@@ -55,6 +58,10 @@ bool is_entry_within(const Document& document, const Reference& reference, const
 bool is_erasure_within(const Document& document, const Reference& reference, const Clock& clock) {
   return is_within(document, entry_path(reference).child(Type::enable_flag, Value(erased_field)),
                    clock);
+}
+
+std::uint64_t reported_id(const std::string& space, const Reference& reference) {
+  return hash_bytes(space + file_name(reference)).low;
 }
 
 Status renew_entry(Transaction& transaction, const Reference& reference) {
@@ -70,6 +77,10 @@ Status add_holder(Transaction& transaction, const Reference& reference, const st
 Status remove_holder(Transaction& transaction, const Reference& reference,
                      const std::string& node) {
   return entry_in(transaction, reference).set(holders_field).remove(Value(node));
+}
+
+Status set_required(Transaction& transaction, const Reference& reference, bool is_required) {
+  return entry_in(transaction, reference).flag(required_field).set(is_required);
 }
 
 Status remove_entry(Transaction& transaction, const Reference& reference) {

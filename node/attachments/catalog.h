@@ -1,6 +1,7 @@
 // The replicated list of a space's attachments (docs/internals/formats.md, "Attachments").
 #pragma once
 
+#include <cstdint>
 #include <set>
 #include <string>
 #include <vector>
@@ -16,6 +17,7 @@ struct CatalogEntry {
   bool exists = false;
   bool is_erased = false;
   std::vector<std::string> holders = {};  // sorted
+  bool is_required = false;               // nodes that fetch on demand keep a copy too
 
   bool lists(const std::string& node) const;
   bool lists_other_than(const std::string& node) const {
@@ -32,10 +34,14 @@ bool is_entry_within(const Document& document, const Reference& reference, const
 // The same for its flag `erased` alone.
 bool is_erasure_within(const Document& document, const Reference& reference, const Clock& clock);
 
+// Identifies an attachment in a device's report.
+std::uint64_t reported_id(const std::string& space, const Reference& reference);
+
 // Writes the entry again, so that no concurrent garbage collection removes it.
 Status renew_entry(Transaction& transaction, const Reference& reference);
 Status add_holder(Transaction& transaction, const Reference& reference, const std::string& node);
 Status remove_holder(Transaction& transaction, const Reference& reference, const std::string& node);
+Status set_required(Transaction& transaction, const Reference& reference, bool is_required);
 Status remove_entry(Transaction& transaction, const Reference& reference);
 
 // Renews the entries of all references in a local commit to a durable space. Garbage collection is

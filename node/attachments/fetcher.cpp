@@ -17,12 +17,13 @@ constexpr int silences_max = 3;
 // If the last holder has lost its copy, any other node that has one lists itself.
 bool Fetcher::is_wanted(const Reference& reference, const CatalogEntry& entry) const {
   const bool has_holder = entry.lists_other_than(holdings_.options().name);
-  return !holdings_.rule().on_demand && has_holder && !entry.is_erased && !holdings_.has(reference);
+  const bool keeps_it = !holdings_.rule().on_demand || entry.is_required;
+  return keeps_it && has_holder && !entry.is_erased && !holdings_.has(reference);
 }
 
 // True if the entry cannot be read, so that it is tried again.
 bool Fetcher::may_be_wanted(const Reference& reference) const {
-  if (holdings_.rule().on_demand || holdings_.has(reference)) return false;
+  if (holdings_.has(reference)) return false;
   const Result<CatalogEntry> entry = holdings_.entry(reference);
   return !entry || is_wanted(reference, *entry);
 }

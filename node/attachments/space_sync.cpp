@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace rejoin::node::attachments {
 
@@ -38,6 +39,10 @@ Status SpaceSync::follow_catalog() {
     REJOIN_TRY_ASSIGN(const CatalogEntry entry, holdings_.entry(*known));
     if (!is_unshared(*known, entry)) unshared_.reset();
   }
+  for (const Reference& known : std::vector(required_.begin(), required_.end())) {  // likewise
+    REJOIN_TRY_ASSIGN(const CatalogEntry entry, holdings_.entry(known));
+    note_required(known, entry);
+  }
   for (std::size_t i = 0; i < entries_per_step; ++i) {
     REJOIN_TRY_ASSIGN(const std::optional<Reference> reference, outdated_.take());
     if (!reference) break;
@@ -53,6 +58,7 @@ Status SpaceSync::follow_catalog() {
 Status SpaceSync::follow_entry(const Reference& reference) {
   REJOIN_TRY_ASSIGN(const CatalogEntry entry, holdings_.entry(reference));
   fetcher_.update(reference, entry);
+  note_required(reference, entry);
   if (!is_unshared(reference, entry)) {
     other_unshared_.remove(reference);
     if (unshared_ == reference) unshared_.reset();
@@ -68,6 +74,14 @@ Status SpaceSync::follow_entry(const Reference& reference) {
   const std::size_t wanted_holders = holdings_.rule().on_demand ? 1 : holders_max;
   if (entry.is_erased || entry.lists(self) || entry.holders.size() >= wanted_holders) return {};
   return holdings_.write([&](Transaction& t) { return add_holder(t, reference, self); });
+}
+
+void SpaceSync::note_required(const Reference& reference, const CatalogEntry& entry) {
+  if (!entry.is_required || !holdings_.has(reference)) {
+    required_.erase(reference);
+  } else if (required_.size() < reported_attachments_max) {
+    required_.insert(reference);
+  }
 }
 
 // Only once, because a clone with the same name may list itself again. After that has happened, the
@@ -158,6 +172,7 @@ Result<AttachmentStatus> SpaceSync::status(const Reference& reference, bool fetc
   const bool is_complete = holdings_.has(reference);
   if (!is_complete) notice_lost_file(reference, *entry);
   AttachmentStatus status{is_complete, 0, std::move(entry->holders), entry->is_erased};
+  status.is_required = entry->is_required;
   if (status.is_complete) {
     status.received = reference.size;
   } else {
@@ -170,6 +185,14 @@ Result<AttachmentStatus> SpaceSync::status(const Reference& reference, bool fetc
   }
   if (fetches) holdings_.use(reference);
   return status;
+}
+
+Status SpaceSync::require(const Reference& reference, bool is_required) {
+  REJOIN_TRY_ASSIGN(const CatalogEntry entry, holdings_.entry(reference));
+  if (!entry.exists || entry.is_erased) {
+    return make_error(ErrorCode::not_found, "the space has no such attachment", describe(reference));
+  }
+  return holdings_.write([&](Transaction& t) { return set_required(t, reference, is_required); });
 }
 
 // ---- Time ----
@@ -191,8 +214,11 @@ void SpaceSync::tick() {
 void SpaceSync::note_progress() const {
   AttachmentProgress progress = fetcher_.progress();
   progress.is_all_shared = !has_unshared().value_or(true);
-  (void)holdings_.host().with_core([&](Core& core, Now /*now*/) {
+  std::set<std::uint64_t> required;
+  for (const Reference& one : required_) required.insert(reported_id(holdings_.space(), one));
+  (void)holdings_.host().with_core([&](Core& core, Now now) {
     core.note_attachments(holdings_.space(), std::move(progress));
+    if (outdated_.empty()) (void)core.note_required_attachments(holdings_.space(), required, now);
   });
 }
 

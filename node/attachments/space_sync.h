@@ -30,6 +30,7 @@ class SpaceSync {
   // Takes over the file of a finished upload.
   Status add(const Reference& reference, const std::string& file);
   Result<AttachmentStatus> status(const Reference& reference, bool fetches);
+  Status require(const Reference& reference, bool is_required);
   // Whether content may remain that the known erasures cover.
   bool is_erasing() const { return !outdated_.empty() || collector_.is_erasing(); }
   // Whether only this node holds some content. Empty while that is being determined.
@@ -57,6 +58,7 @@ class SpaceSync {
   bool is_following() const;
   Status follow_catalog();
   Status follow_entry(const Reference& reference);
+  void note_required(const Reference& reference, const CatalogEntry& entry);
   Status disclaim(const Reference& reference);
   void notice_lost_file(const Reference& reference, const CatalogEntry& entry);
   bool is_unshared(const Reference& reference, const CatalogEntry& entry) const;
@@ -75,6 +77,7 @@ class SpaceSync {
   std::optional<Reference> unshared_;  // one that only this node holds
   WorkSet other_unshared_{holdings_};  // examined only when that one has been shared
 
+  std::set<Reference> required_;    // the complete copies of required content, up to a limit
   std::set<Reference> disclaimed_;  // this node has recently removed itself from their holders
   bool is_listed_again_ = false;    // as a holder of one of them
 

@@ -160,12 +160,12 @@ void read_access(ConfigTable& reader, AccessRule& rule) {
   rule.may = static_cast<Permission>(known - permission_names.begin());
 }
 
-void read_answer(ConfigTable& reader, AnswerRule& rule) {
+void read_answer(ConfigTable& reader, const std::string& table, AnswerRule& rule) {
   reader.path("counter", Type::bounded_counter, rule.counter);
   reader.integer("keep", 0, rule.keep);
   reader.finish();  // a misspelt key is the better error
   if (!reader.has("counter"))
-    reader.fail("counter", "is missing; every [[spaces.answers]] requires a counter");
+    reader.fail("counter", "is missing; every [[" + table + "]] requires a counter");
 }
 
 // Leaves it as it is where nothing is said.
@@ -206,7 +206,7 @@ void read_space(ConfigTable& reader, SpaceConfig& space) {
   reader.read("durable", space.durable);
   read_history(reader, space.history);
   reader.with_tables("answers", "spaces.answers", "bounded counter", [&](ConfigTable& answer) {
-    read_answer(answer, space.answers.emplace_back());
+    read_answer(answer, "spaces.answers", space.answers.emplace_back());
   });
   reader.finish();
   if (!reader.has("name")) reader.fail("name", "is missing; every [[spaces]] requires a name");
@@ -218,6 +218,9 @@ void read_carried(ConfigTable& reader, SpacePattern& carried) {
   std::optional<HistoryPolicy> history;
   read_history(reader, history);
   carried.history = history.value_or(false);
+  reader.with_tables("answers", "carry.answers", "bounded counter", [&](ConfigTable& answer) {
+    read_answer(answer, "carry.answers", carried.answers.emplace_back());
+  });
 }
 
 void read_device_rule(ConfigTable& reader, DeviceRule& rule) {

@@ -150,10 +150,10 @@ Check check_overlay(const NodeOptions& options) {
   return check_discovery(options, overlay);
 }
 
-Check check_answers(const std::string& prefix, const SpaceConfig& space) {
+Check check_answers(const std::string& prefix, const std::vector<AnswerRule>& answers) {
   std::set<Path> counters;
-  for (std::size_t i = 0; i < space.answers.size(); ++i) {
-    const AnswerRule& rule = space.answers[i];
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    const AnswerRule& rule = answers[i];
     const std::string key = answer_key(prefix, i);
     if (Status fits = check_counter_path(rule.counter); !fits) {
       return Flaw{key + "counter", fits.error().message};
@@ -182,7 +182,7 @@ Check check_spaces(const NodeOptions& options) {
     if (space.history && space.history->is_kept() && !space.durable) {
       return Flaw{space_key(i) + "history", "only a durable space can keep its history"};
     }
-    if (auto flaw = check_answers(space_key(i), space)) return flaw;
+    if (auto flaw = check_answers(space_key(i), space.answers)) return flaw;
   }
   return {};
 }
@@ -200,6 +200,7 @@ Check check_carried(const NodeOptions& options) {
     if (carried.history.is_kept() && !carried.durable) {
       return Flaw{carry_key(i) + "history", "only a durable space can keep its history"};
     }
+    if (auto flaw = check_answers(carry_key(i), carried.answers)) return flaw;
   }
   return {};
 }

@@ -80,6 +80,10 @@ Status NetworkThread::open_transport() {
   zmq->name = options_.name;
   zmq->listen = options_.listen;
   zmq->peers = options_.peers;
+  if (const auto core = core_.read(); core->grant() != nullptr) {
+    const KnownHubs hubs = core->known_hubs();
+    std::erase_if(zmq->peers, [&](const auto& peer) { return !hubs.contains(peer.first); });
+  }
   zmq->wss = options_.wss;
   zmq->heartbeat_ms = 0;  // links may be idle
   zmq->on_connected = [this](const std::string& peer) {
@@ -344,6 +348,7 @@ void NetworkThread::dial(const Dial& dial) {
   std::string endpoint = is_found ? found->second : dial.endpoint;
   if (endpoint.empty()) endpoint = configured->second;
   if (siblings_.contains(dial.peer)) endpoint = endpoint_of_contact(dial.endpoint);
+  proof_sender_.note_dial(dial.peer, endpoint);
   if (auto dialled = transport_->dial(dial.peer, endpoint); !dialled) {
     log_.write({log_warn, "dial_failed",
                 "cannot connect to " + dial.peer + ": " + dialled.error().to_string(), "",

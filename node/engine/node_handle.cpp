@@ -113,6 +113,11 @@ std::vector<DeviceStatus> NodeHandle::devices() const {
   return core->devices(time_now());
 }
 
+KnownHubs NodeHandle::hubs() const {
+  const auto core = runtime_->core().read();
+  return core->grant() != nullptr ? core->known_hubs() : KnownHubs();
+}
+
 Result<std::string> NodeHandle::invite_device(const std::string& name,
                                               std::chrono::milliseconds valid_for,
                                               const std::string& author) {

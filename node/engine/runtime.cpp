@@ -19,6 +19,13 @@ constexpr std::chrono::milliseconds own_id_wait{500};
 constexpr std::chrono::seconds own_id_wait_pause{30};
 constexpr const char* answer_note = "answers requests for rights";
 
+const SpacePattern* first_match(const std::vector<SpacePattern>& patterns,
+                                const std::string& space) {
+  const auto found = std::ranges::find_if(
+      patterns, [&](const SpacePattern& one) { return matches(one.pattern, space); });
+  return found == patterns.end() || is_system_space(space) ? nullptr : &*found;
+}
+
 }  // namespace
 
 Error space_not_open(const Core& core, const std::string& space) {
@@ -291,6 +298,7 @@ void Runtime::note_notices(const SharedCore::Mover& core, const std::vector<Noti
       case Notice::Kind::progress:
         answers_.changed(notice.space);
         if (core->is_awake(notice.space)) {
+          add_carried_answers(*core, notice.space);
           log_load_failure(notice.space, catch_load_error([&] {
                              add_handover_rules(core->document(notice.space), notice.space,
                                                 handovers_);
@@ -306,8 +314,9 @@ void Runtime::note_notices(const SharedCore::Mover& core, const std::vector<Noti
         continue;
       case Notice::Kind::peer_up:
         // Devices are in the hubs' registry instead.
-        if (!permissions_of(options_.devices, notice.peer)) contacts_.known().up(notice.peer, now);
-        if (!permissions_of(options_.devices, notice.peer)) attachments_.peer_connected();
+        if (permissions_of(core->options().devices, notice.peer)) break;
+        contacts_.known().up(notice.peer, now);
+        attachments_.peer_connected();
         break;
       case Notice::Kind::peer_down:
         contacts_.known().down(notice.peer, now);
@@ -344,11 +353,19 @@ void Runtime::log_load_failure(const std::string& space, const Status& loaded) {
       {log_error, "load_failed", "cannot load stored data: " + loaded.error().message, space});
 }
 
+// They apply to one round, so a space costs no memory while nothing changes in it.
+void Runtime::add_carried_answers(const Core& core, const std::string& space) {
+  const SpacePattern* carried = first_match(core.options().carried, space);
+  if (carried == nullptr) return;
+  for (const AnswerRule& rule : carried->answers) {
+    if (!answers_.has(space, rule.counter)) (void)handovers_.add(space, rule);
+  }
+}
+
 // The core has opened one because a peer has it.
 void Runtime::note_opened(const std::string& space) {
-  const auto wanted = std::ranges::find_if(
-      options_.carried, [&](const SpacePattern& one) { return matches(one.pattern, space); });
-  if (wanted == options_.carried.end() || !wanted->history.is_kept()) return;
+  const SpacePattern* wanted = first_match(core_.locked().options().carried, space);
+  if (wanted == nullptr || !wanted->history.is_kept()) return;
   if (auto kept = histories_.keep(space, wanted->history, Clock()); !kept) {
     log_.write({log_error, "history_refused",
                 "cannot keep the history of " + space + ": " + kept.error().to_string(), space});

@@ -39,6 +39,7 @@ CoreOptions options_of_process(const NodeOptions& options) {
     core.badge->cluster = std::min(core.badge->cluster, founding_cluster_number(options));
   }
   if (core.overlay && core.overlay->leaf) core.overlay->site_contact = site_contact(options);
+  core.public_keys = public_keys_of(options);
   core.authenticate = proof_authenticator(options);
   std::random_device device;
   core.random_seed[0] = random_word(device);

@@ -437,6 +437,16 @@ const Command commands[] = {
        return json{{"space", "s"}, {"reference", "none"}};
      },
      true},
+    {"require_attachment",
+     [](const FullNode&) {
+       return json{{"space", "s"}, {"reference", "none"}};
+     },
+     true},
+    {"attachment_devices",
+     [](const FullNode&) {
+       return json{{"space", "s"}, {"reference", "none"}};
+     },
+     true},
     {"open", of_space},
     {"close_space",
      [](const FullNode&) {

@@ -26,6 +26,7 @@ TABLES = {
     "spaces": '[[spaces]]\nname = "s"\n',
     "spaces.answers": '[[spaces]]\nname = "s"\n[[spaces.answers]]\ncounter = "/c"\n',
     "carry": '[[carry]]\nspaces = "t*"\n',
+    "carry.answers": '[[carry]]\nspaces = "t*"\n[[carry.answers]]\ncounter = "/c"\n',
     "attachments": "[[attachments]]\n",
     "devices": 'key_file = "KEY_FILE"\n[overlay]\n[[devices]]\nnames = "d*"\n',
 }

@@ -155,7 +155,7 @@ TEST_F(CoreDeviceStatus, a_hub_says_nothing_about_a_space_that_the_device_never_
 
 TEST(DeviceReports, any_prefix_of_a_report_is_refused) {
   using Kind = DeviceReport::Problem::Kind;
-  DeviceReport report{3, 4, {{Kind::storage}, {Kind::memory, "s"}}, {}};
+  DeviceReport report{3, 4, {{Kind::storage}, {Kind::memory, "s"}}, {}, {5, 6}};
   report.erased["s"].set(ReplicaId::from_words(1, 2), 7);
   const std::string bytes = report.encoded();
   EXPECT_EQ(DeviceReport::decode(bytes), report);

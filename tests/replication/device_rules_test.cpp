@@ -64,9 +64,16 @@ const Grant grant{granted_to("till-7-a"),
                   std::chrono::hours(24),
                   {{"till-7-b", {"tcp://10.0.0.2:7400", {"shop-7"}}}}};
 
+Grant with_hubs() {
+  Grant listing = grant;
+  listing.hub_list = {{{"north", {"wss://example.org", {"old key", "new key"}}}}, {7, 8}};
+  return listing;
+}
+
 TEST(Grant, is_decoded_as_it_was_encoded_and_may_be_extended) {
   EXPECT_EQ(Grant::decode(grant.encoded()), grant);
-  EXPECT_EQ(Grant::decode(grant.encoded() + "later"), grant);
+  EXPECT_EQ(Grant::decode(with_hubs().encoded()), with_hubs());
+  EXPECT_EQ(Grant::decode(with_hubs().encoded() + "later"), with_hubs());
 }
 
 TEST(Grant, a_truncated_one_is_refused_unless_it_ends_as_in_the_previous_release) {
@@ -83,7 +90,7 @@ TEST(Grant, a_truncated_one_is_refused_unless_it_ends_as_in_the_previous_release
 TEST(Grant, a_damaged_one_is_refused_or_can_be_encoded_again) {
   for (std::uint64_t seed = 1; seed <= 5'000; ++seed) {
     std::mt19937_64 random(seed);
-    std::string bytes = grant.encoded();
+    std::string bytes = (seed % 2 == 0 ? grant : with_hubs()).encoded();
     for (int i = 0; i < 3; ++i) {
       const std::size_t at = random() % bytes.size();
       bytes[at] = static_cast<char>(random());

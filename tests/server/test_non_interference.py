@@ -154,6 +154,8 @@ class World:
             yield command, space | {"never": "runs"}
         for command in ["upload", "download", "attachment"]:
             yield command, space | {"never": "runs"}
+        for command in ["require_attachment", "attachment_devices"]:
+            yield command, space | {"never": "runs"}
         yield "best_node", {"session": "mine"}
         for command in ["token", "erasures", "open", "close_space", "watch"]:
             yield command, space

@@ -96,6 +96,8 @@ def rows(events: dict[str, str], token: str) -> Iterator[Row]:
     yield "upload", space | {"data": "eA=="}, WRITE_S1
     for command in ["download", "attachment"]:
         yield command, space | {"reference": "none"}, READ_S1
+    yield "require_attachment", space | {"reference": "none"}, WRITE_S1
+    yield "attachment_devices", space | {"reference": "none"}, {"root", "keeper"}
     yield "wait_token", {"token": token}, READ_S1
     yield "wait_receipt", space | {"token": token, "wait": {"durable": True}}, READ_S1
     for command in ["export", "children", "watch", "history", "why", "feed", "erasures"]:

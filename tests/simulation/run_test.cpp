@@ -52,6 +52,7 @@ TEST(Run, seeds_of_absent_devices_pass) { expect_seeds_pass("absent_devices", 60
 TEST(Run, seeds_of_wrong_clocks_pass) { expect_seeds_pass("wrong_clocks", 30); }
 TEST(Run, seeds_of_absent_sites_pass) { expect_seeds_pass("absent_sites", 60); }
 TEST(Run, seeds_of_damaged_states_pass) { expect_seeds_pass("damaged_states", 40); }
+TEST(Run, seeds_of_moving_fleet_pass) { expect_seeds_pass("moving_fleet", 20); }
 TEST(Run, seeds_of_restored_hubs_pass) { expect_seeds_pass("restored_hubs", 60); }
 TEST(Run, seeds_of_fleet_accidents_pass) { expect_seeds_pass("fleet_accidents", 60); }
 TEST(Run, seeds_of_old_disks_pass) { expect_seeds_pass("old_disks", 40); }

@@ -35,6 +35,7 @@ struct AttachmentOptions {
   std::int64_t peers = 0;
   double timeout_seconds = 30;
   bool as_json = false;
+  bool is_undone = false;
 
   std::chrono::milliseconds timeout() const { return in_millis(timeout_seconds); }
 };
@@ -174,7 +175,8 @@ Status show_attachment(SpaceClient& client, const AttachmentOptions& options) {
   }
   std::cout << "sha256   " << text_of(*status, "sha256") << "\nhere     "
             << number(*status, "received") << " of " << number(*status, "size") << " bytes"
-            << (status->value("erased", false) ? ", erased" : "") << "\nholders ";
+            << (status->value("erased", false) ? ", erased" : "")
+            << (status->value("required", false) ? ", required" : "") << "\nholders ";
   for (const json& holder : status->value("holders", json::array())) {
     std::cout << ' ' << node::plain_text(holder.get<std::string>());
   }
@@ -182,6 +184,28 @@ Status show_attachment(SpaceClient& client, const AttachmentOptions& options) {
     std::cout << "\nproblem  " << problem;
   }
   std::cout << '\n';
+  return {};
+}
+
+Status require_attachment(SpaceClient& client, const AttachmentOptions& options) {
+  return client.call("require_attachment",
+                     {{"reference", options.reference}, {"required", !options.is_undone}});
+}
+
+Status list_attachment_devices(SpaceClient& client, const AttachmentOptions& options) {
+  const Result<json> lists = client.call("attachment_devices", {{"reference", options.reference}});
+  if (!lists) return lists;
+  if (options.as_json) {
+    std::cout << lists->dump(2) << '\n';
+    return {};
+  }
+  const json have = lists->value("have", json::array());
+  const json lack = lists->value("lack", json::array());
+  std::cout << have.size() << " of " << have.size() + lack.size() << " devices have it\n";
+  for (const json& name : lack)
+    std::cout << "lacks  " << node::plain_text(name.get<std::string>()) << '\n';
+  for (const json& name : have)
+    std::cout << "has    " << node::plain_text(name.get<std::string>()) << '\n';
   return {};
 }
 
@@ -235,6 +259,13 @@ void add_attachment_command(CLI::App& app, int& exit_code) {
                         show_attachment, exit_code)
       .add_flag("--json", options->as_json,
                 "Print the result as JSON (docs/reference/commands.md)");
+
+  add_attachment_action(*command, "require", "Make all nodes fetch it, including metered devices",
+                        options, require_attachment, exit_code)
+      .add_flag("--undo", options->is_undone, "Let nodes fetch it on demand and evict it again");
+  add_attachment_action(*command, "devices", "Show which devices have a required attachment",
+                        options, list_attachment_devices, exit_code)
+      .add_flag("--json", options->as_json, "Print the result as JSON");
 
   command->footer(
       std::string("Content is kept while a value in its space contains the reference.\n"

@@ -75,6 +75,10 @@ void print_status(const json& status, std::ostream& out) {
   }
   const std::string devices = device_summary_text(object_of(status, "devices"));
   if (!devices.empty()) out << "  fleet       " << devices << " (see `rejoin devices list`)\n";
+  const json hubs = object_of(status, "hubs");
+  for (const auto& [name, hub] : hubs.items()) {
+    out << "  hub         " << node::plain_text(name) << ' ' << line_of(hub, "endpoint") << '\n';
+  }
   const json traffic = object_of(status, "traffic");
   const json counters = object_of(status, "counters");
   out << "  traffic     sent " << number(traffic, "bytes_sent") << " bytes in "

@@ -18,6 +18,11 @@ Deadline deadline_after(std::chrono::milliseconds timeout) {
   return std::chrono::steady_clock::now() + std::min(timeout, longest_wait);
 }
 
+Status check_writable(Runtime& runtime, const std::string& space) {
+  if (!runtime.core().ask(&Core::is_read_only, space)) return {};
+  return make_error(ErrorCode::invalid_argument, "the space is read-only on this device", space);
+}
+
 // Runs `work` on the attachment protocol's state of the space.
 Status with_attachments(Runtime& runtime, const std::string& space,
                         const std::function<Status(attachments::SpaceSync&)>& work) {
@@ -113,9 +118,7 @@ Attachments::Attachments(const Space& space) : runtime_(space.runtime_), space_(
 
 Result<AttachmentWriter> Attachments::create() const {
   static std::atomic<std::uint64_t> uploads{0};
-  if (runtime_->core().ask(&Core::is_read_only, space_)) {
-    return make_error(ErrorCode::invalid_argument, "the space is read-only on this device", space_);
-  }
+  REJOIN_TRY(check_writable(*runtime_, space_));
   // Opening the space removes the files of interrupted uploads, so it must come first, and the
   // space must stay open.
   REJOIN_TRY_ASSIGN(SpacePin awake, runtime_->follow_attachments(space_));
@@ -188,6 +191,24 @@ Status Attachments::wait_on_peers(const AttachmentReference& reference, std::siz
                         std::to_string(count + 1) + " nodes (" + holders_text(status->holders) +
                         "); only peers that fetch all attachments count",
                     attachments::describe(reference));
+}
+
+Status Attachments::set_required(const AttachmentReference& reference, bool is_required) const {
+  REJOIN_TRY(check_writable(*runtime_, space_));
+  return with_attachments(*runtime_, space_,
+                          [&](auto& sync) { return sync.require(reference, is_required); });
+}
+
+Result<std::map<std::string, bool>> Attachments::devices(
+    const AttachmentReference& reference) const {
+  REJOIN_TRY_ASSIGN(const AttachmentStatus known, status(reference));
+  if (!known.is_required) {
+    return make_error(ErrorCode::invalid_argument,
+                      "devices report only required attachments; run `rejoin attachment require`",
+                      attachments::describe(reference));
+  }
+  return runtime_->core().read()->devices_with_attachment(
+      space_, attachments::reported_id(space_, reference));
 }
 
 }  // namespace rejoin::node

@@ -28,28 +28,50 @@ std::string endpoint_of_contact(const std::string& contact) {
   return contact.substr(std::min(contact.size(), contact_key_bytes));
 }
 
+PublicKeys public_keys_of(const NodeOptions& options) {
+  const Result<transport::CurveKeys> own = read_key_file(options.key_file);
+  if (!own || !options.overlay) return {};
+  PublicKeys keys = options.further_keys;
+  for (const auto& [name, key] : options.keys) keys[name].insert(keys[name].begin(), key);
+  keys.try_emplace(options.name, std::vector{own->public_key});
+  return keys;
+}
+
 transport::ZmqOptions with_device_keys(transport::ZmqOptions configured, const Core& core,
                                        Now now) {
   if (configured.keys.secret_key.empty()) return configured;
   const auto is_device = [&](const std::string& name) {
     return permissions_of(core.options().devices, name).has_value();
   };
-  for (const auto& [name, record] : core.device_records()) {
-    if (!is_device(name) || (!record.is_revoked && record.key.empty())) continue;
+  const auto remove_keys = [&](const std::string& name) {
     configured.peer_public_keys.erase(name);
     configured.further_public_keys.erase(name);
+  };
+  for (const auto& [name, record] : core.device_records()) {
+    if (!is_device(name) || (!record.is_revoked && record.key.empty())) continue;
+    remove_keys(name);
   }
+  const KnownHubs hubs = core.grant() != nullptr ? core.known_hubs() : KnownHubs();
+  if (core.grant() != nullptr) std::ranges::for_each(core.options().peers, remove_keys);
+  for (const auto& [name, hub] : hubs) remove_keys(name);
   std::set<std::string> taken{configured.keys.public_key};
   for (const auto& [name, key] : configured.peer_public_keys) taken.insert(key);
   for (const auto& [name, keys] : configured.further_public_keys)
     taken.insert(keys.begin(), keys.end());
   // One bad key must not make the transport refuse all of them.
-  const auto accept = [&](const std::string& name, const std::string& key) {
-    if (transport::is_valid_name(name) && transport::CurveKeys::is_key(key) &&
-        taken.insert(key).second) {
-      configured.peer_public_keys.try_emplace(name, key);
-    }
+  const auto is_usable = [&](const std::string& name, const std::string& key) {
+    return transport::is_valid_name(name) && transport::CurveKeys::is_key(key) &&
+           taken.insert(key).second;
   };
+  const auto accept = [&](const std::string& name, const std::string& key) {
+    if (is_usable(name, key)) configured.peer_public_keys.try_emplace(name, key);
+  };
+  for (const auto& [name, hub] : hubs) {
+    for (const std::string& key : hub.keys) {
+      if (is_usable(name, key) && !configured.peer_public_keys.try_emplace(name, key).second)
+        configured.further_public_keys[name].push_back(key);
+    }
+  }
   for (const auto& [name, record] : core.device_records()) {
     if (!is_device(name)) continue;
     if (!record.is_revoked) accept(name, record.key);

@@ -45,10 +45,14 @@ void ProofSender::set_grant(const Grant* grant) {
   hub_ = grant != nullptr ? grant->proof_for : "";
 }
 
+void ProofSender::note_dial(const std::string& peer, const std::string& endpoint) {
+  if (!proof_.empty()) dialled_[peer] = endpoint;
+}
+
 void ProofSender::connect(const transport::ZmqOptions& keys) {
-  const auto endpoint = options_.peers.find(hub_);
+  const auto endpoint = dialled_.find(hub_);
   const auto hub_key = keys.peer_public_keys.find(hub_);
-  if (endpoint == options_.peers.end() || hub_key == keys.peer_public_keys.end()) return;
+  if (endpoint == dialled_.end() || hub_key == keys.peer_public_keys.end()) return;
   transport::ZmqOptions link;
   link.name = proving_name;
   link.peers = {*endpoint};

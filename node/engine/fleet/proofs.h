@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -32,6 +33,7 @@ class ProofSender {
   void advance(const transport::KeyTroubles& troubles, const transport::ZmqOptions& keys,
                std::chrono::microseconds now);
   void set_grant(const Grant* grant);
+  void note_dial(const std::string& peer, const std::string& endpoint);
 
  private:
   void connect(const transport::ZmqOptions& keys);
@@ -39,6 +41,7 @@ class ProofSender {
   const NodeOptions& options_;
   std::string proof_;
   std::string hub_;
+  std::map<std::string, std::string> dialled_ = options_.peers;  // the latest endpoint of each peer
   std::unique_ptr<transport::ZmqTransport> link_;  // during an attempt
   std::chrono::microseconds attempt_at_{0};        // of the last one
   std::chrono::microseconds pause_{0};             // from then until the next one

@@ -94,7 +94,7 @@ void Fills::removed(const std::string& space) {
 
 void Fills::note(const Core& core, const Notice& notice) {
   const auto is_from_device = [&] {
-    return permissions_of(options_.devices, notice.peer).has_value();
+    return permissions_of(core.options().devices, notice.peer).has_value();
   };
   const std::lock_guard guard(mutex_);
   if (notice.kind == Notice::Kind::space_opened) {

@@ -55,6 +55,8 @@ LinkTroubles Contacts::troubles(const Core& core) const {
   LinkTroubles troubles{keys_, {}};
   for (const auto& [name, key] : options_.keys) troubles.missing.insert(name);
   for (const auto& [name, endpoint] : options_.peers) troubles.missing.insert(name);
+  const KnownHubs hubs = core.grant() ? core.known_hubs() : KnownHubs();
+  for (const auto& [name, hub] : hubs) troubles.missing.insert(name);
   for (const std::string& name : core.neighbours()) troubles.missing.insert(name);
   for (const MemberStatus& member : core.members()) {
     if (member.is_watched && member.life == transport::Life::alive) {
@@ -65,7 +67,8 @@ LinkTroubles Contacts::troubles(const Core& core) const {
   }
   std::erase_if(troubles.missing, [&](const std::string& name) {
     const bool has_hub = core.grant() && !core.neighbours().empty() && !keys_.peers.contains(name);
-    return has_hub || permissions_of(options_.devices, name).has_value();
+    const bool was_withdrawn = core.grant() && options_.peers.contains(name) && !hubs.contains(name);
+    return has_hub || was_withdrawn || permissions_of(core.options().devices, name).has_value();
   });
   troubles.missing.erase(options_.name);
   troubles.missing.erase(transport::any_node);

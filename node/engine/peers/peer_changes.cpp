@@ -5,8 +5,10 @@
 
 #include "config/config.h"
 #include "config/spellings.h"
+#include "engine/fleet/device_keys.h"
 #include "engine/monitoring/log.h"
 #include "engine/node_stopped.h"
+#include "rejoin/node/startup.h"
 
 namespace rejoin::node {
 namespace {
@@ -23,8 +25,7 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"members", now.members == wanted.members},
       {"overlay", now.overlay == wanted.overlay},
       {"spaces", now.spaces == wanted.spaces},
-      {"carry", now.carried == wanted.carried},
-      {"devices", now.devices == wanted.devices},
+      {"devices", now.devices.empty() == wanted.devices.empty()},
       {"attachments", now.attachments == wanted.attachments},
       {"exchange_interval_ms", now.exchange_interval == wanted.exchange_interval},
       {"peer_timeout_ms", now.peer_timeout == wanted.peer_timeout},
@@ -120,21 +121,27 @@ Status PeerChanges::take_up(NodeOptions wanted, const TakeUp& servers) {
   if (auto valid = validate(wanted); !valid) return valid;
   // The rules that are in force decide which keys are safe.
   NodeOptions in_force = wanted;
-  in_force.devices = options_.devices;
+  if (wanted.devices.empty() != options_.devices.empty())
+    in_force.devices = core_.read()->options().devices;
   if (auto valid = validate(in_force); !valid) return valid;
+  REJOIN_TRY(core_.read()->check_rules(in_force.devices));
   const auto keys = keys_of(in_force);
   if (!keys) return keys.error();
   if (auto taken = servers(wanted); !taken) return taken;
   const std::string later = needs_restart(options_, wanted);
   Status taken = network_.ask([&](transport::ZmqTransport& transport) -> Status {
     const bool had_keys = !options_.key_file.empty(), will_have = !wanted.key_file.empty();
+    // Rules come first, or a new key in [keys] would briefly make its device a member.
+    const CoreOptions former = core_.read()->options();
+    in_force.directory = options_.directory;
+    REJOIN_TRY(set_rules(core_options(in_force)));
     if (had_keys && will_have) {
-      if (auto set = network_.set_keys(*keys); !set) return set;
-      const auto core = core_.move();
-      options_.key_file = wanted.key_file;
-      options_.keys = wanted.keys;
-      options_.further_keys = wanted.further_keys;
+      if (auto set = take_up_keys(*keys, wanted); !set) {
+        (void)set_rules(former);
+        return set;
+      }
     }
+    REJOIN_TRY(network_.update_keys());
     log_.set_level(wanted.log_level);  // first, or a new peer may be up unreported
     take_up_peers(transport, wanted);
     return {};
@@ -144,8 +151,27 @@ Status PeerChanges::take_up(NodeOptions wanted, const TakeUp& servers) {
     log_.write({log_warn, "config_adjusted", warning});
   }
   log_.write({log_info, "config_read",
-              "reloaded peers, keys, access and log_level from the configuration" +
+              "reloaded peers, keys, rules, access and log_level from the configuration" +
                   (later.empty() ? "" : "; these changes require a restart: " + later)});
+  return {};
+}
+
+Status PeerChanges::set_rules(const CoreOptions& rules) {
+  const auto core = core_.move();
+  Status set = core->set_rules(rules.devices, rules.carried, time_now());
+  core.publish(false);
+  return set;
+}
+
+Status PeerChanges::take_up_keys(const transport::ZmqOptions& keys, const NodeOptions& wanted) {
+  REJOIN_TRY(network_.set_keys(keys));
+  PublicKeys listed = public_keys_of(wanted);
+  const auto core = core_.move();
+  options_.key_file = wanted.key_file;
+  options_.keys = wanted.keys;
+  options_.further_keys = wanted.further_keys;
+  core->set_public_keys(std::move(listed), time_now());
+  core.publish(false);
   return {};
 }
 

@@ -25,6 +25,8 @@ class PeerChanges {
 
  private:
   Status take_up(NodeOptions wanted, const TakeUp& servers);
+  Status set_rules(const CoreOptions& rules);
+  Status take_up_keys(const transport::ZmqOptions& keys, const NodeOptions& wanted);
   void take_up_peers(transport::ZmqTransport& transport, const NodeOptions& wanted);
 
   NodeOptions& options_;

@@ -213,6 +213,7 @@ void Core::add_peer(const std::string& name, Now now) {
   std::vector<std::string>& names = impl_->context.options.peers;
   if (impl_->members.has_overlay()) {
     if (std::ranges::count(names, name) == 0) names.push_back(name);
+    if (grant() != nullptr) ++impl_->context.keys_version;
     return impl_->members.review_in(Micros{0});
   }
   const Peer* peer = impl_->peers.find(name);
@@ -225,6 +226,7 @@ void Core::add_peer(const std::string& name, Now now) {
 
 void Core::remove_peer(const std::string& name) {
   std::erase(impl_->context.options.peers, name);
+  if (grant() != nullptr) ++impl_->context.keys_version;
   const Peer* peer = impl_->peers.find(name);
   if (!peer || impl_->members.has_overlay()) return;
   impl_->peers.wake(*peer);

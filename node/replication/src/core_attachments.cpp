@@ -43,6 +43,23 @@ void Core::note_attachments(const std::string& name, AttachmentProgress progress
     space->replica.attachments = std::move(progress);
 }
 
+Status Core::note_required_attachments(const std::string& space, const std::set<std::uint64_t>& ids,
+                                       Now now) {
+  if (grant() == nullptr) return {};
+  return impl_->run(now, [&] { return impl_->reporter.note_attachments(space, ids); });
+}
+
+std::map<std::string, bool> Core::devices_with_attachment(const std::string& space,
+                                                          std::uint64_t id) const {
+  const DeviceIndex& index = impl_->devices;
+  std::map<std::string, bool> devices;
+  for (const auto& [name, record] : index.records) {
+    if (!record.is_revoked && index.permissions_for(name).may_read(space))
+      devices.emplace(name, index.has_attachment(name, id));
+  }
+  return devices;
+}
+
 std::vector<AttachmentMessage> Core::take_attachments() { return impl_->inbox.take_attachments(); }
 
 void Core::set_stability_mark(const std::string& name, Now now) {

@@ -1,5 +1,6 @@
 // The commands and queries of a Core about devices.
 #include <ranges>
+#include <utility>
 
 #include "cluster/device_status.h"
 #include "core_impl.h"
@@ -7,6 +8,15 @@
 namespace rejoin::node {
 
 // ---- Commands ----
+
+Status Core::set_rules(std::vector<DeviceRule> devices, std::vector<SpacePattern> carried, Now now) {
+  return impl_->run(
+      now, [&] { return impl_->hub_settings.set_rules(std::move(devices), std::move(carried)); });
+}
+
+void Core::set_public_keys(PublicKeys keys, Now now) {
+  impl_->run(now, [&] { impl_->hub_settings.set_public_keys(std::move(keys)); });
+}
 
 Status Core::invite_device(const std::string& name, const DeviceRecord::Invitation& invitation,
                            const std::string& author, Now now) {
@@ -55,6 +65,12 @@ const Grant* Core::grant() const {
   const std::optional<Grant>& grant = impl_->context.grant;
   return grant ? &*grant : nullptr;
 }
+
+Status Core::check_rules(const std::vector<DeviceRule>& devices) const {
+  return impl_->hub_settings.check_rules(devices);
+}
+
+KnownHubs Core::known_hubs() const { return impl_->context.hubs.all(); }
 
 std::vector<std::string> Core::hubs() const {
   std::vector<std::string> names;

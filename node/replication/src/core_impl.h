@@ -127,6 +127,7 @@ struct Core::Impl {
                          peers, rare, succession, timekeeper}};
   Absences absences{context, {catalog, gossip, members, membership, peers}};
   Registry registry{context, {catalog, driver, hellos, devices, neighbours, opener, peers, sender}};
+  HubSettings hub_settings{context, {hellos, devices, members, neighbours, peers}};
   Recovery recovery{context, {catalog, devices, members, peers, succession, restore_wait}};
   Departure departure{context, {catalog, dormancy, dormant, members, membership, peers, search}};
 
@@ -138,9 +139,10 @@ struct Core::Impl {
                hellos, leases,   links,        loads,    members, membership, neighbours, opener,
                peers,     rare,         removals, sender,  slots,      uplink,     waker}};
   Scheduler scheduler{
-      context, {absences, agenda,  catalog,    devices,    dormancy,   driver, gossip,   links,
-                log,      members, membership, neighbours, peers,      rare, recovery,  registry, removals,
-                router,   search,  sender,     slots,      succession, uplink, walk}};
+      context, {absences, agenda,  catalog,    devices,    dormancy, driver,     gossip, hub_settings,
+                links,    log,     members,    membership, neighbours, peers,    rare,   recovery,
+                registry, removals, router,    search,     sender,   slots,      succession,
+                uplink,   walk}};
 };
 
 }  // namespace rejoin::node

@@ -63,7 +63,7 @@ bool Core::Impl::is_listed(const Peer& peer, Now now) const {
   if (peer.configured || peer.alive || (peer.belongs && !members.has_overlay())) return true;
   const bool is_isolated = peers.connected_since == never;
   const bool is_sought = members.entries.size() <= 1 && (is_isolated || !context.grant) &&
-                         std::ranges::count(context.options.peers, peer.name) > 0;
+                         context.hubs.contains(peer.name);
   // A leaf that no hub accepts shows their reasons.
   return is_sought ||
          (members.has_overlay() && is_isolated && !identities.trouble_with(peer, now).empty());

@@ -76,6 +76,7 @@ void Scheduler::review_cluster() {
   if (!uses_.members.has_overlay()) return;
   uses_.gossip.confirm_suspicions();
   uses_.absences.review();
+  uses_.hub_settings.review();
   is_device() ? uses_.uplink.review() : uses_.search.review();
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/absences.h"
+#include "cluster/hub_settings.h"
 #include "cluster/neighbour_search.h"
 #include "cluster/recovery.h"
 #include "cluster/uplink.h"
@@ -24,6 +25,7 @@ class Scheduler : Part {
     Dormancy& dormancy;
     Driver& driver;
     Gossip& gossip;
+    HubSettings& hub_settings;
     Links& links;
     BatchQueue& log;
     MemberList& members;

@@ -61,6 +61,7 @@ json status_json(const AttachmentReference& reference, const AttachmentStatus& s
           {"complete", status.is_complete},
           {"holders", status.holders},
           {"erased", status.is_erased},
+          {"required", status.is_required},
           {"problem", status.problem ? json(status.problem->message) : json()}};
 }
 
@@ -83,6 +84,21 @@ Response describe_attachment(Request& request) {
   }
 }
 
+json require_attachment(Request& request) {
+  const Attachments attachments(request.space());
+  const Fields& fields = request.fields;
+  require(attachments.set_required(reference_in(fields), fields.boolean("required")));
+  return {};
+}
+
+json list_attachment_devices(Request& request) {
+  const Attachments attachments(request.space());
+  json lists{{"have", json::array()}, {"lack", json::array()}};
+  for (const auto& [name, has_it] : require(attachments.devices(reference_in(request.fields))))
+    lists[has_it ? "have" : "lack"].push_back(name);
+  return lists;
+}
+
 }  // namespace
 
 std::vector<Command> attachment_commands() {
@@ -98,8 +114,14 @@ std::vector<Command> attachment_commands() {
       {"attachment", Needs::read, "Show where an attachment is, or wait until peers hold it",
        attachment + "fetch: boolean = false, peers: integer = 0, " + declared::timeout,
        "sha256: text, size: integer, received: integer, complete: boolean, holders: [text], "
-       "erased: boolean, problem: text | null",
+       "erased: boolean, required: boolean, problem: text | null",
        describe_attachment},
+      {"require_attachment", Needs::write,
+       "Make nodes that fetch on demand fetch and keep an attachment",
+       attachment + "required: boolean = true", "", blocking<require_attachment>},
+      {"attachment_devices", Needs::operate, "List the devices that have a required attachment",
+       "space: text, reference: attachment", "have: [text], lack: [text]",
+       blocking<list_attachment_devices>},
   };
 }
 

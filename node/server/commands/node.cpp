@@ -67,6 +67,13 @@ void add_spaces_elsewhere(const NetworkStatus& network, const SpaceQuery& query,
   status["next_elsewhere"] = std::move(next);
 }
 
+json describe_known_hubs(const NodeHandle& node) {
+  json hubs = json::object();
+  for (const auto& [name, hub] : node.hubs())
+    hubs[name] = {{"endpoint", hub.endpoint}, {"keys", hub.keys}};
+  return hubs;
+}
+
 const char* const status_fields =
     "name: text, cluster: text, version: text, pid: integer, listen: text, directory: text, "
     "metrics: text, http: text, redis: text, set_aside_store: text, storage_error: text, "
@@ -81,7 +88,8 @@ const char* const status_fields =
     "carries: boolean, replica: text | null, trouble: text, applied: clock, durable: clock}]}], "
     "next: text | null, totals: {awake: integer, dormant: integer}, "
     "spaces_elsewhere: <[text]>, next_elsewhere: text | null, "
-    "devices: <integer>, counters: <integer>, traffic: <integer>";
+    "devices: <integer>, hubs: <{endpoint: text, keys: [text]}>, "
+    "counters: <integer>, traffic: <integer>";
 
 json report_status(Request& request) {
   const Server& server = request.session.server;
@@ -118,6 +126,7 @@ json report_status(Request& request) {
               {"next", std::move(next)},
               {"totals", totals_json(node.space_counts())},
               {"devices", device_summary(node.devices())},
+              {"hubs", describe_known_hubs(request.node())},
               {"counters", counters_json(node.counters(), core_counter_fields)},
               {"traffic", counters_json(node.traffic(), traffic_counter_fields)}};
   add_spaces_elsewhere(network, query, status);

@@ -7,6 +7,7 @@ READS = frozenset(
     {
         "at",
         "attachment",
+        "attachment_devices",
         "best_node",
         "branches",
         "children",

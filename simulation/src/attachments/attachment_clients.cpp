@@ -87,7 +87,11 @@ void AttachmentClients::act() {
   if (action < 3 || references.empty()) return upload(node);
   const auto& [slot, reference] = random_entry(references, random_);
   if (action < 13) return change_reference(node, slot, reference);
-  if (action < 19) return void(read(node, reference));
+  if (action < 18) return void(read(node, reference));
+  if (action < 19) {
+    return node.with_space(
+        [&, &wanted = reference](auto& space) { (void)space.require(wanted, random_.below(4) > 0); });
+  }
   damage(node, reference);
 }
 
@@ -229,13 +233,22 @@ std::string AttachmentClients::unsettled() {
 
 std::string AttachmentClients::unsettled(AttachmentNode& node,
                                          const std::set<Reference>& referenced) {
+  const auto is_required = [&](const Reference& reference) {
+    return attached::read_entry(node.machine().document(attachment_space), reference).is_required;
+  };
   std::string wrong;
   for (const Reference& reference : referenced) {
     Content& content = contents_.at(reference);
     const NodeIndex index = node.machine().index();
-    if (content.may_be_lost || content.final_readers.contains(index)) continue;
-    // A node that fetches everything must get it without being asked.
-    const bool may_ask = node.rule().on_demand || content.was_damaged ||
+    if (content.may_be_lost) continue;
+    if (content.final_readers.contains(index)) {
+      if (is_required(reference) && !node.disk()->contains(attached::file_name(reference)))
+        wrong = "has evicted the required " + attached::describe(reference);
+      continue;
+    }
+    // A node that fetches everything must get it without being asked, and so must any node if it
+    // is required.
+    const bool may_ask = (node.rule().on_demand && !is_required(reference)) || content.was_damaged ||
                          node.disk()->contains(attached::file_name(reference));
     if (may_ask && read(node, reference)) {
       content.final_readers.insert(index);
@@ -253,6 +266,7 @@ std::string AttachmentClients::unsettled(AttachmentNode& node,
     const Reference reference = attached::parse_file_name(file).value_or(Reference());
     if (!referenced.contains(reference)) return "still stores " + attached::describe(reference);
     bytes += reference.size;
+    if (is_required(reference)) continue;
     can_evict = can_evict || std::ranges::any_of(neighbours, [&](const std::string& name) {
                   const AttachmentNode& peer = *nodes_[cluster_.node_index(name)];
                   return !peer.rule().on_demand && is_intact_at(peer, reference);

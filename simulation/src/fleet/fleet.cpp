@@ -52,11 +52,13 @@ void Fleet::start(Cluster& /*cluster*/) {
   if (options_.replaced_every > Duration(0)) replace_later();
   if (options_.hub_restored_every > Duration(0)) plan_hub_restores();
   if (options_.damaged_every > Duration(0)) damage_later();
+  if (options_.moves) reload_rules_later();
   watch();
 }
 
 void Fleet::restarted(NodeIndex node) {
   Host& started = host(node);
+  known_hubs_.erase(node);
   const auto open = [&](const FleetLayout::Space& space) {
     started.operate([&](node::Core& core) {
       const Status opened = core.open_space(space.name, {}, started.local_now());
@@ -252,6 +254,7 @@ void Fleet::watch() {
   hub_cells_max_ = std::max(hub_cells_max_, cells);
   hub_bytes_max_ = std::max(hub_bytes_max_, bytes);
   check_status(hubs);
+  if (options_.moves) check_known_hubs();
   if (world_.healing()) return;
   const Duration interval = std::max(Duration(1), world_.scenario_.duration / watches_per_run);
   deadlines_.observe(world_.all_hosts(), interval);

@@ -77,6 +77,12 @@ class Fleet final : public Workload {
   void damage(const FleetLayout::Space& space);
   bool explains(const Host& host, const node::Notice& notice) const;
   void discard_local_held_writes();
+  // ---- fleet_moves.cpp ----
+  void reload_rules_later();
+  void check_known_hubs();
+  void move_from_first_hub();
+  void cut_first_hub(bool is_cut);
+  std::string settle_move();
   // ---- fleet_budgets.cpp ----
   Status use_budget(Host& writer, const std::string& space);
   void check_budget(const Host& host, const std::string& space);
@@ -103,6 +109,9 @@ class Fleet final : public Workload {
   std::set<NodeIndex> off_;
   std::map<NodeIndex, Duration> cut_off_;  // since when
   std::set<std::string> damaged_;          // spaces
+  std::map<NodeIndex, node::KnownHubs> known_hubs_;  // by each device's current process
+  bool has_moved_ = false;
+  bool is_first_hub_cut_ = false;
   bool has_lost_hub_ = false;
   bool have_all_returned_ = false;
   std::uint64_t hub_cells_max_ = 0;

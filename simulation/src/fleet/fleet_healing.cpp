@@ -44,7 +44,8 @@ void Fleet::heal() {
 std::string Fleet::settle() {
   discard_local_held_writes();
   std::string why_not = unsettled();
-  if (!why_not.empty() || std::exchange(have_all_returned_, true)) return why_not;
+  if (!why_not.empty()) return why_not;
+  if (std::exchange(have_all_returned_, true)) return options_.moves ? settle_move() : "";
   world_.moment("the absent devices return");
   for (const NodeIndex shop : layout_.shops()) switch_on(shop);
   for (const auto& [node, rogue] : rogues_) switch_off(node);

@@ -68,12 +68,23 @@ bool FleetLayout::is_trusted(const std::string& space) const {
                               [&](NodeIndex rogue) { return permissions(rogue).may_write(space); });
 }
 
+node::PublicKeys FleetLayout::public_keys_of(NodeIndex node) const {
+  node::PublicKeys keys;
+  for (const NodeIndex hub : hubs_) {
+    const std::string& name = scenario_.nodes[hub];
+    if (options_.moves && (role(node) == FleetRole::hub || hub == hubs_.front()))
+      keys[name] = {"key of " + name};
+  }
+  return keys;
+}
+
 node::NodeOptions FleetLayout::config_of(NodeIndex node) const {
   node::NodeOptions config;
   config.name = scenario_.nodes[node];
   config.directory = config.name;
   for (const NodeIndex hub : hubs_) {
-    if (hub != node) config.peers[scenario_.nodes[hub]] = "";
+    const bool is_unknown = options_.moves && role(node) != FleetRole::hub && hub != hubs_.front();
+    if (hub != node && !is_unknown) config.peers[scenario_.nodes[hub]] = "";
   }
   node::OverlayConfig& overlay = config.overlay.emplace();
   const bool has_rules = options_.rules;

@@ -43,6 +43,7 @@ class FleetLayout {
   bool is_trusted(const std::string& space) const;
 
   node::NodeOptions config_of(NodeIndex node) const;
+  node::PublicKeys public_keys_of(NodeIndex node) const;  // empty unless the fleet moves
 
  private:
   struct Node {

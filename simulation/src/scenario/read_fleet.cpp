@@ -59,6 +59,7 @@ void read_fleet(TomlTable& top, Scenario& scenario, TomlProblems& problems) {
   table.read("damaged_every", fleet.damaged_every);
   table.read("budgets", fleet.budgets);
   table.read("erasures", fleet.erasures);
+  table.read("moves", fleet.moves);
   table.finish();
 }
 
@@ -73,6 +74,7 @@ std::string why_no_fleet(const Scenario& scenario) {
     hubs += role == FleetRole::hub ? 1 : 0;
   }
   if (hubs == 0 || hubs == scenario.nodes.size()) return "expected at least one hub and one device";
+  if (fleet.moves && (hubs < 2 || !fleet.rules)) return "moves: requires rules and two hubs";
   if (std::min({fleet.write_every.low, fleet.absent_for.low, fleet.replaced_every,
                 fleet.hub_restored_every, fleet.damaged_every}) < Duration(0)) {
     return "times must not be negative";

@@ -268,6 +268,7 @@ void write_fleet(Table table, const FleetOptions& fleet) {
   table.differing("damaged_every", fleet.damaged_every, standard.damaged_every);
   table.differing("budgets", fleet.budgets, standard.budgets);
   table.differing("erasures", fleet.erasures, standard.erasures);
+  table.differing("moves", fleet.moves, standard.moves);
 }
 
 void write_random(Table table, const RandomFault& fault) {

@@ -208,6 +208,12 @@ class Host {
     pump();
   }
 
+  // Removes it from the configuration of a running node, and reloads that.
+  void withdraw_key(const std::string& name) {
+    options_.core.public_keys.erase(name);
+    operate([&](node::Core& core) { core.set_public_keys(options_.core.public_keys, local_now()); });
+  }
+
   // ---- For a HostProcess ----
   void declare(const Workload::Space& space);  // it is opened at each start from now on
   void record_commit(const std::string& space, const Event& event);  // does not use the core

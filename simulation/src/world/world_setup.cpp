@@ -139,7 +139,10 @@ void World::make_hosts() {
     options.core = node::core_options(config);
     // A rebase writes by itself, and the oracle of the other workloads must know every write.
     options.core.takes_rebases = fleet_ != nullptr;
-    if (fleet_ != nullptr) options.core.overlay->site_contact = config.overlay->advertise;
+    if (fleet_ != nullptr) {
+      options.core.overlay->site_contact = config.overlay->advertise;
+      options.core.public_keys = fleet_->layout().public_keys_of(i);
+    }
     if (!members_.joins_later(i)) options.core.badge = founder;
     options.listens = !config.listen.empty();
     options.has_key = scenario_.configs.empty() || !config.key_file.empty();

@@ -124,6 +124,7 @@ class NodeHandle {
   // ---- Devices (docs/how-to/fleets.md) ----
 
   std::vector<DeviceStatus> devices() const;  // by name; empty without device rules
+  KnownHubs hubs() const;                     // that this device uses; empty on other nodes
   // Returns a token for enrol() (rejoin/node/enrolment.h), which this node accepts once. Both
   // return when the change is durable here; `invalid_argument` unless a rule matches the name.
   Result<std::string> invite_device(const std::string& name, std::chrono::milliseconds valid_for,

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "rejoin/crdt/path.h"
 #include "rejoin/node/history_policy.h"
@@ -37,21 +38,22 @@ struct SpaceOptions {
   std::optional<HistoryPolicy> history = std::nullopt;
 };
 
-// Spaces that a node opens when a peer has them.
-struct SpacePattern {
-  std::string pattern = {};  // of their names; `*` matches any characters, or none
-  bool durable = true;
-  HistoryPolicy history = false;
-
-  friend bool operator==(const SpacePattern&, const SpacePattern&) = default;
-};
-
 // A bounded counter for which a node answers requests for escrow rights.
 struct AnswerRule {
   Path counter = {};
   std::int64_t keep = 0;  // rights that it does not give away
 
   friend bool operator==(const AnswerRule&, const AnswerRule&) = default;
+};
+
+// Spaces that a node opens when a peer has them.
+struct SpacePattern {
+  std::string pattern = {};  // of their names; `*` matches any characters, or none
+  bool durable = true;
+  HistoryPolicy history = false;
+  std::vector<AnswerRule> answers = {};  // in every space that matches, however it was opened
+
+  friend bool operator==(const SpacePattern&, const SpacePattern&) = default;
 };
 
 }  // namespace rejoin::node

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -37,6 +38,7 @@ struct AttachmentStatus {
   std::vector<std::string> holders;  // nodes that have it on disk; at most 16, and no mere caches
   bool is_erased = false;
   std::optional<Error> problem = {};  // why the last attempt to fetch it failed
+  bool is_required = false;
 };
 
 // Streams content into a space. Destroying it before finish() leaves nothing behind. It may be used
@@ -81,6 +83,13 @@ class Attachments {
   // Waits until `count` other nodes have the content on disk.
   Status wait_on_peers(const AttachmentReference& reference, std::size_t count,
                        std::chrono::milliseconds timeout) const;
+
+  // While it is required, nodes that fetch on demand also fetch it by themselves, and keep it. Like
+  // any attachment, it is deleted once no value refers to it.
+  Status set_required(const AttachmentReference& reference, bool is_required) const;
+  // On a hub: for each device that may read the space, whether it had the content at its last
+  // report. `invalid_argument` unless the attachment is required: devices report no others.
+  Result<std::map<std::string, bool>> devices(const AttachmentReference& reference) const;
 
  private:
   RuntimePointer runtime_;

@@ -228,6 +228,10 @@ struct CoreOptions {
   // Own events go to peers while they are being written to the disk, except in spaces with escrow
   // rights. A crash can then lose a write here that peers have, until they return it.
   bool sends_before_durable = false;
+
+  // The keys of the configuration, including this node's own. A hub lists those of hubs for its
+  // devices. The core checks none.
+  PublicKeys public_keys = {};
 };
 
 struct Send {
@@ -619,12 +623,25 @@ class Core {
   AttachmentQueue attachment_queue(const std::string& peer, Now now);
   // For the status of devices. It holds until the space becomes dormant.
   void note_attachments(const std::string& space, AttachmentProgress progress);
+  // On a device: the ids of the space's required attachments that it has. It stores and reports them.
+  Status note_required_attachments(const std::string& space, const std::set<std::uint64_t>& ids,
+                                   Now now);
+  // On a hub: whether each device that may read the space has reported this id.
+  std::map<std::string, bool> devices_with_attachment(const std::string& space,
+                                                      std::uint64_t id) const;
   // Marks the present state of a space. The mark is stable when every member has had that state for
   // `forget_after`, and no write that is concurrent with it can still arrive.
   void set_stability_mark(const std::string& space, Now now);
   bool is_mark_stable(const std::string& space) const;
 
   // ---- Devices ----
+
+  // Replaces CoreOptions::devices and `carried`. A name that has matched a rule stays a device's for
+  // the life of the process. `invalid_argument` if the node would become or cease to be a hub, or
+  // if a rule would make a member a device.
+  Status set_rules(std::vector<DeviceRule> devices, std::vector<SpacePattern> carried, Now now);
+  Status check_rules(const std::vector<DeviceRule>& devices) const;
+  void set_public_keys(PublicKeys keys, Now now);
 
   // Each returns `invalid_argument` unless a rule matches the name. An invitation replaces the
   // previous one, and fails if one of the device's own spaces was deleted. Without an alias, it
@@ -654,8 +671,11 @@ class Core {
   std::vector<DeviceStatus> devices(Now now) const;
   std::vector<std::string> hubs() const;  // the members that have device rules
   const Grant* grant() const;             // null unless this node is a device
+  // On a device: the hubs that it uses. The endpoint is empty if it has only the configured one.
+  KnownHubs known_hubs() const;
   bool is_read_only(const std::string& space) const;
-  // Changes with the keys, invitations and revocations in device_records(), and with grant().
+  // Changes with the keys, invitations and revocations in device_records(), with the rules, and with
+  // grant() and known_hubs().
   std::uint64_t keys_version() const;
 
   // ---- Restores ----

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -54,6 +55,31 @@ Status check_device_rule(const DeviceRule& rule);
 
 inline constexpr std::size_t site_devices_max = 32;
 
+using PublicKeys = std::map<std::string, std::vector<std::string>>;  // by node name
+
+struct KnownHub {
+  std::string endpoint;  // that it advertises
+  std::vector<std::string> keys;
+
+  friend bool operator==(const KnownHub&, const KnownHub&) = default;
+};
+using KnownHubs = std::map<std::string, KnownHub>;
+
+// The hubs whose keys one hub accepts, including itself.
+struct HubList {
+  static constexpr std::size_t hubs_max = 256;
+  static constexpr std::size_t keys_per_hub_max = 8;
+  static constexpr std::size_t other_keys_max = 4096;
+
+  KnownHubs hubs;
+  std::set<std::uint64_t> other_keys;  // hashes of accepted keys that may belong to further hubs
+
+  friend bool operator==(const HubList&, const HubList&) = default;
+};
+
+// A device reports up to so many of its required attachments.
+inline constexpr std::size_t reported_attachments_max = 256;
+
 // What a hub tells a device.
 struct Grant {
   // Another device at the same site.
@@ -69,6 +95,7 @@ struct Grant {
   // Proves the device's enrolment to the hub `proof_for` if that is restored from an older backup.
   std::string proof = {};
   std::string proof_for = {};
+  HubList hub_list = {};  // empty from release 0.2.0
 
   std::string encoded() const;
   static std::optional<Grant> decode(std::string_view bytes);
@@ -101,6 +128,7 @@ struct DeviceRecord {
     // By read-only space: it has carried out the erasure requests within this clock.
     std::map<std::string, Clock> erased = {};
     std::uint64_t noted_at_millis = 0;
+    std::vector<std::uint64_t> attachments = {};  // the ids of the required ones that it has, sorted
   };
   std::string key;  // enrolled public key; empty: its key, if any, is in the configuration
   bool is_revoked = false;

@@ -33,6 +33,10 @@ class RightsAnswers {
   // `invalid_argument` when `keep` is negative; errors of check_counter_path().
   Status add(const std::string& space, const AnswerRule& rule);
   void remove(const std::string& space, const Path& counter);
+  bool has(const std::string& space, const Path& counter) const {
+    const auto found = spaces_.find(space);
+    return found != spaces_.end() && found->second.rules.contains(counter);
+  }
 
   // Something has changed in this space, or is known to be durable, or whose replica id it is.
   void changed(const std::string& space) {

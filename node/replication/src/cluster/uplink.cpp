@@ -9,6 +9,7 @@ namespace {
 
 constexpr char uplink_map[] = "uplink";
 constexpr char grant_name[] = "grant";
+constexpr char hubs_name[] = "hubs";
 
 // In exchange intervals.
 constexpr int first_backoff_intervals = 2;
@@ -21,21 +22,32 @@ constexpr int sibling_pause_intervals = 4;
 
 void Uplink::restore_grant() {
   if (!is_rebasing_leaf() || is_device()) return;
+  if (const std::optional<Value> stored = uses_.catalog.local_value(uplink_map, hubs_name)) {
+    context().hubs.restore(stored->contents());
+  }
   if (const std::optional<Value> stored = uses_.catalog.local_value(uplink_map, grant_name)) {
     take_grant(Grant::decode(stored->contents()));
   }
 }
 
 void Uplink::note_grant(const Peer& hub, const std::string& encoded) {
-  if (!is_rebasing_leaf()) return;
+  if (!is_rebasing_leaf() || (is_device() && !context().hubs.contains(hub.name))) return;
   std::optional<Grant> grant = Grant::decode(encoded);
   if (!grant && !encoded.empty()) return malformed(hub.name, "", "a grant is invalid");
   grants_[hub.name] = encoded;
-  if (grant == context().grant) return;
   // A hub that has just been asked may lag behind the one in use.
   if (is_device() && !hub_.empty() && hub.name != hub_) return;
+  if (grant) take_hub_list(grant->hub_list);
+  if (grant == context().grant) return;
   take_grant(std::move(grant));
   (void)uses_.opener.set_local(uplink_map, grant_name, Value::bytes(encoded));
+}
+
+void Uplink::take_hub_list(const HubList& list) {
+  if (!context().hubs.update(list)) return;
+  ++context().keys_version;
+  uses_.members.review_in(Micros{0});
+  (void)uses_.opener.set_local(uplink_map, hubs_name, Value::bytes(context().hubs.encoded()));
 }
 
 void Uplink::take_grant(std::optional<Grant> grant) {
@@ -96,7 +108,7 @@ Micros Uplink::backoff() const {
 // random pause before it, so that devices which lose a hub together do not arrive together.
 void Uplink::tend_hubs() {
   Neighbours& neighbours = uses_.neighbours;
-  const std::vector<std::string>& hubs = options().peers;
+  const std::vector<std::string> hubs = context().hubs.names();
   std::vector<const Peer*> accepted, asked;
   for (const Peer& peer : uses_.peers.all()) {
     if (peer.overlay.standing == Standing::none) continue;
@@ -126,12 +138,16 @@ void Uplink::tend_hubs() {
   if (now() < *try_at_) return uses_.members.review_in(*try_at_ - now());
   try_at_ = never;
   attempt_ends_at_ = now() + backoff();
-  neighbours.make_candidate(hubs[next_hub_++ % hubs.size()], "");
+  // Only this device may be able to reach a configured address, and a hub may have left it.
+  if (failures_ > 0 && static_cast<std::size_t>(failures_) % hubs.size() == 0)
+    prefers_advertised_ = !prefers_advertised_;
+  const std::string& hub = hubs[next_hub_++ % hubs.size()];
+  neighbours.make_candidate(hub, context().hubs.endpoint_of(hub, prefers_advertised_));
 }
 
 // An idle connection to a second hub would double the cost of keep-alives.
 void Uplink::keep_only(const Peer& hub) {
-  const std::vector<std::string>& hubs = options().peers;
+  const std::vector<std::string> hubs = context().hubs.names();
   const bool is_new = std::exchange(hub_, hub.name) != hub.name;
   failures_ = 0;
   try_at_ = never;

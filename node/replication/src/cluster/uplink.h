@@ -36,6 +36,7 @@ class Uplink : Part {
   void report();
 
  private:
+  void take_hub_list(const HubList& list);
   void take_grant(std::optional<Grant> grant);
   void tend_hubs();
   void keep_only(const Peer& hub);
@@ -44,10 +45,11 @@ class Uplink : Part {
 
   const Uses uses_;
   std::string hub_;               // that is in use; empty: none
-  std::size_t next_hub_ = 0;      // in options().peers
+  std::size_t next_hub_ = 0;      // in HubDirectory::names()
   int failures_ = 0;              // since a hub was last in use
   std::optional<Micros> try_at_;  // unset before the first attempt
   Micros attempt_ends_at_{0};
+  bool prefers_advertised_ = false;  // changes whenever all hubs have been asked in vain
   Micros report_at_{0};
   std::map<std::string, Micros> sibling_turns_;  // when each is next asked, or given up
   std::map<std::string, std::string> grants_;    // the latest of each hub, encoded

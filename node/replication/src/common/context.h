@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/hub_directory.h"
 #include "common/micros.h"
 #include "common/random.h"
 #include "common/rate_limiter.h"
@@ -30,6 +31,7 @@ struct Context {
   Now now;  // of the latest input
   const Micros started_at;
   std::optional<Grant> grant;  // set while this node is a device
+  HubDirectory hubs{options};  // of a device
   PagedStorage paged;          // empty unless the host pages
   bool lends_spaces = false;   // Core::lend_with()
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/bounded_millis.h"
+#include "common/hub_directory.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/value.h"
 #include "rejoin/node/core.h"
@@ -198,6 +199,10 @@ std::string Grant::encoded() const {
   }
   out.bytes(proof);
   out.bytes(proof_for);
+  if (hub_list.hubs.empty()) return bytes;
+  write_hubs(out, hub_list.hubs);
+  out.varint(hub_list.other_keys.size());
+  for (const std::uint64_t hash : hub_list.other_keys) out.fixed64(hash);
   return bytes;
 }
 
@@ -221,6 +226,14 @@ std::optional<Grant> Grant::decode(std::string_view bytes) {
   if (!in.at_end()) {  // a grant of release 0.2.0 ends here
     grant.proof = in.bytes(in.remaining());
     grant.proof_for = in.bytes(transport::name_bytes_max);
+  }
+  if (!in.at_end()) {
+    HubList& list = grant.hub_list;
+    if (!read_hubs(in, list.hubs) || list.hubs.size() > HubList::hubs_max) return std::nullopt;
+    for (std::uint64_t left = in.varint_at_most(HubList::other_keys_max); left > 0; --left) {
+      list.other_keys.insert(in.fixed64());
+    }
+    if (list.hubs.empty()) list = {};
   }
   return in.ok() ? std::optional(std::move(grant)) : std::nullopt;
 }

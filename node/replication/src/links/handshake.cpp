@@ -26,6 +26,8 @@ bool Handshake::admits(const Peer& peer, std::uint64_t process, const transport:
   const char* refusal = nullptr;
   if (uses_.devices.is_revoked(peer.name)) {
     refusal = "' was revoked; enrol it again";
+  } else if (!permissions_of(options().devices, peer.name)) {
+    refusal = "' no longer matches a [[devices]] rule; to make it a member, restart the hub";
   } else if (!DeviceIndex::can_record(peer.name)) {  // it could not be revoked
     refusal = "' has a name with the reserved prefix \"rejoin.\"; rename it";
   } else if (!hello.self || !hello.self->terms.rebases) {

@@ -4,12 +4,16 @@
 #include <utility>
 
 #include "common/permissions.h"
+#include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/types/map.h"
 
 namespace rejoin::node {
 
 namespace {
 using ProblemKind = DeviceReport::Problem::Kind;
-constexpr char erased_map[] = "erased";  // in local_space
+// In local_space.
+constexpr char erased_map[] = "erased";
+constexpr char required_map[] = "required";
 }  // namespace
 
 Clock Reporter::erased_in(const std::string& space) const {
@@ -24,6 +28,31 @@ Status Reporter::note_erased(const std::string& space, const Dot& request) {
     REJOIN_TRY(uses_.held.discard_erased(open->replica));
   requests.advance(request);
   return uses_.opener.set_local(erased_map, space, Value::bytes(requests.encoded()));
+}
+
+// They are stored, because a space may stay dormant after a restart.
+Status Reporter::note_attachments(const std::string& space, const std::set<std::uint64_t>& ids) {
+  std::string bytes;
+  for (const std::uint64_t id : ids) Writer(bytes).fixed64(id);
+  const Value stored = uses_.catalog.local_value(required_map, space).value_or(Value());
+  if (!is_device() || stored.contents() == bytes) return {};
+  return uses_.opener.set_local(required_map, space, Value::bytes(bytes));
+}
+
+std::vector<std::uint64_t> Reporter::stored_attachments() const {
+  std::vector<std::uint64_t> ids;
+  const OpenSpace* local = uses_.catalog.find(local_space);
+  if (local == nullptr) return ids;
+  const MapView spaces = local->replica.document().root().map(required_map);
+  for (const Child& space : spaces.children()) {
+    if (!uses_.catalog.has(space.name)) continue;
+    const Value stored = spaces.reg(space.name).get().value_or(Value());
+    for (Reader in(stored.contents()); in.remaining() >= sizeof(std::uint64_t);)
+      ids.push_back(in.fixed64());
+  }
+  ids.resize(std::min(ids.size(), reported_attachments_max));
+  std::ranges::sort(ids);
+  return ids;
 }
 
 void Reporter::find_problems(const Replica& replica, const Peer* hub, DeviceReport& report) const {
@@ -47,6 +76,7 @@ void Reporter::find_problems(const Replica& replica, const Peer* hub, DeviceRepo
 
 bool Reporter::update(const Peer* hub) {
   DeviceReport report{report_.version, hash_of(own_grant().permissions), {}, {}};
+  report.attachments = stored_attachments();
   if (uses_.log.is_failing()) report.problems.push_back({ProblemKind::storage});
   // The clock is unverified after every restart, until a hub has confirmed it.
   const auto doubt = uses_.time.at(context().now).describe(options().name, true);

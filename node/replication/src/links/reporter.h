@@ -1,7 +1,10 @@
 // On a device: keeps the report for its hub (members/device_report.h) up to date.
 #pragma once
 
+#include <cstdint>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "catalog/local_held_writes.h"
 #include "members/device_report.h"
@@ -23,9 +26,11 @@ class Reporter : Part {
   // `hub` is null while none is connected. Returns whether the report has changed.
   bool update(const Peer* hub);
   Status note_erased(const std::string& space, const Dot& request);
+  Status note_attachments(const std::string& space, const std::set<std::uint64_t>& ids);
 
  private:
   Clock erased_in(const std::string& space) const;
+  std::vector<std::uint64_t> stored_attachments() const;
   void find_problems(const Replica& replica, const Peer* hub, DeviceReport& report) const;
 
   const Uses uses_;

@@ -11,8 +11,9 @@
 namespace rejoin::node {
 
 bool DeviceIndex::is_restricted(const std::string& name) const {
-  if (is_device()) return std::ranges::count(options().peers, name) == 0;
-  return permissions_of(options().devices, name).has_value();
+  if (is_device()) return !context().hubs.contains(name);
+  // Messages of a device may still be queued after its rule was removed.
+  return permissions_of(options().devices, name) || permissions_of(former_rules_, name);
 }
 
 bool DeviceIndex::can_record(std::string_view name) {
@@ -51,6 +52,14 @@ bool DeviceIndex::may_hold(const std::string& name, const std::string& space) co
          permissions_for(name).may_read(space);
 }
 
+// A report from before the latest enrolment describes another disk.
+bool DeviceIndex::has_attachment(const std::string& name, std::uint64_t id) const {
+  const DeviceRecord::Holdings* holdings = holdings_of(name);
+  const auto record = records.find(name);
+  return holdings != nullptr && std::ranges::binary_search(holdings->attachments, id) &&
+         (record == records.end() || holdings->noted_at_millis >= record->second.serial);
+}
+
 Grant DeviceIndex::grant_for(const std::string& name) const {
   Grant grant{permissions_for(name),
               std::chrono::ceil<std::chrono::milliseconds>(options().member_away_after)};
@@ -62,6 +71,7 @@ Grant DeviceIndex::grant_for(const std::string& name) const {
             .issue(options());
     grant.proof_for = options().name;
   }
+  grant.hub_list = hub_list;
   grant.siblings = linked_devices(grant.permissions.site);
   if (grant.siblings.erase(name) == 0) grant.siblings.clear();
   // It learns no name of a space that only the sibling may write.
@@ -90,6 +100,18 @@ DeviceIndex::Site DeviceIndex::linked_devices(const std::string& site) const {
   const Site& all = found->second;
   const auto count = static_cast<std::ptrdiff_t>(std::min(all.size(), site_devices_max));
   return {all.begin(), std::next(all.begin(), count)};
+}
+
+void DeviceIndex::set_rules(std::vector<DeviceRule> rules) {
+  for (const DeviceRule& rule : std::exchange(context().options.devices, std::move(rules))) {
+    if (std::ranges::count(former_rules_, rule.names, &DeviceRule::names) == 0)
+      former_rules_.push_back({rule.names});
+  }
+  writers_by_space_.clear();
+  writers_by_pattern_.clear();
+  sites_.clear();
+  std::map<std::string, Site> former_sites;
+  for (const auto& [name, record] : records) index(name, record, former_sites);
 }
 
 void DeviceIndex::index(const std::string& name, const DeviceRecord& record,
@@ -155,8 +177,19 @@ void DeviceIndex::note_holdings(const std::string& name, const DeviceReport* rep
   std::ranges::sort(holdings.spaces);
   holdings.spaces.erase(std::ranges::unique(holdings.spaces).begin(), holdings.spaces.end());
   std::erase_if(holdings.erased, [&](const auto& one) { return !permissions.may_read(one.first); });
-  if (holdings.spaces == known.spaces && holdings.erased == known.erased) return;
-  holdings.noted_at_millis = std::max(holdings.noted_at_millis, known.noted_at_millis + 1);
+  const auto record = records.find(name);
+  const std::uint64_t enrolled_at = record == records.end() ? 0 : record->second.serial;
+  const bool is_of_predecessor = known.noted_at_millis < enrolled_at && !known.attachments.empty();
+  if (report != nullptr) {
+    holdings.attachments = report->attachments;
+  } else if (!is_of_predecessor) {
+    holdings.attachments = known.attachments;
+  }
+  if (holdings.spaces == known.spaces && holdings.erased == known.erased &&
+      holdings.attachments == known.attachments && !is_of_predecessor) {
+    return;
+  }
+  holdings.noted_at_millis = std::max({wall_millis(), known.noted_at_millis + 1, enrolled_at});
   unwritten_holdings[name] = std::move(holdings);
   review_at = std::min(review_at, std::max(now(), write_at));
 }

@@ -30,11 +30,13 @@ class DeviceIndex : Part {
   Grant grant_for(const std::string& name) const;
   // Whether the device has connected, and its current or an earlier rule allows the space.
   bool may_hold(const std::string& name, const std::string& space) const;
+  bool has_attachment(const std::string& name, std::uint64_t id) const;
   // The devices that have connected, are not revoked, and may write the space.
   std::vector<std::string> writers_of(const std::string& space) const;
   // The devices of a site that sync with each other.
   Site linked_devices(const std::string& site) const;
 
+  void set_rules(std::vector<DeviceRule> rules);  // and indexes all records again
   // Indexes a record. `former_sites` keeps each site as it was before its first change.
   void index(const std::string& name, const DeviceRecord& record,
              std::map<std::string, Site>& former_sites);
@@ -44,6 +46,7 @@ class DeviceIndex : Part {
   void note_holdings(const std::string& name, const DeviceReport* report);
 
   DeviceRecords records;
+  HubList hub_list;  // for the grants
   // Observations are written in batches, at `write_at` or later.
   std::map<std::string, DeviceRecord::Link> unwritten_links;
   std::map<std::string, std::string> unwritten_contacts;
@@ -58,6 +61,7 @@ class DeviceIndex : Part {
 
   using Writers = std::map<std::string, std::set<std::string>>;
 
+  std::vector<DeviceRule> former_rules_;  // only their names
   Writers writers_by_space_;
   Writers writers_by_pattern_;
   std::map<std::string, Site> sites_;

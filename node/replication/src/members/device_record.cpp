@@ -55,10 +55,11 @@ struct StoredHoldings {
   std::vector<std::string> spaces;
   std::vector<Erased> erased;
   std::uint64_t noted_at_millis = 0;
+  std::vector<std::uint64_t> attachments;
 
   template <class Codec>
   void transcode(Codec& codec) {
-    codec(spaces, erased, noted_at_millis);
+    codec(spaces, erased, noted_at_millis, attachments);
   }
 };
 
@@ -149,6 +150,7 @@ DeviceRecord read(const MapView& stored) {
     if (record.holdings && record.holdings->noted_at_millis > one.noted_at_millis) continue;
     DeviceRecord::Holdings holdings{std::move(one.spaces), {}, one.noted_at_millis};
     for (auto& [space, requests] : one.erased) holdings.erased[space] = std::move(requests);
+    holdings.attachments = std::move(one.attachments);
     record.holdings = std::move(holdings);
   }
   return record;
@@ -200,7 +202,7 @@ Status write_contact(MapRef record, const std::string& contact) {
 }
 
 Status write_holdings(MapRef record, const DeviceRecord::Holdings& holdings) {
-  StoredHoldings stored{holdings.spaces, {}, holdings.noted_at_millis};
+  StoredHoldings stored{holdings.spaces, {}, holdings.noted_at_millis, holdings.attachments};
   for (const auto& [space, requests] : holdings.erased) stored.erased.push_back({space, requests});
   return record.reg(holdings_field).set(encode(std::move(stored)));
 }

@@ -1,8 +1,10 @@
 #include "members/device_report.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "rejoin/crdt/codec.h"
+#include "rejoin/node/devices.h"
 #include "rejoin/transport/message.h"
 
 namespace rejoin::node {
@@ -36,6 +38,8 @@ std::string DeviceReport::encoded() const {
     out.u8(static_cast<std::uint8_t>(problem.kind));
     out.bytes(problem.space);
   }
+  out.varint(attachments.size());
+  for (const std::uint64_t id : attachments) out.fixed64(id);
   for (const auto& [space, requests] : erased) {
     const std::size_t before = bytes.size();
     out.bytes(space);
@@ -58,6 +62,9 @@ std::optional<DeviceReport> DeviceReport::decode(std::string_view bytes) {
     problem.space = in.bytes(transport::name_bytes_max);
     if (!problem.space.empty() && !transport::is_valid_name(problem.space)) return std::nullopt;
   }
+  report.attachments.resize(in.varint_at_most(reported_attachments_max));
+  for (std::uint64_t& id : report.attachments) id = in.fixed64();
+  std::ranges::sort(report.attachments);
   for (;;) {
     const std::string space(in.bytes(transport::name_bytes_max));
     if (space.empty()) return in.ok() ? std::optional(std::move(report)) : std::nullopt;

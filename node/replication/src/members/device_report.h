@@ -35,6 +35,7 @@ struct DeviceReport {
   std::uint64_t permissions = 0;  // hash_of() those in the device's grant
   std::vector<Problem> problems;
   std::map<std::string, Clock> erased;  // DeviceRecord::Holdings::erased
+  std::vector<std::uint64_t> attachments = {};  // DeviceRecord::Holdings::attachments
 
   // Omits the erasures that do not fit into a message.
   std::string encoded() const;

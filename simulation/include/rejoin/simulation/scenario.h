@@ -280,6 +280,7 @@ struct FleetOptions {
   Duration damaged_every{0};       // two nodes get different writes with the same dot
   bool budgets = false;            // writes also fund and spend a bounded counter
   bool erasures = false;           // writes also request the erasure of entries
+  bool moves = false;              // devices know only the first hub, and finally move to the others
 
   friend bool operator==(const FleetOptions&, const FleetOptions&) = default;
 };
