@@ -6,14 +6,15 @@ from attached import content, status, upload
 from hubs import SHOPS, agree, error_of, output_of
 from real_nodes import wait_until
 
-CATALOGUE = '[[spaces]]\nname = "catalogue"\n'
+CATALOGUE = '[[spaces]]\nname = "catalogue"\nhistory = "full"\n'
 
 
 def configure_hub(chain, hub, keys, peers=(), rules=SHOPS, key=""):
     """`keys` maps each name to the labels of its key files."""
     listed = "".join(f"{n} = {json.dumps([chain.key(k) for k in ks])}\n" for n, ks in keys.items())
     hub.configure(
-        f'{chain.timers}listen = "{hub.endpoint}"\nkey_file = "{chain.folder / (key or hub.name)}.key"\n'
+        f'{chain.timers}listen = "{hub.endpoint}"\n'
+        f'key_file = "{chain.folder / (key or hub.name)}.key"\n'
         f"[overlay]\n[keys]\n{listed}[peers]\n"
         + "".join(f'{peer.name} = "{peer.endpoint}"\n' for peer in peers)
         + CATALOGUE
