@@ -68,9 +68,12 @@ bool Host::judge(Result<std::vector<node::StoredSpace>>& stored, bool lied) {
     view.on_disk = found;
     // Where the id is lost, too, it cannot know any more what it wrote under that.
     forgets_itself |= kept == by_name.end() || !kept->second->replica.is_kin_of(view.writer);
-    // A node that has lost its own claim on its escrow rights takes it for a clone's.
-    forgets_itself |= space.name == node::members_space &&
-                      view.ever_on_disk.get(view.writer) > found.get(view.writer);
+    // A node that has lost its own claim on its escrow rights takes it for a clone's. An earlier
+    // process may have written that claim.
+    if (space.name != node::members_space) continue;
+    for (const auto& [writer, last] : view.ever_on_disk) {
+      forgets_itself |= writer.is_kin_of(view.writer) && last > found.get(writer);
+    }
   }
   if (forgets_itself) ++disks_lost_;
   betrayed(doubted ? "acknowledged writes lost in doubt" : "acknowledged writes lost unnoticed");
