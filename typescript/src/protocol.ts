@@ -13,6 +13,7 @@ export type Schemas = components["schemas"];
 export const readCommands: readonly string[] = [
   "at",
   "attachment",
+  "attachment_devices",
   "best_node",
   "branches",
   "children",
@@ -617,6 +618,11 @@ export interface components {
         /** Default: 10000 */
         timeout_ms?: number;
       };
+      /** List the devices that have a required attachment */
+      attachment_devices: {
+        reference: components["schemas"]["attachment"];
+        space: string;
+      };
       /** Rank the nodes by their affinity for a session */
       best_node: {
         region?: string;
@@ -901,6 +907,13 @@ export interface components {
         /** Default: 10000 */
         timeout_ms?: number;
       };
+      /** Make nodes that fetch on demand fetch and keep an attachment */
+      require_attachment: {
+        reference: components["schemas"]["attachment"];
+        /** Default: true */
+        required?: boolean;
+        space: string;
+      };
       /** Undo an event */
       revert: {
         event: string;
@@ -1120,8 +1133,16 @@ export interface components {
         ok: boolean;
         problem: string | null;
         received: number;
+        required: boolean;
         sha256: string;
         size: number;
+      };
+      attachment_devices: {
+        have: string[];
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        lack: string[];
+        ok: boolean;
       };
       best_node: {
         /** The id of the request, if it had one. */
@@ -1498,6 +1519,11 @@ export interface components {
         id?: unknown;
         ok: boolean;
       };
+      require_attachment: {
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        ok: boolean;
+      };
       revert: {
         cells: number;
         dot: components["schemas"]["dot"] | null;
@@ -1577,6 +1603,12 @@ export interface components {
         };
         directory: string;
         http: string;
+        hubs: {
+          [key: string]: {
+            endpoint: string;
+            keys: string[];
+          };
+        };
         /** The id of the request, if it had one. */
         id?: unknown;
         keys_unchecked: string;

@@ -18,6 +18,8 @@ namespace {
 
 // At least one TLS record, so that OpenSSL holds back nothing that poll() cannot see.
 constexpr std::size_t receive_bytes = 32U << 10;
+constexpr long long_read_bytes_min = 4U << 10;
+constexpr int reads_in_a_row_max = 16;
 // Where distributions keep their CAs. A static or bundled OpenSSL knows only its build machine's.
 constexpr std::array ca_bundles = {"/etc/ssl/certs/ca-certificates.crt",
                                    "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"};
@@ -127,10 +129,14 @@ Result<bool> TlsSocket::continue_handshake() {
 
 Status TlsSocket::receive(std::string& bytes) {
   std::array<char, receive_bytes> buffer;  // NOLINT(cppcoreguidelines-pro-type-member-init)
-  const long count = tls_ ? SSL_read(tls_.get(), buffer.data(), receive_bytes)
-                          : ::recv(socket_.get(), buffer.data(), buffer.size(), 0);
-  if (count <= 0) return check_outcome(count);
-  bytes.append(buffer.data(), static_cast<std::size_t>(count));
+  // After a long read, more has probably arrived.
+  for (int reads = 0; reads < reads_in_a_row_max; ++reads) {
+    const long count = tls_ ? SSL_read(tls_.get(), buffer.data(), receive_bytes)
+                            : ::recv(socket_.get(), buffer.data(), buffer.size(), 0);
+    if (count <= 0) return check_outcome(count);
+    bytes.append(buffer.data(), static_cast<std::size_t>(count));
+    if (count < long_read_bytes_min) break;
+  }
   return {};
 }
 
