@@ -50,7 +50,8 @@ constexpr bool uses_escrow = true;
 constexpr bool uses_escrow = false;
 #endif
 
-std::string both_sales(const std::string& seat, const std::string& first, const std::string& second) {
+std::string both_sales(const std::string& seat, const std::string& first,
+                       const std::string& second) {
   return seat + " was sold to " + first + " and to " + second;
 }
 

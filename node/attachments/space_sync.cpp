@@ -190,7 +190,8 @@ Result<AttachmentStatus> SpaceSync::status(const Reference& reference, bool fetc
 Status SpaceSync::require(const Reference& reference, bool is_required) {
   REJOIN_TRY_ASSIGN(const CatalogEntry entry, holdings_.entry(reference));
   if (!entry.exists || entry.is_erased) {
-    return make_error(ErrorCode::not_found, "the space has no such attachment", describe(reference));
+    return make_error(ErrorCode::not_found, "the space has no such attachment",
+                      describe(reference));
   }
   return holdings_.write([&](Transaction& t) { return set_required(t, reference, is_required); });
 }

@@ -220,7 +220,8 @@ TEST(Encryption, a_part_of_a_damaged_page_is_not_read_as_zeros) {
   files.at(database).at(EncryptingVfs::stored_page_bytes + 50) ^= 1;
   disk.replace_contents(files);
   EncryptingVfs vfs(sqlite3_vfs_find(disk.name().c_str()), cipher());
-  const auto connection = Connection::open(database, SQLITE_OPEN_READONLY, vfs.get()->zName).value();
+  const auto connection =
+      Connection::open(database, SQLITE_OPEN_READONLY, vfs.get()->zName).value();
   sqlite3_file* file = nullptr;
   sqlite3_file_control(connection->handle(), "main", SQLITE_FCNTL_FILE_POINTER,
                        static_cast<void*>(&file));

@@ -56,7 +56,8 @@ TEST(WebSocket, nothing_is_read_after_a_close_frame) {
 
 TEST(WebSocket, invalid_frames_end_the_stream) {
   // Unmasked, text, a reserved bit, a reserved opcode, a long ping, a fragmented ping.
-  for (std::string wire : {"\x82\x01", "\x81\x81", "\xC2\x81", "\x8B\x81", "\x89\xFE", "\x09\x81"}) {
+  for (std::string wire :
+       {"\x82\x01", "\x81\x81", "\xC2\x81", "\x8B\x81", "\x89\xFE", "\x09\x81"}) {
     Framing server(Role::server);
     std::string bytes;
     EXPECT_FALSE(server.read(wire, bytes));

@@ -42,8 +42,8 @@ TEST(WssUrls, a_proxy_is_read_as_people_write_it) {
 
 TEST(WssUrls, no_proxy_lists_domains_ports_and_networks) {
   const Url hub{"hub.example.org", "443"};
-  for (const char* list : {"*", "a, EXAMPLE.org", ".example.org", "*.example.org,b",
-                           "hub.example.org:443"}) {
+  for (const char* list :
+       {"*", "a, EXAMPLE.org", ".example.org", "*.example.org,b", "hub.example.org:443"}) {
     EXPECT_TRUE(is_exempt_from_proxy(hub, list)) << list;
   }
   for (const char* list : {"", ",", ".", "ample.org", "example.org:80", "0.0.0.0/0"}) {

@@ -42,9 +42,9 @@ class ProofSender {
   std::string proof_;
   std::string hub_;
   std::map<std::string, std::string> dialled_ = options_.peers;  // the latest endpoint of each peer
-  std::unique_ptr<transport::ZmqTransport> link_;  // during an attempt
-  std::chrono::microseconds attempt_at_{0};        // of the last one
-  std::chrono::microseconds pause_{0};             // from then until the next one
+  std::unique_ptr<transport::ZmqTransport> link_;                // during an attempt
+  std::chrono::microseconds attempt_at_{0};                      // of the last one
+  std::chrono::microseconds pause_{0};                           // from then until the next one
   std::chrono::microseconds send_at_{0};
 };
 

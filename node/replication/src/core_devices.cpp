@@ -9,7 +9,8 @@ namespace rejoin::node {
 
 // ---- Commands ----
 
-Status Core::set_rules(std::vector<DeviceRule> devices, std::vector<SpacePattern> carried, Now now) {
+Status Core::set_rules(std::vector<DeviceRule> devices, std::vector<SpacePattern> carried,
+                       Now now) {
   return impl_->run(
       now, [&] { return impl_->hub_settings.set_rules(std::move(devices), std::move(carried)); });
 }

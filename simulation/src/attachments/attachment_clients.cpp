@@ -89,8 +89,9 @@ void AttachmentClients::act() {
   if (action < 13) return change_reference(node, slot, reference);
   if (action < 18) return void(read(node, reference));
   if (action < 19) {
-    return node.with_space(
-        [&, &wanted = reference](auto& space) { (void)space.require(wanted, random_.below(4) > 0); });
+    return node.with_space([&, &wanted = reference](auto& space) {
+      (void)space.require(wanted, random_.below(4) > 0);
+    });
   }
   damage(node, reference);
 }
@@ -248,7 +249,8 @@ std::string AttachmentClients::unsettled(AttachmentNode& node,
     }
     // A node that fetches everything must get it without being asked, and so must any node if it
     // is required.
-    const bool may_ask = (node.rule().on_demand && !is_required(reference)) || content.was_damaged ||
+    const bool may_ask = (node.rule().on_demand && !is_required(reference)) ||
+                         content.was_damaged ||
                          node.disk()->contains(attached::file_name(reference));
     if (may_ask && read(node, reference)) {
       content.final_readers.insert(index);

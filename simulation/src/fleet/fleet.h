@@ -107,8 +107,8 @@ class Fleet final : public Workload {
   StatusCheck status_check_;
   std::map<NodeIndex, Rogue> rogues_;
   std::set<NodeIndex> off_;
-  std::map<NodeIndex, Duration> cut_off_;  // since when
-  std::set<std::string> damaged_;          // spaces
+  std::map<NodeIndex, Duration> cut_off_;            // since when
+  std::set<std::string> damaged_;                    // spaces
   std::map<NodeIndex, node::KnownHubs> known_hubs_;  // by each device's current process
   bool has_moved_ = false;
   bool is_first_hub_cut_ = false;

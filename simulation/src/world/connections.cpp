@@ -30,7 +30,8 @@ void Connections::send(Host& from, node::Send message) {
   world_.network_->send(from.index(), *to, std::move(message.bytes), message.kind);
 }
 
-std::optional<NodeIndex> Connections::route(Host& from, NodeIndex named, const node::Send& message) {
+std::optional<NodeIndex> Connections::route(Host& from, NodeIndex named,
+                                            const node::Send& message) {
   Table& table = hosts_[from.index()];
   const transport::Routes::Route route = table.routes.find(message.to, message.process);
   // The address that is configured or advertised for the name.

@@ -53,7 +53,8 @@ bool StoppableWaits::wait(Time deadline, pollfd* first, pollfd* second) {
   constexpr pollfd nothing{-1, 0, 0};
   std::array items{pollfd{wakeup_->fd(), POLLIN, 0}, first != nullptr ? *first : nothing,
                    second != nullptr ? *second : nothing};
-  ::poll(items.data(), items.size(), static_cast<int>(std::min<std::int64_t>(left.count(), INT_MAX)));
+  ::poll(items.data(), items.size(),
+         static_cast<int>(std::min<std::int64_t>(left.count(), INT_MAX)));
   if (items[0].revents != 0) wakeup_->lower();
   if (first != nullptr) *first = items[1];
   if (second != nullptr) *second = items[2];
@@ -131,7 +132,8 @@ Status Connector::request_tunnel(TlsSocket& socket, const Url& proxy) {
   std::string received;
   const Result<Response> response = exchange(socket, request + "\r\n", received);
   if (response && response->status / 100 == 2) return {};
-  const std::string hop = "the proxy " + proxy.address() + " does not connect to " + target_.address();
+  const std::string hop =
+      "the proxy " + proxy.address() + " does not connect to " + target_.address();
   if (!response) return hop_failed(hop, response.error().message);
   const char* hint = "";
   if (response->status == 403) hint = "; allow this host and port in the proxy";

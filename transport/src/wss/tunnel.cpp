@@ -73,7 +73,8 @@ void Tunnel::set_failure(std::string reason) {
 
 // ZeroMQ always reaches the loopback port, so it does not back off. This thread does.
 void Tunnel::run() {
-  std::minstd_rand jitter(static_cast<std::uint32_t>(steady_clock::now().time_since_epoch().count()));
+  std::minstd_rand jitter(
+      static_cast<std::uint32_t>(steady_clock::now().time_since_epoch().count()));
   for (auto pause = pause_min_; !waits_.is_stopped(); pause = std::min(2 * pause, pause_max_)) {
     pollfd dealer{listening_.get(), POLLIN, 0};
     while (dealer.revents == 0 && waits_.wait(steady_clock::time_point::max(), &dealer)) continue;

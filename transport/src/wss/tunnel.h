@@ -1,7 +1,8 @@
 // Carries the connections of one DEALER to a wss:// endpoint.
 //
-// libzmq cannot use an HTTP proxy, and distributions build it without TLS. So the DEALER connects to
-// a loopback port, and a thread relays its bytes, including the CURVE handshake, over a WebSocket.
+// libzmq cannot use an HTTP proxy, and distributions build it without TLS. So the DEALER connects
+// to a loopback port, and a thread relays its bytes, including the CURVE handshake, over a
+// WebSocket.
 #pragma once
 
 #include <memory>
@@ -16,7 +17,8 @@ namespace rejoin::transport {
 class Tunnel {
  public:
   // `on_failure` is raised when failure() changes.
-  static Result<std::unique_ptr<Tunnel>> open(const std::string& endpoint, const ZmqOptions& options,
+  static Result<std::unique_ptr<Tunnel>> open(const std::string& endpoint,
+                                              const ZmqOptions& options,
                                               std::shared_ptr<EventFd> on_failure);
   ~Tunnel();
   Tunnel(const Tunnel&) = delete;

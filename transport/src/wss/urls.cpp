@@ -128,8 +128,9 @@ Result<Url> parse_proxy(std::string_view text) {
   const std::size_t login_end = text.rfind('@');
   std::optional<Url> url = parse_authority(text.substr(login_end + 1), "80");
   if (!url || (!has_prefix && text.find("://") != std::string_view::npos)) {
-    return make_error(ErrorCode::invalid_argument,
-                      "expected an HTTP proxy, such as http://user:password@proxy.example.org:3128");
+    return make_error(
+        ErrorCode::invalid_argument,
+        "expected an HTTP proxy, such as http://user:password@proxy.example.org:3128");
   }
   if (login_end != std::string_view::npos) {
     const std::string_view login = text.substr(0, login_end);

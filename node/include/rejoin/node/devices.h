@@ -128,7 +128,8 @@ struct DeviceRecord {
     // By read-only space: it has carried out the erasure requests within this clock.
     std::map<std::string, Clock> erased = {};
     std::uint64_t noted_at_millis = 0;
-    std::vector<std::uint64_t> attachments = {};  // the ids of the required ones that it has, sorted
+    std::vector<std::uint64_t> attachments =
+        {};  // the ids of the required ones that it has, sorted
   };
   std::string key;  // enrolled public key; empty: its key, if any, is in the configuration
   bool is_revoked = false;

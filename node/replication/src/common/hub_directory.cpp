@@ -78,13 +78,14 @@ std::string HubDirectory::endpoint_of(const std::string& name, bool prefers_adve
 KnownHubs HubDirectory::all() const {
   KnownHubs hubs = learned_;
   for (const std::string& name : options_.peers) {
-    if (contains(name)) std::ranges::copy(remaining_keys(name), std::back_inserter(hubs[name].keys));
+    if (contains(name))
+      std::ranges::copy(remaining_keys(name), std::back_inserter(hubs[name].keys));
   }
   return hubs;
 }
 
-// The sender's member list may lack a hub, for example after a restore. So a key is given up only if
-// the sender's configuration no longer accepts it.
+// The sender's member list may lack a hub, for example after a restore. So a key is given up only
+// if the sender's configuration no longer accepts it.
 bool HubDirectory::update(const HubList& list) {
   if (list.hubs.empty()) return false;
   const auto is_unvouched = [&](const std::string& key) {

@@ -34,7 +34,7 @@ struct DeviceReport {
   std::uint64_t version = 0;      // grows with each change, within one process
   std::uint64_t permissions = 0;  // hash_of() those in the device's grant
   std::vector<Problem> problems;
-  std::map<std::string, Clock> erased;  // DeviceRecord::Holdings::erased
+  std::map<std::string, Clock> erased;          // DeviceRecord::Holdings::erased
   std::vector<std::uint64_t> attachments = {};  // DeviceRecord::Holdings::attachments
 
   // Omits the erasures that do not fit into a message.
