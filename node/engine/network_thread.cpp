@@ -84,7 +84,7 @@ Status NetworkThread::open_transport() {
     const KnownHubs hubs = core->known_hubs();
     std::erase_if(zmq->peers, [&](const auto& peer) { return !hubs.contains(peer.first); });
   }
-  zmq->wss = options_.wss;
+  zmq->wss = static_cast<const transport::WssOptions&>(options_.wss);
   zmq->heartbeat_ms = 0;  // links may be idle
   zmq->on_connected = [this](const std::string& peer) {
     add_request([this, peer] { core_.move()->doubt(peer, time_now()); });

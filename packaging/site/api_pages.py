@@ -10,7 +10,7 @@ from mkdocs.structure.files import File, Files
 
 ROOT = Path(__file__).parents[2]
 DOXYGEN = ROOT / "build/doxygen"
-HEADER_FOLDERS = [ROOT / "crdt/include/rejoin", ROOT / "node/include/rejoin"]
+HEADER_FOLDERS = [ROOT / name / "include/rejoin" for name in ("crdt", "transport", "node")]
 APPLICATION_API = "## Application API\n\nEverything that `<rejoin/api.h>` includes."
 OTHER_HEADERS = """## Other headers
 

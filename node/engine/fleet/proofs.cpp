@@ -56,7 +56,7 @@ void ProofSender::connect(const transport::ZmqOptions& keys) {
   transport::ZmqOptions link;
   link.name = proving_name;
   link.peers = {*endpoint};
-  link.wss = options_.wss;
+  link.wss = static_cast<const transport::WssOptions&>(options_.wss);
   link.keys = proving_keys(hub_key->second);
   link.peer_public_keys = {*hub_key};
   if (auto opened = transport::ZmqTransport::open(std::move(link))) link_ = *std::move(opened);
