@@ -59,7 +59,7 @@ int verify_certificate(int is_valid, X509_STORE_CTX* store) {
 }
 
 std::string certificate_problem(long outcome) {
-  const std::string reason = X509_verify_cert_error_string(outcome);
+  std::string reason = X509_verify_cert_error_string(outcome);
   switch (outcome) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
       return reason + "; renew it, or correct this machine's clock";
