@@ -31,10 +31,10 @@ def rule(name: str, may: str, spaces: str = "*", paths: str = "/") -> str:
     )
 
 
-def make_certificate(folder: Path) -> ssl.SSLContext:
-    """Writes certificate.pem and key.pem, for localhost. Gives what trusts it."""
+def make_certificate(folder: Path, names: str = "DNS:localhost") -> ssl.SSLContext:
+    """Writes certificate.pem and key.pem. Gives what trusts it."""
     command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a"
-    command += " -addext subjectAltName=DNS:localhost -keyout key.pem -out certificate.pem"
+    command += f" -addext subjectAltName={names} -keyout key.pem -out certificate.pem"
     subprocess.run(command.split(), cwd=folder, check=True, capture_output=True)
     return ssl.create_default_context(cafile=folder / "certificate.pem")
 

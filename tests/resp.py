@@ -17,8 +17,10 @@ class Reply(NamedTuple):
 
 
 class Connection:
-    def __init__(self, port: int, protocol: int = 2, timeout: float = PATIENCE) -> None:
-        self._socket = socket.create_connection(("127.0.0.1", port), timeout)
+    def __init__(
+        self, port: int, protocol: int = 2, timeout: float = PATIENCE, host: str = "127.0.0.1"
+    ) -> None:
+        self._socket = socket.create_connection((host, port), timeout)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._input = self._socket.makefile("rb")
         if protocol == 3:

@@ -34,11 +34,18 @@ def require(subject: str, problems: Iterable[str]) -> None:
         raise AssertionError(f"{subject}: {'; '.join(found)}")
 
 
-def eventually(subject: str, check: Callable[[], Iterable[str]], timeout: float = PATIENCE) -> None:
+def lasting(
+    check: Callable[[], Iterable[str]], timeout: float = PATIENCE, interval: float = 0.1
+) -> list[str]:
+    """Repeat a check until it passes. Return the problems that remain at the timeout."""
     deadline = time.monotonic() + timeout
     while (problems := list(check())) and time.monotonic() < deadline:
-        time.sleep(0.1)
-    require(subject, problems)
+        time.sleep(interval)
+    return problems
+
+
+def eventually(subject: str, check: Callable[[], Iterable[str]], timeout: float = PATIENCE) -> None:
+    require(subject, lasting(check, timeout))
 
 
 def differences(spaces: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
@@ -57,7 +64,7 @@ def failure_metrics(metrics: Mapping[str, float]) -> Iterator[str]:
 def logged_errors(log: str) -> Iterator[str]:
     """Unknown output, such as a sanitizer's report, is an error too."""
     for line in log.split("\n")[:-1]:
-        if re.match(r"rejoin: \w+ (is ready|has stopped)", line):
+        if re.match(r"rejoin: \S+ (is ready|has stopped)", line):
             continue
         if not line.startswith("{") or json.loads(line)["level"] == "error":
             yield line

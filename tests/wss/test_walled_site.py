@@ -14,41 +14,12 @@ from pathlib import Path
 import pytest
 from attached import content, download, upload
 from hubs import SHOPS, Host, agree, error_of, output_of
+from namespaces import Namespace
 from proxies import installed
-from real_nodes import PROGRAM, ROOT, wait_until
+from real_nodes import ROOT
 
 PAGE = (ROOT / "docs/how-to/port-443.md").read_text()
 PROXY = "http://shop:s3cret@10.9.0.1:3128"
-
-
-class Namespace:
-    def __init__(self, stack, script):
-        self.holder = stack.enter_context(
-            subprocess.Popen(
-                ["unshare", "--net", "sh", "-c", "echo; read line"],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-            )
-        )
-        assert self.holder.stdout.readline()
-        self.enter = ["nsenter", f"--net=/proc/{self.holder.pid}/ns/net"]
-        self.run("ip link set lo up")
-        script.write_text(f'#!/bin/sh\nexec {" ".join(self.enter)} {PROGRAM} "$@"\n')
-        script.chmod(0o700)
-        self.program = str(script)
-
-    def run(self, script):
-        return subprocess.check_output([*self.enter, "sh", "-ec", script], text=True)
-
-    @contextmanager
-    def serving(self, port, *command):
-        with subprocess.Popen([*self.enter, *command]) as process:
-            try:
-                wait_until(lambda: process.poll() is not None or f":{port} " in self.run("ss -ltn"))
-                assert process.poll() is None, f"{command[0]} has exited"
-                yield
-            finally:
-                process.kill()
 
 
 @pytest.fixture
