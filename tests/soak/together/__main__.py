@@ -16,7 +16,7 @@ import traceback
 from contextlib import ExitStack
 from pathlib import Path
 
-from real_nodes import PATIENCE, PROGRAM, build_program
+from real_nodes import PROGRAM, build_program
 from releases import program_of
 from soak.together.machines import is_isolated, restart_isolated, set_up_router
 from soak.together.rounds import Run
@@ -30,7 +30,6 @@ def parse_arguments():
     add("--rate", type=float, default=20, help="attempt this many writes a second (default 20)")
     add("--spaces", type=int, default=3000, help="create this many tenants' spaces (default 3000)")
     add("--round-seconds", type=float, default=45, help="inject faults for this long (default 45)")
-    add("--patience", type=float, default=PATIENCE, help="seconds for a recovery (default 120)")
     add("--no-upgrade", action="store_true", help="start with this build; the run then fails")
     return parser.parse_args()
 

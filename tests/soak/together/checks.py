@@ -62,11 +62,14 @@ def undeleted(bucket, node):
         yield f"expired entries are not deleted: {sorted(kept)[:5]}"
 
 
-def budget(left, funded, spent, overspending=0):
+def budget(left, rights, funded, spent, overspending=0):
+    """`rights` is the sum of the positive balances, which exceeds `left` if one is negative."""
     if left != funded - spent:
         yield f"the budget is {left} after {spent} of {funded} were spent"
     if spent > funded + overspending:
         yield f"{spent} of {funded} were spent"
+    elif rights > left + overspending:
+        yield f"{rights - left} rights were spent twice"
 
 
 def held_writes(held, required):

@@ -16,9 +16,11 @@ from soak.together.machines import Firewall, Machine
 PEER_PORT, WSS_PORT, REDIS_PORT = 7000, 443, 6379
 HUB_MEMORY, DEVICE_MEMORY = 128_000_000, 64_000_000
 BACKUPS_KEPT = 4
-# Many absences and most backups outlast the first two periods.
+# Many absences and most backups outlast the first two periods. The third scales a device's backoff.
 SETTINGS = """member_away_after_ms = 30000
 forget_after_ms = 30000
+exchange_interval_ms = 400
+peer_timeout_ms = 4000
 log_format = "json"
 """
 ANSWERS = 'answers = [{ counter = "/budget" }]\n'

@@ -38,9 +38,7 @@ class Run:
         self.fleet = Fleet(stack, folder, release, DEVICES)
         self.workload = Workload(self.fleet, options.seed, options.rate)
         self.faults = Faults(self.fleet, self.workload, options.seed, self.log)
-        self.verification = Verification(
-            self.fleet, self.workload, self.faults, self.log, options.patience
-        )
+        self.verification = Verification(self.fleet, self.workload, self.faults, self.log)
         self.happened = self.verification.happened
 
     def log(self, text):
@@ -64,6 +62,7 @@ class Run:
                 self.round(kinds=faults.KINDS, tenants=TENANTS_PER_ROUND)
         self.log("verifying everything")
         self.verification.run(everything=True)
+        self.verification.await_health()
         self.verification.check_disks()
         self.happened["all spaces"] += len(self.workload.tenants) == self.options.spaces
         omissions = checks.omissions(REQUIRED, self.happened + self.faults.injected)
@@ -89,6 +88,7 @@ class Run:
         if operate:
             operate()
         self.faults.run(self.options.round_seconds, kinds)
+        self.verification.await_health()
         self.workload.add_tenants(min(tenants, self.options.spaces - len(self.workload.tenants)))
         self.workload.write_everywhere()
         self.workload.pause()

@@ -145,12 +145,14 @@ def test_replicas_must_be_equal_and_durable():
 
 
 def test_a_budget_must_add_up_and_hold():
-    assert list(checks.budget(left=0, funded=4, spent=4)) == []
-    assert list(checks.budget(left=1, funded=4, spent=4)) == [
-        "the budget is 1 after 4 of 4 were spent"
-    ]
-    assert list(checks.budget(left=-1, funded=4, spent=5)) == ["5 of 4 were spent"]
-    assert list(checks.budget(left=-1, funded=4, spent=5, overspending=1)) == []
+    def problems(left, rights, spent, overspending=0):
+        return list(checks.budget(left, rights, 4, spent, overspending))
+
+    assert problems(left=0, rights=0, spent=4) == []
+    assert problems(left=1, rights=1, spent=4) == ["the budget is 1 after 4 of 4 were spent"]
+    assert problems(left=-1, rights=0, spent=5) == ["5 of 4 were spent"]
+    assert problems(left=1, rights=2, spent=3) == ["1 rights were spent twice"]
+    assert problems(left=-1, rights=0, spent=5, overspending=1) == []
 
 
 def test_writes_are_held_only_and_always_for_the_documented_reasons():

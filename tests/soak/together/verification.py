@@ -8,15 +8,16 @@ from encrypted import files_with
 from soak.checks import lasting, require
 from soak.together import checks
 from soak.together.fleet import unhealthy
+from soak.together.tree_writes import BUDGET
+from soak.together.workload import FUNDS_PER_ROUND
 
 POLL_SECONDS = 1
 PROBLEMS_PER_CHECK = 5
 
 
 class Verification:
-    def __init__(self, fleet, workload, faults, log, patience):
+    def __init__(self, fleet, workload, faults, log):
         self.fleet, self.workload, self.faults, self.log = fleet, workload, faults, log
-        self.patience = patience
         self.problems = []
         self.outcomes = Counter()
         self.happened = Counter()
@@ -31,7 +32,10 @@ class Verification:
                 self.log(f"PROBLEM {text}")
 
     def _lasting(self, check):
-        return lasting(check, self.patience, POLL_SECONDS)
+        return lasting(check, interval=POLL_SECONDS)
+
+    def await_health(self):
+        self.report("health", self._lasting(lambda: unhealthy(self.fleet.nodes)))
 
     def _await(self, check, buckets):
         """For background work, such as backfilling a history. One timeout covers all buckets."""
@@ -54,7 +58,6 @@ class Verification:
             self._converge()
         finally:
             self._check_processes()
-        self.report("health", self._lasting(lambda: unhealthy(self.fleet.nodes)))
         buckets = [bucket for bucket in self.workload.buckets if bucket.pending or everything]
         for bucket in buckets:
             self._verify(bucket, everything)
@@ -148,9 +151,12 @@ class Verification:
         for space, funded in self.workload.funds.items():
             buckets = (bucket for bucket in self.workload.buckets if bucket.space == space)
             spent = sum(len(bucket.keys("spending")) for bucket in buckets)
-            left = self.fleet.hubs[0].get(space, "/budget")
-            self.report(space, checks.budget(left, funded, spent, self.faults.overspending[space]))
-            self.happened["exhausted budget"] += funded > 0 and left <= 0
+            queries = [BUDGET, {"path": BUDGET, "as": "rights"}]
+            results = self.fleet.hubs[0].ask("read", space=space, paths=queries)["results"]
+            left, rights = results[0]["value"], sum(results[1]["value"]["holders"].values())
+            allowed = self.faults.overspending[space]
+            self.report(space, checks.budget(left, rights, funded, spent, allowed))
+            self.happened["exhausted budget"] += spent > 0 and left <= FUNDS_PER_ROUND
 
     def _check_devices(self):
         """Held writes are the only thing that an operator attends to."""
