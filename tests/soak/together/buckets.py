@@ -10,6 +10,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 
 from encrypted import MARKER
+from real_nodes import wait_until
 from soak.ledger import COUNTER, Ledger, Reading, Write
 from soak.together.outcomes import Refused
 
@@ -60,7 +61,10 @@ class Bucket:
         self.ledger = Ledger()
         self.pending = []  # the entries since the last verification
         self.verified = {}  # the values at the last verification
-        self.targets = []  # verified keys that no entry has changed yet
+        # A key changes at most once. A restored node may have an earlier version, and would
+        # remove only that.
+        self.targets = []
+        self._changed = set()
         self.events = []  # the entries that the history must have
         self.files = {}  # the entry of each attachment, by key
         self._lock = threading.Lock()
@@ -77,6 +81,7 @@ class Bucket:
             if not (keys := [key for key in self.targets if key.startswith(prefix)]):
                 raise Refused("no target")
             self.targets.remove(key := random.choice(keys))
+            self._changed.add(key)
             return key
 
     def is_traceable(self, entry):
@@ -122,7 +127,8 @@ class Bucket:
     def settle(self, reading):
         self.ledger.settle(reading)
         self.verified = reading.values
-        self.targets = [key for key in self.ledger.writable if key.split("/")[0] in self.editable]
+        unchanged = (key for key in self.ledger.writable if key not in self._changed)
+        self.targets = [key for key in unchanged if key.split("/")[0] in self.editable]
 
     def keys(self, kind):
         return [key for key in self.verified if key.startswith(f"{kind}/")]
@@ -151,7 +157,14 @@ class TreeBucket(Bucket):
 
     def search(self, node, text=MARKER):
         fields = {"path": self.path, "text": text, "values": False, "timeout_ms": QUERY_MS}
-        hits = node.ask("search", space=self.space, index=INDEX, limit=10_000, **fields)["hits"]
+
+        def answer():
+            """An index that has failed on a full disk resumes only at its next attempt."""
+            found = node.answer("search", space=self.space, index=INDEX, limit=10_000, **fields)
+            assert found["ok"] or found["error"]["code"] == "disk_full", (node.name, found)
+            return found["ok"] and found
+
+        hits = wait_until(answer, f"the index of {self.space} on {node.name}")["hits"]
         return sorted("note/" + hit["path"].rpartition("/")[2].split(":")[-1] for hit in hits)
 
     def stored_sessions(self, node):

@@ -17,7 +17,13 @@ def divergent(space, statuses):
     if lacking := [name for name, status in statuses.items() if status is None]:
         yield f"{space} is missing on {lacking}"
         return
-    yield from (f"{space}: {problem}" for problem in differences(statuses))
+    # Nodes need not omit the same retired ids: see docs/internals/protocol.md.
+    shared = set.intersection(*(set(status["clock"]) for status in statuses.values()))
+    comparable = {
+        name: status | {"clock": {id: status["clock"][id] for id in shared}}
+        for name, status in statuses.items()
+    }
+    yield from (f"{space}: {problem}" for problem in differences(comparable))
     for name, status in statuses.items():
         if status["clock"] != status["durable_clock"]:
             yield f"{space} is not durable on {name}"

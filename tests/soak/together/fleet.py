@@ -33,10 +33,13 @@ class Backup(NamedTuple):
     knows_wss: bool
 
 
-def unhealthy(nodes):
+def unhealthy(nodes, may_hold=()):
+    """A device in `may_hold` may wait for an operator to discard what the hubs have lost."""
     for node in nodes:
         node.check_running()
-        if not (health := node.ask("health"))["healthy"]:
+        health = node.ask("health")
+        is_excused = node in may_hold and all("rejoin held list" in r for r in health["reasons"])
+        if not (health["healthy"] or is_excused):
             yield f"{node.name} is unhealthy: {health['reasons']}"
 
 

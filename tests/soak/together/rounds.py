@@ -62,7 +62,6 @@ class Run:
                 self.round(kinds=faults.KINDS, tenants=TENANTS_PER_ROUND)
         self.log("verifying everything")
         self.verification.run(everything=True)
-        self.verification.await_health()
         self.verification.check_disks()
         self.happened["all spaces"] += len(self.workload.tenants) == self.options.spaces
         omissions = checks.omissions(REQUIRED, self.happened + self.faults.injected)
@@ -88,7 +87,7 @@ class Run:
         if operate:
             operate()
         self.faults.run(self.options.round_seconds, kinds)
-        self.verification.await_health()
+        self.verification.await_health(may_hold=self.fleet.devices)
         self.workload.add_tenants(min(tenants, self.options.spaces - len(self.workload.tenants)))
         self.workload.write_everywhere()
         self.workload.pause()

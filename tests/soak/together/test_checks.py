@@ -140,7 +140,8 @@ def test_a_counter_shows_each_lost_or_repeated_increment(kind):
 def test_replicas_must_be_equal_and_durable():
     status = {"clock": {"r": 2}, "durable_clock": {"r": 2}, "hash": "1"}
     assert list(checks.divergent("s", {"a": status, "b": status})) == []
-    for other in None, status | {"hash": "2"}, status | {"durable_clock": {}}:
+    behind = status | {"clock": {"r": 1}, "durable_clock": {"r": 1}}
+    for other in None, behind, status | {"hash": "2"}, status | {"durable_clock": {}}:
         assert len(list(checks.divergent("s", {"a": status, "b": other}))) == 1
 
 

@@ -34,8 +34,8 @@ class Verification:
     def _lasting(self, check):
         return lasting(check, interval=POLL_SECONDS)
 
-    def await_health(self):
-        self.report("health", self._lasting(lambda: unhealthy(self.fleet.nodes)))
+    def await_health(self, may_hold=()):
+        self.report("health", self._lasting(lambda: unhealthy(self.fleet.nodes, may_hold)))
 
     def _await(self, check, buckets):
         """For background work, such as backfilling a history. One timeout covers all buckets."""
@@ -64,6 +64,7 @@ class Verification:
         self._check_histories(buckets)
         self._check_budgets()
         self._check_devices()
+        self.await_health()
         self._check_processes()
 
     def _converge(self):
