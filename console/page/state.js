@@ -30,7 +30,11 @@ async function loadMap(space, path) {
     as: child.type === "map" ? "type" : isScalar(child.type) ? "value" : "size",
   }));
   const results = paths.length > 0 ? (await ask("read", { space, paths })).results : [];
+  // A float counter is a map of its parts.
+  const isFloat = page.some(({ name, type }) => name === "rejoin.units" && type === "counter");
+  const total = isFloat ? (await ask("read", { space, paths: [{ path }] })).results[0]?.value : undefined;
   return {
+    total: typeof total === "number" ? total : undefined,
     children: page.map((child, i) => ({ ...child, value: results[i]?.value })),
     more: more || children.length > page.length,
   };
@@ -83,7 +87,8 @@ async function load(scope) {
 }
 
 /** @param {Awaited<ReturnType<typeof loadMap>>} map */
-function mapView({ children, more }) {
+function mapView({ children, more, total }) {
+  if (total !== undefined) return row(badge("float counter"), valueView(total));
   if (children.length === 0) return hint(route().params.prefix ? "No names have this prefix." : "This map is empty.");
   return [
     table(

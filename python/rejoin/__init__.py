@@ -3,7 +3,7 @@
 from rejoin import aio
 from rejoin._data.agents import Budget, Claim, Session
 from rejoin._data.attachments import Attachments, AttachmentStatus
-from rejoin._data.cells import BoundedCounter, Counter, Flag, Register, Rights, Set
+from rejoin._data.cells import BoundedCounter, Counter, Flag, FloatCounter, Register, Rights, Set
 from rejoin._data.commit import Kept, Receipt, Reverted, Safety
 from rejoin._data.containers import Place
 from rejoin._data.history import MISSING, Difference, Event, Reason, Version
@@ -66,6 +66,7 @@ __all__ = [
     "Event",
     "Expired",
     "Flag",
+    "FloatCounter",
     "Follower",
     "Forbidden",
     "Hit",

@@ -113,6 +113,8 @@ const Operation operations[] = {
     {"rank_after_each_write",
      both(set_score, op("when", R"("if": [{"path": "/z", "as": "rank", "member": "m#", )"
                                 R"("equals": #}], "ops": [])"))},
+    {"add_float", op("add_float", R"("path": "/f#", "amount": 0.25)")},
+    {"set_float", op("set_float", R"("path": "/f#", "value": 0.25)")},
     {"bound", op("bound", R"("path": "/b#", "value": 1)")},
     {"transfer", transfer, fund},
     {"ask", op("ask", R"("path": "/b/pool", "amount": 1#)"), both(fund, transfer)},

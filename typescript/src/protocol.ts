@@ -50,6 +50,11 @@ export const readCommands: readonly string[] = [
 
 export interface components {
   schemas: {
+    add_float_operation: {
+      amount: number;
+      op: "add_float";
+      path: string;
+    };
     add_operation: {
       /** Default: 1 */
       amount?: components["schemas"]["amount"];
@@ -339,6 +344,8 @@ export interface components {
       | components["schemas"]["set_score_operation"]
       | components["schemas"]["add_score_operation"]
       | components["schemas"]["remove_member_operation"]
+      | components["schemas"]["add_float_operation"]
+      | components["schemas"]["set_float_operation"]
       | components["schemas"]["bound_operation"]
       | components["schemas"]["transfer_operation"]
       | components["schemas"]["ask_operation"]
@@ -481,6 +488,11 @@ export interface components {
       peers?: number;
     };
     score: number;
+    set_float_operation: {
+      op: "set_float";
+      path: string;
+      value: number;
+    };
     set_operation: {
       op: "set";
       path: string;

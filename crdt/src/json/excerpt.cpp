@@ -10,6 +10,7 @@
 #include "json/values.h"
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/json.h"
+#include "rejoin/crdt/types/float_counter.h"
 #include "types/sorted_set/rank_index.h"
 #include "types/sorted_set/scores.h"
 #include "types/view_access.h"
@@ -28,6 +29,14 @@ class Excerpting {
       if (const NodeIndex list = store_.cells.list_of_element(index); list != no_node) index = list;
     }
     const Node& node = store_.tree.node(index);
+    if (node.type == Type::map) {
+      if (const MapView map(&store_, store_.tree.ref(index)); is_float_counter(map)) {
+        // As a map, it takes precedence over other types of its name. Its value marks it.
+        out_.cells_.push_back({key, Type::map, 0, out_.values_.size(), 1});
+        out_.values_.emplace_back(FloatCounterView(map).value());
+        return;
+      }
+    }
     const std::size_t at = out_.cells_.size();
     out_.cells_.push_back({key, node.type, 0, out_.values_.size(), 0});
     add_values(index, node);
@@ -187,6 +196,7 @@ nlohmann::json Excerpt::json_of(std::size_t at) const {
   const auto last = first + static_cast<std::ptrdiff_t>(cell.values);
   switch (cell.type) {
     case Type::map: {
+      if (first != last) return value_to_json(*first);  // a float counter
       std::vector<std::size_t> children;
       for_each_below([&](std::size_t c) { children.push_back(c); });
       // The first of a name is the one to show.

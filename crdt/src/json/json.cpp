@@ -17,6 +17,7 @@
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/reserved.h"
+#include "rejoin/crdt/types/float_counter.h"
 #include "types/tree/tree_index.h"
 #include "types/view_access.h"
 #include "values/utf8.h"
@@ -348,11 +349,28 @@ Status write_as(MapRef map, const std::string& name, Type type, const json& want
   return map.reg(name, type).set(*value);
 }
 
+// Returns nothing unless a float counter would show this number unchanged.
+std::optional<FixedDecimal> decimal_from_json(const json& wanted) {
+  if (!wanted.is_number()) return std::nullopt;
+  const std::optional<FixedDecimal> number = FixedDecimal::of(wanted.get<double>());
+  if (!number) return std::nullopt;
+  const bool is_exact = wanted.is_number_float() ? number->to_double() == wanted.get<double>()
+                                                 : number->to_string() == wanted.dump();
+  return is_exact ? number : std::nullopt;
+}
+
 // Writes `wanted` under a name whose existing children are `types`, in ascending order.
 Status write_child(MapRef map, const std::string& name, const std::vector<Type>& types,
                    const json& wanted, Manner manner) {
   if (types.empty()) return write_as(map, name, type_for(wanted, {}), wanted, manner);
   const Type shown = types.front();
+  if (shown == Type::map && is_float_counter(map.map(name))) {
+    FloatCounterRef counter(map.map(name));
+    const std::optional<FixedDecimal> number = decimal_from_json(wanted);
+    if (number) return number->to_double() == counter.value() ? Status() : counter.set(*number);
+    if (Status status = give_way(map, name, shown); !status.ok()) return status;
+    return write_child(map, name, {types.begin() + 1, types.end()}, wanted, manner);
+  }
   Type type = type_for(wanted, shown);
   // Maps and lists find out for themselves what differs.
   if (shown != Type::map && is_same(json_of_child(map, name, shown), wanted)) return {};

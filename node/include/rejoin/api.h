@@ -9,3 +9,4 @@
 #include "rejoin/api/node.h"
 #include "rejoin/api/session.h"
 #include "rejoin/crdt/agent/budget.h"
+#include "rejoin/crdt/types/float_counter.h"

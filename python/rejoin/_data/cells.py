@@ -8,10 +8,10 @@ from typing import Any
 
 from rejoin._data.history import MISSING
 from rejoin._data.ref import Ref, Sized, writes
-from rejoin._data.values import Scalar, pack_scalar
+from rejoin._data.values import Scalar, pack, pack_scalar
 from rejoin._link.modes import Batch, M, Sync, calls
 from rejoin._link.wire import Json, Steps
-from rejoin.errors import InvalidArgument, NotFound
+from rejoin.errors import InvalidArgument, NotFound, WrongType
 
 
 class Register(Ref[Any, M]):
@@ -45,6 +45,41 @@ class Counter(Ref[int, M]):
     def put(self, value: int) -> list[Json]:
         """Set the value. Concurrent additions of other nodes still count."""
         return self._op("put", value=value)
+
+
+class FloatCounter(Ref[float, M]):
+    """A number to which all concurrent additions count. They are exact to 18 decimal places."""
+
+    _nothing = 0.0
+
+    @writes
+    def add(self, amount: float) -> list[Json]:
+        """Add `amount`, which may be negative."""
+        return self._op("add_float", amount=pack(amount, self.path))
+
+    def __iadd__(self: FloatCounter[Sync | Batch], amount: float) -> Any:
+        self._refuse_blocking("add(amount)")
+        self._write(self._op("add_float", amount=pack(amount, self.path)))
+        return self
+
+    def __isub__(self: FloatCounter[Sync | Batch], amount: float) -> Any:
+        return self.__iadd__(-amount)
+
+    @writes
+    def put(self, value: float) -> list[Json]:
+        """Set the value. Concurrent additions of other nodes still count."""
+        return self._op("set_float", value=pack(value, self.path))
+
+    def _removal(self) -> list[Json]:
+        return self._op("delete")
+
+    def _needs_guard(self, operations: list[Json]) -> bool:
+        return False  # the node checks the type
+
+    def _convert(self, value: Any) -> float:
+        if type(value) not in (int, float, type(None)):
+            raise WrongType("the name does not hold a number", self.path)
+        return float(value or 0)
 
 
 @dataclass(frozen=True)

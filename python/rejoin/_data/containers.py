@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Literal, cast, overload
 
 from rejoin._data import hints
-from rejoin._data.cells import BoundedCounter, Counter, Flag, Register, Set
+from rejoin._data.cells import BoundedCounter, Counter, Flag, FloatCounter, Register, Set
 from rejoin._data.history import MISSING
 from rejoin._data.paths import escape, split_type
 from rejoin._data.ref import Inside, Sized, Write, writes
@@ -196,6 +196,10 @@ class Place(Sized[Any, M]):
     def counter(self, name: str) -> Counter[M]:
         """Return the counter of that name."""
         return Counter(*self._child("counter", name))
+
+    def float_counter(self, name: str) -> FloatCounter[M]:
+        """Return the float counter of that name, such as a sum of costs."""
+        return FloatCounter(self._mode, self._fields, self._named(name)._path, self._inside)
 
     def bounded_counter(self, name: str) -> BoundedCounter[M]:
         """Return the bounded counter of that name."""

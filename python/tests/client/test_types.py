@@ -130,6 +130,29 @@ def test_concurrent_writes_follow_their_types(regions: Regions) -> None:
     assert a.get("log") in ([1, 1, 2, 2], [2, 2, 1, 1]) and a.get("text") in ("1122", "2211")
 
 
+def test_a_float_counter_sums_concurrent_costs_as_decimals(regions: Regions) -> None:
+    a, b = regions.spaces("s")
+    assert a.float_counter("cost").value() == 0.0
+    a.update({"cost": 1, "name": "ada"})
+    regions.settle()
+    regions.cut()
+    a.float_counter("cost").add(0.1)
+    cost = b.float_counter("cost")
+    cost += 0.2
+    regions.heal()
+    assert cost.value() == a["cost"].value() == 1.3
+    assert a.value() == {"cost": 1.3, "name": "ada"}
+    cost.put(0)
+    assert cost.value() == 0.0
+    for wrong in b.float_counter("name").value, lambda: b.float_counter("name").add(1):
+        with pytest.raises(rejoin.WrongType):
+            wrong()
+    with pytest.raises(rejoin.OutOfRange):
+        cost.add(float("inf"))
+    cost.delete()
+    assert not cost.exists()
+
+
 def test_a_bounded_counter_gives_only_what_is_here(regions: Regions) -> None:
     a, b = regions.spaces("s")
     here, there = a.bounded_counter("seats"), b.bounded_counter("seats")

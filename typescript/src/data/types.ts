@@ -51,6 +51,10 @@ export class MapRef<W> extends ValueRef<W, Record<string, Value>> {
     return new Counter(this.target, this.#child("counter:", name));
   }
 
+  floatCounter(name: string): FloatCounter<W> {
+    return new FloatCounter(this.target, this.#child(name ? "" : "map:", name));
+  }
+
   boundedCounter(name: string): BoundedCounter<W> {
     return new BoundedCounter(this.target, this.#child("bounded_counter:", name));
   }
@@ -106,6 +110,21 @@ export class Counter<W> extends ValueRef<W, Integer> {
 
   add(amount: Integer = 1): W {
     return this.target.write({ op: "add", path: this.path, amount });
+  }
+}
+
+/** A number to which all concurrent additions count. They are exact to 18 decimal places. */
+export class FloatCounter<W> extends Ref<W, number> {
+  override value(): Promise<number> {
+    return this.view({}, 0);
+  }
+
+  add(amount: number): W {
+    return this.target.write({ op: "add_float", path: this.path, amount });
+  }
+
+  put(value: number): W {
+    return this.target.write({ op: "set_float", path: this.path, value });
   }
 }
 

@@ -117,6 +117,18 @@ test("each data type is written and read", async () => {
   expect([await space.get("tags").exists(), await space.get("note").exists()]).toEqual([false, false]);
 });
 
+test("a float counter adds decimals exactly", async () => {
+  const space = await shared.open();
+  const cost = space.floatCounter("cost");
+  expect(await cost.value()).toBe(0);
+  await cost.put(0.1);
+  await cost.add(0.2);
+  expect([await cost.value(), await space.value()]).toEqual([0.3, { cost: 0.3 }]);
+  await expect(cost.add(1e18)).rejects.toMatchObject({ code: "out_of_range" });
+  await cost.delete();
+  expect(await cost.exists()).toBe(false);
+});
+
 test("the value of a tree can be expected", async () => {
   const space = await shared.open();
   const tree = space.tree("tasks");
