@@ -9,6 +9,8 @@
 #include <nlohmann/json.hpp>
 
 #include "looking_back.h"
+#include "rejoin/crdt/expiry.h"
+#include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/json.h"
 
 namespace rejoin {
@@ -541,6 +543,32 @@ TEST_F(RevertTest, leaves_a_bounded_counter_from_which_others_ask_meanwhile) {
   heal();
   undo_at_a(made);
   EXPECT_EQ(json(), R"({"seats":0})");
+}
+
+TEST(Revert, of_a_removal_restores_the_expiry_even_if_it_was_collected) {
+  const WallTime deadline(std::chrono::hours(2));
+  for (const bool collects : {false, true}) {
+    Document document(here);
+    set_time(document, WallTime(std::chrono::hours(1)));
+    std::vector<EventPtr> events;
+    const auto commit = [&](const std::function<void(Transaction&)>& write) {
+      Transaction transaction = document.begin({HybridTime{events.size() + 1}, "", ""});
+      set_upgrade_check(transaction, [] { return true; });
+      write(transaction);
+      events.push_back(transaction.commit());
+    };
+    commit([&](Transaction& t) {
+      EXPECT_TRUE(t.root().reg("k").set(1));
+      EXPECT_TRUE(expire_at(t, Path().map("k"), deadline));
+    });
+    commit([](Transaction& t) { EXPECT_TRUE(t.root().remove("k", Type::reg)); });
+    if (collects) {
+      commit([](Transaction& t) { EXPECT_TRUE(collect_expired(t, {.self = "a", .others = {}})); });
+    }
+    EXPECT_EQ(has_expiries(document), !collects);
+    EXPECT_THAT(undo(document, events, 1)->outcome.kept, IsEmpty());
+    EXPECT_EQ(expiry_of(document.root().reg("k")), deadline);
+  }
 }
 
 }  // namespace revert_test

@@ -95,6 +95,7 @@ TEST(Run, seeds_of_half_upgraded_pass) { expect_seeds_pass("half_upgraded", 10);
 TEST(Run, seeds_of_many_spaces_pass) { expect_seeds_pass("many_spaces", 10); }
 TEST(Run, seeds_of_dormant_spaces_pass) { expect_seeds_pass("dormant_spaces", 20); }
 TEST(Run, seeds_of_large_backlogs_pass) { expect_seeds_pass("large_backlogs", 20); }
+TEST(Run, seeds_of_spending_pass) { expect_seeds_pass("spending", 10); }
 TEST(Run, seeds_of_tiny_memory_pass) { expect_seeds_pass("tiny_memory", 4); }
 TEST(Run, seeds_of_device_backlogs_pass) { expect_seeds_pass("device_backlogs", 60); }
 TEST(Run, seeds_of_removed_spaces_pass) { expect_seeds_pass("removed_spaces", 30); }

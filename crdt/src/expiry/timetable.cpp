@@ -221,15 +221,20 @@ bool Timetable::has_expired(NodeIndex record) const {
 }
 
 Status Timetable::collect(NodeIndex record) {
-  return has_expired(record) ? remove_expired(tree_.node(record).parent) : remove_record(record);
+  const NodeIndex mirror = tree_.node(record).parent;
+  if (has_expired(record)) return remove_expired(mirror);
+  RemovalMarks marks(store_);
+  return marks.is_mark(record) ? marks.drop(tree_.node(mirror).parent) : remove_record(record);
 }
 
-Status Timetable::forget(const Path& path, bool below_alone) {
+Status Timetable::forget(const Path& path, bool below_alone, bool has_removed) {
   if (!expiries_.has_records() || path.is_root()) return {};
   const auto is_map = [](const Step& step) { return step.type == Type::map; };
   if (!std::all_of(path.steps().begin(), path.steps().end() - 1, is_map)) return {};
 
+  RemovalMarks marks(store_);
   std::vector<NodeIndex> gone;
+  std::vector<NodeIndex> kept;  // mirrors
   NodeIndex mirror = expiries_.timetable();
   for (const Step& step : path.steps()) {
     mirror = expiries_.below(mirror, step.key);
@@ -241,13 +246,20 @@ Status Timetable::forget(const Path& path, bool below_alone) {
   }
   if (mirror != no_node) {
     const bool name_stays = below_alone || !expiries_.named(path).empty();
+    const bool keeps = store_.writes.are_replicas_upgraded();
     for (const NodeIndex map : mirrors_below(mirror)) {
       const bool is_below = map != mirror && path.type() == Type::map;
       if (!is_below && name_stays) continue;
       std::ranges::copy(expiries_.copies_at(map), std::back_inserter(gone));
-      gone.push_back(expiries_.record_at(map));
+      const NodeIndex record = expiries_.record_at(map);
+      if (keeps && marks.can_keep(map)) {
+        if (has_removed || !marks.is_marked(map)) kept.push_back(map);
+      } else if (!keeps || !marks.is_mark(record)) {
+        gone.push_back(record);
+      }
     }
   }
+  for (const NodeIndex map : kept) REJOIN_TRY(marks.mark(map));
   for (const NodeIndex node : gone) {
     if (Status done = remove_record(node); !done) return done;
   }

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "expiry/removal_marks.h"
 #include "store/store.h"
 
 namespace rejoin {
@@ -34,7 +35,9 @@ class Timetable : StoreWorker {
   // Removes a record, and what has expired by it.
   Status collect(NodeIndex record);
   // What was at a path, or below it alone, was removed on purpose: so are its expiries and copies.
-  Status forget(const Path& path, bool below_alone);
+  // If all replicas are upgraded, the expiries stay for a while (removal_marks.h). `has_removed` is
+  // false if nothing was there.
+  Status forget(const Path& path, bool below_alone, bool has_removed = true);
 
  private:
   NodeIndex mirror_root(std::string_view name);
@@ -56,6 +59,8 @@ class Timetable : StoreWorker {
 
 // Before a write at a node: where that has expired, it begins anew.
 inline Status make_way(Store& store, NodeIndex index) {
+  if (!store.expiries.hides()) return {};
+  if (store.tree.node(index).live == 0) REJOIN_TRY(RemovalMarks(store).drop_before_write(index));
   const NodeIndex mirror = store.expiries.expired_at(index);
   return mirror == no_node ? Status() : Timetable(store).set_aside(mirror);
 }

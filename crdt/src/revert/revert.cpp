@@ -7,6 +7,7 @@
 
 #include "cells/element_key.h"
 #include "cells/tree_place.h"
+#include "expiry/removal_marks.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/tree.h"
 #include "revert/changes.h"
@@ -73,7 +74,7 @@ class Reverting {
       if (Status status = apply(*past.changes); !status.ok()) return status;
     }
     report_void_moves();
-    return {};
+    return RemovalMarks(store_).revert(event, redo);
   }
 
   // Has the event say what it did. It touches all places of the other one, also where there was
@@ -126,6 +127,7 @@ class Reverting {
   }
 
   void keep(const Change& change, std::string reason) {
+    if (RemovalMarks::is_mark(change.place)) return;
     result_.kept.push_back({shown(change.place), std::move(reason)});
   }
 

@@ -76,6 +76,7 @@ class Expiries {
   }
   // The same, and it is no hidden map.
   bool lists(NodeIndex child) const;
+  bool hides() const { return is_any_due() && suspensions_ == 0; }
   // While one lives, nothing counts as expired: for writes that work on the state as it is held.
   class Suspension {
    public:
@@ -133,7 +134,6 @@ class Expiries {
     NodeIndex mirror;
     NodeIndex expired;
   };
-  bool hides() const { return is_any_due() && suspensions_ == 0; }
   Descent descend(NodeIndex index) const;
   bool shows_despite_expiries(NodeIndex index) const;
   bool shows_below(NodeIndex index, NodeIndex mirror) const;

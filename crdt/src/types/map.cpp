@@ -152,9 +152,10 @@ Status MapRef::remove(std::string_view name, Type type) {
   Result<std::uint32_t> i = writable();
   if (!i.ok()) return i.error();
   const NodeIndex target = store_->tree.find_child(*i, type, Value(name));
+  const bool is_there = target != no_node && store_->tree.node(target).live > 0;
   if (Status removed = remove_cells(*store_, target); !removed.ok()) return removed;
   if (!store_->expiries.has_records()) return {};
-  return timetable.forget(path().child(type, name), false);
+  return timetable.forget(path().child(type, name), false, is_there);
 }
 
 Status MapRef::clear() {
@@ -163,8 +164,9 @@ Status MapRef::clear() {
   Result<std::uint32_t> i = writable();
   if (!i.ok()) return i.error();
   const Node& n = store_->tree.node(*i);
-  if (n.live > (store_->tree.is_live(n) ? 1u : 0u)) store_->writes.remove_subtree(*i, true);
-  return timetable.forget(path(), true);
+  const bool has_children = n.live > (store_->tree.is_live(n) ? 1u : 0u);
+  if (has_children) store_->writes.remove_subtree(*i, true);
+  return timetable.forget(path(), true, has_children);
 }
 
 }  // namespace rejoin

@@ -39,6 +39,14 @@ void guard_sorted_sets(Transaction& transaction, std::function<Status()> check) 
   ViewAccess::store(transaction.root())->writes.check_new_sorted_set = std::move(check);
 }
 
+void set_upgrade_check(Transaction& transaction, std::function<bool()> check) {
+  ViewAccess::store(transaction.root())->writes.upgrade_check = std::move(check);
+}
+
+bool are_replicas_upgraded(const MapRef& map) {
+  return ViewAccess::store(map)->writes.are_replicas_upgraded();
+}
+
 void list_retired_ids_if(Transaction& transaction, std::function<bool()> is_needed) {
   ViewAccess::store(transaction.root())->writes.must_list_retired = std::move(is_needed);
 }

@@ -48,6 +48,8 @@ class LocalWrites {
   bool as_first_release = false;                 // of the open one (hosting.h)
   std::function<Status()> check_new_sorted_set;  // likewise; may be empty
   std::function<bool()> must_list_retired;       // likewise
+  std::function<bool()> upgrade_check;           // likewise
+  bool are_replicas_upgraded() const { return upgrade_check && upgrade_check(); }
   // Of the next write; waiting edits take theirs first.
   Dot next_dot() {
     settle();

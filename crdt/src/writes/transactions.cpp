@@ -17,6 +17,7 @@ void LocalWrites::begin(TransactionOptions options) {
   as_first_release = false;
   check_new_sorted_set = nullptr;
   must_list_retired = nullptr;
+  upgrade_check = nullptr;
   event_->options = std::move(options);
   event_->first = writers_[writers_.own()].clock + 1;
   (void)savepoint();

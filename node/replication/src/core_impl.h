@@ -123,10 +123,11 @@ struct Core::Impl {
   NeighbourSearch search{context, {gossip, members, neighbours, peers, rare}};
   Uplink uplink{context, {catalog, hellos, links, members, neighbours, opener, peers, removals, reporter}};
   Membership membership{context,
-                        {anti_entropy, catalog, dormant, driver, links, members, neighbours, opener,
-                         peers, rare, succession, timekeeper}};
+                        {anti_entropy, catalog, devices, dormant, driver, links, members, neighbours,
+                         opener, peers, rare, succession, timekeeper}};
   Absences absences{context, {catalog, gossip, members, membership, peers}};
-  Registry registry{context, {catalog, driver, hellos, devices, neighbours, opener, peers, sender}};
+  Registry registry{context,
+                    {catalog, driver, hellos, devices, members, neighbours, opener, peers, sender}};
   HubSettings hub_settings{context, {hellos, devices, members, neighbours, peers}};
   Recovery recovery{context, {catalog, devices, members, peers, succession, restore_wait}};
   Departure departure{context, {catalog, dormancy, dormant, members, membership, peers, search}};

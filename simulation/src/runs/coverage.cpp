@@ -44,6 +44,7 @@ constexpr const char* run_states[] = {
     "duplicate names reported",
     "entries expired",
     "entries hidden by a wrong clock",
+    "entries with a TTL removed",
     "erasures",
     "fleets moved",
     "graceful stops",

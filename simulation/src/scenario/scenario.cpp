@@ -237,6 +237,7 @@ void read_workload(TomlTable table, WorkloadOptions& workload) {
   table.read_bytes("large_bytes", workload.large_bytes);
   table.read("large_every", workload.large_every);
   table.read("backlog_every", workload.backlog_every);
+  table.read("spending_every", workload.spending_every);
   table.read("shown_within", workload.shown_within);
   table.read("token_wait", workload.token_wait);
   table.read("expiry", workload.expiry);
@@ -274,9 +275,10 @@ void read_workload(TomlTable table, WorkloadOptions& workload) {
   if (workload.value_bytes.high > (1u << 20)) {
     table.problem("value_bytes", "workload.value_bytes: expected at most 1048576");
   }
-  if (workload.backlog_every.high != Duration(0) &&
-      workload.backlog_every.low < std::chrono::milliseconds(1)) {
-    table.problem("backlog_every", "workload.backlog_every: expected 0s, or at least 1ms");
+  for (const auto& [key, every] : {std::pair("backlog_every", workload.backlog_every),
+                                   std::pair("spending_every", workload.spending_every)}) {
+    if (every.high == Duration(0) || every.low >= std::chrono::milliseconds(1)) continue;
+    table.problem(key, "workload." + std::string(key) + ": expected 0s, or at least 1ms");
   }
   if (workload.large_bytes.high > (16u << 20)) {
     table.problem("large_bytes", "workload.large_bytes: expected at most 16777216");

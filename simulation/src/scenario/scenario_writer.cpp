@@ -197,6 +197,7 @@ void write_workload(Table table, const WorkloadOptions& workload, const Workload
   table.differing("value_bytes", workload.value_bytes, standard.value_bytes);
   table.differing("ephemeral_space", workload.ephemeral_space, standard.ephemeral_space);
   table.differing("backlog_every", workload.backlog_every, standard.backlog_every);
+  table.differing("spending_every", workload.spending_every, standard.spending_every);
   table.differing("large_bytes", workload.large_bytes, standard.large_bytes);
   table.differing("large_every", workload.large_every, standard.large_every);
   table.differing("shown_within", workload.shown_within, standard.shown_within);

@@ -32,7 +32,7 @@ void RandomWorkload::start_expiring() {
   cluster_->after(Duration(0), [this] { write_expiring(1); });
 }
 
-// Half of the writes create an entry. The others renew, or write to, one of three shared entries,
+// Half of the writes create an entry. The others renew or remove one of three shared entries,
 // which may have expired on this node or on others.
 void RandomWorkload::write_expiring(std::uint64_t step) {
   using std::chrono::milliseconds;
@@ -50,6 +50,7 @@ void RandomWorkload::write_expiring(std::uint64_t step) {
   const milliseconds ttl(1 + random.between_signed(0, duration / milliseconds(4)));
   const auto committed =
       cluster_->transact(node, expiring_space, "expiring entries", [&](Transaction& transaction) {
+        if (is_shared && step % 4 == 0) return transaction.root().remove(key, Type::map);
         const auto value = static_cast<std::int64_t>(step);
         if (Status set = transaction.root().map(key).reg("step").set(value); !set) return set;
         return expire_after(transaction, transaction.root().map(key).path(), ttl);

@@ -12,6 +12,7 @@
 #include "scenario/knobs.h"
 #include "workload/agents_workload.h"
 #include "workload/backlog_workload.h"
+#include "workload/spending_workload.h"
 #include "world/streams.h"
 #include "world/world.h"
 
@@ -26,6 +27,8 @@ std::unique_ptr<Workload> workload_of(const Scenario& scenario, const RunOptions
   if (options.workload) return options.workload();
   if (scenario.workload.backlog_every.high > Duration(0))
     return make_backlog_workload(scenario.workload);
+  if (scenario.workload.spending_every.high > Duration(0))
+    return make_spending_workload(scenario.workload);
   const bool has_agents = scenario.deployment && !scenario.deployment->agents.empty();
   return has_agents ? make_agents_workload(scenario) : make_random_workload(scenario.workload);
 }

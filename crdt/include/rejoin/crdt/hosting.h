@@ -45,6 +45,13 @@ void write_as_first_release(Transaction& transaction);
 // create one calls `check` first, and fails with its error.
 void guard_sorted_sets(Transaction& transaction, std::function<Status()> check);
 
+// Release 0.3.0 has changed some merge rules. For the rest of this transaction, writes use the new
+// ones if `check` returns true. Without a check, they do not. So far, this makes a removal keep the
+// expiry of what concurrent writes leave of the entry.
+void set_upgrade_check(Transaction& transaction, std::function<bool()> check);
+// What that check returns, for a reference of the open transaction.
+bool are_replicas_upgraded(const MapRef& map);
+
 // An earlier release restarts its reconciliations whenever it applies a subtree removal that omits
 // a retired id. For the rest of this transaction, removals list all retired ids that have data if
 // `is_needed` returns true. It is called at most once.

@@ -58,7 +58,10 @@ Result<Committed> Lease::transact(const std::string& author, const std::string& 
   const commits::SortedSetSupport support = [this] { return terms_->sorted_sets; };
   Result<commits::Written> written = commits::run_transaction(
       *document_, {clock_.tick(now.wall_millis), author, note}, support,
-      [&](Transaction& transaction) { return commits::lend(transaction, support, write); });
+      [&](Transaction& transaction) {
+        return commits::lend(
+            transaction, support, [this] { return terms_->are_replicas_upgraded; }, write);
+      });
   if (!written) return std::move(written).error();
   if (written->event) {
     commit_bytes_ += sizeof(Event) + written->event->encoded().size();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "catalog/deferred_checkpoint.h"
+#include "peers/upgrade.h"
 #include "rejoin/crdt/clock_doubt.h"
 #include "rejoin/crdt/paging.h"
 #include "replica/expiry.h"
@@ -119,7 +120,8 @@ Lease::Terms::Versions Leases::versions() const {
           .keys = context().keys_version,
           .configured_peers = options().peers.size(),
           .peers = peers,
-          .is_log_full = view_.log.is_full(0, 0)};
+          .is_log_full = view_.log.is_full(0, 0),
+          .is_grant_upgraded = context().grant && context().grant->are_replicas_upgraded};
 }
 
 void Leases::review_terms() {
@@ -138,6 +140,8 @@ void Leases::review_terms() {
   terms->clock = clock;
   terms->doubt = doubt;
   terms->sorted_sets = commits::check_sorted_set_support(view_);
+  terms->are_replicas_upgraded =
+      are_replicas_upgraded(context(), view_.members, view_.devices, view_.peers);
   terms->commit_bytes_max =
       std::min(lease_commit_bytes_max, options().persist_queue_bytes_max / leases_per_limit);
   terms->loaded_bytes_max = cache != nullptr ? cache->bytes_max / leases_per_limit : 0;

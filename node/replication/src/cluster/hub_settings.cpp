@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "peers/upgrade.h"
+
 namespace rejoin::node {
 
 // ---- Rules ----
@@ -64,7 +66,10 @@ void HubSettings::review() {
   if (options().devices.empty() || listed_version_ == uses_.members.version) return;
   listed_version_ = uses_.members.version;
   HubList list = list_hubs();
-  if (list == uses_.index.hub_list) return;
+  const bool is_upgraded =
+      are_replicas_upgraded(context(), uses_.members, uses_.index, uses_.peers);
+  if (list == uses_.index.hub_list && is_upgraded == uses_.index.are_replicas_upgraded) return;
+  uses_.index.are_replicas_upgraded = is_upgraded;
   uses_.index.hub_list = std::move(list);
   introduce_to_devices();
 }

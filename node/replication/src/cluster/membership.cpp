@@ -172,6 +172,9 @@ std::string Membership::own_entry() const {
       uses_.members.has_full_mesh() ? std::vector<std::string>() : uses_.rare.advertised();
   if (options().protocol_level >= transport::ProtocolLevel::sorted_sets)
     listed.emplace_back(MemberEntry::deleting_capability);
+  if (options().protocol_level >= transport::ProtocolLevel::ranges &&
+      !uses_.devices.has_earlier_release())
+    listed.emplace_back(MemberEntry::upgraded_capability);
   if (is_rebasing_leaf()) listed.emplace_back(MemberEntry::rebasing_capability);
   if (!options().devices.empty()) {
     listed.push_back(std::string(MemberEntry::hub_capability) +

@@ -19,6 +19,7 @@ class Membership : Part {
   struct Uses {
     AntiEntropy& anti_entropy;
     Catalog& catalog;
+    const DeviceIndex& devices;
     DormantIndex& dormant;
     Driver& driver;
     Links& links;

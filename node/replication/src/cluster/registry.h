@@ -18,6 +18,7 @@ class Registry : Part {
     Driver& driver;
     Hellos& hellos;
     DeviceIndex& index;
+    MemberList& members;
     Neighbours& neighbours;
     Opener& opener;
     PeerTable& peers;

@@ -199,10 +199,10 @@ std::string Grant::encoded() const {
   }
   out.bytes(proof);
   out.bytes(proof_for);
-  if (hub_list.hubs.empty()) return bytes;
   write_hubs(out, hub_list.hubs);
   out.varint(hub_list.other_keys.size());
   for (const std::uint64_t hash : hub_list.other_keys) out.fixed64(hash);
+  out.u8(are_replicas_upgraded ? 1 : 0);
   return bytes;
 }
 
@@ -235,6 +235,7 @@ std::optional<Grant> Grant::decode(std::string_view bytes) {
     }
     if (list.hubs.empty()) list = {};
   }
+  grant.are_replicas_upgraded = !in.at_end() && in.u8() != 0;
   return in.ok() ? std::optional(std::move(grant)) : std::nullopt;
 }
 

@@ -98,7 +98,8 @@ void Handshake::learn_from_device(const Peer& device, const transport::Terms& te
   DeviceReport& known = uses_.peers.edit(device).device.report;
   std::optional<DeviceReport> report = DeviceReport::decode(terms.report);
   if (report && report->version > known.version) known = *std::move(report);
-  uses_.devices.note_holdings(device.name, known.version > 0 ? &known : nullptr);
+  uses_.devices.note_holdings(device.name, known.version > 0 ? &known : nullptr,
+                              device.policy.level >= transport::ProtocolLevel::ranges);
 }
 
 }  // namespace rejoin::node

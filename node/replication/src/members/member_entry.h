@@ -72,6 +72,8 @@ class MemberEntry {
   static constexpr std::string_view deleting_capability = "rejoin.delete";
   // The same release introduced both, so one line announces them.
   static constexpr std::string_view sorted_set_capability = deleting_capability;
+  // Also of its devices (peers/upgrade.h).
+  static constexpr std::string_view upgraded_capability = "rejoin.level=3";
   static constexpr std::string_view rebasing_capability = "rejoin.rebase";
   bool rebases() const { return leaf && has_space(rebasing_capability); }
   // Followed by the milliseconds for which this hub waits for its devices.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "peers/upgrade.h"
 #include "rejoin/crdt/history.h"
 #include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/limits.h"
@@ -98,8 +99,10 @@ Status check_metadata(const std::string& space, const std::string& author,
                     space);
 }
 
-Status lend(Transaction& transaction, const SortedSetSupport& support, const Write& write) {
+Status lend(Transaction& transaction, const SortedSetSupport& support,
+            std::function<bool()> upgrade_check, const Write& write) {
   guard_sorted_sets(transaction, std::cref(support));
+  set_upgrade_check(transaction, std::move(upgrade_check));
   return lend_transaction(transaction, write);
 }
 
@@ -132,8 +135,13 @@ Result<Committed> transact(Step& step, const std::string& author, const std::str
   REJOIN_TRY(check_metadata(step.replica.name, author, note));
   REJOIN_TRY(check_writable(step));
   const SortedSetSupport support = [&] { return check_sorted_set_support(step.node); };
-  return commit(step, author, note,
-                [&](Transaction& transaction) { return lend(transaction, support, write); });
+  const auto is_upgraded = [&] {
+    const NodeView& node = step.node;
+    return are_replicas_upgraded(step.context(), node.members, node.devices, node.peers);
+  };
+  return commit(step, author, note, [&](Transaction& transaction) {
+    return lend(transaction, support, is_upgraded, write);
+  });
 }
 
 Result<Committed> commit(Step& step, const std::string& author, const std::string& note,

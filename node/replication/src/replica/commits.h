@@ -23,7 +23,8 @@ Status check_metadata(const std::string& space, const std::string& author, const
 Result<Written> run_transaction(Document& document, TransactionOptions options,
                                 const SortedSetSupport& support, const Write& write);
 // Runs the application's `write`, with the checks that the core's own writes do not need.
-Status lend(Transaction& transaction, const SortedSetSupport& support, const Write& write);
+Status lend(Transaction& transaction, const SortedSetSupport& support,
+            std::function<bool()> upgrade_check, const Write& write);
 
 // ---- In a step ----
 

@@ -143,6 +143,8 @@ struct WorkloadOptions {
   // Unless 0, this replaces the clients: at this mean interval, each node adds or removes sessions,
   // jobs, log entries or entries with a TTL.
   Range<Duration> backlog_every = Range<Duration>::of(Duration(0));
+  // Likewise: each node adds to, sets or removes float counters with a TTL.
+  Range<Duration> spending_every = Range<Duration>::of(Duration(0));
 
   bool writes_type(Type type) const { return types.empty() || types.contains(type); }
   // Step 0, a client's arrival, happens for those that take any.
