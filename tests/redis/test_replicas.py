@@ -51,6 +51,18 @@ CONCURRENT = [
     ("SET k x", "EXPIREAT k 5000000000", "EXPIREAT k 4000000000", "EXPIRETIME k", 5000000000),
     ("SET k x EX 100", "PERSIST k", "EXPIRE k 500", "TTL k", -1),
     ("SET k x", "EXPIREAT k 4000000000", "SET k b", "EXPIRETIME k", 4000000000),
+    ("INCR k,EXPIREAT k 4000000000", "INCR k", "DEL k", "EXPIRETIME k", 4000000000),
+    ("HSET k f a,EXPIREAT k 4000000000", "HDEL k f", "HSET k g b", "EXPIRETIME k", 4000000000),
+    ("RPUSH k a,EXPIREAT k 4000000000", "LPOP k", "RPUSH k b", "EXPIRETIME k", 4000000000),
+    ("SET k x EX 100", "DEL k,SET k a", "DEL k", "TTL k", -1),
+    ("", "INCRBYFLOAT k 0.1", "INCRBYFLOAT k 0.2", "GET k", "0.3"),
+    ("SET k 10", "INCRBYFLOAT k 0.5", "INCRBYFLOAT k 0.25", "GET k", "10.75"),
+    ("SET k 10", "INCRBYFLOAT k 0.5", "INCR k", "GET k", "11.5"),
+    ("INCRBY k 10", "INCR k", "INCRBYFLOAT k 0.5", "GET k", "11.5"),
+    ("INCRBYFLOAT k 9.5", "INCRBYFLOAT k 0.25", "SET k 0.0", "GET k", "0.25"),
+    ("INCRBYFLOAT k 9.5", "INCRBYFLOAT k 0.25", "SET k text", "GET k", "text"),
+    ("INCRBYFLOAT k 9.5", "INCRBYFLOAT k 0.25", "DEL k", "GET k", "0.25"),
+    ("HSET k n 1", "HINCRBYFLOAT k n 0.5", "HINCRBYFLOAT k n 0.25", "HGETALL k", ["n", "1.75"]),
     ("", "SET k a", "HSET k f b", "TYPE k", "string"),
     ("", "SET k a", "HSET k f b", "DEL k,EXISTS k", 0),
     ("SET k x", "EXPIRE k 100", "DEL k", "HSET k f v,TTL k", -1),
@@ -105,6 +117,35 @@ def test_messages_reach_the_other_node_once_and_in_order(clients):
     for i in range(20_000):
         assert plain(b.receive()) == ["pmessage", "news.*", "news.today", str(i)]
     assert call(b, "PING") == ["pong", ""]
+
+
+def test_numsub_counts_the_subscribers_of_reachable_nodes(tmp_path):
+    quick = "exchange_interval_ms = 100\npeer_timeout_ms = 1000\n"
+    with RedisNode(tmp_path, "a", quick) as a, RedisNode(tmp_path, "b", quick) as b:
+        a.dial(b)
+        with Connection(a.port) as asker, Connection(a.port) as here, Connection(b.port) as there:
+
+            def wait_for_counts(*counts):
+                request = "PUBSUB", "NUMSUB", "news", "sport"
+                wait_until(lambda: tuple(call(asker, *request)[1::2]) == counts, f"{counts}")
+
+            run(here, "SUBSCRIBE news")
+            run(there, "SUBSCRIBE news,SUBSCRIBE sport")
+            wait_for_counts(2, 1)
+            assert run(asker, "MULTI,PUBSUB NUMSUB news,EXEC")[-1] == [["news", 1]]
+            run(there, "UNSUBSCRIBE sport")
+            wait_for_counts(2, 0)
+            a.ask("link", peer="b", up=False)
+            wait_for_counts(1, 0)
+            a.ask("link", peer="b", up=True)
+            wait_for_counts(2, 0)
+
+            b.kill()
+            a.dial(b.start())
+            with Connection(b.port) as again:
+                run(again, "SUBSCRIBE sport")
+                wait_for_counts(1, 1)
+            wait_for_counts(1, 0)
 
 
 def test_a_scan_may_move_between_nodes(clients):

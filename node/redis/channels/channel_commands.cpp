@@ -60,6 +60,21 @@ void publish_message(Call& call) {
   call.batch().publish({std::string(call[1]), std::string(call[2])});
 }
 
+// MULTI and scripts hold the lock of a database, under which the other nodes cannot be looked up.
+void count_subscribers(Call& call, const Channels& channels) {
+  const std::span<const std::string_view> names = call.from(2);
+  const bool holds_lock = call.client().job().access != Access::none;
+  const std::vector<std::size_t> elsewhere =
+      holds_lock ? std::vector<std::size_t>(names.size()) : channels.subscribers_elsewhere(names);
+  const Channels::Subscribers& here = channels.subscribers(Topic::channel);
+  call.reply().array(2 * names.size());
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    const auto found = here.find(names[i]);
+    call.reply().bulk(names[i]);
+    call.reply().count(elsewhere[i] + (found == here.end() ? 0 : found->second.size()));
+  }
+}
+
 void pubsub(Call& call) {
   const Channels& channels = accessible_channels(call, Access::read);
   const Channels::Subscribers& subscribers = channels.subscribers(Topic::channel);
@@ -67,12 +82,7 @@ void pubsub(Call& call) {
   if (call.is(1, "numpat") && call.size() == 2) {
     reply.count(channels.subscribers(Topic::pattern).size());
   } else if (call.is(1, "numsub")) {
-    reply.array(2 * (call.size() - 2));
-    for (const std::string_view name : call.from(2)) {
-      const auto found = subscribers.find(name);
-      reply.bulk(name);
-      reply.count(found == subscribers.end() ? 0 : found->second.size());
-    }
+    count_subscribers(call, channels);
   } else if (call.is(1, "channels") && call.size() <= 3) {
     std::vector<std::string_view> names;
     for (const auto& [name, clients] : subscribers) {
@@ -95,7 +105,7 @@ std::span<const Command> channel_commands() {
       Command{"unsubscribe", -1, Access::none, no_keys, unsubscribe<Topic::channel>, flags},
       Command{"punsubscribe", -1, Access::none, no_keys, unsubscribe<Topic::pattern>, flags},
       Command{"publish", 3, Access::none, no_keys, publish_message},
-      Command{"pubsub", -2, Access::none, no_keys, pubsub},
+      Command{"pubsub", -2, Access::none, no_keys, pubsub, runs_alone},
   };
   return commands;
 }

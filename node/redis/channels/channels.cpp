@@ -6,6 +6,7 @@
 namespace rejoin::node::redis {
 
 void Channels::relay_through(Space space) {
+  counts_ = std::make_unique<SubscriberCounts>(instance_.node, space, instance_.mailbox);
   relay_ = std::make_unique<Relay>(std::move(space), instance_.node.name(), instance_.mailbox,
                                    instance_.limits.backlog_bytes_max / 4,
                                    [this](std::string channel, std::string payload) {
@@ -18,6 +19,7 @@ void Channels::subscribe(Client& client, Topic topic, std::string_view name) {
   Instance::charge(client, name);
   topics_of(client, topic).emplace(name);
   (topic == Topic::channel ? by_channel_ : by_pattern_)[std::string(name)].insert(&client);
+  if (topic == Topic::channel) share_count(name);
 }
 
 void Channels::unsubscribe(Client& client, Topic topic, const std::string& name) {
@@ -26,6 +28,24 @@ void Channels::unsubscribe(Client& client, Topic topic, const std::string& name)
   Subscribers& all = topic == Topic::channel ? by_channel_ : by_pattern_;
   all[name].erase(&client);
   if (all[name].empty()) all.erase(name);
+  if (topic == Topic::channel) share_count(name);
+}
+
+void Channels::share_count(std::string_view channel) {
+  if (!counts_) return;
+  const auto found = by_channel_.find(channel);
+  counts_->set(channel, found == by_channel_.end() ? 0 : found->second.size());
+  instance_.executor.schedule_turn();
+}
+
+std::vector<std::size_t> Channels::subscribers_elsewhere(
+    std::span<const std::string_view> channels) const {
+  return counts_ ? counts_->elsewhere(channels) : std::vector<std::size_t>(channels.size());
+}
+
+void Channels::flush() {
+  if (counts_) counts_->flush();
+  if (relay_) relay_->flush();
 }
 
 void Channels::unsubscribe_all(Client& client) {

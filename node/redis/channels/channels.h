@@ -6,6 +6,7 @@
 #include <set>
 
 #include "redis/channels/relay.h"
+#include "redis/channels/subscriber_counts.h"
 #include "redis/execution/client.h"
 
 namespace rejoin::node::redis {
@@ -40,11 +41,12 @@ class Channels {
 
   std::size_t receivers_of(std::string_view channel) const;  // on this node
   void publish(const Message& message);
-  void flush() {  // to the other nodes
-    if (relay_) relay_->flush();
-  }
+  void flush();  // to the other nodes
+  // The subscribers of each channel on the other reachable nodes. No space may be locked.
+  std::vector<std::size_t> subscribers_elsewhere(std::span<const std::string_view> channels) const;
 
  private:
+  void share_count(std::string_view channel);
   void deliver(const Message& message);
   void push(Client& client, const Message& message, const std::string* pattern);
 
@@ -52,6 +54,7 @@ class Channels {
   Subscribers by_channel_;
   Subscribers by_pattern_;
   std::unique_ptr<Relay> relay_;
+  std::unique_ptr<SubscriberCounts> counts_;
 };
 
 }  // namespace rejoin::node::redis

@@ -48,7 +48,7 @@ std::size_t set_fields(Call& call) {
     const Name field(call[i]);
     const std::optional<Scalar> before = read_scalar(hash, field.name());
     if (!before) ++added;
-    check(write_scalar(hash, field.name(), before && before->is_counter, call[i + 1]));
+    check(write_scalar(hash, field.name(), before, call[i + 1]));
   }
   call.changed(key, EventClass::hash, "hset");
   return added;
@@ -72,9 +72,7 @@ void hdel(Call& call) {
   for (const std::string_view bytes : call.from(2)) {
     const Name field(bytes);
     if (!read_scalar(hash, field.name())) continue;
-    MapRef fields = call.write().map(key.name());
-    check(fields.reg(field.name()).clear());
-    check(fields.counter(field.name()).reset());
+    check(remove_scalar(call.write().map(key.name()), field.name()));
     ++removed;
   }
   call.reply().count(removed);
@@ -91,8 +89,7 @@ void hincrby(Call& call) {
   const std::optional<std::int64_t> before = scalar ? integer_of(scalar->value) : 0;
   if (!before) fail("ERR hash value is not an integer");
   call.reply().integer(checked_sum(*before, amount));
-  check(add_to_scalar(call.write().map(key.name()), field.name(), scalar && !scalar->is_counter,
-                      *before, amount));
+  check(add_to_scalar(call.write().map(key.name()), field.name(), scalar, amount));
   call.changed(key, EventClass::hash, "hincrby");
 }
 
@@ -106,8 +103,7 @@ void hincrbyfloat(Call& call) {
   const auto before = parse_long_double(scalar ? bytes_of(scalar->value) : "0");
   if (!before) fail("ERR hash value is not a float");
   const std::string sum = decimal_sum(*before, *amount);
-  check(
-      write_scalar(call.write().map(key.name()), field.name(), scalar && scalar->is_counter, sum));
+  check(raise_scalar(call.write().map(key.name()), field.name(), scalar, sum));
   call.changed(key, EventClass::hash, "hincrbyfloat");
   call.reply().bulk(sum);
 }

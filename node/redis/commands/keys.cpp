@@ -32,7 +32,9 @@ void copy_value(Call& call, const Key& from, const Key& to, std::string_view eve
   const std::optional<std::int64_t> expiry_ms = call.expiry_ms(from);
   call.clear(to);
   MapRef keys = call.write();
-  check(copy_child(keys, from.name(), to.name(), from.cell_type()));
+  const bool is_counter = from.scalar() && from.scalar()->kind != Scalar::Kind::plain;
+  check(is_counter ? write_scalar(keys, to.name(), from.scalar(), bytes_of(from.value()))
+                   : copy_child(keys, from.name(), to.name(), from.cell_type()));
   call.changed(to, EventClass::generic, event);
   call.set_expiry(to, expiry_ms);
 }
@@ -77,7 +79,8 @@ void object_of_key(Call& call) {
   }
   const Key key = call.key(call[2]);
   if (!key.exists()) return call.reply().null();
-  call.is(1, "encoding") ? call.reply().bulk(to_string(key.cell_type())) : call.reply().integer(1);
+  if (!call.is(1, "encoding")) return call.reply().integer(1);
+  call.reply().bulk(key.is_float_counter() ? "float_counter" : to_string(key.cell_type()));
 }
 
 void memory_of_key(Call& call) {

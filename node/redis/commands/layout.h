@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "redis/commands/scalars.h"
 #include "rejoin/crdt/types/map.h"
 
 namespace rejoin::node::redis {
@@ -56,33 +57,14 @@ class Key : public Name {
   KeyType type() const { return stored_.key; }
   Type cell_type() const { return stored_.cell; }  // of a key that exists
   bool exists() const { return type() != KeyType::none; }
-  const Value& value() const { return value_; }  // of a string
+  const std::optional<Scalar>& scalar() const { return scalar_; }  // of a string
+  const Value& value() const;                                      // likewise; null if it is absent
+  bool is_float_counter() const { return scalar_ && scalar_->kind == Scalar::Kind::float_counter; }
   Path path() const { return path_of_key(name(), cell_type()); }
 
  private:
   StoredType stored_{Type::reg, KeyType::none};
-  Value value_;
+  std::optional<Scalar> scalar_;
 };
-
-// A string if the bytes are UTF-8, so that other interfaces show text as text.
-Value to_value(std::string_view bytes);
-// Numbers and booleans that other interfaces wrote appear as their text.
-std::string bytes_of(const Value& value);
-
-// A string or a hash field is a register, or a counter once it has been incremented. If a name has
-// both, the register is shown.
-struct Scalar {
-  Value value;
-  bool is_counter = false;
-};
-std::optional<Scalar> read_scalar(const MapView& map, std::string_view name);
-Status write_scalar(MapRef map, std::string_view name, bool is_counter, std::string_view bytes);
-// Adds `amount` to the integer `before`, which is what the name shows now. The sum must fit.
-Status add_to_scalar(MapRef map, std::string_view name, bool is_register, std::int64_t before,
-                     std::int64_t amount);
-std::optional<std::int64_t> integer_of(const Value& value);
-// These fail the command if the sum does not fit. The second returns it as text.
-std::int64_t checked_sum(std::int64_t value, std::int64_t amount);
-std::string decimal_sum(long double value, long double amount);
 
 }  // namespace rejoin::node::redis

@@ -10,7 +10,7 @@
 namespace rejoin::node::redis {
 
 void store_string(Call& call, const Key& key, std::string_view bytes, std::string_view event) {
-  check(write_scalar(call.write(), key.name(), key.cell_type() == Type::counter, bytes));
+  check(write_scalar(call.write(), key.name(), key.scalar(), bytes));
   call.changed(key, EventClass::string, event);
 }
 
@@ -210,8 +210,7 @@ void add_integer(Call& call, std::int64_t amount) {
   const std::optional<std::int64_t> before = key.exists() ? integer_of(key.value()) : 0;
   if (!before) fail("ERR value is not an integer or out of range");
   call.reply().integer(checked_sum(*before, amount));
-  const bool is_register = key.exists() && key.cell_type() == Type::reg;
-  check(add_to_scalar(call.write(), key.name(), is_register, *before, amount));
+  check(add_to_scalar(call.write(), key.name(), key.scalar(), amount));
   call.changed(key, EventClass::string, "incrby");
 }
 
@@ -230,7 +229,8 @@ void incrbyfloat(Call& call) {
   const auto amount = parse_long_double(call[2]);
   if (!before || !amount) fail("ERR value is not a valid float");
   const std::string sum = decimal_sum(*before, *amount);
-  store_string(call, key, sum, "incrbyfloat");
+  check(raise_scalar(call.write(), key.name(), key.scalar(), sum));
+  call.changed(key, EventClass::string, "incrbyfloat");
   call.reply().bulk(sum);
 }
 
