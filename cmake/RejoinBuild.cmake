@@ -14,6 +14,7 @@ option(REJOIN_BUILD_PROGRAM "Build the command line, rejoin" ${rejoin_is_whole})
 option(REJOIN_BUILD_TESTS "Build the tests" ${rejoin_is_whole})
 option(REJOIN_SEARCH "Build search into the node; it needs hnswlib and utf8proc" ON)
 option(REJOIN_REDIS "Build the listener for Redis clients into the node" ON)
+option(REJOIN_REDIS_SCRIPTS "Build scripts into the Redis listener; they need Lua 5.1" ON)
 option(REJOIN_S3 "Build backups to S3 into the node; it needs the headers of libcurl" ON)
 option(REJOIN_C_API "Build the C API, the shared library rejoin_c" ON)
 option(REJOIN_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
@@ -123,15 +124,18 @@ endfunction()
 # rejoin_layer(engine [COLD] USES base storage ... [LIBRARIES ...] [SOURCES ...]): this folder as the
 # object library rejoin_engine_layer. Its private headers are included as "engine/name.h", through a
 # link in the build tree, so only the layers that name it in USES can find them. tests/source checks
-# that these edges point down. A COLD layer is optimised less.
+# that these edges point down. A COLD layer is optimised less. WITHOUT names a subfolder to leave out.
 function(rejoin_layer layer)
-  cmake_parse_arguments(PARSE_ARGV 1 its "COLD" "" "USES;LIBRARIES;SOURCES")
+  cmake_parse_arguments(PARSE_ARGV 1 its "COLD" "WITHOUT" "USES;LIBRARIES;SOURCES")
   set(folder ${CMAKE_CURRENT_SOURCE_DIR}/${layer})
   set(root ${rejoin_BINARY_DIR}/layers/${layer})
   file(MAKE_DIRECTORY ${root})
   file(CREATE_LINK ${folder} ${root}/${layer} SYMBOLIC)
 
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.cpp)
+  if(its_WITHOUT)
+    list(FILTER sources EXCLUDE REGEX "/${layer}/${its_WITHOUT}/[^/]*$")
+  endif()
   rejoin_units(units ${sources})
   add_library(rejoin_${layer}_layer OBJECT EXCLUDE_FROM_ALL ${units} ${its_SOURCES})
   rejoin_use_layers(rejoin_${layer}_layer ${layer} ${its_USES})

@@ -65,12 +65,22 @@ if(REJOIN_SEARCH)
 endif()
 
 if(REJOIN_REDIS)
-  rejoin_layer(redis USES platform base server LIBRARIES rejoin::replication)
+  rejoin_layer(redis WITHOUT scripts USES platform base server LIBRARIES rejoin::replication)
   target_compile_definitions(rejoin_redis_layer PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
   target_compile_options(rejoin_redis_layer PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
   target_sources(rejoin_node PRIVATE $<TARGET_OBJECTS:rejoin_redis_layer>)
   rejoin_use_layers(rejoin_node redis)
   target_compile_definitions(rejoin_node PRIVATE REJOIN_REDIS)
+endif()
+
+if(REJOIN_REDIS_SCRIPTS)
+  # In units of their own, which keeps Lua's macros out of the other files.
+  file(GLOB script_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/redis/scripts/*.cpp)
+  rejoin_units(script_units ${script_sources})
+  target_sources(rejoin_redis_layer PRIVATE ${script_units})
+  target_compile_definitions(rejoin_redis_layer PRIVATE REJOIN_REDIS_SCRIPTS)
+  target_link_libraries(rejoin_redis_layer PRIVATE PkgConfig::lua51 OpenSSL::Crypto)
+  target_link_libraries(rejoin_node PRIVATE PkgConfig::lua51)
 endif()
 
 if(REJOIN_C_API)

@@ -118,6 +118,8 @@ void read_redis(ConfigTable& reader, RedisConfig& into) {
   reader.file("key_file", into.key_file);
   reader.integer("connections_max", 2, into.connections_max);
   reader.milliseconds("client_timeout_ms", into.client_timeout);
+  reader.milliseconds("script_timeout_ms", into.script_timeout);
+  reader.bytes("script_memory_max", into.script_memory_max);
 }
 
 void read_backup(ConfigTable& reader, BackupConfig& into) {

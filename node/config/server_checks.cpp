@@ -95,6 +95,12 @@ Status check_redis(const RedisConfig& redis) {
   if (redis.client_timeout.count() < 1) {
     return wrong_option("redis.client_timeout_ms", "must be at least 1");
   }
+  if (redis.script_timeout.count() < 10 || redis.script_timeout > std::chrono::minutes(1)) {
+    return wrong_option("redis.script_timeout_ms", "must be between 10 and 60000");
+  }
+  if (redis.script_memory_max < 1'000'000 || redis.script_memory_max > 1'000'000'000) {
+    return wrong_option("redis.script_memory_max", "must be between 1 MB and 1 GB");
+  }
   return {};
 }
 

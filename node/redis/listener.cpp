@@ -38,7 +38,8 @@ Result<std::string> Listener::open(const std::function<void(LogEntry)>& log) try
   instance.address = own_address(socket->get());
   loop_ = std::make_unique<EventLoop>();
   instance.mailbox.set_loop(loop_.get());
-  if (Status opened = instance.open(log); !opened) return opened.error();
+  instance.log = log;
+  if (Status opened = instance.open(); !opened) return opened.error();
 
   const auto serve = [this, &instance](Connection& client) {
     if (const TlsContext context = credentials_.tls("redis")) client.use_tls(context);

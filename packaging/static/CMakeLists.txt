@@ -24,7 +24,8 @@ endif()
 # libbsd, for ZeroMQ's strlcpy, comes after the C library: it has its own getentropy, among others.
 target_link_libraries(
   rejoin_static PRIVATE rejoin_unarchived -lcapnp -lkj -lzmq -lsodium -lpgm -lnorm -lprotokit -lsqlite3
-                        -lssl -lcrypto -lxxhash -lzstd -lz -lncursesw -ltinfo -lutf8proc -l:libc.a -lbsd)
+                        -lssl -lcrypto -lxxhash -lzstd -lz -lncursesw -ltinfo -lutf8proc
+                        $<$<BOOL:${REJOIN_REDIS_SCRIPTS}>:-llua5.1> -l:libc.a -lbsd)
 target_link_options(rejoin_static PRIVATE -static-pie LINKER:--gc-sections
                     LINKER:--dependency-file=${CMAKE_CURRENT_BINARY_DIR}/linked.txt)
 

@@ -204,7 +204,7 @@ def test_a_client_may_send_a_long_pipeline_before_it_reads(client):
 
 
 def test_unsupported_commands_are_refused_with_the_reason(client):
-    for request in "EVAL 1 0", "MODULE LIST", "XGROUP HELP", "CLUSTER INFO", "FUNCTION LOAD x":
+    for request in "FCALL f 0", "MODULE LIST", "XGROUP HELP", "CLUSTER INFO", "FUNCTION LOAD x":
         assert "is not supported: " in call(client, *request.split())
     assert "configuration file" in call(client, "CONFIG", "SET", "maxmemory", "1")
 

@@ -123,16 +123,16 @@ class Call : public Arguments {
   std::chrono::milliseconds timeout_argument(std::size_t index) const;
   // Call it instead of replying. The handler runs again, in the order in which clients blocked,
   // after a write on any node, and may then block again: its deadline and its place stay. At the
-  // deadline, and at once inside MULTI, the reply is a null array.
+  // deadline, and at once inside MULTI or a script, the reply is a null array.
   void block(Blocking blocking);
-  bool may_block() const;  // false inside MULTI
+  bool may_block() const;  // false inside MULTI and scripts
   // When the handler runs again: the key that caused it.
   std::optional<std::string_view> ready_key() const;
 
   // ---- Long commands ----
 
   // Call it instead of replying. The handler runs again after other clients have had a turn, and
-  // take_progress() then returns this. Inside MULTI it runs again at once.
+  // take_progress() then returns this. Inside MULTI or a script it runs again at once.
   void continue_from(Progress progress);
   Progress take_progress();
   KeyCursors& cursors() const;  // of the database
@@ -148,7 +148,7 @@ class Call : public Arguments {
   std::optional<std::string> created_;  // the last key that changed() saw as new
 };
 
-// The error of a write that the data types or the store refuse. It aborts a whole MULTI.
+// The error of a write that the data types or the store refuse. It aborts a whole MULTI or script.
 class WriteError : public CommandError {
  public:
   explicit WriteError(const Error& error);

@@ -17,8 +17,11 @@ struct Unsupported {
 };
 
 constexpr std::array unsupported_commands = {
-    Unsupported{" eval evalsha eval_ro evalsha_ro fcall fcall_ro script ",
-                "Rejoin does not run scripts; use MULTI and WATCH"},
+#ifndef REJOIN_REDIS_SCRIPTS
+    Unsupported{" eval evalsha eval_ro evalsha_ro script ",
+                "this node was built without Lua 5.1 (REJOIN_REDIS_SCRIPTS)"},
+#endif
+    Unsupported{" fcall fcall_ro ", "Rejoin has no functions; use EVAL"},
     Unsupported{" module ", "Rejoin has no modules"},
     Unsupported{" xgroup xreadgroup xack xclaim xautoclaim xpending ",
                 "consumer groups need coordination between nodes; use XREAD"},
@@ -57,6 +60,9 @@ std::span<const Command* const> all_commands() {
              connection_commands(),
              server_commands(),
              channel_commands(),
+#ifdef REJOIN_REDIS_SCRIPTS
+             script_commands(),
+#endif
          }) {
       for (const Command& command : group) all.push_back(&command);
     }

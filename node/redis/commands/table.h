@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace rejoin::node::redis {
 
@@ -33,6 +34,9 @@ inline constexpr unsigned while_subscribed = 1U << 3;
 inline constexpr unsigned replies_by_push = 1U << 4;   // so CLIENT REPLY OFF does not apply
 inline constexpr unsigned on_all_databases = 1U << 5;  // it runs once for each
 inline constexpr unsigned controls_multi = 1U << 6;    // MULTI does not queue it
+inline constexpr unsigned not_in_script = 1U << 7;
+inline constexpr unsigned may_write = 1U << 8;    // it gets write access if the client has that
+inline constexpr unsigned counts_keys = 1U << 9;  // argument 2 is the number of keys that follow
 
 struct Command {
   std::string_view name;  // in lower case
@@ -41,6 +45,10 @@ struct Command {
   KeyRange keys;
   void (*run)(Call&);  // null for MULTI, EXEC and DISCARD (sessions/admission.cpp)
   unsigned flags = 0;
+
+  bool accepts(std::size_t words) const {
+    return arity > 0 ? std::cmp_equal(words, arity) : std::cmp_greater_equal(words, -arity);
+  }
 };
 
 // Each file of commands has one of these. table.cpp lists them.
@@ -54,6 +62,7 @@ std::span<const Command> keyspace_commands();
 std::span<const Command> connection_commands();
 std::span<const Command> server_commands();
 std::span<const Command> channel_commands();
+std::span<const Command> script_commands();  // only with REJOIN_REDIS_SCRIPTS
 
 std::span<const Command* const> all_commands();
 const Command* find_command(std::string_view name);  // ignores case; null if it is unknown

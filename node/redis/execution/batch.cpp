@@ -1,5 +1,7 @@
 #include "redis/execution/batch.h"
 
+#include <algorithm>
+
 #include "rejoin/crdt/paging.h"
 #include "rejoin/crdt/types/subtree.h"
 
@@ -10,6 +12,9 @@ constexpr std::size_t batch_bytes_max = 1U << 20;
 constexpr std::size_t batch_writes_max = 8192;
 constexpr std::chrono::milliseconds batch_time_max{5};
 constexpr std::size_t jobs_between_clock_reads = 16;
+constexpr std::size_t batch_log_entries_max = 16;
+constexpr std::chrono::milliseconds slow_script_time{20};
+constexpr int rests_per_script_time = 10;
 
 std::int64_t wall_clock_ms() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -18,6 +23,15 @@ std::int64_t wall_clock_ms() {
 
 std::vector<std::string_view> views_of(const std::vector<std::string>& words) {
   return {words.begin(), words.end()};
+}
+
+// A script may turn out only to read.
+bool is_sure_to_write(const Job& job) {
+  if (job.access != Access::write) return false;
+  if (!job.multi) return job.command->access == Access::write;
+  return std::ranges::any_of(job.multi->requests, [](const Multi::Request& request) {
+    return request.command->access == Access::write;
+  });
 }
 
 }  // namespace
@@ -46,11 +60,13 @@ std::size_t Batch::run(std::span<const ClientPtr> clients, std::size_t jobs_max)
   }
   if (outcome) {
     conclude();
+    pause_after_scripts();
     return 0;
   }
   undo();
   if (jobs_run_ > 1) return jobs_run_;
   fail_job(first, outcome.error().message);
+  pause_after_scripts();
   return 0;
 }
 
@@ -113,9 +129,9 @@ Status Batch::run_jobs() {
 
 bool Batch::is_full() const {
   return jobs_run_ == jobs_max_ || blocking_ || progress_ || !database_.ready_keys.empty() ||
-         bytes_written_ > batch_bytes_max ||
+         bytes_written_ > batch_bytes_max || marks_.back().client->script_time > batch_time_max ||
          (transaction_ != nullptr && transaction_->size() > batch_writes_max) ||
-         (jobs_run_ % jobs_between_clock_reads == 0 && steady_now() > started_at_ + batch_time_max);
+         ((jobs_run_ % jobs_between_clock_reads == 0 || script_start_) && steady_now() > started_at_ + batch_time_max);
 }
 
 Status Batch::run_job(Client& client) {
@@ -124,10 +140,13 @@ Status Batch::run_job(Client& client) {
   const std::size_t messages_before = messages_.size();
   Reply reply(client.replies, client.is_resp3, instance_.limits.reply_bytes_max);
   has_written_ = is_in_multi_ = false;
+  first_savepoint_.reset();
+  script_start_.reset();
+  script_bytes_ = 0;
   marks_.back().has_written |= job.access == Access::write;
   std::string error;
   try {
-    if (job.access == Access::write && transaction_ == nullptr) fail(write_refusal_);
+    if (transaction_ == nullptr && is_sure_to_write(job)) fail(write_refusal_);
     if (job.multi) {
       run_multi(client, reply);
     } else if (job.command != nullptr) {
@@ -144,8 +163,13 @@ Status Batch::run_job(Client& client) {
   } catch (const std::exception& failure) {  // it must not end the event loop
     error = std::string("ERR unexpected error: ") + failure.what();
   }
+  if (script_start_) client.script_time += steady_now() - *script_start_;
   if (!error.empty()) {
-    if (has_written_) return make_error(ErrorCode::invalid_argument, error);
+    if (first_savepoint_) {
+      transaction_->rollback_to(*first_savepoint_);
+    } else if (has_written_) {
+      return make_error(ErrorCode::invalid_argument, error);
+    }
     client.replies.resize(begin);
     messages_.resize(messages_before);
     fail_job(client, error);
@@ -195,27 +219,96 @@ void Batch::run_multi(Client& client, Reply& reply) {
 
 // As in Redis, the other commands take effect if one fails. A WriteError undoes all of them.
 void Batch::run_queued(Client& client, const Multi::Request& request, Reply& reply) {
-  const std::vector<std::string_view> words = views_of(request.words);
-  const bool writes = request.command->access == Access::write;
-  const std::size_t savepoint = writes ? transaction_->savepoint() : 0;
   const std::size_t begin = client.replies.size();
-  const std::size_t messages_before = messages_.size();
   try {
-    do {
-      client.progress = std::exchange(progress_, {});
-      Call call(*this, client, words, reply);
-      request.command->run(call);
-    } while (progress_);
-    if (std::exchange(blocking_, {})) reply.null_array();
+    run_nested(client, *request.command, views_of(request.words), reply, false);
   } catch (const WriteError& failure) {
     fail(std::string("EXECABORT Transaction discarded because of: ") + failure.what());
   } catch (const CommandError& failure) {
-    if (writes) transaction_->rollback_to(savepoint);
     client.replies.resize(begin);
-    messages_.resize(messages_before);
     reply.error(failure.what());
   }
 }
+
+// Runs a command to its end without blocking, and undoes it if it fails.
+void Batch::run_nested(Client& client, const Command& command,
+                       std::span<const std::string_view> words, Reply& reply, bool is_in_script) {
+  const bool writes = transaction_ != nullptr &&
+                      (command.access == Access::write || (command.flags & may_write) != 0);
+  const std::size_t savepoint = writes ? transaction_->savepoint() : 0;
+  if (writes && !first_savepoint_) first_savepoint_ = savepoint;
+  const std::size_t messages_before = messages_.size();
+  try {
+    do {
+      if (progress_ && is_in_script) script_time_left();
+      client.progress = std::exchange(progress_, {});
+      Call call(*this, client, words, reply);
+      command.run(call);
+    } while (progress_);
+    if (std::exchange(blocking_, {})) reply.null_array();
+  } catch (const CommandError&) {
+    if (writes) transaction_->rollback_to(savepoint);
+    messages_.resize(messages_before);
+    throw;
+  }
+}
+
+// ---- Scripts ----
+
+std::chrono::nanoseconds Batch::script_time_left() {
+  const Deadline now = steady_now();
+  if (!script_start_) script_start_ = now;
+  const auto left = instance_.options.redis.script_timeout - (now - *script_start_);
+  if (left.count() <= 0) fail_script_timeout();
+  return left;
+}
+
+void Batch::fail_script_timeout() const {
+  fail_script_limit("ran for more than " +
+                    std::to_string(instance_.options.redis.script_timeout.count()) +
+                    " ms (redis.script_timeout_ms)");
+}
+
+void Batch::run_for_script(Client& client, const Command& command,
+                           std::span<const std::string_view> words, Reply& reply) {
+  instance_.check_access(client, database_, command.access);
+  if (command.access == Access::write && transaction_ == nullptr) {
+    fail(write_refusal_.empty() ? "NOPERM the token could not write when it sent this script"
+                                : write_refusal_);
+  }
+  const std::size_t messages_before = messages_.size();
+  run_nested(client, command, words, reply, true);
+  if (command.access == Access::write || messages_.size() > messages_before) {
+    const std::size_t bytes = transaction_bytes(words);
+    bytes_written_ += bytes;
+    script_bytes_ += bytes;
+  }
+  if (const std::size_t limit = instance_.limits.request.bytes_max; script_bytes_ > limit) {
+    fail_script_limit("wrote or published more than " + std::to_string(limit) + " bytes");
+  }
+}
+
+void Batch::log(LogEntry entry) {
+  if (log_entries_.size() < batch_log_entries_max) log_entries_.push_back(std::move(entry));
+}
+
+// So that a pipeline of scripts delays other clients no more than one script does.
+void Batch::pause_after_scripts() {
+  if (marks_.empty() || marks_.back().client->script_time <= batch_time_max) return;
+  Client& client = *marks_.back().client;
+  const std::chrono::nanoseconds time = std::exchange(client.script_time, {});
+  client.is_paused = true;
+  client.has_run_slow_script = time > slow_script_time;
+  if (!client.has_run_slow_script) return;
+  instance_.slow_scripts_resume_at =
+      std::max(instance_.slow_scripts_resume_at, steady_now() + time / rests_per_script_time);
+}
+
+void fail_script_limit(const std::string& what) {
+  throw WriteError(make_error(ErrorCode::invalid_argument, "the script was stopped and undone, because it " + what));
+}
+
+// ---- Outcomes ----
 
 void Batch::fail_job(Client& client, const std::string& error) {
   blocking_.reset();
@@ -245,6 +338,7 @@ void Batch::conclude() {
     instance_.executor.hold_until_durable(database_, client, *committed_);
   }
   for (const Message& message : messages_) instance_.channels.publish(message);
+  for (LogEntry& entry : log_entries_) instance_.log(std::move(entry));
   if (blocking_) instance_.executor.block(database_, *marks_.back().client, *std::move(blocking_));
   if (progress_) {
     marks_.back().client->progress = std::move(progress_);

@@ -7,9 +7,9 @@
 
 namespace rejoin::node::redis {
 
-// A batch sets no savepoints, which would cost more than most commands. If a command fails after it
-// has written, or the commit fails, the whole batch is undone, and its commands must run one by
-// one.
+// A batch sets no savepoints outside MULTI and scripts, since they would cost more than most
+// commands. If a command fails after it has written, or the commit fails, the whole batch is
+// undone, and its commands must run one by one.
 class Batch {
  public:
   Batch(Instance& instance, Database& database) : instance_(instance), database_(database) {}
@@ -24,6 +24,17 @@ class Batch {
   void publish(Message message) { messages_.push_back(std::move(message)); }  // after the commit
   // Whether a blocked command was skipped because its key does not exist.
   bool found_no_key() const { return found_no_key_; }
+
+  // ---- Scripts ----
+
+  // The first call in a job starts the clock, so the scripts of a MULTI share their time. It fails
+  // the job if none is left.
+  std::chrono::nanoseconds script_time_left();
+  // Runs a command of a script. If it throws a CommandError, it has had no effect.
+  void run_for_script(Client& client, const Command& command,
+                      std::span<const std::string_view> words, Reply& reply);
+  [[noreturn]] void fail_script_timeout() const;
+  void log(LogEntry entry);  // after the commit; a batch keeps only its first few
 
  private:
   friend class Call;
@@ -45,9 +56,12 @@ class Batch {
   void run_command(Client& client, Reply& reply);
   void run_multi(Client& client, Reply& reply);
   void run_queued(Client& client, const Multi::Request& request, Reply& reply);
+  void run_nested(Client& client, const Command& command, std::span<const std::string_view> words,
+                  Reply& reply, bool is_in_script);
   void fail_job(Client& client, const std::string& error);
   void undo();
   void conclude();
+  void pause_after_scripts();
 
   Instance& instance_;
   Database& database_;
@@ -65,6 +79,7 @@ class Batch {
   std::size_t jobs_run_ = 0;
   std::size_t bytes_written_ = 0;  // an estimate
   std::vector<Message> messages_;
+  std::vector<LogEntry> log_entries_;
   std::shared_ptr<const Clock> committed_;
   bool found_no_key_ = false;
 
@@ -73,7 +88,13 @@ class Batch {
   bool is_in_multi_ = false;
   std::optional<Blocking> blocking_;
   std::optional<Progress> progress_;
+  std::optional<std::size_t> first_savepoint_;  // of a MULTI or script; it precedes all its writes
+  std::optional<Deadline> script_start_;
+  std::size_t script_bytes_ = 0;  // of the commands with which scripts have written or published
 };
+
+// Ends a script, and the MULTI around it, without any effect. `what` completes "because it".
+[[noreturn]] void fail_script_limit(const std::string& what);
 
 // The state of a key that WATCH compares.
 WatchedKey watched_state(const Call& call, std::string_view key);

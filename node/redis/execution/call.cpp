@@ -183,7 +183,7 @@ std::chrono::milliseconds Call::timeout_argument(std::size_t index) const {
 
 void Call::block(Blocking blocking) { batch_.blocking_ = std::move(blocking); }
 
-bool Call::may_block() const { return !batch_.is_in_multi_; }
+bool Call::may_block() const { return !batch_.is_in_multi_ && !batch_.script_start_; }
 
 std::optional<std::string_view> Call::ready_key() const {
   if (!client_.blocked) return std::nullopt;

@@ -30,6 +30,14 @@ struct Multi {
   bool has_error = false;
 };
 
+// What a command counts towards the size limit of a MULTI or a script.
+inline std::size_t transaction_bytes(std::span<const std::string_view> words) {
+  constexpr std::size_t word_overhead_bytes = 32;
+  std::size_t bytes = 0;
+  for (const std::string_view word : words) bytes += word.size() + word_overhead_bytes;
+  return bytes;
+}
+
 // Produces one reply: it runs a command or a Multi, or else it consists of `reply`.
 struct Job {
   Database* database = nullptr;
@@ -96,7 +104,9 @@ struct Client : std::enable_shared_from_this<Client> {
   int replies_to_skip = 0;
   std::optional<BlockedCommand> blocked;
   std::optional<Progress> progress;
-  bool is_paused = false;  // between two steps of a long command
+  bool is_paused = false;  // between two steps of a long command, or after scripts
+  std::chrono::nanoseconds script_time{0};  // since scripts last made it pause
+  bool has_run_slow_script = false;
   std::optional<ReceiptWait> receipt_wait;
   std::map<const Database*, std::shared_ptr<const Clock>> last_writes;
   bool quits = false;       // after its replies

@@ -18,12 +18,14 @@ bool is_deleted(const Result<Space>& opened) {
 }  // namespace
 
 // Parsed and written, a request of small values takes some fifty times its size.
-Limits::Limits(std::uint64_t memory_max)
-    : request{.words_max = share_of(memory_max, 2048, 1U << 20),
-              .word_bytes_max = share_of(memory_max, 256, limits::value_bytes_max),
-              .bytes_max = share_of(memory_max, 128, 32U << 20)},
-      reply_bytes_max(share_of(memory_max, 16, 256U << 20)),
-      backlog_bytes_max(share_of(memory_max, 32, 64U << 20)) {}
+Limits::Limits(const NodeOptions& options)
+    : request{.words_max = share_of(options.memory_max, 2048, 1U << 20),
+              .word_bytes_max = share_of(options.memory_max, 256, limits::value_bytes_max),
+              .bytes_max = share_of(options.memory_max, 128, 32U << 20)},
+      reply_bytes_max(share_of(options.memory_max, 16, 256U << 20)),
+      backlog_bytes_max(share_of(options.memory_max, 32, 64U << 20)),
+      script_bytes_max(share_of(options.memory_max, 16, options.redis.script_memory_max)),
+      cached_script_bytes_max(share_of(options.memory_max, 64, 32U << 20)) {}
 
 Instance::Instance(NodeHandle handle, const NodeOptions& node_options, AccessTokens& access_tokens,
                    FillCheck fill_check)
@@ -31,11 +33,12 @@ Instance::Instance(NodeHandle handle, const NodeOptions& node_options, AccessTok
       options(node_options),
       tokens(access_tokens),
       fill_state(std::move(fill_check)),
-      limits(options.memory_max),
+      limits(options),
       channels(*this),
-      executor(*this) {}
+      executor(*this),
+      script_cache(limits.cached_script_bytes_max) {}
 
-Status Instance::open(const std::function<void(LogEntry)>& log) {
+Status Instance::open() {
   const auto open_space = [&](const std::string& name, bool durable) {
     Result<Space> space = node.space(name);  // the config or a [[carry]] pattern may have opened it
     if (!space) space = node.open_space(name, {.durable = durable});
@@ -86,11 +89,15 @@ bool Instance::is_still_authenticated(Client& client) const {
   return client.is_authenticated;
 }
 
+bool Instance::has_write_access(const Client& client) {
+  return !client.caller || client.caller->rule().may >= Permission::write;
+}
+
 bool Instance::may_still(Client& client, const Database& database, Access access) const {
   if (!is_still_authenticated(client)) return false;
   return !client.caller ||
          (client.caller->reaches_space(database.name) &&
-          (access != Access::write || client.caller->rule().may >= Permission::write));
+          (access != Access::write || has_write_access(client)));
 }
 
 void Instance::check_access(const Client& client, const Database& database, Access access) const {
@@ -98,7 +105,7 @@ void Instance::check_access(const Client& client, const Database& database, Acce
   if (!client.caller->reaches_space(database.name)) {
     deny(client, "the space \"" + database.name + "\" is outside the token's rule");
   }
-  if (access == Access::write && client.caller->rule().may < Permission::write) {
+  if (access == Access::write && !has_write_access(client)) {
     deny(client, "this command requires a rule with may = \"write\"");
   }
 }

@@ -12,6 +12,7 @@
 #include "redis/execution/database.h"
 #include "redis/execution/executor.h"
 #include "redis/execution/mailbox.h"
+#include "redis/execution/script_cache.h"
 #include "redis/protocol/request_parser.h"
 #include "rejoin/node/node_handle.h"
 #include "rejoin/node/options.h"
@@ -19,20 +20,26 @@
 
 namespace rejoin::node::redis {
 
+class Interpreter;
+
 // Lower on a node with a memory limit.
 struct Limits {
-  explicit Limits(std::uint64_t memory_max);
+  explicit Limits(const NodeOptions& options);
 
   RequestLimits request;          // also of all commands of a MULTI together
   std::size_t reply_bytes_max;    // of one reply
   std::size_t backlog_bytes_max;  // of output that a client has not read
+  std::size_t script_bytes_max;   // of the memory of a running script
+  std::size_t cached_script_bytes_max;
 };
 
 // Only the event loop's thread uses it, except for `mailbox`.
 struct Instance {
   Instance(NodeHandle handle, const NodeOptions& node_options, AccessTokens& access_tokens,
            FillCheck fill_check);
-  Status open(const std::function<void(LogEntry)>& log);  // the spaces
+  Status open();  // the spaces
+
+  static bool has_write_access(const Client& client);
 
   // These fail the command.
   void authenticate(Client& client, std::string_view token);
@@ -58,6 +65,11 @@ struct Instance {
   std::deque<Database> databases;
   Channels channels;
   Executor executor;
+  std::function<void(LogEntry)> log;
+
+  ScriptCache script_cache;
+  std::shared_ptr<Interpreter> interpreter;  // created by the first script
+  Deadline slow_scripts_resume_at = {};
 
   std::map<std::uint64_t, Client*> clients;  // by ID
   std::string address;

@@ -12,6 +12,12 @@ class CommandError : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
+// A reply would exceed its size limit.
+class ReplyTooLarge : public CommandError {
+ public:
+  using CommandError::CommandError;
+};
+
 // Ends the running command. Its writes and the reply that it has begun are discarded.
 [[noreturn]] inline void fail(const std::string& reply) { throw CommandError(reply); }
 [[noreturn]] inline void fail_syntax() { fail("ERR syntax error"); }

@@ -10,7 +10,7 @@ namespace rejoin::node::redis {
 
 void Reply::check_room(std::size_t bytes) const {
   if (out_.size() - begin_ + bytes <= bytes_max_) return;
-  fail("ERR the reply would exceed " + std::to_string(bytes_max_) +
+  throw ReplyTooLarge("ERR the reply would exceed " + std::to_string(bytes_max_) +
        " bytes; read the data in smaller parts");
 }
 
@@ -47,11 +47,25 @@ void Reply::bulk(std::string_view bytes) {
   out_ += "\r\n";
 }
 
-void Reply::verbatim(std::string_view text) {
+void Reply::verbatim(std::string_view text, std::string_view format) {
   if (!is_resp3_) return bulk(text);
-  constexpr std::string_view format = "txt:";
-  header('=', static_cast<std::int64_t>(format.size() + text.size()));
-  out_.append(format).append(text).append("\r\n");
+  check_room(text.size());
+  std::string prefix(format.substr(0, 3));
+  prefix.resize(3, ' ');
+  prefix += ':';
+  header('=', static_cast<std::int64_t>(prefix.size() + text.size()));
+  out_.append(prefix).append(text).append("\r\n");
+}
+
+void Reply::big_number(std::string_view digits) {
+  if (!is_resp3_) return bulk(digits);
+  check_room(digits.size());
+  out_.append("(").append(digits).append("\r\n");
+}
+
+void Reply::boolean(bool value) {
+  if (!is_resp3_) return integer(value ? 1 : 0);
+  out_ += value ? "#t\r\n" : "#f\r\n";
 }
 
 void Reply::real(double value) {

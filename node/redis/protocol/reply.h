@@ -24,7 +24,9 @@ class Reply {
   void integer(std::int64_t value) { header(':', value); }
   void count(std::size_t value) { integer(static_cast<std::int64_t>(value)); }
   void bulk(std::string_view bytes);
-  void verbatim(std::string_view text);
+  void verbatim(std::string_view text, std::string_view format = "txt");
+  void big_number(std::string_view digits);
+  void boolean(bool value);
   void real(double value);
   void null();        // a missing string
   void null_array();  // a missing array

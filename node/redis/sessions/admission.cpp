@@ -6,8 +6,6 @@
 namespace rejoin::node::redis {
 namespace {
 
-constexpr std::size_t queued_word_overhead_bytes = 32;
-
 Job error_reply(std::string_view error) {
   Job job;
   Reply(job.reply, false).error(error);
@@ -42,6 +40,10 @@ class Admission {
   bool has(unsigned flag) const { return (command_->flags & flag) != 0; }
   bool spans_databases() const { return has(on_all_databases) && instance_.databases.size() > 1; }
 
+  Access access() const {
+    return has(may_write) && Instance::has_write_access(client_) ? Access::write : command_->access;
+  }
+
   void check_request() const {
     if (command_ == nullptr) {
       // A web page can make a browser send HTTP to this port, with commands in its body.
@@ -50,11 +52,7 @@ class Admission {
       fail(client_.quits ? "ERR this port speaks the Redis protocol, not HTTP"
                          : refusal_of(words_));
     }
-    const int arity = command_->arity;
-    if (arity > 0 ? std::cmp_not_equal(words_.size(), arity)
-                  : std::cmp_less(words_.size(), -arity)) {
-      Arguments(words_).fail_arity();
-    }
+    if (!command_->accepts(words_.size())) Arguments(words_).fail_arity();
     if (!client_.is_authenticated && !has(before_auth)) {
       instance_.tokens.refused(AccessRefusal::no_token, "the Redis client " + client_.address,
                                "it has not sent a valid token with AUTH");
@@ -111,7 +109,7 @@ class Admission {
 
   bool add_command(Database& database) {
     return add({.database = &database,
-                .access = command_->access,
+                .access = access(),
                 .command = command_,
                 .first_word = first_word_,
                 .word_count = words_.size(),
@@ -135,13 +133,11 @@ class Admission {
     if (has(not_in_multi) || spans_databases())
       fail("ERR Command not allowed inside a transaction");
     Multi& multi = *client_.multi;
-    for (const std::string_view word : words_) {
-      multi.bytes += word.size() + queued_word_overhead_bytes;
-    }
+    multi.bytes += transaction_bytes(words_);
     if (const std::size_t limit = instance_.limits.request.bytes_max; multi.bytes > limit) {
       fail("ERR the transaction is too large; the limit is " + std::to_string(limit) + " bytes");
     }
-    multi.access = std::max(multi.access, command_->access);
+    multi.access = std::max(multi.access, access());
     if (!multi.has_error) multi.requests.push_back({command_, {words_.begin(), words_.end()}});
     return add({.reply = "+QUEUED\r\n"});
   }

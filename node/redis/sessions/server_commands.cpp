@@ -49,7 +49,8 @@ void server_info(Call& call) {
                       {"blocked_clients",
                        std::to_string(std::ranges::count_if(instance.clients, is_blocked))}});
   section("Memory", {{"maxmemory", std::to_string(instance.options.memory_max)},
-                     {"maxmemory_policy", "noeviction"}});
+                     {"maxmemory_policy", "noeviction"},
+                     {"number_of_cached_scripts", std::to_string(instance.script_cache.size())}});
   section("Persistence", {{"loading", call.client().is_loading ? "1" : "0"}});
   section("Stats", {{"total_connections_received", std::to_string(instance.connections_received)},
                     {"total_commands_processed", std::to_string(instance.commands_processed)},
@@ -183,10 +184,9 @@ void describe_command(Reply& reply, const Command* command) {
   reply.array(6 + unused_fields);
   reply.bulk(command->name);
   reply.integer(command->arity);
-  reply.set(command->access == Access::none ? 0 : 1);
-  if (command->access != Access::none) {
-    reply.status(command->access == Access::write ? "write" : "readonly");
-  }
+  const bool has_flag = command->access != Access::none && (command->flags & may_write) == 0;
+  reply.set(has_flag ? 1 : 0);
+  if (has_flag) reply.status(command->access == Access::write ? "write" : "readonly");
   reply.integer(command->keys.first);
   reply.integer(command->keys.last);
   reply.integer(command->keys.first == 0 ? 0 : command->keys.step);
@@ -219,7 +219,7 @@ void command_command(Call& call) {
 void function_command(Call& call) {
   if (call.is(1, "flush")) return call.reply().ok();
   if (call.is(1, "list")) return call.reply().array(0);
-  fail("ERR 'FUNCTION' is not supported: Rejoin does not run scripts; use MULTI and WATCH");
+  fail("ERR 'FUNCTION' is not supported: Rejoin has no functions; use EVAL");
 }
 
 }  // namespace
@@ -230,7 +230,7 @@ std::span<const Command> server_commands() {
       Command{"info", -1, Access::none, no_keys, server_info},
       Command{"config", -2, Access::none, no_keys, config_command, runs_alone},
       Command{"command", -1, Access::none, no_keys, command_command},
-      Command{"function", -2, Access::none, no_keys, function_command},
+      Command{"function", -2, Access::none, no_keys, function_command, not_in_script},
   };
   return commands;
 }

@@ -1,5 +1,7 @@
 #include "redis/sessions/session.h"
 
+#include <algorithm>
+
 #include "redis/sessions/admission.h"
 #include "redis/sessions/receipts.h"
 
@@ -22,8 +24,12 @@ void shrink_if_empty(Buffer& buffer) {
 
 template <class Word>
 void add_key_paths(const Command& command, std::span<const Word> words, std::vector<Path>& paths) {
-  const auto [first, last, step] = command.keys;
+  auto [first, last, step] = command.keys;
   const std::ptrdiff_t size = std::ssize(words);
+  if ((command.flags & counts_keys) != 0) {
+    first = 3;
+    last = 2 + static_cast<int>(std::clamp<std::int64_t>(parse_integer(words[2]).value_or(0), 0, size));
+  }
   const std::ptrdiff_t end = last < 0 ? size + last + 1 : std::min<std::ptrdiff_t>(last + 1, size);
   for (std::ptrdiff_t i = first; first > 0 && i < end; i += step) {
     if (paths.size() >= prefetched_keys_max * stored_types.size()) return;
@@ -158,6 +164,7 @@ class Session {
       if (client_.is_paused) {
         connection_.wake();
         co_await connection_.next_event(no_deadline);
+        if (std::exchange(client_.has_run_slow_script, false)) co_await rest();
       }
       if (!std::exchange(client_.is_paused, false) && client_.access == Access::write &&
           !client_.job().is_alone) {
@@ -175,6 +182,15 @@ class Session {
       if (connection_.output().size() <= backlog_max) continue;
       const bool is_sent = co_await connection_.flush(instance_.options.redis.client_timeout);
       client_.is_dropped |= !is_sent;
+    }
+    co_return {};
+  }
+
+  // Another client's command can take several turns of the loop, and a sync. This lets it finish
+  // between two slow scripts.
+  Task<> rest() {
+    while (steady_now() < instance_.slow_scripts_resume_at && !is_over()) {
+      co_await connection_.next_event(instance_.slow_scripts_resume_at);
     }
     co_return {};
   }

@@ -18,6 +18,7 @@ dependencies:
   - libsodium
   - libsqlite
   - libutf8proc
+  - lua =5.1 # the version that Redis scripts are written for
   - ncurses
   - nlohmann_json
   - openssl

@@ -78,6 +78,8 @@ struct RedisConfig {
   std::string key_file = {};
   std::int64_t connections_max = 10000;
   std::chrono::milliseconds client_timeout{10000};  // for each 16 KiB of a request or reply
+  std::chrono::milliseconds script_timeout{1000};   // for a script, or all scripts of a MULTI
+  std::uint64_t script_memory_max = 64'000'000;     // in bytes; at most 1/16 of `memory_max`
 
   friend bool operator==(const RedisConfig&, const RedisConfig&) = default;
 };
