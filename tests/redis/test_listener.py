@@ -300,6 +300,8 @@ def test_a_write_is_not_acknowledged_while_the_disk_fails(node, client):
         reply = pool.submit(client.receive)
         assert call(other, "SET", "second", "v").startswith("MISCONF")
         assert call(other, "STRLEN", "first") == 20_000
+        assert call(other, "EVAL", "redis.pcall('SET', 'second', 1)", "0").startswith("MISCONF")
+        assert call(other, "EVAL", "return redis.call('STRLEN', 'first')", "0") == 20_000
         assert not reply.done()
         limit_files(resource.RLIM_INFINITY)
         assert reply.result().value == b"OK"

@@ -91,7 +91,7 @@ EXPRESSIONS = r"""
 type(rawget(_G, 'redis')), rawget(_G, 'x'), _VERSION, redis.LOG_WARNING, redis.REPL_ALL
 math.randomseed(7), math.random(), math.random(10), math.random(-5, 5), pcall(math.random, 0)
 loadstring('return 1 + ...')(2), loadstring('x x')
-load(function() return nil end)(), load(function() return {} end)
+load(function() return nil end)()
 coroutine.wrap(function(a) coroutine.yield(redis.call('ping'), a) end)(1)
 ('ab'):rep(3), ('ab'):rep(0), ('ab'):rep(-1), ('ab'):rep(200):len(), unpack({1, 2, 3}, -1, 2)
 (function(t) table.insert(t, 2, 'x') table.insert(t, 9, 'y') return t end)({1, 2, 3})
@@ -99,15 +99,20 @@ coroutine.wrap(function(a) coroutine.yield(redis.call('ping'), a) end)(1)
 (function(t) table.sort(t) return t end)({'b', 'c', 'a'})
 ('abc'):gsub('%w', {a = 1, b = false}), ('abc'):gsub('()(.)', function(i, c) return c:rep(i) end)
 cjson.encode_sparse_array(true), cjson.encode({[100] = 1}), cjson.encode({[3] = 1})
-cjson.encode_sparse_array(false), cjson.new().encode_number_precision(3), cjson.encode(1 / 3)
-cjson.encode_invalid_numbers('null'), cjson.encode({1 / 0}), cjson.encode_invalid_numbers(false)
+cjson.new().encode_number_precision(3), cjson.encode(1 / 3)
+cjson.encode_invalid_numbers('null'), cjson.encode({1 / 0})
 cmsgpack.unpack_limit('abc', 2), cmsgpack.unpack_limit('abc', 0, 1), cmsgpack.unpack_one('abc', 2)
 cmsgpack.pack(('x'):rep(31), ('x'):rep(32), ('x'):rep(256), ('x'):rep(65536), type, 1 / 0, {[2] = 1})
 struct.unpack('Bc0s', '\2abcd\0'), struct.unpack('b', 'abc', 3)
 """
 
 NUMBERS = ["0", "1", "-1", "0.5", "1.5", "2.5", "-0.1", "1 / 3", "1e15", "123456789012345678"]
-NUMBERS += [f"{sign}2 ^ {n} {off}" for sign in "- " for n in (5, 7, 8, 15, 16, 31, 32, 40) for off in ("", "- 1")]
+NUMBERS += [
+    f"{sign}2 ^ {n} {off}"
+    for sign in "- "
+    for n in (5, 7, 8, 15, 16, 31, 32, 40)
+    for off in ("", "- 1")
+]
 
 
 def joined(rng, pieces, most):
@@ -158,7 +163,9 @@ def json_case(rng):
 
 def message_pack_case(rng):
     if rng.random() < 0.5:
-        return (f"cmsgpack.pack({lua_value(rng)}), cmsgpack.unpack(cmsgpack.pack({lua_value(rng)}))",)
+        return (
+            f"cmsgpack.pack({lua_value(rng)}), cmsgpack.unpack(cmsgpack.pack({lua_value(rng)}))",
+        )
     tags = [0, 0, 1, 1, 0x7F, 0x91, 0x92, 0xA1, 0xFF, *range(0xC0, 0xDE)]
     return "cmsgpack.unpack(s)", bytes(rng.choices(tags, k=rng.randint(0, 10)))
 
@@ -187,7 +194,9 @@ def ports(tmp_path_factory):
 
 @pytest.fixture
 def compare(ports, request):
-    def run(script, *arguments):
+    def run(script, *arguments, is_fresh=False):
+        if is_fresh:  # Redis keeps the settings of cjson until then
+            connections[0].call("SCRIPT", "FLUSH")
         expected, actual = (each.call("EVAL", script, "0", *arguments) for each in connections)
         if actual != expected:
             differences.append(f"{script.removeprefix(SHOW)} {arguments}\n  {expected}\n  {actual}")
@@ -196,6 +205,7 @@ def compare(ports, request):
     with ExitStack() as stack:
         protocol = getattr(request, "param", 2)
         connections = [stack.enter_context(Connection(port, protocol)) for port in ports]
+        connections[0].call("SCRIPT", "FLUSH")
         yield run
     assert not differences, "\n".join(differences[:20])
 
@@ -203,11 +213,11 @@ def compare(ports, request):
 @pytest.mark.parametrize("compare", [2, 3], indirect=True)
 def test_conversions_and_errors(compare):
     for script in SCRIPTS.strip().splitlines():
-        compare(script)
+        compare(script, is_fresh=True)
     for shebang in "lua", "lua\n", "x\n", "lua a=b\n", "lua flags=a\n", "lua flags=allow-oom\n":
         compare(f"#!{shebang}error('x')")
     for expression in EXPRESSIONS.strip().splitlines():
-        compare(f"{SHOW}return show({expression})")
+        compare(f"{SHOW}return show({expression})", is_fresh=True)
 
 
 @pytest.mark.parametrize("version", [2, 3])

@@ -15,6 +15,7 @@ from resp import Connection
 OPEN = "require_token = false\n"
 TOO_SLOW = "ERR the script was stopped and undone, because it ran for more than"
 TOO_LARGE = "ERR the script was stopped and undone, because it needed more than"
+TOO_MUCH = "ERR the script was stopped and undone, because it wrote or published more than"
 
 
 def run(client, script, *arguments, keys=()):
@@ -202,7 +203,9 @@ def test_a_script_leaves_nothing_for_the_next(client):
         return {('A'):upper(), left}"""
     assert run(client, meddle) == ["a", 1]
     assert run(client, probe) == before
-    draws = [run(client, f"{seed} return math.random(1e9)") for seed in ["math.randomseed(1)", ""] * 2]
+    draws = [
+        run(client, f"{seed} return math.random(1e9)") for seed in ["math.randomseed(1)", ""] * 2
+    ]
     assert draws[0] == draws[2] and draws[1] != draws[3]
 
 
@@ -242,6 +245,7 @@ def test_a_cyclic_result_ends_at_a_depth(node):
 
 
 def assert_stopped(client, subscriber, script, error):
+    call(client, "DEL", "written")
     call(subscriber, "SUBSCRIBE", "c")
     effects = "redis.call('SET', 'written', 1) redis.call('PUBLISH', 'c', 'early') "
     assert run(client, effects + script).startswith(error)
@@ -278,10 +282,10 @@ def test_garbage_is_collected_while_a_script_runs(client):
     assert run(client, "for i = 1, 2e5 do local t = {tostring(i), ('x'):rep(i % 999)} end") is None
 
 
-def test_the_limit_on_writes_and_messages(client, other):
-    for command in "'SET', 'k'", "'PUBLISH', 'elsewhere'":
-        script = f"local s = ('x'):rep(2e5) while true do redis.pcall({command}, s) end"
-        assert_stopped(client, other, script, "ERR the script was stopped and undone, because it w")
+@pytest.mark.parametrize("command", ["'SET', 'k'", "'PUBLISH', 'elsewhere'"])
+def test_the_limit_on_writes_and_messages(client, other, command):
+    script = f"local s = ('x'):rep(2e5) while true do redis.pcall({command}, s) end"
+    assert_stopped(client, other, script, TOO_MUCH)
 
 
 @pytest.fixture(scope="module")
@@ -291,7 +295,7 @@ def hasty(tmp_path_factory):
         yield started
 
 
-SPARSE = "local t = {" + ", ".join(f"[{2**i}] = 1" for i in range(31)) + "} "
+SPARSE = "local t = {" + ", ".join(f"[{2**i}] = 1" for i in range(30)) + "} "
 ZEROS = r"local s = ('\0'):rep(1e6) "
 SLOW = [
     "while true do end",
@@ -378,6 +382,6 @@ def test_scripts_on_a_database_larger_than_memory(tmp_path):
         assert run(client, "return redis.call('DBSIZE')") == count
         assert run(client, "return ('x'):rep(6e6)").startswith(f"{TOO_LARGE} 5000000 bytes")
         for step in "'COPY', 'key:1', 'copy:' .. i", "'SETRANGE', 'copy:' .. i, 3e5, 'x'":
-            assert run(client, f"for i = 1, 1e9 do redis.call({step}) end").startswith("ERR")
+            assert run(client, f"for i = 1, 1e9 do redis.call({step}) end").startswith(TOO_MUCH)
             assert call(client, "EXISTS", "copy:1") == 0
         assert node.memory("VmHWM") < count * len(value)

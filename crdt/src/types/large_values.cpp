@@ -205,4 +205,9 @@ bool has_loaded_enough(const View& view) {
          store->pager->cache().loaded_bytes > step_bytes(*store);
 }
 
+std::size_t uncommitted_bytes(const View& view) {
+  const Store* store = ViewAccess::store(view);
+  return store != nullptr && store->writes.is_open() ? store->writes.encoded_bytes() : 0;
+}
+
 }  // namespace rejoin

@@ -33,11 +33,14 @@ std::size_t LocalWrites::encoded_bytes_max(std::span<const Value> values) {
   return bytes;
 }
 
+std::size_t LocalWrites::encoded_bytes() const {
+  return event_->effects.size() + event_->open.content.size() +
+         (event_->values.empty() ? 0 : waiting_bytes_);
+}
+
 bool LocalWrites::has_room_for(std::size_t bytes) const {
   constexpr std::size_t reserved_bytes = std::size_t{4} << 20;  // for the header and waiting text
-  bytes += event_->effects.size() + event_->open.content.size();
-  if (!event_->values.empty()) bytes += waiting_bytes_;
-  return bytes <= limits::event_bytes_max - reserved_bytes;
+  return bytes + encoded_bytes() <= limits::event_bytes_max - reserved_bytes;
 }
 
 Error LocalWrites::too_large(NodeIndex index) const {

@@ -43,6 +43,7 @@ class LocalWrites {
   void rollback_to(std::size_t savepoint);
   void end();  // with nothing written
   std::size_t size() const;
+  std::size_t encoded_bytes() const;  // of the effects so far, except for waiting text
   HybridTime time() const;  // of the open one
   std::vector<Written> so_far();
   bool as_first_release = false;                 // of the open one (hosting.h)

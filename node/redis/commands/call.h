@@ -152,6 +152,7 @@ class Call : public Arguments {
 class WriteError : public CommandError {
  public:
   explicit WriteError(const Error& error);
+  explicit WriteError(const std::string& reply) : CommandError(reply) {}
 };
 inline void check(const Status& status) {
   if (!status) throw WriteError(status.error());

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "rejoin/crdt/paging.h"
+#include "rejoin/crdt/types/large_values.h"
 #include "rejoin/crdt/types/subtree.h"
 
 namespace rejoin::node::redis {
@@ -131,7 +132,8 @@ bool Batch::is_full() const {
   return jobs_run_ == jobs_max_ || blocking_ || progress_ || !database_.ready_keys.empty() ||
          bytes_written_ > batch_bytes_max || marks_.back().client->script_time > batch_time_max ||
          (transaction_ != nullptr && transaction_->size() > batch_writes_max) ||
-         ((jobs_run_ % jobs_between_clock_reads == 0 || script_start_) && steady_now() > started_at_ + batch_time_max);
+         ((jobs_run_ % jobs_between_clock_reads == 0 || script_start_) &&
+          steady_now() > started_at_ + batch_time_max);
 }
 
 Status Batch::run_job(Client& client) {
@@ -272,14 +274,17 @@ void Batch::fail_script_timeout() const {
 void Batch::run_for_script(Client& client, const Command& command,
                            std::span<const std::string_view> words, Reply& reply) {
   instance_.check_access(client, database_, command.access);
-  if (command.access == Access::write && transaction_ == nullptr) {
-    fail(write_refusal_.empty() ? "NOPERM the token could not write when it sent this script"
-                                : write_refusal_);
+  if (command.access == Access::write && client.job().access != Access::write) {
+    fail("NOPERM the token could not write when it sent this script");
   }
+  if (command.access == Access::write && transaction_ == nullptr) throw WriteError(write_refusal_);
   const std::size_t messages_before = messages_.size();
+  const std::size_t bytes_before = uncommitted_bytes(keys_);
   run_nested(client, command, words, reply, true);
   if (command.access == Access::write || messages_.size() > messages_before) {
-    const std::size_t bytes = transaction_bytes(words);
+    // A command such as COPY writes much more than its words.
+    const std::size_t bytes =
+        std::max(bytes_before + transaction_bytes(words), uncommitted_bytes(keys_)) - bytes_before;
     bytes_written_ += bytes;
     script_bytes_ += bytes;
   }
@@ -305,7 +310,7 @@ void Batch::pause_after_scripts() {
 }
 
 void fail_script_limit(const std::string& what) {
-  throw WriteError(make_error(ErrorCode::invalid_argument, "the script was stopped and undone, because it " + what));
+  throw WriteError("ERR the script was stopped and undone, because it " + what);
 }
 
 // ---- Outcomes ----

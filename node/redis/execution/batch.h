@@ -90,7 +90,7 @@ class Batch {
   std::optional<Progress> progress_;
   std::optional<std::size_t> first_savepoint_;  // of a MULTI or script; it precedes all its writes
   std::optional<Deadline> script_start_;
-  std::size_t script_bytes_ = 0;  // of the commands with which scripts have written or published
+  std::size_t script_bytes_ = 0;  // that scripts have written or published
 };
 
 // Ends a script, and the MULTI around it, without any effect. `what` completes "because it".

@@ -104,7 +104,7 @@ struct Client : std::enable_shared_from_this<Client> {
   int replies_to_skip = 0;
   std::optional<BlockedCommand> blocked;
   std::optional<Progress> progress;
-  bool is_paused = false;  // between two steps of a long command, or after scripts
+  bool is_paused = false;                   // between two steps of a long command, or after scripts
   std::chrono::nanoseconds script_time{0};  // since scripts last made it pause
   bool has_run_slow_script = false;
   std::optional<ReceiptWait> receipt_wait;

@@ -95,9 +95,8 @@ bool Instance::has_write_access(const Client& client) {
 
 bool Instance::may_still(Client& client, const Database& database, Access access) const {
   if (!is_still_authenticated(client)) return false;
-  return !client.caller ||
-         (client.caller->reaches_space(database.name) &&
-          (access != Access::write || has_write_access(client)));
+  return !client.caller || (client.caller->reaches_space(database.name) &&
+                            (access != Access::write || has_write_access(client)));
 }
 
 void Instance::check_access(const Client& client, const Database& database, Access access) const {

@@ -11,7 +11,7 @@ namespace rejoin::node::redis {
 void Reply::check_room(std::size_t bytes) const {
   if (out_.size() - begin_ + bytes <= bytes_max_) return;
   throw ReplyTooLarge("ERR the reply would exceed " + std::to_string(bytes_max_) +
-       " bytes; read the data in smaller parts");
+                      " bytes; read the data in smaller parts");
 }
 
 void Reply::expect(std::uint64_t elements) const {

@@ -20,7 +20,8 @@ int exchange_integer(lua_State* lua, int argument, int& setting, int least, int 
   if (!lua_isnil(lua, argument)) {
     const lua_Integer value = luaL_checkinteger(lua, argument);
     if (value < least || value > most) {
-      luaL_argerror(lua, 1, lua_pushfstring(lua, "expected integer between %d and %d", least, most));
+      luaL_argerror(lua, 1,
+                    lua_pushfstring(lua, "expected integer between %d and %d", least, most));
     }
     setting = static_cast<int>(value);
   }

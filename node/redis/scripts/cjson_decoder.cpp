@@ -101,15 +101,24 @@ class JsonDecoder {
     while (*at_ == ' ' || *at_ == '\t' || *at_ == '\n' || *at_ == '\r') ++at_;
     const char* position = at_;
     switch (*at_) {
-      case '\0': return {JsonToken::end, "T_END", position};
-      case '{': return punctuation("T_OBJ_BEGIN");
-      case '}': return punctuation("T_OBJ_END");
-      case '[': return punctuation("T_ARR_BEGIN");
-      case ']': return punctuation("T_ARR_END");
-      case ':': return punctuation("T_COLON");
-      case ',': return punctuation("T_COMMA");
-      case '"': return read_string();
-      default: break;
+      case '\0':
+        return {JsonToken::end, "T_END", position};
+      case '{':
+        return punctuation("T_OBJ_BEGIN");
+      case '}':
+        return punctuation("T_OBJ_END");
+      case '[':
+        return punctuation("T_ARR_BEGIN");
+      case ']':
+        return punctuation("T_ARR_END");
+      case ':':
+        return punctuation("T_COLON");
+      case ',':
+        return punctuation("T_COMMA");
+      case '"':
+        return read_string();
+      default:
+        break;
     }
     if (take("true") || take("false")) {
       lua_pushboolean(lua_, static_cast<int>(*position == 't'));

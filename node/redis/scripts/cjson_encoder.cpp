@@ -25,13 +25,19 @@ class JsonEncoder {
 
   void add_value(int index, int depth) {
     switch (lua_type(lua_, index)) {
-      case LUA_TSTRING: return add_string(text_at(lua_, index));
-      case LUA_TNUMBER: return add_number(index);
-      case LUA_TBOOLEAN: return out_.add(lua_toboolean(lua_, index) != 0 ? "true" : "false");
-      case LUA_TTABLE: return add_table(index, depth + 1);
+      case LUA_TSTRING:
+        return add_string(text_at(lua_, index));
+      case LUA_TNUMBER:
+        return add_number(index);
+      case LUA_TBOOLEAN:
+        return out_.add(lua_toboolean(lua_, index) != 0 ? "true" : "false");
+      case LUA_TTABLE:
+        return add_table(index, depth + 1);
       case LUA_TNIL:
-      case LUA_TLIGHTUSERDATA: return out_.add("null");  // the only one is cjson.null
-      default: refuse(index, "type not supported");
+      case LUA_TLIGHTUSERDATA:
+        return out_.add("null");  // the only one is cjson.null
+      default:
+        refuse(index, "type not supported");
     }
   }
 

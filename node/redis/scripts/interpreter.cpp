@@ -35,11 +35,11 @@ void push_error_text(lua_State* lua) {
 int describe_error(lua_State* lua) {
   push_error_text(lua);
   lua_Debug frame{};
-  for (int level = 1; level <= 2; ++level) {
-    if (lua_getstack(lua, level, &frame) == 0) return 1;
+  int level = 0;
+  do {
+    if (lua_getstack(lua, ++level, &frame) == 0) return 1;
     lua_getinfo(lua, "Sl", &frame);
-    if (std::string_view(frame.what) != "C") break;
-  }
+  } while (std::string_view(frame.what) == "C");
   lua_pushfstring(lua, " script: %s, on %s:%d.", lua_tostring(lua, lua_upvalueindex(1)),
                   frame.source, frame.currentline);
   lua_concat(lua, 2);
@@ -119,12 +119,15 @@ void Interpreter::run_in_sandbox(Call& call, const Sandbox::Body& body) {
     outcome = Sandbox::Outcome::out_of_memory;
   }
   switch (outcome) {
-    case Sandbox::Outcome::done: return;
-    case Sandbox::Outcome::out_of_time: call.batch().fail_script_timeout();
+    case Sandbox::Outcome::done:
+      return;
+    case Sandbox::Outcome::out_of_time:
+      call.batch().fail_script_timeout();
     case Sandbox::Outcome::out_of_memory:
       fail_script_limit("needed more than " + std::to_string(sandbox_.bytes_max()) +
                         " bytes of memory (redis.script_memory_max)");
-    case Sandbox::Outcome::failed: fail_script_limit("caused an error that Lua could not handle");
+    case Sandbox::Outcome::failed:
+      fail_script_limit("caused an error that Lua could not handle");
   }
 }
 

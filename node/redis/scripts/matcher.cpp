@@ -11,17 +11,28 @@ constexpr int match_depth_max = 1000;
 bool is_in_class(unsigned char c, unsigned char name) {
   const auto result = [&](int is_member) { return (is_member != 0) != (name < 'a'); };
   switch (name >= 'A' && name <= 'Z' ? name - 'A' + 'a' : name) {
-    case 'a': return result(std::isalpha(c));
-    case 'c': return result(std::iscntrl(c));
-    case 'd': return result(std::isdigit(c));
-    case 'l': return result(std::islower(c));
-    case 'p': return result(std::ispunct(c));
-    case 's': return result(std::isspace(c));
-    case 'u': return result(std::isupper(c));
-    case 'w': return result(std::isalnum(c));
-    case 'x': return result(std::isxdigit(c));
-    case 'z': return result(static_cast<int>(c == 0));
-    default: return c == name;
+    case 'a':
+      return result(std::isalpha(c));
+    case 'c':
+      return result(std::iscntrl(c));
+    case 'd':
+      return result(std::isdigit(c));
+    case 'l':
+      return result(std::islower(c));
+    case 'p':
+      return result(std::ispunct(c));
+    case 's':
+      return result(std::isspace(c));
+    case 'u':
+      return result(std::isupper(c));
+    case 'w':
+      return result(std::isalnum(c));
+    case 'x':
+      return result(std::isxdigit(c));
+    case 'z':
+      return result(static_cast<int>(c == 0));
+    default:
+      return c == name;
   }
 }
 
@@ -117,7 +128,8 @@ bool Matcher::match_repetition(std::size_t at, std::string_view item, char count
 bool Matcher::open_capture(std::size_t at, std::string_view rest) {
   if (capture_count_ == captures_.size()) raise_error(lua_, "too many captures");
   const bool is_position = rest.starts_with(')');
-  captures_[capture_count_++] = {is_position ? Capture::Kind::position : Capture::Kind::open, at, 0};
+  captures_[capture_count_++] = {is_position ? Capture::Kind::position : Capture::Kind::open, at,
+                                 0};
   if (match(at, rest.substr(is_position ? 1 : 0))) return true;
   --capture_count_;
   return false;

@@ -133,8 +133,8 @@ int string_gsub(lua_State* lua) {
   TextBuffer result(lua);
   lua_Integer count = 0;
   std::size_t copied = 0;
-  for (std::size_t at = 0;
-       count < most && search_from(matcher, at, is_anchored ? 0 : text.size()); ++count) {
+  for (std::size_t at = 0; count < most && search_from(matcher, at, is_anchored ? 0 : text.size());
+       ++count) {
     result.add(text.substr(copied, matcher.end() - matcher.matched().size() - copied));
     add_replacement(lua, matcher, result);
     copied = matcher.end();

@@ -17,7 +17,8 @@ ScriptCall& running_call(lua_State* lua) {
   return **static_cast<ScriptCall**>(lua_touserdata(lua, lua_upvalueindex(1)));
 }
 
-// Runs code that may throw, and that makes no Lua call that can fail. An exception stops the script.
+// Runs code that may throw, and that makes no Lua call that can fail. An exception stops the
+// script.
 template <class Action>
 void outside_lua(lua_State* lua, const Action& action) {
   ScriptCall& script = running_call(lua);

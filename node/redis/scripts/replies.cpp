@@ -156,12 +156,20 @@ void push_reply(lua_State* lua, std::string_view& replies) {
   const std::string_view line = take_payload(replies, replies.find("\r\n")).substr(1);
   const auto number = number_of_line<std::int64_t>(line);
   switch (type) {
-    case '-': return push_error_table(lua, line);
-    case '+': push_text(lua, line); return wrap_in_table(lua, "ok");
-    case ':': return lua_pushnumber(lua, static_cast<lua_Number>(number));
-    case ',': lua_pushnumber(lua, number_of_line<double>(line)); return wrap_in_table(lua, "double");
-    case '_': return lua_pushnil(lua);
-    default: break;
+    case '-':
+      return push_error_table(lua, line);
+    case '+':
+      push_text(lua, line);
+      return wrap_in_table(lua, "ok");
+    case ':':
+      return lua_pushnumber(lua, static_cast<lua_Number>(number));
+    case ',':
+      lua_pushnumber(lua, number_of_line<double>(line));
+      return wrap_in_table(lua, "double");
+    case '_':
+      return lua_pushnil(lua);
+    default:
+      break;
   }
   if (number < 0) return lua_pushboolean(lua, 0);
   const auto size = static_cast<std::size_t>(number);

@@ -35,8 +35,8 @@ std::string_view take_word(std::string_view& text, std::string_view separators) 
 bool take_shebang(std::string_view& source) {
   constexpr std::string_view spaces = " \t\r";
   constexpr std::string_view flags_option = "flags=";
-  constexpr std::array<std::string_view, 5> known_flags = {
-      "no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"};
+  constexpr std::array<std::string_view, 5> known_flags = {"no-writes", "allow-oom", "allow-stale",
+                                                           "no-cluster", "allow-cross-slot-keys"};
   if (!source.starts_with("#!")) return false;
   std::string_view line = take_word(source, "\n");
   if (source.empty()) fail("ERR Invalid script shebang");

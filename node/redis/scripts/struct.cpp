@@ -170,9 +170,9 @@ int record_size(lua_State* lua) {
   std::size_t size = 0;
   while (const std::optional<RecordField> field = format.next(size)) {
     if (field->is_text() && field->size == 0) {
-      luaL_argerror(lua, 1,
-                    field->letter == 's' ? "option 's' has no fixed size"
-                                         : "option 'c0' has no fixed size");
+      luaL_argerror(
+          lua, 1,
+          field->letter == 's' ? "option 's' has no fixed size" : "option 'c0' has no fixed size");
     }
     size += field->padding + field->size;
   }

@@ -28,7 +28,8 @@ void add_key_paths(const Command& command, std::span<const Word> words, std::vec
   const std::ptrdiff_t size = std::ssize(words);
   if ((command.flags & counts_keys) != 0) {
     first = 3;
-    last = 2 + static_cast<int>(std::clamp<std::int64_t>(parse_integer(words[2]).value_or(0), 0, size));
+    last = 2 +
+           static_cast<int>(std::clamp<std::int64_t>(parse_integer(words[2]).value_or(0), 0, size));
   }
   const std::ptrdiff_t end = last < 0 ? size + last + 1 : std::min<std::ptrdiff_t>(last + 1, size);
   for (std::ptrdiff_t i = first; first > 0 && i < end; i += step) {

@@ -25,5 +25,7 @@ bool is_read_in_pages(const View& container);
 std::size_t cells_below(const MapView& map);
 // Whether the present operation has loaded as much as one step of a long task should.
 bool has_loaded_enough(const View& view);
+// About how large the event of the open transaction is so far. 0 if none is open.
+std::size_t uncommitted_bytes(const View& view);
 
 }  // namespace rejoin
