@@ -204,7 +204,7 @@ def test_a_client_may_send_a_long_pipeline_before_it_reads(client):
 
 
 def test_unsupported_commands_are_refused_with_the_reason(client):
-    for request in "EVAL 1 0", "MODULE LIST", "XGROUP HELP", "CLUSTER INFO", "FUNCTION LOAD x":
+    for request in "FCALL f 0", "MODULE LIST", "XGROUP HELP", "CLUSTER INFO", "FUNCTION LOAD x":
         assert "is not supported: " in call(client, *request.split())
     assert "configuration file" in call(client, "CONFIG", "SET", "maxmemory", "1")
 
@@ -300,6 +300,8 @@ def test_a_write_is_not_acknowledged_while_the_disk_fails(node, client):
         reply = pool.submit(client.receive)
         assert call(other, "SET", "second", "v").startswith("MISCONF")
         assert call(other, "STRLEN", "first") == 20_000
+        assert call(other, "EVAL", "redis.pcall('SET', 'second', 1)", "0").startswith("MISCONF")
+        assert call(other, "EVAL", "return redis.call('STRLEN', 'first')", "0") == 20_000
         assert not reply.done()
         limit_files(resource.RLIM_INFINITY)
         assert reply.result().value == b"OK"
