@@ -1,0 +1,154 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test } from "node:test";
+import { FlowProducer, Queue, QueueEvents, Relay, Worker } from "bullmq";
+import { A, B, partition, waitUntil } from "./cluster.js";
+
+/** Returns a Queue, Worker or QueueEvents that is named after the test `t`, and closed when it ends. */
+function open(t, Kind, { url = A, ...options } = {}, ...processor) {
+  const object = new Kind(t.name, ...processor, { connection: { url }, ...options });
+  object.on("error", (error) => assert.fail(error));
+  t.after(() => object.close());
+  return object;
+}
+
+const work = (t, processor, options) => open(t, Worker, options, processor);
+
+function completes(queue, count) {
+  return waitUntil(async () => (await queue.getCompletedCount()) >= count, `${count} completed jobs`);
+}
+
+const numbers = (length) => Array.from({ length }, (_, index) => index);
+const jobs = (length) => numbers(length).map((number) => ({ name: "job", data: { number } }));
+
+test("one node - workers share jobs and run each once", async (t) => {
+  const queue = open(t, Queue);
+  const seen = [];
+  const double = async (job) => {
+    seen.push(job.data.number);
+    return job.data.number * 2;
+  };
+  work(t, double, { concurrency: 4, metrics: { maxDataPoints: 10 } });
+  work(t, double, { concurrency: 4, metrics: { maxDataPoints: 10 } });
+  const added = await queue.addBulk(jobs(200));
+  await completes(queue, 200);
+  assert.deepEqual(
+    seen.sort((x, y) => x - y),
+    numbers(200),
+  );
+  assert.equal((await queue.getJob(added[21].id)).returnvalue, 42);
+  assert.equal((await queue.getMetrics("completed")).meta.count, 200);
+  await waitUntil(async () => (await queue.getWorkersCount()) === 2, "the list of workers");
+  assert.equal((await queue.clean(0, 50)).length, 50);
+  await queue.obliterate();
+  assert.equal(await queue.getCompletedCount(), 0);
+});
+
+test("one node - QueueEvents reports progress, results and failures", async (t) => {
+  const queue = open(t, Queue);
+  const events = open(t, QueueEvents, { lastEventId: "0" });
+  const progress = once(events, "progress");
+  work(t, async (job) => {
+    if (job.name === "bad") throw new Error("no luck");
+    await job.updateProgress({ percent: 50 });
+    await job.log("halfway");
+    return { city: "Köln" };
+  });
+  const good = await queue.add("good", {});
+  assert.deepEqual(await good.waitUntilFinished(events), { city: "Köln" });
+  assert.deepEqual((await progress)[0], { jobId: good.id, data: { percent: 50 } });
+  assert.deepEqual((await queue.getJobLogs(good.id)).logs, ["halfway"]);
+  await assert.rejects((await queue.add("bad", {})).waitUntilFinished(events), /no luck/);
+});
+
+test("one node - jobs are retried and delayed", async (t) => {
+  const queue = open(t, Queue);
+  work(t, async (job) => {
+    if (job.name === "flaky" && job.attemptsMade < 2) throw new Error("not yet");
+    return Date.now();
+  });
+  const flaky = await queue.add("flaky", {}, { attempts: 3, backoff: { type: "exponential", delay: 20 } });
+  const delayed = await queue.add("delayed", {}, { delay: 300 });
+  await completes(queue, 2);
+  assert.equal((await queue.getJob(flaky.id)).attemptsMade, 3);
+  assert.ok((await queue.getJob(delayed.id)).returnvalue >= delayed.timestamp + 300);
+});
+
+test("one node - a paused queue resumes by priority, without duplicates", async (t) => {
+  const queue = open(t, Queue);
+  const order = [];
+  await queue.pause();
+  work(t, async (job) => order.push(job.opts.priority));
+  for (const priority of [3, 2_000_000, 1, 3, 2]) {
+    await queue.add("job", {}, { priority, deduplication: { id: `p${priority}` } });
+  }
+  await queue.resume();
+  await completes(queue, 4);
+  assert.deepEqual(order, [1, 2, 3, 2_000_000]);
+});
+
+test("one node - a flow's parent gets the results of its children", async (t) => {
+  const queue = open(t, Queue);
+  const flows = new FlowProducer({ connection: { url: A } });
+  t.after(() => flows.close());
+  work(t, async (job) =>
+    Object.values(await job.getChildrenValues()).reduce((sum, value) => sum + value, job.data.number),
+  );
+  const children = jobs(5).map((job) => ({ ...job, queueName: t.name }));
+  const { job } = await flows.add({ name: "sum", queueName: t.name, data: { number: 100 }, children });
+  await completes(queue, 6);
+  assert.equal((await queue.getJob(job.id)).returnvalue, 110);
+  assert.equal((await queue.getDependencies(job.id, "processed", 0, -1)).items.length, 5);
+});
+
+test("one node - job schedulers repeat jobs", async (t) => {
+  const queue = open(t, Queue);
+  const runs = { interval: 0, cron: 0 };
+  work(t, async (job) => runs[job.name]++);
+  await queue.upsertJobScheduler("interval", { every: 100 });
+  await queue.upsertJobScheduler("cron", { pattern: "* * * * * *" });
+  await waitUntil(() => runs.interval >= 3 && runs.cron >= 2, "the repetitions");
+  assert.ok(await queue.removeJobScheduler("interval"));
+  assert.deepEqual(
+    (await queue.getJobSchedulers()).map((scheduler) => scheduler.key),
+    ["cron"],
+  );
+});
+
+test("one node - a rate limit holds jobs back", async (t) => {
+  const queue = open(t, Queue);
+  await queue.addBulk(jobs(3));
+  const start = Date.now();
+  work(t, async () => Date.now(), { limiter: { max: 1, duration: 200 } });
+  await completes(queue, 3);
+  assert.ok(Date.now() - start >= 400);
+});
+
+test("one node - the job of a dead worker goes to another", async (t) => {
+  const queue = open(t, Queue);
+  const { id } = await queue.add("job", {});
+  const dead = work(t, null, { lockDuration: 100, stalledInterval: 100 });
+  assert.equal((await dead.getNextJob("token")).id, id);
+  work(t, async () => "recovered", { stalledInterval: 100 });
+  await completes(queue, 1);
+  assert.equal((await queue.getJob(id)).stalledCounter, 1);
+});
+
+test("one node - a relay delivers messages", async (t) => {
+  const [sender, receiver] = numbers(2).map(() => new Relay({ connection: { url: A } }));
+  t.after(() => Promise.all([sender.close(), receiver.close()]));
+  const received = [];
+  await receiver.subscribe("orders.*", (message) => received.push(message.data));
+  await sender.publish("orders.new", { id: 1 });
+  await waitUntil(() => received.length, "the message");
+  assert.deepEqual(received, [{ id: 1 }]);
+});
+
+test("two nodes give two jobs the same ID, and one is lost", async (t) => {
+  const queues = [A, B].map((url) => open(t, Queue, { url }));
+  await partition(async () => {
+    for (const queue of queues) assert.equal((await queue.add("job", {})).id, "1");
+  });
+  const waiting = await queues[0].getWaiting();
+  assert.deepEqual([...new Set(waiting.map((job) => job.id))], ["1"]);
+});
