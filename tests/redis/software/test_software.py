@@ -34,7 +34,7 @@ token_hash = "sha256:{hashlib.sha256(TOKEN.encode()).hexdigest()}"
 spaces = ["redis"]
 may = "write"
 """
-EVERY_NODE, ONE_NODE = "Every node", "One node"
+EVERY_NODE, ONE_NODE, NO_NODE = "Every node", "One node", "No node"
 
 
 class Row(NamedTuple):
@@ -60,6 +60,9 @@ ROWS = [
     Row("RQ", "rq", ONE_NODE, "check_rq.py"),
     Row("Huey", "huey", ONE_NODE, "check_huey.py"),
     Row("BullMQ", "bullmq", ONE_NODE, "check_bullmq.js"),
+    Row("`channels_redis`: large messages", "channels-redis", NO_NODE, "check_channels.py"),
+    Row("Celery: large results in a chord", "celery", NO_NODE, "check_celery.py"),
+    Row("Huey: large delayed tasks", "huey", NO_NODE, "check_huey.py"),
 ]
 
 

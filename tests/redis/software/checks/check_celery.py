@@ -2,6 +2,7 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 from celery import chord
+from celery.exceptions import ChordError
 from celery_app import connect
 from cluster import A, B, partition, worker
 from real_nodes import PATIENCE, wait_until
@@ -33,6 +34,22 @@ def test_one_node_runs_chains_and_chords(app):
     assert chain.delay().get(PATIENCE) == 13
     parts = [app.signature("add", (number, number)) for number in range(10)]
     assert chord(parts, app.signature("total"), app=app).delay().get(PATIENCE) == 90
+
+
+def test_no_node_takes_a_large_result_in_an_ordered_chord(app):
+    def run(queue):
+        parts = [app.signature("add", (text, "y"), queue=queue)]
+        body = app.signature("add", (["z"],), queue=queue)
+        return chord(parts, body, app=app).delay().get(PATIENCE)
+
+    text = "x" * 100_000
+    assert app.send_task("add", (text, "y")).get(PATIENCE) == text + "y"
+    with pytest.raises(ChordError, match="ResponseError"):
+        run("celery")
+
+    options = "--pool=solo", "--without-mingle", "--queues=unordered", "--hostname=unordered@a"
+    with worker(A, "celery_app", "--config=celery_unordered", "worker", *options):
+        assert run("unordered") == [text + "y", "z"]
 
 
 def test_one_node_controls_workers(app):

@@ -5,6 +5,7 @@ from channels_redis.core import RedisChannelLayer
 from channels_redis.pubsub import RedisPubSubChannelLayer
 from cluster import URLS, partition, synchronize
 from real_nodes import PATIENCE
+from redis import ResponseError
 
 
 @pytest.fixture
@@ -46,6 +47,20 @@ async def test_every_node_reaches_groups_and_consumers(layers):
     await a.send(on_b, {"type": "chat", "n": "direct"})
     assert await receive(a, on_a) == ["group"]
     assert await receive(b, on_b) == ["direct"]
+
+
+async def test_no_node_takes_a_large_message_except_through_pubsub(layers):
+    a, _ = layers
+    with pytest.raises(ResponseError, match="4096"):
+        await a.send(await a.new_channel(), {"type": "chat", "n": "x" * 4096})
+
+    sender, receiver = (RedisPubSubChannelLayer(hosts=layer.hosts) for layer in layers)
+    channel = await receiver.new_channel()
+    synchronize()
+    await sender.send(channel, {"type": "chat", "n": "x" * 100_000})
+    assert await receive(receiver, channel) == ["x" * 100_000]
+    await sender.flush()
+    await receiver.flush()
 
 
 async def test_one_node_shares_a_named_channel_among_workers(layers):

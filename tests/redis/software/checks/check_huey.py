@@ -2,10 +2,11 @@ import time
 
 import pytest
 from cluster import URLS, A, partition, worker
-from huey import RedisHuey
+from huey import PriorityRedisHuey, RedisHuey
 from huey.exceptions import TaskException, TaskLockedException
 from huey_app import add, flaky, huey, now
 from real_nodes import PATIENCE
+from redis import ResponseError
 
 WAIT = {"blocking": True, "timeout": PATIENCE, "max_delay": 0.05}
 
@@ -28,6 +29,15 @@ def test_one_node_retries_and_delays(consumer):
     retried, delayed = flaky(), now.schedule(delay=0.5)
     assert retried.get(**WAIT) == 3
     assert delayed.get(**WAIT) >= due
+
+
+def test_no_node_takes_a_large_task_with_a_delay_or_priority(consumer):
+    text = "x" * 100_000
+    assert add(text, "y").get(**WAIT) == text + "y"
+    with pytest.raises(ResponseError, match="4096"):
+        huey.add_schedule(add.s(text, "y"))  # as the consumer does with a task that is not due
+    with pytest.raises(ResponseError, match="4096"):
+        PriorityRedisHuey("priority", url=A).storage.enqueue(text.encode())
 
 
 def test_one_node_locks_a_task():
