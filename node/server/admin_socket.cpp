@@ -16,7 +16,7 @@ constexpr std::chrono::milliseconds turn_max{10};
 
 class AdminConnection {
  public:
-  AdminConnection(Server& server, Connection& connection, AdminPeer peer)
+  AdminConnection(ServerState& server, Connection& connection, AdminPeer peer)
       : session_{server, connection},
         connection_(connection),
         input_(connection.input()),
@@ -52,7 +52,7 @@ class AdminConnection {
   }
 
   std::string too_large() const {
-    const Server& server = session_.server;
+    const ServerState& server = session_.server;
     if (server.request_bytes_max() == request_bytes_max) return request_too_large().message;
     return "the request is too large for a memory_max of " +
            std::to_string((server.options().memory_max + 999'999) / 1'000'000) +
@@ -156,7 +156,7 @@ class AdminConnection {
 
 }  // namespace
 
-Task<> serve_admin(Server& server, Connection& connection, AdminPeer peer) {
+Task<> serve_admin(ServerState& server, Connection& connection, AdminPeer peer) {
   AdminConnection admin(server, connection, peer);
   co_return co_await admin.serve();
 }

@@ -1,7 +1,5 @@
 #include "server/server.h"
 
-#include <prometheus/metric_family.h>
-#include <prometheus/text_serializer.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,7 +11,6 @@
 #include "server/http/metrics_routes.h"
 #include "server/http/routes.h"
 #include "server/io/listening.h"
-#include "server/requests/request_limits.h"
 
 namespace rejoin::node {
 
@@ -46,40 +43,39 @@ std::string url_of(const HttpConfig& config, const std::string& address) {
 
 Status Server::open() try {
   // All addresses are known before any request can ask for them.
-  Descriptor http = require(listen_for("http", options_.http.listen));
-  Descriptor metrics = require(listen_for("metrics", options_.metrics_listen));
-  const bool has_listener = http.get() >= 0 || metrics.get() >= 0 || !redis_address_.empty();
-  if (options_.admin_socket.empty() && !has_listener) return {};
-  auto loop = std::make_unique<EventLoop>(server_threads(options_));
+  Descriptor http = require(listen_for("http", options().http.listen));
+  Descriptor metrics = require(listen_for("metrics", options().metrics_listen));
+  const bool has_listener = http.get() >= 0 || metrics.get() >= 0 || !redis_address().empty();
+  if (options().admin_socket.empty() && !has_listener) return {};
+  auto loop = std::make_unique<EventLoop>(server_threads(options()));
 
-  if (!options_.admin_socket.empty()) {
-    Descriptor admin = require(listen_unix(options_.admin_socket));
+  if (!options().admin_socket.empty()) {
+    Descriptor admin = require(listen_unix(options().admin_socket));
     has_admin_socket_ = true;
     loop->listen(std::move(admin),
-                 {fitted_connections(admin_connections_max, options_.memory_max),
+                 {fitted_connections(admin_connections_max, options().memory_max),
                   refusal_line("busy", "too many admin connections; close one"),
                   [this](Connection& client) { return serve_admin(*this, client); }, true});
   }
   if (metrics.get() >= 0) {
-    metrics_address_ = own_address(metrics.get());
+    set_metrics_address(own_address(metrics.get()));
     loop->listen(std::move(metrics),
                  {scrapers_max, HttpExchange::busy_answer(), metrics_service(*this), true});
   }
   if (http.get() >= 0) {
-    http_url_ = url_of(options_.http, own_address(http.get()));
-    const std::string& listen = options_.http.listen;
-    const bool has_tls = credentials_.tls("http") != nullptr;
+    set_http_url(url_of(options().http, own_address(http.get())));
+    const std::string& listen = options().http.listen;
+    const bool has_tls = credentials().tls("http") != nullptr;
     const bool is_bare = !has_tls && !listen.starts_with("127.") && !listen.starts_with("[::1]");
-    engine_.log(
-        {is_bare ? log_warn : log_info, "http_open",
-         "serving " + http_url_ +
+    log({is_bare ? log_warn : log_info, "http_open",
+         "serving " + http_url() +
              (is_bare ? " to the network without TLS: tokens and data can be read in transit"
                       : "")});
     const std::string random = hash_of_access_token(require(make_access_token()));
-    process_id_ = random.substr(random.size() - process_id_digits);
+    set_process_id(random.substr(random.size() - process_id_digits));
     const auto serve = std::bind_front(&Server::serve_http, this);
-    const auto wanted = static_cast<std::size_t>(options_.http.connections_max);
-    loop->listen(std::move(http), {fitted_connections(wanted, options_.memory_max),
+    const auto wanted = static_cast<std::size_t>(options().http.connections_max);
+    loop->listen(std::move(http), {fitted_connections(wanted, options().memory_max),
                                    has_tls ? "" : HttpExchange::busy_answer(), serve, true});
   }
   const std::lock_guard guard(mutex_);
@@ -92,19 +88,19 @@ Status Server::open() try {
 }
 
 void Server::open_simulated(std::string process_id) {
-  process_id_ = std::move(process_id);
-  is_simulated_ = true;
-  set_access(options_.access);
+  set_process_id(std::move(process_id));
+  set_simulated();
+  set_access(options().access);
 }
 
 Task<> Server::serve_http(Connection& client) {
-  if (const TlsContext context = credentials_.tls("http")) client.use_tls(context);
-  return HttpExchange::serve(client, options_.http.client_timeout, options_.http.keep_alive,
+  if (const TlsContext context = credentials().tls("http")) client.use_tls(context);
+  return HttpExchange::serve(client, options().http.client_timeout, options().http.keep_alive,
                              [this](HttpExchange& exchange) { return route(*this, exchange); });
 }
 
 void Server::start_loop(std::unique_ptr<EventLoop> loop) {
-  loop->repeat([this] { return uploads_.abandon_idle(); });
+  loop->repeat([this] { return uploads().abandon_idle(); });
   loop->repeat([this] { return refresh_credentials(); });
   loop_ = std::move(loop);
   loop_->start();
@@ -114,7 +110,7 @@ Result<Descriptor> Server::connect_local(bool may_watch) {
   const std::lock_guard guard(mutex_);
   if (is_closed_) return make_error(ErrorCode::closed, "the node has stopped");
   REJOIN_TRY_ASSIGN(SocketPair sockets, make_socket_pair());
-  if (!loop_) start_loop(std::make_unique<EventLoop>(server_threads(options_)));
+  if (!loop_) start_loop(std::make_unique<EventLoop>(server_threads(options())));
   const AdminPeer peer = may_watch ? AdminPeer::local_watch : AdminPeer::local_commands;
   loop_->adopt(std::move(sockets.nonblocking),
                [this, peer](Connection& client) { return serve_admin(*this, client, peer); });
@@ -127,13 +123,13 @@ void Server::close() {
   std::unique_ptr<EventLoop> loop = std::move(loop_);
   guard.unlock();
   loop.reset();
-  if (std::exchange(has_admin_socket_, false)) ::unlink(options_.admin_socket.c_str());
-  slow_jobs_.end();
-  uploads_.abandon_idle({});
+  if (std::exchange(has_admin_socket_, false)) ::unlink(options().admin_socket.c_str());
+  slow_jobs().end();
+  uploads().abandon_idle({});
 }
 
 bool Server::drain() {
-  const bool is_first = !is_draining_.exchange(true);
+  const bool is_first = begin_drain();
   std::unique_lock guard(mutex_);
   EventLoop* const loop = loop_.get();
   guard.unlock();  // the loop takes it too
@@ -141,77 +137,9 @@ bool Server::drain() {
   return loop == nullptr || loop->drain();
 }
 
-Status Server::reload(const NodeOptions& options) {
-  if (Status loaded = credentials_.load_certificates(); !loaded) return loaded;
-  set_access(options.access);
-  encrypts_backups_ = !options.backup.encryption_secret.empty();
-  return {};
-}
-
-void Server::set_access(const std::vector<AccessRule>& rules) {
-  credentials_.set_rules(rules);
-  engine_.report_health(credentials_.health());
-  wake_connections();
-}
-
-Deadline Server::refresh_credentials() {
-  const std::uint64_t rules_version = tokens_.version();
-  credentials_.refresh();
-  engine_.report_health(credentials_.health());
-  if (tokens_.version() != rules_version) wake_connections();
-  return steady_now() + Credentials::refresh_interval;
-}
-
 void Server::wake_connections() {
   const std::lock_guard guard(mutex_);
   if (loop_) loop_->wake_all();  // streams end if their rule has changed
-}
-
-std::string Server::metrics() const {
-  prometheus::MetricFamily refused{"rejoin_access_refused_total",
-                                   "Requests that were denied access, by reason.",
-                                   prometheus::MetricType::Counter,
-                                   {}};
-  for (const std::uint64_t count : tokens_.refusals()) {
-    prometheus::ClientMetric metric;
-    metric.label.push_back({"reason", access_refusal_names[refused.metric.size()]});
-    metric.counter.value = static_cast<double>(count);
-    refused.metric.push_back(std::move(metric));
-  }
-  prometheus::MetricFamily expiry{
-      "rejoin_tls_certificate_expiry_timestamp_seconds",
-      "Unix time at which the certificate that a listener serves expires. Absent without TLS.",
-      prometheus::MetricType::Gauge,
-      {}};
-  for (const auto& [listener, validity] : credentials_.validities()) {
-    prometheus::ClientMetric& metric = expiry.metric.emplace_back();
-    metric.label.push_back({"listener", listener});
-    metric.gauge.value = static_cast<double>(validity.not_after.time_since_epoch().count());
-  }
-  const prometheus::Serializer& serializer = prometheus::TextSerializer();
-  return node_.metrics() + serializer.Serialize({refused, expiry});
-}
-
-// Parsed and written, a request of small values takes some fifty times its size.
-std::size_t Server::request_bytes_max() const {
-  const std::size_t affordable = options_.memory_max == 0 ? SIZE_MAX : options_.memory_max / 256;
-  return std::min(node::request_bytes_max, affordable);
-}
-
-void Server::flush_after_turn(Connection& connection, const Space& space) {
-  if (connection.has_after_turn()) return;
-  connection.after_turn([written = space]() mutable { written.flush(); });
-}
-
-void Server::on_stop_request(std::function<void()> handler) {
-  const std::lock_guard guard(mutex_);
-  stop_handler_.swap(handler);  // the previous one is destroyed after the lock is released
-}
-
-bool Server::request_stop() {
-  const std::lock_guard guard(mutex_);
-  if (stop_handler_) stop_handler_();
-  return stop_handler_ != nullptr;
 }
 
 }  // namespace rejoin::node

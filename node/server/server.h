@@ -1,36 +1,21 @@
 // The servers of one node: the admin socket, HTTP, and the metrics address.
 #pragma once
 
-#include <atomic>
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
 
-#include "base/fill_state.h"
-#include "rejoin/node/node_handle.h"
-#include "rejoin/node/options.h"
-#include "server/access/credentials.h"
-#include "server/access/tokens.h"
-#include "server/attachments/uploads.h"
 #include "server/io/event_loop.h"
-#include "server/slow_jobs.h"
+#include "server/state/server_state.h"
 
 namespace rejoin::node {
 
-class Search;
-
 // Thread-safe, except for open(), drain() and close().
-class Server {
+class Server : public ServerState {
  public:
-  // What the server needs of the engine, beyond the public API.
-  struct Engine {
-    std::function<void(LogEntry)> log;
-    FillCheck fill_state;
-    std::function<void(ListenerHealth)> report_health;
-  };
   Server(NodeHandle node, NodeOptions options, Engine engine)
-      : node_(std::move(node)), options_(std::move(options)), engine_(std::move(engine)) {}
+      : ServerState(std::move(node), std::move(options), std::move(engine),
+                    [this] { wake_connections(); }) {}
 
   Status open();  // listens where the options say; after a first reload()
   void close();
@@ -41,75 +26,16 @@ class Server {
   // node waits for its reader without a time limit. Unless `may_watch`, it refuses the commands
   // that leave state on a connection.
   Result<Descriptor> connect_local(bool may_watch);
-  // Takes over these access rules and the present content of the certificate's files; or neither.
-  Status reload(const NodeOptions& options);
-  void set_search(std::shared_ptr<Search> search) { search_ = std::move(search); }  // before open()
-  void set_redis_address(std::string address) { redis_address_ = std::move(address); }  // likewise
-  void set_access(const std::vector<AccessRule>& rules);
-
-  NodeHandle& node() { return node_; }
-  const NodeOptions& options() const { return options_; }            // as they were at the start
-  const std::shared_ptr<Search>& search() const { return search_; }  // may be null
-  AccessTokens& tokens() { return tokens_; }
-  const Credentials& credentials() const { return credentials_; }
-  const FillCheck& fill_check() const { return engine_.fill_state; }
-  SlowJobs& slow_jobs() { return slow_jobs_; }
-  Uploads& uploads() { return uploads_; }
-  // These are empty without that server.
-  const std::string& http_url() const { return http_url_; }
-  const std::string& metrics_address() const { return metrics_address_; }
-  const std::string& redis_address() const { return redis_address_; }
-  // Identifies the process and not its store, because a disk can be replaced or rolled back between
-  // two starts, and a write that is resent after that would not be recognised.
-  const std::string& process_id() const { return process_id_; }
-  bool is_simulated() const { return is_simulated_; }
-  std::string metrics() const;
-  bool encrypts_backups() const { return encrypts_backups_; }
-  // The limit on a request, which is lower on a node with little memory.
-  std::size_t request_bytes_max() const;
-
-  // Group commit: all writes in one turn of an event loop share a batch. Only on that loop.
-  void flush_after_turn(Connection& connection, const Space& space);
-
-  // ---- A graceful stop (Node::drain) ----
-  void begin_stop() { is_stopping_ = true; }  // HTTP connections are no longer kept alive
-  bool is_stopping() const { return is_stopping_; }
   // Refuses new requests, and ends watches and long polls. Returns whether the running requests
   // have finished; call it until they have.
   bool drain();
-  bool is_draining() const { return is_draining_; }
-  void note_http_request() { last_http_request_ = steady_now(); }
-  Deadline last_http_request() const { return last_http_request_; }
-
-  void on_stop_request(std::function<void()> handler);
-  bool request_stop();  // false if there is no handler
 
  private:
   void start_loop(std::unique_ptr<EventLoop> loop);
-  Deadline refresh_credentials();
   void wake_connections();
 
-  NodeHandle node_;
-  const NodeOptions options_;
-  const Engine engine_;
-  std::shared_ptr<Search> search_;
-  AccessTokens tokens_{engine_.log};
-  Credentials credentials_{options_, tokens_, engine_.log};
-  SlowJobs slow_jobs_;
-  Uploads uploads_;
-  std::string http_url_;
-  std::string metrics_address_;
-  std::string redis_address_;
-  std::string process_id_;
-  bool is_simulated_ = false;
   bool has_admin_socket_ = false;
-  std::atomic<bool> encrypts_backups_ = false;
-  std::atomic<bool> is_stopping_ = false;
-  std::atomic<bool> is_draining_ = false;
-  std::atomic<Deadline> last_http_request_ = Deadline::min();
-
-  mutable std::mutex mutex_;
-  std::function<void()> stop_handler_;
+  std::mutex mutex_;
   std::unique_ptr<EventLoop> loop_;
   bool is_closed_ = false;
 };

@@ -1,5 +1,5 @@
 // A reply has the same text whether or not it is built as a JSON tree.
-#include "server/reply.h"
+#include "server/requests/reply.h"
 
 #include <gtest/gtest.h>
 

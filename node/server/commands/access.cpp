@@ -1,7 +1,7 @@
 // Commands about access rules and tokens.
 #include "config/config.h"
 #include "rejoin/node/access_token.h"
-#include "server/commands/table.h"
+#include "server/commands/command.h"
 
 namespace rejoin::node {
 
@@ -22,7 +22,7 @@ Response describe_caller(Request& request) {
 }
 
 Response make_ticket(Request& request) {
-  Server& server = request.session.server;
+  ServerState& server = request.session.server;
   const std::string& name = request.fields.text("name");
   require(validate_name("name", name));
   if (server.http_url().empty()) {

@@ -2,8 +2,8 @@
 #include <utility>
 
 #include "rejoin/crdt/base64.h"
-#include "server/attachments/reading.h"
-#include "server/commands/table.h"
+#include "server/commands/attachment_reading.h"
+#include "server/commands/command.h"
 
 namespace rejoin::node {
 namespace {

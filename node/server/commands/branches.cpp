@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <set>
 
+#include "server/commands/command.h"
 #include "server/commands/history.h"
-#include "server/commands/table.h"
 
 namespace rejoin::node {
 

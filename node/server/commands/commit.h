@@ -1,7 +1,7 @@
 // The fields and the response that all commands that commit have in common.
 #pragma once
 
-#include "server/request.h"
+#include "server/state/request.h"
 
 namespace rejoin::node {
 

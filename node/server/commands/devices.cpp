@@ -5,9 +5,9 @@
 
 #include "rejoin/crdt/held_writes.h"
 #include "rejoin/crdt/json.h"
+#include "server/commands/command.h"
 #include "server/commands/commit.h"
 #include "server/commands/space_pages.h"
-#include "server/commands/table.h"
 
 namespace rejoin::node {
 namespace {

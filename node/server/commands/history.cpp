@@ -3,7 +3,7 @@
 
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/utc_time.h"
-#include "server/commands/table.h"
+#include "server/commands/command.h"
 
 namespace rejoin::node {
 

@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "rejoin/node/space_history.h"
-#include "server/request.h"
+#include "server/state/request.h"
 
 namespace rejoin::node {
 

@@ -5,8 +5,8 @@
 
 #include "base/counters.h"
 #include "base/time_now.h"
+#include "server/commands/command.h"
 #include "server/commands/space_pages.h"
-#include "server/commands/table.h"
 
 namespace rejoin::node {
 
@@ -92,7 +92,7 @@ const char* const status_fields =
     "counters: <integer>, traffic: <integer>";
 
 json report_status(Request& request) {
-  const Server& server = request.session.server;
+  const ServerState& server = request.session.server;
   const NodeHandle& node = request.node();
   const StorageStatus storage = node.storage_status();
   const NetworkStatus network = node.network_status();

@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "rejoin/crdt/types/map_walk.h"
+#include "server/commands/command.h"
 #include "server/commands/space_pages.h"
-#include "server/commands/table.h"
 #include "server/reads/reading.h"
 
 namespace rejoin::node {

@@ -7,8 +7,8 @@
 #include "rejoin/crdt/name_mark.h"
 #include "rejoin/crdt/types/map.h"
 #include "rejoin/node/rights.h"
+#include "server/commands/command.h"
 #include "server/commands/commit.h"
-#include "server/commands/table.h"
 
 namespace rejoin::node {
 namespace {

@@ -6,8 +6,8 @@
 #include <cstring>
 
 #include "rejoin/crdt/json.h"
+#include "server/commands/command.h"
 #include "server/commands/commit.h"
-#include "server/commands/table.h"
 
 namespace rejoin::node {
 namespace {

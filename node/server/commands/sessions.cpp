@@ -5,9 +5,9 @@
 
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/crdt/types/map_walk.h"
+#include "server/commands/command.h"
 #include "server/commands/history.h"
 #include "server/commands/session_filter.h"
-#include "server/commands/table.h"
 
 namespace rejoin::node {
 namespace {

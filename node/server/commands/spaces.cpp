@@ -1,5 +1,5 @@
 // Commands that close, drop, delete and repair a space.
-#include "server/commands/table.h"
+#include "server/commands/command.h"
 
 namespace rejoin::node {
 
@@ -20,8 +20,7 @@ Response run_with_peer(Request& request) {
         return (node.*operation)(space, peer, time_left);
       };
   ClientSession& session = request.session;
-  const Status outcome =
-      co_await session.server.slow_jobs().run(session, request.deadline, std::move(work));
+  const Status outcome = co_await session.run_slow_job(request.deadline, std::move(work));
   require(outcome);
   co_return json();
 }

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/operations/scope.h"
+#include "server/operations/table.h"
 
 namespace rejoin::node {
 
@@ -38,11 +38,6 @@ Response describe_commands(Request&) {
 }
 
 }  // namespace
-
-Permission permission_for(Needs needs) {
-  if (needs <= Needs::read) return Permission::read;
-  return needs == Needs::write ? Permission::write : Permission::operate;
-}
 
 const std::vector<Command>& command_table() {
   static const std::vector<Command> table = [] {

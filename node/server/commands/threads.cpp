@@ -6,7 +6,7 @@
 #include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/paging.h"
 #include "rejoin/crdt/types/map_walk.h"
-#include "server/commands/table.h"
+#include "server/commands/command.h"
 #include "server/threads/adapters.h"
 
 namespace rejoin::node {

@@ -1,8 +1,8 @@
 // Commands that undo and redo events.
 #include "rejoin/crdt/json.h"
+#include "server/commands/command.h"
 #include "server/commands/commit.h"
 #include "server/commands/history.h"
-#include "server/commands/table.h"
 
 namespace rejoin::node {
 

@@ -1,7 +1,7 @@
 // Commands that write to a space, and wait until a write is safe.
 #include "config/history_bounds.h"
+#include "server/commands/command.h"
 #include "server/commands/commit.h"
-#include "server/commands/table.h"
 #include "server/operations/guarded_write.h"
 
 namespace rejoin::node {
@@ -140,8 +140,7 @@ Response remove_in_steps(Request& request) {
     return {};
   };
   ClientSession& session = request.session;
-  const Status outcome =
-      co_await session.server.slow_jobs().run(session, request.deadline, std::move(work));
+  const Status outcome = co_await session.run_slow_job(request.deadline, std::move(work));
   require(outcome);
   co_return co_await commit.respond(*receipt);
 }

@@ -6,7 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include "server/attachments/reading.h"
+#include "server/commands/attachment_reading.h"
+#include "server/commands/authorization.h"
 #include "server/commands/table.h"
 #include "server/http/wording.h"
 
@@ -64,7 +65,7 @@ class AttachmentTransfer {
   void check_access() {
     auto caller = session_.server.tokens().caller_of(token_);
     session_.objection =
-        caller ? (*caller)->objection_to(command_, request_) : caller.error().message;
+        caller ? objection_to(**caller, command_, request_) : caller.error().message;
     if (session_.objection) refuse(ErrorCode::invalid_argument, session_.objection.value_or(""));
   }
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "server/http/exchange.h"
-#include "server/request.h"
+#include "server/state/request.h"
 
 namespace rejoin::node {
 

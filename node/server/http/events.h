@@ -1,7 +1,7 @@
 // `watch` and `feed` as server-sent events.
 #pragma once
 
-#include "server/dispatch.h"
+#include "server/commands/dispatch.h"
 #include "server/http/exchange.h"
 
 namespace rejoin::node {

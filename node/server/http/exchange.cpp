@@ -6,7 +6,7 @@
 #include <limits>
 #include <utility>
 
-#include "server/dispatch.h"
+#include "server/requests/reply.h"
 
 namespace rejoin::node {
 namespace {

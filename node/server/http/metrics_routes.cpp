@@ -45,7 +45,7 @@ class ScrapeCounts {
           .Add({}, prometheus::Summary::Quantiles{{0.5, 0.05}, {0.9, 0.01}, {0.99, 0.001}});
 };
 
-Task<> answer_scrape(Server& server, ScrapeCounts& counts, HttpExchange& exchange) {
+Task<> answer_scrape(ServerState& server, ScrapeCounts& counts, HttpExchange& exchange) {
   constexpr std::string_view type = "text/plain; charset=utf-8";
   exchange.close_afterwards();
   if (is_probe(exchange)) co_return co_await answer_probe(server, exchange);
@@ -66,7 +66,7 @@ Task<> answer_scrape(Server& server, ScrapeCounts& counts, HttpExchange& exchang
 
 }  // namespace
 
-std::function<Task<>(Connection&)> metrics_service(Server& server) {
+std::function<Task<>(Connection&)> metrics_service(ServerState& server) {
   return [&server, counts = std::make_shared<ScrapeCounts>()](Connection& connection) {
     return HttpExchange::serve(connection, scrape_patience, scrape_patience,
                                std::bind_front(answer_scrape, std::ref(server), std::ref(*counts)));

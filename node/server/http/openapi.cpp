@@ -2,10 +2,11 @@
 
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/access_token.h"
+#include "server/commands/table.h"
 #include "server/http/after_header.h"
 #include "server/http/events.h"
 #include "server/http/wording.h"
-#include "server/operations/scope.h"
+#include "server/operations/table.h"
 
 namespace rejoin::node {
 namespace {

@@ -53,7 +53,7 @@ Task<> relay_peer(Connection& peer, Connection& transport) {
 
 bool is_peer_link(const HttpExchange& exchange) { return exchange.path() == websocket::peer_path; }
 
-Task<> serve_peer_link(Server& server, HttpExchange& exchange) {
+Task<> serve_peer_link(ServerState& server, HttpExchange& exchange) {
   Connection& peer = exchange.connection();
   if (!server.options().wss.accept) {
     exchange.refuse(404, "not_found", "this node accepts no peers here; set wss.accept = true");

@@ -2,12 +2,12 @@
 // and ignores Host and Origin, because the CURVE handshake inside authenticates both nodes.
 #pragma once
 
-#include "server/dispatch.h"
+#include "server/commands/dispatch.h"
 #include "server/http/exchange.h"
 
 namespace rejoin::node {
 
 bool is_peer_link(const HttpExchange& exchange);
-Task<> serve_peer_link(Server& server, HttpExchange& exchange);
+Task<> serve_peer_link(ServerState& server, HttpExchange& exchange);
 
 }  // namespace rejoin::node

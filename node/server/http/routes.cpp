@@ -6,6 +6,7 @@
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/access_token.h"
 #include "rejoin/node/plain_text.h"
+#include "server/commands/table.h"
 #include "server/http/after_header.h"
 #include "server/http/attachment_route.h"
 #include "server/http/console_files.h"
@@ -85,7 +86,7 @@ std::optional<CausalToken> token_of_new_event(const std::string& space, const Re
   return CausalToken(space, std::move(clock));
 }
 
-bool turn_away(Server& server, HttpExchange& exchange, AccessRefusal reason,
+bool turn_away(ServerState& server, HttpExchange& exchange, AccessRefusal reason,
                const std::string& why) {
   server.tokens().refused(reason, exchange.connection().peer_address(), why);
   if (reason == AccessRefusal::host || reason == AccessRefusal::origin) {
@@ -98,7 +99,7 @@ bool turn_away(Server& server, HttpExchange& exchange, AccessRefusal reason,
   return false;
 }
 
-bool check_site(Server& server, HttpExchange& exchange) {
+bool check_site(ServerState& server, HttpExchange& exchange) {
   const HttpConfig& config = server.options().http;
   exchange.add_header("Vary", "Origin");
   if (!exchange.has_valid_host_header()) {
@@ -125,7 +126,7 @@ bool check_site(Server& server, HttpExchange& exchange) {
 }
 
 bool let_in(HttpExchange& exchange, ClientSession& session) {
-  Server& server = session.server;
+  ServerState& server = session.server;
   const std::string token = bearer_token(exchange);
   if (token.empty()) {
     return turn_away(
@@ -144,7 +145,7 @@ bool let_in(HttpExchange& exchange, ClientSession& session) {
 }
 
 // Lets a client resend a write to the process that may have run it (docs/reference/failover.md).
-bool check_addressee(Server& server, HttpExchange& exchange) {
+bool check_addressee(ServerState& server, HttpExchange& exchange) {
   const std::string& own = server.process_id();
   exchange.add_header(node_header, own);
   const std::string wanted = exchange.header(node_header);
@@ -168,7 +169,7 @@ Task<> send_response(HttpExchange& exchange, ClientSession& session, Reply respo
   co_return {};
 }
 
-Task<> log_in(Server& server, HttpExchange& exchange) {
+Task<> log_in(ServerState& server, HttpExchange& exchange) {
   const auto body = co_await exchange.read_body(login_bytes_max);
   if (!body) co_return {};
   static const Shape shape("ticket: text");
@@ -274,7 +275,7 @@ Task<> answer_attachment(HttpExchange& exchange, ClientSession& session) {
 }
 
 // The URLs that need a token.
-Task<> answer_api(Server& server, HttpExchange& exchange) try {
+Task<> answer_api(ServerState& server, HttpExchange& exchange) try {
   const std::string_view url = exchange.path();
   ClientSession session{server, exchange.connection()};
   exchange.add_header("Cache-Control", "no-store");
@@ -312,7 +313,7 @@ Task<> answer_api(Server& server, HttpExchange& exchange) try {
 
 }  // namespace
 
-Task<> route(Server& server, HttpExchange& exchange) {
+Task<> route(ServerState& server, HttpExchange& exchange) {
   if (server.is_stopping()) exchange.close_afterwards();
   if (is_probe(exchange)) return answer_probe(server, exchange);
   if (is_peer_link(exchange)) return serve_peer_link(server, exchange);
@@ -338,7 +339,7 @@ bool is_probe(const HttpExchange& exchange) {
   return exchange.path() == "/readyz" || exchange.path() == "/healthz";
 }
 
-Task<> answer_probe(Server& server, HttpExchange& exchange) {
+Task<> answer_probe(ServerState& server, HttpExchange& exchange) {
   constexpr std::string_view type = "text/plain; charset=utf-8";
   exchange.add_header("Cache-Control", "no-store");
   exchange.add_header("Allow", "GET, HEAD, OPTIONS");

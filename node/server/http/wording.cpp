@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "rejoin/node/text_file.h"
-#include "server/dispatch.h"
+#include "server/commands/dispatch.h"
 
 namespace rejoin::node {
 namespace {

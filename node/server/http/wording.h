@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/commands/table.h"
+#include "server/commands/command.h"
 
 namespace rejoin::node {
 

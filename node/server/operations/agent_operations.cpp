@@ -2,7 +2,7 @@
 #include "base/time_now.h"
 #include "rejoin/crdt/agent/budget.h"
 #include "rejoin/crdt/agent/session.h"
-#include "server/operations/scope.h"
+#include "server/operations/table.h"
 
 namespace rejoin::node {
 

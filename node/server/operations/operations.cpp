@@ -3,7 +3,7 @@
 #include <limits>
 
 #include "rejoin/crdt/json.h"
-#include "server/operations/scope.h"
+#include "server/operations/table.h"
 
 namespace rejoin::node {
 

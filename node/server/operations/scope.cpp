@@ -16,7 +16,7 @@ Status apply_operation(Scope& scope, const nlohmann::json& object, std::size_t n
   if (!name.is_string()) (void)Fields(object, envelope, {"operation", number});  // throws
   const auto& wanted = name.get_ref<const std::string&>();
   const auto is_valid = [&](const Operation& one) { return scope.is_root || !one.needs_root; };
-  for (const Operation& operation : operation_table()) {
+  for (const Operation& operation : scope.request.operations) {
     if (operation.name != wanted || !is_valid(operation)) continue;
     const Fields fields(object, operation.fields, {"operation", number}, {"op"});
     Operand operand{scope, fields};
@@ -24,7 +24,7 @@ Status apply_operation(Scope& scope, const nlohmann::json& object, std::size_t n
     return operation.run(operand);
   }
   std::string all;
-  for (const Operation& one : operation_table()) {
+  for (const Operation& one : scope.request.operations) {
     if (is_valid(one)) all.append(all.empty() ? "" : ", ").append(one.name);
   }
   return make_error(ErrorCode::invalid_argument,
@@ -68,26 +68,6 @@ Status apply_all(Scope scope, const nlohmann::json& operations) {
     if (scope.request.is_repeated) break;
   }
   return {};
-}
-
-Status apply_operations(Transaction& transaction, const nlohmann::json& operations,
-                        OperationResults& results) {
-  results.clear();
-  Applying request{transaction, results};
-  Status applied;
-  try {
-    applied = apply_all({request, transaction.root(), true}, operations);
-  } catch (const RequestError& refusal) {
-    applied = refusal.error;
-  }
-  if (request.is_repeated) transaction.rollback_to(0);
-  if (request.is_repeated || !applied) results.clear();
-  return applied;
-}
-
-Status apply_operations(Transaction& transaction, const nlohmann::json& operations) {
-  OperationResults unread;
-  return apply_operations(transaction, operations, unread);
 }
 
 }  // namespace rejoin::node

@@ -1,14 +1,18 @@
 // How the operations of `apply` are declared, and what they work on.
 #pragma once
 
-#include "server/operations/operations.h"
+#include "rejoin/crdt/transaction.h"
+#include "server/operations/results.h"
 #include "server/reads/reading.h"
 #include "server/requests/fields.h"
 
 namespace rejoin::node {
 
+struct Operation;
+
 // The state of one request.
 struct Applying {
+  const std::vector<Operation>& operations;  // all that exist, because some contain others
   Transaction& transaction;
   OperationResults& results;
   Reading reading = {};
@@ -48,10 +52,6 @@ struct Operation {
   Status (*run)(Operand&);  // may throw RequestError
   bool needs_root = false;  // it cannot be used inside a list element or a tree node
 };
-
-const std::vector<Operation>& operation_table();
-std::vector<Operation> typed_operations();  // texts, trees, sorted sets, rights and expiry
-std::vector<Operation> agent_operations();
 
 Status apply_all(Scope scope, const nlohmann::json& operations);
 

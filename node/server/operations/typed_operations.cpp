@@ -1,7 +1,7 @@
 // Operations on texts, trees, sorted sets, the rights of bounded counters, and expiry.
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/json.h"
-#include "server/operations/scope.h"
+#include "server/operations/table.h"
 
 namespace rejoin::node {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "rejoin/crdt/json.h"
-#include "server/threads/source.h"
+#include "server/threads/unreadable.h"
 
 namespace rejoin::node::threads {
 

@@ -10,13 +10,9 @@
 
 #include "rejoin/node/space.h"
 #include "server/access/caller.h"
+#include "server/threads/unreadable.h"
 
 namespace rejoin::node::threads {
-
-// A value is damaged, missing, too large, or in a format that is not decoded.
-struct Unreadable : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
 
 // The thread has a part outside the caller's rule. The message is its path.
 struct OutsideRule : std::runtime_error {

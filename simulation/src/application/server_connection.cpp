@@ -4,6 +4,7 @@
 
 #include "application/node_process.h"
 #include "server/admin_socket.h"
+#include "server/server.h"
 
 namespace rejoin::simulation {
 

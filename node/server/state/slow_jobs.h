@@ -13,8 +13,6 @@
 
 namespace rejoin::node {
 
-struct ClientSession;
-
 // Thread-safe. The thread starts with the first job.
 class SlowJobs {
  public:
@@ -26,8 +24,9 @@ class SlowJobs {
   SlowJobs(const SlowJobs&) = delete;
   SlowJobs& operator=(const SlowJobs&) = delete;
 
-  // If the session is abandoned, a job that has begun continues, and any other is discarded.
-  Task<Status> run(const ClientSession& session, Deadline deadline, Work work);
+  // If the request is abandoned, a job that has begun continues, and any other is discarded.
+  Task<Status> run(Connection& connection, std::function<bool()> is_abandoned, Deadline deadline,
+                   Work work);
   void end();  // waits for the job that has begun
 
  private:

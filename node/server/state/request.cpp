@@ -1,4 +1,4 @@
-#include "server/request.h"
+#include "server/state/request.h"
 
 #include <atomic>
 

@@ -1,4 +1,4 @@
-#include "server/reply.h"
+#include "server/requests/reply.h"
 
 #include <utility>
 
@@ -39,6 +39,12 @@ std::string reply_line(Reply reply) {
   }
   line.append(R"("ok":true,"token":")").append(token).append("\"}\n");
   return line;
+}
+
+std::string refusal_line(std::string_view code, std::string_view message) {
+  return json_text(
+             {{"ok", false}, {"error", {{"code", code}, {"message", message}, {"where", ""}}}}) +
+         '\n';
 }
 
 }  // namespace rejoin::node

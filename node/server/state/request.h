@@ -5,19 +5,17 @@
 #include <optional>
 
 #include "base/disk_waits.h"
-#include "server/commands/watch.h"
-#include "server/reply.h"
 #include "server/requests/fields.h"
-#include "server/server.h"
+#include "server/requests/reply.h"
+#include "server/state/server_state.h"
+#include "server/state/watch.h"
 
 namespace rejoin::node {
 
-// From this size on, the JSON of a request or response is handled on the thread pool.
-inline constexpr std::size_t large_json_bytes = 64U << 10;
 inline constexpr std::chrono::milliseconds default_timeout{10'000};
 
 struct ClientSession {
-  Server& server;
+  ServerState& server;
   Connection& connection;
   std::shared_ptr<const Caller> caller = {};  // null for the owner of the admin socket
   std::optional<CausalToken> after = {};      // is waited for before a request on its space runs
@@ -38,6 +36,10 @@ struct ClientSession {
   // These hold no thread, and end early if the session is abandoned.
   Task<Status> wait(const Space& space, const WaitCondition& condition, Deadline deadline) const;
   Task<> sleep_until(Deadline deadline) const;
+  Task<Status> run_slow_job(Deadline deadline, SlowJobs::Work work) const {
+    return server.slow_jobs().run(
+        connection, [this] { return is_abandoned(); }, deadline, std::move(work));
+  }
   // Runs a read or transaction on the event loop. If it is large, or turns out to need the disk, it
   // runs on the pool, so it must be able to start over.
   template <class Work>

@@ -4,10 +4,14 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "rejoin/crdt/id.h"
 
 namespace rejoin::node {
+
+// From this size on, the JSON of a request or response is handled on the thread pool.
+inline constexpr std::size_t large_json_bytes = 64U << 10;
 
 struct Reply {  // NOLINT(bugprone-exception-escape): a null JSON value throws nothing
   struct Commit {
@@ -25,5 +29,7 @@ struct Reply {  // NOLINT(bugprone-exception-escape): a null JSON value throws n
 nlohmann::json reply_json(Reply reply);
 // The text of reply_json(), and a newline.
 std::string reply_line(Reply reply);
+// The response to a request that was not run.
+std::string refusal_line(std::string_view code, std::string_view message);
 
 }  // namespace rejoin::node

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/request.h"
+#include "server/state/request.h"
 
 namespace rejoin::node {
 
@@ -14,7 +14,5 @@ void parse_request(std::string_view text, nlohmann::json& request);
 Task<Reply> run_request(ClientSession& session, nlohmann::json& request);
 // Returns the response as a line.
 Task<std::string> response_line(ClientSession& session, Reply reply);
-// The response to a request that was not run.
-std::string refusal_line(std::string_view code, std::string_view message);
 
 }  // namespace rejoin::node

@@ -1,4 +1,4 @@
-#include "server/commands/tail.h"
+#include "server/state/tail.h"
 
 #include <algorithm>
 #include <array>

@@ -1,9 +1,10 @@
-#include "server/commands/watch.h"
+#include "server/state/watch.h"
 
 #include "rejoin/crdt/excerpt.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/paging.h"
-#include "server/request.h"
+#include "server/requests/fields.h"
+#include "server/requests/reply.h"
 
 namespace rejoin::node {
 

@@ -1,4 +1,4 @@
-#include "server/attachments/reading.h"
+#include "server/commands/attachment_reading.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "server/access/places.h"
+#include "server/commands/places.h"
 
 #include <algorithm>
 #include <iterator>
@@ -6,7 +6,6 @@
 
 #include "base/named_path.h"
 #include "rejoin/crdt/agent/session.h"
-#include "server/commands/table.h"
 
 namespace rejoin::node {
 namespace {

@@ -9,9 +9,9 @@
 
 #include "base/named_path.h"
 #include "rejoin/node/space.h"
-#include "server/commands/reported_state.h"
-#include "server/commands/tail.h"
 #include "server/io/connection.h"
+#include "server/state/reported_state.h"
+#include "server/state/tail.h"
 
 namespace rejoin::node {
 

@@ -1,4 +1,4 @@
-#include "server/commands/reported_state.h"
+#include "server/state/reported_state.h"
 
 #include <nlohmann/json.hpp>
 #include <string>

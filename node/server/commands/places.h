@@ -2,13 +2,11 @@
 #pragma once
 
 #include <functional>
-#include <nlohmann/json_fwd.hpp>
 
 #include "rejoin/crdt/path.h"
+#include "server/commands/command.h"
 
 namespace rejoin::node {
-
-struct Command;
 
 // The request touches nothing but what has the name of one of these, of whatever type, and what is
 // below. The root stands for all that cannot be told.

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "rejoin/node/attachments.h"
-#include "server/request.h"
+#include "server/state/request.h"
 
 namespace rejoin::node {
 

@@ -1,9 +1,7 @@
-#include "server/slow_jobs.h"
+#include "server/state/slow_jobs.h"
 
 #include <algorithm>
 #include <utility>
-
-#include "server/request.h"
 
 namespace rejoin::node {
 
@@ -40,13 +38,14 @@ class SlowJobs::Queued {
   const std::shared_ptr<Job> job_;
 };
 
-Task<Status> SlowJobs::run(const ClientSession& session, Deadline deadline, Work work) {
+Task<Status> SlowJobs::run(Connection& connection, std::function<bool()> is_abandoned,
+                           Deadline deadline, Work work) {
   constexpr std::chrono::milliseconds time_to_begin{100};
   const Deadline until = std::max(deadline, steady_now() + time_to_begin);
-  const Queued job(*this, {std::move(work), until, &session.connection});
-  while (!session.is_abandoned()) {
+  const Queued job(*this, {std::move(work), until, &connection});
+  while (!is_abandoned()) {
     if (std::optional<Status> outcome = job.outcome()) co_return *std::move(outcome);
-    co_await session.connection.next_event(std::max(until, steady_now() + time_to_begin));
+    co_await connection.next_event(std::max(until, steady_now() + time_to_begin));
   }
   co_return make_error(ErrorCode::timeout, "the client has stopped waiting");
 }

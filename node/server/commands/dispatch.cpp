@@ -1,8 +1,9 @@
-#include "server/dispatch.h"
+#include "server/commands/dispatch.h"
 
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/paging.h"
-#include "server/access/places.h"
+#include "server/commands/authorization.h"
+#include "server/commands/places.h"
 #include "server/commands/table.h"
 #include "server/requests/request_limits.h"
 
@@ -25,9 +26,9 @@ const Command& command_of(const json& request) {
 
 void check_access(ClientSession& session, const Command& command, json& request) {
   if (!session.caller) return;
-  session.objection = session.caller->objection_to(command, request);
+  session.objection = objection_to(*session.caller, command, request);
   if (session.objection) refuse(ErrorCode::invalid_argument, *session.objection);
-  session.caller->sign(command, request);
+  sign(*session.caller, command, request);
 }
 
 // The others manage a space, or wait for it.
@@ -143,12 +144,6 @@ Task<std::string> response_line(ClientSession& session, Reply reply) {
   return session.connection.on_pool_if(session.is_large, [reply = std::move(reply)]() mutable {
     return reply_line(std::move(reply));  // frees it, which takes time too
   });
-}
-
-std::string refusal_line(std::string_view code, std::string_view message) {
-  return json_text(
-             {{"ok", false}, {"error", {{"code", code}, {"message", message}, {"where", ""}}}}) +
-         '\n';
 }
 
 }  // namespace rejoin::node
