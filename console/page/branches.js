@@ -37,7 +37,7 @@ const sidesText = (fork) =>
 /** @param {Fork} fork */
 function verdict(fork) {
   const lost = fork.conflicts.flatMap((conflict) => conflict.writes).filter((write) => write.outcome === "lost");
-  return lost.length > 0 ? badge(`${counted(lost.length, "write")} lost`, "bad") : badge("all merged");
+  return lost.length > 0 ? badge(`${counted(lost.length, "write")} superseded`, "bad") : badge("all merged");
 }
 
 /** A link names a fork by any of its events. @param {Fork} fork @param {boolean} isChosen */

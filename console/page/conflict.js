@@ -1,4 +1,4 @@
-// Concurrent writes at one place: which rule decided, what lost, and choosing otherwise.
+// Concurrent writes at one place: which rule decided, what was superseded, and choosing otherwise.
 import { mayWrite } from "./access.js";
 import { ask } from "./api.js";
 import { dialog, write } from "./dialog.js";
@@ -25,6 +25,9 @@ const RULES = {
   tree: "the last move wins unless it creates a cycle; a removal wins",
 };
 const ORDER = ["won", "lost", "merged", "replaced"];
+
+/** Avoids the API's word "lost", which suggests data loss. @param {Rival["outcome"]} outcome */
+export const outcomeText = (outcome) => (outcome === "lost" ? "superseded" : outcome);
 
 /** Those with something to choose. @param {Fork[]} forks */
 export const contests = (forks) =>
@@ -128,7 +131,7 @@ export function conflictView(scope, { path, rule, writes }, outcomes, source) {
             "div",
             `rival ${rival.outcome}`,
             row(
-              badge(rival.outcome, rival.outcome),
+              badge(outcomeText(rival.outcome), rival.outcome),
               h("div", "grow", writeView(rival)),
               cell in outcomes && chooser(scope.space, path, rival, now),
             ),

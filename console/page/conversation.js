@@ -1,5 +1,5 @@
 // One session: its turns, and beside them what there is to know of the chosen one.
-import { conflictView, contests, readOutcomes } from "./conflict.js";
+import { conflictView, contests, outcomeText, readOutcomes } from "./conflict.js";
 import { h } from "./dom.js";
 import { counted, moment } from "./format.js";
 import { panel } from "./panel.js";
@@ -14,7 +14,7 @@ import { hueOf, nodeChip, nodeOf } from "./writers.js";
 
 const HEADINGS = {
   won: "This turn won a conflict",
-  lost: "This turn lost a conflict",
+  lost: "This turn's write was superseded",
   merged: "This turn's write was merged with another",
   replaced: "This turn's write was replaced",
 };
@@ -54,7 +54,7 @@ function turnView(session, turn) {
       h("bdi", "name", turn.role),
       h("bdi", "hint", turn.name || turn.by?.author || turn.author),
       contestsOf(session, turn).map(({ conflict, outcome }) =>
-        badge(`${outcome}: ${stepsOf(conflict.path).at(-1)?.name}`, outcome),
+        badge(`${outcomeText(outcome)}: ${stepsOf(conflict.path).at(-1)?.name}`, outcome),
       ),
       h("span", "when", moment(turn.by?.time_ms ?? turn.time, Boolean(session.forks?.length))),
       node && nodeChip(node),

@@ -37,13 +37,16 @@ def confirm(page: Page) -> None:
     expect(page.locator("dialog")).to_have_count(0)
 
 
-def test_an_answer_of_the_demo_leads_to_the_write_that_lost(page: Page, tmp_path: Path) -> None:
+def test_an_answer_of_the_demo_leads_to_the_superseded_write(page: Page, tmp_path: Path) -> None:
     with demo(tmp_path, "--seconds", "0", "--sessions", "2") as link:
         page.goto(link)
         page.get_by_label("Search sessions").fill("ready on Friday at 17:00")
         page.locator("mark").click()
         expect(page.locator("aside .node").first).to_have_text("tokyo")
-        expect(page.locator(".rival.lost")).to_contain_text(re.compile("Thu 09:30.*frankfurt"))
+        expect(page.locator(".rival.lost")).to_contain_text(
+            re.compile("superseded.*Thu 09:30.*frankfurt")
+        )
+        expect(page.locator(".turn .badge.lost")).to_have_text("superseded: pickup")
         expect(page.locator(".card", has_text="Preceding turns")).to_contain_text("after work?")
         assert "ticket" not in page.url
 
@@ -179,6 +182,7 @@ def test_branches_show_the_cut_and_take_another_outcome(
 ) -> None:
     visit("branches")
     expect(page.locator(".line[aria-current]")).to_contain_text("tokyo | virginia")
+    expect(page.locator(".line[aria-current] .badge")).to_contain_text("superseded")
     expect(page.locator(".conflict").first).to_contain_text("last writer wins")
     press(page, "Choose this")
     confirm(page)

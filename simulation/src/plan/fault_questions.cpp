@@ -159,7 +159,7 @@ Section ask_clocks(const Study& study) {
               {{"node", "node"},
                {"error_s", "clock ahead by"},
                {"won", "won by skew"},
-               {"lost", "lost by skew"}}};
+               {"lost", "superseded by skew"}}};
   std::pair<Duration, NodeIndex> furthest{0, 0};
   for (NodeIndex node = 0; node < names.size(); ++node) {
     const Duration error = study.footprint({node}).clock_error;
@@ -180,8 +180,9 @@ Section ask_clocks(const Study& study) {
   section.answers.push_back(
       writes == 0 ? "No register was written."
                   : "Of " + count_text(writes, "register write") + ", " +
-                        std::to_string(concurrent) + " had a concurrent write, and " +
-                        std::to_string(wrong) + " lost to a write that was actually earlier.");
+                        std::to_string(concurrent) +
+                        " had a concurrent write. Writes that were actually earlier superseded " +
+                        std::to_string(wrong) + " of them.");
   return section;
 }
 
