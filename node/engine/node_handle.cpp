@@ -196,13 +196,7 @@ bool NodeHandle::responds(std::chrono::milliseconds within) const {
 std::vector<std::string> NodeHandle::health_remarks() const { return remarks_of(*runtime_); }
 
 bool NodeHandle::is_ready() const {
-  constexpr std::chrono::seconds patience{2};
-  const StorageStatus storage = storage_status();
-  if (!storage.error.empty() || storage.unwritten > runtime_->options().acknowledge_within ||
-      !runtime_->network().responds(patience) ||
-      !runtime_->core().spaces().held_before(std::chrono::steady_clock::now() - patience).empty()) {
-    return false;
-  }
+  if (!stalls_of(*runtime_).empty()) return false;
   const auto core = runtime_->core().read();
   return !core.is_closing() && !runtime_->memory().is_full() &&
          runtime_->readiness().is_ready(*core, runtime_->network().discovery(), time_now()) &&

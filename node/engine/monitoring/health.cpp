@@ -32,19 +32,6 @@ std::string listed(const std::set<std::string>& names) {
   return text;
 }
 
-void find_storage_flaws(Runtime& runtime, std::vector<std::string>& out) {
-  const StorageStatus storage = runtime.disk().status();
-  if (!storage.error.empty()) {
-    out.push_back("writes to the store are failing, so new commits are in memory only: " +
-                  storage.error);
-  } else if (storage.unwritten > runtime.options().acknowledge_within) {
-    out.push_back("a write to the store has been pending for " + seconds_text(storage.unwritten));
-  }
-  if (!runtime.set_aside_store().empty()) {
-    out.push_back("the store was damaged and was quarantined at " + runtime.set_aside_store());
-  }
-}
-
 void find_peer_flaws(Runtime& runtime, const std::vector<SpaceStatus>& spaces,
                      std::vector<std::string>& out) {
   const LagAges::Ages ages = runtime.lag_ages(spaces);
@@ -107,14 +94,6 @@ void find_slow_callbacks(Runtime& runtime, std::vector<std::string>& out) {
                 ", and delay later ones: " + listed(slow));
 }
 
-void find_locked_spaces(Runtime& runtime, std::vector<std::string>& out) {
-  const std::set<std::string> locked =
-      runtime.core().spaces().held_before(std::chrono::steady_clock::now() - answer_wait);
-  if (locked.empty()) return;
-  out.push_back("spaces have been locked for more than " + seconds_text(answer_wait) +
-                " by a read or a transaction: " + listed(locked));
-}
-
 void find_troubled_devices(Runtime& runtime, std::vector<std::string>& out) {
   const Now now = time_now();
   const auto patience = static_cast<std::uint64_t>(runtime.options().acknowledge_within.count());
@@ -168,18 +147,37 @@ LagAges::Ages LagAges::look(const std::vector<SpaceStatus>& spaces, std::chrono:
   return ages;
 }
 
+std::vector<std::string> stalls_of(Runtime& runtime) {
+  std::vector<std::string> out;
+  if (!runtime.network().responds(answer_wait)) {
+    out.push_back("the network thread has not responded for " + seconds_text(answer_wait));
+  }
+  const StorageStatus storage = runtime.disk().status();
+  if (!storage.error.empty()) {
+    out.push_back("writes to the store are failing, so new commits are in memory only: " +
+                  storage.error);
+  } else if (storage.unwritten > runtime.options().acknowledge_within) {
+    out.push_back("a write to the store has been pending for " + seconds_text(storage.unwritten));
+  }
+  const std::set<std::string> locked =
+      runtime.core().spaces().held_before(std::chrono::steady_clock::now() - answer_wait);
+  if (!locked.empty()) {
+    out.push_back("spaces have been locked for more than " + seconds_text(answer_wait) +
+                  " by a read or a transaction: " + listed(locked));
+  }
+  return out;
+}
+
 std::vector<std::string> flaws_of(Runtime& runtime) {
   return flaws_of(runtime, monitored_spaces(runtime));
 }
 
 std::vector<std::string> flaws_of(Runtime& runtime, const std::vector<SpaceStatus>& spaces) {
-  std::vector<std::string> out;
-  if (!runtime.network().responds(answer_wait)) {
-    out.push_back("the network thread has not responded for " + seconds_text(answer_wait));
+  std::vector<std::string> out = stalls_of(runtime);
+  if (!runtime.set_aside_store().empty()) {
+    out.push_back("the store was damaged and was quarantined at " + runtime.set_aside_store());
   }
-  find_storage_flaws(runtime, out);
   find_slow_callbacks(runtime, out);
-  find_locked_spaces(runtime, out);
   find_peer_flaws(runtime, spaces, out);
   std::ranges::move(runtime.core().ask(&Core::peer_problems, time_now()), std::back_inserter(out));
   find_key_flaws(runtime, out);

@@ -51,6 +51,8 @@ class ListenerReport {
   ListenerHealth health_;
 };
 
+// The flaws that keep requests from completing, and so make the node unready too.
+std::vector<std::string> stalls_of(Runtime& runtime);
 // One sentence for each reason why the node is not healthy. Waits for its network thread, for a
 // while.
 std::vector<std::string> flaws_of(Runtime& runtime);
