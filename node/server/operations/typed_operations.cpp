@@ -3,7 +3,7 @@
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/types/float_counter.h"
-#include "server/operations/scope.h"
+#include "server/operations/table.h"
 
 namespace rejoin::node {
 
