@@ -37,6 +37,13 @@ const Growth reads[] = {
         "size_of_a_large_set",
         [](const Document& d, std::size_t) { EXPECT_GT(d.root().map("m").set("s").size(), 0u); },
         include),
+    one(
+        "size_of_a_sorted_set_of_tombstones",
+        [](Transaction& t, std::size_t) { EXPECT_EQ(map_of(t).sorted_set("z").size(), 0u); },
+        [](Transaction& t, std::size_t i) {
+          must(map_of(t).sorted_set("z").set(number(i), 1));
+          must(map_of(t).sorted_set("z").remove(number(i)));
+        }),
     read_one(
         "entries_since",
         [](const Document& d, std::size_t) {

@@ -17,6 +17,16 @@ namespace {
 // The index takes about as much as the cells do.
 std::size_t memory_for(const Node& container) { return 2 * node_overhead_bytes * container.live; }
 
+// A scan also visits tombstones, and the set of a job queue consists of little else.
+bool is_costly_to_scan(const NodeTree& tree, NodeIndex container) {
+  constexpr std::uint32_t unindexed_cells_max = 16;
+  NodeIndex child = tree.node(container).first_child;
+  for (std::uint32_t i = 0; i < unindexed_cells_max && child != no_node; ++i) {
+    child = tree.node(child).next_sibling;
+  }
+  return child != no_node || tree.node(container).live > unindexed_cells_max;
+}
+
 }  // namespace
 
 bool is_ranked_before(const ScoredMember& a, const ScoredMember& b) {
@@ -55,7 +65,6 @@ RankIndex::RankIndex() : members_(std::make_unique<Members>()) {}
 RankIndex::~RankIndex() = default;
 
 void RankIndex::read(const View& view, Type child_type, FunctionRef<void(const RankIndex&)> use) {
-  constexpr std::uint32_t unindexed_cells_max = 16;
   const NodeIndex container = ViewAccess::node(view);
   if (container == no_node) return use(RankIndex());
   Store& store = *ViewAccess::store(view);
@@ -64,7 +73,7 @@ void RankIndex::read(const View& view, Type child_type, FunctionRef<void(const R
     index.update(store, container, child_type);
     use(index);
   };
-  if (store.tree.node(container).live > unindexed_cells_max &&
+  if (is_costly_to_scan(store.tree, container) &&
       store.memos.share<RankIndex>(container, update_and_use)) {
     return;
   }
