@@ -133,6 +133,8 @@ def test_numsub_counts_the_subscribers_of_reachable_nodes(tmp_path):
             run(there, "SUBSCRIBE news,SUBSCRIBE sport")
             wait_for_counts(2, 1)
             assert run(asker, "MULTI,PUBSUB NUMSUB news,EXEC")[-1] == [["news", 1]]
+            script = "return redis.call('PUBSUB', 'NUMSUB', 'news')"
+            assert call(asker, "EVAL", script, "0") == ["news", 1]
             run(there, "UNSUBSCRIBE sport")
             wait_for_counts(2, 0)
             a.ask("link", peer="b", up=False)

@@ -27,7 +27,7 @@ inline constexpr KeyRange two_keys{1, 2};
 inline constexpr KeyRange all_keys{1, -1};
 
 // Bits of Command::flags.
-inline constexpr unsigned runs_alone = 1U << 0;  // it changes how later requests are handled
+inline constexpr unsigned runs_alone = 1U << 0;  // it affects later requests, or needs no lock held
 inline constexpr unsigned not_in_multi = 1U << 1;
 inline constexpr unsigned before_auth = 1U << 2;
 inline constexpr unsigned while_subscribed = 1U << 3;

@@ -37,7 +37,7 @@ void dispatch(const ScriptCall& script, Reply& reply) {
   if (command->name == "select") {
     return select_own_database(call, to_integer(script.words[1]), reply);
   }
-  if ((command->flags & (not_in_script | not_in_multi | controls_multi | runs_alone)) != 0) {
+  if ((command->flags & (not_in_script | not_in_multi | controls_multi)) != 0) {
     fail(not_allowed);
   }
   if ((command->flags & on_all_databases) != 0 && call.batch().instance().databases.size() > 1) {

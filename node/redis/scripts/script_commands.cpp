@@ -119,7 +119,7 @@ std::span<const Command> script_commands() {
       Command{"evalsha", -3, Access::read, no_keys, evaluate<true, false>, flags | may_write},
       Command{"eval_ro", -3, Access::read, no_keys, evaluate<false, true>, flags},
       Command{"evalsha_ro", -3, Access::read, no_keys, evaluate<true, true>, flags},
-      Command{"script", -2, Access::read, no_keys, script_command, runs_alone},
+      Command{"script", -2, Access::read, no_keys, script_command, runs_alone | not_in_script},
   };
   return commands;
 }

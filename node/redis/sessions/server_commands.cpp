@@ -228,7 +228,7 @@ std::span<const Command> server_commands() {
   static constexpr std::array commands = {
       Command{"time", 1, Access::none, no_keys, server_time},
       Command{"info", -1, Access::none, no_keys, server_info},
-      Command{"config", -2, Access::none, no_keys, config_command, runs_alone},
+      Command{"config", -2, Access::none, no_keys, config_command, runs_alone | not_in_script},
       Command{"command", -1, Access::none, no_keys, command_command},
       Command{"function", -2, Access::none, no_keys, function_command, not_in_script},
   };
