@@ -39,6 +39,10 @@ Badge::Restore restore_in(const json& kept) {
   for (const json& member : kept.contains("members") ? kept["members"] : json::array()) {
     if (member.is_string()) restore.members.push_back(member);
   }
+  for (const json& last : kept.contains("own_writes") ? kept["own_writes"] : json::array()) {
+    const Result<Dot> dot = Dot::parse(last.is_string() ? last.get<std::string>() : "");
+    if (dot) restore.own_writes.advance(*dot);
+  }
   return restore;
 }
 
@@ -74,6 +78,9 @@ Status save_badge(const std::string& directory, const Badge& badge) {
                        {"members", restore->members},
                        {"answered", restore->is_answered},
                        {"confirmed", restore->is_confirmed}};
+    for (const auto& [id, last] : restore->own_writes) {
+      kept["restore"]["own_writes"].push_back(Dot{id, last}.full_name());
+    }
   }
   return replace_file(path_in(directory), kept.dump() + "\n", Readers::owner);
 }

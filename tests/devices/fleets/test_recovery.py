@@ -19,6 +19,18 @@ def create_budget(node, space):
     )
 
 
+def test_a_hub_that_was_restarted_before_its_backup_keeps_its_rights(chain):
+    north, south = chain.hubs("north", "south")
+    create_budget(north, "catalogue")
+    agree("catalogue", north, south)
+    north.stop()
+    north.start()
+    wait_until(lambda: spends(north, "catalogue", 10), "the rights after the restart")
+    lose_and_restore(north, back_up(north))
+    wait_until(lambda: spends(north, "catalogue", 90), "the rights after the restore")
+    assert "share a data directory" not in north.log()
+
+
 def test_devices_that_were_enrolled_after_the_backup_return_and_lock_the_old_key_out(chain):
     hub = chain.hub()
     stolen = chain.device(hub, "shop-1")

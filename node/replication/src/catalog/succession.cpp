@@ -50,8 +50,11 @@ void Succession::look_for_rivals() {
   if (key_.empty() || !options().confirm_replica_ids) return;
   const ReplicaId& self = members()->replica.document().self();
   const std::vector<Dot> present = claims();
+  const auto was_in_backup = [&](const Dot& dot) {
+    return options().badge && identity().restore && identity().restore->own_writes.includes(dot);
+  };
   const bool has_rival = std::ranges::any_of(present, [&](const Dot& dot) {
-    return dot.replica != self && std::ranges::count(known_, dot) == 0;
+    return dot.replica != self && std::ranges::count(known_, dot) == 0 && !was_in_backup(dot);
   });
   if (!has_rival) return;
   // A claim that is concurrent with one that has won will fail. One that replaces it will succeed.
