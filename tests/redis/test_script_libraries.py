@@ -24,7 +24,8 @@ SHOW = """local function show(...)
             for k, v in pairs(value) do entries[#entries + 1] = show(k, v) end
             table.sort(entries)
             text = '{' .. table.concat(entries, ';') .. '}'
-        elseif type(value) == 'number' then text = value ~= value and 'nan' or ('%.17g'):format(value)
+        elseif value ~= value then text = 'nan'
+        elseif type(value) == 'number' then text = ('%.17g'):format(value)
         elseif type(value) == 'string' then text = '"' .. value .. '"'
         else text = tostring(value) end
         parts[i] = text
@@ -102,7 +103,8 @@ cjson.encode_sparse_array(true), cjson.encode({[100] = 1}), cjson.encode({[3] = 
 cjson.new().encode_number_precision(3), cjson.encode(1 / 3)
 cjson.encode_invalid_numbers('null'), cjson.encode({1 / 0})
 cmsgpack.unpack_limit('abc', 2), cmsgpack.unpack_limit('abc', 0, 1), cmsgpack.unpack_one('abc', 2)
-cmsgpack.pack(('x'):rep(31), ('x'):rep(32), ('x'):rep(256), ('x'):rep(65536), type, 1 / 0, {[2] = 1})
+cmsgpack.pack(('x'):rep(31), ('x'):rep(32), ('x'):rep(256), ('x'):rep(65536))
+cmsgpack.pack(type, 1 / 0, {[2] = 1})
 struct.unpack('Bc0s', '\2abcd\0'), struct.unpack('b', 'abc', 3)
 """
 
@@ -129,7 +131,8 @@ def lua_value(rng, depth=0):
     if kind == 2:
         return rng.choice(["true", "false", "cjson.null"])
     if kind == 3:
-        return f"{{[{rng.choice(['1', '3', '0', '1.5', '20', repr('k')])}] = {lua_value(rng, depth + 1)}}}"
+        key = rng.choice(["1", "3", "0", "1.5", "20", "'k'"])
+        return f"{{[{key}] = {lua_value(rng, depth + 1)}}}"
     size = rng.choice([0, 1, 2, 3, 16])
     return "{" + ", ".join(lua_value(rng, depth + 1 + size // 8) for _ in range(size)) + "}"
 
@@ -156,7 +159,8 @@ def pattern_case(rng):
 def json_case(rng):
     if rng.random() < 0.5:
         return (f"cjson.encode({lua_value(rng)}), cjson.decode(cjson.encode({lua_value(rng)}))",)
-    tokens = r'[ ] { } , : {"a": "a" " 1 -2.5e3 0x1f 01 + - . nan inf true nul null \ \n \q'.split()
+    words = r'[ ] { } , : {"a": "a" " 1 -2.5e3 0x1f 01 + - . nan inf true nul null \ \n \q'
+    tokens = words.split()
     tokens += [" ", '"\\u00e9\\u20ac\\u0000"', '"\\ud83d\\ude00"', "\\ud83d", "\\u12", "\0"]
     return "cjson.decode(s)", joined(rng, tokens, 5)
 
@@ -171,18 +175,18 @@ def message_pack_case(rng):
 
 
 def struct_case(rng):
-    options = "< > ! !2 !4 x b B h H i I i3 I2 l L T f d s c c2 c0".split()
-    layout = joined(rng, options, 4)
+    options = "< > ! !2 !4 x b B h H i I i3 I2 l L T f d s c c2 c0"
+    layout = joined(rng, options.split(), 4)
     values = ", ".join(rng.choices(NUMBERS, k=4))
     expression = rng.choice([f"struct.pack(p, {values})", "struct.unpack(p, s)", "struct.size(p)"])
     return expression, bytes(rng.choices([0, 1, 2, 0x80, 0xFF], k=rng.randint(0, 24))), layout
 
 
 def bit_case(rng):
-    names = "tobit bnot band bor bxor lshift rshift arshift rol ror bswap".split()
+    names = "tobit bnot band bor bxor lshift rshift arshift rol ror bswap"
     first, second = rng.choices([number for number in NUMBERS if "678" not in number], k=2)
     hexadecimal = f"bit.tohex({first}), bit.tohex({first}, {rng.randint(-10, 10)})"
-    return (f"bit.{rng.choice(names)}({first}, {second}), {hexadecimal}",)
+    return (f"bit.{rng.choice(names.split())}({first}, {second}), {hexadecimal}",)
 
 
 @pytest.fixture(scope="module")

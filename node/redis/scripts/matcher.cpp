@@ -152,9 +152,9 @@ bool Matcher::take_balanced(std::size_t& at, std::string_view& rest) const {
   const char opener = rest[2];
   const char closer = rest[3];
   rest.remove_prefix(4);
-  if (at == text_.size() || text_[at++] != opener) return false;
+  if (at == text_.size() || text_[at] != opener) return false;
   std::size_t unclosed = 1;
-  for (; unclosed > 0 && at < text_.size(); ++at) {
+  for (++at; unclosed > 0 && at < text_.size(); ++at) {
     sandbox_.spend(1);
     if (text_[at] == closer) {
       --unclosed;

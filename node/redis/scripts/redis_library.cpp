@@ -10,7 +10,6 @@ namespace rejoin::node::redis {
 namespace {
 
 constexpr int replicate_to_all = 3;
-constexpr int warning_level = 3;
 constexpr std::size_t kept_output_bytes = 64U << 10;
 
 ScriptCall& running_call(lua_State* lua) {
@@ -218,7 +217,7 @@ void open_redis(lua_State* lua, ScriptCall** running) {
                 upvalue);
   using Constant = std::pair<const char*, int>;
   for (const auto& [name, value] :
-       {Constant{"LOG_DEBUG", 0}, Constant{"LOG_VERBOSE", 1}, Constant{"LOG_NOTICE", 2},
+       {Constant{"LOG_DEBUG", 0}, Constant{"LOG_VERBOSE", 1}, Constant{"LOG_NOTICE", notice_level},
         Constant{"LOG_WARNING", warning_level}, Constant{"REPL_NONE", 0}, Constant{"REPL_AOF", 1},
         Constant{"REPL_SLAVE", 2}, Constant{"REPL_REPLICA", 2},
         Constant{"REPL_ALL", replicate_to_all},

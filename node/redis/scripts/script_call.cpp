@@ -84,7 +84,6 @@ std::optional<bool> ScriptCall::is_allowed() const {
 }
 
 void ScriptCall::log(int redis_level) const {
-  constexpr std::array levels = {log_trace, log_debug, log_info, log_warn};
   std::string message = "a script logged:";
   for (const std::string_view word : words) {
     if (message.size() < logged_bytes_max) message.append(" ").append(word, 0, logged_bytes_max);
@@ -92,8 +91,11 @@ void ScriptCall::log(int redis_level) const {
   message.resize(std::min(message.size(), logged_bytes_max));
   std::ranges::replace_if(
       message, [](char c) { return c < ' ' || c > '~'; }, '?');
-  call.batch().log({levels.at(static_cast<std::size_t>(redis_level)), "redis_script_log",
-                    std::move(message), call.batch().database().name});
+  Batch& batch = call.batch();
+  const std::string& space = batch.database().name;
+  if (redis_level < notice_level) return batch.log({log_debug, "redis_script_log", message, space});
+  batch.log(
+      {redis_level == warning_level ? log_warn : log_info, "redis_script_log", message, space});
 }
 
 std::string sha1_of(std::string_view text) {

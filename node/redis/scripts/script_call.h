@@ -8,6 +8,10 @@
 
 namespace rejoin::node::redis {
 
+// The two highest levels of redis.log().
+inline constexpr int notice_level = 2;
+inline constexpr int warning_level = 3;
+
 struct ScriptCall {
   // The generator of drand48(), so that a seed gives the numbers that it gives in Redis.
   using Random = std::linear_congruential_engine<std::uint64_t, 0x5deece66d, 11, 1ULL << 48U>;
