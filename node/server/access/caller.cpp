@@ -4,6 +4,7 @@
 
 #include "rejoin/crdt/chain.h"
 #include "rejoin/crdt/reserved.h"
+#include "rejoin/crdt/revert.h"
 
 namespace rejoin::node {
 
@@ -33,14 +34,15 @@ bool Caller::reaches(const Path& path) const {
 
 // An erased write has the path above the erased one, and only hashes of the rest of its own.
 bool Caller::reaches_erased(const Written& write) const {
-  return reaches(write.path) || std::ranges::any_of(paths_, [&](const Path& allowed) {
-           for (std::uint8_t type = 1; is_known_type(type); ++type) {
-             const Path typed =
-                 allowed.parent().child(static_cast<Type>(type), allowed.steps().back().key);
-             if (std::ranges::count(write.places, place_hash(typed)) > 0) return true;
-           }
-           return false;
-         });
+  if (reaches(write.path)) return true;
+  for (const Path& allowed : paths_) {
+    for (std::uint8_t type = 1; is_known_type(type); ++type) {
+      const Path typed =
+          allowed.parent().child(static_cast<Type>(type), allowed.steps().back().key);
+      if (std::ranges::count(write.places, place_hash(typed)) > 0) return true;
+    }
+  }
+  return false;
 }
 
 std::string Caller::objection_to_event() {

@@ -2,6 +2,7 @@
 
 #include <bit>
 #include <cstdint>
+#include <nlohmann/json.hpp>
 
 #include "rejoin/crdt/json.h"
 #include "server/threads/unreadable.h"
