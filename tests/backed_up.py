@@ -82,9 +82,6 @@ class BackedUp(Node):
         self.ask("erase", space="s", path=path)
         wait_until(lambda: not self.ask("erasures", space="s")["erasures"][0]["open"], "erasure")
 
-    def metric(self, name):
-        return float(re.search(rf"^{name} (\S+)", self.ask("metrics")["text"], re.MULTILINE)[1])
-
     def wait_for_backups(self, count=2):
         """Two ensure that one began after this call."""
         before = self.metric("rejoin_backups_total")

@@ -59,9 +59,6 @@ class Host(Node):
     def space(self, name: str) -> Json:
         return next(one for one in self.ask("status")["spaces"] if one["name"] == name)
 
-    def counter(self, name: str) -> int:
-        return self.ask("status")["counters"][name]
-
     def members(self) -> set[str]:
         return {member["name"] for member in self.ask("members")["all_members"]}
 

@@ -142,6 +142,14 @@ class Node:
         assert answer["ok"], answer
         return answer
 
+    def counter(self, name: str) -> int:
+        return int(self.ask("status")["counters"][name])
+
+    def metric(self, name: str) -> float:
+        lines = self.ask("metrics")["text"].splitlines()
+        [value] = [line.split()[-1] for line in lines if line.startswith(name + " ")]
+        return float(value)
+
     def hashes(self) -> dict[str, str]:
         return {space["name"]: space["hash"] for space in self.ask("status")["spaces"]}
 

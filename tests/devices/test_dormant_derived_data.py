@@ -24,10 +24,6 @@ def add(fleet, name, keys=FAST, rules=""):
     return node
 
 
-def counter(node, name):
-    return node.ask("status")["counters"][name]
-
-
 def sleep(*nodes):
     def is_all_dormant(node):
         counters = node.ask("status")["counters"]
@@ -99,7 +95,7 @@ def test_a_search_opens_a_dormant_index_without_writing_to_it(fleet):
     written_at = file.stat().st_mtime_ns
     a.start()
     close_indexes(a)
-    assert counter(a, "spaces_woken") == 1  # only `s`
+    assert a.counter("spaces_woken") == 1  # only `s`
     for look in [
         lambda: find(a, "apple") == ["/n/1"],
         lambda: find(a, "pear", allow_stale=True) == ["/n/2"],
@@ -107,7 +103,7 @@ def test_a_search_opens_a_dormant_index_without_writing_to_it(fleet):
     ]:
         assert look()
         close_indexes(a)
-    assert counter(a, "spaces_woken") == 4
+    assert a.counter("spaces_woken") == 4
     assert file.stat().st_mtime_ns == written_at
 
 
@@ -240,7 +236,7 @@ def test_a_dormant_space_fetches_from_a_peer_that_comes_back(fleet):
     b.start()
     b.ask("attachment", space="t", reference=reference)
     wait_until(lambda: any(b.directory.glob("lists/attachments-missing/*")))
-    wait_until(lambda: counter(b, "spaces_suspended") >= 4, "retries that wake the space")
+    wait_until(lambda: b.counter("spaces_suspended") >= 4, "retries that wake the space")
     b.stop()
     b.start()
     a.start()
@@ -285,9 +281,9 @@ def test_an_unfinished_upload_keeps_its_space_awake(fleet):
     part = {"space": "t", "upload": "0123456789abcdef"}
     a.ask("upload", **part, data=b64encode(data[:90_000]).decode(), more=True)
     for _ in range(3):
-        before = counter(a, "spaces_suspended")
+        before = a.counter("spaces_suspended")
         write(a, put("/x", 1), space="s")
-        wait_until(lambda before=before: counter(a, "spaces_suspended") > before)
+        wait_until(lambda before=before: a.counter("spaces_suspended") > before)
     rest = b64encode(data[90_000:]).decode()
     assert download(a, a.ask("upload", **part, data=rest, offset=90_000)["reference"], "t") == data
 

@@ -32,10 +32,6 @@ def check_items(node: Member) -> None:
     assert node.memory("VmHWM") < BOUND
 
 
-def counter(node: Member, name: str) -> int:
-    return int(node.ask("status")["counters"][name])
-
-
 def store_of(node: Member) -> Path:
     return node.socket.parent / "rejoin.db"
 
@@ -61,7 +57,7 @@ def test_a_node_serves_more_than_its_memory_and_fills_a_peer_across_restarts(fle
         restarted.start()
         sender.write(put("/items/i0/seen", stored), wait=DURABLE)
     fleet.agree()
-    assert counter(receiver, "copies_adopted") == 1 and counter(receiver, "copies_resumed") >= 1
+    assert receiver.counter("copies_adopted") == 1 and receiver.counter("copies_resumed") >= 1
     for node in (sender, receiver):
         assert node.get("/own") == 1 and node.get("/items/i0/seen") == 20_000_000
         check_items(node)
@@ -108,7 +104,7 @@ def test_a_small_node_removes_more_than_it_can_load_in_steps(fleet: Fleet) -> No
     remove = [PROGRAM, "remove", "--in-steps", "--config", device.config_file, "/items"]
     subprocess.run(remove, check=True)
     fleet.agree()
-    assert counter(peer, "loads_awaited") > 0 and counter(peer, "copies_adopted") == 1
+    assert peer.counter("loads_awaited") > 0 and peer.counter("copies_adopted") == 1
     for node in (device, peer):
         assert node.get() == {"left": 1} and node.memory("VmHWM") < BOUND
 

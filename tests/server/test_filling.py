@@ -37,11 +37,6 @@ def is_refused(reply):
     return reply.status == 503 and reply["error"]["code"] == "busy"
 
 
-def metric(node, name):
-    lines = node.ask("metrics")["text"].splitlines()
-    return next(float(line.split()[1]) for line in lines if line.startswith(name + " "))
-
-
 def wait_for_user(client):
     """Every response until then must be a refusal."""
     reply = wait_until(lambda: not is_refused(reply := read_user(client)) and reply)
@@ -71,14 +66,14 @@ def test_requests_are_refused_until_the_space_is_filled(folder, source):
         assert node.ask("export", space="s")["json"] == {}
         assert client.request("GET", "/healthz").status == 200
         assert client.request("GET", "/readyz").status == 503
-        assert metric(node, "rejoin_spaces_filling") == 1
+        assert node.metric("rejoin_spaces_filling") == 1
         assert "filled these spaces: s" in str(node.ask("health")["remarks"])
 
         source.restart_without_limit()
         wait_until(lambda: read_user(client).status == 200)
         assert client.get("export", space="s", path="/refused").status == 404
         assert client.request("GET", "/readyz").status == 200
-        assert metric(node, "rejoin_spaces_filling") == 0
+        assert node.metric("rejoin_spaces_filling") == 0
 
 
 def test_the_python_client_moves_to_the_next_url(folder, source):

@@ -84,11 +84,6 @@ def problems(node):
     return "\n".join(node.ask("health")["reasons"])
 
 
-def sample(node, name):
-    lines = node.ask("metrics")["text"].splitlines()
-    return next(float(line.split()[1]) for line in lines if line.startswith(name + " "))
-
-
 @UPDATES
 def test_a_renewed_certificate_is_served(folder, update):
     expiry = int(time.time()) + 90 * DAY
@@ -100,7 +95,7 @@ def test_a_renewed_certificate_is_served(folder, update):
         wait_until(lambda: serves(node, new))
         for listener in "http", "redis":
             name = f'rejoin_tls_certificate_expiry_timestamp_seconds{{listener="{listener}"}}'
-            assert sample(node, name) == expiry
+            assert node.metric(name) == expiry
         wait_until(lambda: node.log().count("uses a new certificate") == 2)
         assert node.ask("health") == {"ok": True, "healthy": True, "reasons": [], "remarks": []}
 
@@ -132,7 +127,7 @@ def test_an_expired_certificate_is_unhealthy_but_passes_the_probes(folder):
         assert "http listener expires at" in str(node.ask("health")["remarks"])
         write_in_place(folder, issue(time.time() + 4))
         wait_until(lambda: problems(node).count("listener expired at") == 2)
-        assert sample(node, "rejoin_unhealthy") == 2
+        assert node.metric("rejoin_unhealthy") == 2
         probes = Client(node, token="").through(port_of(node, "metrics"))
         assert [probes.request("GET", url).status for url in ["/healthz", "/readyz"]] == [200, 200]
         write_in_place(folder, issue(now + 90 * DAY))

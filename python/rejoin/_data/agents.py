@@ -12,7 +12,7 @@ from rejoin._data.paths import names_of
 from rejoin._data.ref import Ref, duration_ms, takes, writes
 from rejoin._data.values import Scalar, pack
 from rejoin._link.modes import M, calls
-from rejoin._link.wire import Json, Steps, given
+from rejoin._link.wire import Json, Steps, given, listed
 
 
 @dataclass(frozen=True)
@@ -68,7 +68,7 @@ class Session(Place[M]):
     @writes
     def plan(self, step: str, *, after: Iterable[str] = (), attempts: int = 3) -> list[Json]:
         """Add a step for workers to claim."""
-        return [self._about("plan", step=step, after=_names(after), attempts_max=attempts)]
+        return [self._about("plan", step=step, after=listed(after), attempts_max=attempts)]
 
     @takes
     def claim(self, step: str, worker: str, lease: float | timedelta) -> Steps[Claim]:
@@ -104,7 +104,7 @@ class Session(Place[M]):
         """Record a decision and return its id. It must supersede the current ones."""
         decision = {"choice": choice, "author": author, "reason": reason}
         result = yield self._about(
-            "decide", question=question, supersedes=_names(supersedes), **decision
+            "decide", question=question, supersedes=listed(supersedes), **decision
         )
         return str(result["id"])
 
@@ -115,10 +115,6 @@ class Session(Place[M]):
 
     def _about(self, op: str, /, **fields: object) -> Json:
         return {"op": op, "session": names_of(self._path)[-1], **pack(fields, self.path)}
-
-
-def _names(names: Iterable[str]) -> list[str]:
-    return [names] if isinstance(names, str) else list(names)
 
 
 class Budget(Ref[Any, M]):

@@ -12,7 +12,7 @@ from rejoin._data.commit import Receipt
 from rejoin._data.paths import names_of
 from rejoin._data.values import pack, unpack
 from rejoin._link.modes import Handle, M, calls
-from rejoin._link.wire import Json, Steps, given, milliseconds
+from rejoin._link.wire import Json, Steps, given, listed, milliseconds
 from rejoin.errors import InvalidArgument, NotFound, WrongType
 
 
@@ -95,8 +95,8 @@ class Index(Handle[M]):
         only by name is at "/name".
         """
         if not isinstance(fields, Mapping):
-            fields = {name: f"/{name}" for name in _several(fields)}
-        definition = given(path=path, fields=dict(fields), text=_several(text), stemming=stemming)
+            fields = {name: f"/{name}" for name in listed(fields)}
+        definition = given(path=path, fields=dict(fields), text=listed(text), stemming=stemming)
         if vector is not None or dimensions is not None:
             definition["vector"] = {"path": vector, "dimensions": dimensions}
         request = {"command": "create_index", "index": self.name, "definition": definition}
@@ -171,7 +171,3 @@ class Index(Handle[M]):
 
     def __repr__(self) -> str:
         return f"<Index {self.name} of {self._fields['space']}>"
-
-
-def _several(names: str | Sequence[str]) -> list[str]:
-    return [names] if isinstance(names, str) else list(names)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Generator
+from collections.abc import Generator, Iterable
 from typing import Any, TypeVar
 
 from rejoin._data.values import pack
@@ -62,6 +62,11 @@ def milliseconds(seconds: float | None) -> int | None:
     if not isinstance(seconds, (int, float)) or not 0 <= seconds < float("inf"):
         raise InvalidArgument(f"expected a number of seconds, 0 or more, got {seconds!r}")
     return round(seconds * 1000)
+
+
+def listed(names: str | Iterable[str]) -> list[str]:
+    """A string counts as one name."""
+    return [names] if isinstance(names, str) else list(names)
 
 
 def given(**fields: object) -> Json:
