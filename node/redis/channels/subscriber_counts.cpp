@@ -65,7 +65,7 @@ SubscriberCounts::CountsByNode SubscriberCounts::read_others(
           static_cast<std::size_t>(count.as_integer());
     }
   };
-  space_.read([&](const Document& document) {
+  const auto read_nodes = [&](const Document& document) {
     const MapView nodes = document.root().map(counts_map);
     for (const Child& node : nodes.children()) {
       if (node.name == node_.name()) continue;
@@ -73,7 +73,8 @@ SubscriberCounts::CountsByNode SubscriberCounts::read_others(
         read_process(node.name, nodes.map(node.name).map(process.name));
       }
     }
-  });
+  };
+  (void)catch_load_error([&] { space_.read(read_nodes); });  // the space may have been deleted
   return by_node;
 }
 
