@@ -44,6 +44,15 @@ test("one node - workers share jobs and run each once", async (t) => {
   assert.equal(await queue.getCompletedCount(), 0);
 });
 
+test("one node - waiting jobs are cleaned and drained", async (t) => {
+  const queue = open(t, Queue);
+  await queue.addBulk(jobs(30));
+  await queue.clean(0, 10, "wait");
+  assert.equal(await queue.count(), 20);
+  await queue.drain();
+  assert.equal(await queue.count(), 0);
+});
+
 test("one node - QueueEvents reports progress, results and failures", async (t) => {
   const queue = open(t, Queue);
   const events = open(t, QueueEvents, { lastEventId: "0" });

@@ -9,6 +9,10 @@ import { A, B, connect, partition, waitUntil } from "./cluster.js";
 
 const TIMEOUT_MS = 60_000;
 
+// The adapter never clears the timer of a broadcast with acknowledgements, which would delay the exit by TIMEOUT_MS.
+const { setTimeout } = globalThis;
+globalThis.setTimeout = (...parameters) => setTimeout(...parameters).unref();
+
 /** Starts a server on the node at `url`, with one client in the room "lobby". */
 async function serve(t, url) {
   const http = createServer().listen(0, "127.0.0.1");
