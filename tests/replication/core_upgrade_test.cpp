@@ -118,21 +118,24 @@ TEST_F(CoreUpgrade, one_earlier_device_holds_back_the_members_and_the_other_devi
   add_device("old-shop");
   w.run_for(seconds(30));
   const auto upgraded_nodes = [&] {
-    return std::ranges::count_if(std::array{"hub", "member", "shop"},
-                                 [&](const char* name) { return is_upgraded(name); });
+    std::string names;
+    for (const char* name : {"hub", "member", "shop"}) {
+      if (is_upgraded(name)) names.append(name).append(" ");
+    }
+    return names;
   };
-  EXPECT_EQ(upgraded_nodes(), 3);
+  EXPECT_EQ(upgraded_nodes(), "hub member shop ");
 
   restart_at("old-shop", ProtocolLevel::sorted_sets);
-  EXPECT_EQ(upgraded_nodes(), 0);
+  EXPECT_EQ(upgraded_nodes(), "");
   w.crash("old-shop");
   restart("hub");
   w.run_for(seconds(30));
-  EXPECT_EQ(upgraded_nodes(), 0);
+  EXPECT_EQ(upgraded_nodes(), "");
 
   revoke("old-shop");
   w.run_for(seconds(30));
-  EXPECT_EQ(upgraded_nodes(), 3);
+  EXPECT_EQ(upgraded_nodes(), "hub member shop ");
   w.isolate("shop");
   restart("shop");
   EXPECT_TRUE(is_upgraded("shop"));

@@ -67,6 +67,7 @@ const Grant grant{granted_to("till-7-a"),
 Grant with_hubs() {
   Grant listing = grant;
   listing.hub_list = {{{"north", {"wss://example.org", {"old key", "new key"}}}}, {7, 8}};
+  listing.are_replicas_upgraded = true;
   return listing;
 }
 
@@ -78,9 +79,13 @@ TEST(Grant, is_decoded_as_it_was_encoded_and_may_be_extended) {
 
 TEST(Grant, a_truncated_one_is_refused_unless_it_ends_as_in_the_previous_release) {
   std::string bytes = grant.encoded();
+  // The proof, its hub, the hubs, the other keys, and whether all replicas are upgraded.
+  constexpr int added_bytes = 5;
+  for (int i = 1; i < added_bytes; ++i) {
+    bytes.pop_back();
+    EXPECT_EQ(Grant::decode(bytes), std::nullopt) << i;
+  }
   bytes.pop_back();
-  EXPECT_EQ(Grant::decode(bytes), std::nullopt);
-  bytes.pop_back();  // it has no proof
   EXPECT_EQ(Grant::decode(bytes), grant);
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     EXPECT_EQ(Grant::decode(bytes.substr(0, size)), std::nullopt) << size;

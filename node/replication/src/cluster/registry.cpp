@@ -215,7 +215,7 @@ void Registry::read() {
   }
   if (had_earlier_release != uses_.index.has_earlier_release()) {  // this hub's entry changes
     uses_.members.is_stale = true;
-    uses_.members.review_in(Micros{0});
+    uses_.members.review_in(Micros{1});
   }
   if (has_other_keys) {
     ++context().keys_version;

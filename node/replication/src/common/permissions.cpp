@@ -226,16 +226,14 @@ std::optional<Grant> Grant::decode(std::string_view bytes) {
   if (!in.at_end()) {  // a grant of release 0.2.0 ends here
     grant.proof = in.bytes(in.remaining());
     grant.proof_for = in.bytes(transport::name_bytes_max);
-  }
-  if (!in.at_end()) {
     HubList& list = grant.hub_list;
     if (!read_hubs(in, list.hubs) || list.hubs.size() > HubList::hubs_max) return std::nullopt;
     for (std::uint64_t left = in.varint_at_most(HubList::other_keys_max); left > 0; --left) {
       list.other_keys.insert(in.fixed64());
     }
     if (list.hubs.empty()) list = {};
+    grant.are_replicas_upgraded = in.u8() != 0;
   }
-  grant.are_replicas_upgraded = !in.at_end() && in.u8() != 0;
   return in.ok() ? std::optional(std::move(grant)) : std::nullopt;
 }
 
