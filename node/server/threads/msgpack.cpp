@@ -2,9 +2,10 @@
 
 #include <bit>
 #include <cstdint>
+#include <nlohmann/json.hpp>
 
 #include "rejoin/crdt/json.h"
-#include "server/threads/source.h"
+#include "server/threads/unreadable.h"
 
 namespace rejoin::node::threads {
 
