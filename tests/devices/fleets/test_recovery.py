@@ -1,5 +1,10 @@
 """Restoring a hub, replacing and removing devices, and escrow rights that are in doubt."""
 
+import os
+import shutil
+from unittest.mock import patch
+
+from backed_up import fake_clock
 from hubs import SHOPS, agree, back_up, error_of, lose_and_restore, output_of
 from real_nodes import wait_until
 
@@ -29,6 +34,24 @@ def test_a_hub_that_was_restarted_before_its_backup_keeps_its_rights(chain):
     lose_and_restore(north, back_up(north))
     wait_until(lambda: spends(north, "catalogue", 90), "the rights after the restore")
     assert "share a data directory" not in north.log()
+
+
+def test_a_restored_hub_whose_clock_is_behind_its_backup_refuses_relative_ttls(chain):
+    north, south = chain.hubs("north", "south")
+    north.put("catalogue", "/offer", 1)
+    backup = back_up(north)
+    south.stop()
+    expire = [{"op": "expire", "path": "/offer", "in_ms": 86_400_000}]
+    north.kill()
+    shutil.rmtree(north.directory)
+    output_of(north.run("restore", backup))
+    with patch.dict(os.environ, fake_clock("-2d")):
+        north.start()
+    assert north.answer("apply", space="catalogue", ops=expire)["error"]["code"] == "busy"
+    south.start()
+    wait_until(lambda: north.answer("apply", space="catalogue", ops=expire)["ok"], "a TTL")
+    agree("catalogue", north, south)
+    assert south.get("catalogue", "/offer") == 1
 
 
 def test_devices_that_were_enrolled_after_the_backup_return_and_lock_the_old_key_out(chain):

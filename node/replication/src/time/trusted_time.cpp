@@ -23,6 +23,7 @@ TrustedTime::TrustedTime(const CoreOptions& options, Now now)
     : tolerance_(std::max(options.clock_ahead_max.count(), clock_tolerance_millis_min)),
       doubt_period_(options.clock_doubt / std::chrono::milliseconds(1)),
       has_record_(options.clock_record.has_value()),
+      is_restored_(options.badge && options.badge->restore),
       monotonic_(monotonic_millis(now)),
       own_(base_of(now)),
       trusted_(own_),
@@ -40,6 +41,7 @@ void TrustedTime::note_stored_write(std::uint64_t wall_millis) {
   if (has_record_ || wall_millis < std::max(last_stored_write_, set_clock_millis_min)) return;
   last_stored_write_ = wall_millis;
   trusted_ = static_cast<std::int64_t>(wall_millis) - monotonic_;
+  if (is_restored_) reported_ = trusted_;  // a backup lacks the time that the peers have reported
 }
 
 void TrustedTime::advance(Now now, const std::optional<PeerTimes>& peers) {

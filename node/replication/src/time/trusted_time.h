@@ -56,6 +56,7 @@ class TrustedTime {
   std::int64_t tolerance_;
   std::int64_t doubt_period_;
   bool has_record_;
+  bool is_restored_;
   std::uint64_t last_stored_write_ = 0;
 
   std::int64_t monotonic_;
