@@ -1,5 +1,6 @@
 #include "rejoin/crdt/types/float_counter.h"
 
+#include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
 #include <cmath>

@@ -49,7 +49,7 @@ def test_a_deleted_space_leaves_every_member_with_its_history_and_disk_space(fle
             [PROGRAM, "audit", "verify", node.directory], check=True, capture_output=True
         )
         assert not has_space(node.start())
-    assert "remove it from the configuration" in absent.log()
+    wait_until(lambda: "remove it from the configuration" in absent.log(), "the warning")
     assert hub.answer("delete_space", space="typo")["error"]["code"] == "not_found"
 
 

@@ -32,8 +32,9 @@ void copy_value(Call& call, const Key& from, const Key& to, std::string_view eve
   const std::optional<std::int64_t> expiry_ms = call.expiry_ms(from);
   call.clear(to);
   MapRef keys = call.write();
-  const bool is_counter = from.scalar() && from.scalar()->kind != Scalar::Kind::plain;
-  check(is_counter ? write_scalar(keys, to.name(), from.scalar(), bytes_of(from.value()))
+  const std::optional<Scalar>& scalar = from.scalar();
+  const bool is_counter = scalar && scalar->kind != Scalar::Kind::plain;
+  check(is_counter ? write_scalar(keys, to.name(), scalar, bytes_of(from.value()))
                    : copy_child(keys, from.name(), to.name(), from.cell_type()));
   call.changed(to, EventClass::generic, event);
   call.set_expiry(to, expiry_ms);

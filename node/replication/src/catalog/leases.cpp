@@ -121,7 +121,7 @@ Lease::Terms::Versions Leases::versions() const {
           .configured_peers = options().peers.size(),
           .peers = peers,
           .is_log_full = view_.log.is_full(0, 0),
-          .is_grant_upgraded = context().grant && context().grant->are_replicas_upgraded};
+          .is_grant_upgraded = is_device() && own_grant().are_replicas_upgraded};
 }
 
 void Leases::review_terms() {
