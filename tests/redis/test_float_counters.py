@@ -78,6 +78,15 @@ def test_other_interfaces_read_and_add_to_the_same_number(node):
     assert result["value"] == {"k": 0.3, "h": {"f": 2.5}}
 
 
+def test_an_erasure_leaves_neither_the_counter_nor_its_total(tmp_path):
+    history = '[[spaces]]\nname = "redis"\nhistory = "full"\n'
+    with RedisNode(tmp_path, config=history) as node, Connection(node.port) as client:
+        pipeline(client, ["INCRBYFLOAT", "k", "0.5"], ["EXPIRE", "k", "600"])
+        node.ask("erase", space="redis", path="/redis/k")
+        assert call(client, "EXISTS", "k") == 0
+        assert pipeline(client, ["INCRBYFLOAT", "k", "2"], ["TTL", "k"]) == ["2", -1]
+
+
 def test_counters_and_their_ttls_may_exceed_memory(tmp_path):
     keys = [f"team:{number}" for number in range(30_000)]
     with RedisNode(tmp_path, config='memory_max = "64MB"') as node, Connection(node.port) as client:
