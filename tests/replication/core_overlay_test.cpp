@@ -15,6 +15,7 @@ using std::chrono::seconds;
 using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
+using ::testing::Not;
 using ::testing::UnorderedElementsAre;
 using transport::Life;
 
@@ -280,6 +281,29 @@ TEST_F(CoreOverlay, one_that_leaves_is_a_member_no_more_and_nobody_mourns_it) {
     EXPECT_NE(notice.kind, Notice::Kind::member_dead);
   }
   EXPECT_THAT(w.core("n1").neighbours(), UnorderedElementsAre("n0", "n3"));
+}
+
+// Both ends of a link forget each other's progress when they read the removal.
+TEST_F(CoreOverlay, a_node_that_has_left_can_still_learn_that_a_member_stores_its_removal) {
+  start(3);
+  ASSERT_TRUE(w.run_until([&] { return settled() && all_know({"n0", "n1", "n2"}); }));
+  ASSERT_TRUE(w.core("n2").remove_member("n2", "n2", w.now_of("n2")).ok());
+  w.drain("n2");
+  w.run_for(seconds(5));
+  const Clock removal = w.core("n2").document(members_space).clock();
+  EXPECT_THAT(w.core("n2").durable_at(members_space, removal), Not(IsEmpty()));
+  EXPECT_TRUE(all_know({"n0", "n1"}));
+}
+
+TEST_F(CoreOverlay, a_node_that_leaves_during_a_partition_is_removed_afterwards) {
+  start(3);
+  ASSERT_TRUE(w.run_until([&] { return settled() && all_know({"n0", "n1", "n2"}); }));
+  w.isolate("n2");
+  ASSERT_TRUE(w.core("n2").remove_member("n2", "n2", w.now_of("n2")).ok());
+  w.drain("n2");
+  ASSERT_TRUE(w.run_until([&] { return w.core("n2").neighbours().empty(); }));
+  w.heal();
+  EXPECT_TRUE(w.run_until([&] { return all_know({"n0", "n1"}); }));
 }
 
 TEST_F(CoreOverlay, a_graceful_stop_hands_over_removals_of_members) {

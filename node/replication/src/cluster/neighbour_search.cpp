@@ -67,7 +67,8 @@ void NeighbourSearch::review() {
     neighbours.part(peer, false);
   }
   while (neighbours.count() > neighbours.most()) neighbours.part(neighbours.draw(), true);
-  if (members.is_leaving) return;
+  // A node that has left needs a link to deliver its removal, and to learn that it is stored.
+  if (members.is_leaving && neighbours.count(true) > 0) return;
 
   expire_attempts();
   const std::vector<std::string> dead = list_dead();

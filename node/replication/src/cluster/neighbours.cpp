@@ -80,8 +80,10 @@ void Neighbours::ask(const Peer& candidate) {
   const bool may_heal_partition = uses_.members.life_of(candidate.name) != Life::alive;
   const bool is_urgent = may_heal_partition || candidate.overlay.is_urgent ||
                          history.refusals >= (overlay().leaf ? 1 : refusals_before_urgency);
-  uses_.sender.send(candidate, transport::Neighbour{NeighbourStep::ask, is_urgent, overlay().leaf,
-                                                    overlay().endpoint});
+  // A node that has left must not take the place of a member.
+  const bool as_leaf = overlay().leaf || uses_.members.is_leaving;
+  uses_.sender.send(
+      candidate, transport::Neighbour{NeighbourStep::ask, is_urgent, as_leaf, overlay().endpoint});
 }
 
 void Neighbours::accept(const Peer& peer) {
