@@ -230,9 +230,9 @@ CheckpointRecord emptied(StoredSpace& space) {
 // Verifies the store. It lacks the word that nothing acknowledged is missing: the node takes new
 // replica ids when it starts, and what belonged to the former ones. To another node that does not
 // belong, since the former one may go on: it gets ids that have nothing to do with those.
-// The member list is emptied, and `restore` receives what must be remembered of it.
+// `members` receives the names in the member list, which is emptied.
 Result<std::vector<RestoredSpace>> adopt_store(const std::string& folder, bool by_another,
-                                               Badge::Restore& restore) {
+                                               std::vector<std::string>& members) {
   constexpr std::size_t spaces_per_batch = 4096;
   REJOIN_TRY_ASSIGN(const auto storage,
                     SqliteStorage::open({.directory = folder, .loads_on_demand = true}));
@@ -243,10 +243,7 @@ Result<std::vector<RestoredSpace>> adopt_store(const std::string& folder, bool b
     if (by_another) batch.spaces.push_back({space.name, backup::drawn_id(), space.last_time});
     if (space.name == members_space) {
       for (const Child& entry : space.document.root().children()) {
-        if (entry.type == Type::reg) restore.members.push_back(entry.name);
-      }
-      for (const auto& [id, last] : space.document.clock_with_retired()) {
-        if (id.is_kin_of(space.document.self())) restore.own_writes.set(id, last);
+        if (entry.type == Type::reg) members.push_back(entry.name);
       }
       batch.checkpoints.push_back(emptied(space));
     }
@@ -416,7 +413,7 @@ Result<Restored> backup::restore_store(const std::string& name, const std::strin
   const std::string owner = node.empty() ? about->node : node;
   // Under another name, it has no earlier rights.
   Badge::Restore restore{.backup_millis = about->time_millis, .is_answered = owner != about->node};
-  auto spaces = adopt_store(workshop->folder(), owner != about->node, restore);
+  auto spaces = adopt_store(workshop->folder(), owner != about->node, restore.members);
   Status sound = spaces ? verify_histories(workshop->folder()) : Status(spaces.error());
   if (!sound) {
     sound.error().where = name + ", " + sound.error().where;

@@ -35,13 +35,12 @@ std::uint64_t number_in(const json& object, const char* key) {
 // A damaged entry still means that the store was restored.
 Badge::Restore restore_in(const json& kept) {
   const auto is_set = [&](const char* key) { return kept.contains(key) && kept[key] == true; };
-  Badge::Restore restore{number_in(kept, "backup_ms"), {}, is_set("answered"), is_set("confirmed")};
+  Badge::Restore restore{.backup_millis = number_in(kept, "backup_ms"),
+                         .is_answered = is_set("answered"),
+                         .is_confirmed = is_set("confirmed"),
+                         .knows_claims = is_set("knows_claims")};
   for (const json& member : kept.contains("members") ? kept["members"] : json::array()) {
     if (member.is_string()) restore.members.push_back(member);
-  }
-  for (const json& last : kept.contains("own_writes") ? kept["own_writes"] : json::array()) {
-    const Result<Dot> dot = Dot::parse(last.is_string() ? last.get<std::string>() : "");
-    if (dot) restore.own_writes.advance(*dot);
   }
   return restore;
 }
@@ -77,10 +76,8 @@ Status save_badge(const std::string& directory, const Badge& badge) {
     kept["restore"] = {{"backup_ms", to_text(restore->backup_millis)},
                        {"members", restore->members},
                        {"answered", restore->is_answered},
-                       {"confirmed", restore->is_confirmed}};
-    for (const auto& [id, last] : restore->own_writes) {
-      kept["restore"]["own_writes"].push_back(Dot{id, last}.full_name());
-    }
+                       {"confirmed", restore->is_confirmed},
+                       {"knows_claims", restore->knows_claims}};
   }
   return replace_file(path_in(directory), kept.dump() + "\n", Readers::owner);
 }

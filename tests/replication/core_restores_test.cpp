@@ -1,7 +1,9 @@
 // A node that was restored from a backup does not spend its escrow rights a second time.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
+#include <vector>
 
 #include "fleet_cluster.h"
 #include "rejoin/crdt/types/bounded_counter.h"
@@ -101,6 +103,65 @@ TEST_F(CoreRestores, a_member_waits_for_all_others_however_long_they_are_away) {
   EXPECT_TRUE(can_spend_soon("a"));
   EXPECT_EQ(budget("a"), 39);
   EXPECT_EQ(remarks("a"), "");
+}
+
+class CoreRestoresAfterRestart : public CoreRestores {
+ protected:
+  // "a" restarts after its backup, while only `witnesses` can store its claim.
+  void restart_and_restore(const std::vector<std::string>& witnesses) {
+    for (const char* name : {"a", "b", "c"}) add(name, {"a", "b", "c"}, [](CoreOptions&) {});
+    w.write("a", [](Transaction& t) { return t.root().bounded_counter("budget").increment(100); });
+    ASSERT_TRUE(w.converge());
+    w.run_for(seconds(5));
+    const FakeDisk backup = w.machine("a").disk;
+    if (witnesses.size() == 1) w.isolate(witnesses[0] == "b" ? "c" : "b");
+    restart("a");
+    w.run_for(seconds(30));
+    for (const char* name : {"a", "b", "c"}) w.crash(name);
+    w.heal();
+    w.machine("a").disk = backup;
+    w.machine("a").options.badge = Badge{.store = 5, .cluster = 1, .restore = {{1, witnesses}}};
+    w.start("a");
+  }
+  bool has_found_a_copy(const std::string& node) {
+    return std::ranges::count(w.machine(node).notices, Notice::Kind::disk_copied, &Notice::kind) >
+           0;
+  }
+};
+
+TEST_F(CoreRestoresAfterRestart, the_claim_of_the_lost_disk_is_no_rival) {
+  ASSERT_NO_FATAL_FAILURE(restart_and_restore({"c"}));
+  w.start("b");
+  EXPECT_FALSE(can_spend_soon("a"));
+  w.start("c");
+  EXPECT_TRUE(can_spend_soon("a"));
+  EXPECT_FALSE(has_found_a_copy("a"));
+}
+
+TEST_F(CoreRestoresAfterRestart, nor_if_the_operator_confirms_before_a_member_is_reachable) {
+  ASSERT_NO_FATAL_FAILURE(restart_and_restore({"b", "c"}));
+  ASSERT_TRUE(w.core("a").confirm_restore(w.now_of("a")).ok());
+  w.start("b");
+  w.start("c");
+  EXPECT_TRUE(can_spend_soon("a"));
+  EXPECT_FALSE(has_found_a_copy("a"));
+}
+
+TEST_F(CoreRestoresAfterRestart, a_later_claim_is_a_rival_again) {
+  ASSERT_NO_FATAL_FAILURE(restart_and_restore({"b", "c"}));
+  w.start("b");
+  w.start("c");
+  ASSERT_TRUE(can_spend_soon("a"));
+  w.run_for(seconds(5));
+  w.machine("a").options.badge = w.core("a").badge();
+  const FakeDisk image = w.machine("a").disk;
+  restart("a");
+  ASSERT_TRUE(can_spend_soon("a"));
+  w.crash("a");
+  w.machine("a").disk = image;
+  w.start("a");
+  EXPECT_FALSE(can_spend_soon("a"));
+  EXPECT_TRUE(has_found_a_copy("a"));
 }
 
 TEST_F(CoreRestores, a_device_waits_for_the_others_at_its_site) {

@@ -104,7 +104,7 @@ struct Core::Impl {
   Batches batches{context, {agenda, anti_entropy, catalog, dormancy, dormant, driver, leases, log}};
   Removals removals{context,
                     {agenda, catalog, devices, dormant, driver, held, loads, local_held, log, members, opener, peers, sender, waker}};
-  Succession succession{context, {catalog, dormant, driver, members, peers}};
+  Succession succession{context, {catalog, dormant, driver, members, peers, restore_wait}};
 
   // links/
   Reporter reporter{context, {catalog, local_held, log, opener, timekeeper}};

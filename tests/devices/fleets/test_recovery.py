@@ -24,15 +24,21 @@ def create_budget(node, space):
     )
 
 
-def test_a_hub_that_was_restarted_before_its_backup_keeps_its_rights(chain):
+def test_a_hub_that_was_restarted_before_and_after_its_backup_keeps_its_rights(chain):
     north, south = chain.hubs("north", "south")
     create_budget(north, "catalogue")
     agree("catalogue", north, south)
     north.stop()
     north.start()
     wait_until(lambda: spends(north, "catalogue", 10), "the rights after the restart")
-    lose_and_restore(north, back_up(north))
-    wait_until(lambda: spends(north, "catalogue", 90), "the rights after the restore")
+    backup = back_up(north)
+    north.stop()
+    north.start()
+    wait_until(lambda: spends(north, "catalogue", 10), "the rights after the second restart")
+    agree("catalogue", north, south)
+    lose_and_restore(north, backup)
+    wait_until(lambda: spends(north, "catalogue", 80), "the rights after the restore")
+    assert not spends(north, "catalogue", 1)
     assert "share a data directory" not in north.log()
 
 

@@ -99,8 +99,7 @@ struct Badge {
     std::vector<std::string> members = {};  // at that time
     bool is_answered = false;   // by all nodes that may have later writes, so rights can be used
     bool is_confirmed = false;  // by the operator
-    // This store's own writes to the backup's member list, which the restore has emptied.
-    Clock own_writes = {};
+    bool knows_claims = false;  // that the node made before it lost its disk
 
     friend bool operator==(const Restore&, const Restore&) = default;
   };

@@ -46,15 +46,23 @@ void Succession::start_new_lineage(const std::string& reason, const OpenSpace* e
   start();
 }
 
+bool Succession::is_relearning_claims() const {
+  return options().badge && identity().restore && !identity().restore->knows_claims;
+}
+
+void Succession::finish_relearning() {
+  if (!is_relearning_claims() || claim_from_ == never || uses_.restore.awaits_members()) return;
+  identity().restore->knows_claims = true;
+  if (!key_.empty()) known_ = claims();
+  on_witnesses_changed();
+}
+
 void Succession::look_for_rivals() {
-  if (key_.empty() || !options().confirm_replica_ids) return;
+  if (key_.empty() || !options().confirm_replica_ids || is_relearning_claims()) return;
   const ReplicaId& self = members()->replica.document().self();
   const std::vector<Dot> present = claims();
-  const auto was_in_backup = [&](const Dot& dot) {
-    return options().badge && identity().restore && identity().restore->own_writes.includes(dot);
-  };
   const bool has_rival = std::ranges::any_of(present, [&](const Dot& dot) {
-    return dot.replica != self && std::ranges::count(known_, dot) == 0 && !was_in_backup(dot);
+    return dot.replica != self && std::ranges::count(known_, dot) == 0;
   });
   if (!has_rival) return;
   // A claim that is concurrent with one that has won will fail. One that replaces it will succeed.
@@ -74,6 +82,7 @@ void Succession::confirm(const Peer& peer, const Clock& durable) {
     // The peer gets time to find a running original, which would lose its rights to a claim.
     claim_from_ = now() + uses_.peers.relay_wait(peer);
     on_witnesses_changed();
+    finish_relearning();
   }
   if (is_won_ || !claim_ || !durable.includes(*claim_)) return;
   first_confirmed_at_ = std::min(first_confirmed_at_, now());
@@ -104,6 +113,7 @@ void Succession::review(OpenSpace& space) {
 void Succession::tick() {
   if (review_at_ <= now()) {
     review_at_ = never;
+    finish_relearning();
     for (const auto& space : uses_.catalog.all()) {
       if (space->replica.writer.awaits_rights && space->replica.take_or_defer()) review(*space);
     }
@@ -111,7 +121,7 @@ void Succession::tick() {
   }
   if (due_ > now()) return;
   due_ = never;
-  if (needs_claim()) advance_claim();
+  if (needs_claim() && !is_relearning_claims()) advance_claim();
 }
 
 void Succession::advance_claim() {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "catalog/driver.h"
+#include "members/restore_wait.h"
 
 namespace rejoin::node {
 
@@ -24,6 +25,7 @@ class Succession : Part {
     Driver& driver;
     const MemberList& members;
     PeerTable& peers;
+    const RestoreWait& restore;
   };
   Succession(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
@@ -46,6 +48,10 @@ class Succession : Part {
  private:
   OpenSpace* members() const;  // null unless the member list is open and durable
   std::vector<Dot> claims() const;
+  // A restored disk lacks the node's own claims. Until the members have returned them, the node
+  // makes no claim and has no rival.
+  bool is_relearning_claims() const;
+  void finish_relearning();
   bool needs_claim() const;
   void request_claim();
   void advance_claim();

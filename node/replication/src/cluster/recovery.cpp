@@ -24,11 +24,12 @@ Badge::Restore* Recovery::restore() const {
 
 // ---- Answers ----
 
-// The comparison of all spaces has woken those that differ.
+// The comparison of all spaces has woken those that differ. The member list has the claims.
 bool Recovery::has_member_answered(const Peer& member) const {
   const auto awaits_it = [&](const auto& space) {
     const Replica& replica = space->replica;
-    return replica.writer.awaits_rights && may_hold_rights(replica.document()) &&
+    return replica.writer.awaits_rights &&
+           (replica.kind == Replica::Kind::members || may_hold_rights(replica.document())) &&
            replica.is_shared_with(member) && !replica.writer.confirmed_by.contains(member.name);
   };
   return member.sync.has_walked && std::ranges::none_of(uses_.catalog.all(), awaits_it);

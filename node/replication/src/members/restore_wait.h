@@ -16,9 +16,10 @@ struct RestoreWait {
   std::set<std::string> members;
   std::map<std::string, Permissions> devices;
 
-  bool is_over() const { return !is_unknown && members.empty() && devices.empty(); }
+  bool awaits_members() const { return is_unknown || !members.empty(); }
+  bool is_over() const { return !awaits_members() && devices.empty(); }
   bool delays(const std::string& space) const {
-    return is_unknown || !members.empty() || std::ranges::any_of(devices, [&](const auto& device) {
+    return awaits_members() || std::ranges::any_of(devices, [&](const auto& device) {
              return device.second.may_read(space);
            });
   }
