@@ -202,7 +202,12 @@ const std::vector<Knob>& knobs_in_order() {
 }
 
 // Limits a value that the scenario did not ask for, so that it cannot make a correct run fail.
-std::uint64_t feasible(std::string_view knob, std::uint64_t drawn, const Scenario& scenario) {
+std::uint64_t feasible(std::string_view knob, std::uint64_t drawn, const Scenario& scenario,
+                       const CoreOptions& earlier) {
+  // With less in flight, a transfer over a slow link takes minutes.
+  constexpr std::uint64_t window_bytes_min = 512;
+  if (knob == "chunk_window")
+    return std::max(drawn, window_bytes_min / std::max<std::uint64_t>(1, earlier.chunk_bytes));
   if (knob == "sync_every" && scenario.workload.shown_within > Duration(0)) return 0;
   if (knob == "leaves_max" && scenario.fleet) return scenario.nodes.size();
   if (knob != "leaves_max" || scenario.leaf_nodes == 0) return drawn;
@@ -292,7 +297,7 @@ void draw_core_options(const Scenario& scenario, const Random& random, CoreOptio
     if (named != scenario.core.end()) {
       knob.set(options, own.draw(named->second));
     } else if (scenario.buggify.contains(knob.name) && own.coin()) {
-      knob.set(options, feasible(knob.name, own.draw(knob.wild), scenario));
+      knob.set(options, feasible(knob.name, own.draw(knob.wild), scenario, options));
     }
   }
 }
