@@ -14,6 +14,7 @@ import (
 
 const (
 	inFlight     = 4000 // writes of fill that are not acknowledged yet
+	pipelined    = 1000 // of those, in one pipeline of Redis or Rejoin
 	writeTimeout = 2 * time.Second
 	pollPause    = 2 * time.Millisecond
 )

@@ -28,10 +28,10 @@ var setups = map[string]system{
 	"rejoin-library": &rejoinSystem{library: true},
 	"nats":           &natsSystem{},
 	"nats-always":    &natsSystem{always: true},
-	"nats-follower":  &natsSystem{leader: 1},
+	"nats-follower":  &natsSystem{always: true, leader: 1},
 	"redis":          &redisSystem{fsync: "everysec"},
 	"redis-always":   &redisSystem{fsync: "always"},
-	"redis-promoted": &promotingRedis{redisSystem{fsync: "everysec"}},
+	"redis-promoted": &promotingRedis{redisSystem{fsync: "always"}},
 }
 
 type figures map[string]float64

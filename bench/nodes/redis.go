@@ -14,8 +14,6 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-const pipelined = 1000
-
 type redisSystem struct {
 	fsync     string
 	mutex     sync.Mutex

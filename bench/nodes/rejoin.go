@@ -119,7 +119,8 @@ func (r *rejoinSystem) get(i int, key string) (string, error) {
 	return answer.JSON, err
 }
 
-// A transaction for each key. The last is answered when it is durable, and all before it.
+// A transaction for each key. The last of each pipeline is answered when all of it is durable, and
+// only then do its writes leave the window.
 func (r *rejoinSystem) fill(count int) {
 	if r.library {
 		fmt.Fprintln(r.orders, count)
@@ -131,26 +132,31 @@ func (r *rejoinSystem) fill(count int) {
 	must(err)
 	defer admin.Close()
 	must(admin.SetDeadline(time.Now().Add(patience)))
-	window := make(chan struct{}, inFlight)
+	window := make(chan struct{}, inFlight/pipelined)
+	endsPipeline := func(k int) bool { return (k+1)%pipelined == 0 || k == count-1 }
 	go func() {
-		requests := bufio.NewWriterSize(admin, 32<<10) // holds far fewer than the window
+		requests := bufio.NewWriterSize(admin, 32<<10)
 		for k := range count {
-			wait := ""
-			if k == count-1 {
-				wait = untilDurable
+			if k%pipelined == 0 {
+				window <- struct{}{}
 			}
-			window <- struct{}{}
-			fmt.Fprintf(requests, applyRequest, key(k), value(k), wait)
+			if !endsPipeline(k) {
+				fmt.Fprintf(requests, applyRequest, key(k), value(k), "")
+				continue
+			}
+			fmt.Fprintf(requests, applyRequest, key(k), value(k), untilDurable)
+			must(requests.Flush())
 		}
-		must(requests.Flush())
 	}()
-	for range count {
+	for k := range count {
 		line, err := admin.answers.ReadSlice('\n')
 		must(err)
 		if !bytes.Contains(line, []byte(`"ok":true`)) {
 			log.Fatalf("a write was refused: %s", line)
 		}
-		<-window
+		if endsPipeline(k) {
+			<-window
+		}
 	}
 }
 

@@ -9,6 +9,8 @@
 
 namespace {
 
+constexpr std::uint32_t pipelined = 1000;  // writes per wait for the disk, as in ../cluster.go
+
 // Both as in ../figures.go, which reads them back.
 std::string key(std::uint64_t number) {
   const std::string digits = std::to_string(number);
@@ -37,7 +39,7 @@ rejoin::Status run(const std::string& config) {
         return transaction.root().map("kv").reg(key(i)).set(rejoin::Value(value(i)));
       });
       if (!receipt) return receipt.error();
-      if (i + 1 < count) continue;
+      if (i + 1 < count && (i + 1) % pipelined != 0) continue;
       if (auto durable = receipt->wait_durable(std::chrono::minutes(1)); !durable) return durable;
     }
     std::cout << "durable\n" << std::flush;
