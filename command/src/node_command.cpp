@@ -211,9 +211,9 @@ int downgrade_node(const node::ConfigSources& config, int format) {
                 "command as that user");
   }
   if (auto done = node::downgrade_store_to(directory, format); !done) return fail(done.error());
-  const char* const release = format == 2 ? "first" : format == 3 ? "second" : "third";
+  const char* const release = format == 2 ? "0.1.0" : format == 3 ? "0.1.1" : "0.2.0";
   std::cout << "rejoin: the store in " << directory << " now has format " << format
-            << ", which the " << release << " release can read" << std::endl;
+            << ", which release " << release << " can read" << std::endl;
   return exit_done;
 }
 

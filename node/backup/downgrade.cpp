@@ -29,7 +29,7 @@ Status check_known_to_first_release(const Path& path, const std::string& holder,
   return make_error(
       ErrorCode::unsupported_version,
       "cannot downgrade: " + holder + " contains a counter that was set to a value, " +
-          path.parent().to_string() + ", which the first release cannot read; " + remedy);
+          path.parent().to_string() + ", which release 0.1.0 cannot read; " + remedy);
 }
 
 Path path_of_stored_cell(std::string_view key) {
