@@ -93,6 +93,7 @@ void DiskThread::run() {
 
 // First the archive: the batch may let the log go that has it otherwise.
 Status DiskThread::write_now(const PersistBatch& batch) {
+  REJOIN_TRY(node_.prepare());
   const std::shared_ptr<history::Archive> archive = node_.archive();
   if (archive) {
     for (const std::string& space : batch.dropped) {

@@ -24,6 +24,7 @@ namespace rejoin::node {
 class DiskThread {
  public:
   struct Node {
+    std::function<Status()> prepare;  // before each batch, which fails if this does
     std::function<std::shared_ptr<history::Archive>()> archive;  // null: no space has a history
     std::function<void(const PersistBatch&)> archived;  // the archive and the store have it
     std::function<void(const BatchDraft&)> encoded;     // if it had checkpoints to encode

@@ -23,9 +23,13 @@ Error with_advice(Error damage) {
 
 using Micros = history::Upkeep::Micros;
 
-bool keeps_history(const Core& core, const std::string& space) {
+HistoryPolicy policy_of(const Core& core, const std::string& space) {
   const std::optional<SpaceOptions> options = core.space_options(space);
-  return options && options->history && options->history->is_kept();
+  return options && options->history ? *options->history : HistoryPolicy::none();
+}
+
+bool keeps_history(const Core& core, const std::string& space) {
+  return policy_of(core, space).is_kept();
 }
 
 // A window ages by the trusted time, which can lag behind the wall clock.
@@ -120,11 +124,56 @@ Status Histories::finish_recovery(Core& core) {
 
 Status Histories::keep(const std::string& space, const HistoryPolicy& policy,
                        const std::optional<Clock>& before) {
-  if (before) {
-    if (auto opened = open(true); !opened) return opened;
-    if (auto begun = history::begin(*archive(), space, *before); !begun) return begun;
+  if (before || is_deferred(space)) {
+    REJOIN_TRY(open(true));
+    REJOIN_TRY(history::begin(*archive(), space, before.value_or(Clock())));
   }
-  return archive()->set_policy(space, policy);
+  REJOIN_TRY(archive()->set_policy(space, policy));
+  const std::lock_guard guard(mutex_);
+  deferred_.erase(space);
+  return {};
+}
+
+bool Histories::is_deferred(const std::string& space) const {
+  const std::lock_guard guard(mutex_);
+  return deferred_.contains(space);
+}
+
+// No batch of the space has been written yet, so the archive will get all of its writes.
+Status Histories::begin(const Core& core, const std::string& space) {
+  const HistoryPolicy policy = policy_of(core, space);
+  if (!policy.is_kept()) return {};
+  REJOIN_TRY(keep(space, policy, Clock()));
+  look_again(core, space);
+  return {};
+}
+
+void Histories::opened(const Core& core, const std::string& space) {
+  const Status begun = begin(core, space);
+  if (begun) return;
+  const std::lock_guard guard(mutex_);
+  if (deferred_.empty()) {
+    log_.write({log_error, "history_refused",
+                "cannot begin the history of " + space + ": " + begun.error().to_string() +
+                    "; retrying with each write to the store",
+                space});
+  }
+  deferred_.insert(space);
+}
+
+Status Histories::begin_deferred() {
+  const auto first = [this]() -> std::optional<std::string> {
+    const std::lock_guard guard(mutex_);
+    return deferred_.empty() ? std::nullopt : std::optional(*deferred_.begin());
+  };
+  while (const std::optional<std::string> space = first()) {
+    const auto core = core_.move();
+    if (!is_deferred(*space)) continue;  // a client has opened it meanwhile
+    REJOIN_TRY(begin(*core, *space));
+    const std::lock_guard guard(mutex_);
+    deferred_.erase(*space);
+  }
+  return {};
 }
 
 void Histories::end_waits() {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,12 @@ class Histories {
   // is kept already.
   Status keep(const std::string& space, const HistoryPolicy& policy,
               const std::optional<Clock>& before);
+  // For a space that the core has opened by itself, with the core's lock held. If its history
+  // cannot begin now, that is left to begin_deferred().
+  void opened(const Core& core, const std::string& space);
+  // Must succeed before a batch is written, so that the store never has a space whose policy and
+  // events the archive lacks.
+  Status begin_deferred();
 
   // There once a space keeps its history, until close(): it is closed when nobody holds it any
   // more.
@@ -59,6 +66,8 @@ class Histories {
 
  private:
   Status open(bool make, bool in_doubt = false);
+  Status begin(const Core& core, const std::string& space);
+  bool is_deferred(const std::string& space) const;
   Status defer_damage(Status outcome);
   history::Upkeep::Node node();
   void look(const Core& core, const std::string& space, bool has_woken);
@@ -77,6 +86,7 @@ class Histories {
 
   mutable std::mutex mutex_;
   bool wants_upkeep_ = false;
+  std::set<std::string> deferred_;  // changes only under the core's lock
   std::shared_ptr<history::Archive> archive_;
   std::unique_ptr<history::Upkeep> upkeep_;
 };

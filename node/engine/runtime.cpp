@@ -325,7 +325,7 @@ void Runtime::note_notices(const SharedCore::Mover& core, const std::vector<Noti
         contacts_.known().missed(notice.peer, now);
         break;
       case Notice::Kind::space_opened:
-        note_opened(notice.space);
+        histories_.opened(*core, notice.space);
         break;
       default:
         break;
@@ -359,18 +359,6 @@ void Runtime::add_carried_answers(const Core& core, const std::string& space) {
   if (carried == nullptr) return;
   for (const AnswerRule& rule : carried->answers) {
     if (!answers_.has(space, rule.counter)) (void)handovers_.add(space, rule);
-  }
-}
-
-// The core has opened one because a peer has it.
-void Runtime::note_opened(const std::string& space) {
-  const SpacePattern* wanted = first_match(core_.locked().options().carried, space);
-  if (wanted == nullptr || !wanted->history.is_kept()) return;
-  if (auto kept = histories_.keep(space, wanted->history, Clock()); !kept) {
-    log_.write({log_error, "history_refused",
-                "cannot keep the history of " + space + ": " + kept.error().to_string(), space});
-  } else {
-    histories_.look_again(core_.locked(), space);
   }
 }
 

@@ -264,7 +264,6 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   void tell_observer(const SharedCore::Mover& core, const std::string& space,
                      const std::vector<Path>& paths);
   void add_carried_answers(const Core& core, const std::string& space);
-  void note_opened(const std::string& space);
   void look_for_erasures(const SharedCore::Mover& core, const std::string& space);
 
   void begin_erasing();

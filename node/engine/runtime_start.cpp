@@ -90,7 +90,8 @@ Runtime::Runtime(NodeOptions options, CoreOptions core, DecrementCheck check_dec
       contacts_(options_, log_),
       histories_(options_, core_, log_),
       disk_(options_.directory, log_,
-            {.archive = [this] { return histories_.archive(); },
+            {.prepare = [this] { return histories_.begin_deferred(); },
+             .archive = [this] { return histories_.archive(); },
              .archived = [this](const PersistBatch& batch) { histories_.note_written(batch); },
              .encoded =
                  [this](const BatchDraft& draft) {

@@ -1,6 +1,7 @@
 """The history of dormant spaces, on real nodes."""
 
 import json
+import resource
 import shutil
 import subprocess
 from collections.abc import Iterable
@@ -123,6 +124,42 @@ def test_a_dormant_space_asks_again_for_events_that_no_peer_had(tmp_path: Path) 
         wait_until(is_filled, "the backfill")
         a.stop()
     assert rejoin("audit", "verify", c.directory, "--against", a.directory)
+
+
+@pytest.mark.parametrize("is_killed", [False, True], ids=["running", "killed"])
+@pytest.mark.parametrize("has_archive", [False, True], ids=["first", "further"])
+def test_a_space_that_is_opened_on_a_full_disk_gets_its_history(
+    tmp_path: Path, has_archive: bool, is_killed: bool
+) -> None:
+    window = '[[carry]]\nspaces = "w"\nhistory = "window"\nhistory_days = 30\n'
+    with Node(tmp_path, "a", SLEEPY) as a, Node(tmp_path, "b", SLEEPY + CARRY + window) as b:
+        b.dial(a)
+        create(a, ["other"], "none")
+        create(b, ["other"], "full" if has_archive else "none")
+        wait_until(lambda: a.hashes() == b.hashes(), "the link")
+        write(b, "other", "all earlier writes are durable too")
+        limits = resource.prlimit(b.pid, resource.RLIMIT_FSIZE)
+        resource.prlimit(b.pid, resource.RLIMIT_FSIZE, (1, limits[1]))
+        create(a, [*NAMES, "w"])
+        wait_until(lambda: a.hashes().keys() == b.hashes().keys(), "the spaces")
+        wait_until(lambda: not b.ask("health")["healthy"], "the disk error")
+        assert not b.answer("open", space="t0", history="full")["ok"]
+        if is_killed:
+            b.kill()
+            b.start().dial(a)
+        else:
+            resource.prlimit(b.pid, resource.RLIMIT_FSIZE, limits)
+
+        def has_all_events() -> bool:
+            answers = (b.answer("history", space=name, path="/k") for name in NAMES)
+            return all(len(answer.get("events", [])) == 3 for answer in answers)
+
+        wait_until(lambda: "w" in b.hashes() and has_all_events(), "the history")
+        b.stop()
+        days = b.sql("SELECT age / 86400000 FROM spaces WHERE name = 'w'", "history.db")
+        assert days == [(30,)]
+        b.start()
+        assert has_all_events()
 
 
 def test_content_is_erased_from_the_history_of_a_dormant_space(tmp_path: Path) -> None:

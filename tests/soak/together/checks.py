@@ -9,7 +9,7 @@ from soak.together.buckets import QUERY_MS
 from soak.together.tree_writes import file_content
 
 SEARCHED_WORDS = 3
-DISK_ERRORS = ("store_refuses", "index_failed")
+DISK_ERRORS = ("store_refuses", "history_refused", "index_failed")
 
 
 def divergent(space, statuses):

@@ -132,10 +132,11 @@ OpenSpace* Opener::carry(const std::string& name, const std::string& member) {
   const Result<OpenSpace*> opened =
       open(name, {.durable = wanted->durable, .history = wanted->history});
   if (!opened) return nullptr;
-  notice(Notice::Kind::space_opened, name, member,
-         std::string("the peer has this space, and it matches the ") +
-             (options().devices.empty() ? "[[carry]]" : "[[carry]] or [[devices]]") + " pattern '" +
-             wanted->pattern + "'");
+  std::string detail = std::string("the peer has this space, and it matches the ") +
+                       (options().devices.empty() ? "[[carry]]" : "[[carry]] or [[devices]]") +
+                       " pattern '" + wanted->pattern + "'";
+  // notice() drops the excess of a burst, but the host begins the space's history on this one.
+  context().notices.push_back({Notice::Kind::space_opened, name, member, std::move(detail), {}});
   return *opened;
 }
 
