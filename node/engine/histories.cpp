@@ -189,9 +189,9 @@ void Histories::close() {
 
 history::Upkeep::Node Histories::node() {
   history::Upkeep::Node node;
-  node.peers = [this](const std::string& space) {
+  node.sources = [this](const std::string& space) {
     const auto core = core_.read();
-    return keeps_history(*core, space) ? core->heard(space) : std::vector<std::string>();
+    return keeps_history(*core, space) ? core->history_sources(space) : HistorySources();
   };
   node.send = [this](HistoryMessage message) {
     const auto core = core_.move();
@@ -232,6 +232,11 @@ void Histories::start(const Core& core) {
 void Histories::look_again(const Core& core, const std::string& space) { look(core, space, false); }
 
 void Histories::woken(const Core& core, const std::string& space) { look(core, space, true); }
+
+// As after a wake, one round of questions is enough.
+void Histories::peer_connected(const Core& core, const std::string& peer) {
+  for (const std::string& space : core.spaces_written_by(peer)) look(core, space, true);
+}
 
 void Histories::look(const Core& core, const std::string& space, bool has_woken) {
   const std::shared_ptr<history::Archive> held = archive();

@@ -47,11 +47,12 @@ class Histories {
   // Wakes a space, which fits its history to the store, and keeps both in memory.
   Result<SpacePin> pin(const std::string& space) { return core_.pin(space); }
 
-  // The next four need the core's lock. Peers are asked and answered from start() on.
+  // The next five need the core's lock. Peers are asked and answered from start() on.
   void start(const Core& core);
   // Events of an awake space may be missing now, or its policy has changed.
   void look_again(const Core& core, const std::string& space);
   void woken(const Core& core, const std::string& space);
+  void peer_connected(const Core& core, const std::string& peer);
   void release(const Core& core, const std::string& space);  // unless it is awake again
 
   // When the archive and the store have a batch, and before the core learns that.

@@ -313,6 +313,7 @@ void Runtime::note_notices(const SharedCore::Mover& core, const std::vector<Noti
         }
         continue;
       case Notice::Kind::peer_up:
+        histories_.peer_connected(*core, notice.peer);
         // Devices are in the hubs' registry instead.
         if (permissions_of(core->options().devices, notice.peer)) break;
         contacts_.known().up(notice.peer, now);

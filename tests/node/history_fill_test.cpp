@@ -5,6 +5,7 @@
 #include "history/upkeep/backfill.h"
 #include "history_writers.h"
 #include "rejoin/crdt/history.h"
+#include "rejoin/crdt/name_mark.h"
 #include "temp_directory.h"
 
 namespace rejoin::node::history {
@@ -153,7 +154,7 @@ TEST_P(HistoryFill, is_asked_for_until_it_is_there) {
   for (; backfill.due() != Backfill::Micros::max(); ++rounds) {
     ASSERT_LT(rounds, 2000);
     now = std::max(now, backfill.due());
-    const auto asked = backfill.work({"nobody", "liar", "some", "whole"}, now).value();
+    const auto asked = backfill.work({.members = {"nobody", "liar", "some", "whole"}}, now).value();
     if (!asked || below(4) == 0) continue;
     const auto& want = std::get<transport::WantHistory>(asked->body);
     transport::History answer{space, {}};
@@ -162,7 +163,7 @@ TEST_P(HistoryFill, is_asked_for_until_it_is_there) {
     if (other) answer.events = other->archive->give(space, want.missing, 500).value();
     if (below(4) == 0) continue;
     now += seconds(below(12));  // sometimes too late
-    (void)backfill.work({"nobody", "liar", "some", "whole"}, now);
+    (void)backfill.work({.members = {"nobody", "liar", "some", "whole"}}, now);
     (void)backfill.take(asked->peer, answer, now);
   }
   EXPECT_TRUE(late.archive->gaps(space).value().empty());
@@ -185,7 +186,7 @@ TEST_P(HistoryFill, asks_once_more_where_an_answer_is_lost) {
   std::optional<HistoryMessage> asked;
   const auto work = [&] {
     for (asked.reset(); !asked && backfill.due() <= now;) {
-      asked = backfill.work({"whole"}, now).value();
+      asked = backfill.work({.members = {"whole"}}, now).value();
     }
   };
   int questions = 0;
@@ -236,7 +237,7 @@ TEST_P(HistoryFill, costs_little_where_nobody_can_help) {
   Backfill::Micros now{0};
   while (now < std::chrono::hours(10)) {
     now = std::max(now, backfill.due());
-    const auto asked = backfill.work({"a", "b"}, now).value();
+    const auto asked = backfill.work({.members = {"a", "b"}}, now).value();
     if (!asked) continue;
     ++questions;
     ASSERT_TRUE(backfill.take(asked->peer, {space, {}}, now).ok());
@@ -245,6 +246,85 @@ TEST_P(HistoryFill, costs_little_where_nobody_can_help) {
   EXPECT_LT(questions, 300);
 }
 
+// A hub that lacks all events of three writers.
+class DeviceFill : public HistoryFill {
+ protected:
+  void SetUp() override {
+    writers.run(50);
+    take(whole, writers.events, 0, 0);
+    skip(clock_of(writers.events));
+  }
+  void skip(const Clock& clock) {
+    hub.skip(clock);
+    ASSERT_TRUE(hub.archive->store().ok());
+    backfill.look_again();
+  }
+  // The peers that are asked within that time. They have no events, or never answer.
+  std::vector<std::string> run_for(Backfill::Micros time, const HistorySources& sources,
+                                   bool do_answer = true) {
+    std::vector<std::string> asked;
+    for (const auto end = now + time; backfill.due() <= end;) {
+      now = std::max(now, backfill.due());
+      const auto question = backfill.work(sources, now).value();
+      if (!question) continue;
+      asked.push_back(question->peer);
+      if (!do_answer) continue;
+      EXPECT_TRUE(backfill.take(question->peer, {space, {}}, now).ok());
+    }
+    return asked;
+  }
+
+  Writers writers{GetParam()};
+  Member whole = member();
+  Member hub = member();
+  Backfill backfill{*hub.archive, space};
+  Backfill::Micros now{0};
+};
+
+using std::chrono::hours;
+using testing::ElementsAre;
+
+TEST_P(DeviceFill, asks_members_first_and_each_device_once_per_hole) {
+  const std::chrono::milliseconds round(500);
+  EXPECT_THAT(run_for(round, {.members = {"south"}, .devices = {"a", "b"}}),
+              ElementsAre("south", "a", "b"));
+  EXPECT_THAT(run_for(hours(10), {.devices = {"a", "b"}}), ElementsAre());
+  writers.run(10);
+  skip(clock_of(writers.events));
+  EXPECT_THAT(run_for(hours(10), {.devices = {"a", "b"}}), ElementsAre("a", "b"));
+}
+
+TEST_P(DeviceFill, backs_off_from_a_silent_device_and_takes_its_late_answer) {
+  const std::size_t questions = run_for(hours(10), {.devices = {"slow"}}, false).size();
+  EXPECT_GT(questions, 5u);
+  EXPECT_LT(questions, 15u);
+  EXPECT_TRUE(backfill.take("unasked", {space, writers.events}, now).ok());
+  EXPECT_FALSE(hub.archive->gaps(space).value().empty());
+  EXPECT_TRUE(backfill.take("slow", {space, writers.events}, now).ok());
+  EXPECT_EQ(hub.archive->heads(space).value(), whole.archive->heads(space).value());
+}
+
+TEST_P(DeviceFill, does_not_ask_a_device_again_that_sent_wrong_events) {
+  ASSERT_TRUE(backfill.work({.devices = {"liar"}}, now).value());
+  EXPECT_FALSE(backfill.take("liar", {space, {writers.events.back()}}, now).ok());
+  EXPECT_THAT(run_for(hours(10), {.devices = {"liar"}}), ElementsAre());
+}
+
+TEST_P(DeviceFill, does_not_ask_a_device_for_the_writes_of_this_process) {
+  const ReplicaId own_id = writers.events.front()->writer();
+  EXPECT_THAT(run_for(hours(1), {.devices = {"a"}, .own_id = own_id}), ElementsAre());
+}
+
+TEST_P(DeviceFill, asks_only_the_writer_among_many_devices) {
+  HistorySources sources;
+  for (int i = 0; i < 1000; ++i) sources.devices.push_back("shop-" + std::to_string(i));
+  Clock clock;
+  clock.advance({with_name_mark(ReplicaId::from_words(9, 9), "shop-700"), 1});
+  skip(clock);
+  EXPECT_THAT(run_for(hours(1), sources), ElementsAre("shop-700"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, DeviceFill, testing::Range(1u, 3u));
 INSTANTIATE_TEST_SUITE_P(Seeds, HistoryFill, testing::Range(1u, 17u));
 
 // What a peer sends is not believed.

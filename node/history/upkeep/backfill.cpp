@@ -32,8 +32,8 @@ void Backfill::look_again() {
   pause_ = first_pause;
 }
 
-Result<std::optional<HistoryMessage>> Backfill::work(const std::vector<std::string>& peers,
-                                                     Micros now) {
+Result<std::optional<HistoryMessage>> Backfill::work(const HistorySources& sources, Micros now) {
+  const std::vector<std::string>& peers = sources.members;
   const std::optional<HistoryMessage> nothing;
   due_ = now;
   has_ended_round_ = false;
@@ -51,7 +51,7 @@ Result<std::optional<HistoryMessage>> Backfill::work(const std::vector<std::stri
       const bool repeats = !asked_->was_repeated && now >= repeat_at;
       if (!repeats) return nothing;
       asked_->was_repeated = true;
-      return std::optional(asked_->message);
+      return asked_->is_for_device ? nothing : std::optional(asked_->message);
     }
     asked_in_vain_[asked_->about].insert(asked_->message.peer);
     asked_.reset();
@@ -64,11 +64,10 @@ Result<std::optional<HistoryMessage>> Backfill::work(const std::vector<std::stri
     const Dot about = hole.gaps.front().end();
     const auto peer = std::ranges::find_if(
         peers, [&](const std::string& name) { return !asked_in_vain_[about].contains(name); });
-    if (peer == peers.end()) continue;
-    asked_ = Question{{*peer, transport::WantHistory{space_, hole.gaps}}, hole.chunk, about, now};
-    due_ = now + repeat_after;
-    return std::optional(asked_->message);
+    if (peer != peers.end()) return std::optional(ask(*peer, false, hole, now));
   }
+  if (const auto question = devices_.next(sources, *holes, now))
+    return std::optional(ask(question->device, true, *question->hole, now));
   archive_.note_gaps_asked(space_, gaps_found);
   asked_in_vain_.clear();
   due_ = holes->empty() ? Micros::max() : now + pause_;
@@ -77,25 +76,44 @@ Result<std::optional<HistoryMessage>> Backfill::work(const std::vector<std::stri
   return nothing;
 }
 
+HistoryMessage Backfill::ask(const std::string& peer, bool is_device, const Archive::Hole& hole,
+                             Micros now) {
+  const HistoryMessage message{peer, transport::WantHistory{space_, hole.gaps}};
+  asked_ = Question{message, hole.chunk, hole.gaps.front().end(), now, is_device};
+  due_ = now + repeat_after;
+  return message;
+}
+
 Status Backfill::take(const std::string& peer, const transport::History& history, Micros now) {
-  if (!asked_ || asked_->message.peer != peer) return {};  // too late
+  const bool is_awaited = asked_ && asked_->message.peer == peer;
+  const std::optional<ChunkId> hole = is_awaited ? asked_->hole : devices_.unanswered(peer);
+  if (!hole) return {};  // too late
   // The second answer to a question that was repeated.
   if (!history.events.empty()) {
     auto known = archive_.event(space_, history.events.front()->id());
     if (!known.ok()) return std::move(known).error();
     if (*known) return {};
   }
-  const Question question = *std::exchange(asked_, std::nullopt);
   due_ = now;
-  if (history.events.empty()) {
-    asked_in_vain_[question.about].insert(peer);
-    return {};
+  if (is_awaited) {
+    asked_in_vain_[asked_->about].insert(peer);
+    asked_.reset();
   }
-  auto filled = archive_.fill(space_, question.hole, history.events);
-  if (!filled.ok()) {
-    asked_in_vain_[question.about].insert(peer);
-    return filled;
+  const bool has_events = !history.events.empty();
+  Status filled = has_events ? fill(*hole, history.events) : Status();
+  // An answer that this node's disk has refused counts as lost.
+  if (filled.ok() || filled.error().code == ErrorCode::malformed)
+    devices_.note_answer(peer, has_events && filled.ok(), now);
+  return filled;
+}
+
+Status Backfill::fill(ChunkId hole, const std::vector<EventPtr>& events) {
+  // A device's late answer can arrive before work() has renewed the links.
+  while (links_may_be_stale_) {
+    REJOIN_TRY_ASSIGN(links_may_be_stale_, archive_.renew_links(space_));
   }
+  REJOIN_TRY(archive_.fill(space_, hole, events));
+  asked_.reset();
   asked_in_vain_.clear();
   links_may_be_stale_ = true;
   pause_ = first_pause;

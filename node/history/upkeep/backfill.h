@@ -1,6 +1,6 @@
-// Asks other members for events that came to a space without them: one question at a time, for one
-// hole of the archive after the other, and computes the links anew behind what was filled. It has
-// no thread and no clock of its own (upkeep.h has).
+// Asks members, and then devices, for events that came to a space without them: one question at a
+// time, for one hole of the archive after the other, and computes the links anew behind what was
+// filled. It has no thread and no clock of its own (upkeep.h has).
 #pragma once
 
 #include <chrono>
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "history/archive/archive.h"
+#include "history/upkeep/device_questions.h"
 #include "rejoin/node/core.h"
 
 namespace rejoin::node::history {
@@ -27,8 +28,7 @@ class Backfill {
   Backfill(Archive& archive, std::string space, Micros longest_pause = usual_longest_pause);
 
   // Does a bounded part of what there is to do; the question that is to be sent now, if any.
-  // `peers`: whom one can ask.
-  Result<std::optional<HistoryMessage>> work(const std::vector<std::string>& peers, Micros now);
+  Result<std::optional<HistoryMessage>> work(const HistorySources& sources, Micros now);
   // When work() wants to be called next; Micros::max() when never, until something is missing
   // again.
   Micros due() const { return due_; }
@@ -42,6 +42,8 @@ class Backfill {
   void look_again();
   // An answer. `malformed` when it is none to what was asked.
   Status take(const std::string& peer, const transport::History& history, Micros now);
+  // The caller keeps this while the space is dormant.
+  DeviceQuestions& device_questions() { return devices_; }
 
  private:
   struct Question {
@@ -49,8 +51,13 @@ class Backfill {
     ChunkId hole;
     Dot about;
     Micros sent_at;
-    bool was_repeated = false;
+    bool is_for_device = false;
+    bool was_repeated = false;  // or would have been, if it is for a device
   };
+
+  HistoryMessage ask(const std::string& peer, bool is_device, const Archive::Hole& hole,
+                     Micros now);
+  Status fill(ChunkId hole, const std::vector<EventPtr>& events);
 
   Archive& archive_;
   const std::string space_;
@@ -60,6 +67,7 @@ class Backfill {
   bool links_may_be_stale_ = true;
   std::optional<Question> asked_;
   std::map<Dot, std::set<std::string>> asked_in_vain_;  // by the end of a hole's first gap
+  DeviceQuestions devices_;
   Micros pause_;
 };
 

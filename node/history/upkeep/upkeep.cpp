@@ -106,7 +106,10 @@ void Upkeep::take_requests(Requests requests) {
   for (auto& [name, request] : requests) {
     Space& space = spaces_.try_emplace(name, archive_, name, longest_pause).first->second;
     schedule(name, space, request ? now() : Micros::max());
+    DeviceQuestions& questions = space.backfill.device_questions();
+    if (auto kept = device_questions_.extract(name)) questions = std::move(kept.mapped());
     if (!request) {
+      if (!questions.empty()) device_questions_.emplace(name, std::move(questions));
       asking_.erase(name);
       waiting_.erase(name);
       spaces_.erase(name);
@@ -218,8 +221,8 @@ Result<bool> Upkeep::take_turn(const std::string& name, Space& space) {
 // dormant space wakes for them ever more rarely.
 Status Upkeep::backfill(const std::string& name, Space& space) {
   if (space.backfill.due() > now()) return {};
-  const std::vector<std::string> peers = node_.peers(name);
-  REJOIN_TRY_ASSIGN(auto question, space.backfill.work(peers, now()));
+  const HistorySources sources = node_.sources(name);
+  REJOIN_TRY_ASSIGN(auto question, space.backfill.work(sources, now()));
   if (question) {
     space.pin = node_.send(*std::move(question));
     asking_.insert(name);
@@ -228,7 +231,7 @@ Status Upkeep::backfill(const std::string& name, Space& space) {
   if (!space.backfill.has_ended_round() || space.backfill.due() == Micros::max()) return {};
   REJOIN_TRY_ASSIGN(const Micros unfilled, archive_.note_unfilled(name, wall_time()));
   space.retry = std::max(unfilled, Backfill::first_pause);
-  if (space.has_woken && !peers.empty()) space.backfill.pause_for(unfilled, now());
+  if (space.has_woken && !sources.members.empty()) space.backfill.pause_for(unfilled, now());
   return {};
 }
 

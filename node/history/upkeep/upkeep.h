@@ -29,7 +29,7 @@ class Upkeep {
 
   // Called on its thread.
   struct Node {
-    std::function<std::vector<std::string>(const std::string& space)> peers;  // that are heard
+    std::function<HistorySources(const std::string& space)> sources;
     std::function<SpacePin(HistoryMessage)> send;  // pins the message's space
     std::function<void(const std::string& space, bool whole)> checkpoint;
     // If the space becomes dormant, it must wake when its window has to move, and after `pause`.
@@ -91,6 +91,8 @@ class Upkeep {
   std::set<std::pair<Micros, std::string>> agenda_;
   std::set<std::string> asking_;   // have a question that is not overdue
   std::set<std::string> waiting_;  // for their turn to ask
+  // Of dormant spaces with holes. Otherwise a device would be asked again whenever it connects.
+  std::map<std::string, DeviceQuestions> device_questions_;
 
   std::mutex mutex_;
   std::condition_variable wanted_;

@@ -1,4 +1,5 @@
 // The commands and queries of a Core about devices.
+#include <algorithm>
 #include <ranges>
 #include <utility>
 
@@ -91,6 +92,38 @@ std::vector<std::string> Core::devices_with(const std::string& name) const {
     if (!lacks_it && impl_->devices.may_hold(device, name)) devices.push_back(device);
   }
   return devices;
+}
+
+// The answer of any other device would not be admitted.
+HistorySources Core::history_sources(const std::string& name) const {
+  HistorySources sources{.members = heard(name)};
+  const OpenSpace* space = impl_->catalog.find(name);
+  if (space == nullptr) return sources;
+  const Replica& replica = space->replica;
+  std::vector<const Peer*> devices;
+  for (const Slot slot : replica.devices) {
+    const Peer& peer = impl_->peers.at(slot);
+    if (peer.policy.primary && peer.policy.may_write(name) && replica.reaches(peer) &&
+        replica.size.measured < peer.policy.permissions.space_bytes_max) {
+      devices.push_back(&peer);
+    }
+  }
+  if (devices.empty()) return sources;
+  std::ranges::stable_sort(devices, std::ranges::greater{}, &Peer::alive_since);
+  for (const Peer* peer : devices) sources.devices.push_back(peer->name);
+  if (!replica.writer.has_loaded_id)
+    sources.own_id = replica.lent.is_out ? replica.lent.state.writer : replica.document().self();
+  return sources;
+}
+
+std::vector<std::string> Core::spaces_written_by(const std::string& device) const {
+  std::vector<std::string> names;
+  const Peer* peer = impl_->peers.find(device);
+  if (peer == nullptr || peer->policy.trusted) return names;
+  for (const OpenSpace* space : impl_->catalog.spaces_of(*peer)) {
+    if (peer->policy.may_write(space->replica.name)) names.push_back(space->replica.name);
+  }
+  return names;
 }
 
 std::map<std::string, std::uint64_t> Core::held_counts() const {

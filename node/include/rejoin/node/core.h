@@ -329,6 +329,15 @@ struct HistoryMessage {
   std::variant<transport::WantHistory, transport::History> body;
 };
 
+// The peers that can be asked for the missing events of a space.
+struct HistorySources {
+  std::vector<std::string> members = {};  // see Core::heard()
+  // Those that are connected and may write the space, the most recently connected first.
+  std::vector<std::string> devices = {};
+  // This node's id if this process generated it. A device is never believed about its writes.
+  ReplicaId own_id = {};
+};
+
 // The core only routes these and checks the peer's permissions (docs/internals/attachments.md).
 struct AttachmentMessage {
   std::string peer;  // the sender or the receiver
@@ -616,6 +625,9 @@ class Core {
   Status merge_cluster(const std::string& peer, const std::string& author, Now now);
   // Nothing when the peer is not heard, or may not hear of that space.
   void send_history(HistoryMessage message);
+  HistorySources history_sources(const std::string& space) const;
+  // The spaces that a connected device may write. Empty for any other peer.
+  std::vector<std::string> spaces_written_by(const std::string& device) const;
 
   // ---- Attachments ----
 

@@ -1,0 +1,81 @@
+"""Hubs backfill their history from devices."""
+
+import re
+
+from hubs import SHOPS, agree, back_up, lose_and_restore
+from real_nodes import wait_until
+
+RULES = SHOPS + '[[carry]]\nspaces = "shop-*"\nhistory = "full"\n'
+
+
+def start_shop(chain, hub, history="full"):
+    shop = chain.enrol(hub, "shop-1")
+    own = '[[spaces]]\nname = "shop-1"\n'
+    config = shop.config_file.read_text()
+    shop.config_file.write_text(config.replace(own, f'{own}history = "{history}"\n'))
+    shop.start()
+    shop.put("shop-1", "/k", 0)
+    agree("shop-1", hub, shop)
+    return shop
+
+
+def send_without_event(shop, value, *hubs):
+    """A restart drops the events from memory, so the write arrives as a delta."""
+    for hub in hubs:
+        hub.stop()
+    shop.put("shop-1", "/k", value)
+    shop.stop()
+    for node in (*hubs, shop):
+        node.start()
+    agree("shop-1", *hubs, shop)
+
+
+def events(node):
+    return len(node.ask("history", space="shop-1", path="/k")["events"])
+
+
+def questions(node, direction):
+    pattern = rf'(?m)^rejoin_{direction}_messages_total\{{.*kind="want_history".*\}} (\d+)'
+    return sum(map(int, re.findall(pattern, node.ask("metrics")["text"])))
+
+
+def test_both_hubs_get_the_events_of_a_device_that_restarted_with_unsent_writes(chain):
+    north, south = chain.hubs("north", "south", rules=RULES)
+    shop = start_shop(chain, north)
+    agree("shop-1", north, south)
+    send_without_event(shop, 1, north, south)
+    for hub in north, south:
+        wait_until(lambda hub=hub: events(hub) == 2, f"the event on {hub.name}")
+        assert hub.ask("at", space="shop-1", version="now")["json"] == {"k": 1}
+        assert hub.counter("messages_denied") == 0
+
+
+def test_a_restored_hub_gets_its_own_events_back_from_a_device(chain):
+    hub = chain.hub(RULES)
+    shop = start_shop(chain, hub)
+    backup = back_up(hub)
+    for writer in hub, shop:
+        writer.put("shop-1", "/k", writer.name)
+        agree("shop-1", hub, shop)
+    shop.stop()
+    lose_and_restore(hub, backup)
+    shop.start()
+    agree("shop-1", hub, shop)
+    wait_until(lambda: events(hub) == 3, "the events")
+
+
+def test_a_device_without_history_is_asked_once(chain):
+    chain.timers += "dormant_after_ms = 100\nawake_spaces_max = 1\n"
+    hub = chain.hub(RULES)
+    shop = start_shop(chain, hub, history="none")
+    send_without_event(shop, 1, hub)
+    wait_until(lambda: questions(shop, "received") == 1, "the question")
+    assert events(hub) == 1
+    shop.stop()
+    wait_until(lambda: hub.space("shop-1").get("dormant"), "dormancy")
+    shop.start()
+    hub.wait_for_state("shop-1", "synced")
+    shop.put("shop-1", "/k", 2)
+    agree("shop-1", hub, shop)
+    assert events(hub) == 2
+    assert questions(hub, "sent") == 1
