@@ -19,7 +19,8 @@ namespace rejoin::node {
 namespace {
 
 constexpr std::size_t history_inbox_max = 64;
-constexpr std::size_t history_inbox_untrusted_max = 16;  // so that there is room for members
+// Holds the answers to all questions that a node asks at once, and leaves room for members.
+constexpr std::size_t history_inbox_untrusted_max = history_inbox_max / 2;
 
 bool brings_writes(const transport::Body& body) {
   return std::holds_alternative<transport::Events>(body) ||
