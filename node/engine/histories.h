@@ -5,6 +5,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,12 @@ class Histories {
   // is kept already.
   Status keep(const std::string& space, const HistoryPolicy& policy,
               const std::optional<Clock>& before);
+  // For a space that the core has opened by itself, with the core's lock held. If its history
+  // cannot begin now, that is left to begin_deferred().
+  void opened(const Core& core, const std::string& space);
+  // Must succeed before a batch is written, so that the store never has a space whose policy and
+  // events the archive lacks.
+  Status begin_deferred();
 
   // There once a space keeps its history, until close(): it is closed when nobody holds it any
   // more.
@@ -40,11 +47,12 @@ class Histories {
   // Wakes a space, which fits its history to the store, and keeps both in memory.
   Result<SpacePin> pin(const std::string& space) { return core_.pin(space); }
 
-  // The next four need the core's lock. Peers are asked and answered from start() on.
+  // The next five need the core's lock. Peers are asked and answered from start() on.
   void start(const Core& core);
   // Events of an awake space may be missing now, or its policy has changed.
   void look_again(const Core& core, const std::string& space);
   void woken(const Core& core, const std::string& space);
+  void peer_connected(const Core& core, const std::string& peer);
   void release(const Core& core, const std::string& space);  // unless it is awake again
 
   // When the archive and the store have a batch, and before the core learns that.
@@ -59,6 +67,8 @@ class Histories {
 
  private:
   Status open(bool make, bool in_doubt = false);
+  Status begin(const Core& core, const std::string& space);
+  bool is_deferred(const std::string& space) const;
   Status defer_damage(Status outcome);
   history::Upkeep::Node node();
   void look(const Core& core, const std::string& space, bool has_woken);
@@ -77,6 +87,7 @@ class Histories {
 
   mutable std::mutex mutex_;
   bool wants_upkeep_ = false;
+  std::set<std::string> deferred_;  // changes only under the core's lock
   std::shared_ptr<history::Archive> archive_;
   std::unique_ptr<history::Upkeep> upkeep_;
 };
