@@ -3,7 +3,7 @@
 import random
 
 import pytest
-from real_nodes import Node, wait_until
+from real_nodes import Node, put, wait_until
 
 TURN_BYTES = 20_000
 
@@ -22,3 +22,28 @@ def test_a_node_holds_more_than_its_memory_and_fills_a_peer(tmp_path, spaces, me
         b.dial(a)
         wait_until(lambda: b.hashes() == a.hashes())
         assert max(node.memory("VmHWM") for node in (a, b)) < memory_mb * 1_000_000
+
+
+def test_caches_and_code_give_way_before_writes_are_refused(tmp_path):
+    """The awake spaces, the cell cache and the code do not fit together at their full sizes."""
+    config = 'memory_max = "56MB"\n[[carry]]\nspaces = "tenant-*"\nhistory = "full"\n'
+    generator = random.Random(1)
+    with Node(tmp_path, "a", config) as a, Node(tmp_path, "b", config) as b:
+        b.dial(a)
+        full_size = a.metric("rejoin_cache_limit_bytes")
+
+        def write(space):
+            ops = [put("/note", generator.randbytes(4000).hex())]
+            answer = a.answer("apply", space=space, ops=ops, wait={"peers": 1})
+            assert answer["ok"] or answer["error"]["code"] == "busy", answer
+            return answer["ok"]
+
+        for number in range(600):
+            space = f"tenant-{number}"
+            a.ask("open", space=space)
+            wait_until(lambda space=space: write(space), "room")
+        assert a.metric("rejoin_cache_limit_bytes") < full_size
+        assert b.hashes() == a.hashes()
+        for node in a, b:
+            assert "memory_full" not in node.log()
+            assert node.memory("VmHWM") < 56_000_000

@@ -74,6 +74,24 @@ TEST_F(DormantSpaces, the_number_of_awake_spaces_is_bounded) {
   EXPECT_EQ(core("a").awake_count() + core("a").dormant_count(), 1001U);
 }
 
+TEST_F(DormantSpaces, the_number_of_awake_spaces_follows_the_size_of_the_cache) {
+  configure({"a"});
+  machines["a"].options.dormant_after = hours(1);
+  machines["a"].options.awake_spaces_max = 200;
+  start("a");
+  create("a", 150);
+  run_for(minutes(1));
+  EXPECT_EQ(core("a").dormant_count(), 0U);
+  const std::size_t full_size = core("a").cache()->bytes_max;
+  core("a").resize_cache(full_size / 4);
+  EXPECT_TRUE(run_until([&] { return core("a").awake_count() <= 51; }));
+  core("a").resize_cache(2 * full_size);
+  EXPECT_EQ(core("a").cache()->bytes_max, full_size);
+  for (int number = 0; number < 150; ++number) put("a", "t" + std::to_string(number), 0);
+  run_for(minutes(1));
+  EXPECT_EQ(core("a").dormant_count(), 0U);
+}
+
 TEST_F(DormantSpaces, a_start_loads_only_the_spaces_that_were_awake) {
   start_all({"a"});
   create("a", 20);

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "engine/monitoring/log.h"
+#include "platform/code_pages.h"
 #include "platform/spare_memory.h"
-#include "platform/system.h"
 #include "platform/transient_memory.h"
 #include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/reserved.h"
@@ -16,12 +16,17 @@ namespace {
 
 // In sixteenths of memory_max. Peers are refused later than callers, so that their removals still
 // come. The rest is for what takes memory for a moment: checkpoints, snapshots, transfers.
+constexpr std::size_t caches_grow_below = 8;
+constexpr std::size_t caches_shrink_above = 9;
 constexpr std::size_t full_for_callers = 10;
 constexpr std::size_t full_for_peers = 11;
 constexpr std::size_t full_during_snapshot = 12;
 constexpr std::size_t transfers_up_to = 14;
 constexpr std::size_t reusable_max = 1;
-constexpr std::size_t uncounted_cache_max = 2;
+// Code that was released comes back when it runs, so it still counts with this much.
+constexpr std::size_t kept_for_code = 4;
+// The caches grow in steps of this fraction of their full size, which is also their minimum.
+constexpr std::size_t cache_steps = 8;
 // A cell is in a checkpoint and its commit, and a snapshot reads and writes former ones meanwhile.
 constexpr std::size_t rewritten_copies = 8;
 constexpr std::size_t large_cell_bytes = 4096;
@@ -39,6 +44,12 @@ std::string whole_megabytes(std::size_t bytes) {
 }
 
 std::size_t excess(std::size_t bytes, std::size_t over) { return bytes - std::min(bytes, over); }
+
+std::size_t cache_step(const Core& core) { return core.options().cache.bytes_max / cache_steps; }
+
+bool can_shrink_caches(const Core& core) {
+  return core.cache() != nullptr && core.cache()->bytes_max > cache_step(core);
+}
 
 bool is_removal(const Written& write) {
   using Kind = Written::Kind;
@@ -71,14 +82,37 @@ bool MemoryBound::is_over() const {
   return used_ > max_ / 16 * (excuses_snapshot_ ? full_during_snapshot : full_for_callers);
 }
 
-void MemoryBound::measure_use(const Core& core) {
+std::size_t MemoryBound::counted(const platform::ResidentMemory& pages) const {
+  const std::size_t code_min = has_released_code_ ? max_ / 16 * kept_for_code : 0;
+  return pages.all + excess(code_min, pages.of_files) + latent_;
+}
+
+std::size_t MemoryBound::releasable_code(const platform::ResidentMemory& pages) const {
+  return excess(pages.of_files, max_ / 16 * kept_for_code);
+}
+
+// Code is cheaper to reload than the contents of the caches, so it does not displace them.
+bool MemoryBound::needs_more_than(std::size_t sixteenths,
+                                  const platform::ResidentMemory& pages) const {
+  return excess(counted(pages), reusable_ + releasable_code(pages)) > max_ / 16 * sixteenths;
+}
+
+void MemoryBound::measure_use(Core& core) {
   const bool was_over = is_over();
   excuses_snapshot_ = !was_over && TransientMemory::is_in_use();
-  used_ = excess(platform::resident_memory().all + latent_, reusable_);
-  if (is_over() && !was_over) surveyed_at_ = {};  // the cache may have grown since the survey
+  const platform::ResidentMemory pages = platform::resident_memory();
+  used_ = excess(counted(pages), reusable_);
+  if (is_over() && !was_over) surveyed_at_ = {};  // release memory before any refusal
+  const bool is_urgent =
+      is_over() || (can_shrink_caches(core) && needs_more_than(caches_shrink_above, pages));
   const auto now = std::chrono::steady_clock::now();
-  if (now - surveyed_at_ < (is_over() ? survey_interval_when_full : survey_interval)) return;
+  if (now - surveyed_at_ < (is_urgent ? survey_interval_when_full : survey_interval)) return;
   surveyed_at_ = now;
+  survey(core);
+  resize_caches(core, release_memory());
+}
+
+void MemoryBound::survey(const Core& core) {
   latent_ = reusable_ = 0;
   for (const std::string& space : core.awake_spaces()) {
     if (!core.try_take(space)) continue;  // in use, so mostly unpacked
@@ -91,35 +125,52 @@ void MemoryBound::measure_use(const Core& core) {
     if (core.try_take(space) && core.document(space).cell_count() < last.cells) continue;
     latent_ += rewritten_copies * excess(last.bytes, max_ / 32);
   }
-  used_ = platform::resident_memory().all + latent_;
-  if (is_over()) {
+}
+
+platform::ResidentMemory MemoryBound::release_memory() {
+  platform::ResidentMemory pages = platform::resident_memory();
+  used_ = counted(pages);
+  if (is_over() || used_ - releasable_code(pages) > max_ / 16 * caches_shrink_above) {
+    if (is_over() && releasable_code(pages) > 0) {
+      platform::release_code_pages();
+      has_released_code_ = true;
+    }
     // Removals leave gaps in pages that cannot be given back.
     give_back_spare_memory();
-    const auto resident = platform::resident_memory();
-    reusable_ += excess(resident.all - resident.of_files, platform::allocated_bytes());
-    used_ = resident.all + latent_;
+    pages = platform::resident_memory();
+    reusable_ += excess(pages.all - pages.of_files, platform::allocated_bytes());
   }
   reusable_ = std::min(reusable_, max_ / 16 * reusable_max);
-  // The cache is always full, and must not make a snapshot's buffers look like a lack of room.
-  if (const CellCache* cache = core.cache(); cache != nullptr && !writes_history_) {
-    const std::size_t cached =
-        std::min({cache->bytes, cache->bytes_max, max_ / 16 * uncounted_cache_max});
-    std::size_t largest = 0;
-    for (const auto& [space, last] : rewritten_) largest = std::max(largest, last.bytes);
-    reusable_ += excess(cached, 2 * largest);
+  used_ = excess(counted(pages), reusable_);
+  return pages;
+}
+
+// The caches get the memory that nothing else needs. They shrink faster than they grow.
+void MemoryBound::resize_caches(Core& core, const platform::ResidentMemory& pages) {
+  const CellCache* cache = core.cache();
+  if (cache == nullptr) return;
+  if (!is_over() && !needs_more_than(caches_grow_below, pages)) {
+    core.resize_cache(cache->bytes_max + cache_step(core));
+  } else if (can_shrink_caches(core) &&
+             (is_over() || needs_more_than(caches_shrink_above, pages))) {
+    core.resize_cache(std::max(cache_step(core), cache->bytes_max / 2));
+    // Eviction waits for checkpoints.
+    if (cache->bytes > cache->bytes_max ||
+        core.awake_count() > core.options().awake_spaces_max / cache_steps) {
+      drains_until_ = std::chrono::steady_clock::now() + drain_time;
+    }
   }
-  used_ = excess(used_, reusable_);
 }
 
 // Writes to durable spaces leave memory at a checkpoint, so writers are first asked to wait.
-void MemoryBound::measure(const Core& core) {
+void MemoryBound::measure(Core& core) {
   measure_use(core);
   const auto now = std::chrono::steady_clock::now();
   if (!is_over() && now < writes_cells_until_) drains_until_ = now + drain_time;
   is_draining_ = now < drains_until_;
 }
 
-Status MemoryBound::check_room(const Core& core) {
+Status MemoryBound::check_room(Core& core) {
   if (max_ == 0) return {};
   measure(core);
   if (!is_over()) return {};
@@ -152,9 +203,6 @@ void MemoryBound::tell(const std::string& refusal) {
 void MemoryBound::note_batch(const Core& core, const PersistBatch& batch) {
   if (max_ == 0 || batch.checkpoints.empty()) return;
   writes_cells_until_ = std::chrono::steady_clock::now() + drain_time;
-  for (const CheckpointRecord& checkpoint : batch.checkpoints) {
-    writes_history_ = writes_history_ || checkpoint.archived;
-  }
   // What a transfer brought is written once.
   const std::uint64_t joined = core.counters().deltas_joined;
   if (std::exchange(deltas_joined_, joined) != joined) return;

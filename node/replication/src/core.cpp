@@ -134,7 +134,8 @@ Status Core::repair_space(const std::string& name, const std::string& peer, Now 
 }
 
 void Core::track_changes(const std::string& name, bool enabled) {
-  if (OpenSpace* space = impl_->catalog.find(name)) space->replica.document().track_changes(enabled);
+  if (OpenSpace* space = impl_->catalog.find(name))
+    space->replica.document().track_changes(enabled);
 }
 
 void Core::checkpoint(const std::string& name, bool whole) {
@@ -189,6 +190,12 @@ void Core::loaded(Load load, Now now) {
 void Core::sync_now() { impl_->log.close_window(); }
 
 void Core::set_room(std::size_t bytes) { impl_->context.room.set(bytes); }
+
+void Core::resize_cache(std::size_t bytes) {
+  if (const auto& cache = impl_->context.paged.cache) {
+    cache->bytes_max = std::min(bytes, options().cache.bytes_max);
+  }
+}
 
 std::size_t Core::pack_idle() { return impl_->idle_memory.free_some(); }
 

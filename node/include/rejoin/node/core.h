@@ -584,6 +584,9 @@ class Core {
   // About so many bytes of memory may be used for what peers send, until the next call. What does
   // not fit is dropped, and comes again by exchange. At first there is no bound.
   void set_room(std::size_t bytes);
+  // Sets the size of the cell cache, up to that in the options, and lowers `awake_spaces_max` in
+  // proportion. Does nothing unless the host pages.
+  void resize_cache(std::size_t bytes);
   // From now on also talks to this peer of its own accord (beginning with a Hello). Nothing when it
   // is a peer already.
   void add_peer(const std::string& peer, Now now);

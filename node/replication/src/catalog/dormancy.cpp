@@ -31,10 +31,20 @@ constexpr std::chrono::milliseconds wall_sleep_max = std::chrono::minutes(1);  /
 
 }  // namespace
 
+// Awake spaces are a cache too, so their number shrinks with the cell cache (Core::resize_cache).
+std::size_t Dormancy::awake_max() const {
+  const std::size_t most = options().awake_spaces_max;
+  const std::size_t full_size = options().cache.bytes_max;
+  const CellCache* cache = context().paged.cache.get();
+  if (cache == nullptr || cache->bytes_max >= full_size) return most;
+  const double share = static_cast<double>(cache->bytes_max) / static_cast<double>(full_size);
+  return std::max<std::size_t>(1, static_cast<std::size_t>(share * static_cast<double>(most)));
+}
+
 // ---- Time ----
 
 bool Dormancy::is_congested() const {
-  const std::size_t most = options().awake_spaces_max;
+  const std::size_t most = awake_max();
   return is_enabled_ && uses_.catalog.residents.size() + draining_.size() >
                             most + std::max(turns_per_pass, most / 2);
 }
@@ -47,7 +57,7 @@ Micros Dormancy::shortest_turn() const {
 // When the first resident is to be examined.
 Micros Dormancy::next_turn() const {
   const auto& residents = uses_.catalog.residents;
-  const std::size_t most = options().awake_spaces_max;
+  const std::size_t most = awake_max();
   if (!is_enabled_ || residents.size() <= most / always_awake_parts) return never;
   const std::size_t slack = has_more_turns_ ? most / eviction_batch_parts : 0;
   return residents.front().since +
@@ -67,8 +77,7 @@ Micros Dormancy::next_wake() const {
 
 Micros Dormancy::deadline() const {
   // Unless memory is short, one batch per exchange interval writes all rows.
-  const bool is_urgent =
-      has_more_turns_ || uses_.catalog.residents.size() > options().awake_spaces_max;
+  const bool is_urgent = has_more_turns_ || uses_.catalog.residents.size() > awake_max();
   const Micros pause = is_urgent ? pause_between_passes
                                  : std::min(options().exchange_interval, options().dormant_after);
   const Micros unpin_at = pinned_.empty() ? never : pinned_.begin()->first;
@@ -205,7 +214,7 @@ void Dormancy::suspend(OpenSpace& space) {
 void Dormancy::wake_due() {
   const Micros interval = options().exchange_interval;
   const std::size_t per_interval =
-      std::max(wakes_per_pass, options().awake_spaces_max / deadlines_per_interval_parts);
+      std::max(wakes_per_pass, awake_max() / deadlines_per_interval_parts);
   wake_from_ = now() + std::max(Micros{1}, interval * static_cast<std::int64_t>(wakes_per_pass) /
                                                static_cast<std::int64_t>(per_interval));
   if (is_congested()) return;

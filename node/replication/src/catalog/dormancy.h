@@ -39,6 +39,7 @@ class Dormancy : Part {
   std::vector<SuspendedSpace> take() { return std::exchange(suspended_, {}); }
 
  private:
+  std::size_t awake_max() const;
   Micros shortest_turn() const;
   Micros next_turn() const;
   void keep_awake(OpenSpace& space);
