@@ -23,8 +23,9 @@ constexpr std::size_t full_for_peers = 11;
 constexpr std::size_t full_during_snapshot = 12;
 constexpr std::size_t transfers_up_to = 14;
 constexpr std::size_t reusable_max = 1;
+
 // Code that was released comes back when it runs, so it still counts with this much.
-constexpr std::size_t kept_for_code = 4;
+constexpr std::size_t code_bytes_kept = 16'000'000;
 // The caches grow in steps of this fraction of their full size, which is also their minimum.
 constexpr std::size_t cache_steps = 8;
 // A cell is in a checkpoint and its commit, and a snapshot reads and writes former ones meanwhile.
@@ -44,6 +45,10 @@ std::string whole_megabytes(std::size_t bytes) {
 }
 
 std::size_t excess(std::size_t bytes, std::size_t over) { return bytes - std::min(bytes, over); }
+
+std::size_t releasable_code(const platform::ResidentMemory& pages) {
+  return excess(pages.of_files, code_bytes_kept);
+}
 
 std::size_t cache_step(const Core& core) { return core.options().cache.bytes_max / cache_steps; }
 
@@ -83,12 +88,8 @@ bool MemoryBound::is_over() const {
 }
 
 std::size_t MemoryBound::counted(const platform::ResidentMemory& pages) const {
-  const std::size_t code_min = has_released_code_ ? max_ / 16 * kept_for_code : 0;
+  const std::size_t code_min = has_released_code_ ? code_bytes_kept : 0;
   return pages.all + excess(code_min, pages.of_files) + latent_;
-}
-
-std::size_t MemoryBound::releasable_code(const platform::ResidentMemory& pages) const {
-  return excess(pages.of_files, max_ / 16 * kept_for_code);
 }
 
 // Code is cheaper to reload than the contents of the caches, so it does not displace them.
@@ -186,6 +187,7 @@ void MemoryBound::look(Core& core) {
   if (max_ == 0) return;
   measure(core);
   core.set_room(used_ > max_ / 16 * full_for_peers ? 0 : max_ / 16 * transfers_up_to - used_);
+  if (core.room_wanted().empty()) peers_fit_at_ = std::chrono::steady_clock::now();
   tell(flaw(core));
 }
 
@@ -224,7 +226,10 @@ void MemoryBound::note_batch(const Core& core, const PersistBatch& batch) {
 
 std::string MemoryBound::flaw(const Core& core) const {
   const auto wanted = core.room_wanted();
-  if (!is_full() && wanted.empty()) return {};
+  // Like callers, peers are first made to wait while the caches shrink or a snapshot ends.
+  const bool peers_are_stuck =
+      !wanted.empty() && std::chrono::steady_clock::now() - peers_fit_at_ > drain_time;
+  if (!is_full() && !peers_are_stuck) return {};
   const std::string used =
       "the node uses " + whole_megabytes(used_) + " of its memory_max of " + whole_megabytes(max_);
   if (is_full()) {

@@ -42,7 +42,6 @@ class MemoryBound {
  private:
   bool is_over() const;  // the share of callers
   std::size_t counted(const platform::ResidentMemory& pages) const;
-  std::size_t releasable_code(const platform::ResidentMemory& pages) const;
   bool needs_more_than(std::size_t sixteenths, const platform::ResidentMemory& pages) const;
   void measure_use(Core& core);
   void survey(const Core& core);              // sets `latent_` and `reusable_`
@@ -59,7 +58,7 @@ class MemoryBound {
   std::chrono::steady_clock::time_point surveyed_at_;         // when these two were found
   std::chrono::steady_clock::time_point writes_cells_until_;  // soon after a checkpoint
   std::chrono::steady_clock::time_point drains_until_;
-  bool is_draining_ = false;
+  std::chrono::steady_clock::time_point peers_fit_at_;  // when no write of theirs was waiting
   struct Rewritten {
     std::size_t bytes;  // of large cells in a space's last checkpoint
     std::size_t cells;  // that the space had then
@@ -69,6 +68,7 @@ class MemoryBound {
   bool has_released_code_ = false;
   bool excuses_snapshot_ = false;  // its buffers are part of the reserve
   bool has_warned_ = false;
+  bool is_draining_ = false;
   std::chrono::steady_clock::time_point warned_at_;
 };
 
