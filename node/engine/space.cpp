@@ -12,6 +12,19 @@
 #include "rejoin/crdt/name_mark.h"
 
 namespace rejoin::node {
+namespace {
+
+// The values that share their name with the one at `path`, as a Redis float's total does. If that
+// value has been removed, they are unrelated to it.
+std::vector<Path> other_types(const Document& document, const Path& path) {
+  if (path.is_root() || !document.exists(path)) return {};
+  const Path as_map = path.parent().child(Type::map, path.steps().back().key);
+  std::vector<Path> others = NamedPath::of_any_type(as_map).places();
+  std::erase_if(others, [&](const Path& one) { return one == path || !document.exists(one); });
+  return others;
+}
+
+}  // namespace
 
 // ---- Receipt ----
 
@@ -200,6 +213,11 @@ Result<Subscription> Space::watch_text(std::string_view text,
 }
 
 Result<Space::Erase> Space::erase(const Path& path, CommitOptions options) {
+  std::vector<Path> others;
+  const auto find_others = [&](const Document& document) { others = other_types(document, path); };
+  REJOIN_TRY(runtime_->read(name_, find_others));
+  for (const Path& other : others)
+    REJOIN_TRY(runtime_->erase(*this, other, options.author, options.note));
   auto erased = runtime_->erase(*this, path, options.author, options.note);
   if (!erased) return erased.error();
   return Erase{receipt_of(std::move(erased->committed)), std::move(erased->id)};

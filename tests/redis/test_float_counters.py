@@ -78,13 +78,21 @@ def test_other_interfaces_read_and_add_to_the_same_number(node):
     assert result["value"] == {"k": 0.3, "h": {"f": 2.5}}
 
 
-def test_an_erasure_leaves_neither_the_counter_nor_its_total(tmp_path):
+@pytest.mark.parametrize("path", ["/redis/k", "/redis/map:k", "/redis/register:k"])
+def test_an_erasure_leaves_neither_the_counter_nor_its_total(tmp_path, path):
     history = '[[spaces]]\nname = "redis"\nhistory = "full"\n'
     with RedisNode(tmp_path, config=history) as node, Connection(node.port) as client:
         pipeline(client, ["INCRBYFLOAT", "k", "0.5"], ["EXPIRE", "k", "600"])
-        node.ask("erase", space="redis", path="/redis/k")
+        node.ask("erase", space="redis", path=path)
         assert call(client, "EXISTS", "k") == 0
         assert pipeline(client, ["INCRBYFLOAT", "k", "2"], ["TTL", "k"]) == ["2", -1]
+
+
+def test_erasing_a_removed_value_spares_a_later_one_of_another_type(node):
+    with Connection(node.port) as client:
+        pipeline(client, ["RPUSH", "k", "a"], ["DEL", "k"], ["INCRBYFLOAT", "k", "0.5"])
+        node.ask("erase", space="redis", path="/redis/list:k")
+        assert call(client, "GET", "k") == "0.5"
 
 
 def test_counters_and_their_ttls_may_exceed_memory(tmp_path):

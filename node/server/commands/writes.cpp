@@ -111,35 +111,17 @@ Response wait_for_receipt(Request& request) {
   co_return json();
 }
 
-// The values of other types that have the same name, and that the one at `shown` hides.
-std::vector<Path> hidden_by(const Document& document, const Path& shown) {
-  std::vector<Path> hidden;
-  if (shown.is_root() || shown.parent().type() != Type::map) return hidden;
-  for (std::uint8_t type = 1; is_known_type(type); ++type) {
-    Path other = shown.parent().child(static_cast<Type>(type), shown.steps().back().key);
-    if (other != shown && document.exists(other)) hidden.push_back(std::move(other));
-  }
-  return hidden;
-}
-
 Response erase_path(Request& request) {
   const NamedPath named = request.fields.named_path();
   RequestedCommit commit(request);
   std::optional<Path> path = named.path();
-  std::vector<Path> hidden;
-  if (!named.is_typed()) {
-    request.space().read([&](const Document& now) {
-      path = named.find(now);
-      if (path) hidden = hidden_by(now, *path);
-    });
-  }
+  if (!named.is_typed()) request.space().read([&](const Document& now) { path = named.find(now); });
   if (!path) {
     refuse(ErrorCode::invalid_argument,
            "nothing exists at this path now; to erase a removed value, specify its type, as in "
            "/a/register:b or /a/map:b",
            named.text());
   }
-  for (const Path& other : hidden) require(request.space().erase(other, commit.options()));
   const Space::Erase erased = require(request.space().erase(*path, commit.options()));
   json response = co_await commit.respond(erased.receipt);
   response["erasure"] = erased.id;
