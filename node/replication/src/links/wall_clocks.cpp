@@ -7,6 +7,7 @@
 
 #include "rejoin/node/time_text.h"
 #include "time/span_text.h"
+#include "time/trusted_time.h"
 
 namespace rejoin::node {
 
@@ -15,11 +16,6 @@ namespace {
 constexpr Micros clock_question_interval = std::chrono::seconds(1);
 constexpr Micros repair_told_for = std::chrono::hours(1);
 constexpr std::size_t right_clocks_named_max = 3;
-
-std::int64_t clock_base(std::uint64_t wall_millis, Micros monotonic) {
-  return static_cast<std::int64_t>(wall_millis) -
-         std::chrono::duration_cast<std::chrono::milliseconds>(monotonic).count();
-}
 
 std::string names_of_right(const std::vector<const ShownClock*>& right) {
   std::string text = right.size() == 1 ? "that of " : "those of ";
@@ -59,18 +55,18 @@ std::vector<ClockFlaw> judge(std::vector<ShownClock> clocks, std::chrono::millis
 }
 
 bool WallClocks::shows_same(std::int64_t base) const {
-  return std::abs(base - clock_base(context().now.wall_millis, now())) <=
+  return std::abs(base - base_of(context().now)) <=
          options().clock_ahead_max.count();
 }
 
 std::vector<ClockFlaw> WallClocks::wrong(Now at) const {
-  std::vector<ShownClock> clocks{{options().name, clock_base(at.wall_millis, at.monotonic)}};
+  std::vector<ShownClock> clocks{{options().name, base_of(at)}};
   for (const Peer& peer : uses_.peers.all()) {
     if (peer.alive && peer.clock.base) clocks.push_back({peer.name, *peer.clock.base});
   }
   // Clocks that were never set have no vote, however many of them agree.
   const auto is_unset = [&](const ShownClock& shown) {
-    return shown.base < clock_base(set_clock_millis_min, at.monotonic);
+    return shown.base < base_of({at.monotonic, set_clock_millis_min});
   };
   std::vector<ShownClock> set = clocks;
   std::erase_if(set, is_unset);
@@ -150,7 +146,7 @@ void WallClocks::compare_with_events(const Replica& space) {
       latest = std::max(latest, event->time());
     }
   }
-  if (!shows_same(clock_base(latest.millis(), now()))) return;
+  if (!shows_same(base_of({now(), latest.millis()}))) return;
   // A clock that was set back can match an old event, so the clocks of connected peers prevail.
   const auto may_be_ours = [&](const ClockFlaw& flaw) {
     return flaw.node == options().name || !flaw.is_certain;
@@ -164,7 +160,7 @@ void WallClocks::note(const Peer& peer, std::uint64_t wall_millis, bool asked) {
   Peer::WallClock& state = uses_.peers.edit(peer).clock;
   state.is_stated = wall_millis != 0;
   if (!state.is_stated) return;
-  state.base = clock_base(wall_millis, now());
+  state.base = base_of({now(), wall_millis});
   if (asked) state.answered = state.base;
   // A sample that disagrees may only have been delayed, so a challenge requests a fresh one. A
   // challenge carries a sample too, so two nodes that always asked back would never stop.
@@ -178,7 +174,7 @@ void WallClocks::note(const Peer& peer, std::uint64_t wall_millis, bool asked) {
 }
 
 void WallClocks::watch_own() {
-  const std::int64_t base = clock_base(context().now.wall_millis, now());
+  const std::int64_t base = base_of(context().now);
   if (!own_told_) own_told_ = base;
   if (std::abs(base - *own_told_) <= options().clock_ahead_max.count() / 4) return;
   own_told_ = base;
