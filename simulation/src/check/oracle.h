@@ -101,7 +101,6 @@ class Oracle {
   // both registers and is later than the concurrent one of `loser`. It must be current in its own
   // register, and replaced in the other by a write that is concurrent with `loser` and older.
   bool is_displaced(const Clock& clock, const Reading& winner, const Reading& loser) const;
-  std::size_t transactions() const { return commits_.size(); }
   // What a replica writes that, with this clock, answers the requests to it at a bounded counter.
   // `owns`: its id, and those that it has inherited.
   std::vector<Op> answers(LeafIndex leaf, const Clock& clock, const ReplicaId& self,

@@ -235,7 +235,7 @@ void Host::lose_disk() {
 
 void Host::become(const std::string& member) {
   lose_disk();
-  services_.former_names.insert(std::exchange(options_.core.name, member));
+  options_.core.name = member;
   services_.index_of[member] = index_;
   services_.network.unplug(index_);
 }

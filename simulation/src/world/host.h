@@ -10,7 +10,6 @@
 #include <set>
 #include <string>
 #include <unordered_map>
-#include <unordered_set>
 #include <vector>
 
 #include "check/write_times.h"
@@ -64,7 +63,6 @@ struct HostServices {
   HostObserver& observer;
   std::vector<Workload::Space> spaces;
   std::unordered_map<std::string, NodeIndex> index_of;  // by name, also a former one
-  std::unordered_set<std::string> former_names = {};    // nobody answers to them
   // Unless it is null, it makes the core of each start, and the application's runtime around it.
   std::function<std::shared_ptr<HostProcess>(Host&, node::CoreOptions)> make_process = {};
 };

@@ -121,10 +121,6 @@ Result<EventPtr> event_in_chunk(std::string_view bytes, const Dot& dot) {
   return EventPtr();
 }
 
-std::int64_t place_at(std::int64_t space, const Path& path) {
-  return place(space, place_hash(path), Direction::at);
-}
-
 std::int64_t place_below(std::int64_t space, const Path& path) {
   return place(space, place_hash(path), Direction::below);
 }

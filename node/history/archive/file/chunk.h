@@ -41,7 +41,6 @@ Result<EventPtr> event_in_chunk(std::string_view bytes, const Dot& dot);
 
 // Places as numbers, different for each space. Something written at a path counts `at` that, and
 // `below` all places above it.
-std::int64_t place_at(std::int64_t space, const Path& path);
 std::int64_t place_below(std::int64_t space, const Path& path);
 // All that an event counts at and below.
 void add_places(std::int64_t space, const Event& event, std::set<std::int64_t>& places);
