@@ -1,4 +1,4 @@
-// HeldResource the files of a running node, so that another process can copy them.
+// Holds the files of a running node, so that another process can copy them.
 #include <algorithm>
 #include <chrono>
 #include <iterator>
