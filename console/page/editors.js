@@ -315,7 +315,7 @@ export const deleteButton = (cell) =>
     cell,
     "Delete",
     () => [shown(hint("This deletes the value and everything below it on all nodes."))],
-    () => [{ op: "delete" }],
+    () => [{ op: "remove" }],
   );
 
 /** @param {string} space @param {string} map */

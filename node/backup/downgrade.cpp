@@ -26,10 +26,10 @@ Status check_no_sorted_set(const Path& path, const std::string& holder, const ch
 Status check_known_to_first_release(const Path& path, const std::string& holder,
                                     const char* remedy) {
   if (path.depth() < 2 || path.steps()[path.depth() - 2].type != Type::counter) return {};
-  return make_error(
-      ErrorCode::unsupported_version,
-      "cannot downgrade: " + holder + " contains a counter that was set to a value, " +
-          path.parent().to_string() + ", which release 0.1.0 cannot read; " + remedy);
+  return make_error(ErrorCode::unsupported_version,
+                    "cannot downgrade: " + holder +
+                        " contains a counter that was set to a value, " +
+                        path.parent().to_string() + ", which release 0.1.0 cannot read; " + remedy);
 }
 
 Path path_of_stored_cell(std::string_view key) {

@@ -10,18 +10,19 @@
 #include "rejoin/crdt/excerpt.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/name_mark.h"
+#include "rejoin/crdt/types/float_counter.h"
 
 namespace rejoin::node {
 namespace {
 
-// The values that share their name with the one at `path`, as a Redis float's total does. If that
-// value has been removed, they are unrelated to it.
-std::vector<Path> other_types(const Document& document, const Path& path) {
-  if (path.is_root() || !document.exists(path)) return {};
-  const Path as_map = path.parent().child(Type::map, path.steps().back().key);
-  std::vector<Path> others = NamedPath::of_any_type(as_map).places();
-  std::erase_if(others, [&](const Path& one) { return one == path || !document.exists(one); });
-  return others;
+// A float counter that a Redis client writes is a map and a register of the same name.
+std::optional<Path> other_half_of_float(const Document& document, const Path& path) {
+  if (path.is_root() || path.parent().type() != Type::map) return std::nullopt;
+  if (path.type() != Type::map && path.type() != Type::reg) return std::nullopt;
+  const Path parts = path.parent().child(Type::map, path.steps().back().key);
+  const Path total = path.parent().child(Type::reg, path.steps().back().key);
+  if (!document.exists(total) || !is_float_counter(document.root().at(parts))) return std::nullopt;
+  return path == parts ? total : parts;
 }
 
 }  // namespace
@@ -213,11 +214,10 @@ Result<Subscription> Space::watch_text(std::string_view text,
 }
 
 Result<Space::Erase> Space::erase(const Path& path, CommitOptions options) {
-  std::vector<Path> others;
-  const auto find_others = [&](const Document& document) { others = other_types(document, path); };
-  REJOIN_TRY(runtime_->read(name_, find_others));
-  for (const Path& other : others)
-    REJOIN_TRY(runtime_->erase(*this, other, options.author, options.note));
+  std::optional<Path> half;
+  REJOIN_TRY(
+      runtime_->read(name_, [&](const Document& now) { half = other_half_of_float(now, path); }));
+  if (half) REJOIN_TRY(runtime_->erase(*this, *half, options.author, options.note));
   auto erased = runtime_->erase(*this, path, options.author, options.note);
   if (!erased) return erased.error();
   return Erase{receipt_of(std::move(erased->committed)), std::move(erased->id)};

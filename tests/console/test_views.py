@@ -277,14 +277,6 @@ def test_a_name_is_taken_by_a_value_of_any_type(node: Node, page: Page, visit: V
     expect(page.locator("dialog")).to_contain_text("That name is already in use")
 
 
-def test_delete_removes_every_type_under_the_name(node: Node, page: Page, visit: Visit) -> None:
-    write(node, op("create", "/map:k"), op("put", "/register:k", value="hidden"))
-    visit("state?path=/map:k")
-    press(page, "Delete")
-    confirm(page)
-    assert value(node, "/k") is None
-
-
 def test_a_node_without_memory_is_told_what_to_do(node: Node, page: Page, visit: Visit) -> None:
     node.stop()
     node.configure('memory_max = "40MB"\n' + config())

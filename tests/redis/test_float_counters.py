@@ -88,6 +88,14 @@ def test_an_erasure_leaves_neither_the_counter_nor_its_total(tmp_path, path):
         assert pipeline(client, ["INCRBYFLOAT", "k", "2"], ["TTL", "k"]) == ["2", -1]
 
 
+def test_erasing_a_typed_path_spares_other_types_under_its_name(node):
+    with Connection(node.port) as client:
+        call(client, "HSET", "k", "field", "kept")
+        node.ask("apply", space="redis", ops=[{"op": "put", "path": "/redis/k", "value": "x"}])
+        node.ask("erase", space="redis", path="/redis/register:k")
+        assert call(client, "HGET", "k", "field") == "kept"
+
+
 def test_erasing_a_removed_value_spares_a_later_one_of_another_type(node):
     with Connection(node.port) as client:
         pipeline(client, ["RPUSH", "k", "a"], ["DEL", "k"], ["INCRBYFLOAT", "k", "0.5"])

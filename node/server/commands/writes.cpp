@@ -115,13 +115,21 @@ Response erase_path(Request& request) {
   const NamedPath named = request.fields.named_path();
   RequestedCommit commit(request);
   std::optional<Path> path = named.path();
-  if (!named.is_typed()) request.space().read([&](const Document& now) { path = named.find(now); });
+  std::vector<Path> hidden;  // the values of other types under the name
+  if (!named.is_typed()) {
+    request.space().read([&](const Document& now) {
+      path = named.find(now);
+      hidden = named.places();
+      std::erase_if(hidden, [&](const Path& one) { return one == path || !now.exists(one); });
+    });
+  }
   if (!path) {
     refuse(ErrorCode::invalid_argument,
            "nothing exists at this path now; to erase a removed value, specify its type, as in "
            "/a/register:b or /a/map:b",
            named.text());
   }
+  for (const Path& other : hidden) require(request.space().erase(other, commit.options()));
   const Space::Erase erased = require(request.space().erase(*path, commit.options()));
   json response = co_await commit.respond(erased.receipt);
   response["erasure"] = erased.id;
