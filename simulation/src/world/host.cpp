@@ -405,6 +405,7 @@ void Host::check_memory() {
 Duration Host::pump_once() {
   for (const auto& [space, view] : spaces_) note_early_sends(space);
   core_->set_room(room_);
+  core_->resize_cache(room_);
   limit_loads(true);
   std::shared_ptr<const node::PersistBatch> drafted = lends() ? take_draft() : nullptr;
   node::Outputs outputs = core_->take();
