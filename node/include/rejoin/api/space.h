@@ -282,6 +282,9 @@ class Space {
   // them, from the files of all members. Concurrent and later writes stay. erasures() reports the
   // progress. It does not need a history. The note is kept, so it should not quote the content.
   //
+  // If a value is at `path`, the values of other types under its name are erased too, each with a
+  // request of its own. The result describes the last request, which is that for `path`.
+  //
   // Returns `invalid_argument` for the root and unless all ancestors are maps, and the errors of
   // transact().
   Result<Erase> erase(const Path& path, CommitOptions options = {});
