@@ -55,8 +55,7 @@ std::vector<ClockFlaw> judge(std::vector<ShownClock> clocks, std::chrono::millis
 }
 
 bool WallClocks::shows_same(std::int64_t base) const {
-  return std::abs(base - base_of(context().now)) <=
-         options().clock_ahead_max.count();
+  return std::abs(base - base_of(context().now)) <= options().clock_ahead_max.count();
 }
 
 std::vector<ClockFlaw> WallClocks::wrong(Now at) const {
