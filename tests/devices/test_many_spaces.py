@@ -45,5 +45,33 @@ def test_caches_and_code_give_way_before_writes_are_refused(tmp_path):
         assert a.metric("rejoin_cache_limit_bytes") < full_size
         assert b.hashes() == a.hashes()
         for node in a, b:
-            assert "memory_full" not in node.log()
+            assert "its memory_max of" not in node.log()
             assert node.memory("VmHWM") < 56_000_000
+
+
+def test_a_node_wakes_spaces_no_faster_than_their_state_arrives(tmp_path):
+    config = 'memory_max = "64MB"\nexchange_interval_ms = 400\n[[carry]]\nspaces = "tenant-*"\n'
+    spaces = [f"tenant-{number}" for number in range(1500)]
+    generator = random.Random(1)
+    with Node(tmp_path, "a", config) as a, Node(tmp_path, "b", config) as b:
+
+        def write(space):
+            ops = [put("/note", generator.randbytes(TURN_BYTES).hex())]
+            a.ask("open", space=space)
+            wait_until(lambda: a.answer("apply", space=space, ops=ops)["ok"], "room")
+
+        def has_caught_up():
+            for node in a, b:
+                assert "its memory_max of" not in node.log()
+                assert node.memory("VmHWM") < 64_000_000
+            return b.metric("rejoin_spaces_filling") == 0 and b.hashes() == a.hashes()
+
+        for _ in "b lacks the spaces", "b is behind in all of them":
+            b.stop()
+            for space in spaces:
+                write(space)
+            a.stop()  # it then has no recent events to send
+            a.start()
+            b.start()
+            b.dial(a)
+            wait_until(has_caught_up)

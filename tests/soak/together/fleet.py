@@ -14,7 +14,7 @@ from soak import checks
 from soak.together.machines import Firewall, Machine
 
 PEER_PORT, WSS_PORT, REDIS_PORT = 7000, 443, 6379
-HUB_MEMORY, DEVICE_MEMORY = 96_000_000, 64_000_000
+HUB_MEMORY, DEVICE_MEMORY = 128_000_000, 64_000_000
 BACKUPS_KEPT = 4
 # Many absences and most backups outlast the first two periods. The third scales a device's backoff.
 SETTINGS = """member_away_after_ms = 30000

@@ -29,6 +29,16 @@ constexpr int backoff_max_parts = 8;  // of `forget_after`
 
 constexpr std::chrono::milliseconds wall_sleep_max = std::chrono::minutes(1);  // it may jump
 
+// Whether the replica is empty, and a reachable member has writes for it.
+bool awaits_first_state(const Step& step) {
+  if (!step.document.clock().empty() || !step.document.retired().empty()) return false;
+  return std::ranges::any_of(step.node.peers.all(), [&](const Peer& peer) {
+    const Progress* progress = step.replica.find(peer);
+    return peer.alive && peer.policy.trusted && progress != nullptr &&
+           (progress->is(Progress::State::opaque) || !progress->applied().empty());
+  });
+}
+
 }  // namespace
 
 // Awake spaces are a cache too, so their number shrinks with the cell cache (Core::resize_cache).
@@ -130,8 +140,14 @@ void Dormancy::examine(SpaceId id) {
   OpenSpace* space = uses_.catalog.find(id);
   if (space == nullptr) return;
   Driver& driver = uses_.driver;
-  if (space->use.pin.use_count() > 1 || !space->replica.devices.empty())
-    return defer_pinned(*space);
+  if (space->use.pin.use_count() > 1 || !space->replica.devices.empty()) {
+    // The host pins a space until it is filled. It stays a resident, so that a walk does not open
+    // spaces faster than their state arrives.
+    if (!space->replica.try_take() || !driver.ask(*space, awaits_first_state))
+      return defer_pinned(*space);
+    keep_awake(*space);
+    return uses_.catalog.residents.push_back({id, now()});
+  }
   space->use.pinned_since = never;
   const auto is_busy = [&] {
     return uses_.loads.is_loading(*space) || space->replica.pending_reads > 0 ||
