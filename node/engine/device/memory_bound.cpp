@@ -186,8 +186,14 @@ Status MemoryBound::check_room(Core& core) {
 void MemoryBound::look(Core& core) {
   if (max_ == 0) return;
   measure(core);
-  core.set_room(used_ > max_ / 16 * full_for_peers ? 0 : max_ / 16 * transfers_up_to - used_);
-  if (core.room_wanted().empty()) peers_fit_at_ = std::chrono::steady_clock::now();
+  const std::size_t room =
+      used_ > max_ / 16 * full_for_peers ? 0 : max_ / 16 * transfers_up_to - used_;
+  core.set_room(room);
+  // A refused write stays listed until the peer resends it. Receiving it then takes room too.
+  const auto fits = [&](const auto& wanted) { return wanted.second <= room / 2; };
+  if (std::ranges::all_of(core.room_wanted(), fits)) {
+    peers_fit_at_ = std::chrono::steady_clock::now();
+  }
   tell(flaw(core));
 }
 

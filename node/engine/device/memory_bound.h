@@ -58,7 +58,7 @@ class MemoryBound {
   std::chrono::steady_clock::time_point surveyed_at_;         // when these two were found
   std::chrono::steady_clock::time_point writes_cells_until_;  // soon after a checkpoint
   std::chrono::steady_clock::time_point drains_until_;
-  std::chrono::steady_clock::time_point peers_fit_at_;  // when no write of theirs was waiting
+  std::chrono::steady_clock::time_point peers_fit_at_;  // when all their writes last had room
   struct Rewritten {
     std::size_t bytes;  // of large cells in a space's last checkpoint
     std::size_t cells;  // that the space had then
