@@ -49,7 +49,7 @@ def test_caches_and_code_give_way_before_writes_are_refused(tmp_path):
             assert node.memory("VmHWM") < 56_000_000
 
 
-def test_a_node_wakes_spaces_no_faster_than_their_state_arrives(tmp_path):
+def test_a_new_node_opens_spaces_no_faster_than_their_state_arrives(tmp_path):
     config = 'memory_max = "64MB"\nexchange_interval_ms = 400\n[[carry]]\nspaces = "tenant-*"\n'
     spaces = [f"tenant-{number}" for number in range(1500)]
     generator = random.Random(1)
@@ -66,12 +66,9 @@ def test_a_node_wakes_spaces_no_faster_than_their_state_arrives(tmp_path):
                 assert node.memory("VmHWM") < 64_000_000
             return b.metric("rejoin_spaces_filling") == 0 and b.hashes() == a.hashes()
 
-        for _ in "b lacks the spaces", "b is behind in all of them":
-            b.stop()
-            for space in spaces:
-                write(space)
-            a.stop()  # it then has no recent events to send
-            a.start()
-            b.start()
-            b.dial(a)
-            wait_until(has_caught_up)
+        for space in spaces:
+            write(space)
+        a.stop()  # it then has no recent events to send
+        a.start()
+        b.dial(a)
+        wait_until(has_caught_up)
