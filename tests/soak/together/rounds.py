@@ -57,7 +57,7 @@ class Run:
                 self.round(lambda: self.upgrade(fleet.hubs[1:] + fleet.devices[::2]))
             self.round(self.finish_upgrade, tenants=OLD_TENANTS)
             self.verification.run(everything=True)
-            self.workload.has_new_commands = True
+            self.workload.upgraded_at = time.monotonic()
             while time.monotonic() < self.began + self.options.minutes * 60:
                 self.round(kinds=faults.KINDS, tenants=TENANTS_PER_ROUND)
         self.log("verifying everything")

@@ -1,6 +1,7 @@
 """The spaces of the run, and a rate-limited client on each node."""
 
 import itertools
+import math
 import threading
 from collections import Counter
 from contextlib import ExitStack, contextmanager
@@ -27,7 +28,8 @@ class Workload:
         self.buckets = []
         self.tenants = []
         self.funds = dict.fromkeys(["catalogue", *(device.name for device in fleet.devices)], 0)
-        self.has_new_commands = False
+        self.upgraded_at = math.inf  # when all nodes knew that none runs 0.2.0
+        self.has_new_commands = False  # in this round
         self.refusals = Counter()
         self.problems = []
         self.had_full_disk = set()  # in this round
@@ -62,6 +64,7 @@ class Workload:
 
     def begin_round(self, number):
         """The clients write a new bucket of each space, and one of its earlier buckets."""
+        self.has_new_commands = self.upgraded_at < math.inf
         new = [TreeBucket(space, f"b{number}") for space in self.funds]
         databases = self.fleet.databases
         new += [
