@@ -102,7 +102,8 @@ void Fetcher::report(const Reference& reference, AttachmentStatus& status) const
   const auto fetch = fetches_.find(reference);
   if (fetch == fetches_.end()) return;
   status.received = fetch->second.download.received();
-  status.problem = fetch->second.problem;
+  // A reader must not give up on an attempt that may still succeed.
+  if (fetch->second.has_failed) status.problem = fetch->second.problem;
 }
 
 AttachmentProgress Fetcher::progress() const {

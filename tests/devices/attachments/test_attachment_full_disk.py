@@ -1,7 +1,7 @@
 """A disk without room for attachments."""
 
 import resource
-from base64 import b64encode
+from base64 import b64decode, b64encode
 
 from attached import CHUNK, arrives, content, download, files, status, upload
 from real_nodes import put, wait_until
@@ -28,3 +28,14 @@ def test_a_full_disk_is_reported_and_loses_nothing(fleet):
     limit_files(b, resource.RLIM_INFINITY)
     arrives(b, reference)
     assert download(b, reference) == large
+
+
+def test_a_download_does_not_fail_with_the_error_of_an_earlier_attempt(fleet):
+    a, b = fleet.add("a"), fleet.add("b")
+    large = content(2, 60 * CHUNK)
+    limit_files(b, 50 * CHUNK)
+    reference = upload(a, large, "/large")
+    wait_until(lambda: status(b, reference)["problem"])
+    limit_files(b, resource.RLIM_INFINITY)
+    last = b.ask("download", space="s", reference=reference, offset=59 * CHUNK, timeout_ms=60_000)
+    assert b64decode(last["data"]) == large[59 * CHUNK :]
