@@ -137,6 +137,69 @@ TEST_P(HistoryFill, ends_as_if_nothing_had_been_missing) {
   }
 }
 
+TEST_P(HistoryFill, events_that_a_peer_lacks_do_not_block_those_that_it_has) {
+  Writers writers(GetParam());
+  writers.run(400);
+  Member whole = member();
+  take(whole, writers.events, 0, 0);
+  Member some = member();
+  take(some, writers.events, 0, 6);
+  Member late = member();
+  late.skip(clock_of({writers.events.begin(), writers.events.begin() + 300}));
+  take(late, writers.events, 300, 4);
+  const auto has = [](const Member& member, const EventPtr& event) {
+    return member.archive->event(space, event->id()).value() != nullptr;
+  };
+  const auto backfill_from = [&](const Member& other) {
+    Backfill backfill(*late.archive, space);
+    while (!backfill.has_ended_round()) {
+      const auto asked = backfill.work({.members = {"other"}}, Backfill::Micros{0}).value();
+      if (!asked) continue;
+      const auto& want = std::get<transport::WantHistory>(asked->body);
+      const auto answer = answer_from(*other.archive, want, 1 + below(3000)).value();
+      ASSERT_TRUE(backfill.take("other", answer, Backfill::Micros{0}).ok());
+      late.expect_whole();
+    }
+  };
+
+  ASSERT_NO_FATAL_FAILURE(backfill_from(some));
+  for (const EventPtr& event : writers.events) {
+    EXPECT_TRUE(has(late, event) || !has(some, event)) << event->id().to_string();
+  }
+
+  reopen(late);
+  ASSERT_NO_FATAL_FAILURE(backfill_from(whole));
+  EXPECT_TRUE(late.archive->gaps(space).value().empty());
+  EXPECT_EQ(late.archive->heads(space).value(), whole.archive->heads(space).value());
+  Clock before;
+  for (const EventPtr& event : all_of(*late.archive, late.archive->beyond(space, {}).value())) {
+    EXPECT_TRUE(before.includes(event->dependencies())) << event->id().to_string();
+    before.advance(event->id());
+    EXPECT_EQ(late.archive->seen(space, event->writer(), event->last()).value(),
+              whole.archive->seen(space, event->writer(), event->last()).value());
+  }
+}
+
+TEST_P(HistoryFill, splits_a_hole_only_behind_its_beginning) {
+  Writers writers(GetParam());
+  writers.run(50);
+  Member late = member();
+  late.skip(clock_of(writers.events));
+  ASSERT_TRUE(late.archive->store().ok());
+  const Archive::Hole hole = late.archive->holes(space).value().at(0);
+  const auto splits = [&](const std::vector<Gap>& front) {
+    return late.archive->split(space, hole.chunk, front).value();
+  };
+  const auto [writer, first, last] = hole.gaps.front();
+  EXPECT_FALSE(splits(hole.gaps));
+  EXPECT_FALSE(splits({{writer, first + 1, last}}));
+  EXPECT_FALSE(splits({{writer, first, last + 1}}));
+  EXPECT_FALSE(splits({{ReplicaId::from_words(1, 2), 1, 1}}));
+  EXPECT_TRUE(splits({{writer, first, first}}));
+  EXPECT_EQ(late.archive->holes(space).value().size(), 2U);
+  late.expect_whole();
+}
+
 // What is asked and answered may be lost; some have no history, and some lie.
 TEST_P(HistoryFill, is_asked_for_until_it_is_there) {
   using std::chrono::seconds;
@@ -160,7 +223,7 @@ TEST_P(HistoryFill, is_asked_for_until_it_is_there) {
     transport::History answer{space, {}};
     if (asked->peer == "liar") answer.events = {writers.events[below(300)]};
     const Member* other = asked->peer == "some" ? &some : asked->peer == "whole" ? &whole : nullptr;
-    if (other) answer.events = other->archive->give(space, want.missing, 500).value();
+    if (other) answer = answer_from(*other->archive, want, 500).value();
     if (below(4) == 0) continue;
     now += seconds(below(12));  // sometimes too late
     (void)backfill.work({.members = {"nobody", "liar", "some", "whole"}}, now);

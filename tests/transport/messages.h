@@ -96,12 +96,10 @@ inline std::string to_text(const Message& message) {
                std::to_string(static_cast<int>(r.life));
       });
     }
-    std::string operator()(const WantHistory& b) {
-      return b.space + items(b.missing, [](const MissingWrites& w) {
-               return w.writer.to_string() + ":" + std::to_string(w.first) + ".." +
-                      std::to_string(w.last);
-             });
+    static std::string range(const MissingWrites& w) {
+      return w.writer.to_string() + ":" + std::to_string(w.first) + ".." + std::to_string(w.last);
     }
+    std::string operator()(const WantHistory& b) { return b.space + items(b.missing, range); }
     std::string operator()(const WantParts& b) {
       return b.space + " in " + std::to_string(b.partition.count) + " by " +
              std::to_string(b.partition.depth) + items(b.parts, [](const WantParts::Part& part) {
@@ -109,7 +107,8 @@ inline std::string to_text(const Message& message) {
              });
     }
     std::string operator()(const History& b) {
-      return b.space + items(b.events, [](const EventPtr& event) { return event->encoded(); });
+      return b.space + items(b.events, [](const EventPtr& event) { return event->encoded(); }) +
+             items(b.lacking, range);
     }
     std::string operator()(const Piece& b) {
       return std::to_string(b.serial) + ": " + std::to_string(b.message) + " of " +
@@ -230,6 +229,9 @@ inline rc::Gen<transport::Body> body() {
                           *rc::gen::element<std::size_t>(0, 1, 100, 40'000));
   });
   const auto writer = rc::gen::apply(&ReplicaId::from_words, number, number);
+  const auto missing = rc::gen::container<std::vector<MissingWrites>>(
+      rc::gen::construct<MissingWrites>(writer, rc::gen::inRange<Sequence>(1, 1000),
+                                        rc::gen::inRange<Sequence>(1000, limits::sequence_max)));
   const auto rumour =
       rc::gen::construct<Rumour>(name(), rc::gen::inRange<std::uint64_t>(0, rumour_number_max),
                                  rc::gen::element(Life::alive, Life::suspected, Life::dead));
@@ -293,12 +295,8 @@ inline rc::Gen<transport::Body> body() {
           rc::gen::resize(10, rc::gen::container<std::vector<Neighbour::Contact>>(
                                   rc::gen::construct<Neighbour::Contact>(name(), name()))))),
       as_body(rc::gen::construct<Rumours>(rc::gen::container<std::vector<Rumour>>(rumour))),
-      as_body(rc::gen::construct<WantHistory>(
-          name(), rc::gen::nonEmpty(rc::gen::container<std::vector<MissingWrites>>(
-                      rc::gen::construct<MissingWrites>(
-                          writer, rc::gen::inRange<Sequence>(1, 1000),
-                          rc::gen::inRange<Sequence>(1000, limits::sequence_max)))))),
-      as_body(rc::gen::construct<History>(name(), events)),
+      as_body(rc::gen::construct<WantHistory>(name(), rc::gen::nonEmpty(missing))),
+      as_body(rc::gen::construct<History>(name(), events, missing)),
       as_body(rc::gen::construct<Copy>(
           name(),
           rc::gen::element(Copy::Kind::offer, Copy::Kind::request, Copy::Kind::refusal,

@@ -268,6 +268,7 @@ struct Attachment {
 struct History {
   space @0 :Text;
   events @1 :List(Data);      # as in Events, or redacted ones
+  lacking @2 :Data;           # as WantHistory.missing
 }
 
 struct Reject {

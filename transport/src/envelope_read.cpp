@@ -149,27 +149,36 @@ Result<Body> read(wire::Events::Reader in) {
   return Body(Events{.space = string_of(in.getSpace()), .events = *std::move(events)});
 }
 
-Result<Body> read(wire::WantHistory::Reader in) {
-  const auto bytes = in.getMissing();
-  Reader missing(std::string_view(reinterpret_cast<const char*>(bytes.begin()), bytes.size()));
-  WantHistory want{.space = string_of(in.getSpace()), .missing = {}};
-  while (missing.ok() && !missing.at_end()) {
-    if (want.missing.size() == missing_writes_max) {
+Result<std::vector<MissingWrites>> read_missing(capnp::Data::Reader bytes) {
+  Reader in(std::string_view(reinterpret_cast<const char*>(bytes.begin()), bytes.size()));
+  std::vector<MissingWrites> missing;
+  while (in.ok() && !in.at_end()) {
+    if (missing.size() == missing_writes_max) {
       return malformed("requests the history of too many writers");
     }
-    const ReplicaId writer = missing.replica();
-    const Sequence first = missing.varint_at_most(limits::sequence_max);
-    const Sequence last = missing.varint_at_most(limits::sequence_max);
-    want.missing.push_back({writer, first, last});
+    const ReplicaId writer = in.replica();
+    const Sequence first = in.varint_at_most(limits::sequence_max);
+    const Sequence last = in.varint_at_most(limits::sequence_max);
+    missing.push_back({writer, first, last});
   }
-  if (!missing.ok()) return malformed("contains a history request that cannot be parsed");
-  return Body(std::move(want));
+  if (!in.ok()) return malformed("contains a history request that cannot be parsed");
+  return missing;
+}
+
+Result<Body> read(wire::WantHistory::Reader in) {
+  auto missing = read_missing(in.getMissing());
+  if (!missing) return std::move(missing).error();
+  return Body(WantHistory{.space = string_of(in.getSpace()), .missing = *std::move(missing)});
 }
 
 Result<Body> read(wire::History::Reader in) {
   auto events = read_events(in.getEvents(), Event::decode_past);
   if (!events) return std::move(events).error();
-  return Body(History{.space = string_of(in.getSpace()), .events = *std::move(events)});
+  auto lacking = read_missing(in.getLacking());
+  if (!lacking) return std::move(lacking).error();
+  return Body(History{.space = string_of(in.getSpace()),
+                      .events = *std::move(events),
+                      .lacking = *std::move(lacking)});
 }
 
 Result<Body> read(wire::WantParts::Reader in) {

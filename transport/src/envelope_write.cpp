@@ -137,23 +137,28 @@ void write(const Events& body, wire::Envelope::Body::Builder out) {
   write_events(body.events, message);
 }
 
+std::string encode_missing(const std::vector<MissingWrites>& missing) {
+  std::string bytes;
+  Writer out(bytes);
+  for (const MissingWrites& writes : missing) {
+    out.replica(writes.writer);
+    out.varint(writes.first);
+    out.varint(writes.last);
+  }
+  return bytes;
+}
+
 void write(const WantHistory& body, wire::Envelope::Body::Builder out) {
   auto message = out.initWantHistory();
   message.setSpace(text_of(body.space));
-  std::string bytes;
-  Writer missing(bytes);
-  for (const MissingWrites& writes : body.missing) {
-    missing.replica(writes.writer);
-    missing.varint(writes.first);
-    missing.varint(writes.last);
-  }
-  message.setMissing(data_of(bytes));
+  message.setMissing(data_of(encode_missing(body.missing)));
 }
 
 void write(const History& body, wire::Envelope::Body::Builder out) {
   auto message = out.initHistory();
   message.setSpace(text_of(body.space));
   write_events(body.events, message);
+  if (!body.lacking.empty()) message.setLacking(data_of(encode_missing(body.lacking)));
 }
 
 void write(const WantParts& body, wire::Envelope::Body::Builder out) {

@@ -118,17 +118,20 @@ const char* broken(const SketchAnswer& body) {
   return body.wanted.size() > wanted_cells_max ? "requests too many cells" : nullptr;
 }
 
-const char* broken(const WantHistory& body) {
-  if (body.missing.empty()) return "contains an empty history request";
-  if (body.missing.size() > missing_writes_max) return "requests the history of too many writers";
-  const bool sound = std::all_of(body.missing.begin(), body.missing.end(), [](const auto& writes) {
+const char* broken_ranges(const std::vector<MissingWrites>& missing) {
+  if (missing.size() > missing_writes_max) return "requests the history of too many writers";
+  const bool sound = std::all_of(missing.begin(), missing.end(), [](const auto& writes) {
     return writes.first > 0 && writes.first <= writes.last;
   });
   return sound ? nullptr : "requests the history of an invalid range of writes";
 }
 
+const char* broken(const WantHistory& body) {
+  return body.missing.empty() ? "contains an empty history request" : broken_ranges(body.missing);
+}
+
 const char* broken(const History& body) {
-  return body.events.size() > events_max ? "contains too many events" : nullptr;
+  return body.events.size() > events_max ? "contains too many events" : broken_ranges(body.lacking);
 }
 
 const char* broken(const WantParts& body) {

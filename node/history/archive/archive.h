@@ -188,6 +188,13 @@ class Archive {
   // Reads a bounded number of chunks.
   Result<std::vector<EventPtr>> give(const std::string& space, const std::vector<Gap>& missing,
                                      std::size_t bytes_max) const;
+  // For a request that give() has no events for: the missing writes that lie in the first hole
+  // here. None of them depends on the other missing writes.
+  Result<std::vector<Gap>> first_lacking(const std::string& space,
+                                         const std::vector<Gap>& missing) const;
+  // Makes the rest of a hole a later hole, which can be filled although `front` stays missing.
+  // Returns false, and changes nothing, unless `front` is a proper beginning of the hole.
+  Result<bool> split(const std::string& space, ChunkId hole, const std::vector<Gap>& front);
   // Events of a hole in causal order, the first that are missing of each writer. `malformed` for
   // another, or one that depends on something that is still missing: then nothing changes. No link
   // may be stale.

@@ -15,6 +15,16 @@ constexpr Micros repeat_after = seconds(2);
 
 }  // namespace
 
+Result<transport::History> answer_from(const Archive& archive, const transport::WantHistory& want,
+                                       std::size_t bytes_max) {
+  transport::History answer{want.space, {}};
+  REJOIN_TRY_ASSIGN(answer.events, archive.give(want.space, want.missing, bytes_max));
+  if (answer.events.empty()) {
+    REJOIN_TRY_ASSIGN(answer.lacking, archive.first_lacking(want.space, want.missing));
+  }
+  return answer;
+}
+
 Backfill::Backfill(Archive& archive, std::string space, Micros longest_pause)
     : archive_(archive),
       space_(std::move(space)),
@@ -96,8 +106,14 @@ Status Backfill::take(const std::string& peer, const transport::History& history
   }
   due_ = now;
   if (is_awaited) {
+    const bool is_member = !asked_->is_for_device;  // a wrong split could misplace events
     asked_in_vain_[asked_->about].insert(peer);
     asked_.reset();
+    if (is_member && !history.lacking.empty()) {
+      REJOIN_TRY_ASSIGN(const bool has_split, archive_.split(space_, *hole, history.lacking));
+      if (has_split) asked_in_vain_.clear();
+      return {};
+    }
   }
   const bool has_events = !history.events.empty();
   Status filled = has_events ? fill(*hole, history.events) : Status();

@@ -16,6 +16,10 @@
 
 namespace rejoin::node::history {
 
+// The answer to a peer's question, with about `bytes_max` of events.
+Result<transport::History> answer_from(const Archive& archive, const transport::WantHistory& want,
+                                       std::size_t bytes_max);
+
 class Backfill {
  public:
   using Micros = std::chrono::microseconds;

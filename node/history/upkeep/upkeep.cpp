@@ -123,12 +123,12 @@ void Upkeep::take_requests(Requests requests) {
 }
 
 void Upkeep::answer(const std::string& peer, const transport::WantHistory& want) {
-  auto given = archive_.give(want.space, want.missing, answer_bytes_max);
+  auto given = answer_from(archive_, want, answer_bytes_max);
   if (!given.ok()) {
     say("history_not_given", want.space, peer, given.error());
     return;
   }
-  node_.send({peer, transport::History{want.space, *std::move(given)}});
+  node_.send({peer, *std::move(given)});
 }
 
 void Upkeep::take(const std::string& peer, const transport::History& history) {

@@ -64,6 +64,20 @@ def test_a_restored_hub_gets_its_own_events_back_from_a_device(chain):
     wait_until(lambda: events(hub) == 3, "the events")
 
 
+def test_events_that_no_node_has_do_not_block_later_ones(chain):
+    north, south = chain.hubs("north", "south", rules=RULES)
+    shop = start_shop(chain, north, history="none")
+    agree("shop-1", north, south)
+    south.stop()
+    send_without_event(shop, 1, north)
+    north.put("shop-1", "/k", 2)
+    north.stop()
+    north.start()
+    south.start()
+    agree("shop-1", north, south)
+    wait_until(lambda: events(south) == 2, "the event after the gap")
+
+
 def test_a_device_without_history_is_asked_once(chain):
     chain.timers += "dormant_after_ms = 100\nawake_spaces_max = 1\n"
     hub = chain.hub(RULES)

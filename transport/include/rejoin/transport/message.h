@@ -325,6 +325,9 @@ struct WantHistory {
 struct History {
   std::string space;
   std::vector<EventPtr> events;
+  // Without events: the first of the requested writes, if the sender lacks their events too. They
+  // depend on none of the other requested writes.
+  std::vector<MissingWrites> lacking = {};
 };
 
 // Releases before 0.3.0 ask for parts of a state that another peer is sending. It is ignored.
