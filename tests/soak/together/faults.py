@@ -25,6 +25,7 @@ class Faults:
         self.overspending = Counter()  # the most that the manual allows, by space
         self.must_hold = []  # devices, each with a bucket and an entry that the hubs have lost
         self.history_gaps = set()  # the spaces that may have a write without its event
+        self.restored = set()  # since the last verification
         self._roles = {kind: [] for kind in KINDS}
 
     def run(self, seconds, kinds):
@@ -116,6 +117,7 @@ class Faults:
                 if entries := bucket.at_risk(node, backup.began):
                     self._excuse(node, bucket, entries)
             self.fleet.restore(node, backup)
+        self.restored.add(node)
 
     def _widest_space(self, node):
         return "catalogue" if node in self.fleet.hubs else node.name

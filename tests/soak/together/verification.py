@@ -62,6 +62,7 @@ class Verification:
         for bucket in buckets:
             self._verify(bucket, everything)
         self._check_histories(buckets)
+        self._await_backfill()
         self._check_budgets()
         self._check_devices()
         self.await_health()
@@ -121,6 +122,18 @@ class Verification:
         ]
         self._await(checks.undeleted, expired)
         self.happened["deletion of an expired entry"] += len(expired)
+
+    def _await_backfill(self):
+        """A restored hub must get all earlier events back, before the other hub loses its disk."""
+        hubs = [hub for hub in self.fleet.hubs if hub in self.faults.restored]
+        self.faults.restored.clear()
+        copies = [
+            (bucket, hub)
+            for bucket in self.workload.buckets
+            for hub in hubs
+            if hub in self.fleet.historians_of(bucket.space)
+        ]
+        self._await(checks.history, copies)
 
     @staticmethod
     def _explain(bucket, reading, entries):
