@@ -47,12 +47,14 @@ void Succession::start_new_lineage(const std::string& reason, const OpenSpace* e
 }
 
 bool Succession::is_relearning_claims() const {
-  return options().badge && identity().restore && !identity().restore->knows_claims;
+  if (!options().badge) return false;
+  const std::optional<Badge::Restore>& restore = identity().restore;
+  return restore && !restore->knows_claims;
 }
 
 void Succession::finish_relearning() {
   if (!is_relearning_claims() || claim_from_ == never || uses_.restore.awaits_members()) return;
-  identity().restore->knows_claims = true;
+  if (std::optional<Badge::Restore>& restore = identity().restore) restore->knows_claims = true;
   if (!key_.empty()) known_ = claims();
   on_witnesses_changed();
 }
