@@ -91,7 +91,7 @@ def test_an_erasure_leaves_neither_the_counter_nor_its_total(tmp_path, path):
 def test_erasing_a_typed_path_spares_other_types_under_its_name(node):
     with Connection(node.port) as client:
         call(client, "HSET", "k", "field", "kept")
-        node.ask("apply", space="redis", ops=[{"op": "put", "path": "/redis/k", "value": "x"}])
+        node.ask("apply", space="redis", ops=[{"op": "set", "path": "/redis/k", "value": "x"}])
         node.ask("erase", space="redis", path="/redis/register:k")
         assert call(client, "HGET", "k", "field") == "kept"
 

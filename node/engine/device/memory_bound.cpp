@@ -56,6 +56,14 @@ bool can_shrink_caches(const Core& core) {
   return core.cache() != nullptr && core.cache()->bytes_max > cache_step(core);
 }
 
+// An upper estimate of what the caches free if they shrink to their minimum.
+std::size_t evictable_bytes(const Core& core) {
+  constexpr std::size_t awake_space_bytes = std::size_t{128} << 10;
+  return 2 * excess(core.cache()->bytes, cache_step(core)) +
+         awake_space_bytes *
+             excess(core.awake_count(), core.options().awake_spaces_max / cache_steps);
+}
+
 bool is_removal(const Written& write) {
   using Kind = Written::Kind;
   if (write.kind != Kind::put) {
@@ -155,9 +163,9 @@ void MemoryBound::resize_caches(Core& core, const platform::ResidentMemory& page
   } else if (can_shrink_caches(core) &&
              (is_over() || needs_more_than(caches_shrink_above, pages))) {
     core.resize_cache(std::max(cache_step(core), cache->bytes_max / 2));
-    // Eviction waits for checkpoints.
-    if (cache->bytes > cache->bytes_max ||
-        core.awake_count() > core.options().awake_spaces_max / cache_steps) {
+    // Eviction waits for checkpoints. Writers are asked to wait for it only if it can make room.
+    const std::size_t evictable = evictable_bytes(core);
+    if (evictable > 0 && excess(used_, evictable) <= max_ / 16 * full_for_callers) {
       drains_until_ = std::chrono::steady_clock::now() + drain_time;
     }
   }
