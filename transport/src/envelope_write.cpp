@@ -345,6 +345,9 @@ std::size_t words_max(const Message& message) {
         if constexpr (requires { body.rumours; }) {
           for (const Rumour& r : body.rumours) words += 3 + text(r.member.size());
         }
+        if constexpr (requires { body.lacking; }) {
+          words += text(body.lacking.size() * (clock_entry_bytes_max + 10));
+        }
         if constexpr (requires { body.missing; }) {
           words += text(body.missing.size() * (clock_entry_bytes_max + 10));
         }
