@@ -14,7 +14,10 @@ def start_shop(chain, hub, history="full"):
     config = shop.config_file.read_text()
     shop.config_file.write_text(config.replace(own, f'{own}history = "{history}"\n'))
     shop.start()
-    shop.put("shop-1", "/k", 0)
+    # The device's own first write could arrive as state, without its event.
+    wait_until(lambda: hub.answer("export", space="shop-1")["ok"], "the space on the hub")
+    hub.put("shop-1", "/k", 0)
+    wait_until(lambda: shop.answer("export", space="shop-1").get("json"), "the first write")
     agree("shop-1", hub, shop)
     return shop
 
