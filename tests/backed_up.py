@@ -8,7 +8,6 @@ import subprocess
 import time
 from base64 import b64encode
 from datetime import datetime, timezone
-from pathlib import Path
 
 from fake_s3 import ACCESS_KEY, BUCKET, SECRET_KEY
 from real_nodes import PATIENCE, PROGRAM, Node, wait_until
@@ -24,13 +23,6 @@ def now():
     wait_until(lambda: time.time_ns() // 1_000_000 > millis + 1)
     seconds = datetime.fromtimestamp(millis // 1000, timezone.utc)
     return f"{seconds:%Y-%m-%dT%H:%M:%S}.{millis % 1000:03}Z"
-
-
-def fake_clock(setting):
-    """The variables that give a process libfaketime's clock, such as "+365d" or "+0 x10"."""
-    library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
-    variables = {"LD_PRELOAD": str(library), "FAKETIME": setting}
-    return variables if "x" in setting else variables | {"FAKETIME_DONT_FAKE_MONOTONIC": "1"}
 
 
 class BackedUp(Node):

@@ -3,24 +3,15 @@
 import os
 import re
 import time
-from contextlib import contextmanager
 from datetime import datetime
 
 import pytest
-from backed_up import SPACE, URL, fake_clock
+from backed_up import SPACE, URL
+from fake_clocks import clock_off_by, fake_clock
 from real_nodes import put, wait_until
 
 DAY = 86400
 HAS_PEERS = "[overlay]\n" + SPACE  # so the age of a backup matters
-
-
-@contextmanager
-def clock_off_by(days):
-    """Applies to the processes that are started meanwhile."""
-    with pytest.MonkeyPatch.context() as environment:
-        for name, value in fake_clock(f"{days:+}d").items():
-            environment.setenv(name, value)
-        yield
 
 
 def listed_ages(node):

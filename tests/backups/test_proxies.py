@@ -7,7 +7,8 @@ import time
 
 import attached
 import pytest
-from backed_up import URL, fake_clock
+from backed_up import URL
+from fake_clocks import fake_clock
 from fake_s3 import FakeS3
 from forward_proxy import ForwardProxy
 from http_client import make_certificate

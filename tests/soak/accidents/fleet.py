@@ -5,7 +5,7 @@ import shutil
 from collections import Counter
 from unittest.mock import patch
 
-from backed_up import fake_clock
+from fake_clocks import fake_clock
 from hubs import output_of
 from real_nodes import wait_until
 from soak.accidents import workload

@@ -8,7 +8,7 @@ import subprocess
 import sys
 from contextlib import suppress
 
-from backed_up import fake_clock
+from fake_clocks import fake_clock
 from hubs import Host
 from namespaces import Namespace
 from real_nodes import PATIENCE, PROGRAM
