@@ -1,16 +1,16 @@
 """Real nodes, one of which starts with a clock that is years wrong."""
 
 import time
-from pathlib import Path
 
 import pytest
+from fake_clocks import clock_off_by
 from hubs import Chain, agree
 from real_nodes import put, wait_until
+from redis_calls import plain
 from redis_servers import RedisNode
 from resp import Connection
 
 DAY_MS = 86_400_000
-LIBRARY = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
 
 
 @pytest.fixture
@@ -19,12 +19,9 @@ def chain(tmp_path_factory):
         yield nodes
 
 
-def restart(node, offset="+0"):
+def restart(node, days=0):
     node.stop()
-    with pytest.MonkeyPatch.context() as environment:
-        environment.setenv("LD_PRELOAD", str(LIBRARY))
-        environment.setenv("FAKETIME", offset)
-        environment.setenv("FAKETIME_DONT_FAKE_MONOTONIC", "1")
+    with clock_off_by(days):
         node.start()
 
 
@@ -45,7 +42,7 @@ def test_a_hub_that_starts_a_year_ahead_deletes_no_live_session(chain):
     for shop in shops:
         shop.write(shop.name, *expiring("/session", "hello", 30 * DAY_MS))
         agree(shop.name, hub, shop)
-    restart(hub, "+365d")
+    restart(hub, days=365)
     hub.wait_for_health("the clock of hub is 365 days ahead of the time that its peers confirm")
     assert not hub.ask("health")["healthy"]
     for shop in shops:
@@ -62,7 +59,7 @@ def test_a_device_with_an_old_date_refuses_or_corrects_a_ttl(chain):
     hub = chain.hub()
     shop = chain.device(hub, "shop-1")
     hub.stop()
-    restart(shop, "-1800d")
+    restart(shop, days=-1800)
     session = expiring("/session", "hello", 30 * DAY_MS)
     assert shop.answer("apply", space="shop-1", ops=session)["error"]["code"] == "busy"
     assert "it refuses relative TTLs" in shop.health()
@@ -88,7 +85,7 @@ def test_a_node_alone_keeps_entries_history_and_idempotency_keys_through_a_jump(
     for client in range(300):
         count_once(str(client))
     node.write("s", put("/last", 1))
-    restart(node, "+365d")
+    restart(node, days=365)
     assert "the clock of a is 365 days ahead of the last verified time" in node.health()
     count_once("ahead")
     before = node.space("s")["cells"]
@@ -106,7 +103,7 @@ def test_a_node_alone_accepts_a_jump_after_the_period_of_doubt(chain):
     node = chain.host("a", 'clock_doubt_ms = 1000\n[[spaces]]\nname = "s"\n')
     node.start()
     node.write("s", *expiring("/session", "hello", 30 * DAY_MS))
-    restart(node, "+365d")
+    restart(node, days=365)
     wait_until(lambda: node.space("s")["cells"] == 0, "the deletion")
     assert "clock" not in node.health()
 
@@ -118,11 +115,11 @@ def test_the_last_write_replaces_a_damaged_record(chain, text):
     node.write("s", put("/x", 1))
     node.stop()
     (node.directory / "clock.json").write_text(text)
-    restart(node, "+365d")
+    restart(node, days=365)
     assert "365 days ahead of the last verified time" in node.health()
 
 
-def test_redis_commands_count_from_the_time_of_the_peers(chain):
+def connected_redis_nodes(chain):
     endpoint = chain.address()
     peer = RedisNode(chain.folder, "a", f'listen = "{endpoint}"\n')
     node = RedisNode(chain.folder, "b", f'[peers]\na = "{endpoint}"\n')
@@ -132,8 +129,13 @@ def test_redis_commands_count_from_the_time_of_the_peers(chain):
     with Connection(node.port) as redis:
         redis.call("SET", "key", "1")
         assert redis.call("WAIT", "1", "100000").value == b"1"
+    return peer, node
+
+
+def test_redis_commands_count_from_the_time_of_the_peers(chain):
+    peer, node = connected_redis_nodes(chain)
     peer.stop()
-    restart(node, "-1800d")
+    restart(node, days=-1800)
     commands = [("SET", "key", "1", "EX", "3600"), ("SETEX", "key", "3600", "1")]
     commands += [("GETEX", "key", "EX", "3600"), ("EXPIRE", "key", "3600")]
     with Connection(node.port) as redis:
@@ -147,3 +149,26 @@ def test_redis_commands_count_from_the_time_of_the_peers(chain):
             assert int(redis.call("EXPIRETIME", "key").value) == pytest.approx(
                 time.time() + 3600, abs=60
             )
+
+
+def test_a_redis_deadline_that_only_a_wrong_clock_has_passed_deletes_nothing(chain):
+    peer, node = connected_redis_nodes(chain)
+    restart(node, days=365)
+    future, past = (str(int(time.time()) + seconds) for seconds in (3600, -3600))
+    kept = {
+        "a": ("SET", "a", "new", "EXAT", future),
+        "b": ("GETEX", "b", "EXAT", future),
+        "c": ("EXPIREAT", "c", future),
+    }
+    deleted = {"d": ("EXPIREAT", "d", past), "e": ("EXPIRE", "e", "0")}
+    with Connection(node.port) as ahead, Connection(peer.port) as correct:
+        for key, command in (kept | deleted).items():
+            ahead.call("SET", key, "old")
+            assert ahead.call(*command).kind != "-", command
+            assert ahead.call("EXISTS", key).value == b"0", command
+        assert ahead.call("WAIT", "1", "100000").value == b"1"
+        assert plain(correct.call("MGET", *kept, *deleted)) == ["new", "old", "old", None, None]
+        assert [correct.call("EXPIRETIME", key).value for key in kept] == [future.encode()] * 3
+    restart(node)
+    with Connection(node.port) as corrected:
+        assert plain(corrected.call("MGET", *kept)) == ["new", "old", "old"]

@@ -85,6 +85,9 @@ class Call : public Arguments {
   Reply& reply() { return reply_; }
   void reply_value(const Value& value);  // as a bulk string
   std::int64_t now_ms() const;           // since 1970; the same throughout a transaction
+  // The latest time that is known to have passed. A later deadline must not delete a key, because
+  // this node's clock may be ahead.
+  std::int64_t trusted_ms() const;
   // The time from which a relative TTL counts. Fails with TRYAGAIN if the clock is unreliable.
   std::int64_t ttl_start_ms() const;
   std::int64_t database_number() const;

@@ -130,14 +130,14 @@ void expire_key(Call& call) {
   const ExpireConditions conditions(call);
   std::int64_t ms = 0;
   if (__builtin_mul_overflow(call.integer(2), UnitMs, &ms) ||
-      __builtin_add_overflow(ms, IsAbsolute ? 0 : (ms > 0 ? call.ttl_start_ms() : call.now_ms()),
-                             &ms)) {
+      __builtin_add_overflow(
+          ms, IsAbsolute ? 0 : (ms > 0 ? call.ttl_start_ms() : call.trusted_ms()), &ms)) {
     fail("ERR invalid expire time in '" + call.lower_case(0) + "' command");
   }
   const Key key = call.key(call[1]);
   if (!key.exists() || !conditions.allow(call.expiry_ms(key), ms)) return call.reply().integer(0);
   call.reply().integer(1);
-  if (ms <= call.now_ms()) return call.remove(key);
+  if (ms <= call.trusted_ms()) return call.remove(key);
   call.set_expiry(key, ms);
   call.changed(key, EventClass::generic, "expire");
 }

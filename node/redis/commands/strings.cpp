@@ -76,7 +76,7 @@ void overwrite(Call& call, const Key& key, std::string_view bytes,
 }
 
 void overwrite_until(Call& call, const Key& key, std::string_view bytes, std::int64_t expiry_ms) {
-  if (expiry_ms <= call.now_ms()) {
+  if (expiry_ms <= call.trusted_ms()) {
     if (key.exists()) call.remove(key);
     return;
   }
@@ -159,7 +159,7 @@ void getex(Call& call) {
   reply_string(call, key);
   if (!key.exists() || options.expiry_option.empty()) return;
   const std::optional<std::int64_t> expiry_ms = options.expiry_ms(call);
-  if (expiry_ms && *expiry_ms <= call.now_ms()) return call.remove(key);
+  if (expiry_ms && *expiry_ms <= call.trusted_ms()) return call.remove(key);
   if (!expiry_ms && !call.expiry_ms(key)) return;
   call.set_expiry(key, expiry_ms);
   call.changed(key, EventClass::generic, expiry_ms ? "expire" : "persist");

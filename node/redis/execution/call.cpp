@@ -43,6 +43,8 @@ void Call::reply_value(const Value& value) {
 
 std::int64_t Call::now_ms() const { return batch_.now_ms_; }
 
+std::int64_t Call::trusted_ms() const { return now_ms() - clock_doubt(read()).ahead.count(); }
+
 std::int64_t Call::ttl_start_ms() const {
   const Result<std::chrono::milliseconds> correction = ttl_correction(read());
   check(correction);
