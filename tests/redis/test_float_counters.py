@@ -84,6 +84,7 @@ def test_an_erasure_leaves_neither_the_counter_nor_its_total(tmp_path, path):
     with RedisNode(tmp_path, config=history) as node, Connection(node.port) as client:
         pipeline(client, ["INCRBYFLOAT", "k", "0.5"], ["EXPIRE", "k", "600"])
         node.ask("erase", space="redis", path=path)
+        assert len(node.ask("erasures", space="redis")["erasures"]) == 2
         assert call(client, "EXISTS", "k") == 0
         assert pipeline(client, ["INCRBYFLOAT", "k", "2"], ["TTL", "k"]) == ["2", -1]
 

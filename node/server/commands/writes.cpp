@@ -115,22 +115,20 @@ Response erase_path(Request& request) {
   const NamedPath named = request.fields.named_path();
   RequestedCommit commit(request);
   std::optional<Path> path = named.path();
-  std::vector<Path> hidden;  // the values of other types under the name
-  if (!named.is_typed()) {
-    request.space().read([&](const Document& now) {
-      path = named.find(now);
-      hidden = named.places();
-      std::erase_if(hidden, [&](const Path& one) { return one == path || !now.exists(one); });
-    });
-  }
+  if (!named.is_typed()) request.space().read([&](const Document& now) { path = named.find(now); });
   if (!path) {
     refuse(ErrorCode::invalid_argument,
            "nothing exists at this path now; to erase a removed value, specify its type, as in "
            "/a/register:b or /a/map:b",
            named.text());
   }
-  for (const Path& other : hidden) require(request.space().erase(other, commit.options()));
-  const Space::Erase erased = require(request.space().erase(*path, commit.options()));
+  Space::Erase erased = require(request.space().erase(*path, commit.options()));
+  // An untyped name also stands for the values of other types that it hides.
+  for (const Path& other : named.is_typed() ? std::vector<Path>() : named.places()) {
+    bool exists = false;
+    request.space().read([&](const Document& now) { exists = now.exists(other); });
+    if (exists) erased.receipt = require(request.space().erase(other, commit.options())).receipt;
+  }
   json response = co_await commit.respond(erased.receipt);
   response["erasure"] = erased.id;
   co_return response;
