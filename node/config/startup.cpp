@@ -69,7 +69,7 @@ void fit_to_memory(std::size_t memory_max, CoreOptions& core) {
   bound(core.gated_bytes_max, 64);
   bound(core.checkpoint_log_bytes, 128);
   bound(core.part_bytes, 256);
-  bound(core.awake_spaces_max, 128U << 10);  // each takes about 23 kB
+  bound(core.awake_spaces_max, awake_space_bytes);
   // The program and its buffers take most of the smallest limit.
   constexpr std::size_t reserved_bytes = 40'000'000;
   const std::size_t spare = memory_max - std::min(memory_max, reserved_bytes);

@@ -321,6 +321,7 @@ std::size_t words_max(const Message& message) {
   const auto text = [](std::size_t bytes) { return words_of(bytes + 1) + 1; };
   constexpr std::size_t clock_entry_bytes_max = 16 + 10;
   const auto clock = [&](const Clock& c) { return text(10 + c.size() * clock_entry_bytes_max); };
+  const auto gaps = [&](std::size_t count) { return text(count * (clock_entry_bytes_max + 10)); };
   std::size_t words = 32 + text(message.cluster.size()) + text(message.sender.size());
   std::visit(
       [&]<class T>(const T& body) {
@@ -345,12 +346,8 @@ std::size_t words_max(const Message& message) {
         if constexpr (requires { body.rumours; }) {
           for (const Rumour& r : body.rumours) words += 3 + text(r.member.size());
         }
-        if constexpr (requires { body.lacking; }) {
-          words += text(body.lacking.size() * (clock_entry_bytes_max + 10));
-        }
-        if constexpr (requires { body.missing; }) {
-          words += text(body.missing.size() * (clock_entry_bytes_max + 10));
-        }
+        if constexpr (requires { body.lacking; }) words += gaps(body.lacking.size());
+        if constexpr (requires { body.missing; }) words += gaps(body.missing.size());
         if constexpr (requires { body.parts; }) words += text(body.parts.size() * (8 + 10));
         if constexpr (requires { body.entries; }) words += text(body.entries.size() * (1 + 8 + 4));
         if constexpr (requires { body.wanted.size(); }) words += text(body.wanted.size() * 8);

@@ -10,6 +10,7 @@
 #include "rejoin/crdt/hosting.h"
 #include "rejoin/crdt/reserved.h"
 #include "rejoin/node/history.h"
+#include "rejoin/node/startup.h"
 
 namespace rejoin::node {
 namespace {
@@ -58,7 +59,6 @@ bool can_shrink_caches(const Core& core) {
 
 // An upper estimate of what the caches free if they shrink to their minimum.
 std::size_t evictable_bytes(const Core& core) {
-  constexpr std::size_t awake_space_bytes = std::size_t{128} << 10;
   return 2 * excess(core.cache()->bytes, cache_step(core)) +
          awake_space_bytes *
              excess(core.awake_count(), core.options().awake_spaces_max / cache_steps);

@@ -192,11 +192,7 @@ Result<std::vector<EventPtr>> Archive::give(const std::string& space,
     });
   };
   // What has left is missing before all else.
-  const bool has_left = std::ranges::any_of(missing, [&](const Gap& wanted) {
-    const auto writer = known->writers.find(wanted.writer);
-    return writer != known->writers.end() && wanted.first <= writer->second.cut.last;
-  });
-  if (has_left) return given;
+  if (known->has_trimmed_any(missing)) return given;
   auto gaps = file_->placed_gaps(*known);
   if (!gaps.ok()) return std::move(gaps).error();
   std::optional<ChunkId> stop;

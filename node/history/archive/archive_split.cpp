@@ -48,11 +48,7 @@ Result<std::vector<Gap>> Archive::first_lacking(const std::string& space,
   REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
   if (known == nullptr) return std::vector<Gap>();
   // The order of events that have left the window is unknown, as is that of an unplaced gap.
-  const auto has_left = [&](const Gap& wanted) {
-    const auto writer = known->writers.find(wanted.writer);
-    return writer != known->writers.end() && wanted.first <= writer->second.cut.last;
-  };
-  if (std::ranges::any_of(missing, has_left) || !known->new_gaps.empty()) return std::vector<Gap>();
+  if (known->has_trimmed_any(missing) || !known->new_gaps.empty()) return std::vector<Gap>();
   REJOIN_TRY_ASSIGN(const std::vector<PlacedGap> gaps, file_->placed_gaps(*known));
   const GapsByWriter wanted = by_writer(missing);
   std::map<ChunkId, std::vector<Gap>> holes;

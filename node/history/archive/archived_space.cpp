@@ -46,6 +46,13 @@ bool ArchivedSpace::has_open_erasure() const {
                              [](const auto& entry) { return entry.second.next.has_value(); });
 }
 
+bool ArchivedSpace::has_trimmed_any(const std::vector<Gap>& writes) const {
+  return std::ranges::any_of(writes, [&](const Gap& range) {
+    const auto writer = writers.find(range.writer);
+    return writer != writers.end() && range.first <= writer->second.cut.last;
+  });
+}
+
 ChunkId ArchivedSpace::first_chunk() const { return begins_later ? states.front().chunk : 0; }
 
 const State* ArchivedSpace::next_base() const {

@@ -112,6 +112,7 @@ struct ArchivedSpace {
   void skip(const Dot& last, bool placed);
   void add(OpenErasure open);
   bool has_open_erasure() const;
+  bool has_trimmed_any(const std::vector<Gap>& writes) const;  // they have left the window
   ChunkId first_chunk() const;
   // The latest state that the window can be trimmed to, or null if there is nothing to trim. The
   // events before it are too old, or exceed the size limit while those after it fill 7/8 of it.

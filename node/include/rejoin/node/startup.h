@@ -17,6 +17,9 @@ struct NodeOptions;
 // Returns the protocol options for a configuration. The caller adds `badge` and `random_seed`.
 CoreOptions core_options(const NodeOptions& options);
 
+// `memory_max` allows one awake space per this many bytes. An empty one takes about 23 kB.
+inline constexpr std::size_t awake_space_bytes = std::size_t{128} << 10;
+
 // Shrinks the protocol's buffers to fit NodeOptions::memory_max. 0 changes nothing.
 void fit_to_memory(std::size_t memory_max, CoreOptions& core);
 

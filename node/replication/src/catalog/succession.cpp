@@ -47,14 +47,13 @@ void Succession::start_new_lineage(const std::string& reason, const OpenSpace* e
 }
 
 bool Succession::is_relearning_claims() const {
-  if (!options().badge) return false;
-  const std::optional<Badge::Restore>& restore = identity().restore;
-  return restore && !restore->knows_claims;
+  const Badge::Restore* restored = restore_record();
+  return restored != nullptr && !restored->knows_claims;
 }
 
 void Succession::finish_relearning() {
   if (!is_relearning_claims() || claim_from_ == never || uses_.restore.awaits_members()) return;
-  if (std::optional<Badge::Restore>& restore = identity().restore) restore->knows_claims = true;
+  restore_record()->knows_claims = true;
   if (!key_.empty()) known_ = claims();
   on_witnesses_changed();
 }

@@ -10,16 +10,10 @@
 namespace rejoin::node {
 
 Recovery::Recovery(Context& context, const Uses& uses) : Part(context), uses_(uses) {
-  const Badge::Restore* restored = restore();
+  const Badge::Restore* restored = restore_record();
   if (restored == nullptr || restored->is_answered) return;
   uses_.wait.is_unknown = true;
   due_ = now();
-}
-
-Badge::Restore* Recovery::restore() const {
-  if (!options().badge) return nullptr;
-  std::optional<Badge::Restore>& restored = identity().restore;
-  return restored ? &*restored : nullptr;
 }
 
 // ---- Answers ----
@@ -99,7 +93,7 @@ void Recovery::set_wait(RestoreWait wait) {
 }
 
 void Recovery::tick() {
-  Badge::Restore* restored = restore();
+  Badge::Restore* restored = restore_record();
   if (restored == nullptr) return;
   note_answers();
   set_wait({false, awaited_members(*restored), awaited_devices()});
@@ -109,7 +103,7 @@ void Recovery::tick() {
 // ---- The operator ----
 
 Status Recovery::confirm() {
-  Badge::Restore* restored = restore();
+  Badge::Restore* restored = restore_record();
   if (restored == nullptr)
     return make_error(ErrorCode::not_found, "this node was not restored from a backup");
   restored->is_answered = restored->is_confirmed = true;
@@ -119,7 +113,7 @@ Status Recovery::confirm() {
 
 std::vector<std::string> Recovery::remarks() const {
   constexpr std::size_t names_max = 5;
-  const Badge::Restore* restored = restore();
+  const Badge::Restore* restored = restore_record();
   std::vector<std::string> texts;
   if (restored == nullptr || restored->is_confirmed) return texts;
   const std::string start =

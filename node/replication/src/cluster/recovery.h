@@ -29,7 +29,6 @@ class Recovery : Part {
   Micros deadline() const { return due_; }
 
  private:
-  Badge::Restore* restore() const;  // null unless the store was restored
   bool has_member_answered(const Peer& member) const;
   void note_answers();
   std::set<std::string> awaited_members(const Badge::Restore& restored) const;

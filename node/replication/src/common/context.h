@@ -80,6 +80,10 @@ class Part {
     REJOIN_ASSERT(badge.has_value());
     return *badge;
   }
+  Badge::Restore* restore_record() const {  // null unless the store was restored from a backup
+    std::optional<Badge>& badge = context_.options.badge;
+    return badge && badge->restore ? &*badge->restore : nullptr;
+  }
   bool is_read_only(const std::string& space) const {
     return is_device() && own_grant().permissions.may_read(space) &&
            !own_grant().permissions.may_write(space);
