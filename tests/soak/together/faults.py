@@ -109,9 +109,6 @@ class Faults:
             wait_until(lambda n=other: not n.ask("status", limit=1)["storage_error"], "the disk")
         backup = self.random.choice(self.fleet.backups[node])
         self.log(f"  from {time.monotonic() - backup.began:.0f} s ago")
-        if backup.began < self.workload.upgraded_at:
-            # Floats are last-writer-wins there until it has synced (docs/how-to/upgrading.md).
-            self.workload.has_new_commands = False
         with self.workload.without_client(node):
             for bucket in list(self.workload.buckets):
                 if entries := bucket.at_risk(node, backup.began):

@@ -31,6 +31,7 @@ class Backup(NamedTuple):
     began: float  # on the monotonic clock
     is_encrypted: bool
     knows_wss: bool
+    may_use_old_rules: bool
 
 
 def unhealthy(nodes, may_hold=()):
@@ -58,6 +59,9 @@ class Fleet:
             for number, name in enumerate(memory, 1)
         ]
         self.hubs, self.devices = self.nodes[:2], self.nodes[2:]
+        # These may not know that no node runs 0.2.0, and so add floats as last-writer-wins
+        # (docs/how-to/upgrading.md).
+        self.may_use_old_rules = set(self.nodes)
         self.tills, self.without_history = self.devices[:3], self.devices[-3:]
         self.backups = {node: [] for node in self.nodes}
         self.databases = {hub: ["redis", *(till.name for till in self.tills)] for hub in self.hubs}
@@ -190,7 +194,8 @@ class Fleet:
         file = self.folder / f"{node.name}-{began:.3f}.backup"
         output_of(node.run("backup", file))
         backups = self.backups[node]
-        backups.append(Backup(file, began, node in self.encrypted, self.uses_wss))
+        is_old = node in self.may_use_old_rules
+        backups.append(Backup(file, began, node in self.encrypted, self.uses_wss, is_old))
         if len(backups) > BACKUPS_KEPT:
             backups.pop(1).file.unlink()  # the oldest stays until it is restored
 
@@ -202,6 +207,8 @@ class Fleet:
         else:
             output_of(node.run("restore", "--directory", node.directory, backup.file, config=False))
             output_of(node.run("encryption", "enable"))
+        if backup.may_use_old_rules:
+            self.may_use_old_rules.add(node)
         if not backup.knows_wss:
             self._dial_wss(node)
         # A later backup could bring back writes that this restore has lost.

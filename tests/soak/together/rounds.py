@@ -57,7 +57,6 @@ class Run:
                 self.round(lambda: self.upgrade(fleet.hubs[1:] + fleet.devices[::2]))
             self.round(self.finish_upgrade, tenants=OLD_TENANTS)
             self.verification.run(everything=True)
-            self.workload.upgraded_at = time.monotonic()
             while time.monotonic() < self.began + self.options.minutes * 60:
                 self.round(kinds=faults.KINDS, tenants=TENANTS_PER_ROUND)
         self.log("verifying everything")
@@ -94,6 +93,8 @@ class Run:
         self.workload.fund()
         self.log("verifying")
         self.verification.run()
+        if self.fleet.uses_wss:  # the last step of the upgrade
+            self.fleet.may_use_old_rules.clear()
         for node, backups in self.fleet.backups.items():
             if not backups:
                 self.fleet.back_up(node)

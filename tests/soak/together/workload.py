@@ -1,7 +1,6 @@
 """The spaces of the run, and a rate-limited client on each node."""
 
 import itertools
-import math
 import threading
 from collections import Counter
 from contextlib import ExitStack, contextmanager
@@ -28,8 +27,6 @@ class Workload:
         self.buckets = []
         self.tenants = []
         self.funds = dict.fromkeys(["catalogue", *(device.name for device in fleet.devices)], 0)
-        self.upgraded_at = math.inf  # when all nodes knew that none runs 0.2.0
-        self.has_new_commands = False  # in this round
         self.refusals = Counter()
         self.problems = []
         self.had_full_disk = set()  # in this round
@@ -64,7 +61,6 @@ class Workload:
 
     def begin_round(self, number):
         """The clients write a new bucket of each space, and one of its earlier buckets."""
-        self.has_new_commands = self.upgraded_at < math.inf
         new = [TreeBucket(space, f"b{number}") for space in self.funds]
         databases = self.fleet.databases
         new += [
@@ -145,24 +141,18 @@ class Workload:
         if node in self.fleet.databases and random.random() < 0.4:
             spaces = self.fleet.databases[node]
             place = RedisBucket, spaces[0] if random.random() < 0.6 else random.choice(spaces)
-            kinds = redis_writes.KINDS + redis_writes.NEW_KINDS * self.has_new_commands
+            kinds = redis_writes.KINDS + redis_writes.NEW_KINDS * (not self.fleet.may_use_old_rules)
         elif is_hub and self.tenants and random.random() < 0.5:
             # Both hubs often write the first few, and most others are dormant.
             tenants = self.tenants[: random.choice([20, None])]
-            return random.choice(tenants), self._choose_kind(node, tree_writes.KINDS, random)
+            return random.choice(tenants), random.choice(tree_writes.KINDS)
         else:
             shop = random.choice(self.fleet.devices).name
             place = TreeBucket, random.choice(["catalogue", shop, shop]) if is_hub else node.name
             kinds = tree_writes.KINDS + ["spending"] * 3
-        kind = self._choose_kind(node, kinds, random)
+        kind = random.choice(kinds)
         is_edit = kind in ("edit", "deletion", "set-xx", "remove")
         return (self._earlier if is_edit or random.random() < 0.2 else self._current)[place], kind
-
-    @staticmethod
-    def _choose_kind(node, kinds, random):
-        # A wrong clock may end an absolute deadline early: see docs/concepts/consistency.md.
-        absolute = ("session", "set-pxat") if node.has_wrong_clock else ()
-        return random.choice([kind for kind in kinds if kind not in absolute])
 
     def _write(self, node, bucket, kind, random):
         """Returns whether the write was acknowledged."""
