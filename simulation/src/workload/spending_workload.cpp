@@ -56,7 +56,9 @@ class Spending {
   Status write(Change change) {
     MapRef user = users_.map(name_);
     const bool is_new = !user.exists();
-    REJOIN_TRY(change(FloatCounterRef(user.map("cost")), user.counter("picos")));
+    // The order in which handles are made is that of the cells in a delta, and so of the trace.
+    const FloatCounterRef cost(user.map("cost"));
+    REJOIN_TRY(change(cost, user.counter("picos")));
     if (!is_new) return {};
     if (expiry_of(user)) return make_error(ErrorCode::malformed, "a new entry has an old TTL");
     return expire_after(transaction_, user.path(), spending_ttl);
