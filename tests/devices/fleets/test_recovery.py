@@ -4,7 +4,7 @@ import os
 import shutil
 from unittest.mock import patch
 
-from backed_up import fake_clock
+from fake_clocks import fake_clock
 from hubs import SHOPS, agree, back_up, error_of, lose_and_restore, output_of
 from real_nodes import wait_until
 
