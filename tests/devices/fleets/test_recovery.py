@@ -1,10 +1,8 @@
 """Restoring a hub, replacing and removing devices, and escrow rights that are in doubt."""
 
-import os
 import shutil
-from unittest.mock import patch
 
-from fake_clocks import fake_clock
+from fake_clocks import clock_off_by
 from hubs import SHOPS, agree, back_up, error_of, lose_and_restore, output_of
 from real_nodes import wait_until
 
@@ -51,7 +49,7 @@ def test_a_restored_hub_whose_clock_is_behind_its_backup_refuses_relative_ttls(c
     north.kill()
     shutil.rmtree(north.directory)
     output_of(north.run("restore", backup))
-    with patch.dict(os.environ, fake_clock("-2d")):
+    with clock_off_by(-2):
         north.start()
     assert north.answer("apply", space="catalogue", ops=expire)["error"]["code"] == "busy"
     south.start()
