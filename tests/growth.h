@@ -1,19 +1,18 @@
-// How the time of something grows with how much it is about: in processor time of this thread, and
-// as a ratio within one run, so that neither the machine nor what else runs on it counts.
+// Checks how the cost of work grows with its size, as a ratio within one run.
 #pragma once
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <ctime>
 #include <functional>
 #include <limits>
 #include <ostream>
 #include <string>
+#include <vector>
 
-#ifdef __GLIBC__
-#include <malloc.h>
-#endif
+#include "instruction_count.h"
 
 namespace rejoin {
 
@@ -23,10 +22,9 @@ inline double thread_seconds() {
   return static_cast<double>(now.tv_sec) + static_cast<double>(now.tv_nsec) * 1e-9;
 }
 
-template <class Work>
-double seconds_of(Work work) {
+inline double seconds_of(const std::function<void()>& work) {
   const double begin = thread_seconds();
-  work();
+  rejoin_run_counted(work);
   return thread_seconds() - begin;
 }
 
@@ -47,28 +45,38 @@ inline constexpr double in_proportion = 30;
 // For one operation where there are n things: a look at all of them would make it ten.
 inline constexpr double all_the_same = 5;
 
-// Otherwise only the larger case pays for page faults in every try, and their cost varies with load.
-inline void keep_freed_memory() {
-#ifdef __GLIBC__
-  mallopt(M_MMAP_MAX, 0);
-  mallopt(M_TRIM_THRESHOLD, -1);
-#endif
-}
-
 // The least that is measured counts: whatever disturbs makes it more.
-inline void expect_growth(const Growth& growth, std::size_t n) {
+inline testing::AssertionResult time_grows_within_bound(const Growth& growth, std::size_t n) {
   constexpr int tries = 20;
-  keep_freed_memory();
   double few = std::numeric_limits<double>::infinity();
   double many = few;
   for (int i = 0; i < tries; ++i) {
     few = std::min(few, growth.seconds(n));
     many = std::min(many, growth.seconds(10 * n));
-    if (i > 0 && many <= growth.most * few) return;
+    if (i > 0 && many <= growth.most * few) return testing::AssertionSuccess();
   }
-  ADD_FAILURE() << growth.name << " takes " << many / few << " times as long for " << 10 * n
-                << " as for " << n << " (" << many * 1000 << " ms, " << few * 1000
-                << " ms); at most " << growth.most << " times is in proportion";
+  return testing::AssertionFailure()
+         << growth.name << " takes " << many / few << " times as long for " << 10 * n << " as for "
+         << n << " (" << many * 1000 << " ms, " << few * 1000 << " ms); at most " << growth.most
+         << " times is in proportion";
+}
+
+// For work that seconds_of() measures, once per test. Time can only show that the growth is within
+// the bound: if the larger case alone exceeds the caches, linear work can take 40 times as long.
+// Instruction counts then decide. They need no allowance for caches, so their bound is lower.
+inline testing::AssertionResult grows_within_bound(const Growth& growth, std::size_t n) {
+  if (is_counting_instructions()) {
+    growth.seconds(n);
+    growth.seconds(10 * n);
+    return testing::AssertionSuccess();
+  }
+  testing::AssertionResult timed = time_grows_within_bound(growth, n);
+  if (timed) return timed;
+  const std::vector<std::uint64_t> counts = count_instructions();
+  if (counts.size() != 2) return timed << ". Valgrind could not count the instructions";
+  const double ratio = static_cast<double>(counts[1]) / static_cast<double>(counts[0]);
+  if (ratio <= growth.most / 2) return testing::AssertionSuccess();
+  return timed << ". It executes " << ratio << " times as many instructions";
 }
 
 inline std::string name_of(const testing::TestParamInfo<Growth>& info) { return info.param.name; }

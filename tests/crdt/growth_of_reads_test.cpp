@@ -300,7 +300,7 @@ const Growth others[] = {
 
 class ReadsGrow : public testing::TestWithParam<Growth> {};
 
-TEST_P(ReadsGrow, with_what_they_are_about) { expect_growth(GetParam(), 500); }
+TEST_P(ReadsGrow, with_what_they_are_about) { EXPECT_TRUE(grows_within_bound(GetParam(), 500)); }
 
 INSTANTIATE_TEST_SUITE_P(reads, ReadsGrow, testing::ValuesIn(reads), name_of);
 INSTANTIATE_TEST_SUITE_P(others, ReadsGrow, testing::ValuesIn(others), name_of);

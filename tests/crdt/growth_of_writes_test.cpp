@@ -214,7 +214,7 @@ const Growth writes[] = {
 
 class WritesGrow : public testing::TestWithParam<Growth> {};
 
-TEST_P(WritesGrow, with_what_they_are_about) { expect_growth(GetParam(), 500); }
+TEST_P(WritesGrow, with_what_they_are_about) { EXPECT_TRUE(grows_within_bound(GetParam(), 500)); }
 
 INSTANTIATE_TEST_SUITE_P(all, WritesGrow, testing::ValuesIn(writes), name_of);
 

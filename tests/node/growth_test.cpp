@@ -266,7 +266,7 @@ std::vector<Growth> all_growths() {
 
 class Operations : public testing::TestWithParam<Growth> {};
 
-TEST_P(Operations, grow_with_their_number) { expect_growth(GetParam(), 500); }
+TEST_P(Operations, grow_with_their_number) { EXPECT_TRUE(grows_within_bound(GetParam(), 500)); }
 
 INSTANTIATE_TEST_SUITE_P(all, Operations, testing::ValuesIn(all_growths()), name_of);
 
@@ -599,10 +599,11 @@ TEST(Commands, take_no_longer_where_more_is_there) {
     return server_seconds() - before;
   };
   for (const Command& command : commands) {
-    expect_growth(
+    // Time is reliable here: a repeated command finds its data in the caches on both nodes.
+    EXPECT_TRUE(time_grows_within_bound(
         {command.name, [&](std::size_t n) { return seconds(n == 500 ? few : many, command); },
          all_the_same},
-        500);
+        500));
   }
 }
 
