@@ -180,6 +180,38 @@ TEST_P(HistoryFill, events_that_a_peer_lacks_do_not_block_those_that_it_has) {
   }
 }
 
+// After a crash, the archive gets its newest events again from the store's log. The store may also
+// have lost writes that the archive had; peers then send them again.
+TEST_P(HistoryFill, verifies_after_a_crash_between_a_fill_and_the_renewal_of_links) {
+  Writers writers(GetParam());
+  writers.run(60);
+  const auto first = [&](std::size_t count) {
+    return Events(writers.events.begin(),
+                  writers.events.begin() + static_cast<std::ptrdiff_t>(count));
+  };
+  const std::size_t total = writers.events.size();
+  Member whole = member();
+  take(whole, writers.events, 0, 0);
+  for (const std::size_t durable : {total, below(total), below(total), below(20)}) {
+    SCOPED_TRACE("durable events: " + std::to_string(durable));
+    Member late = member();
+    late.skip(clock_of(first(20)));
+    for (const EventPtr& event : first(20 + below(2) * below(total - 20))) late.add(event);
+    ASSERT_TRUE(late.archive->store_all(space).ok());
+    for (const EventPtr& event : writers.events) late.add(event);
+    const ChunkId hole = late.archive->holes(space).value().at(0).chunk;
+    ASSERT_TRUE(late.archive->fill(space, hole, first(20)).ok());
+
+    late.clock = clock_of(first(durable));
+    late.open();
+    for (const EventPtr& event : writers.events) late.add(event);
+    late.expect_whole();
+    if (below(2) == 0) reopen(late);
+    renew_links(late);
+    EXPECT_EQ(late.archive->heads(space).value(), whole.archive->heads(space).value());
+  }
+}
+
 TEST_P(HistoryFill, splits_a_hole_only_behind_its_beginning) {
   Writers writers(GetParam());
   writers.run(50);

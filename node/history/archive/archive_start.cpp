@@ -111,7 +111,10 @@ Status drop_chunks(ArchiveFile& file, ArchivedSpace& space, ChunkId from, const 
     }
     if (auto status = file.drop_chunk(space, id, *events); !status.ok()) return status;
   }
-  return {};
+  // A renewal continues from the span before its next link. Without that span, no stale link is left.
+  return file.connection->execute(
+      "DELETE FROM stale WHERE NOT EXISTS"
+      "(SELECT 1 FROM spans WHERE spans.writer = stale.writer AND spans.last = stale.next - 1)");
 }
 
 // Chunks follow each other as the events were applied, so that what is beyond is at their end. What
@@ -164,9 +167,7 @@ Status drop_all(ArchiveFile& file, ArchivedSpace& space) {
       if (auto status = file.drop_gap(space, placed.gap); !status.ok()) return status;
     }
     for (const auto& [replica, writer] : space.writers) {
-      for (sqlite::Statement* gone : {&file.statements->drop_cut, &file.statements->drop_stale}) {
-        if (auto status = gone->bind(1, writer.id).run(); !status.ok()) return status;
-      }
+      REJOIN_TRY(file.statements->drop_cut.bind(1, writer.id).run());
     }
     for (sqlite::Statement* set : {&file.statements->set_base, &file.statements->set_swept}) {
       if (auto status = set->bind(1, 0).bind(2, space.id).run(); !status.ok()) return status;

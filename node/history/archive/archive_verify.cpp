@@ -19,7 +19,8 @@ std::string name_of(const Event& event) {
 struct Chain {
   Sequence last = 0;
   Digest link;
-  Digest old_link;  // of that which is kept where links are stale
+  Digest old_link;   // of the chain that began after a gap which has since been filled
+  Digest kept_link;  // whichever of the two the archive has
 };
 
 }  // namespace
@@ -32,12 +33,6 @@ Result<Archive::Verified> Archive::verify(const std::string& space, const Heads&
   if (!known_gaps.ok()) return std::move(known_gaps).error();
   std::map<ReplicaId, Stale> old;
   std::map<ReplicaId, Chain> chains;  // at first what has left of them
-  // That which is kept after the last event that was followed.
-  const auto kept_link = [&](const ReplicaId& replica) {
-    const Chain& chain = chains[replica];
-    const auto found = old.find(replica);
-    return found != old.end() && chain.last >= found->second.next ? chain.old_link : chain.link;
-  };
   const auto broken = [&](std::string what) {
     if (verified.broken.empty()) verified.broken = std::move(what);
   };
@@ -83,7 +78,11 @@ Result<Archive::Verified> Archive::verify(const std::string& space, const Heads&
     if (found != old.end() && event.first() >= found->second.first) {
       chain.old_link = next_link(chain.old_link, digest);
     }
-    if (beginning(kept_link(event.writer())) != linked.link) {
+    // A link that awaits renewal is already current if its event was replayed from the store's log.
+    const bool is_stale = found != old.end() && chain.last >= found->second.next &&
+                          beginning(chain.link) != linked.link;
+    chain.kept_link = is_stale ? chain.old_link : chain.link;
+    if (beginning(chain.kept_link) != linked.link) {
       return broken(name_of(event) + " does not match its link in the hash chain");
     }
     judge(event.writer(), name_of(event));
@@ -98,7 +97,7 @@ Result<Archive::Verified> Archive::verify(const std::string& space, const Heads&
     if (*found) old.emplace(replica, **found);
     const Cut& cut = writer.cut;
     if (cut.last == 0) continue;
-    chains[replica] = {cut.last, cut.link, {}};
+    chains[replica] = {cut.last, cut.link, {}, {}};
     const auto head = expected.find(replica);
     if (head == expected.end()) continue;
     if (head->second.last < cut.last || cut.anew) verified.heads_left.push_back(replica);
@@ -144,7 +143,7 @@ Result<Archive::Verified> Archive::verify(const std::string& space, const Heads&
       auto spans = file_->spans_from(writer->second, chain.last, 1);
       if (!spans.ok()) return std::move(spans).error();
       if (spans->empty() || spans->front().last != chain.last || spans->front().chunk != id ||
-          spans->front().link != kept_link(replica)) {
+          spans->front().link != chain.kept_link) {
         broken("the link after event " + replica.to_string() + ":" + std::to_string(chain.last) +
                " does not match its hash chain");
         return verified;
