@@ -97,8 +97,7 @@ Status Registry::enrol(const std::string& name, const std::string& key) {
 
 // A hub that was not restored has lost no enrolment. One that started empty knows no revocation.
 Result<std::string> Registry::prove(std::string_view bytes) {
-  const bool is_restored = options().badge && identity().restore;
-  const auto proof = is_restored && options().authenticate
+  const auto proof = restore_record() != nullptr && options().authenticate
                          ? EnrolmentProof::verify(options(), bytes)
                          : std::nullopt;
   if (!proof) return make_error(ErrorCode::invalid_argument, "this hub does not accept the proof");
