@@ -6,10 +6,13 @@ from pathlib import Path
 from unittest.mock import patch
 
 
+def _preload():
+    return {"LD_PRELOAD": str(next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")))}
+
+
 def fake_clock(setting):
     """The variables that give a process libfaketime's clock, such as "+365d" or "+0 x10"."""
-    library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
-    variables = {"LD_PRELOAD": str(library), "FAKETIME": setting}
+    variables = _preload() | {"FAKETIME": setting}
     return variables if "x" in setting else variables | {"FAKETIME_DONT_FAKE_MONOTONIC": "1"}
 
 
@@ -17,4 +20,17 @@ def fake_clock(setting):
 def clock_off_by(days):
     """Applies to the processes that are started meanwhile."""
     with patch.dict(os.environ, fake_clock(f"{days:+}d")):
+        yield
+
+
+@contextmanager
+def clock_from_file(file):
+    """Processes that are started meanwhile follow the file's setting, also when it changes."""
+    variables = {
+        "TZ": "UTC",
+        "FAKETIME_TIMESTAMP_FILE": str(file),
+        "FAKETIME_NO_CACHE": "1",
+        "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+    }
+    with patch.dict(os.environ, _preload() | variables):
         yield

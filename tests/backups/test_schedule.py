@@ -4,11 +4,10 @@ import re
 import shutil
 import threading
 import time
-from pathlib import Path
 
 import attached
-import pytest
 from backed_up import SPACE, URL, BackedUp
+from fake_clocks import clock_from_file
 from fake_s3 import SECRET_KEY, error
 from real_nodes import put, wait_until
 
@@ -45,12 +44,7 @@ def test_the_age_survives_a_restart_and_a_lost_disk_and_no_backup_is_made_early(
 def test_backups_continue_and_failures_show_after_a_clock_was_far_ahead(make_node, s3, tmp_path):
     clock = tmp_path / "clock"
     clock.write_text("+3650d\n")
-    library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
-    with pytest.MonkeyPatch.context() as environment:
-        environment.setenv("LD_PRELOAD", str(library))
-        environment.setenv("FAKETIME_TIMESTAMP_FILE", str(clock))
-        environment.setenv("FAKETIME_NO_CACHE", "1")
-        environment.setenv("FAKETIME_DONT_FAKE_MONOTONIC", "1")
+    with clock_from_file(clock):
         node = make_node(scheduled=True, every_ms=100).start()
 
     node.wait_for_backups(3)

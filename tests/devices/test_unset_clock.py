@@ -1,8 +1,6 @@
 """A clock at 1970 until the network is there."""
 
-from pathlib import Path
-
-import pytest
+from fake_clocks import clock_from_file
 from fleet import DURABLE, Fleet
 from real_nodes import put, wait_until
 
@@ -10,18 +8,12 @@ from real_nodes import put, wait_until
 def test_nothing_is_lost_and_the_right_clock_is_not_blamed(fleet: Fleet) -> None:
     clock = fleet.folder / "clock"
     clock.write_text("@1970-01-01 00:00:10\n")
-    library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
     window = 'history = "window"\nhistory_days = 1'
     cloud, used = fleet.add("cloud"), fleet.add("used", space=window)
     used.write(put("/price", 1), wait={"peers": 1})
     cloud.stop()
     used.kill()
-    with pytest.MonkeyPatch.context() as environment:
-        environment.setenv("TZ", "UTC")
-        environment.setenv("LD_PRELOAD", str(library))
-        environment.setenv("FAKETIME_TIMESTAMP_FILE", str(clock))
-        environment.setenv("FAKETIME_NO_CACHE", "1")
-        environment.setenv("FAKETIME_DONT_FAKE_MONOTONIC", "1")
+    with clock_from_file(clock):
         used.start()
         fresh = fleet.add("fresh")
     expiry = {"op": "expire", "path": "/order", "in_ms": 86_400_000}
