@@ -25,6 +25,7 @@ extern "C" [[gnu::noinline]] inline void rejoin_run_counted(const std::function<
 }
 
 // True in the process that count_instructions() starts.
+// NOLINTNEXTLINE(concurrency-mt-unsafe): the growth tests do not change the environment
 inline bool is_counting_instructions() { return std::getenv("REJOIN_COUNTING") != nullptr; }
 
 // Runs the current test again under Callgrind, which is about 40 times slower. Returns one count
