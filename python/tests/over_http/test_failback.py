@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 from http_client import SPACE, rule
-from real_nodes import put
+from real_nodes import put, wait_until
 
 
 @pytest.fixture
@@ -94,6 +94,9 @@ def test_spaces_that_were_opened_or_deleted_meanwhile(cluster, connect, run_for)
     space = node.space("s")
     deleted = node.space("deleted", wait=1)
     deleted["x"] = 1
+    # This succeeds once b knows that a can delete spaces.
+    b.ask("open", space="probe")
+    wait_until(lambda: b.answer("delete_space", space="probe")["ok"], "the capabilities of a")
     a.kill()
     node.space("new")["x"] = 1
     deleted.token()
