@@ -188,7 +188,7 @@ class Continuation:
         given, codec = self._given, self._saver._reader.codec
         if self._has_answer and self._ids:
             is_by_id = _interrupt_ids(given.resume) is not None
-            resume = given.resume if is_by_id else dict.fromkeys(self._ids, given.resume)
+            resume = given.resume if is_by_id else dict.fromkeys(sorted(self._ids), given.resume)
             return replace(given, resume=resume) if _interrupt_ids(resume) else None
         if not (self._uses_recorded and recorded.answer):
             return None

@@ -61,7 +61,7 @@ def _copy(writer: Writer, thread: str, checkpoints: Iterable[CheckpointTuple]) -
     newest = {place_of(saved.config)[1]: key for key, saved in ordered.items()}
     (ends,) = yield from requests.read(paths.ends)
     left = ordered.keys() & set(ends or ()) - set(newest.values())
-    yield from requests.apply([remove(paths.end(key)) for key in left])
+    yield from requests.apply([remove(paths.end(key)) for key in sorted(left)])
     return len(ordered.keys() - there)
 
 

@@ -64,7 +64,7 @@ def write_state(
     cleared |= {name for name in values.keys() & state.keys() if not state[name].is_available()}
     checkpoint["channel_values"] = {k: v for k, v in values.items() if k not in cleared} | changed
     version = saver.get_next_version(max(checkpoint["channel_versions"].values(), default=None))
-    versions: dict[str, Any] = dict.fromkeys((*changed, *cleared), version)
+    versions: dict[str, Any] = dict.fromkeys((*changed, *sorted(cleared)), version)
     checkpoint["channel_versions"].update(versions)
     metadata = {"source": "update", "step": step, "parents": saved.metadata.get("parents", {})}
     if len(parents) > 1:

@@ -130,7 +130,7 @@ class Namespace:
         histories = [self.ancestry.up_to([at]) for at in ids]
         shared = set(histories[0]).intersection(*histories)
         own = (at for at in self.ancestry.up_to(ids) if at not in shared)
-        return Results(self.ancestry, self._stored(own), self.ancestry.tips(shared))
+        return Results(self.ancestry, self._stored(own), self.ancestry.tips(sorted(shared)))
 
     def results_of_attempts(self, ids: Iterable[str]) -> Results:
         """The results of the tasks at these checkpoints and at their aliases."""

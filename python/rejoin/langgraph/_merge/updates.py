@@ -76,7 +76,7 @@ def _differences(old: Any, new: Any) -> Iterator[list[Any]]:
     if isinstance(new, list) and isinstance(old, list):
         yield new[len(old) :]
         added = [each for each in new if not any(same(each, former) for former in old)]
-        yield [[RemoveMessage(id=gone) for gone in _ids(old) - _ids(new)] + added]
+        yield [[RemoveMessage(id=gone) for gone in sorted(_ids(old) - _ids(new))] + added]
     elif isinstance(new, dict) and isinstance(old, dict):
         yield [{key: new[key] for key in new if key not in old or not same(old[key], new[key])}]
     elif all(isinstance(each, (Number, set, frozenset)) for each in (old, new)):

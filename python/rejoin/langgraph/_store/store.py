@@ -83,7 +83,9 @@ class _Batch:
         last = {(tuple(op.namespace), op.key): op for op in self._ops if isinstance(op, PutOp)}
         self._puts = [(put, self._texts_of(put)) for put in last.values()]
         self.texts = list({text: None for _, texts in self._puts for text in texts})
-        self.queries = list({op.query for op in self._ops if isinstance(op, SearchOp) and op.query})
+        self.queries = sorted(
+            {op.query for op in self._ops if isinstance(op, SearchOp) and op.query}
+        )
         self._of_text: dict[str, list[float]] = {}
         self._of_query: dict[str | None, list[float]] = {}
         self._refreshes: list[Json] = []

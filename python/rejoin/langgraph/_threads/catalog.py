@@ -59,11 +59,11 @@ class Catalog:
             {"path": part, "as": "names"} for part in ("/checkpoints", "/labels", "/summaries")
         )
         found = yield from self.reader.requests.read(*parts)
-        yield from self.repair(sorted({thread for names in found for thread in names or ()}))
+        yield from self.repair({thread for names in found for thread in names or ()})
 
     def repair(self, threads: Iterable[str]) -> Steps[None]:
         """Makes the labels and summaries of these threads match their checkpoints."""
-        for thread in threads:
+        for thread in sorted(threads):
             while True:
                 with suppress(rejoin.Conflict):
                     yield from self._repair(Paths(thread))

@@ -58,7 +58,7 @@ class Listing:
             return None
         counts = Counter(thread for _, _, thread, _ in rows)
         whole = {thread for thread in counts if counts[thread] == self._sizes.get(thread)}
-        parts = yield from self._all_of(whole)
+        parts = yield from self._all_of(sorted(whole))
         parts |= yield from self._needed_by([row for row in rows if row[2] not in whole])
         return self._tuples(rows, parts)
 
@@ -107,7 +107,7 @@ class Listing:
             places = [Paths(thread).checkpoint(key) for thread, key in hits]
             cells = yield from self._reader.requests.read_many(places)
             stale = {hit[0] for hit, cell in zip(hits, cells, strict=True) if not cell}
-            stale.update((yield from self._mislabelled([*{thread for thread, _ in hits}])))
+            stale.update((yield from self._mislabelled(sorted({thread for thread, _ in hits}))))
             if not (stale and may_repair):
                 break
             yield from self._catalog.repair(stale)
@@ -129,7 +129,7 @@ class Listing:
     def _matches(self, record: Record) -> bool:
         return all(record.metadata.get(name) == value for name, value in self._metadata.items())
 
-    def _all_of(self, threads: set[str]) -> Steps[dict[str, _Parts]]:
+    def _all_of(self, threads: list[str]) -> Steps[dict[str, _Parts]]:
         if not threads:
             return {}
         unseal = self._reader.codec.unseal
@@ -158,7 +158,7 @@ class Listing:
             missing := {(t, n) for t in paths for n in reader.codec.names(refs[t], values[t])}
             - asked
         ):
-            some = list(missing)[:_VALUES_PER_READ]
+            some = sorted(missing)[:_VALUES_PER_READ]
             asked.update(some)
             cells = yield from reader.requests.read_many([paths[t].value(name) for t, name in some])
             for (thread, name), cell in zip(some, cells, strict=True):

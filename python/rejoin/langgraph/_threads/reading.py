@@ -123,7 +123,7 @@ class Reader:
 
     def fetch(self, known: Known, refs: Sequence[Ref]) -> Steps[bool]:
         """Makes known what the refs need. False where some of it is gone."""
-        while missing := [n for n in self.codec.names(refs, known.values) if n not in known.values]:
+        while missing := sorted(self.codec.names(refs, known.values).difference(known.values)):
             for at in range(0, len(missing), _VALUES_PER_READ):
                 names = missing[at : at + _VALUES_PER_READ]
                 cells = yield from self.requests.read_many([*map(known.paths.value, names)])

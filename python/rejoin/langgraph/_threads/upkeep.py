@@ -50,7 +50,8 @@ def copy_thread(writer: Writer, source: str, target: str) -> Steps[None]:
         for key, log in whole.writes.items():
             new = (cell for cell in log if cell not in (logs or {}).get(key, ()))
             cells += ({"op": "push", "path": to.entries(key), "value": cell} for cell in new)
-        ends = [remove(to.end(key)) for key in old & whole.checkpoints.keys() - whole.ends.keys()]
+        continued = old & whole.checkpoints.keys() - whole.ends.keys()
+        ends = [remove(to.end(key)) for key in sorted(continued)]
         for key, cell in whole.checkpoints.items():
             if key not in whole.ends:
                 cells.append(assign(to.checkpoint(key), cell))
@@ -185,17 +186,18 @@ def _drop(
     front = heirs | (whole.ends.keys() & records.keys()) - lost
     heirs -= _nearest_kept(records, front, records.keys() - heirs)
     inherited = {records[key].namespace for key in heirs}
-    for prefix in map(key_of, inherited):
+    for prefix in map(key_of, sorted(inherited)):
         ends = {key: rank for key, rank in whole.ends.items() if key.startswith(prefix)}
+        new_ends = sorted(key for key in heirs if key.startswith(prefix))
         with suppress(rejoin.LimitExceeded):  # the node is full; readers use `actual_ends`
             yield from reader.requests.apply(
-                [remove(paths.end(key)) for key in lost & ends.keys()]
-                + [assign(paths.end(k), records[k].rank) for k in heirs if k.startswith(prefix)],
+                [remove(paths.end(key)) for key in sorted(lost & ends.keys())]
+                + [assign(paths.end(key), records[key].rank) for key in new_ends],
                 [{"path": paths.ends, "prefix": prefix, "equals": ends}],
                 wait=False,
             )
-    places = [paths.end(key) for key in lost if records[key].namespace not in inherited]
-    for key in keys:
+    places = [paths.end(key) for key in sorted(lost) if records[key].namespace not in inherited]
+    for key in sorted(keys):
         places += paths.entries(key), paths.checkpoint(key), paths.label(key)
     kept = records.keys() - keys
     if not kept:
@@ -224,7 +226,7 @@ def _sweep(reader: Reader, threads: Sequence[str]) -> Steps[None]:
             still({"path": paths.checkpoints, "as": "names"}, sorted(whole.checkpoints) or None),
             still({"path": paths.writes, "each": {"path": "/", "as": "size"}}, lengths or None),
         ]
-        places = [paths.value(name) for name in names & _unused(reader, whole)]
+        places = [paths.value(name) for name in sorted(names & _unused(reader, whole))]
         # The conditions for a long thread can exceed a small node's request size limit.
         with suppress(rejoin.Conflict, rejoin.LimitExceeded, rejoin.ConnectionLost):
             yield from _remove(reader, paths, places, unchanged)
