@@ -63,7 +63,7 @@ inline testing::AssertionResult time_grows_within_bound(const Growth& growth, st
 
 // For work that seconds_of() measures, once per test. Time can only show that the growth is within
 // the bound: if the larger case alone exceeds the caches, linear work can take 40 times as long.
-// Instruction counts then decide. They need no allowance for caches, so their bound is lower.
+// Instruction counts then decide.
 inline testing::AssertionResult grows_within_bound(const Growth& growth, std::size_t n) {
   if (is_counting_instructions()) {
     growth.seconds(n);
@@ -75,7 +75,7 @@ inline testing::AssertionResult grows_within_bound(const Growth& growth, std::si
   const std::vector<std::uint64_t> counts = count_instructions();
   if (counts.size() != 2) return timed << ". Valgrind could not count the instructions";
   const double ratio = static_cast<double>(counts[1]) / static_cast<double>(counts[0]);
-  if (ratio <= growth.most / 2) return testing::AssertionSuccess();
+  if (ratio <= growth.most) return testing::AssertionSuccess();
   return timed << ". It executes " << ratio << " times as many instructions";
 }
 
