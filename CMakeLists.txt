@@ -3,7 +3,7 @@ cmake_minimum_required(VERSION 3.25)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "Compiler flags of the Release build type")
 project(
   rejoin
-  VERSION 0.3.0
+  VERSION 0.4.0
   DESCRIPTION "Conflict-free replicated state for agents that come and go"
   LANGUAGES CXX)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)

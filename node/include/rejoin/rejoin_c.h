@@ -30,7 +30,7 @@ enum {
   REJOIN_CLOSED = 3    // the node has stopped, or belongs to the parent of this forked process
 };
 
-// Returns the library's version, such as "0.3.0". Do not free it.
+// Returns the library's version, such as "0.4.0". Do not free it.
 const char* rejoin_version(void);
 
 // Starts a node from the text of a configuration file (docs/reference/configuration.md), and stores

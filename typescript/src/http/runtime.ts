@@ -1,6 +1,6 @@
 // The differences between the runtimes' implementations of fetch.
 
-const userAgent = "rejoin-typescript/0.3.0";
+const userAgent = "rejoin-typescript/0.4.0";
 const nodeConnectCodes = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)$|CERT|^ERR_TLS|^UNABLE_TO_VERIFY/;
 const denoConnectText = "client error (Connect)";
 
