@@ -7,9 +7,11 @@
 #include <new>
 #include <string>
 #include <system_error>
+#include <vector>
 
 #include "command.h"
 #include "plain_output.h"
+#include "process_list.h"
 #include "rejoin/node/plain_text.h"
 #include "text/command_line.h"
 
@@ -22,7 +24,7 @@ std::string one_line(std::string text) {
   return node::plain_text(text);
 }
 
-int run(int argc, char** argv) {
+int run(std::vector<std::string> arguments) {
   CLI::App app(
       "Rejoin replicates the state of AI agents. Every node accepts writes during a network\n"
       "partition, and all nodes converge afterwards.",
@@ -64,7 +66,8 @@ int run(int argc, char** argv) {
   add_group(app, exit_code, "set up the shell", {add_completion_command});
 
   try {
-    app.parse(argc, argv);
+    std::ranges::reverse(arguments);  // as CLI11 takes them
+    app.parse(arguments);
   } catch (const CLI::Success& asked_for_text) {  // --help, --version
     app.exit(asked_for_text);
     return exit_done;
@@ -95,7 +98,7 @@ int fail(const Error& error) { return fail(error.to_string()); }
 int main(int argc, char** argv) {
   const rejoin::command::PlainOutput plain_output;
   try {
-    return rejoin::command::run(argc, argv);
+    return rejoin::command::run(rejoin::command::take_arguments(argc, argv));
   } catch (const std::bad_alloc&) {
     return rejoin::command::fail("out of memory; raise the memory limit of the process");
   } catch (const std::system_error& error) {

@@ -119,7 +119,8 @@ def test_the_link_to_the_console_works_once(node: Node, folder: Path) -> None:
     link = rejoin(
         node, "console", "--author", "support", "--read-only", BROWSER=str(browser)
     ).stdout
-    wait_until(lambda: opened.exists() and opened.read_text() == link)
+    page = Path(wait_until(lambda: opened.exists() and opened.read_text().strip()))
+    assert link.strip() in page.read_text() and page.stat().st_mode & 0o077 == 0
     ticket = link.strip().split("/#ticket=")[1]
     assert Client(node, token=ticket).get("hello").status == 401
     stranger = Client(node, token="")
