@@ -205,7 +205,8 @@ def open(
     """Start a node in a directory, or use the one that is running there.
 
     The keywords are the keys of docs/reference/configuration.md. Without any, the settings of the
-    last start apply. A running node adds the `peers`; any other difference raises `Busy`.
+    last start apply. Those for links, keys and backups stay in force until they are replaced, or
+    unset with `False`. A running node adds the `peers`; any other difference raises `Busy`.
 
     A `disposable` node leaves the cluster when it closes (see `Node.close`), so its directory can
     be discarded.
@@ -271,11 +272,10 @@ def _join(node: Node[Sync], process: Process, wanted: config.Settings) -> None:
     status = node.status_page(limit=1)
     running = config.last_settings(process.directory) if process.is_managed() else {}
     peers = running.get("peers", {})
-    status["disposable"] = running.get("disposable", False)
     new = {name: peer for name, peer in wanted.get("peers", {}).items() if peer != peers.get(name)}
     for key, value in wanted.items():
         can_dial = key == "peers" and all(isinstance(peer, str) for peer in new.values())
-        if not can_dial and value not in (running.get(key), status.get(key)):
+        if not can_dial and value not in (running.get(key, False), status.get(key)):
             raise Busy(
                 f"the node running here (process {status['pid']}) was not opened with "
                 f"{key}={value!r}; omit that setting, stop its users, or use another directory",

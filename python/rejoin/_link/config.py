@@ -17,6 +17,13 @@ Settings = dict[str, Any]
 CONFIG_FILE = "python.toml"
 # Python 3.10 reads no TOML, so the first line has the settings as JSON.
 _HEAD = "# Written at each start by rejoin.open, from "
+# Omitting one of these would cut a node off from its cluster, or weaken the protection of its data.
+_KEPT = frozenset(
+    {
+        *("name", "cluster", "listen", "peers", "members", "overlay", "wss", "devices"),
+        *("key_file", "keys", "plaintext_links", "encryption", "backup"),
+    }
+)
 
 
 def checked(given: Mapping[str, object]) -> Settings:
@@ -63,9 +70,11 @@ def last_settings(directory: Path) -> Settings:
 
 
 def completed(directory: Path, given: Settings, last: Settings) -> Settings:
-    """Without any settings the last ones hold. The name stays unless one is given."""
+    """Without any settings, the last ones hold. Those in `_KEPT` hold until False unsets them."""
     name = last.get("name") or _owner(directory) or f"{socket.gethostname()}-{os.urandom(4).hex()}"
-    return {"name": name, **(given or last)}
+    kept = {key: value for key, value in last.items() if key in _KEPT or not given}
+    unset = {key for key in _KEPT if given.get(key) is False}
+    return {"name": name} | {key: each for key, each in (kept | given).items() if key not in unset}
 
 
 def _owner(directory: Path) -> str:

@@ -45,6 +45,19 @@ def test_data_name_and_settings_outlive_the_process(tmp_path: Path, folder: str)
         assert node.space("s").value() == {"x": 1}
 
 
+def test_other_keywords_keep_the_key_and_the_peers(tmp_path: Path) -> None:
+    key = tmp_path / "cluster.key"
+    subprocess.run([os.environ["REJOIN_PROGRAM"], "keys", key], check=True, capture_output=True)
+    with rejoin.open(tmp_path / "a", key_file=key) as a:
+        rejoin.open(tmp_path / "b", key_file=key, peers={a.name: a.endpoint}, metered=True).close()
+        with rejoin.open(tmp_path / "b", log_level="info", key_file=None) as b:
+            b.space("s").wait_for(a.space("s")["x"].put(1).token, 60)
+    config = tmp_path / "b/python.toml"
+    assert "metered" not in config.read_text()
+    rejoin.open(tmp_path / "b", key_file=False, peers={}).close()
+    assert "key_file" not in config.read_text() and a.name not in config.read_text()
+
+
 def test_users_share_one_node_which_stops_with_the_last(tmp_path: Path) -> None:
     with ThreadPoolExecutor(6) as threads:
         users = list(threads.map(rejoin.open, [tmp_path] * 6))
