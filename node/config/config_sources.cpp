@@ -32,6 +32,13 @@ bool is_within(std::string_view key, std::string_view outer) {
          (key.size() == outer.size() || std::string_view(".[:").find(key[outer.size()]) < 3);
 }
 
+// An empty value here would lose or expose data, and usually comes from an unset shell variable.
+bool must_not_be_blank(const std::string& key) {
+  constexpr std::array outer_keys = {"directory",  "encryption", "access",
+                                     "backup.url", "backup.encryption_secret"};
+  return std::ranges::any_of(outer_keys, [&](const char* outer) { return is_within(key, outer); });
+}
+
 // A config, and which variables and flags have changed it.
 class MergedConfig {
  public:
@@ -39,7 +46,13 @@ class MergedConfig {
 
   const toml::table& table() const { return table_; }
 
-  Status set(const KeyPath& path, const std::string& text, const std::string& origin) {
+  Status set(const KeyPath& path, std::string_view given, const std::string& origin) {
+    const std::string text(bare_value(given));
+    if (text.empty() && given.find_first_of("\"'") == given.npos && must_not_be_blank(path.full())) {
+      return make_error(ErrorCode::malformed,
+                        path.full() + R"(: the value is empty; to mean that, pass '""')", origin);
+    }
+    if (text.empty() && path.is_file) return {};
     const toml::table before = table_;
     if (Status done = set_key(table_, path, text); !done) {
       return make_error(done.error().code, done.error().message, origin);
@@ -160,10 +173,9 @@ Status apply_variables(const Environment& environment, MergedConfig& config,
       if (auto warning = warning_for(name, value)) warnings.push_back(*std::move(warning));
       continue;
     }
-    if (path->is_file && value.empty()) continue;
     const auto [other, is_new] = variables.try_emplace(path->parts, Variable{*path, name});
-    if (is_new) continue;
-    if (!environment.at(other->second.name).empty()) {
+    if (is_new || bare_value(value).empty()) continue;
+    if (!bare_value(environment.at(other->second.name)).empty()) {
       return make_error(ErrorCode::malformed,
                         "conflicts with " + other->second.name + "; set only one of them", name);
     }
@@ -183,7 +195,7 @@ Status apply_setting(const ConfigSources::Setting& setting, MergedConfig& config
   std::ranges::replace(key, '[', '.');
   std::erase(key, ']');
   if (const auto path = find_key(key, '.')) {
-    return config.set(*path, std::string(bare_value(setting.value)), setting.origin);
+    return config.set(*path, setting.value, setting.origin);
   }
   const std::vector<std::string> known = config_keys();
   const auto nearest = std::ranges::min_element(
@@ -295,12 +307,9 @@ Result<NodeOptions> read_checked_options(const toml::table& table, ConfigReading
 }
 
 Result<EffectiveConfig> merge_sources(const ConfigSources& sources, Checks checks) {
-  Environment environment = sources.environment;
-  for (auto& [name, value] : environment) {
-    if (name.starts_with(variable_prefix)) value = std::string(bare_value(value));
-  }
-  const std::string file =
-      sources.file.empty() ? variable_in(environment, config_variable) : sources.file;
+  const Environment& environment = sources.environment;
+  std::string file = sources.file;
+  if (file.empty()) file = bare_value(variable_in(environment, config_variable));
   Result<toml::table> from_file = file.empty() ? toml::table() : parse_config_file(file);
   if (!from_file) return from_file.error();
   MergedConfig config(*std::move(from_file));

@@ -266,7 +266,6 @@ std::optional<KeyPath> find_key(std::string_view name, char separator) {
 
 Status set_key(toml::table& config, const KeyPath& path, std::string text) {
   if (path.is_file) {
-    if (text.empty()) return {};
     Result<std::string> content = read_value_file(text);
     if (!content) return wrong_value(path.full() + ": " + text + ": " + content.error().message);
     text = *std::move(content);
