@@ -49,6 +49,7 @@ func (r *rejoinSystem) command(i int) *exec.Cmd {
 	config := writeConfig(i, fmt.Sprintf(`name = %q
 listen = "tcp://%s"
 directory = %q
+plaintext_links = true  # as in the other systems
 members = ["n1", "n2", "n3"]
 [peers]
 %s[[spaces]]

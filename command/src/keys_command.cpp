@@ -15,7 +15,8 @@ int show_key(const std::string& path) {
   if (!keys && keys.error().code == ErrorCode::not_found) {
     keys = node::make_key_file(path);
     if (keys)
-      std::cerr << "rejoin: created " << path << "; add its public key to [keys] on its peers\n";
+      std::cerr << "rejoin: created " << path
+                << "; copy it to every node, or add its public key to [keys] on its peers\n";
   }
   if (!keys) return fail(keys.error());
   std::cout << keys->public_key << std::endl;
@@ -30,10 +31,10 @@ void add_keys_command(CLI::App& app, int& exit_code) {
   auto file = std::make_shared<std::string>();
   command->add_option("FILE", *file, "Key file; created if it does not exist")->required();
   command->footer(
-      "With keys, all links between nodes are encrypted and nodes without a valid key are\n"
-      "rejected. Either share one key file among all nodes and omit [keys], or give each node its\n"
-      "own key file, which never leaves its machine, and list all public keys in [keys] on every\n"
-      "node.\n\n"
+      "A node needs a key file to listen or connect beyond loopback. Links are encrypted, and\n"
+      "nodes without a valid key are rejected. Either share one key file among all nodes and omit\n"
+      "[keys], or give each node its own key file, which never leaves its machine, and list all\n"
+      "public keys in [keys] on every node.\n\n"
       "Examples:\n"
       "  rejoin keys /var/lib/rejoin/node.key       print the public key\n\n"
       "Then, in each node's config file:\n"

@@ -262,7 +262,7 @@ void add_node_command(CLI::App& app, int& exit_code) {
       "  name = \"sessions\"\n\n"
       "Examples:\n"
       "  rejoin node\n"
-      "  rejoin node --name a --overlay-discover peers.example.org:7000\n"
+      "  rejoin node --name a --key-file cluster.key --overlay-discover peers.example.org:7000\n"
       "  rejoin node --config examples/node.toml\n"
       "  rejoin node --check --config examples/node.toml\n"
       "  rejoin status --config examples/node.toml\n\n"

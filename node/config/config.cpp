@@ -81,6 +81,7 @@ void read_http(ConfigTable& reader, HttpConfig& into) {
   reader.read("origins", into.origins);
   reader.file("certificate_file", into.certificate_file);
   reader.file("key_file", into.key_file);
+  reader.read("plaintext", into.plaintext);
   reader.integer("connections_max", 0, into.connections_max);
   reader.milliseconds("client_timeout_ms", into.client_timeout);
   // Configurations for 0.2.0 raise the keep-alive time through the client timeout.
@@ -113,9 +114,11 @@ void read_token_file(ConfigTable& reader, AccessRule& rule) {
 void read_redis(ConfigTable& reader, RedisConfig& into) {
   reader.read("listen", into.listen);
   reader.read("databases", into.databases);
+  reader.read("durable", into.durable);
   reader.read("require_token", into.require_token);
   reader.file("certificate_file", into.certificate_file);
   reader.file("key_file", into.key_file);
+  reader.read("plaintext", into.plaintext);
   reader.integer("connections_max", 2, into.connections_max);
   reader.milliseconds("client_timeout_ms", into.client_timeout);
   reader.milliseconds("script_timeout_ms", into.script_timeout);
@@ -317,6 +320,7 @@ Result<NodeOptions> read_options(const toml::table& table, ConfigReading& proble
   top.read("log_level", options.log_level);
   top.read("log_format", options.log_format);
   top.file("key_file", options.key_file);
+  top.read("plaintext_links", options.plaintext_links);
   read_peers(top, problems, options);
   read_keys(top, problems, options);
   top.with_table("overlay", [&](auto& inner) { read_overlay(inner, options.overlay.emplace()); });

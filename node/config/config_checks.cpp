@@ -81,6 +81,31 @@ Check check_keys(const NodeOptions& options) {
   return {};
 }
 
+// The generated key of the OS user is known only on this machine.
+Check check_link_security(const NodeOptions& options) {
+  if (options.plaintext_links && !options.key_file.empty()) {
+    return Flaw{"plaintext_links", "conflicts with key_file; set only one of them"};
+  }
+  if (options.plaintext_links || !options.key_file.empty()) return {};
+  std::vector<std::pair<std::string, std::string>> endpoints = {{"listen", options.listen}};
+  for (const auto& [name, endpoint] : options.peers) {
+    endpoints.emplace_back("peers." + name, endpoint);
+  }
+  if (options.overlay) {
+    for (const std::string& name : options.overlay->discover) {
+      endpoints.emplace_back("overlay.discover", name);
+    }
+  }
+  for (const auto& [option, endpoint] : endpoints) {
+    if (endpoint.empty() || is_loopback(endpoint)) continue;
+    return Flaw{option, endpoint +
+                            " is not on loopback, so links need a key; create one with `rejoin "
+                            "keys FILE`, copy it to every node, and set key_file to its path (or "
+                            "set plaintext_links = true to let in anyone on the network)"};
+  }
+  return {};
+}
+
 Check check_members(const NodeOptions& options) {
   if (options.members.empty()) return {};
   std::set<std::string> members;
@@ -307,7 +332,7 @@ Check check(const NodeOptions& options) {
     return Flaw{"log_format",
                 "\"" + options.log_format + "\" is not a log format; expected text or json"};
   }
-  return {};
+  return check_link_security(options);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "config/config.h"
+#include "config/spellings.h"
 #include "platform/tcp_socket.h"
 #include "rejoin/crdt/chain.h"
 #include "rejoin/node/access_token.h"
@@ -25,12 +26,25 @@ Status check_listen(const std::string& option, const std::string& listen, const 
                   port + " or [::1]:" + port);
 }
 
-Status check_http(const HttpConfig& http) {
-  if (auto valid = check_listen("http.listen", http.listen, "7080"); !valid) return valid;
-  if (http.certificate_file.empty() != http.key_file.empty()) {
-    return wrong_option(http.key_file.empty() ? "http.certificate_file" : "http.key_file",
+// The address and TLS settings that [http] and [redis] have in common.
+template <class Config>
+Status check_client_listener(const std::string& table, const Config& config,
+                             const std::string& port) {
+  REJOIN_TRY(check_listen(table + ".listen", config.listen, port));
+  const bool has_tls = !config.key_file.empty();
+  if (config.certificate_file.empty() == has_tls) {
+    return wrong_option(table + (has_tls ? ".key_file" : ".certificate_file"),
                         "TLS requires both certificate_file and key_file");
   }
+  if (has_tls || config.plaintext || config.listen.empty() || is_loopback(config.listen)) return {};
+  return wrong_option(table + ".listen",
+                      config.listen + " is not on loopback, so tokens and data need TLS; set " +
+                          table + ".certificate_file and " + table + ".key_file, or " + table +
+                          ".plaintext = true if a proxy or the network protects them");
+}
+
+Status check_http(const HttpConfig& http) {
+  REJOIN_TRY(check_client_listener("http", http, "7080"));
   for (const std::string& host : http.hosts) {
     if (!host.empty() && host.find_first_of(":/* ") == std::string::npos) continue;
     return wrong_option(
@@ -74,12 +88,9 @@ Status check_wss(const NodeOptions& options) {
                       "requires key_file, or any HTTP client could read and write all spaces");
 }
 
-Status check_redis(const RedisConfig& redis) {
-  if (auto valid = check_listen("redis.listen", redis.listen, "6379"); !valid) return valid;
-  if (redis.certificate_file.empty() != redis.key_file.empty()) {
-    return wrong_option(redis.key_file.empty() ? "redis.certificate_file" : "redis.key_file",
-                        "TLS requires both certificate_file and key_file");
-  }
+Status check_redis(const NodeOptions& options) {
+  const RedisConfig& redis = options.redis;
+  REJOIN_TRY(check_client_listener("redis", redis, "6379"));
   if (redis.databases.empty())
     return wrong_option("redis.databases", "must list at least one space");
   std::set<std::string> names{redis.databases.front() + ".channels"};
@@ -101,7 +112,10 @@ Status check_redis(const RedisConfig& redis) {
   if (redis.script_memory_max < 1'000'000 || redis.script_memory_max > 1'000'000'000) {
     return wrong_option("redis.script_memory_max", "must be between 1 MB and 1 GB");
   }
-  return {};
+  if (redis.listen.empty() || !redis.durable || !options.directory.empty()) return {};
+  return wrong_option("redis.listen",
+                      "without a store, a restart loses every key; set directory, or "
+                      "redis.durable = false");
 }
 
 Status check_rule_path(const std::string& option, const std::string& text) {
@@ -170,7 +184,7 @@ Status validate_servers(const NodeOptions& options) {
                           "is already used by another rule; each rule requires its own token");
     }
   }
-  if (auto valid = check_redis(options.redis); !valid) return valid;
+  if (auto valid = check_redis(options); !valid) return valid;
   if (auto valid = check_wss(options); !valid) return valid;
   return check_http(options.http);
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "platform/tcp_socket.h"
 #include "rejoin/node/options.h"
 
 namespace rejoin::node {
@@ -57,6 +58,15 @@ std::string canonical_endpoint(std::string_view endpoint) {
 bool is_any_address(std::string_view endpoint) {
   const auto has = [&](const char* host) { return endpoint.find(host) != std::string_view::npos; };
   return has("//*") || has("//0.0.0.0") || has("//[::]");
+}
+
+bool is_loopback(std::string_view endpoint) {
+  if (const std::size_t scheme = endpoint.find("://"); scheme != std::string_view::npos) {
+    endpoint.remove_prefix(scheme + 3);
+  }
+  const std::string host = lower_case(host_of(endpoint.substr(0, endpoint.find('/'))));
+  return host == "localhost" || host == "lo" || host == "[::1]" ||
+         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string::npos);
 }
 
 void canonicalize(NodeOptions& options) {

@@ -21,6 +21,9 @@ std::string canonical_endpoint(std::string_view endpoint);
 // Whether an endpoint covers all interfaces.
 bool is_any_address(std::string_view endpoint);
 
+// Whether the host of an endpoint or address is spelt as loopback. No name is resolved.
+bool is_loopback(std::string_view endpoint);
+
 // Rewrites endpoints, listen addresses, the log level and the log format. Text that it does not
 // recognise is left for validate() to report.
 void canonicalize(NodeOptions& options);

@@ -4,6 +4,7 @@
 #include <future>
 #include <utility>
 
+#include "config/os_user_key.h"
 #include "engine/callbacks/waits.h"
 #include "engine/fleet/device_keys.h"
 #include "engine/fleet/enrolment.h"
@@ -24,14 +25,6 @@ constexpr std::size_t receive_bytes_max = 1u << 20;
 constexpr std::chrono::seconds look_around_interval{1};
 // While the thread is at work it will look at the core again of its own accord.
 constexpr std::chrono::microseconds awake = std::chrono::microseconds::min();
-
-// Whether other machines may reach it.
-bool is_open_to_others(const std::string& endpoint) {
-  constexpr std::string_view scheme = "tcp://";
-  if (!endpoint.starts_with(scheme)) return false;
-  const std::string_view host = std::string_view(endpoint).substr(scheme.size());
-  return !host.starts_with("127.") && !host.starts_with("[::1]") && !host.starts_with("localhost");
-}
 
 }  // namespace
 
@@ -74,6 +67,10 @@ NetworkThread::NetworkThread(const NodeOptions& options, SharedCore& core, Conta
 Status NetworkThread::open_transport() {
   auto zmq = keys_of(options_);
   if (!zmq) return zmq.error();
+  if (options_.key_file.empty() && !options_.plaintext_links) {
+    REJOIN_TRY_ASSIGN(zmq->keys, key_of_os_user());
+    zmq->peer_public_keys[transport::any_node] = zmq->keys.public_key;
+  }
   configured_keys_ = *zmq;
   // Keys are checked as soon as the transport listens, before this thread's first turn.
   *zmq = accepted_keys_ = with_device_keys(configured_keys_, *core_.read(), time_now());
@@ -93,11 +90,10 @@ Status NetworkThread::open_transport() {
   if (!transport) return transport.error();
   transport_ = std::move(*transport);
   listen_endpoint_ = transport_->listen_endpoint();
-  if (options_.key_file.empty() && is_open_to_others(listen_endpoint_)) {
+  if (options_.plaintext_links && !listen_endpoint_.empty()) {
     log_.write({log_warn, "unprotected",
                 "anyone who can reach " + listen_endpoint_ +
-                    " can read and write all spaces because key_file is not set (see "
-                    "docs/reference/configuration.md)"});
+                    " can read and write all spaces because plaintext_links is set"});
   }
   return {};
 }

@@ -76,11 +76,11 @@ TEST(HealthCommand, a_node_that_does_not_answer_is_not_healthy) {
 // ---- A peer whose host has no address ----
 
 TEST(StatusCommand, tells_of_a_peer_that_cannot_be_found_until_it_can) {
-  NodeProcess b("b");
+  NodeProcess b("b", "plaintext_links = true\n");
   b.start();
   const std::string listens = b.call({{"command", "status"}})["listen"];
   const std::string port = listens.substr(listens.rfind(':'));
-  NodeProcess a("a", "[peers]\nb = \"tcp://b.rejoin.test" + port + "\"\n");
+  NodeProcess a("a", "plaintext_links = true\n[peers]\nb = \"tcp://b.rejoin.test" + port + "\"\n");
   // The process sees a file of ours as /etc/hosts.
   TempDirectory files;
   const std::string hosts = files.file("hosts");

@@ -135,7 +135,8 @@ TEST(AdminSocket, half_a_request_ends) {
 TEST(ServiceUnit, a_node_works_under_its_restrictions) {
   std::map<std::string, std::string> unit = read_unit("examples/rejoin.service");
   ASSERT_TRUE(unit.contains("RestrictAddressFamilies"));
-  NodeProcess peer("b");
+  const std::string plaintext = "plaintext_links = true\n";
+  NodeProcess peer("b", plaintext);
   peer.start();
   const std::string endpoint = peer.call({{"command", "status"}})["listen"];
   // Also under a unit that forbids to ask for this machine's addresses.
@@ -143,7 +144,7 @@ TEST(ServiceUnit, a_node_works_under_its_restrictions) {
        {unit["RestrictAddressFamilies"], std::string("AF_INET AF_INET6 AF_UNIX")}) {
     unit["RestrictAddressFamilies"] = families;
     const Restrictions restrictions(unit);
-    NodeProcess node("a", "listen = \"tcp://*:*\"\n[peers]\nb = \"tcp://localhost" +
+    NodeProcess node("a", plaintext + "listen = \"tcp://*:*\"\n[peers]\nb = \"tcp://localhost" +
                               endpoint.substr(endpoint.rfind(':')) +
                               "\"\n[metrics]\nlisten = \"127.0.0.1:0\"\n");
     node.start({}, [&] { restrictions.apply(); });

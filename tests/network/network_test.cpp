@@ -29,8 +29,12 @@ constexpr Hosts::Index hub_host = 0;
 constexpr const char* unhurried = "exchange_interval_ms = 500\npeer_timeout_ms = 2500\n";
 
 std::string endpoint(Hosts::Index host) { return "tcp://" + Hosts::address(host) + ":7000"; }
-std::string listens_on(Hosts::Index host) { return "listen = \"" + endpoint(host) + "\"\n"; }
-std::string dials_hub() { return "listen = \"\"\n[peers]\nhub = \"" + endpoint(hub_host) + "\"\n"; }
+std::string listens_on(Hosts::Index host) {
+  return "plaintext_links = true\nlisten = \"" + endpoint(host) + "\"\n";
+}
+std::string dials_hub() {
+  return "plaintext_links = true\nlisten = \"\"\n[peers]\nhub = \"" + endpoint(hub_host) + "\"\n";
+}
 
 class RealNodes : public testing::Test {
  protected:

@@ -54,6 +54,7 @@ TEST(Config, all_links_may_be_metered_or_single_ones) {
     name = "a"
     metered = true
     idle_interval_ms = 30000
+    key_file = "k"
     [peers]
     b = { endpoint = "tcp://b:1", metered = true }
     c = { endpoint = "tcp://c:1" }
@@ -228,6 +229,7 @@ TEST(Config, an_overlay_is_read_and_what_cannot_work_is_refused) {
   const auto options = NodeOptions::from_toml(R"(
     name = "a"
     listen = "tcp://*:7000"
+    key_file = "k"
     [overlay]
     advertise = "tcp://10.0.0.7:7000"
     region = "europe"

@@ -84,6 +84,7 @@ TEST(ConfigSpellings, every_duration_and_size_key_takes_a_string) {
 TEST(ConfigSpellings, addresses_need_no_scheme_and_keywords_no_particular_case) {
   const NodeOptions options = config(R"(
     listen = "0.0.0.0:7000"
+    key_file = "k"
     log_level = "WARNING"
     log_format = "JSON"
     peers = { b = "b.example:7000", c = "[::1]:7000", d = "ipc:///run/d" }

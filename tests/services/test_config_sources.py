@@ -68,12 +68,12 @@ def test_a_node_needs_no_configuration_and_commands_find_it(tmp_path, run):
 def test_flags_override_variables_which_override_the_file(tmp_path, effective):
     file = tmp_path / "node.toml"
     file.write_text('name = "f"\ncluster = "f"\nlog_level = "warn"\n[http]\nhosts = ["f"]\n')
-    variables = {"NAME": "v", "CLUSTER": "v", "HTTP": '{"listen": ":1"}', "CONFIG": file}
+    variables = {"NAME": "v", "CLUSTER": "v", "HTTP": '{"listen": "[::1]:1"}', "CONFIG": file}
     assert effective("--name", "first", "--set", "name=flag", **variables) == {
         "name": "flag",
         "cluster": "v",
         "log_level": "warn",
-        "http": {"listen": ":1", "hosts": ["f"]},
+        "http": {"listen": "[::1]:1", "hosts": ["f"]},
     }
     assert effective("--config", file, "--no-variables", **variables)["name"] == "f"
 
@@ -128,7 +128,7 @@ def test_every_documented_key_is_a_variable_and_a_flag(run):
     ],
 )
 def test_forms_of_values(effective, variables, key, expected):
-    assert effective(**variables).get(key) == expected
+    assert effective(PLAINTEXT_LINKS="on", **variables).get(key) == expected
 
 
 @pytest.mark.parametrize(
@@ -205,6 +205,27 @@ def test_an_empty_secret_file_does_not_turn_encryption_off(tmp_path, run):
     (tmp_path / "secret").write_text("\n")
     done = run("node", "--check", BACKUP_ENCRYPTION_SECRET_FILE="secret")
     assert done.returncode == 1 and "secret: is empty" in done.stderr
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        *("DIRECTORY", "ENCRYPTION_KEY_FILE", "ENCRYPTION_KEY_COMMAND", "ACCESS_0_PATHS"),
+        *("BACKUP_URL", "BACKUP_ENCRYPTION_SECRET", "BACKUP_ENCRYPTION_SECRET_FILE"),
+    ],
+)
+def test_an_empty_variable_does_not_turn_a_protection_off(run, name):
+    for blank in ["", " \r"]:
+        done = run("node", "--check", **{name: blank})
+        assert done.returncode == 1 and f"REJOIN_{name}: " in done.stderr
+        assert "the value is empty" in done.stderr
+
+
+def test_a_value_can_be_emptied_on_purpose(tmp_path, effective):
+    assert effective(DIRECTORY='""')["directory"] == ""
+    (tmp_path / "name").write_text("d")
+    assert effective(DIRECTORY="", DIRECTORY_FILE="name")["directory"] == "(hidden)"
+    assert effective(DIRECTORY="d", DIRECTORY_FILE="")["directory"] == "d"
 
 
 @pytest.mark.parametrize("url", ["https://id:{}@host/b", "s3://id:{}@b", "s3://id:a/{}@b/prefix"])

@@ -9,6 +9,7 @@ from pods import clean_environment, isolated
 from real_nodes import PATIENCE, PROGRAM
 
 NOT_LOCAL = "192.0.2.1"
+ANY_NETWORK = "plaintext_links = true\nhttp.plaintext = true\nredis.plaintext = true\nredis.durable = false\n"
 
 
 def config_file(folder, key, value, more=""):
@@ -68,7 +69,7 @@ MALFORMED = [
 def test_listen(folder, dns):
     accepted = ["", ":7000", "tcp://*:*", "lo:7000", "[::1]:0", "tcp://localhost:07000", "127.1:80"]
     absent = ["nosuchdevice:7000", f"{NOT_LOCAL}:7000", "[fd00::7]:7000"]
-    compare(folder, "listen", accepted, MALFORMED + absent)
+    compare(folder, "listen", accepted, MALFORMED + absent, ANY_NETWORK)
 
 
 @isolated
@@ -76,12 +77,12 @@ def test_peers(folder, dns):
     accepted = ["not-yet.test:7000", "_b.test:1", "[::1]:1", "127.0.0.1:0", "b*.test:1"]
     hosts = ["*", "user@b.test", "b test", "b.test/path", "b\u00fc.test", "${HOST}", "%b"]
     rejected = ["127.0.0.1:*", *(f"tcp://{host}:7000" for host in hosts)]
-    compare(folder, "peers.b", accepted, MALFORMED + rejected)
+    compare(folder, "peers.b", accepted, MALFORMED + rejected, ANY_NETWORK)
 
 
 @isolated
 def test_discover_and_advertise(folder, dns):
-    more = 'listen = "127.0.0.1:7000"\n'
+    more = ANY_NETWORK + 'listen = "127.0.0.1:7000"\n'
     rejected = [["b.test"], ["b.test:70000"], ["*:7000"], ["udp://b.test:1"]]
     compare(folder, "overlay.discover", [["b.test:7000"], ["_peer._tcp.test"]], rejected, more)
     compare(folder, "overlay.advertise", ["a.test:7000", "tcp://a.test"], ["a.test"], more)
@@ -94,12 +95,12 @@ def test_discover_and_advertise(folder, dns):
 def test_servers(folder, dns):
     rejected = ["tcp://127.0.0.1:7080", "127.0.0.1:70000", "127.0.0.1:*", f"{NOT_LOCAL}:7080"]
     for key in ["http.listen", "metrics.listen", "redis.listen"]:
-        compare(folder, key, ["localhost:7080", "[::1]:0"], rejected)
+        compare(folder, key, ["localhost:7080", "[::1]:0"], rejected, ANY_NETWORK)
 
 
 @isolated
 def test_listeners_that_share_a_port(folder, dns):
-    more = 'listen = "127.0.0.1:7000"\nhttp.listen = "127.0.0.1:7080"\n'
+    more = ANY_NETWORK + 'listen = "127.0.0.1:7000"\nhttp.listen = "127.0.0.1:7080"\n'
     for key in ["metrics.listen", "redis.listen"]:
         compare(folder, key, ["[::1]:7000"], ["127.0.0.1:7000", ":7080", "[::]:7080"], more)
 

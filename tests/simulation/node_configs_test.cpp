@@ -17,9 +17,9 @@ class NodeConfigs : public ::testing::Test {
  protected:
   // Returns a hub and three shops. The arguments are further lines of their files.
   Result<Scenario> fleet(const std::string& hub, const std::string& shop) {
-    save("hub.toml", "name = 'hub'\nlisten = 'tcp://10.0.0.1:7000'\n" + hub + "\n[overlay]\n");
+    save("hub.toml", "name = 'hub'\nlisten = 'tcp://127.0.0.1:7000'\n" + hub + "\n[overlay]\n");
     save("shop.toml", "name = 'shop'\nlisten = ''\noverlay.leaf = true\n" + shop +
-                          "\n[peers]\nhub = 'tcp://10.0.0.1:7000'\n");
+                          "\n[peers]\nhub = 'tcp://127.0.0.1:7000'\n");
     return load();
   }
   Result<Scenario> load() {
@@ -54,7 +54,7 @@ TEST_F(NodeConfigs, define_the_nodes_and_survive_being_written_out) {
 
 TEST_F(NodeConfigs, a_leaf_limit_that_is_too_low_fails_the_run) {
   ASSERT_TRUE(fleet("", "").ok());
-  save("hub.toml", "name = 'hub'\nlisten = 'tcp://10.0.0.1:7000'\noverlay.leaves_max = 2\n");
+  save("hub.toml", "name = 'hub'\nlisten = 'tcp://127.0.0.1:7000'\noverlay.leaves_max = 2\n");
   const RunResult result = run(*load(), {});
   EXPECT_EQ(result.promise, Promise::convergence);
   EXPECT_GT(result.counts.at("leaves refused"), 0U);
@@ -72,7 +72,7 @@ TEST_F(NodeConfigs, a_key_on_one_side_only_fails_the_run) {
 
 TEST_F(NodeConfigs, errors_name_the_file_and_the_key) {
   EXPECT_THAT(fleet("metred = true", "").error().to_string(), HasSubstr("hub.toml:3"));
-  EXPECT_THAT(fleet("peers.tokyo = 'tcp://10.0.0.2:7000'", "").error().to_string(),
+  EXPECT_THAT(fleet("peers.tokyo = 'tcp://127.0.0.2:7000'", "").error().to_string(),
               HasSubstr("config.hub: peers: there is no node \"tokyo\""));
 }
 

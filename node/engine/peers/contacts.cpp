@@ -13,6 +13,11 @@ namespace {
 // Of so many reasons at a time for which somebody is refused, each is logged.
 constexpr std::size_t refusals_logged_max = 10;
 
+std::string key_remedy(const NodeOptions& options) {
+  if (!options.key_file.empty()) return "correct [keys] on the misconfigured node and reload";
+  return "give both nodes the same key_file, which `rejoin keys FILE` creates";
+}
+
 }  // namespace
 
 Contacts::Contacts(const NodeOptions& options, LogQueue& log)
@@ -35,17 +40,15 @@ void Contacts::note(const std::map<std::string, std::string>& not_found,
   for (const auto& [peer, trouble] : keys.peers) {
     if (keys_.peers.contains(peer)) continue;
     log_.write({log_warn, "wrong_key",
-                "no connection to peer " + peer + ": " + trouble +
-                    "; correct [keys] on the misconfigured node and reload",
-                "", peer});
+                "no connection to peer " + peer + ": " + trouble + "; " + key_remedy(options_), "",
+                peer});
   }
   for (const auto& [reason, last] : keys.refused) {
     if (keys_.refused.contains(reason)) continue;
     if (keys.refused.size() > refusals_logged_max) break;
     log_.write({log_warn, "refused",
-                "refused a connection: " + reason +
-                    "; if that node belongs to this cluster, correct [keys] on the misconfigured "
-                    "node and reload"});
+                "refused a connection: " + reason + "; if that node belongs to this cluster, " +
+                    key_remedy(options_)});
   }
   not_found_ = not_found;
   keys_ = keys;

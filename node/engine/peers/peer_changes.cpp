@@ -22,6 +22,7 @@ std::string needs_restart(const NodeOptions& now, const NodeOptions& wanted) {
       {"directory", now.directory == wanted.directory},
       {"admin_socket", now.admin_socket_path() == wanted.admin_socket_path()},
       {"key_file", now.key_file.empty() == wanted.key_file.empty()},
+      {"plaintext_links", now.plaintext_links == wanted.plaintext_links},
       {"members", now.members == wanted.members},
       {"overlay", now.overlay == wanted.overlay},
       {"spaces", now.spaces == wanted.spaces},
@@ -71,8 +72,10 @@ Status PeerChanges::connect(const std::string& peer, const std::string& address)
   NodeOptions wanted;  // judged by the rules of the configuration
   wanted.name = options_.name;
   wanted.peers[peer] = endpoint;
-  if (auto valid = validate(wanted); !valid) return valid;
-  return network_.ask([this, peer, endpoint](transport::ZmqTransport& transport) -> Status {
+  return network_.ask([&](transport::ZmqTransport& transport) -> Status {
+    wanted.key_file = options_.key_file;  // a reload changes it on this thread
+    wanted.plaintext_links = options_.plaintext_links;
+    REJOIN_TRY(validate(wanted));
     if (auto dialled = transport.dial(peer, endpoint); !dialled) return dialled;
     const auto core = core_.move();
     core->add_peer(peer, time_now());

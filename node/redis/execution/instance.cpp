@@ -49,7 +49,7 @@ Status Instance::open() {
     return space;
   };
   for (const std::string& name : options.redis.databases) {
-    Result<Space> space = open_space(name, !options.directory.empty());
+    Result<Space> space = open_space(name, options.redis.durable);
     if (!space && !is_deleted(space)) return space.error();
     const bool is_durable = !space || space->status().durable;
     databases.push_back({databases.size(), name, std::move(space), is_durable});

@@ -102,6 +102,7 @@ class Fleet:
         keys = f"{SETTINGS}memory_max = {node.memory_max}\n"
         if node in self.databases:
             keys += f'redis.listen = "{node.address}:{REDIS_PORT}"\n'
+            keys += "redis.plaintext = true\n"
             keys += f"redis.databases = {json.dumps(self.databases[node])}\n"
         return keys
 

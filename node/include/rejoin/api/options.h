@@ -58,6 +58,7 @@ struct HttpConfig {
   // An idle connection is closed after this time. It must outlast a load balancer's, such as the
   // 600 s of Google Cloud.
   std::chrono::milliseconds keep_alive{620'000};
+  bool plaintext = false;  // permits listening beyond loopback without TLS
 
   friend bool operator==(const HttpConfig&, const HttpConfig&) = default;
 };
@@ -80,6 +81,8 @@ struct RedisConfig {
   std::chrono::milliseconds client_timeout{10000};  // for each 16 KiB of a request or reply
   std::chrono::milliseconds script_timeout{1000};   // for a script, or all scripts of a MULTI
   std::uint64_t script_memory_max = 64'000'000;     // in bytes; at most 1/16 of `memory_max`
+  bool plaintext = false;                           // permits listening beyond loopback without TLS
+  bool durable = true;  // false: the listener creates its databases in memory only
 
   friend bool operator==(const RedisConfig&, const RedisConfig&) = default;
 };
@@ -123,8 +126,8 @@ struct NodeOptions {
   std::map<std::string, std::string> peers = {};  // name -> endpoint
   // With a key file (rejoin/node/key_file.h) all links are encrypted, and only those take part
   // whose public key is among `keys`, each under its own name; that of "*" serves all other names.
-  // Without `keys` those take part who have the same key file. Without one nobody is asked who he
-  // is.
+  // Without `keys` those take part who have the same key file. Without one, the node is limited to
+  // loopback, where it uses a key that is generated for its OS user.
   std::string key_file = {};
   std::map<std::string, std::string> keys = {};  // name -> public key; this node's own may be there
   std::vector<std::string> members = {};         // who is waited for; empty: all who have joined
@@ -203,6 +206,8 @@ struct NodeOptions {
   std::int64_t server_threads = 0;
   EncryptionConfig encryption = {};  // of the files in `directory`
   WssConfig wss = {};
+  // Links use no key at all, so whoever can reach `listen` can read and write every space.
+  bool plaintext_links = false;
 
   // `admin_socket`, or where it is by default.
   std::string admin_socket_path() const;
