@@ -59,10 +59,10 @@ void print_spaces(const node::Restored& restored) {
 
 void print_advice(const std::optional<node::NodeOptions>& config) {
   if (!config || config->devices.empty()) return;
-  std::cout << "This hub does not know of revocations after the backup, unless another hub does.\n"
-               "Once it runs, check `rejoin devices list`, revoke those devices again, and run\n"
-               "`rejoin confirm-restore`. Until then, it uses no escrow rights in a space before\n"
-               "all devices of that space have synced.\n";
+  std::cout << "This hub admits no device until it has the revocations that followed the backup.\n"
+               "Another hub confirms them automatically. If there is none, start this hub, check\n"
+               "`rejoin devices list`, revoke those devices again, and run\n"
+               "`rejoin confirm-restore`.\n";
 }
 
 std::uint64_t point_in_time(const std::string& text) {

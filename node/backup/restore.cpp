@@ -230,9 +230,9 @@ CheckpointRecord emptied(StoredSpace& space) {
 // Verifies the store. It lacks the word that nothing acknowledged is missing: the node takes new
 // replica ids when it starts, and what belonged to the former ones. To another node that does not
 // belong, since the former one may go on: it gets ids that have nothing to do with those.
-// `members` receives the names in the member list, which is emptied.
+// `restore` receives the members and the removals in the member list, which is emptied.
 Result<std::vector<RestoredSpace>> adopt_store(const std::string& folder, bool by_another,
-                                               std::vector<std::string>& members) {
+                                               Badge::Restore& restore) {
   constexpr std::size_t spaces_per_batch = 4096;
   REJOIN_TRY_ASSIGN(const auto storage,
                     SqliteStorage::open({.directory = folder, .loads_on_demand = true}));
@@ -243,7 +243,12 @@ Result<std::vector<RestoredSpace>> adopt_store(const std::string& folder, bool b
     if (by_another) batch.spaces.push_back({space.name, backup::drawn_id(), space.last_time});
     if (space.name == members_space) {
       for (const Child& entry : space.document.root().children()) {
-        if (entry.type == Type::reg) members.push_back(entry.name);
+        if (entry.type == Type::reg) restore.members.push_back(entry.name);
+      }
+      const MapView removed = space.document.root().map(removed_members_map);
+      for (const Child& name : removed.children()) {
+        const std::optional<Value> version = removed.reg(name.name, Type::max_register).get();
+        if (version && version->is_integer()) restore.removals[name.name] = version->as_integer();
       }
       batch.checkpoints.push_back(emptied(space));
     }
@@ -413,7 +418,7 @@ Result<Restored> backup::restore_store(const std::string& name, const std::strin
   const std::string owner = node.empty() ? about->node : node;
   // Under another name, it has no earlier rights.
   Badge::Restore restore{.backup_millis = about->time_millis, .is_answered = owner != about->node};
-  auto spaces = adopt_store(workshop->folder(), owner != about->node, restore.members);
+  auto spaces = adopt_store(workshop->folder(), owner != about->node, restore);
   Status sound = spaces ? verify_histories(workshop->folder()) : Status(spaces.error());
   if (!sound) {
     sound.error().where = name + ", " + sound.error().where;

@@ -97,7 +97,11 @@ std::vector<AffinityCandidate> NodeHandle::nodes_for(
 }
 
 Status NodeHandle::remove_member(const std::string& member, const std::string& author) {
-  return runtime_->peers().remove_member(member, author);
+  return runtime_->remove_member(member, author);
+}
+
+Status NodeHandle::admit_member(const std::string& member, const std::string& author) {
+  return runtime_->admit_member(member, author);
 }
 
 Status NodeHandle::connect(const std::string& peer, const std::string& endpoint) {
@@ -138,7 +142,9 @@ Status NodeHandle::remove_device(const std::string& name, const std::string& aut
   return runtime_->revoke_device(name, author, true);
 }
 
-Status NodeHandle::confirm_restore() { return runtime_->confirm_restore(); }
+Status NodeHandle::confirm_restore(bool releases_rights) {
+  return runtime_->confirm_restore(releases_rights);
+}
 
 std::vector<HeldWrite> NodeHandle::local_held_writes(const std::string& space) const {
   return runtime_->core().ask(&Core::local_held_writes, space);

@@ -161,8 +161,10 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Result<std::string> invite_device(const std::string& name, const std::string& alias,
                                     std::chrono::milliseconds valid_for, const std::string& author);
   Status revoke_device(const std::string& name, const std::string& author, bool removes);
-  Status confirm_restore();
+  Status confirm_restore(bool releases_rights);
   Status discard_local_held_write(const std::string& space, const std::string& id);
+  Status remove_member(const std::string& member, const std::string& author);
+  Status admit_member(const std::string& member, const std::string& author);
   Status merge_cluster(const std::string& peer, const std::string& author);
 
   // ---- The node ----

@@ -42,6 +42,10 @@ Badge::Restore restore_in(const json& kept) {
   for (const json& member : kept.contains("members") ? kept["members"] : json::array()) {
     if (member.is_string()) restore.members.push_back(member);
   }
+  const json removals = kept.contains("removals") ? kept["removals"] : json::object();
+  for (const auto& [name, version] : removals.items()) {
+    if (version.is_number_integer()) restore.removals[name] = version;
+  }
   return restore;
 }
 
@@ -75,6 +79,7 @@ Status save_badge(const std::string& directory, const Badge& badge) {
   if (const auto& restore = badge.restore) {
     kept["restore"] = {{"backup_ms", to_text(restore->backup_millis)},
                        {"members", restore->members},
+                       {"removals", restore->removals},
                        {"answered", restore->is_answered},
                        {"confirmed", restore->is_confirmed},
                        {"knows_claims", restore->knows_claims}};

@@ -386,6 +386,11 @@ const Command commands[] = {
        return json{{"member", "b"}};
      },
      true},
+    {"admit_member",
+     [](const FullNode&) {
+       return json{{"member", "b"}};
+     },
+     true},
     {"merge_cluster",
      [](const FullNode&) {
        return json{{"peer", "b"}};

@@ -326,7 +326,7 @@ TEST_F(CoreOverlay, a_graceful_stop_hands_over_removals_of_members) {
   EXPECT_TRUE(w.run_until([&] { return names_of_members("n0").size() == 3; }));
 }
 
-TEST_F(CoreOverlay, one_that_was_taken_out_enters_itself_again_when_it_is_back) {
+TEST_F(CoreOverlay, one_that_was_taken_out_enters_itself_again_when_it_is_admitted) {
   start(4);
   ASSERT_TRUE(w.run_until([&] { return settled() && all_know({"n0", "n1", "n2", "n3"}); }));
   w.crash("n2");
@@ -335,6 +335,8 @@ TEST_F(CoreOverlay, one_that_was_taken_out_enters_itself_again_when_it_is_back) 
   w.drain("n0");
   ASSERT_TRUE(w.run_until([&] { return all_know({"n0", "n1", "n3"}); }));
   w.put("n1", "meanwhile", 1);
+  ASSERT_TRUE(w.core("n0").admit_member("n2", "operator", w.now_of("n0")).ok());
+  w.drain("n0");
   w.start("n2");
   ASSERT_TRUE(w.run_until([&] { return all_know({"n0", "n1", "n2", "n3"}); }));
   ASSERT_TRUE(w.converge());

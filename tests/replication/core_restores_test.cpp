@@ -1,8 +1,10 @@
-// A node that was restored from a backup does not spend its escrow rights a second time.
+// A node that was restored from a backup does not spend its escrow rights a second time, and a hub
+// does not serve the devices that it has revoked since.
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "fleet_cluster.h"
@@ -55,11 +57,38 @@ class CoreRestores : public FleetCluster {
     for (const std::string& remark : w.core(node).remarks()) all += remark + '\n';
     return all;
   }
+  bool reports(const std::string& node, const std::string& text) {
+    return std::ranges::any_of(w.core(node).peer_problems(w.now_of(node)),
+                               [&](const auto& one) { return one.find(text) != one.npos; });
+  }
+  void confirm(const std::string& node, bool releases_rights = false) {
+    ASSERT_TRUE(w.core(node).confirm_restore(w.now_of(node), releases_rights).ok());
+    w.drain(node);
+  }
+  void restore(const std::string& node, const FakeDisk& backup) {
+    w.crash(node);
+    w.machine(node).disk = backup;
+    w.machine(node).options.badge = Badge{.store = w.dice.next(), .cluster = 1, .restore = {{1}}};
+    w.start(node);
+  }
+  // Whether "shop" gets a new write of the hub.
+  bool serves_shop(const std::string& hub) {
+    const Dot written = w.put(hub, "news", 1).event->id();
+    return w.run_until([&] { return w.document("shop").clock().includes(written); }, seconds(50));
+  }
+  // Returns the disks of "hub" and "south".
+  std::pair<FakeDisk, FakeDisk> start_two_hubs_and_back_up() {
+    start_hub_and_shop();
+    add_hub("south", {"hub"});
+    w.run_for(seconds(10));
+    return {w.machine("hub").disk, w.machine("south").disk};
+  }
 };
 
 TEST_F(CoreRestores, a_hub_waits_for_its_devices) {
   start_hub_and_shop();
   ASSERT_NO_FATAL_FAILURE(spend_and_restore("hub", "shop"));
+  confirm("hub");
   w.run_for(3 * patience);
   EXPECT_FALSE(can_spend_soon("hub"));
   EXPECT_NE(remarks("hub").find("spaces of shop until"), std::string::npos) << remarks("hub");
@@ -67,8 +96,7 @@ TEST_F(CoreRestores, a_hub_waits_for_its_devices) {
   w.start("shop");
   EXPECT_TRUE(can_spend_soon("hub"));
   EXPECT_EQ(budget("hub"), 39);
-  EXPECT_EQ(remarks("hub").find("escrow"), std::string::npos);
-  EXPECT_NE(remarks("hub").find("revocations"), std::string::npos);
+  EXPECT_EQ(remarks("hub"), "");
 
   w.crash("shop");
   w.machine("hub").options.badge = w.core("hub").badge();
@@ -81,9 +109,98 @@ TEST_F(CoreRestores, the_operator_can_end_the_wait) {
   EXPECT_EQ(w.core("hub").confirm_restore(w.now_of("hub")).error().code, ErrorCode::not_found);
   ASSERT_NO_FATAL_FAILURE(spend_and_restore("hub", "shop"));
   EXPECT_FALSE(can_spend_soon("hub"));
-  ASSERT_TRUE(w.core("hub").confirm_restore(w.now_of("hub")).ok());
+  confirm("hub", true);
   EXPECT_TRUE(can_spend_soon("hub"));
   EXPECT_EQ(remarks("hub"), "");
+}
+
+TEST_F(CoreRestores, a_lone_hub_admits_no_device_until_the_operator_confirms) {
+  start_hub_and_shop();
+  for (int restores = 0; restores < 2; ++restores) {  // the second backup contains a confirmation
+    restore("hub", FakeDisk(w.machine("hub").disk));
+    EXPECT_FALSE(serves_shop("hub"));
+    restart("hub");
+    EXPECT_FALSE(serves_shop("hub"));
+    EXPECT_TRUE(reports("hub", "rejoin confirm-restore"));
+    confirm("hub");
+    EXPECT_TRUE(serves_shop("hub"));
+    restart("hub");
+    EXPECT_TRUE(serves_shop("hub"));
+  }
+}
+
+TEST_F(CoreRestores, another_hub_confirms_with_its_revocations) {
+  const FakeDisk backup = start_two_hubs_and_back_up().first;
+  revoke("shop");
+  w.run_for(seconds(5));
+  w.isolate("south");
+  restore("hub", backup);
+  EXPECT_FALSE(serves_shop("hub"));
+  w.heal();
+  ASSERT_TRUE(w.run_until([&] { return !reports("hub", "admits no device"); }));
+  EXPECT_EQ(state_of("shop"), DeviceStatus::State::revoked);
+  EXPECT_FALSE(reports("south", "admits no device"));
+
+  w.run_for(seconds(1));
+  w.crash("south");
+  restart("hub");
+  w.run_for(seconds(1));
+  EXPECT_FALSE(reports("hub", "admits no device"));
+}
+
+TEST_F(CoreRestores, two_restored_hubs_do_not_confirm_each_other) {
+  const auto [backup, of_south] = start_two_hubs_and_back_up();
+  restore("hub", backup);
+  restore("south", of_south);
+  EXPECT_FALSE(serves_shop("hub"));
+  confirm("south");
+  EXPECT_TRUE(serves_shop("hub"));
+  EXPECT_FALSE(reports("hub", "admits no device"));
+}
+
+TEST_F(CoreRestores, a_hub_that_starts_empty_shares_the_doubt) {
+  const FakeDisk backup = start_two_hubs_and_back_up().first;
+  w.isolate("shop");
+  w.crash("south");
+  w.machine("south").disk = FakeDisk();
+  restore("hub", backup);
+  w.start("south");
+  w.run_for(seconds(10));
+  w.heal();
+  EXPECT_FALSE(serves_shop("hub"));
+  EXPECT_TRUE(reports("south", "admits no device"));
+  confirm("south");
+  EXPECT_TRUE(serves_shop("hub"));
+}
+
+TEST_F(CoreRestores, a_rolled_back_disk_raises_an_alarm_until_the_counter_is_within_its_bound) {
+  start_hub_and_shop();
+  const auto increase = [&](std::int64_t amount) {
+    w.write("hub",
+            [&](Transaction& t) { return t.root().bounded_counter("budget").increment(amount); });
+    w.run_for(seconds(5));
+  };
+  increase(100);
+  const FakeDisk snapshot = w.machine("hub").disk;
+  ASSERT_TRUE(spend("hub", 60).ok());
+  ASSERT_TRUE(w.converge());
+  w.isolate("shop");
+  w.crash("hub");
+  w.machine("hub").disk = snapshot;
+  w.start("hub");
+  w.run_for(seconds(5));
+  ASSERT_TRUE(spend("hub", 100).ok());
+  w.heal();
+  ASSERT_TRUE(w.converge());
+  w.run_for(seconds(1));
+  restart("hub");
+  increase(59);
+  for (const char* node : {"hub", "shop"}) {
+    EXPECT_TRUE(w.run_until([&] { return budget(node) == -1; })) << node;
+    EXPECT_TRUE(reports(node, "is overspent")) << node;
+  }
+  increase(1);
+  EXPECT_FALSE(reports("hub", "is overspent") || reports("shop", "is overspent"));
 }
 
 TEST_F(CoreRestores, a_revoked_device_is_not_waited_for) {

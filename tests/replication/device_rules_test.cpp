@@ -32,6 +32,14 @@ TEST(DeviceRules, the_first_matching_rule_applies_with_the_name_and_site_filled_
   EXPECT_FALSE(permissions_of({rules.data(), 1}, "hub").has_value());
 }
 
+TEST(DeviceRules, a_name_with_two_readings_is_a_device_without_spaces) {
+  EXPECT_EQ(granted_to("till-new-york-1"), Permissions());
+  const std::vector<DeviceRule> by_suffix{{"*-{site}", {}, {"shop-{site}"}}};
+  EXPECT_EQ(permissions_of(by_suffix, "till-new-york"), Permissions());
+  const std::vector<DeviceRule> delimited{{"till-{site}.*", {}, {"shop-{site}"}}};
+  EXPECT_EQ(permissions_of(delimited, "till-new-york.1").value_or(Permissions()).site, "new-york");
+}
+
 TEST(DeviceRules, no_pattern_includes_a_system_space) {
   const Permissions any = granted_to("kiosk");
   EXPECT_TRUE(any.may_read("anything"));

@@ -94,7 +94,8 @@ class ReplicaTest : public ::testing::Test {
   Timekeeper time{context, peers};
   HubTimes hubs;
   RestoreWait restore;
-  NodeView view{peers, members, devices, log, time, hubs, restore};
+  Debts debts;
+  NodeView view{peers, members, devices, log, time, hubs, restore, debts};
   const Peer& peer = peers.add("b", true);
   Replica replica{"s", 0, true, Document(ReplicaId::from_words(1, 1)), 1U << 20};
   std::uint64_t ticket = 0;

@@ -83,6 +83,7 @@ def test_only_an_administrator_manages_devices_and_held_writes(fleet):
     }
     only_refused = {
         "merge_cluster": {"peer": "other"},
+        "admit_member": {"member": "other"},
         "remove_device": {"name": SHOP},
         "confirm_restore": {},
         "reclaim_rights": {"space": SHOP, "path": "/mine/budget", "holder": SHOP},

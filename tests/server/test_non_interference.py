@@ -145,6 +145,7 @@ class World:
             "revoke_device",
             "remove_device",
             "merge_cluster",
+            "admit_member",
             "confirm_restore",
         ]:
             yield command, {"never": "runs"}

@@ -81,7 +81,7 @@ def rows(events: dict[str, str], token: str) -> Iterator[Row]:
         yield command, {"never": "runs"}, {"root"}
     for command in ["invite_device", "revoke_device", "merge_cluster", "held"]:
         yield command, {"never": "runs"}, {"root"}
-    for command in ["remove_device", "confirm_restore", "reclaim_rights"]:
+    for command in ["remove_device", "confirm_restore", "reclaim_rights", "admit_member"]:
         yield command, {"never": "runs"}, {"root"}
     for command in ["hold_files", "ticket", "load_access"]:
         yield command, {}, set()

@@ -19,6 +19,7 @@ using nlohmann::json;
 struct MembersOptions {
   RunningNode node;
   std::string removed;
+  std::string admitted;
   std::string merged;
   std::string author = "operator";
   bool as_json = false;
@@ -30,8 +31,16 @@ int run_members(const MembersOptions& options) {
         {{"command", "remove_member"}, {"member", options.removed}, {"author", options.author}});
     if (!removed) return fail(removed.error());
     std::cout << options.removed
-              << " was removed from the cluster; unless its key is revoked, it rejoins if it "
-                 "reconnects\n";
+              << " was removed from the cluster; unless it has removed itself, it stays out until "
+                 "you run `rejoin members --admit "
+              << options.removed << "`\n";
+    return exit_done;
+  }
+  if (!options.admitted.empty()) {
+    const auto admitted = options.node.call(
+        {{"command", "admit_member"}, {"member", options.admitted}, {"author", options.author}});
+    if (!admitted) return fail(admitted.error());
+    std::cout << options.admitted << " joins the cluster again when it connects\n";
     return exit_done;
   }
   if (!options.merged.empty()) {
@@ -73,11 +82,14 @@ void add_members_command(CLI::App& app, int& exit_code) {
       ->add_option("--remove", options->removed,
                    "Remove a lost member, or this node before you decommission it")
       ->type_name("NAME");
+  command->add_option("--admit", options->admitted, "Let a removed member join again")
+      ->type_name("NAME")
+      ->excludes("--remove");
   command
       ->add_option("--merge", options->merged,
                    "Merge this cluster with that of a peer that it has refused")
       ->type_name("NAME")
-      ->excludes("--remove");
+      ->excludes("--remove", "--admit");
   command->add_option("--author", options->author, "Record this author for the change")
       ->type_name("NAME")
       ->capture_default_str();
@@ -85,11 +97,13 @@ void add_members_command(CLI::App& app, int& exit_code) {
                     "Print the result as JSON (docs/reference/commands.md)");
   command->footer(
       "A node is a member from its first contact until it is removed, and garbage collection\n"
-      "waits for every member. Without [overlay], the state of members that are not direct peers\n"
-      "is unknown.\n\n"
+      "waits for every member. All members refuse the name of a node that another one has\n"
+      "removed, until you admit it again. Without [overlay], the state of members that are not\n"
+      "direct peers is unknown.\n\n"
       "Examples:\n"
       "  rejoin members --config node.toml                  list members and their state\n"
-      "  rejoin members --config node.toml --remove tokyo   remove a lost member\n\n"
+      "  rejoin members --config node.toml --remove tokyo   remove a lost member\n"
+      "  rejoin members --config node.toml --admit tokyo    let it, or its replacement, join\n\n"
       "Exit codes: 0 success, 1 the member is unknown or the node is unreachable, 2 usage error.");
   command->callback([options, &exit_code] { exit_code = run_members(*options); });
 }

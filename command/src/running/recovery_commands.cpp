@@ -50,17 +50,23 @@ void add_confirm_restore_command(CLI::App& app, int& exit_code) {
       app.add_subcommand("confirm-restore", "Confirm that a restored node has been checked");
   const auto node = std::make_shared<RunningNode>();
   node->add_options(*command);
+  const auto releases_rights = std::make_shared<bool>(false);
+  command->add_flag("--release-rights", *releases_rights,
+                    "On a hub, also use escrow rights without waiting for absent nodes");
   command->footer(
       std::string(
+          "A restored hub admits no device until another hub or this command confirms its\n"
+          "revocations. First revoke the devices that were revoked after the backup.\n\n"
           "A restored node uses its escrow rights only after the nodes that may know of their\n"
-          "spending have synced, and a restored hub reminds you of lost revocations. This command\n"
-          "ends both. Rights that an absent node knows to be spent can then be spent again. See\n"
+          "spending have synced. This command ends that wait; a hub needs --release-rights.\n"
+          "Rights that an absent node knows to be spent can then be spent again. See\n"
           "docs/how-to/backups.md.\n\n"
           "Examples:\n"
           "  rejoin confirm-restore --config node.toml\n\n") +
       recovery_exit_codes);
-  command->callback([node, &exit_code] {
-    const auto answer = node->call({{"command", "confirm_restore"}});
+  command->callback([node, releases_rights, &exit_code] {
+    const auto answer =
+        node->call({{"command", "confirm_restore"}, {"release_rights", *releases_rights}});
     exit_code = answer ? exit_done : fail(answer.error());
     if (answer) std::cout << "the restore is confirmed\n";
   });

@@ -405,6 +405,7 @@ void DeltaJoiner::join_cell(NodeIndex index, DecodedCell& cell, Joining& joining
       cells_.merge_counter(index, t);
       if (!t.live()) cells_.remember_for_prune(index);
     }
+    cells_.check_balance(index);
   } else {
     cells_.erase_entries(index, [&](LocalDot d) {
       return they_saw(d.replica, d.sequence) &&

@@ -208,6 +208,7 @@ void EventApplier::apply_effect(const Effect& effect, NodeIndex index, Context& 
       Cells::Change change(cells_, index);
       cells_.merge_counter(index, CounterEntry{effect.first, context.writer, effect.total,
                                                effect.base_sequence, effect.base});
+      cells_.check_balance(index);
       cells_.subsume_touches(index, context.writer);
       return;
     }

@@ -7,6 +7,7 @@
 #include "cells/element_key.h"
 #include "nodes/node_paths.h"
 #include "paging/pager.h"
+#include "types/counter_sum.h"
 
 namespace rejoin {
 
@@ -83,6 +84,14 @@ void Cells::merge_counter(NodeIndex index, const CounterEntry& entry) {
     return;
   }
   entries.push_back(entry);
+}
+
+void Cells::check_balance(NodeIndex index) {
+  const Node& account = tree_.node(index);
+  if (tree_.parent_type(account) == Type::bounded_counter &&
+      sum_of(std::get<CounterEntries>(account.cell)) < 0) {
+    overdrawn_.insert(tree_.path_of(account.parent));
+  }
 }
 
 void Cells::reset_counter(NodeIndex index, LocalDot up_to, std::int64_t total) {

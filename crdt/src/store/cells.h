@@ -5,7 +5,9 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cells/element_id.h"
@@ -64,6 +66,9 @@ class Cells {
   // Within a Change. True when anything went.
   bool erase_entries(NodeIndex index, const std::function<bool(LocalDot)>& which);
   void merge_counter(NodeIndex index, const CounterEntry& entry);
+  // After merge_counter(): remembers the bounded counter if this is a negative account of one.
+  void check_balance(NodeIndex index);
+  std::set<Path> take_overdrawn() { return std::exchange(overdrawn_, {}); }
   void reset_counter(NodeIndex index, LocalDot up_to, std::int64_t total);
   // Within a change of the list or text.
   void remove_elements(NodeIndex index, ElementId id, std::uint64_t count);
@@ -166,6 +171,7 @@ class Cells {
   std::vector<NodeRef> awaiting_prune_;
   std::vector<NodeRef> awaiting_settling_;
   std::vector<NodeRef> dirty_;
+  std::set<Path> overdrawn_;
   std::vector<std::string> deleted_keys_;
   std::size_t deleted_key_bytes_ = 0;
 };

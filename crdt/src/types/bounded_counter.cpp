@@ -5,9 +5,13 @@
 #include <algorithm>
 #include <limits>
 #include <string>
+#include <utility>
 
+#include "rejoin/crdt/hosting.h"
+#include "rejoin/crdt/types/map.h"
 #include "store/store.h"
 #include "types/counter_sum.h"
+#include "types/view_access.h"
 
 namespace rejoin {
 namespace {
@@ -25,6 +29,59 @@ ReplicaId id_of(std::string_view bytes) {
 // Below none after a removal of rights that were used meanwhile.
 std::int64_t rights_in(const Node& node) {
   return std::max<std::int64_t>(sum_of(std::get<CounterEntries>(node.cell)), 0);
+}
+
+// An account is negative after a removal of rights that were used concurrently, or because they
+// were used twice. The amounts do not show which. A replica that takes over another's account
+// therefore records, in a register, the last write that it has seen the holder make to the account.
+Value takeover_key_of(ReplicaId holder) {
+  for (auto& byte : holder.bytes) byte ^= 0xFFU;
+  return key_of(holder);
+}
+
+Sequence last_write_of_holder(const Store& store, const Node& account) {
+  const ReplicaId holder = id_of(account.key.as_bytes());
+  for (const CounterEntry& entry : std::get<CounterEntries>(account.cell)) {
+    if (entry.live() && store.writers.id(entry.replica) == holder) return entry.sequence;
+  }
+  return 0;
+}
+
+// Whether a takeover was concurrent with another one, or with a write of the holder.
+bool was_used_twice(Store& store, NodeIndex counter, NodeIndex account) {
+  const ReplicaId holder = id_of(store.tree.node(account).key.as_bytes());
+  const NodeIndex record = store.tree.find_child(counter, Type::reg, takeover_key_of(holder));
+  if (record == no_node) return false;
+  const Entries& takeovers = std::get<Entries>(store.tree.node(record).cell);
+  if (takeovers.size() != 1) return takeovers.size() > 1;
+  const Value& seen = takeovers.front().value;
+  return seen.is_integer() &&
+         std::cmp_less(seen.as_integer(), last_write_of_holder(store, store.tree.node(account)));
+}
+
+struct CounterTotals {
+  WideSum rights = 0;
+  WideSum debt = 0;  // rights that were used twice
+};
+
+CounterTotals counter_totals(Store& store, NodeIndex counter) {
+  CounterTotals totals;
+  if (counter == no_node) return totals;
+  std::vector<std::pair<NodeIndex, std::int64_t>> overdrawn;
+  store.tree.for_each_child(counter, [&](NodeIndex child) {
+    const Node& node = store.tree.node(child);
+    if (node.type != Type::counter) return;
+    const std::int64_t balance = sum_of(std::get<CounterEntries>(node.cell));
+    if (balance < 0) {
+      overdrawn.emplace_back(child, balance);
+    } else {
+      totals.rights += balance;
+    }
+  });
+  for (const auto& [account, balance] : overdrawn) {
+    if (was_used_twice(store, counter, account)) totals.debt -= balance;
+  }
+  return totals;
 }
 
 // What a request's register holds: the id of the asked, the amount.
@@ -80,11 +137,13 @@ std::int64_t BoundedCounterView::bound() const {
 std::int64_t BoundedCounterView::value() const {
   const NodeIndex i = index();
   if (i == no_node) return 0;
-  WideSum sum = bound();
-  store_->tree.for_each_child(i, [&](NodeIndex c) {
-    if (store_->tree.node(c).type == Type::counter) sum += rights_in(store_->tree.node(c));
-  });
-  return saturate(sum);
+  const CounterTotals totals = counter_totals(*store_, i);
+  return saturate(bound() + totals.rights - totals.debt);
+}
+
+std::int64_t BoundedCounterView::debt() const {
+  const NodeIndex i = index();
+  return i == no_node ? 0 : saturate(counter_totals(*store_, i).debt);
 }
 
 std::int64_t BoundedCounterView::rights(const ReplicaId& replica) const {
@@ -98,7 +157,8 @@ std::int64_t BoundedCounterView::rights_here() const {
   // What is inherited makes up a shortfall first, as all does that the account receives.
   WideSum sum = own == no_node ? 0 : sum_of(std::get<CounterEntries>(store_->tree.node(own).cell));
   for (const RightsHolder& former : inherited()) sum += former.rights;
-  return std::max<std::int64_t>(saturate(sum), 0);
+  const CounterTotals totals = counter_totals(*store_, index());
+  return std::max<std::int64_t>(saturate(std::min(sum, totals.rights - totals.debt)), 0);
 }
 
 std::vector<RightsHolder> BoundedCounterView::inherited() const {
@@ -184,6 +244,8 @@ Status BoundedCounterRef::check_rights(std::int64_t amount, std::uint32_t at) co
     if (++named == named_max) break;
   }
   if (named == 0) message += "; no other replica is known to hold any";
+  if (const std::int64_t owed = debt(); owed > 0)
+    message += "; the counter was overspent by " + std::to_string(owed);
   std::int64_t missing = amount - here;
   for (const RightsHolder& holder : all) {
     const bool is_awaited = holder.replica.is_kin_of(self()) && !owns(holder.replica);
@@ -201,8 +263,9 @@ Status BoundedCounterRef::check_rights(std::int64_t amount, std::uint32_t at) co
 // Before `amount` of this replica's rights is used up: takes over those of its former ids if its
 // own account has less.
 Status BoundedCounterRef::gather(std::int64_t amount, std::uint32_t at) {
-  if (rights(store_->writers.self()) >= amount) return {};
-  if (Status enough = check_rights(amount, at); !enough.ok()) return enough;
+  const bool holds_enough = rights(store_->writers.self()) >= amount;
+  if (holds_enough && debt() == 0) return {};
+  if (Status enough = check_rights(amount, at); !enough.ok() || holds_enough) return enough;
   for (const RightsHolder& former : inherited()) REJOIN_TRY(take_over(former, at));
   return {};
 }
@@ -216,6 +279,10 @@ Status BoundedCounterRef::take_over(const RightsHolder& holder, std::uint32_t at
     return error_at(*store_, at, ErrorCode::out_of_range,
                     "this replica's share of an account would exceed 64 bits");
   }
+  const Sequence seen = last_write_of_holder(*store_, store_->tree.node(account));
+  store_->writes.put(
+      store_->tree.find_or_create_child(at, Type::reg, takeover_key_of(holder.replica)),
+      Value(static_cast<std::int64_t>(seen)));
   store_->writes.counter_add(account, -holder.rights);
   store_->writes.counter_add(own, holder.rights);
   return {};
@@ -354,6 +421,10 @@ Result<std::int64_t> BoundedCounterRef::answer(std::int64_t keep) {
     given += amount;
   }
   return given;
+}
+
+std::set<Path> take_overdrawn_counters(Document& document) {
+  return ViewAccess::store(document.root())->cells.take_overdrawn();
 }
 
 }  // namespace rejoin

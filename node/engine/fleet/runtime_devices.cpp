@@ -17,7 +17,7 @@ Status Runtime::record(const std::string& space, const std::function<Status(Core
     const auto core = core_.move();
     if (core.is_closing()) return node_stopped();
     if (Status written = write(*core); !written) return written;
-    recorded.clock = core->document(space).clock();
+    if (!options_.directory.empty()) recorded.clock = core->document(space).clock();
     core.publish(true);
   }
   if (Status durable = wait(space, recorded, record_durable_within); !durable) return durable;
@@ -61,13 +61,9 @@ Status Runtime::revoke_device(const std::string& name, const std::string& author
   return revoked;
 }
 
-Status Runtime::confirm_restore() {
-  {
-    const auto core = core_.move();
-    if (core.is_closing()) return node_stopped();
-    REJOIN_TRY(core->confirm_restore(time_now()));
-    core.publish(true);
-  }
+Status Runtime::confirm_restore(bool releases_rights) {
+  REJOIN_TRY(record(options_.devices.empty() ? members_space : devices_space,
+                    [&](Core& core) { return core.confirm_restore(time_now(), releases_rights); }));
   // That thread owns the file of the node identity.
   return network_.ask([&](transport::ZmqTransport&) {
     const std::optional<Badge> badge = core_.read()->badge();
@@ -81,6 +77,16 @@ Status Runtime::discard_local_held_write(const std::string& space, const std::st
   Status discarded = core->discard_local_held_write(space, id, time_now());
   core.publish(true);
   return discarded;
+}
+
+Status Runtime::remove_member(const std::string& member, const std::string& author) {
+  REJOIN_TRY(peers().remove_member(member, author));
+  return record(members_space, [](Core& /*core*/) { return Status(); });
+}
+
+Status Runtime::admit_member(const std::string& member, const std::string& author) {
+  return record(members_space,
+                [&](Core& core) { return core.admit_member(member, author, time_now()); });
 }
 
 Status Runtime::merge_cluster(const std::string& peer, const std::string& author) {

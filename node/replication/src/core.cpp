@@ -40,6 +40,7 @@ Status Core::Impl::load(StoredSpace& stored) {
     uplink.restore_grant();
     held.restore();
     local_held.restore();
+    debt_ledger.restore();
     return {};
   }
   if (const std::string& owner = identities.former_owner(); !owner.empty()) {
@@ -275,7 +276,18 @@ void Core::set_endpoint(const std::string& endpoint, Now now) {
 }
 
 Status Core::remove_member(const std::string& member, const std::string& author, Now now) {
-  return impl_->run(now, [&] { return impl_->absences.remove(member, author); });
+  return impl_->run(now, [&] {
+    return member == options().name ? impl_->absences.remove(member, author)
+                                    : impl_->membership.expel(member, author);
+  });
+}
+
+Status Core::admit_member(const std::string& member, const std::string& author, Now now) {
+  return impl_->run(now, [&] { return impl_->membership.admit(member, author); });
+}
+
+bool Core::is_removed_member(const std::string& name) const {
+  return impl_->identities.is_removed(name);
 }
 
 Status Core::recall_members(const std::vector<std::string>& members, Now now) {

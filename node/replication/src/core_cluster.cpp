@@ -132,6 +132,9 @@ std::vector<std::string> Core::peer_problems(Now now) const {
   if (std::string limit = impl_->neighbours.leaf_limit_problem(now); !limit.empty())
     problems.push_back(std::move(limit));
   std::ranges::move(impl_->identities.refused_clusters(now), std::back_inserter(problems));
+  if (impl_->devices.may_lack_revocations)
+    problems.push_back(std::string("this hub ") + unconfirmed_restore_text);
+  std::ranges::move(impl_->debt_ledger.problems(), std::back_inserter(problems));
   for (const std::string& member :
        blocking_members(impl_->node, impl_->view, impl_->catalog, impl_->driver)) {
     std::string& text =
@@ -174,6 +177,14 @@ std::vector<std::string> Core::members_stalled_by_sorted_sets() const {
 
 std::vector<std::string> Core::remarks() const {
   std::vector<std::string> texts = impl_->recovery.remarks();
+  std::ranges::move(impl_->identities.refused_members(), std::back_inserter(texts));
+  for (const std::string& name : impl_->devices.known_names()) {
+    const Status site = impl_->devices.check_site(options().devices, name);
+    if (site) continue;
+    texts.push_back("devices with ambiguous names are refused, such as '" + name +
+                    "': " + site.error().message);
+    break;
+  }
   if (counters().divergences > 0) {
     texts.emplace_back(
         "a state has diverged since this node started; `rejoin held list` shows the values that "
@@ -187,8 +198,12 @@ std::vector<std::string> Core::remarks() const {
   return texts;
 }
 
-Status Core::confirm_restore(Now now) {
-  return impl_->run(now, [&] { return impl_->recovery.confirm(); });
+// A hub's devices could not answer before, so by default it continues to wait for them.
+Status Core::confirm_restore(Now now, bool releases_rights) {
+  return impl_->run(now, [&]() -> Status {
+    Status confirmed = impl_->recovery.confirm(releases_rights || options().devices.empty());
+    return impl_->devices.may_lack_revocations ? impl_->registry.confirm_revocations() : confirmed;
+  });
 }
 
 }  // namespace rejoin::node

@@ -79,7 +79,8 @@ struct Core::Impl {
   // What replica/ sees
   HubTimes hubs;
   RestoreWait restore_wait;
-  const NodeView view{peers, members, devices, log, timekeeper, hubs, restore_wait};
+  Debts debts;
+  const NodeView view{peers, members, devices, log, timekeeper, hubs, restore_wait, debts};
 
   // catalog/
   DormantIndex dormant{context, log};
@@ -96,6 +97,7 @@ struct Core::Impl {
   Dormancy dormancy{context, {agenda, catalog, dormant, driver, loads, log, peers, waker}};
   Opener opener{context, {catalog, driver, peers, sender, waker}};
   HeldLedger held{catalog, devices, opener};
+  DebtLedger debt_ledger{catalog, debts, opener};
   LocalHeldWrites local_held{context, catalog, opener};
   RangeWalk walk{context, {catalog, dormancy, dormant, driver, leases, log, peers, sender}};
   AntiEntropy anti_entropy{
@@ -123,8 +125,8 @@ struct Core::Impl {
   NeighbourSearch search{context, {gossip, members, neighbours, peers, rare}};
   Uplink uplink{context, {catalog, hellos, links, members, neighbours, opener, peers, removals, reporter}};
   Membership membership{context,
-                        {anti_entropy, catalog, devices, dormant, driver, links, members, neighbours,
-                         opener, peers, rare, succession, timekeeper}};
+                        {anti_entropy, catalog, devices, dormant, driver, links, members,
+                         neighbours, opener, peers, rare, sender, succession, timekeeper}};
   Absences absences{context, {catalog, gossip, members, membership, peers}};
   Registry registry{context,
                     {catalog, driver, hellos, devices, members, neighbours, opener, peers, sender}};
@@ -133,8 +135,8 @@ struct Core::Impl {
   Departure departure{context, {catalog, dormancy, dormant, members, membership, peers, search}};
 
   // Routing
-  EffectRouter router{{catalog, clocks, driver, gossip, held, links, local_held, log, membership, opener, peers, rare,
-                       registry, removals, succession}};
+  EffectRouter router{{catalog, clocks, debt_ledger, driver, gossip, held, links, local_held, log,
+                       membership, opener, peers, rare, registry, removals, succession}};
   Inbox inbox{context,
               {admission, anti_entropy, catalog,  clocks,  dormant, driver,     gossip,     handshake,
                hellos, leases,   links,        loads,    members, membership, neighbours, opener,

@@ -61,7 +61,7 @@ std::map<std::string, std::size_t> Core::room_wanted() const {
 bool Core::Impl::is_listed(const Peer& peer, Now now) const {
   if (!peer.policy.primary) return false;
   if (peer.configured || peer.alive || (peer.belongs && !members.has_overlay())) return true;
-  const bool is_isolated = peers.connected_since == never;
+  const bool is_isolated = std::ranges::none_of(peers.all(), &Peer::alive);
   const bool is_sought = members.entries.size() <= 1 && (is_isolated || !context.grant) &&
                          context.hubs.contains(peer.name);
   // A leaf that no hub accepts shows their reasons.

@@ -1,6 +1,7 @@
 // Passes each cluster effect of a replica (replica/effects.h) to the part that handles it.
 #pragma once
 
+#include "catalog/debt_ledger.h"
 #include "catalog/local_held_writes.h"
 #include "catalog/removals.h"
 #include "cluster/membership.h"
@@ -14,6 +15,7 @@ class EffectRouter {
   struct Uses {
     Catalog& catalog;
     WallClocks& clocks;
+    DebtLedger& debts;
     Driver& driver;
     Gossip& gossip;
     HeldLedger& held;

@@ -1,4 +1,4 @@
-// Commands with which an operator accepts the risk of spending escrow rights twice.
+// Commands with which an operator lets nodes in again, or uses escrow rights that may be spent.
 #include <algorithm>
 #include <map>
 #include <string>
@@ -16,7 +16,13 @@ namespace {
 using nlohmann::json;
 
 json confirm_restore(Request& request) {
-  require(request.node().confirm_restore());
+  require(request.node().confirm_restore(request.fields.boolean("release_rights")));
+  return {};
+}
+
+json admit_member(Request& request) {
+  require(
+      request.node().admit_member(request.fields.text("member"), request.fields.text("author")));
   return {};
 }
 
@@ -84,9 +90,11 @@ Response reclaim_rights(Request& request) {
 std::vector<Command> recovery_commands() {
   using namespace declared;
   return {
+      {"admit_member", Needs::everything, "Let a removed member join the cluster again",
+       "member: text, author: text = ''", "", blocking<admit_member>},
       {"confirm_restore", Needs::everything,
-       "Stop waiting for other nodes after a restore, at the risk of overspending", "", "",
-       blocking<confirm_restore>},
+       "After a restore, let a hub admit devices, or stop waiting for other nodes",
+       "release_rights: boolean = false", "", blocking<confirm_restore>},
       {"reclaim_rights", Needs::everything,
        "Take the escrow rights of a node that is gone, at the risk of overspending",
        "space: text, path: path, holder: text, " + commit, committed + "reclaimed: integer",

@@ -185,6 +185,10 @@ void Fleet::restore(NodeIndex node, const std::function<bool()>& install) {
   world_.count(layout_.role(node) == FleetRole::hub ? "hubs restored" : "backups restored", 1);
   host(node).mark_restored();
   world_.restart(node);
+  if (layout_.role(node) != FleetRole::hub || !options_.rules) return;
+  has_restored_hub_ = true;
+  check_devices_stay_out(node, world_.now());
+  world_.after(random_.exponential(options_.hub_restored_every), [this] { confirm_restores(); });
 }
 
 void Fleet::cut_uplink(const FleetLayout::Site& site, bool is_cut) {

@@ -71,6 +71,8 @@ class Fleet final : public Workload {
   void restore(NodeIndex node, const std::function<bool()>& install);
   // ---- fleet_accidents.cpp ----
   void plan_hub_restores();
+  void check_devices_stay_out(NodeIndex hub, Duration restored_at);
+  void confirm_restores();
   void note_change(const Host& changed, const std::string& space);
   bool may_diverge(const std::string& space) const;
   void damage_later();
@@ -113,6 +115,8 @@ class Fleet final : public Workload {
   bool has_moved_ = false;
   bool is_first_hub_cut_ = false;
   bool has_lost_hub_ = false;
+  bool has_restored_hub_ = false;
+  Duration confirmed_at_{-1};  // when an operator last confirmed a restore
   bool have_all_returned_ = false;
   std::uint64_t hub_cells_max_ = 0;
   std::uint64_t hub_bytes_max_ = 0;

@@ -10,6 +10,8 @@ namespace rejoin::simulation {
 
 namespace {
 
+constexpr Duration restore_check_interval = std::chrono::milliseconds(50);
+
 // Every variant takes two dots, so a node that has one ignores the others.
 EventPtr equivocal_event(const ReplicaId& writer, std::uint64_t variant) {
   Document document(writer);
@@ -38,6 +40,38 @@ void Fleet::plan_hub_restores() {
         restore(hub, install);
       });
     });
+  }
+}
+
+// Only the operator, or a write of another hub to the registry, can let devices in again.
+void Fleet::check_devices_stay_out(NodeIndex hub, Duration restored_at) {
+  const Host& restored = host(hub);
+  if (world_.healing() || confirmed_at_ >= restored_at || !restored.up()) return;
+  const std::vector<std::string> heard = restored.core().heard(catalogue_space);
+  const auto is_hub = [&](const std::string& name) { return fleet_role(name) == FleetRole::hub; };
+  if (std::ranges::any_of(restored.core().heard(node::members_space), is_hub)) return;
+  if (const auto device = std::ranges::find_if_not(heard, is_hub); device != heard.end()) {
+    return world_.fail(Promise::permissions, restored.name() + " admits " + *device +
+                                                 " before its restore has been confirmed");
+  }
+  world_.after(restore_check_interval,
+               [this, hub, restored_at] { check_devices_stay_out(hub, restored_at); });
+}
+
+// As an operator does when the health of a hub asks for it.
+void Fleet::confirm_restores() {
+  const auto asks_for_it = [](const std::string& problem) {
+    return problem.find("rejoin confirm-restore") != std::string::npos;
+  };
+  for (const NodeIndex index : layout_.hubs()) {
+    Host& hub = host(index);
+    if (!has_restored_hub_ || !world_.reachable(index) ||
+        std::ranges::none_of(hub.core().peer_problems(hub.local_now()), asks_for_it)) {
+      continue;
+    }
+    confirmed_at_ = world_.now();
+    world_.moment("the restore of " + hub.name() + " is confirmed");
+    hub.operate([&](node::Core& core) { (void)core.confirm_restore(hub.local_now()); });
   }
 }
 
@@ -82,6 +116,8 @@ void Fleet::damage(const FleetLayout::Space& space) {
 
 bool Fleet::explains(const Host& host, const node::Notice& notice) const {
   using Kind = node::Notice::Kind;
+  if (notice.kind == Kind::rejected)
+    return has_restored_hub_ && notice.detail.find("confirm-restore") != std::string::npos;
   if (notice.kind != Kind::divergence && notice.kind != Kind::repaired) return false;
   if (may_diverge(notice.space)) return true;
   // A divergence in this space would have been reported before its repair.

@@ -23,14 +23,10 @@ Status Fleet::use_budget(Host& writer, const std::string& space) {
 
 void Fleet::check_budget(const Host& host, const std::string& space) {
   if (!options_.budgets) return;
-  const Document& document = host.document(space);
-  const BoundedCounterView budget = document.root().bounded_counter(budget_name);
-  for (const auto& [writer, sequence] : document.clock_with_retired()) {
-    if (budget.rights(writer) >= 0) continue;
-    return world_.fail(Promise::bound, host.name() + " shows that the rights of " +
-                                           writer.short_name() + " in " + space +
-                                           " were spent twice");
-  }
+  const std::int64_t debt = host.document(space).root().bounded_counter(budget_name).debt();
+  if (debt == 0) return;
+  world_.fail(Promise::bound, host.name() + " shows that " + std::to_string(debt) + " rights in " +
+                                  space + " were spent twice");
 }
 
 }  // namespace rejoin::simulation

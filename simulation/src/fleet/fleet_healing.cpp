@@ -43,6 +43,7 @@ void Fleet::heal() {
 
 std::string Fleet::settle() {
   discard_local_held_writes();
+  confirm_restores();
   std::string why_not = unsettled();
   if (!why_not.empty()) return why_not;
   if (std::exchange(have_all_returned_, true)) return options_.moves ? settle_move() : "";

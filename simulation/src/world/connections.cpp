@@ -57,7 +57,8 @@ std::optional<NodeIndex> Connections::route(Host& from, NodeIndex named,
 }
 
 bool Connections::may_reject(const Host& host, const std::string& peer) const {
-  return is_impersonating_ || may_reject_.contains(std::minmax(host.member_name(), peer));
+  return is_impersonating_ || may_reject_.contains(std::minmax(host.member_name(), peer)) ||
+         world_.members_.was_taken_out(host.member_name()) || world_.members_.was_taken_out(peer);
 }
 
 void Connections::note_refused_leaf(const Host& from, const node::Send& rejection) {

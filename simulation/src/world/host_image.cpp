@@ -18,7 +18,7 @@ void Host::forget_badge() { options_.core.badge = complete({}); }
 
 void Host::mark_restored() {
   if (std::optional<node::Badge>& badge = options_.core.badge)
-    badge->restore = node::Badge::Restore{};
+    badge->restore = node::Badge::Restore{.backup_millis = random_.fork(life_).next() >> 24};
 }
 
 Host::Image Host::image() const {

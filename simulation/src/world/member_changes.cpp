@@ -12,6 +12,7 @@ namespace rejoin::simulation {
 namespace {
 constexpr Duration stopped_after_leave = std::chrono::seconds(2);
 constexpr Duration taken_out_after = std::chrono::seconds(5);
+constexpr Duration removal_check_interval = std::chrono::milliseconds(100);
 }  // namespace
 
 bool MemberChanges::are_found_out() const {
@@ -120,6 +121,10 @@ void MemberChanges::leave(NodeIndex node) {
     case 0:
       return gone_for_good(node);
     case 1:
+      if (random.coin()) {
+        take_out(member);
+        return check_stays_out(node, world_.now() + taken_out_after - stopped_after_leave);
+      }
       gone_for_good(node);
       world_.queue_.after(taken_out_after, [this, member] { take_out(member); });
       return;
@@ -131,10 +136,28 @@ void MemberChanges::leave(NodeIndex node) {
 
 void MemberChanges::take_out(const std::string& member) {
   for (const auto& host : world_.hosts_) {
-    if (world_.failed() || left_.contains(host->index()) || !world_.reachable(host->index()))
+    if (world_.failed() || left_.contains(host->index()) || !world_.reachable(host->index()) ||
+        host->member_name() == member) {
       continue;
+    }
+    taken_out_.insert(member);
     if (host->take_out(member)) return world_.moment(host->name() + " takes " + member + " out");
   }
+}
+
+void MemberChanges::check_stays_out(NodeIndex node, Duration stops_at) {
+  const std::string member = world_.hosts_[node]->member_name();
+  for (const auto& host : world_.hosts_) {
+    if (!host->up() || !host->core().is_removed_member(member)) continue;
+    for (const auto& [space, view] : host->spaces()) {
+      if (std::ranges::count(host->core().heard(space), member) == 0) continue;
+      return world_.fail(Promise::permissions, host->name() + " replicates " + space + " with " +
+                                                   member + ", which was removed");
+    }
+  }
+  if (world_.now() >= stops_at) return gone_for_good(node);
+  world_.queue_.after(removal_check_interval,
+                      [this, node, stops_at] { check_stays_out(node, stops_at); });
 }
 
 void MemberChanges::gone_for_good(NodeIndex node) {

@@ -25,6 +25,7 @@ class MemberChanges {
   bool joins_later(NodeIndex node) const;
   bool any_left() const { return !left_.empty(); }
   bool has_left(NodeIndex node) const { return left_.contains(node); }  // for good
+  bool was_taken_out(const std::string& member) const { return taken_out_.contains(member); }
 
  private:
   void join(NodeIndex node);
@@ -34,9 +35,12 @@ class MemberChanges {
   void gone_for_good(NodeIndex node);
   // By an operator, at some other node.
   void take_out(const std::string& member);
+  // The node keeps running until `stops_at`, and must get nothing from those that know its removal.
+  void check_stays_out(NodeIndex node, Duration stops_at);
 
   World& world_;
   std::set<NodeIndex> left_;
+  std::set<std::string> taken_out_;
   std::set<NodeIndex> changing_;  // during a turnover: leaving, or vacant
   Random turnover_random_{0};
   std::uint64_t newcomers_ = 0;

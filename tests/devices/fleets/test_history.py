@@ -2,7 +2,7 @@
 
 import re
 
-from hubs import SHOPS, agree, back_up, lose_and_restore
+from hubs import SHOPS, agree, back_up, lose_and_restore, output_of
 from real_nodes import wait_until
 
 RULES = SHOPS + '[[carry]]\nspaces = "shop-*"\nhistory = "full"\n'
@@ -62,6 +62,7 @@ def test_a_restored_hub_gets_its_own_events_back_from_a_device(chain):
         agree("shop-1", hub, shop)
     shop.stop()
     lose_and_restore(hub, backup)
+    output_of(hub.run("confirm-restore"))
     shop.start()
     agree("shop-1", hub, shop)
     wait_until(lambda: events(hub) == 3, "the events")

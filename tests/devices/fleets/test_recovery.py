@@ -70,6 +70,7 @@ def test_devices_that_were_enrolled_after_the_backup_return_and_lock_the_old_key
         agree(name, hub, device)
 
     assert "confirm-restore" in lose_and_restore(hub, backup)
+    output_of(hub.run("confirm-restore"))
     for name in later:
         hub.wait_for(name, "/sale", name)
         hub.wait_for_state(name, "synced")
@@ -77,11 +78,7 @@ def test_devices_that_were_enrolled_after_the_backup_return_and_lock_the_old_key
     stolen.start()
     stolen.wait_for_health("rejects this node's public key")
 
-    assert "may have lost later revocations" in hub.health()
-    output_of(hub.run("confirm-restore"))
-    hub.kill()
-    hub.start()
-    assert "restored" not in hub.health()
+    wait_until(lambda: "restore" not in hub.health())
     assert "not restored" in error_of(stolen.run("confirm-restore"))
 
 
@@ -100,6 +97,7 @@ def test_a_restored_hub_spends_only_where_all_devices_have_answered(chain):
     shops["shop-3"].stop()
 
     lose_and_restore(hub, backup)
+    output_of(hub.run("confirm-restore"))
     wait_until(lambda: spends(hub, "shop-1", 1))
     assert hub.get("shop-1", "/budget") == 39
     assert not spends(hub, "shop-2", 1)
@@ -109,8 +107,35 @@ def test_a_restored_hub_spends_only_where_all_devices_have_answered(chain):
     wait_until(lambda: spends(hub, "shop-2", 1))
     assert hub.get("shop-2", "/budget") == 39
     assert not spends(hub, "shop-3", 1)
-    output_of(hub.run("confirm-restore"))
+    output_of(hub.run("confirm-restore", "--release-rights"))
     wait_until(lambda: spends(hub, "shop-3", 1))
+
+
+def test_a_restored_hub_admits_no_device_before_its_revocations_are_confirmed(chain):
+    hub = chain.hub()
+    stolen, honest = chain.device(hub, "shop-1"), chain.device(hub, "shop-2")
+    token = hub.invite("shop-3")
+    backup = back_up(hub)
+    output_of(hub.run("devices", "revoke", "shop-1"))
+    stolen.put("shop-1", "/refund", 1)
+
+    assert "admits no device" in lose_and_restore(hub, backup)
+    hub.kill()
+    hub.start()
+    hub.put("catalogue", "/price", 5)
+    for node in hub, stolen, honest:
+        node.wait_for_health("`rejoin confirm-restore`")
+    assert hub.run("health").returncode == 1
+    late = chain.host("late")
+    late.config_file.unlink()
+    assert "confirm-restore" in error_of(late.run("enrol", token, "--directory", late.directory))
+
+    output_of(hub.run("devices", "revoke", "shop-1"))
+    output_of(hub.run("confirm-restore"))
+    hub.kill()
+    hub.start()
+    honest.wait_for("catalogue", "/price", 5)
+    assert stolen.get("catalogue", "/price") is hub.get("shop-1", "/refund") is None
 
 
 def test_a_restored_hub_without_configured_peers_waits_for_the_members_of_its_backup(chain):

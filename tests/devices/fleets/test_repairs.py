@@ -19,6 +19,7 @@ def test_a_device_returns_to_the_catalogue_of_its_restored_hub_and_holds_the_res
     hub.write("catalogue", put("/tea", 9), put("/cake", 8), put("/ann", "her address"))
     agree("catalogue", hub, shop)
     lose_and_restore(hub, backup)
+    output_of(hub.run("confirm-restore"))
     hub.put("catalogue", "/milk", 3)
 
     agree("catalogue", hub, shop)

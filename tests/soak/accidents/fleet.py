@@ -103,6 +103,8 @@ class Fleet:
         only_here = self.destroy_disk(node)
         output_of(node.run("restore", self.random.choice(self.backups[node])))
         self.start(node)
+        if node in self.hubs:  # the disks of revoked devices no longer exist
+            output_of(node.run("confirm-restore"))
         self.ledger.destroyed |= only_here - labels_on(node)
 
     def wipe(self, hub):

@@ -218,6 +218,8 @@ class Fleet:
             backups.remove(later)
             later.file.unlink()
         node.start()
+        if node in self.hubs:
+            output_of(node.run("confirm-restore"))
 
     def _store_key(self, node):
         return self.folder / f"{node.name}.store-key"

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -69,6 +70,9 @@ std::optional<Path> find_sorted_set(const Document& document);
 // False if the document has had no bounded counter or budget since it was created or loaded, so
 // that Document::inherit() would change nothing. O(1).
 bool may_hold_rights(const Document& document);
+// The bounded counters in which an event or a delta has left a negative account since the last
+// call. Only these can have got a BoundedCounterView::debt().
+std::set<Path> take_overdrawn_counters(Document& document);
 
 // Like Document::become(), but keeps exactly the ids that Document::inherit() has inherited. Ids of
 // the lineage that have written since then belong to another copy of the store.

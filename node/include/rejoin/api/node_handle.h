@@ -107,10 +107,13 @@ class NodeHandle {
   // Returns the members of the cluster and their liveness, by name.
   std::vector<MemberStatus> all_members() const;
   std::vector<MemberStatus> members() const;  // the same with an overlay; empty without
-  // Removes a member; it joins again if it returns. Remove this node itself before it stops for
-  // good, so that the others do not wait for it. Returns `not_found` for an unknown name. Without
-  // an overlay that is `invalid_argument`, as is a name in NodeOptions::peers.
+  // Removes a member, and all members refuse its name until admit_member(). Remove this node itself
+  // before it stops for good, so that the others do not wait for it; it may then join again.
+  // Returns `not_found` for an unknown name. Without an overlay that is `invalid_argument`, as is a
+  // name in NodeOptions::peers. Both return when the change is durable here.
   Status remove_member(const std::string& member, const std::string& author = "");
+  // Lets a removed member join again. Returns `not_found` if the name is not refused.
+  Status admit_member(const std::string& member, const std::string& author = "");
   // Ranks the reachable nodes for a session, best first (rejoin/node/affinity.h). Those in
   // `region`, by default this node's, come first. Leaves are omitted, so the list is empty on a
   // leaf that is offline. If the link to the best node is idle, this blocks for a round trip, or
@@ -138,9 +141,9 @@ class NodeHandle {
                                        std::chrono::milliseconds valid_for,
                                        const std::string& author = "");
 
-  // After a restore from a backup: lets the node use its escrow rights without waiting for the
-  // nodes that have not answered, and ends the reminders of health().
-  Status confirm_restore();
+  // After a restore from a backup: a hub admits devices again. Any other node, and a hub with
+  // `releases_rights`, uses its escrow rights without waiting for the nodes that have not answered.
+  Status confirm_restore(bool releases_rights = false);
   // On a device: the values of a read-only space that a repair has replaced. No other node has
   // them.
   std::vector<HeldWrite> local_held_writes(const std::string& space) const;

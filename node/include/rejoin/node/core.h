@@ -50,9 +50,12 @@ inline constexpr std::uint64_t link_bytes_per_second_max = std::uint64_t{1} << 4
 // The space in which a cluster keeps who its members are: a map by node name. A node enters itself
 // when it starts, and anybody may take one out. Whoever hosts a core opens it with the others.
 inline constexpr char members_space[] = "rejoin.members";
+// A map in members_space, with a max_register for each name that was ever removed by hand. Each
+// removal and each admission adds 1, so the name is refused while its value is odd.
+inline constexpr char removed_members_map[] = "removed";
 // The hubs' records of their devices (DeviceRecord). A core that has device rules opens it.
 inline constexpr char devices_space[] = "rejoin.devices";
-// What a leaf remembers about its hubs, and a hub about held writes. It is never replicated.
+// What a node remembers about its hubs, held writes and overspent counters. It is never replicated.
 inline constexpr char local_space[] = "rejoin.local";
 inline bool is_system_space(std::string_view name) {
   return name == members_space || name == devices_space || name == local_space;
@@ -98,8 +101,9 @@ struct Badge {
     std::uint64_t backup_millis = 0;
     std::vector<std::string> members = {};  // at that time
     bool is_answered = false;   // by all nodes that may have later writes, so rights can be used
-    bool is_confirmed = false;  // by the operator
+    bool is_confirmed = false;  // by the operator, so a hub admits devices
     bool knows_claims = false;  // that the node made before it lost its disk
+    std::map<std::string, std::int64_t> removals = {};  // the backup's removed_members_map
 
     friend bool operator==(const Restore&, const Restore&) = default;
   };
@@ -614,10 +618,12 @@ class Core {
   bool is_in_doubt(const std::string& peer) const;
   // OverlayOptions::endpoint, where it is known later only.
   void set_endpoint(const std::string& endpoint, Now now);
-  // Takes a member out of members_space, for good or until it comes back: one that comes back
-  // enters itself again. `not_found` when it is none. Of this node itself: it takes its leave, and
-  // does not enter itself again until it is started anew.
+  // Removes a member from members_space, and all members refuse its name until admit_member().
+  // `not_found` when it is none. This node itself only leaves, and joins again after a restart.
   Status remove_member(const std::string& member, const std::string& author, Now now);
+  // `not_found` unless the name is refused.
+  Status admit_member(const std::string& member, const std::string& author, Now now);
+  bool is_removed_member(const std::string& name) const;
   // For a store that has data and no members: enters those who are known to share it. Others have
   // `member_away_after` to show before any member forgets what they would need.
   Status recall_members(const std::vector<std::string>& members, Now now);
@@ -696,9 +702,10 @@ class Core {
 
   // ---- Restores ----
 
-  // Ends the wait for other nodes and the reminders. `not_found` unless the store was restored.
-  Status confirm_restore(Now now);
-  // What the operator should check after a restore, and hubs whose rules differ from this one's.
+  // A hub admits devices again. Other nodes, and a hub with `releases_rights`, use their escrow
+  // rights without waiting for further answers. `not_found` if there is no restore to confirm.
+  Status confirm_restore(Now now, bool releases_rights = false);
+  // What the operator should know, although the node is healthy.
   std::vector<std::string> remarks() const;
 
   // ---- Outputs ----

@@ -138,7 +138,8 @@ std::vector<std::string> Absences::absent_leaves() const {
   const OpenSpace* space = uses_.catalog.member_list();
   if (space == nullptr || is_device()) return names;
   for (const Child& child : space->replica.document().root().map(absent_leaves_map).children()) {
-    if (!uses_.members.entries.contains(child.name)) names.push_back(child.name);
+    if (!uses_.members.entries.contains(child.name) && !uses_.members.removed.contains(child.name))
+      names.push_back(child.name);
   }
   return names;
 }

@@ -26,6 +26,10 @@ Status HubSettings::check_rules(const std::vector<DeviceRule>& rules) const {
                       "hub to make the member a device",
                       name);
   }
+  for (const std::string& name : uses_.index.known_names()) {
+    if (uses_.index.check_site(options().devices, name))
+      REJOIN_TRY(uses_.index.check_site(rules, name));
+  }
   return {};
 }
 
@@ -78,7 +82,8 @@ HubList HubSettings::list_hubs() const {
   HubList list;
   for (const auto& [name, keys] : options().public_keys) {
     const MemberEntry entry = uses_.members.entry_of(name);
-    if (entry.leaf || uses_.index.is_restricted(name)) continue;
+    if (entry.leaf || uses_.index.is_restricted(name) || uses_.members.removed.contains(name))
+      continue;
     const bool fits = list.hubs.size() < HubList::hubs_max &&
                       keys.size() <= HubList::keys_per_hub_max &&
                       entry.endpoint.size() <= transport::endpoint_bytes_max;

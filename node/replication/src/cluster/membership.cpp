@@ -35,17 +35,62 @@ void Membership::on_changed() {
   members.is_stale = true;
   members.review_in(read_delay +
                     read_delay_per_member * static_cast<std::int64_t>(members.entries.size()));
+  disconnect_removed();
+}
+
+std::int64_t Membership::removal_version_of(const std::string& name) const {
+  const OpenSpace* space = uses_.catalog.member_list();
+  return space != nullptr ? removal_version(*this, space->replica.document(), name) : 0;
+}
+
+// The handshake refuses them from now on.
+void Membership::disconnect_removed() {
+  for (const Peer& peer : uses_.peers.all()) {
+    if (peer.incarnation == 0 || !is_removal(removal_version_of(peer.name))) continue;
+    uses_.sender.discard([&](const std::string& receiver) { return receiver == peer.name; });
+    uses_.sender.reset(peer);
+    uses_.links.drop_waiting_events(peer);
+    if (uses_.members.has_overlay()) {
+      uses_.neighbours.part(peer, true);
+      continue;
+    }
+    const bool is_dialled = peer.configured;  // and must be again after an admission
+    uses_.links.close(peer);
+    if (!is_dialled) continue;
+    uses_.peers.edit(peer).configured = true;
+    uses_.peers.sync_by(peer, now() + options().exchange_interval);
+  }
+}
+
+// After a restore, the removals of the backup are written again, so that new members learn them.
+void Membership::read_removals() {
+  const Document& document = uses_.catalog.member_list()->replica.document();
+  std::set<std::string> names;
+  for (const Child& child : document.root().map(removed_members_map).children())
+    names.insert(child.name);
+  if (const Badge::Restore* restored = restore_record()) {
+    for (const auto& removal : restored->removals) {
+      names.insert(removal.first);
+      if (removal.second <= stored_removal_version(document, removal.first)) continue;
+      (void)write(options().name, "restores a removal", [&](Transaction& transaction) {
+        return set_removal_version(transaction, removal.first, removal.second);
+      });
+    }
+  }
+  std::erase_if(names, [&](const auto& name) { return !is_removal(removal_version_of(name)); });
+  uses_.members.removed = std::move(names);
 }
 
 void Membership::read() {
   MemberList& members = uses_.members;
   const OpenSpace* space = uses_.catalog.member_list();
   if (!space || !std::exchange(members.is_stale, false)) return;
+  read_removals();
   const MemberList::Entries former = std::move(members.entries);
   read_entries(space->replica.document().root());
   enter_self();
   std::erase_if(unentered_, [&](const auto& name) {
-    return members.entries.contains(name) || enter(name, "");
+    return members.entries.contains(name) || members.removed.contains(name) || enter(name, "");
   });
   read_complete_from(space->replica.document().root());
   members.device_patience = options().devices.empty() ? Micros{0} : options().member_away_after;
@@ -73,6 +118,7 @@ void Membership::read_entries(const MapView& root) {
   for (const Child& child : children) {
     if (child.type != Type::reg || !transport::is_valid_name(child.name)) continue;
     if (is_device() && child.name != options().name) continue;  // from when it was a member
+    if (uses_.members.removed.contains(child.name)) continue;   // it was entered concurrently
     const std::optional<Value> entry = root.reg(child.name).get();
     if (entry && entry->is_string())
       entries.emplace_hint(entries.end(), child.name, entry->as_string());
@@ -276,6 +322,32 @@ Status Membership::remove(const std::string& member, const std::string& author) 
   uses_.members.is_leaving |= is_self;
   if (!options().overlay) read();  // so that the next query shows it
   return {};
+}
+
+Status Membership::expel(const std::string& member, const std::string& author) {
+  const OpenSpace* space = uses_.catalog.member_list();
+  const std::int64_t version = removal_version_of(member);
+  const auto is_listed = [&](const MapView& root) {
+    return root.contains(member, Type::reg) || root.map(absent_leaves_map).flag(member).get();
+  };
+  if (!space || is_removal(version) || !is_listed(space->replica.document().root()))
+    return make_error(ErrorCode::not_found, "this cluster has no such member", member);
+  REJOIN_TRY(write(author, "is taken out", [&](Transaction& transaction) -> Status {
+    REJOIN_TRY(remove_member_from(transaction, member));
+    REJOIN_TRY(transaction.root().map(absent_leaves_map).remove(member, Type::enable_flag));
+    return set_removal_version(transaction, member, version + 1);
+  }));
+  read();  // so that the next query shows it
+  return {};
+}
+
+Status Membership::admit(const std::string& member, const std::string& author) {
+  const std::int64_t version = removal_version_of(member);
+  if (!is_removal(version))
+    return make_error(ErrorCode::not_found, "this node refuses no member with this name", member);
+  return write(author, "is admitted again", [&](Transaction& transaction) {
+    return set_removal_version(transaction, member, version + 1);
+  });
 }
 
 bool Membership::announce_stop() {

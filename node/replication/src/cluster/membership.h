@@ -28,6 +28,7 @@ class Membership : Part {
     Opener& opener;
     PeerTable& peers;
     const RareSpaces& rare;
+    Sender& sender;
     Succession& succession;
     const Timekeeper& timekeeper;
   };
@@ -38,7 +39,9 @@ class Membership : Part {
 
   void on_peer_up(const Peer& peer);
   Status recall(const std::vector<std::string>& members);
-  Status remove(const std::string& member, const std::string& author);
+  Status remove(const std::string& member, const std::string& author);  // it may join again
+  Status expel(const std::string& member, const std::string& author);   // until admit()
+  Status admit(const std::string& member, const std::string& author);
   // Marks this node's entry (MemberEntry::stop_mark). Returns whether that has been written.
   bool announce_stop();
   // Commits to members_space, which must be open.
@@ -48,6 +51,9 @@ class Membership : Part {
 
  private:
   std::string rules_line() const;
+  std::int64_t removal_version_of(const std::string& name) const;
+  void read_removals();
+  void disconnect_removed();
   void read_entries(const MapView& root);
   void read_complete_from(const MapView& root);
   void carry_spaces_of_members();

@@ -102,11 +102,13 @@ void Recovery::tick() {
 
 // ---- The operator ----
 
-Status Recovery::confirm() {
+Status Recovery::confirm(bool releases_rights) {
   Badge::Restore* restored = restore_record();
   if (restored == nullptr)
     return make_error(ErrorCode::not_found, "this node was not restored from a backup");
-  restored->is_answered = restored->is_confirmed = true;
+  restored->is_confirmed = true;
+  if (!releases_rights) return {};
+  restored->is_answered = true;
   set_wait({});
   return {};
 }
@@ -115,7 +117,7 @@ std::vector<std::string> Recovery::remarks() const {
   constexpr std::size_t names_max = 5;
   const Badge::Restore* restored = restore_record();
   std::vector<std::string> texts;
-  if (restored == nullptr || restored->is_confirmed) return texts;
+  if (restored == nullptr) return texts;
   const std::string start =
       "this node was restored from a backup of " + time_text(restored->backup_millis);
   std::vector<std::string> names(uses_.wait.members.begin(), uses_.wait.members.end());
@@ -129,12 +131,7 @@ std::vector<std::string> Recovery::remarks() const {
       text += " and " + std::to_string(names.size() - names_max) + " more";
     text +=
         " until they have synced; to accept the risk of spending rights twice, run `rejoin "
-        "confirm-restore`";
-  }
-  if (!options().devices.empty()) {
-    texts.push_back(start +
-                    ", and may have lost later revocations; check `rejoin devices list`, revoke "
-                    "those devices again, and run `rejoin confirm-restore`");
+        "confirm-restore --release-rights`";
   }
   return texts;
 }

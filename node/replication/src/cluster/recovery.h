@@ -22,7 +22,7 @@ class Recovery : Part {
   };
   Recovery(Context& context, const Uses& uses);
 
-  Status confirm();
+  Status confirm(bool releases_rights);
   std::vector<std::string> remarks() const;
 
   void tick();

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "common/permissions.h"
 #include "members/enrolment_proof.h"
 #include "rejoin/crdt/history.h"
 
@@ -68,7 +69,9 @@ Status Registry::invite(const std::string& name, DeviceRecord::Invitation invita
   const DeviceRecord known = find(name);
   if (invitation.alias.empty() && !known.is_removed) invitation.alias = known.alias;
   if (!invitation.alias.empty()) REJOIN_TRY(check_name(invitation.alias));
-  REJOIN_TRY(check_spaces_of(invitation.alias.empty() ? name : invitation.alias));
+  const std::string& spaces_name = invitation.alias.empty() ? name : invitation.alias;
+  REJOIN_TRY(check_unambiguous(options().devices, spaces_name));
+  REJOIN_TRY(check_spaces_of(spaces_name));
   return write(name, author, "invites a device",
                [&](MapRef record) { return device_record::write_invitation(record, invitation); });
 }
@@ -84,6 +87,12 @@ Status Registry::enrol(const std::string& name, const std::string& key) {
   if (invitation.expires_at_millis <= wall_millis()) {
     return refused("the token has expired; ask for a new one");
   }
+  if (uses_.index.may_lack_revocations) {  // or the record that this token was used
+    return make_error(ErrorCode::invalid_argument,
+                      "the hub '" + options().name + "' " + unconfirmed_restore_text, name);
+  }
+  REJOIN_TRY(
+      check_unambiguous(options().devices, invitation.alias.empty() ? name : invitation.alias));
   invitation.used_by = key;
   const device_record::Enrolment enrolment{
       key, std::max({wall_millis(), known.serial + 1, known.revoked_at_millis + 1}),
@@ -119,6 +128,12 @@ Status Registry::revoke(const std::string& name, const std::string& author, bool
                [&](MapRef record) {
                  return device_record::write_revocation(record, wall_millis(), is_removal);
                });
+}
+
+Status Registry::confirm_revocations() {
+  REJOIN_TRY(revocations_.confirm());
+  tick();
+  return {};
 }
 
 // ---- Observations ----
@@ -158,6 +173,8 @@ void Registry::tick() {
     return;
   }
   read();
+  const bool is_checked = revocations_.advance().ok();
+  check_revocations();
   const auto has_unwritten = [&] {
     return !uses_.index.unwritten_links.empty() || !uses_.index.unwritten_contacts.empty() ||
            !uses_.index.unwritten_holdings.empty();
@@ -167,6 +184,8 @@ void Registry::tick() {
   read();
   uses_.index.review_at =
       has_unwritten() ? std::max(uses_.index.write_at, now() + Micros{1}) : never;
+  if (!is_checked)
+    uses_.index.review_at = std::min(uses_.index.review_at, now() + options().exchange_interval);
 }
 
 // ---- Reading ----
@@ -216,6 +235,7 @@ void Registry::read() {
     uses_.members.is_stale = true;
     uses_.members.review_in(Micros{1});
   }
+  check_revocations();
   if (has_other_keys) {
     ++context().keys_version;
     disconnect_revoked();
@@ -244,6 +264,14 @@ void Registry::apply_alias(const std::string& name) {
     if (peer.name != name) continue;
     if (peer.incarnation != 0) uses_.neighbours.part(peer, true);
     uses_.peers.update_policy(peer);
+  }
+}
+
+void Registry::check_revocations() {
+  revocations_.read();
+  if (!uses_.index.may_lack_revocations) return;
+  for (const Peer& peer : uses_.peers.devices()) {
+    if (peer.incarnation != 0) uses_.neighbours.part(peer, true);
   }
 }
 

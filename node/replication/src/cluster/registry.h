@@ -7,6 +7,7 @@
 #include <string>
 
 #include "cluster/neighbours.h"
+#include "cluster/revocation_check.h"
 #include "rejoin/crdt/types/map.h"
 
 namespace rejoin::node {
@@ -24,7 +25,10 @@ class Registry : Part {
     PeerTable& peers;
     Sender& sender;
   };
-  Registry(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
+  Registry(Context& context, const Uses& uses)
+      : Part(context),
+        uses_(uses),
+        revocations_(context, {uses.catalog, uses.driver, uses.index, uses.opener}) {}
 
   // ---- Commands, as in Core ----
   Status invite(const std::string& name, DeviceRecord::Invitation invitation,
@@ -32,6 +36,7 @@ class Registry : Part {
   Status enrol(const std::string& name, const std::string& key);
   Result<std::string> prove(std::string_view bytes);
   Status revoke(const std::string& name, const std::string& author, bool is_removal);
+  Status confirm_revocations();
 
   void on_changed();  // devices_space
   void read();        // updates the DeviceIndex without waiting for the next tick
@@ -50,9 +55,11 @@ class Registry : Part {
   Names names_to_read(const Replica& replica);
   void correct_link(const std::string& name, const DeviceRecord& record);
   void apply_alias(const std::string& name);
+  void check_revocations();
   void disconnect_revoked();
 
   const Uses uses_;
+  RevocationCheck revocations_;
   Clock read_clock_;  // of devices_space, at the last reading
 };
 

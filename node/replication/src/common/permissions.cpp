@@ -34,21 +34,26 @@ std::string fill_placeholders(std::string_view pattern, std::string_view name,
   return filled;
 }
 
-// Returns the leftmost, shortest part of the name that matches {site}. The result is empty if the
-// pattern has no {site}, and unset if the name does not match.
-std::optional<std::string_view> site_in(std::string_view pattern, std::string_view name) {
+// Returns up to two different parts of the name that {site} can match, and none if the name does
+// not match. If the pattern has no {site}, the only part is empty.
+std::vector<std::string_view> sites_in(std::string_view pattern, std::string_view name) {
+  std::vector<std::string_view> sites;
   const std::size_t at = pattern.find(site_placeholder);
   if (at == std::string_view::npos) {
-    return matches(pattern, name) ? std::optional(std::string_view()) : std::nullopt;
+    if (matches(pattern, name)) sites.emplace_back();
+    return sites;
   }
   const std::string_view after = pattern.substr(at + site_placeholder.size());
   for (std::size_t begin = 0; begin < name.size(); ++begin) {
     if (!matches(pattern.substr(0, at), name.substr(0, begin))) continue;
     for (std::size_t end = begin + 1; end <= name.size(); ++end) {
-      if (matches(after, name.substr(end))) return name.substr(begin, end - begin);
+      if (!matches(after, name.substr(end))) continue;
+      const std::string_view site = name.substr(begin, end - begin);
+      if (sites.empty() || site != sites.front()) sites.push_back(site);
+      if (sites.size() > 1) return sites;
     }
   }
-  return std::nullopt;
+  return sites;
 }
 
 Status check_space_patterns(const std::vector<std::string>& patterns, bool has_site,
@@ -112,20 +117,36 @@ bool Permissions::votes_in(std::string_view space) const {
 std::optional<Permissions> permissions_of(std::span<const DeviceRule> rules,
                                           std::string_view name) {
   for (const DeviceRule& rule : rules) {
-    const std::optional<std::string_view> site = site_in(rule.names, name);
-    if (!site) continue;
-    Permissions permissions{.site = std::string(*site), .space_bytes_max = rule.space_bytes_max};
+    const std::vector<std::string_view> sites = sites_in(rule.names, name);
+    if (sites.empty()) continue;
+    if (sites.size() > 1) return Permissions();
+    const std::string_view site = sites.front();
+    Permissions permissions{.site = std::string(site), .space_bytes_max = rule.space_bytes_max};
     if (name.find('*') != std::string_view::npos) return Permissions();  // it would be a wildcard
     for (const std::string& pattern : rule.read) {
-      permissions.read.push_back(fill_placeholders(pattern, name, *site));
+      permissions.read.push_back(fill_placeholders(pattern, name, site));
     }
     for (const std::string& pattern : rule.write) {
-      permissions.write.push_back(fill_placeholders(pattern, name, *site));
+      permissions.write.push_back(fill_placeholders(pattern, name, site));
       if (permissions.write.back() != pattern) permissions.vote.push_back(permissions.write.back());
     }
     return permissions;
   }
   return std::nullopt;
+}
+
+Status check_unambiguous(std::span<const DeviceRule> rules, std::string_view name) {
+  for (const DeviceRule& rule : rules) {
+    const std::vector<std::string_view> sites = sites_in(rule.names, name);
+    if (sites.empty()) continue;
+    if (sites.size() == 1) break;
+    return make_error(ErrorCode::invalid_argument,
+                      "the [[devices]] rule \"" + rule.names + "\" can read the site as \"" +
+                          std::string(sites[0]) + "\" or as \"" + std::string(sites[1]) +
+                          "\"; choose a name or a rule that allows only one reading",
+                      std::string(name));
+  }
+  return {};
 }
 
 std::vector<std::string> writable_patterns(const DeviceRule& rule) {

@@ -14,6 +14,9 @@ namespace rejoin::node {
 // No pattern matches a space with the reserved prefix.
 bool any_pattern_matches(const std::vector<std::string>& patterns, std::string_view space);
 std::vector<std::string> readable_patterns(const Permissions& permissions);
+// Fails if the rule that applies to the name finds more than one site in it. permissions_of() gives
+// such a name no spaces.
+Status check_unambiguous(std::span<const DeviceRule> rules, std::string_view name);
 
 // These are sent to other nodes, which compare them with their own.
 std::uint64_t hash_of(std::span<const DeviceRule> rules);

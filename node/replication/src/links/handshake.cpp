@@ -20,10 +20,17 @@ bool Handshake::admits(const Peer& peer, std::uint64_t process, const transport:
                             options().name + "'; upgrade it");
     return false;
   }
+  if (uses_.identities.is_removed(peer.name)) {
+    uses_.hellos.reject(peer.name, process, ErrorCode::invalid_argument,
+                        "'" + peer.name + "' was removed from the cluster; to let it in again, " +
+                            "run `rejoin members --admit " + peer.name + "` on '" + options().name +
+                            "'");
+    return false;
+  }
   if (peer.policy.trusted)
     return !hello.self || uses_.identities.admits(peer, process, *hello.self);
   if (is_device()) return own_grant().siblings.contains(peer.name);
-  const char* refusal = nullptr;
+  std::string refusal;
   if (uses_.devices.is_revoked(peer.name)) {
     refusal = "' was revoked; enrol it again";
   } else if (!permissions_of(options().devices, peer.name)) {
@@ -32,8 +39,12 @@ bool Handshake::admits(const Peer& peer, std::uint64_t process, const transport:
     refusal = "' has a name with the reserved prefix \"rejoin.\"; rename it";
   } else if (!hello.self || !hello.self->terms.rebases) {
     refusal = "' matches a [[devices]] rule, so it must be a leaf of this release or a later one";
+  } else if (Status site = uses_.devices.check_site(options().devices, peer.name); !site) {
+    refusal = "' has an ambiguous name: " + site.error().message;
+  } else if (uses_.devices.may_lack_revocations) {
+    refusal = "' must wait: '" + options().name + "' " + unconfirmed_restore_text;
   }
-  if (refusal == nullptr) return true;
+  if (refusal.empty()) return true;
   uses_.hellos.reject(peer.name, process, ErrorCode::invalid_argument,
                       "the device '" + peer.name + refusal);
   return false;

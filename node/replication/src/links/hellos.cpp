@@ -80,6 +80,7 @@ void Hellos::challenge(const Peer& peer, std::uint64_t process) {
 }
 
 void Hellos::challenge_if_due(const Peer& peer, std::uint64_t process) {
+  if (peer.policy.dependent && uses_.devices.may_lack_revocations) return;  // it contains a grant
   if (peer.challenged_at < Micros{0} ||
       now() - peer.challenged_at >= uses_.peers.resend_after(peer)) {
     challenge(peer, process);

@@ -34,6 +34,7 @@ class Identities : Part {
   void meet(const Peer& peer, const transport::Introduction& theirs);
 
   // ---- Clusters ----
+  bool is_removed(const std::string& name) const;  // by hand, and not admitted again
   void settle_cluster();
   Status merge_cluster(const std::string& peer, const std::string& author);
 
@@ -42,6 +43,7 @@ class Identities : Part {
 
   // ---- Diagnostics ----
   std::vector<std::string> refused_clusters(Now at) const;
+  std::vector<std::string> refused_members() const;
   std::vector<std::string> duplicate_names() const;
   std::string trouble_with(const Peer& peer, Now at) const;
 

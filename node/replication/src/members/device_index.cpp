@@ -30,6 +30,19 @@ std::string DeviceIndex::alias_of(const std::string& name) const {
   return record == records.end() ? "" : record->second.alias;
 }
 
+Status DeviceIndex::check_site(std::span<const DeviceRule> rules, const std::string& name) const {
+  const std::string alias = alias_of(name);
+  return check_unambiguous(rules, alias.empty() ? name : alias);
+}
+
+std::set<std::string> DeviceIndex::known_names() const {
+  std::set<std::string> names;
+  for (const auto& [name, record] : records) names.insert(name);
+  for (const auto& [name, keys] : options().public_keys) names.insert(name);
+  std::erase_if(names, [&](const auto& name) { return is_revoked(name) || !is_restricted(name); });
+  return names;
+}
+
 Permissions DeviceIndex::permissions_for(const std::string& name) const {
   const std::string alias = alias_of(name);
   return permissions_of(options().devices, alias.empty() ? name : alias).value_or(Permissions());

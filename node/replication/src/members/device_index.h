@@ -4,6 +4,7 @@
 
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,6 +13,10 @@
 #include "members/device_report.h"
 
 namespace rejoin::node {
+
+inline constexpr char unconfirmed_restore_text[] =
+    "admits no device, because a restore from a backup may have undone revocations; on the hub, "
+    "check `rejoin devices list`, revoke those devices again, and run `rejoin confirm-restore`";
 
 class DeviceIndex : Part {
  public:
@@ -26,6 +31,10 @@ class DeviceIndex : Part {
   static bool can_record(std::string_view name);
   bool is_revoked(const std::string& name) const;
   std::string alias_of(const std::string& name) const;
+  // Fails if the name, or its alias if it has one, is ambiguous under these rules.
+  Status check_site(std::span<const DeviceRule> rules, const std::string& name) const;
+  // The devices that have a key or an invitation, and are not revoked.
+  std::set<std::string> known_names() const;
   Permissions permissions_for(const std::string& name) const;
   Grant grant_for(const std::string& name) const;
   // Whether the device has connected, and its current or an earlier rule allows the space.
@@ -48,6 +57,7 @@ class DeviceIndex : Part {
   void note_holdings(const std::string& name, const DeviceReport* report, bool is_upgraded);
 
   DeviceRecords records;
+  bool may_lack_revocations = false;   // so no device is admitted (cluster/revocation_check.h)
   HubList hub_list;                    // for the grants
   bool are_replicas_upgraded = false;  // likewise
   // Observations are written in batches, at `write_at` or later.

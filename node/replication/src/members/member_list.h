@@ -59,6 +59,8 @@ class MemberList : Part {
 
   Entries entries;            // an encoded MemberEntry for each name
   std::uint64_t version = 0;  // grows when those or the roster change
+  // The names that were removed by hand, and are refused. `entries` omits them.
+  std::set<std::string> removed;
   Roster roster;
   Liveness liveness;
   Micros complete_from{0};  // until then, members that hold data may be missing from the list

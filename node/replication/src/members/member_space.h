@@ -1,11 +1,14 @@
 // What members_space holds besides the members' entries (docs/internals/formats.md).
 #pragma once
 
+#include <algorithm>
 #include <charconv>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "common/context.h"
 #include "rejoin/crdt/document.h"
 #include "rejoin/crdt/hash.h"
 #include "rejoin/crdt/transaction.h"
@@ -39,6 +42,28 @@ inline constexpr std::string_view merged_clusters_map = "merged_clusters";
 inline constexpr std::string_view absent_leaves_map = "absent";
 // A register for each lineage of replica ids. Its value is the node that claims the escrow rights.
 inline constexpr std::string_view claims_map = "claims";
+
+// The value of a name in removed_members_map, or 0.
+inline std::int64_t stored_removal_version(const Document& members, const std::string& name) {
+  const MapView removed = members.root().map(removed_members_map);
+  const std::optional<Value> version = removed.reg(name, Type::max_register).get();
+  return version && version->is_integer() ? version->as_integer() : 0;
+}
+// The same as this node applies it. A restore empties the member list, but keeps these values.
+inline std::int64_t removal_version(const Part& node, const Document& members,
+                                    const std::string& name) {
+  if (node.is_device() || name == node.options().name) return 0;
+  const std::int64_t stored = stored_removal_version(members, name);
+  const Badge::Restore* restored = node.restore_record();
+  if (restored == nullptr || !restored->removals.contains(name)) return stored;
+  return std::max(stored, restored->removals.at(name));
+}
+inline bool is_removal(std::int64_t version) { return version % 2 != 0; }
+inline Status set_removal_version(Transaction& transaction, const std::string& name,
+                                  std::int64_t version) {
+  MapRef removed = transaction.root().map(removed_members_map);
+  return removed.reg(name, Type::max_register).set(Value(version));
+}
 
 // Removes a member's entry and its claims.
 inline Status remove_member_from(Transaction& transaction, const std::string& member) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <boost/container/small_vector.hpp>
+#include <map>
 #include <string>
 #include <variant>
 #include <vector>
@@ -38,6 +39,11 @@ struct LinkEffect {
   std::string text = {};
 };
 
+// Of a bounded counter (debts.h). `covered`: it has a debt, but is not below its bound.
+enum class Balance : std::uint8_t { no_debt, covered, below_bound };
+using Balances = std::map<Path, Balance>;
+using Debts = std::map<std::string, Balances>;  // by space: the counters that have a debt
+
 // Something that concerns the cluster or other spaces. Core passes each to one part.
 namespace cluster_effect {
 struct MembersChanged {};
@@ -72,9 +78,12 @@ struct HoldLocally {  // values that a repair has replaced in a read-only space
   HeldWrite::Reason reason = HeldWrite::Reason::diverged;
   std::vector<ReplacedValues::Entry> entries;
 };
+struct BalancesRead {
+  Balances balances;
+};
 using Any = std::variant<MembersChanged, DevicesChanged, ReviewWriter, LineageLost, ClaimsConfirmed,
                          SpaceAbsent, RoundStalled, ShutOut, StoreSyncTime, EventTime, HeldCounted,
-                         HoldLocally>;
+                         HoldLocally, BalancesRead>;
 }  // namespace cluster_effect
 
 struct Effects {

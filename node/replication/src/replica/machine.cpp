@@ -9,6 +9,7 @@
 #include "replica/collection.h"
 #include "replica/copies.h"
 #include "replica/currency.h"
+#include "replica/debts.h"
 #include "replica/events.h"
 #include "replica/expired_entries.h"
 #include "replica/expiry.h"
@@ -150,12 +151,13 @@ void tick(Step& step) {
   if (replica.expiry.collect_at <= step.now()) expired_entries::visit(step);
   rounds::tick(step);
   held_count::tick(step);
+  debts::tick(step);
   next = std::min(next, collection::tick(step));
   for (const Peer& peer : step.audience()) {
     if (!step.node.peers.is_vacant(peer)) next = std::min(next, tick_peer(step, peer));
   }
-  replica.deadline =
-      std::min({next, replica.round.due, replica.expiry.collect_at, replica.count_held_at});
+  replica.deadline = std::min({next, replica.round.due, replica.expiry.collect_at,
+                               replica.count_held_at, replica.review_debts_at});
   REJOIN_ASSERT(replica.deadline > step.now());
 }
 
@@ -172,6 +174,7 @@ void finish(Step& step) {
 
   expiry::on_change(step);
   held_count::on_change(step);
+  debts::on_change(step);
   if (replica.kind == Replica::Kind::members)
     effects.cluster.emplace_back(cluster_effect::MembersChanged{});
   if (replica.kind == Replica::Kind::devices)

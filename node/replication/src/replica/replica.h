@@ -259,7 +259,8 @@ class Replica {
   } staleness;
 
   // ---- For the status of devices ----
-  Micros count_held_at = never;  // held_count.h
+  Micros count_held_at = never;    // held_count.h
+  Micros review_debts_at = never;  // debts.h
   AttachmentProgress attachments;
 
   // ---- What devices have added, for `space_bytes_max` ----

@@ -34,6 +34,7 @@ struct NodeView {
   const Timekeeper& time;
   const HubTimes& hubs;
   const RestoreWait& restore;
+  const Debts& debts;
 };
 
 class Step : public Part {

@@ -126,6 +126,7 @@ void prepare(Step& step) {
   replica.garbage.review_at = step.now();
   run_now(replica.garbage.retire_at);
   run_now(replica.count_held_at);
+  run_now(replica.review_debts_at);
   for (const Peer& peer : step.node.peers.all()) {
     if (Progress* progress = replica.find(peer)) run_now(progress->acks.due_at);
   }

@@ -39,8 +39,12 @@
 // Rights on a disk that is lost stay out of reach, since nobody can know how many of them were
 // used, unless an operator accepts that risk with reclaim().
 //
-// Under the counter are a `counter` for each holder and a `register` for each open request, both
-// named by the replica id; docs/internals/formats.md has the request's bytes.
+// Overspending. Rights can be used twice after reclaim(), or by a node whose disk was rolled back.
+// Once both uses are known, the excess is a debt: it is subtracted from the value, which may then
+// be below the bound, and no replica decreases the counter further than to the bound.
+//
+// Under the counter are a `counter` for each holder, and a `register` for each open request and
+// each account that was taken over; docs/internals/formats.md has their keys and values.
 #pragma once
 
 #include <cstdint>
@@ -75,14 +79,16 @@ struct RightsRequest {
 class BoundedCounterView : public View {
  public:
   using View::View;
-  // The bound and all rights. O(holders).
+  // The bound and all rights, less the debt. O(holders).
   std::int64_t value() const;
+  // The number of rights that were used twice. Increments do not lower it. O(holders).
+  std::int64_t debt() const;
   // 0 where none was given; the greatest of several that were given concurrently. O(1).
   std::int64_t bound() const;
   // Of one replica. O(1).
   std::int64_t rights(const ReplicaId& replica) const;
-  // Of this one, its former ids' included: how far decrement() may go. O(1), and O(holders log
-  // holders) where it has inherited.
+  // Of this one, its former ids' included: how far decrement() may go. O(holders), and
+  // O(holders log holders) where it has inherited.
   std::int64_t rights_here() const;
   // All who hold rights, those with the most first, equal ones by id. O(holders log holders).
   std::vector<RightsHolder> holders() const;
@@ -99,7 +105,8 @@ class BoundedCounterView : public View {
 };
 
 // Every refused write leaves the document as it was, and its error names the path. Each is one
-// event's worth of at most two effects, O(1) unless said otherwise.
+// event's worth of at most two effects, and three more for each account that it takes over.
+// O(holders) unless said otherwise.
 class BoundedCounterRef : public BoundedCounterView {
  public:
   using BoundedCounterView::BoundedCounterView;
