@@ -21,6 +21,7 @@
 #include "base/may_exist.h"
 #include "base/owner_only.h"
 #include "history/archive/archive.h"
+#include "platform/mounts.h"
 #include "rejoin/node/encryption.h"
 #include "rejoin/node/options.h"
 #include "rejoin/node/replace_file.h"
@@ -71,6 +72,39 @@ Status check_no_quarantine(const std::string& directory) {
                       "quarantined data cannot be converted; recover what you need from it, then "
                       "delete it",
                       entry);
+  }
+  return {};
+}
+
+// Replacing a link would leave the former contents at its target, and a mount cannot be replaced.
+Status check_is_replaceable(const fs::path& path) {
+  std::error_code ignored;
+  const bool is_link = fs::is_symlink(path, ignored);
+  if (is_link || platform::is_mount_point(path)) {
+    return make_error(ErrorCode::invalid_argument,
+                      std::string("cannot convert a ") +
+                          (is_link ? "symbolic link" : "mount point") +
+                          "; move its contents into the data directory for the conversion, and "
+                          "back afterwards. Nothing was changed",
+                      path);
+  }
+  if (!is_folder(path)) return {};
+  REJOIN_TRY_ASSIGN(const auto entries, entries_of(path));
+  for (const fs::path& entry : entries) REJOIN_TRY(check_is_replaceable(entry));
+  return {};
+}
+
+// Other entries, such as a link to the config, are not touched by a conversion.
+Status check_data_is_replaceable(const std::string& directory) {
+  constexpr std::array data_names{"rejoin.db",  "rejoin.commits-0", "rejoin.commits-1",
+                                  "history.db", "history.db-wal",   "filling.json",
+                                  "lists",      "attachments"};
+  REJOIN_TRY_ASSIGN(const auto entries, entries_of(directory));
+  for (const fs::path& entry : entries) {
+    const std::string name = entry.filename();
+    if (is_disposable(name) || std::ranges::count(data_names, name) > 0) {
+      REJOIN_TRY(check_is_replaceable(entry));
+    }
   }
   return {};
 }
@@ -263,6 +297,7 @@ Status convert_directory(const NodeOptions& options, bool encrypts) {
   REJOIN_TRY_ASSIGN(const UnlockedDirectory unlocked,
                     unlock_directory(directory, options.encryption));
   if (encrypts == (unlocked != nullptr)) return {};
+  REJOIN_TRY(check_data_is_replaceable(directory));
   std::optional<Cipher::Key> user_key;
   if (encrypts) {
     REJOIN_TRY_ASSIGN(user_key, read_user_key(options.encryption));

@@ -97,6 +97,35 @@ def test_all_converted_files_are_synced_before_the_commit(plain):
     assert re.match(rf".*\n\d+ +fsync\(\d+<{re.escape(str(plain.directory))}>", after)
 
 
+@pytest.mark.parametrize(
+    "pattern", ["attachments", "attachments/*", "attachments/*/*", "history.db", "rejoin.search"]
+)
+def test_a_link_is_refused_before_anything_changes(plain, tmp_path, pattern):
+    link = next(plain.directory.glob(pattern))
+    target = tmp_path / "other-disk"
+    link.symlink_to(shutil.move(link, target))
+    before = tree(plain.directory)
+    said = plain.run("encryption", "enable", exit_code=1)
+    assert f"{link}: cannot convert a symbolic link" in said
+    assert tree(plain.directory) == before
+    link.unlink()
+    target.rename(link)
+    (plain.directory / "node.toml").symlink_to(plain.config_file)
+    plain.run("encryption", "enable")
+
+
+def test_a_mount_is_refused_before_anything_changes(stopped):
+    unshare = ["unshare", "--user", "--map-root-user", "--mount"]
+    if subprocess.run([*unshare, "true"], capture_output=True).returncode != 0:
+        pytest.skip("mount namespaces are not available")
+    before = tree(stopped.directory)
+    mounted = ["sh", "-c", 'mount --bind "$0" "$0" && "$@"', stopped.directory / "attachments"]
+    command = [*unshare, *mounted, *stopped.command("encryption", "disable")]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE)
+    assert "attachments: cannot convert a mount point" in done.stderr
+    assert tree(stopped.directory) == before
+
+
 def test_a_full_disk_leaves_the_former_store(plain):
     staged = plain.directory / "rejoin.converting/history.db"
     done, _ = traced(plain, "enable", "-P", staged, "-e", "inject=pwrite64:error=ENOSPC")
