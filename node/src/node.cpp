@@ -6,7 +6,10 @@
 
 #include "absolute_paths.h"
 #include "backups.h"
+#include "base/encryption/key_command.h"
 #include "base/search_files.h"
+#include "config/spellings.h"
+#include "engine/monitoring/log.h"
 #include "engine/runtime.h"
 #include "local_clients.h"
 #include "optional_redis.h"
@@ -49,6 +52,11 @@ Result<Node> Node::open(NodeOptions options) {
   std::error_code unknown;  // then relative paths stay as they are
   std::string working_directory = std::filesystem::current_path(unknown);
   make_paths_absolute(options, working_directory);
+  const KeyCommandReports key_reports([logged = options](const std::string& message) mutable {
+    canonicalize(logged);
+    const OperatorLog log(logged.name, logged.log_level, logged.log_format);
+    log({log_warn, "key_command_waiting", message});
+  });
   if (auto seeded = seed_from_backup(options); !seeded) return seeded.error();
   std::shared_ptr<SpaceObserver> observer;
 #ifdef REJOIN_SEARCH

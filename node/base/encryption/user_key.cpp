@@ -2,15 +2,12 @@
 
 #include <fcntl.h>
 #include <sodium.h>
-#include <spawn.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
-#include <csignal>
 #include <system_error>
 
+#include "base/encryption/key_command.h"
 #include "platform/unix_socket.h"
 #include "rejoin/node/text_file.h"
 
@@ -42,47 +39,10 @@ Result<std::string> read_key_text(const Descriptor& file, const std::string& whe
   return text;
 }
 
-// The shell does not inherit the signals that a node blocks or ignores.
-int spawn_shell(std::string command, const Descriptor& output, pid_t& process) {
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_adddup2(&actions, output.get(), STDOUT_FILENO);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  sigset_t signals;
-  sigemptyset(&signals);
-  posix_spawnattr_setsigmask(&attributes, &signals);
-  sigfillset(&signals);
-  posix_spawnattr_setsigdefault(&attributes, &signals);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-  std::string shell = "/bin/sh";
-  std::string flag = "-c";
-  const std::array<char*, 4> arguments{shell.data(), flag.data(), command.data(), nullptr};
-  const int reason =
-      ::posix_spawn(&process, shell.c_str(), &actions, &attributes, arguments.data(), environ);
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&actions);
-  return reason;
-}
-
-Result<std::string> run_key_command(const std::string& command, const std::string& where) {
-  std::array<int, 2> ends{};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return key_not_read(errno, where);
-  Descriptor output(ends[0]);
-  pid_t process = 0;
-  const int reason = spawn_shell(command, Descriptor(ends[1]), process);
-  if (reason != 0) return key_not_read(reason, where);
-  Result<std::string> text = read_key_text(output, where);
-  output = Descriptor();  // ends a command that prints too much
-  int status = 0;         // stays 0 if the program ignores SIGCHLD
-  while (::waitpid(process, &status, 0) < 0 && errno == EINTR) {
-  }
-  if (status == 0 || !text || text->size() == key_text_bytes_max) return text;
-  return key_error(
-      "cannot read the encryption key: the command " +
-          (WIFEXITED(status) ? "exited with status " + std::to_string(WEXITSTATUS(status))
-                             : "was ended by signal " + std::to_string(WTERMSIG(status))),
-      where);
+Result<std::string> read_key_from_command(const std::string& command, const std::string& where) {
+  Result<std::string> text = run_key_command(command, key_text_bytes_max);
+  if (text) return text;
+  return key_error("cannot read the encryption key: " + text.error().message, where);
 }
 
 Result<std::string> read_key_from_file(const std::string& path) {
@@ -121,8 +81,9 @@ Result<Cipher::Key> read_user_key(const EncryptionConfig& source) {
     return key_error("set exactly one of key_file and key_command", "encryption");
   }
   const std::string where = is_file ? source.key_file : "encryption.key_command";
-  REJOIN_TRY_ASSIGN(const std::string text, is_file ? read_key_from_file(source.key_file)
-                                                    : run_key_command(source.key_command, where));
+  REJOIN_TRY_ASSIGN(const std::string text, is_file
+                                                ? read_key_from_file(source.key_file)
+                                                : read_key_from_command(source.key_command, where));
   return parse_user_key(text, where);
 }
 
