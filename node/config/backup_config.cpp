@@ -141,6 +141,27 @@ Result<S3Url> S3Url::parse(std::string_view text) {
   return url;
 }
 
+Result<BackupSecrets> BackupSecrets::parse(std::string_view text) {
+  constexpr std::string_view blanks = " \t\r\n";
+  BackupSecrets parsed{{}, text.empty()};
+  for (std::size_t at = 0; !text.empty() && at <= text.size();) {
+    std::string_view one = text.substr(at, text.find(',', at) - at);
+    at += one.size() + 1;
+    one.remove_prefix(std::min(one.find_first_not_of(blanks), one.size()));
+    one = one.substr(0, one.find_last_not_of(blanks) + 1);
+    if (one == "none" && !parsed.secrets.empty()) {
+      parsed.reads_plaintext = true;
+    } else if (one.size() == 64 && consists_of(one, "0123456789abcdefABCDEF")) {
+      parsed.secrets.emplace_back(one);
+    } else {
+      return wrong_backup_option("encryption_secret",
+                                 "must be 64 hexadecimal digits, as from `openssl rand -hex 32`, "
+                                 "followed by any earlier secrets, separated by commas");
+    }
+  }
+  return parsed;
+}
+
 Status validate_s3_access(const BackupConfig& config) {
   if (!is_endpoint(config.endpoint)) {
     return wrong_backup_option("endpoint",
@@ -158,12 +179,7 @@ Status validate_s3_access(const BackupConfig& config) {
                                "must be an http:// or https:// URL with a port, such as "
                                "http://proxy.example.org:3128");
   }
-  const std::string& secret = config.encryption_secret;
-  if (!secret.empty() && (secret.size() != 64 || !consists_of(secret, "0123456789abcdefABCDEF"))) {
-    return wrong_backup_option("encryption_secret",
-                               "must be 64 hexadecimal digits, as from `openssl rand -hex 32`");
-  }
-  return {};
+  return BackupSecrets::parse(config.encryption_secret);
 }
 
 Status validate_backup(const NodeOptions& options) {

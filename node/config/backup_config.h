@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "rejoin/node/options.h"
 
@@ -32,6 +33,14 @@ struct ProxyUrl {
   std::string login;   // USER:PASSWORD, percent-encoded; may be empty
 
   static ProxyUrl split(std::string_view text);
+};
+
+// The value of BackupConfig::encryption_secret.
+struct BackupSecrets {
+  std::vector<std::string> secrets;  // the first one encrypts; empty: no encryption
+  bool reads_plaintext = true;
+
+  static Result<BackupSecrets> parse(std::string_view text);
 };
 
 // Whether the text can be part of a credential, which is sent in a header.

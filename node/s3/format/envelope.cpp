@@ -3,6 +3,10 @@
 #include <sodium.h>
 #include <xxhash.h>
 
+#include <algorithm>
+
+#include "config/backup_config.h"
+
 namespace rejoin::node::s3 {
 namespace {
 
@@ -36,41 +40,46 @@ Error damaged_object(const std::string& how) {
 
 Result<Envelope> Envelope::with_secret(std::string_view secret) {
   if (sodium_init() < 0) return make_error(ErrorCode::io, "libsodium failed to initialize");
+  REJOIN_TRY_ASSIGN(const BackupSecrets parsed, BackupSecrets::parse(secret));
   Envelope envelope;
-  if (secret.empty()) return envelope;
-  Key master{};
-  std::size_t size = 0;
-  if (sodium_hex2bin(master.data(), master.size(), secret.data(), secret.size(), nullptr, &size,
-                     nullptr) != 0 ||
-      size != master.size()) {
-    return make_error(ErrorCode::invalid_argument, "the secret is not 64 hexadecimal digits");
+  envelope.reads_plaintext_ = parsed.reads_plaintext;
+  for (const std::string& digits : parsed.secrets) {
+    std::array<unsigned char, crypto_kdf_KEYBYTES> master{};
+    sodium_hex2bin(master.data(), master.size(), digits.data(), digits.size(), nullptr, nullptr,
+                   nullptr);
+    auto& [key, id] = envelope.keys_.emplace_back();
+    crypto_kdf_derive_from_key(key.data(), key.size(), 1, kdf_context, master.data());
+    id.resize(crypto_kdf_BYTES_MIN);
+    crypto_kdf_derive_from_key(as_bytes(id.data()), id.size(), 2, kdf_context, master.data());
+    id.resize(key_id_bytes);
   }
-  Key& key = envelope.key_.emplace();
-  crypto_kdf_derive_from_key(key.data(), key.size(), 1, kdf_context, master.data());
-  std::string& id = envelope.key_id_;
-  id.resize(crypto_kdf_BYTES_MIN);
-  crypto_kdf_derive_from_key(as_bytes(id.data()), id.size(), 2, kdf_context, master.data());
-  id.resize(key_id_bytes);
   return envelope;
 }
 
+void Envelope::drop_earlier_secrets() {
+  if (keys_.empty()) return;
+  keys_.resize(1);
+  reads_plaintext_ = false;
+}
+
 void Envelope::seal(std::string_view name, std::string& contents) const {
-  if (!key_) {
+  if (keys_.empty()) {
     contents += object_checksum(name, contents);
     contents += plain_magic;
     return;
   }
+  const Key& key = keys_.front();
   const std::string nonce = random_bytes(nonce_bytes);
   std::string tag(tag_bytes, '\0');
   crypto_aead_xchacha20poly1305_ietf_encrypt_detached(
       as_bytes(contents.data()), as_bytes(tag.data()), nullptr, as_bytes(contents.data()),
-      contents.size(), as_bytes(name), name.size(), nullptr, as_bytes(nonce), key_->data());
-  contents.append(tag).append(nonce).append(key_id_).append(encrypted_magic);
+      contents.size(), as_bytes(name), name.size(), nullptr, as_bytes(nonce), key.bytes.data());
+  contents.append(tag).append(nonce).append(key.id).append(encrypted_magic);
 }
 
 Status Envelope::open(std::string_view name, std::string& object) const {
   if (object.ends_with(encrypted_magic) && object.size() >= trailer_bytes) {
-    if (key_) return decrypt(*key_, name, object);
+    if (!keys_.empty()) return decrypt(name, object);
     return make_error(ErrorCode::invalid_argument,
                       "the backup is encrypted; set backup.encryption_secret");
   }
@@ -78,9 +87,9 @@ Status Envelope::open(std::string_view name, std::string& object) const {
     return damaged_object("it is truncated, or is not part of a backup");
   }
   // Otherwise, anyone who can write to the bucket could supply a backup.
-  if (key_) {
+  if (!reads_plaintext_) {
     return make_error(ErrorCode::invalid_argument,
-                      "the backup is not encrypted; if you trust it, restore it without "
+                      "the backup is not encrypted; if you trust it, append \",none\" to "
                       "backup.encryption_secret");
   }
   const std::size_t size = object.size() - checksum_bytes - magic_bytes;
@@ -92,17 +101,20 @@ Status Envelope::open(std::string_view name, std::string& object) const {
   return {};
 }
 
-Status Envelope::decrypt(const Key& key, std::string_view name, std::string& object) const {
+Status Envelope::decrypt(std::string_view name, std::string& object) const {
   const std::size_t size = object.size() - trailer_bytes;
   const std::string trailer = object.substr(size);
-  if (trailer.substr(tag_bytes + nonce_bytes, key_id_bytes) != key_id_) {
+  const auto key =
+      std::ranges::find(keys_, trailer.substr(tag_bytes + nonce_bytes, key_id_bytes), &Key::id);
+  if (key == keys_.end()) {
     return make_error(ErrorCode::invalid_argument,
-                      "the backup was encrypted with another backup.encryption_secret");
+                      "the backup was encrypted with another backup.encryption_secret; append that "
+                      "one after a comma");
   }
   object.resize(size);
   const int failed = crypto_aead_xchacha20poly1305_ietf_decrypt_detached(
       as_bytes(object.data()), nullptr, as_bytes(object.data()), size, as_bytes(trailer),
-      as_bytes(name), name.size(), as_bytes(trailer.substr(tag_bytes)), key.data());
+      as_bytes(name), name.size(), as_bytes(trailer.substr(tag_bytes)), key->bytes.data());
   return failed == 0 ? Status() : Status(damaged_object("it fails authentication"));
 }
 

@@ -3,9 +3,9 @@
 #pragma once
 
 #include <array>
-#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "rejoin/crdt/result.h"
 
@@ -13,8 +13,10 @@ namespace rejoin::node::s3 {
 
 class Envelope {
  public:
-  // `secret` is 64 hexadecimal digits, or empty for no encryption.
+  // `secret` is the value of BackupConfig::encryption_secret.
   static Result<Envelope> with_secret(std::string_view secret);
+  // Afterwards it opens only objects that are sealed as seal() would.
+  void drop_earlier_secrets();
 
   // Both work in place.
   void seal(std::string_view name, std::string& contents) const;
@@ -22,11 +24,14 @@ class Envelope {
   Status open(std::string_view name, std::string& object) const;
 
  private:
-  using Key = std::array<unsigned char, 32>;
-  Status decrypt(const Key& key, std::string_view name, std::string& object) const;
+  struct Key {
+    std::array<unsigned char, 32> bytes{};
+    std::string id;
+  };
+  Status decrypt(std::string_view name, std::string& object) const;
 
-  std::optional<Key> key_;
-  std::string key_id_;
+  std::vector<Key> keys_;  // the first one seals
+  bool reads_plaintext_ = true;
 };
 
 std::string random_bytes(std::size_t count);
