@@ -211,7 +211,9 @@ Result<std::vector<StoreFile>> complete_files(const std::string& directory) {
   std::vector<StoreFile> files;
   const std::string top = top_path(directory);
   std::error_code failed;
-  for (fs::recursive_directory_iterator at(top, failed), end; at != end; at.increment(failed)) {
+  constexpr auto follow_links = fs::directory_options::follow_directory_symlink;
+  for (fs::recursive_directory_iterator at(top, follow_links, failed), end; at != end;
+       at.increment(failed)) {
     std::string name = top_folder / at->path().lexically_relative(top);
     if (!is_complete_file(name)) continue;
     const std::uint64_t bytes = at->file_size(failed);

@@ -50,13 +50,19 @@ struct BackupOptions {
 class BackupFile {
  public:
   static Result<BackupFile> open(const std::string& path) {
-    if (path == "-") return BackupFile(path, "", STDOUT_FILENO);
+    if (path == "-") {
+      REJOIN_TRY(make_output_private());
+      return BackupFile(path, "", STDOUT_FILENO);
+    }
     std::error_code ignored;
     const auto there = std::filesystem::status(path, ignored);
     const bool replaces = !std::filesystem::exists(there) || is_regular_file(there);
     const std::string written = replaces ? path + ".new" : "";
-    const int descriptor = ::open(replaces ? written.c_str() : path.c_str(),
-                                  O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    if (replaces) ::unlink(written.c_str());  // a leftover would keep its permissions
+    const int descriptor =
+        replaces
+            ? ::open(written.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR)
+            : ::open(path.c_str(), O_WRONLY | O_CLOEXEC);
     if (descriptor < 0) return refused(path);
     return BackupFile(path, written, descriptor);
   }
@@ -91,6 +97,18 @@ class BackupFile {
  private:
   BackupFile(std::string path, std::string written, int descriptor)
       : path_(std::move(path)), written_(std::move(written)), descriptor_(descriptor) {}
+  // A shell creates the file of a redirection with the user's umask.
+  static Status make_output_private() {
+    struct stat output {};
+    if (::fstat(STDOUT_FILENO, &output) != 0) return refused("-");
+    if (!S_ISREG(output.st_mode) || (output.st_mode & (S_IRWXG | S_IRWXO)) == 0) return {};
+    if (::fchmod(STDOUT_FILENO, output.st_mode & S_IRWXU) == 0) return {};
+    return make_error(ErrorCode::io,
+                      std::string("other users could read the backup, and the file's permissions "
+                                  "cannot be changed: ") +
+                          std::strerror(errno) + "; delete the file, and run `umask 077` first",
+                      "standard output");
+  }
   static Error refused(const std::string& path) {
     const bool full = errno == ENOSPC || errno == EDQUOT || errno == EFBIG;
     return make_error(full ? ErrorCode::disk_full : ErrorCode::io,
