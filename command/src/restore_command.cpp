@@ -82,6 +82,7 @@ int restore_url(const RestoreOptions& options, const node::BackupConfig& access,
   request.encryption = key;
   if (!options.at.empty()) request.at_millis = point_in_time(options.at);
   if (config) request.node = config->name;
+  if (config) request.cluster = config->cluster;
   if (options.only_check) {
     const auto stored = [&] {
       ProgressLine line("reading");
@@ -91,7 +92,6 @@ int restore_url(const RestoreOptions& options, const node::BackupConfig& access,
     std::cout << "intact: " << described(stored->backup) << ", at " << stored->url << std::endl;
     return exit_done;
   }
-  if (config) request.cluster = config->cluster;
   if (config && !options.peers_are_gone) {
     request.accept = [&](const node::Backup& backup) { return warn_if_old(backup, *config); };
   }
@@ -141,9 +141,7 @@ int run_restore(const RestoreOptions& options) {
     if (config) return fail(options.config + ": no data directory is configured; set `directory`");
     throw CLI::ValidationError("specify the destination with --config or --directory");
   }
-  const StopGuard guard([&] {
-    if (!options.only_check) node::abandon_restore(directory);
-  });
+  const StopGuard guard([&] { node::abandon_restore(options.only_check ? "" : directory); });
   if (from_s3) return restore_url(options, access, directory, config, key);
 
   const bool from_input = options.file == "-";
@@ -203,7 +201,7 @@ void add_restore_command(CLI::App& app, int& exit_code) {
   command->add_option("--at", options->at, "Restore the state at this time, from an s3:// URL")
       ->type_name("TIME");
   command->add_flag("--check", options->only_check,
-                    "Verify the backup and describe it without restoring");
+                    "Try the restore in $TMPDIR or /var/tmp, and discard the result");
   command->add_flag("--peers-are-gone", options->peers_are_gone,
                     "Omit the warning that a backup is older than forget_after_ms");
   options->encryption.add_options(*command);

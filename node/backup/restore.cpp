@@ -7,10 +7,12 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <filesystem>
 #include <mutex>
 #include <nlohmann/json.hpp>
 #include <random>
+#include <set>
 #include <system_error>
 #include <utility>
 
@@ -30,6 +32,7 @@
 #include "rejoin/node/options.h"
 #include "rejoin/node/replace_file.h"
 #include "rejoin/node/sqlite_storage.h"
+#include "storage/backup_files.h"
 #include "storage/badge_file.h"
 #include "storage/disk_store.h"
 #include "storage/snapshot/update.h"
@@ -50,6 +53,7 @@ constexpr const char* staging_folder = "rejoin.restoring";
 
 // Held during the steps that abandon_restore() must not interrupt, and that must not follow it.
 std::mutex staging_mutex;
+std::set<fs::path> trial_folders;  // which exist now; guarded by that mutex
 
 // The files that a backup may have, which a node finds in its directory.
 constexpr std::string_view file_names[] = {"rejoin.db", "rejoin.commits-0", "rejoin.commits-1",
@@ -171,6 +175,21 @@ class Workshop {
     if (failed) return not_written(folder, failed.value());
     return Workshop(folder);
   }
+  static Result<Workshop> open_for_trial() {
+    const std::lock_guard guard(staging_mutex);
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): Rejoin never changes its environment
+    const char* variable = std::getenv("TMPDIR");
+    // A store can be large, and /tmp is often in memory.
+    const std::string parent = variable != nullptr && *variable != '\0' ? variable : "/var/tmp";
+    std::string folder = parent + "/rejoin-check-XXXXXX";
+    if (::mkdtemp(folder.data()) == nullptr) {
+      Error error = not_written(parent, errno);
+      error.message += "; set TMPDIR to a directory with room for a copy of the store";
+      return error;
+    }
+    trial_folders.insert(folder);
+    return Workshop(folder);
+  }
   Workshop(Workshop&& other) noexcept : folder_(std::exchange(other.folder_, {})) {}
   Workshop& operator=(Workshop&&) = delete;
   ~Workshop() {
@@ -178,6 +197,7 @@ class Workshop {
     const std::lock_guard guard(staging_mutex);
     std::error_code ignored;
     fs::remove_all(folder_, ignored);
+    trial_folders.erase(folder_);
   }
   std::string folder() const { return folder_; }
 
@@ -304,6 +324,24 @@ Status move_in(const std::string& folder, const std::string& directory) {
   return {};
 }
 
+Result<Restored> restore_file(int descriptor, const std::string& name,
+                              const backup::Destination& destination, const std::string& node,
+                              const std::function<Status(const Backup&)>& accept,
+                              const BackupProgress& progress, const EncryptionConfig& key) {
+  BlockReader blocks(descriptor, name);
+  REJOIN_TRY(begin_backup(blocks, name, key));
+  if (key.has_key() && !blocks.key().cipher) {
+    return make_error(ErrorCode::invalid_argument,
+                      "a key is given, but this backup is not encrypted; restore it without a key, "
+                      "for example with --directory, and then run `rejoin encryption enable`",
+                      name);
+  }
+  const auto fill = [&](const std::string&, const Receiver& files) {
+    return read_backup(blocks, files, accept, progress);
+  };
+  return backup::restore_store(name, destination, node, fill, blocks.key());
+}
+
 }  // namespace
 
 Error backup::not_written(const std::string& path, int reason) {
@@ -332,6 +370,15 @@ Status backup::check_is_free(const std::string& directory) {
   return {};
 }
 
+Status backup::forget_backups(const std::string& directory) {
+  for (const std::string& path : backup_record_paths(directory)) {
+    if (!may_exist(path)) continue;
+    if (::unlink(path.c_str()) != 0) return not_written(path, errno);
+    REJOIN_TRY(sync_directory(directory));
+  }
+  return {};
+}
+
 Status backup::finish_interrupted_restore(const std::string& directory) {
   const std::string staging = fs::path(directory) / staging_folder;
   // A restore begins in a free directory, so only its last step can have added files.
@@ -347,22 +394,25 @@ Status backup::finish_interrupted_restore(const std::string& directory) {
 
 void abandon_restore(const std::string& directory) {
   staging_mutex.lock();  // until the process exits
+  std::set<fs::path> folders = trial_folders;
   // Otherwise finish_interrupted_restore() may need the staged files.
-  if (directory.empty() || !backup::check_is_free(directory)) return;
-  std::error_code failed;
-  do {  // the restoring thread may still be adding files
-    fs::remove_all(fs::path(directory) / staging_folder, failed);
-  } while (failed == std::errc::directory_not_empty);
+  if (!directory.empty() && backup::check_is_free(directory)) {
+    folders.insert(fs::path(directory) / staging_folder);
+  }
+  for (const fs::path& folder : folders) {
+    std::error_code failed;
+    do {  // the restoring thread may still be adding files
+      fs::remove_all(folder, failed);
+    } while (failed == std::errc::directory_not_empty);
+  }
 }
 
 Result<Backup> check_backup(int descriptor, const std::string& name, const BackupProgress& progress,
                             const EncryptionConfig& key) {
-  const Receiver nobody{[](std::string_view) { return Status(); },
-                        [](std::string_view) { return Status(); }, [] { return Status(); }};
   const auto accept = [](const Backup&) { return Status(); };
-  BlockReader blocks(descriptor, name);
-  REJOIN_TRY(begin_backup(blocks, name, key));
-  return read_backup(blocks, nobody, accept, progress);
+  REJOIN_TRY_ASSIGN(Restored restored,
+                    restore_file(descriptor, name, std::nullopt, "", accept, progress, key));
+  return std::move(restored.backup);
 }
 
 Result<Restored> restore_backup(int descriptor, const std::string& name,
@@ -370,18 +420,7 @@ Result<Restored> restore_backup(int descriptor, const std::string& name,
                                 const std::function<Status(const Backup&)>& accept,
                                 const BackupProgress& progress, const EncryptionConfig& key) {
   REJOIN_TRY(backup::check_is_free(directory));
-  BlockReader blocks(descriptor, name);
-  REJOIN_TRY(begin_backup(blocks, name, key));
-  if (key.has_key() && !blocks.key().cipher) {
-    return make_error(ErrorCode::invalid_argument,
-                      "a key is given, but this backup is not encrypted; restore it without a key, "
-                      "for example with --directory, and then run `rejoin encryption enable`",
-                      name);
-  }
-  const auto fill = [&](const std::string&, const Receiver& files) {
-    return read_backup(blocks, files, accept, progress);
-  };
-  return backup::restore_store(name, directory, node, fill, blocks.key());
+  return restore_file(descriptor, name, directory, node, accept, progress, key);
 }
 
 // Peers may have garbage-collected what they need to merge an older state with theirs.
@@ -397,12 +436,13 @@ bool is_too_old_to_rejoin(const Backup& backup, const NodeOptions& options) {
   return peers_forget && now - made >= options.forget_after;
 }
 
-Result<Restored> backup::restore_store(const std::string& name, const std::string& directory,
+Result<Restored> backup::restore_store(const std::string& name, const Destination& destination,
                                        const std::string& node, const FillStaging& fill,
                                        const StoreKey& key) {
-  if (auto is_free = check_is_free(directory); !is_free) return std::move(is_free).error();
-  auto workshop = Workshop::open(directory);
+  if (destination) REJOIN_TRY(check_is_free(*destination));
+  auto workshop = destination ? Workshop::open(*destination) : Workshop::open_for_trial();
   if (!workshop) return std::move(workshop).error();
+  REJOIN_TRY(replace_file(last_backup_path(workshop->folder()), restored_mark, Readers::owner));
   UnlockedDirectory unlocked;
   if (key.cipher) {
     REJOIN_TRY(replace_file(data_key_path(workshop->folder()), key.wrapped, Readers::owner));
@@ -423,7 +463,10 @@ Result<Restored> backup::restore_store(const std::string& name, const std::strin
       !saved) {
     return std::move(saved).error();
   }
-  if (auto moved = move_in(workshop->folder(), directory); !moved) return std::move(moved).error();
+  if (destination) {
+    REJOIN_TRY(forget_backups(*destination));
+    REJOIN_TRY(move_in(workshop->folder(), *destination));
+  }
   return Restored{*std::move(about), *std::move(spaces)};
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -21,14 +22,19 @@ struct Receiver {
 using FillStaging =
     std::function<Result<Backup>(const std::string& staging, const Receiver& files)>;
 
-// Calls `fill`, verifies the result, and moves it into `directory`. See restore_backup().
+// A node's directory. Without one, the restore is a trial in a temporary directory.
+using Destination = std::optional<std::string>;
+
+// Calls `fill`, verifies the result, and moves it to `destination`. See restore_backup().
 // The staging directory has `key`, and is unlocked.
-Result<Restored> restore_store(const std::string& name, const std::string& directory,
+Result<Restored> restore_store(const std::string& name, const Destination& destination,
                                const std::string& node, const FillStaging& fill,
                                const StoreKey& key);
 
 // `busy` if the directory has a store, or a part of one.
 Status check_is_free(const std::string& directory);
+// Removes what a former store in this directory has recorded about its backups.
+Status forget_backups(const std::string& directory);
 // Completes a restore that was killed while it moved its verified files into the directory.
 Status finish_interrupted_restore(const std::string& directory);
 

@@ -13,6 +13,7 @@
 #include "rejoin/node/time_text.h"
 #include "s3/format/attachment_files.h"
 #include "s3/format/loaders.h"
+#include "s3/lineage.h"
 #include "s3/replay.h"
 #include "s3/selection.h"
 #include "storage/disk_store.h"
@@ -83,10 +84,17 @@ class Download {
   const TransferHooks& hooks_;
 };
 
-// A dump does not depend on the data key of its node, so the restored store gets a new one.
-Result<backup::StoreKey> new_store_key(const EncryptionConfig& source) {
-  if (!source.has_key()) return backup::StoreKey();
-  REJOIN_TRY_ASSIGN(const Cipher::Key user_key, read_user_key(source));
+// A dump does not depend on the data key of its node, so the restored store gets a new one. The key
+// of a trial is stored nowhere, so no plaintext reaches the temporary directory.
+Result<backup::StoreKey> new_store_key(const EncryptionConfig& source, bool is_trial) {
+  Cipher::Key user_key{};
+  if (is_trial) {
+    Cipher::fill_random(user_key);
+  } else if (source.has_key()) {
+    REJOIN_TRY_ASSIGN(user_key, read_user_key(source));
+  } else {
+    return backup::StoreKey();
+  }
   Cipher::Key data_key{};
   Cipher::fill_random(data_key);
   return backup::StoreKey{std::make_shared<const Cipher>(data_key),
@@ -94,9 +102,10 @@ Result<backup::StoreKey> new_store_key(const EncryptionConfig& source) {
 }
 
 Result<RestoredFromS3> restore_selection(const Selection& selection, const RestoreRequest& request,
+                                         const backup::Destination& destination,
                                          const TransferHooks& hooks) {
   RestoredFromS3 result{selection.folder.describe(selection.first()).url, {}};
-  REJOIN_TRY_ASSIGN(const backup::StoreKey key, new_store_key(request.encryption));
+  REJOIN_TRY_ASSIGN(const backup::StoreKey key, new_store_key(request.encryption, !destination));
   const auto fill = [&](const std::string& staging,
                         const backup::Receiver& plain_files) -> Result<Backup> {
     const backup::Receiver files =
@@ -104,6 +113,7 @@ Result<RestoredFromS3> restore_selection(const Selection& selection, const Resto
     const Download to_staging(selection, staging, files, hooks);
     if (selection.base) {
       if (auto written = to_staging.write_store(*selection.base); !written) return written.error();
+      REJOIN_TRY((Lineage{selection.base->layers.back().id, true}.save(staging)));
     }
     if (selection.later) {
       auto replayed = to_staging.replay(*selection.later, request.at_millis.value_or(0));
@@ -117,40 +127,54 @@ Result<RestoredFromS3> restore_selection(const Selection& selection, const Resto
                           ", and not every space keeps its history",
                       result.url);
   };
-  auto restored = backup::restore_store(result.url, request.directory, request.node, fill, key);
+  auto restored = backup::restore_store(result.url, destination, request.node, fill, key);
   if (!restored) return std::move(restored).error();
   result.restored = *std::move(restored);
   return result;
 }
 
-// Calls `use` with the selected backup, or `if_none` if there are no backups.
-template <class Use, class IfNone>
+// Calls `use` with the selected backup.
+template <class Use>
 auto with_selection(const BackupConfig& config, const RestoreRequest& request,
-                    const TransferHooks& hooks, const Use& use, const IfNone& if_none)
+                    const TransferHooks& hooks, const Use& use)
     -> decltype(use(std::declval<Selection>())) {
-  auto repository = Repository::open(config, request.url, hooks);
-  if (!repository) return std::move(repository).error();
-  const auto selected = select_backup(*repository, request);
-  if (!selected) return selected.error();
-  if (const std::optional<Selection>& selection = *selected) return use(*selection);
-  return if_none();
+  REJOIN_TRY_ASSIGN(Repository repository, Repository::open(config, request.url, hooks));
+  REJOIN_TRY_ASSIGN(const std::optional<Selection> selection, select_backup(repository, request));
+  if (selection) return use(*selection);
+  return make_error(ErrorCode::not_found, "there is no backup here", request.url);
 }
 
-auto no_backup_at(const std::string& url) {
-  return [&url] { return make_error(ErrorCode::not_found, "there is no backup here", url); };
-}
+// The repositories from which a node can be seeded. Selections refer to them.
+struct SeedSources {
+  std::optional<Repository> own;
+  std::optional<Repository> seed;
+
+  Status open(const BackupConfig& config, const TransferHooks& hooks) {
+    const auto credentials = CredentialSource::of(config);
+    for (const auto& [url, repository] :
+         {std::pair{&config.url, &own}, std::pair{&config.seed_url, &seed}}) {
+      if (url->empty()) continue;
+      REJOIN_TRY_ASSIGN(Repository opened, Repository::open(config, *url, hooks, credentials));
+      repository->emplace(std::move(opened));
+    }
+    return {};
+  }
+
+  Result<std::optional<Selection>> select(const RestoreRequest& request) {
+    if (own && !(seed && named_backup(*seed))) {
+      auto selection = select_own_backup(*own, request);
+      if (!selection || *selection || !seed) return selection;
+    }
+    REJOIN_ASSERT(seed.has_value());
+    return select_backup(*seed, request);
+  }
+};
 
 }  // namespace
 
 Status seed_directory(const NodeOptions& options, const std::function<void(const LogEntry&)>& log) {
   const BackupConfig& config = options.backup;
-  if (config.seed_url.empty()) return {};
-  if (auto finished = backup::finish_interrupted_restore(options.directory); !finished) {
-    return finished;
-  }
-  if (!backup::check_is_free(options.directory)) return {};
-
-  RestoreRequest request{config.seed_url, options.directory, options.name, options.cluster};
+  RestoreRequest request{"", options.directory, options.name, options.cluster};
   request.encryption = options.encryption;
   request.accept = [&](const Backup& backup) -> Status {
     if (!config.seed_any_age && is_too_old_to_rejoin(backup, options)) {
@@ -163,38 +187,38 @@ Status seed_directory(const NodeOptions& options, const std::function<void(const
   hooks.on_retry = [&](const Error& error) {
     log({log_warn, "seed_retry", "retrying: " + error.to_string()});
   };
-  const auto restore = [&](const Selection& selection) -> Status {
-    const StoredBackup seed = selection.folder.describe(selection.first());
-    log({log_info, "seeding",
-         "the data directory is empty; restoring " + size_text(seed.backup.bytes) + " from " +
-             seed.url});
-    return restore_selection(selection, request, hooks);
-  };
-  return with_selection(config, request, hooks, restore, [&] {
-    log({log_info, "seed_absent", "there is no backup at " + config.seed_url + "; starting empty"});
-    return Status();
-  });
+  SeedSources sources;
+  REJOIN_TRY(sources.open(config, hooks));
+  REJOIN_TRY_ASSIGN(const std::optional<Selection> selection, sources.select(request));
+  if (!selection) {
+    const std::string where =
+        config.seed_url.empty() ? "of this node at " + config.url : "at " + config.seed_url;
+    log({log_info, "seed_absent", "there is no backup " + where + "; starting empty"});
+    return {};
+  }
+  const StoredBackup seed = selection->folder.describe(selection->first());
+  log({log_info, "seeding",
+       "the data directory is empty; restoring " + size_text(seed.backup.bytes) + " from " +
+           seed.url});
+  return restore_selection(*selection, request, request.directory, hooks);
 }
 
 }  // namespace s3
 
 Result<RestoredFromS3> restore_from_s3(const BackupConfig& config, const RestoreRequest& request,
                                        const TransferHooks& hooks) {
-  const auto restore = [&](const s3::Selection& selection) {
-    return s3::restore_selection(selection, request, hooks);
-  };
-  return s3::with_selection(config, request, hooks, restore, s3::no_backup_at(request.url));
+  return s3::with_selection(config, request, hooks, [&](const s3::Selection& selection) {
+    return s3::restore_selection(selection, request, request.directory, hooks);
+  });
 }
 
 Result<StoredBackup> check_in_s3(const BackupConfig& config, const RestoreRequest& request,
                                  const TransferHooks& hooks) {
   const auto check = [&](const s3::Selection& selection) -> Result<StoredBackup> {
-    s3::DumpVisitor discard;
-    const Status read = s3::download(selection.folder, selection.first(), discard, hooks);
-    if (!read) return read.error();
+    REJOIN_TRY(s3::restore_selection(selection, request, std::nullopt, hooks));
     return selection.folder.describe(selection.first());
   };
-  return s3::with_selection(config, request, hooks, check, s3::no_backup_at(request.url));
+  return s3::with_selection(config, request, hooks, check);
 }
 
 Result<std::vector<StoredBackup>> list_backups(const BackupConfig& config, const std::string& url,

@@ -8,8 +8,9 @@
 
 namespace rejoin::node::s3 {
 
-// Restores BackupConfig::seed_url if the directory has no store. It is no error if there is no
-// backup yet. Any other failure is one, because an empty node might be mistaken for the data.
+// Restores into a directory without a store: the node's newest backup at BackupConfig::url, or else
+// BackupConfig::seed_url. A seed_url that names one backup comes first. It is no error if there is
+// no backup yet. Any other failure is one, because an empty node might be mistaken for the data.
 Status seed_directory(const NodeOptions& options, const std::function<void(const LogEntry&)>& log);
 
 }  // namespace rejoin::node::s3

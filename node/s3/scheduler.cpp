@@ -11,7 +11,9 @@
 #include "rejoin/transport/blocked_signals.h"
 #include "s3/folder.h"
 #include "s3/format/index.h"
+#include "s3/lineage.h"
 #include "s3/upload.h"
+#include "storage/backup_files.h"
 #include "text/units.h"
 
 namespace rejoin::node::s3 {
@@ -90,7 +92,7 @@ std::optional<BackupStatus> Scheduler::status() const {
 
 // `rejoin backup --upload` updates the index as well.
 Scheduler::Success Scheduler::indexed() const {
-  const std::string path = index_path(options_.directory);
+  const std::string path = backup_index_path(options_.directory);
   struct stat file {};
   if (::stat(path.c_str(), &file) != 0) return {};
   const auto modified =
@@ -183,13 +185,15 @@ TransferHooks Scheduler::hooks() {
   return hooks;
 }
 
-// This also reveals wrong credentials at once, and not only when the first backup is due.
+// This also reveals wrong credentials or another store's folder before the first backup is due.
 Status Scheduler::find_newest(const NodeOptions& options) {
   const TransferHooks transfer = hooks();
   auto repository = Repository::open(options.backup, options.backup.url, transfer, credentials_);
   if (!repository) return std::move(repository).error();
-  const auto listing = Folder(*repository, repository->prefix_of_node(options.name)).list();
+  const Folder folder(*repository, repository->prefix_of_node(options.name));
+  const auto listing = folder.list();
   if (!listing) return listing.error();
+  REJOIN_TRY(Lineage::read(options.directory, *listing).check_may_upload(folder, *listing));
   const std::lock_guard guard(mutex_);
   const std::set<BackupId>& ids = listing->complete;
   stored_ = Success::of(ids.empty() ? 0 : listing->time_of(*ids.rbegin()),

@@ -26,7 +26,8 @@ struct Selection {
   Folder folder;
   // The backup to restore. It is absent only if the point in time is before all of them.
   std::optional<Manifest> base;
-  // The next one after the point in time, whose history has the writes up to that time.
+  // The next one after the point in time, of the same store, whose history has the writes up to
+  // that time.
   std::optional<Manifest> later;
 
   const Manifest& first() const;
@@ -35,5 +36,11 @@ struct Selection {
 // Returns nothing if there are no backups, and the first refusal if all of them are refused.
 Result<std::optional<Selection>> select_backup(Repository& repository,
                                                const RestoreRequest& request);
+// The same, but only among the backups of `request.node` below a prefix that nodes share.
+Result<std::optional<Selection>> select_own_backup(Repository& repository,
+                                                   const RestoreRequest& request);
+
+// The backup that the repository's prefix names, unless it names a folder.
+std::optional<BackupId> named_backup(const Repository& repository);
 
 }  // namespace rejoin::node::s3

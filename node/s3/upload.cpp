@@ -11,7 +11,9 @@
 #include "s3/format/differ.h"
 #include "s3/format/dump.h"
 #include "s3/format/index.h"
+#include "s3/lineage.h"
 #include "s3/retention.h"
+#include "storage/backup_files.h"
 #include "storage/sqlite/lock.h"
 
 namespace rejoin::node {
@@ -33,14 +35,22 @@ class Upload {
   Upload& operator=(const Upload&) = delete;
 
   Result<Uploaded> run(const std::shared_ptr<CredentialSource>& credentials,
-                       const std::function<Result<PinnedFiles>()>& pin_files, bool full) {
+                       const std::function<Result<PinnedFiles>()>& pin_files, bool full,
+                       bool takes_over) {
     auto repository = Repository::open(options_.backup, options_.backup.url, hooks_, credentials);
     if (!repository) return std::move(repository).error();
+    // A chain has one secret, so an earlier secret is needed only until its chains have expired.
+    repository->envelope.drop_earlier_secrets();
     const Folder folder(*repository, repository->prefix_of_node(options_.name));
     const auto listing = folder.list();
     if (!listing) return listing.error();
     if (auto checked = check_encryption(folder, *listing); !checked) return checked.error();
     if (auto chosen = choose_base(folder, *listing, full); !chosen) return chosen.error();
+    const Lineage lineage = Lineage::read(options_.directory, *listing);
+    if (!takes_over) REJOIN_TRY(lineage.check_may_upload(folder, *listing));
+    // It may be known only from the pending index, which this upload overwrites.
+    REJOIN_TRY(lineage.save(options_.directory));
+    store_ = lineage.next_store(*listing);
     remove_abandoned_upload(folder, *listing);
 
     auto pinned = pin_files();
@@ -114,7 +124,7 @@ class Upload {
                         folder.url(newest));
     }
     if (full || std::cmp_greater(base->layers.size(), options_.backup.increments_max)) return {};
-    const std::string path = index_path(options_.directory);
+    const std::string path = backup_index_path(options_.directory);
     auto index = IndexReader::open(path);
     if (!index || index->head().id != newest || IndexReader::verify(path) != base->dump.bytes) {
       return {};
@@ -130,7 +140,7 @@ class Upload {
 
   // If this fails, retention deletes the objects later.
   void remove_abandoned_upload(const Folder& folder, const FolderListing& listing) const {
-    const auto pending = IndexReader::open(pending_index_path(options_.directory));
+    const auto pending = IndexReader::open(pending_backup_index_path(options_.directory));
     if (!pending || listing.complete.contains(pending->head().id)) return;
     // The request that writes the manifest may have timed out, and succeeded since the listing.
     if (folder.remove_manifest(pending->head().id)) (void)folder.remove_data(pending->head().id);
@@ -138,10 +148,10 @@ class Upload {
 
   Status write_data(const Folder& folder, std::uint64_t time_millis) {
     const IndexHead head{
-        BackupId::generate(time_millis, previous_ ? previous_->head().id.chain : ""),
+        BackupId::generate(time_millis, previous_ ? previous_->head().id.chain : "", store_),
         previous_ ? previous_->head().fingerprint_key
                   : random_bytes(Differ::fingerprint_key_bytes)};
-    auto index = IndexWriter::create(pending_index_path(options_.directory), head);
+    auto index = IndexWriter::create(pending_backup_index_path(options_.directory), head);
     if (!index) return std::move(index).error();
     Layer& layer = manifest_.layers.emplace_back(Layer{head.id});
     const bool is_small = previous_ || options_.memory_max > 0;
@@ -169,7 +179,9 @@ class Upload {
                         folder.url(own.id));
     }
     if (auto written = folder.write_manifest(manifest_); !written) return written;
-    return move_into_place(pending_index_path(options_.directory), index_path(options_.directory));
+    REJOIN_TRY(Lineage{own.id}.save(options_.directory));
+    return move_into_place(pending_backup_index_path(options_.directory),
+                           backup_index_path(options_.directory));
   }
 
   const NodeOptions& options_;
@@ -178,6 +190,7 @@ class Upload {
   PinnedFiles pinned_;
   std::chrono::steady_clock::time_point checked_at_;
   std::unique_ptr<IndexReader> previous_;
+  std::string store_;
   Manifest manifest_;
 };
 
@@ -186,7 +199,7 @@ class Upload {
 Result<Uploaded> upload_with(const std::shared_ptr<CredentialSource>& credentials,
                              const NodeOptions& options,
                              const std::function<Result<PinnedFiles>()>& pin_files, bool full,
-                             const TransferHooks& hooks) {
+                             const TransferHooks& hooks, bool takes_over) {
   if (options.backup.url.empty() || options.directory.empty()) {
     return make_error(ErrorCode::invalid_argument, "an upload requires backup.url and directory");
   }
@@ -199,15 +212,16 @@ Result<Uploaded> upload_with(const std::shared_ptr<CredentialSource>& credential
     return make_error(ErrorCode::busy, "another backup is in progress; wait for it to finish");
   }
   if (!lock) return std::move(lock).error();
-  return Upload(options, hooks).run(credentials, pin_files, full);
+  return Upload(options, hooks).run(credentials, pin_files, full, takes_over);
 }
 
 }  // namespace s3
 
 Result<Uploaded> upload_backup(const NodeOptions& options,
                                const std::function<Result<PinnedFiles>()>& pin_files, bool full,
-                               const TransferHooks& hooks) {
-  return s3::upload_with(s3::CredentialSource::of(options.backup), options, pin_files, full, hooks);
+                               const TransferHooks& hooks, bool takes_over) {
+  return s3::upload_with(s3::CredentialSource::of(options.backup), options, pin_files, full, hooks,
+                         takes_over);
 }
 
 }  // namespace rejoin::node

@@ -13,6 +13,6 @@ namespace rejoin::node::s3 {
 Result<Uploaded> upload_with(const std::shared_ptr<CredentialSource>& credentials,
                              const NodeOptions& options,
                              const std::function<Result<PinnedFiles>()>& pin_files, bool full,
-                             const TransferHooks& hooks);
+                             const TransferHooks& hooks, bool takes_over = false);
 
 }  // namespace rejoin::node::s3

@@ -1,5 +1,6 @@
 #include "backups.h"
 
+#include "backup/restore.h"
 #include "config/config.h"
 #include "config/spellings.h"
 #include "engine/monitoring/log.h"
@@ -10,15 +11,34 @@
 #endif
 
 namespace rejoin::node {
+namespace {
+
+Status forget_backups_of_former_store(const std::string& directory) {
+  if (directory.empty() || !backup::check_is_free(directory)) return {};
+  return backup::forget_backups(directory);
+}
+
+}  // namespace
 
 #ifdef REJOIN_S3
 
 Status seed_from_backup(NodeOptions options) {
-  if (options.backup.seed_url.empty()) return {};
+  if (options.backup.url.empty() && options.backup.seed_url.empty()) {
+    return forget_backups_of_former_store(options.directory);
+  }
   canonicalize(options);
-  if (auto valid = validate(options); !valid) return valid;
-  return s3::seed_directory(options,
-                            OperatorLog(options.name, options.log_level, options.log_format));
+  REJOIN_TRY(validate(options));
+  REJOIN_TRY(backup::finish_interrupted_restore(options.directory));
+  if (!backup::check_is_free(options.directory)) return {};
+  REJOIN_TRY(backup::forget_backups(options.directory));
+  Status seeded =
+      s3::seed_directory(options, OperatorLog(options.name, options.log_level, options.log_format));
+  if (!seeded) {
+    seeded.error().message +=
+        ". The node has no store, and starts empty only if it finds no backup to restore. Fix "
+        "this, restore another backup, or change [backup]";
+  }
+  return seeded;
 }
 
 void schedule_backups(const NodeHandle& node, Runtime& runtime) {
@@ -38,13 +58,14 @@ Error without_s3() {
 }  // namespace
 
 Status seed_from_backup(NodeOptions options) {
-  return options.backup.url.empty() && options.backup.seed_url.empty() ? Status() : without_s3();
+  if (!options.backup.url.empty() || !options.backup.seed_url.empty()) return without_s3();
+  return forget_backups_of_former_store(options.directory);
 }
 
 void schedule_backups(const NodeHandle&, Runtime&) {}
 
 Result<Uploaded> upload_backup(const NodeOptions&, const std::function<Result<PinnedFiles>()>&,
-                               bool, const TransferHooks&) {
+                               bool, const TransferHooks&, bool) {
   return without_s3();
 }
 

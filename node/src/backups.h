@@ -8,7 +8,7 @@
 
 namespace rejoin::node {
 
-// Call it before the store is opened.
+// Call it before the store is opened. It does nothing if the directory has one.
 Status seed_from_backup(NodeOptions options);
 void schedule_backups(const NodeHandle& node, Runtime& runtime);
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "rejoin/node/replace_file.h"
+#include "storage/backup_files.h"
 #include "storage/disk_store.h"
 #include "storage/history_files.h"
 
@@ -64,6 +65,7 @@ std::vector<fs::path> files_of_history(const std::string& directory) {
 Result<std::string> set_aside(const std::string& directory, std::uint64_t unix_seconds) {
   const std::string database = sqlite::database_path(directory);
   std::vector<fs::path> files = files_of_history(directory);
+  for (const std::string& record : backup_record_paths(directory)) files.emplace_back(record);
   for (const char* tail : {"", "-wal", "-journal", "-shm"}) files.push_back(database + tail);
   files.push_back(sqlite::acknowledged_path(directory));
   for (std::size_t i = 0; i < sqlite::commit_files; ++i) {

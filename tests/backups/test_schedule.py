@@ -4,6 +4,7 @@ import re
 import shutil
 import threading
 import time
+from pathlib import PurePath
 
 import attached
 from backed_up import SPACE, URL, BackedUp
@@ -13,7 +14,10 @@ from real_nodes import put, wait_until
 
 
 def test_failures_show_in_metrics_and_health_until_a_reload_fixes_them(make_node):
-    node = make_node(scheduled=True, every_ms=100, secret_access_key="wrong").start()
+    node = make_node().start()
+    node.stop()
+    node.change(scheduled=True, every_ms=100, secret_access_key="wrong")
+    node.start()
     wait_until(lambda: node.metric("rejoin_backup_consecutive_failures") >= 2, "failures")
     (reason,) = node.ask("health")["reasons"]
     assert "there is no backup yet" in reason and "the credentials were rejected" in reason
@@ -109,6 +113,8 @@ def test_a_chain_is_kept_until_its_successor_is_older_than_the_period(node, s3):
 def test_backups_from_a_clock_that_was_ahead_expire_by_the_time_of_their_upload(node, s3):
     node.upload()
     old = backdate(s3, s3.keys(), -3650)
+    (manifest,) = s3.keys(".manifest")
+    (node.directory / "backup.last").write_text(PurePath(manifest).stem)
     node.upload("--full")
     successor = set(s3.keys()) - old
     node.upload("--full")
@@ -185,8 +191,9 @@ def test_a_clone_with_the_same_name_does_not_damage_the_backups(node, tmp_path):
 
 def test_a_node_of_another_cluster_cannot_take_over_a_folder(make_node, node):
     node.upload()
-    node.destroy()
+    node.stop()
     other = make_node("a", 'cluster = "staging"\n' + SPACE).start()
     assert "give each cluster its own" in other.run("backup", "--upload", exit_code=1)
     other.destroy()
-    assert "is of the cluster rejoin" in other.run("restore", URL, exit_code=1)
+    for command in [("restore", URL), ("node",)]:
+        assert "is of the cluster rejoin" in other.run(*command, exit_code=1)

@@ -87,6 +87,17 @@ def test_a_stopped_download_leaves_nothing_and_can_be_repeated(lost, s3, command
     assert lost.start().get("/k") == 1
 
 
+def test_a_stopped_check_leaves_nothing(lost, s3, tmp_path, monkeypatch):
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    command = lost.command("restore", "--check", URL)
+    with hanging(s3, "/000002") as is_hanging, started(command) as process:
+        wait_until(is_hanging, "the download")
+        (data_key,) = tmp_path.glob("rejoin-check-*/rejoin.datakey")
+        process.terminate()
+        process.wait(STOP_SECONDS_MAX)
+    assert not data_key.parent.exists()
+
+
 def test_a_node_stops_during_any_other_step_of_its_start(make_node, tmp_path):
     os.mkfifo(tmp_path / "key", 0o600)  # reading it blocks, as a hung mount does
     node = make_node("a", f'key_file = "{tmp_path}/key"\n')

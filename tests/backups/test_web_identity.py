@@ -38,9 +38,9 @@ def test_a_node_backs_up_and_seeds_with_a_role_through_a_proxy(make_pod, s3, sts
         node.write(put("/k", 1))
         node.wait_for_backups(3)
         node.stop()
-        assert sts.tokens == [TOKEN]
+        assert sts.tokens == [TOKEN] * 2  # one to look for a seed
         assert make_pod("b", seed_url=URL, proxy=proxy.endpoint).start().get("/k") == 1
-        assert proxy.requests.count(("POST", sts.server.server_port)) == len(sts.tokens) == 2
+        assert proxy.requests.count(("POST", sts.server.server_port)) == len(sts.tokens) == 3
 
 
 def test_the_variables_of_eks_are_used_only_on_request(make_pod, sts, token_file):
@@ -89,9 +89,10 @@ def test_a_failed_renewal_keeps_the_credentials_until_they_expire(make_pod, sts,
 def test_revoked_credentials_are_replaced_at_once(make_pod, s3, sts):
     node = make_pod(scheduled=True, every_ms=50).start()
     node.wait_for_backups(1)
+    sts.tokens.clear()
     s3.secrets.clear()
     node.wait_for_backups()
-    assert len(sts.tokens) == 2
+    assert len(sts.tokens) == 1
     assert node.metric("rejoin_backup_failures_total") == 0
 
 
@@ -100,6 +101,16 @@ def test_transient_failures_of_the_token_service_are_retried(make_pod, sts):
     sts.fault = lambda: faults and faults.pop()
     make_pod().run("backup", "--list")
     assert len(sts.tokens) == 4
+
+
+def test_a_rejected_token_is_sent_again_a_few_times(make_pod, sts):
+    faults = [sts_error(400, "InvalidIdentityToken")]
+    sts.fault = lambda: faults and faults.pop()
+    node = make_pod().start()
+    assert len(sts.tokens) == 2
+    sts.token = "hidden.other"
+    assert "cannot assume the role" in node.run("backup", "--list", exit_code=1)
+    assert len(sts.tokens) == 2 + 6
 
 
 @pytest.mark.parametrize(

@@ -81,7 +81,8 @@ def test_prometheus_evaluates_the_alerts_and_the_dashboard(kubelet, tmp_path):
     release.kubectl(f"create secret generic s3 {credentials}")
     # Nothing listens on that port of the pod, so backups fail.
     backup = {"url": "s3://bucket", "endpoint": "http://127.0.0.1:8333", "secretName": "s3"}
-    release.deploy(replicas=2, backup=backup | {"every": "2s", "retryFor": "1s"})
+    release.deploy(replicas=2)  # a pod without a store would not start
+    release.deploy(backup=backup | {"every": "2s", "retryFor": "1s"})
     monitoring = {"serviceMonitor": True, "alerts": True, "dashboard": True}
     objects = {each["kind"]: each for each in render({"monitoring": monitoring}, "monitored")}
 

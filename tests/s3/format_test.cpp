@@ -13,6 +13,7 @@
 #include "s3/client/responses.h"
 #include "s3/format/differ.h"
 #include "s3/format/loaders.h"
+#include "storage/backup_files.h"
 #include "storage/snapshot/snapshot.h"
 
 namespace rejoin::node::s3 {
@@ -45,8 +46,8 @@ class S3Format : public ::testing::Test {
   template <class Sequence>
   Objects patch_of(const Sequence& rows) {
     const IndexHead head{BackupId{1, "00000000", "00000000"}, "0123456789abcdef"};
-    const auto previous = IndexReader::open(index_path(folder));
-    const auto next = IndexWriter::create(pending_index_path(folder), head).value();
+    const auto previous = IndexReader::open(backup_index_path(folder));
+    const auto next = IndexWriter::create(pending_backup_index_path(folder), head).value();
     Objects objects;
     PatchWriter patch(1, [&](std::string& contents) {
       objects.push_back(contents);
@@ -55,7 +56,7 @@ class S3Format : public ::testing::Test {
     Differ differ(head.fingerprint_key, previous.get(), *next, patch);
     for (const auto& [key, row] : rows) EXPECT_TRUE(differ.add_row(key, row));
     EXPECT_TRUE(differ.finish());
-    std::filesystem::rename(pending_index_path(folder), index_path(folder));
+    std::filesystem::rename(pending_backup_index_path(folder), backup_index_path(folder));
     return objects;
   }
 
@@ -164,8 +165,11 @@ TEST_F(S3Format, ids_sort_by_time_and_have_one_spelling) {
   const BackupId id{1'798'376'578'123, "0123abcd", "89abcdef"};
   ASSERT_EQ(id.to_string(), "20261227T130258123Z-0123abcd-89abcdef");
   EXPECT_TRUE(BackupId::parse(id.to_string()) == id);
+  const BackupId of_store{id.time_millis, id.chain, id.random, "76543210"};
+  ASSERT_EQ(of_store.to_string(), id.to_string() + "-76543210");
+  EXPECT_TRUE(BackupId::parse(of_store.to_string()) == of_store);
   for (int round = 0; round < 5000; ++round) {
-    const std::string text = mutated(id.to_string());
+    const std::string text = mutated((round % 2 == 0 ? id : of_store).to_string());
     const auto parsed = BackupId::parse(text);
     if (!parsed) continue;
     ASSERT_EQ(parsed->to_string(), text);

@@ -42,6 +42,7 @@ struct BackupOptions {
   std::string file = "-";
   bool uploads = false;
   bool is_full = false;
+  bool takes_over = false;
   bool lists = false;
   EncryptionFlags encryption;
 };
@@ -141,7 +142,9 @@ Result<node::UnlockedDirectory> unlock_for_backup(const BackupOptions& options,
 }
 
 int run_backup(const BackupOptions& options) {
-  if (options.uploads) return upload_to_s3(options.node, options.is_full, options.encryption);
+  if (options.uploads) {
+    return upload_to_s3(options.node, options.is_full, options.takes_over, options.encryption);
+  }
   if (options.lists)
     return list_in_s3(options.node.config, options.file == "-" ? "" : options.file);
   if (is_s3_url(options.file)) {
@@ -213,6 +216,10 @@ void add_backup_command(CLI::App& app, int& exit_code) {
                                 "Upload a backup to the configured bucket (backup.url)")
                      ->excludes("file");
   command->add_flag("--full", options->is_full, "Upload a full backup, not an incremental one")
+      ->needs(upload);
+  command
+      ->add_flag("--take-over", options->takes_over,
+                 "Upload even if the node's folder has the backups of another store")
       ->needs(upload);
   command
       ->add_flag("--list", options->lists,

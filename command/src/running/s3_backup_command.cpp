@@ -53,7 +53,8 @@ Result<node::PinnedFiles> pin_over_socket(const RunningNode& running,
 
 }  // namespace
 
-int upload_to_s3(const RunningNode& running, bool full, const EncryptionFlags& encryption) {
+int upload_to_s3(const RunningNode& running, bool full, bool takes_over,
+                 const EncryptionFlags& encryption) {
   const auto config = node::load_config(node::ConfigSources::of_process(running.config));
   if (!config) return fail(config.error());
   const node::NodeOptions& options = config->options;
@@ -66,7 +67,7 @@ int upload_to_s3(const RunningNode& running, bool full, const EncryptionFlags& e
   const auto uploaded = [&] {
     ProgressLine line("backing up " + options.name);
     const auto pin_files = [&] { return pin_over_socket(running, options); };
-    return node::upload_backup(options, pin_files, full, hooks_for(line));
+    return node::upload_backup(options, pin_files, full, hooks_for(line), takes_over);
   }();
   if (!uploaded) return fail(uploaded.error());
   const node::StoredBackup& stored = uploaded->stored;

@@ -8,7 +8,8 @@
 
 namespace rejoin::command {
 
-int upload_to_s3(const RunningNode& running, bool full, const EncryptionFlags& encryption);
+int upload_to_s3(const RunningNode& running, bool full, bool takes_over,
+                 const EncryptionFlags& encryption);
 // An empty `url` means the configured one.
 int list_in_s3(const std::string& config_file, const std::string& url);
 

@@ -15,12 +15,6 @@
 
 namespace rejoin::node::s3 {
 
-inline std::string index_path(const std::string& directory) { return directory + "/backup.index"; }
-// The index of an upload that is running, or that did not finish.
-inline std::string pending_index_path(const std::string& directory) {
-  return index_path(directory) + ".new";
-}
-
 struct IndexHead {
   BackupId id;
   std::string fingerprint_key;

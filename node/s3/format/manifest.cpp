@@ -20,19 +20,25 @@ constexpr std::size_t id_part_bytes = 4;
 
 }  // namespace
 
-BackupId BackupId::generate(std::uint64_t time_millis, const std::string& chain) {
+BackupId BackupId::generate(std::uint64_t time_millis, const std::string& chain,
+                            const std::string& store) {
   return {time_millis, chain.empty() ? to_hex(random_bytes(id_part_bytes)) : chain,
-          to_hex(random_bytes(id_part_bytes))};
+          to_hex(random_bytes(id_part_bytes)), store};
 }
+
+std::string BackupId::generate_store() { return to_hex(random_bytes(id_part_bytes)); }
 
 std::string BackupId::to_string() const {
   std::string time = time_text(time_millis);
   std::erase_if(time, [](char c) { return c == '-' || c == ':' || c == '.'; });
-  return time + '-' + chain + '-' + random;
+  return time + '-' + chain + '-' + random + (store.empty() ? "" : '-' + store);
 }
 
 std::optional<BackupId> BackupId::parse(std::string_view text) {
-  if (text.size() != std::string_view("20261227T130258123Z-00000000-00000000").size()) return {};
+  constexpr std::size_t store_at =
+      std::string_view("20261227T130258123Z-00000000-00000000-").size();
+  const bool has_store = text.size() == store_at + 2 * id_part_bytes;
+  if (!has_store && text.size() != store_at - 1) return {};
   const auto number = [&](std::size_t at, std::size_t digits) {
     unsigned value = 0;
     std::from_chars(text.data() + at, text.data() + at + digits, value);
@@ -45,8 +51,10 @@ std::optional<BackupId> BackupId::parse(std::string_view text) {
   const auto moment = time::sys_days(date) + time::hours(number(9, 2)) +
                       time::minutes(number(11, 2)) + time::milliseconds(number(13, 5));
   BackupId id{static_cast<std::uint64_t>(moment.time_since_epoch().count()),
-              std::string(text.substr(20, 8)), std::string(text.substr(29))};
-  const bool is_hex = (id.chain + id.random).find_first_not_of("0123456789abcdef") == text.npos;
+              std::string(text.substr(20, 8)), std::string(text.substr(29, 8)),
+              std::string(has_store ? text.substr(store_at) : "")};
+  const bool is_hex =
+      (id.chain + id.random + id.store).find_first_not_of("0123456789abcdef") == text.npos;
   if (!is_hex || id.to_string() != text) return {};
   return id;
 }

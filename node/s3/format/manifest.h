@@ -13,15 +13,18 @@
 
 namespace rejoin::node::s3 {
 
-// "20261227T130258123Z-CHAIN-RANDOM". A chain is a full backup and the increments that follow it.
-// Retention needs only these names, so it also works on backups that it cannot decrypt.
+// "20261227T130258123Z-CHAIN-RANDOM-STORE". A chain is a full backup and the increments that follow
+// it. Retention needs only these names, so it also works on backups that it cannot decrypt.
 struct BackupId {
   std::uint64_t time_millis = 0;
   std::string chain;
   std::string random;
+  std::string store = {};  // see Lineage; empty for a store that began its backups before 0.4.0
 
   // An empty `chain` begins a new one.
-  static BackupId generate(std::uint64_t time_millis, const std::string& chain);
+  static BackupId generate(std::uint64_t time_millis, const std::string& chain,
+                           const std::string& store);
+  static std::string generate_store();
   static std::optional<BackupId> parse(std::string_view text);
   std::string to_string() const;
   friend auto operator<=>(const BackupId&, const BackupId&) = default;

@@ -58,7 +58,8 @@ Result<Backup> make_backup(const std::string& directory, const std::vector<Store
                            Backup about, const std::function<Status(std::string_view)>& out,
                            const BackupProgress& progress);
 
-// Reads a backup to its end and verifies it. `malformed` when it is none, `corrupt` when it is
+// Verifies a backup by a trial of restore_backup() in a temporary directory below $TMPDIR, or
+// /var/tmp. `malformed` when it is none, `corrupt` when it is
 // damaged or cut short, with the byte; `unsupported_version` for one of a newer rejoin.
 // `descriptor` may be that of a pipe; `name` is what errors call it. An encrypted backup needs
 // the key that its node had at the time.
@@ -90,8 +91,8 @@ Result<Restored> restore_backup(int descriptor, const std::string& name,
                                 const BackupProgress& progress, const EncryptionConfig& key = {});
 
 // For a process that is about to exit while another thread may be restoring or seeding. Afterwards
-// `directory` has either a whole store or no part of one. Restores in this process then block
-// forever. Call it at most once.
+// `directory` has either a whole store or no part of one, and no check leaves files. Restores in
+// this process then block forever. Call it at most once.
 void abandon_restore(const std::string& directory);
 
 }  // namespace rejoin::node

@@ -48,10 +48,11 @@ struct Uploaded {
 };
 
 // Uploads a backup of the node that `options` describe, and then deletes expired ones. It is
-// incremental if possible, unless `full`. `busy` while another upload of this node runs.
+// incremental if possible, unless `full`. `busy` while another upload of this node runs. If the
+// node's folder has only backups of other stores, it fails unless `takes_over`.
 Result<Uploaded> upload_backup(const NodeOptions& options,
                                const std::function<Result<PinnedFiles>()>& pin_files, bool full,
-                               const TransferHooks& hooks = {});
+                               const TransferHooks& hooks = {}, bool takes_over = false);
 
 // In the functions below, `url` names a prefix that nodes share, one node's folder, or one backup.
 // `config` supplies the endpoint, the credentials and the secret.
@@ -83,7 +84,8 @@ struct RestoredFromS3 {
 Result<RestoredFromS3> restore_from_s3(const BackupConfig& config, const RestoreRequest& request,
                                        const TransferHooks& hooks = {});
 
-// Downloads and verifies the backup that restore_from_s3() would start from. It writes nothing.
+// A trial of restore_from_s3(), as in check_backup(). It ignores `directory` and `encryption`, and
+// returns the backup that the restore starts from.
 Result<StoredBackup> check_in_s3(const BackupConfig& config, const RestoreRequest& request,
                                  const TransferHooks& hooks = {});
 
