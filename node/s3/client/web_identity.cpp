@@ -14,6 +14,7 @@ namespace {
 constexpr std::size_t identity_token_bytes_max = 20'000;  // the limit of STS
 constexpr std::uint64_t role_lifetime_millis_max = std::uint64_t{12} * 3600 * 1000;
 constexpr std::chrono::seconds renewal_pause_min{1};
+constexpr int token_attempts_max = 6;
 
 Result<std::string> read_identity_token(const std::string& file) {
   auto token = read_value_file(file);
@@ -72,8 +73,16 @@ Status WebIdentitySource::renew(const std::function<Status()>& keep_going) {
       keep_going);
   if (!response) return response.error();
   auto role = response->status == 200 ? parse_assumed_role(response->body) : std::nullopt;
+  const int attempt = std::exchange(token_rejections_, 0) + 1;
   if (!role) {
-    return sts_refusal(identity_, response->status, parse_service_error(response->body, *token));
+    const ServiceError said = parse_service_error(response->body, *token);
+    Error refused = sts_refusal(identity_, response->status, said);
+    // STS also rejects a valid token while it cannot fetch the issuer's keys.
+    if (said.code == "InvalidIdentityToken" && attempt < token_attempts_max) {
+      token_rejections_ = attempt;
+      refused.code = ErrorCode::timeout;
+    }
+    return refused;
   }
   // Both times come from the service, so this machine's wall clock does not matter.
   const std::uint64_t issued = response->date_millis.value_or(time_now().wall_millis);

@@ -30,6 +30,7 @@ class WebIdentitySource final : public CredentialSource {
   Credentials credentials_;
   Time renew_at_ = Time::min();
   Time expires_at_ = Time::min();
+  int token_rejections_ = 0;  // in a row
 };
 
 }  // namespace rejoin::node::s3
