@@ -42,6 +42,7 @@ struct BackupOptions {
   std::string file = "-";
   bool uploads = false;
   bool is_full = false;
+  bool takes_over = false;
   bool lists = false;
   EncryptionFlags encryption;
 };
@@ -50,13 +51,19 @@ struct BackupOptions {
 class BackupFile {
  public:
   static Result<BackupFile> open(const std::string& path) {
-    if (path == "-") return BackupFile(path, "", STDOUT_FILENO);
+    if (path == "-") {
+      REJOIN_TRY(make_output_private());
+      return BackupFile(path, "", STDOUT_FILENO);
+    }
     std::error_code ignored;
     const auto there = std::filesystem::status(path, ignored);
     const bool replaces = !std::filesystem::exists(there) || is_regular_file(there);
     const std::string written = replaces ? path + ".new" : "";
-    const int descriptor = ::open(replaces ? written.c_str() : path.c_str(),
-                                  O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    if (replaces) ::unlink(written.c_str());  // a leftover would keep its permissions
+    const int descriptor =
+        replaces
+            ? ::open(written.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR)
+            : ::open(path.c_str(), O_WRONLY | O_CLOEXEC);
     if (descriptor < 0) return refused(path);
     return BackupFile(path, written, descriptor);
   }
@@ -91,6 +98,18 @@ class BackupFile {
  private:
   BackupFile(std::string path, std::string written, int descriptor)
       : path_(std::move(path)), written_(std::move(written)), descriptor_(descriptor) {}
+  // A shell creates the file of a redirection with the user's umask.
+  static Status make_output_private() {
+    struct stat output {};
+    if (::fstat(STDOUT_FILENO, &output) != 0) return refused("-");
+    if (!S_ISREG(output.st_mode) || (output.st_mode & (S_IRWXG | S_IRWXO)) == 0) return {};
+    if (::fchmod(STDOUT_FILENO, output.st_mode & S_IRWXU) == 0) return {};
+    return make_error(ErrorCode::io,
+                      std::string("other users could read the backup, and the file's permissions "
+                                  "cannot be changed: ") +
+                          std::strerror(errno) + "; delete the file, and run `umask 077` first",
+                      "standard output");
+  }
   static Error refused(const std::string& path) {
     const bool full = errno == ENOSPC || errno == EDQUOT || errno == EFBIG;
     return make_error(full ? ErrorCode::disk_full : ErrorCode::io,
@@ -123,7 +142,9 @@ Result<node::UnlockedDirectory> unlock_for_backup(const BackupOptions& options,
 }
 
 int run_backup(const BackupOptions& options) {
-  if (options.uploads) return upload_to_s3(options.node, options.is_full, options.encryption);
+  if (options.uploads) {
+    return upload_to_s3(options.node, options.is_full, options.takes_over, options.encryption);
+  }
   if (options.lists)
     return list_in_s3(options.node.config, options.file == "-" ? "" : options.file);
   if (is_s3_url(options.file)) {
@@ -195,6 +216,10 @@ void add_backup_command(CLI::App& app, int& exit_code) {
                                 "Upload a backup to the configured bucket (backup.url)")
                      ->excludes("file");
   command->add_flag("--full", options->is_full, "Upload a full backup, not an incremental one")
+      ->needs(upload);
+  command
+      ->add_flag("--take-over", options->takes_over,
+                 "Upload even if the node's folder has the backups of another store")
       ->needs(upload);
   command
       ->add_flag("--list", options->lists,
