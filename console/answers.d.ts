@@ -149,6 +149,7 @@ interface Answers {
   history: { events: (PastEvent & { writes: Write[]; undoes?: string; redoes?: string })[]; begins_ms?: number };
   link: object;
   login: { token: string };
+  logout: { ended: boolean };
   members: {
     all_members: { name: string; endpoint: string; region: string; life: string }[];
     changes: { time_ms: number; name: string; what: string }[];

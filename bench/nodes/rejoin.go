@@ -39,6 +39,7 @@ type adminAnswer struct {
 const (
 	applyRequest = `{"command":"apply","space":"kv","ops":[{"op":"set","path":"/kv/%s","value":"%s"}]%s}` + "\n"
 	untilDurable = `,"wait":{"durable":true}`
+	untilApplied = `,"wait":{"durable":false}`
 )
 
 func (r *rejoinSystem) command(i int) *exec.Cmd {
@@ -142,7 +143,7 @@ func (r *rejoinSystem) fill(count int) {
 				window <- struct{}{}
 			}
 			if !endsPipeline(k) {
-				fmt.Fprintf(requests, applyRequest, key(k), value(k), "")
+				fmt.Fprintf(requests, applyRequest, key(k), value(k), untilApplied)
 				continue
 			}
 			fmt.Fprintf(requests, applyRequest, key(k), value(k), untilDurable)

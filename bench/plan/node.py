@@ -113,7 +113,7 @@ class Node:
         session, place = divmod(len(self.written), TURNS_A_SESSION)
         turn = {"role": "assistant" if place % 2 else "user", "content": text}
         operation = {"op": "turn", "session": f"{self.number}-{session}", "turn": turn}
-        self.writing.ask("apply", author="agent 1", ops=[operation])
+        self.writing.ask("apply", author="agent 1", ops=[operation], wait={"durable": False})
         self.written.append(now)
 
     def note_changes(self, now: float) -> None:

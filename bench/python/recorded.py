@@ -52,7 +52,7 @@ class Sessions:
                 for role, content in turns
             ]
             remaining = self.count - 1 - number
-            wait = {"durable": True} if remaining % 100 == 0 else None
+            wait = {"durable": remaining % 100 == 0}
             node.call("apply", space=SPACE, ops=ops, wait=wait)
             written += sum(len(content.encode()) for _, content in turns)
         return written

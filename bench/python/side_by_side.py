@@ -256,7 +256,8 @@ def client() -> None:
             )
 
         path = "/s1/counter:calls"
-        adding = {"command": "apply", "ops": [{"op": "add", "path": path}]}
+        ops = [{"op": "add", "path": path}]
+        adding = {"command": "apply", "ops": ops, "wait": {"durable": False}}
         once = {**adding, "once": {"client": "bare-socket-", "number": "NUMBER"}}
         for what, request in ("a write", once), ("a write, the socket's without `once`", adding):
             compare(what, request, lambda s: s["s1"].counter("calls").add(1))

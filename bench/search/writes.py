@@ -29,7 +29,7 @@ def requests(copies: int, durable: bool) -> list[bytes]:
             record = {"role": turn["role"], "content": turn["content"]}
             ops = [{"op": "turn", "session": f"s{number}", "turn": record}]
             request = {"command": "apply", "space": "bench", "ops": ops}
-            lines.append(request | {"wait": {"durable": True}} if durable else request)
+            lines.append(request | {"wait": {"durable": durable}})
     return [json.dumps(line).encode() + b"\n" for line in lines]
 
 

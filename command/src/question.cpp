@@ -25,13 +25,13 @@ bool is_typed() {
 
 }  // namespace
 
-bool is_meant(const std::string& sentence) {
+bool is_confirmed(const std::string& sentence) {
   const bool can_answer = ::isatty(STDIN_FILENO) == 1;
-  if ((!can_answer && ::isatty(STDERR_FILENO) != 1) || !is_typed()) return true;
+  if ((!can_answer && ::isatty(STDERR_FILENO) != 1) || !is_typed()) return false;
   // Where standard input is a file, the terminal is beside it.
   std::ifstream terminal;
   if (!can_answer) terminal.open("/dev/tty");
-  if (!can_answer && !terminal) return true;
+  if (!can_answer && !terminal) return false;
   std::cerr << sentence << " Continue? [y/N] " << std::flush;
   std::string answer;
   std::getline(can_answer ? std::cin : terminal, answer);

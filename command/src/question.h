@@ -5,8 +5,8 @@
 
 namespace rejoin::command {
 
-// Says what is about to happen, and whether it shall go on. True without a question where no person
-// typed the command: in a script, from another program, without a terminal.
-bool is_meant(const std::string& sentence);
+// Prints what is about to happen, and asks whether to continue. Returns false without asking if no
+// person typed the command: in a script, from another program, or without a terminal.
+bool is_confirmed(const std::string& sentence);
 
 }  // namespace rejoin::command

@@ -1,6 +1,6 @@
 // What stands around every view: navigation, the space, who one is, whether the node is there.
 import { me } from "./access.js";
-import { connection, forgetToken } from "./api.js";
+import { ask, connection, forgetToken, Refusal } from "./api.js";
 import { dialog } from "./dialog.js";
 import { fill, h, spelledOut, svg } from "./dom.js";
 import { keepsNumbers } from "./json.js";
@@ -42,13 +42,19 @@ function showToken() {
     ["Spaces", me.spaces.join(", ")],
     ["Paths", me.paths.join(", ")],
   ]);
-  dialog("Your token", body, {
-    label: "Sign out",
-    async run() {
-      forgetToken();
-      location.reload();
-    },
-  });
+  dialog("Your token", body, { label: "Sign out", run: signOut });
+}
+
+async function signOut() {
+  try {
+    await ask("logout");
+  } catch (error) {
+    const hasEnded = error instanceof Refusal && error.status === 401;
+    if (!hasEnded) throw new Error("This browser is signed out, but the node did not confirm the end of the session.");
+  } finally {
+    forgetToken();
+  }
+  location.reload();
 }
 
 /** The place that is looked at goes along to another view. @param {string} view */

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/whole_space.h"
 #include "engine/node_stopped.h"
 #include "engine/runtime.h"
 #include "rejoin/crdt/excerpt.h"
@@ -237,8 +238,11 @@ Result<std::string> Space::export_json(const Path& path, int indent) const {
 Result<Receipt> Space::import_json(const Path& path, std::string_view json, CommitOptions options) {
   const auto parsed = parse_json(json);
   if (!parsed) return parsed.error();
-  return transact(std::move(options),
-                  [&](Transaction& transaction) { return from_json(transaction, path, *parsed); });
+  return transact(std::move(options), [&](Transaction& transaction) -> Status {
+    if (path.is_root())
+      REJOIN_TRY(check_nothing_to_replace(transaction.root(), "call from_json() in a transaction"));
+    return from_json(transaction, path, *parsed);
+  });
 }
 
 Status Space::answer_requests(const Path& counter, std::int64_t keep) {

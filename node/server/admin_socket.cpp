@@ -3,6 +3,7 @@
 #include "platform/spare_memory.h"
 #include "server/requests/request_limits.h"
 #include "server/requests/request_texts.h"
+#include "server/state/space_wait.h"
 
 namespace rejoin::node {
 
@@ -17,7 +18,8 @@ constexpr std::chrono::milliseconds turn_max{10};
 class AdminConnection {
  public:
   AdminConnection(ServerState& server, Connection& connection, AdminPeer peer)
-      : session_{server, connection},
+      : held_(connection),
+        session_{server, connection, held_},
         connection_(connection),
         input_(connection.input()),
         peer_(peer) {}
@@ -74,8 +76,9 @@ class AdminConnection {
       begin = end + 1;
       end = input_.find('\n', begin);
     } while (end != std::string::npos && !session_.watch && steady_now() < turn_ends &&
-             connection_.output().size() < large_json_bytes);
+             held_.output().size() < large_json_bytes);
     input_.erase(0, begin);
+    if (!held_.empty()) co_await release_replies();
     const bool was_huge = begin + connection_.output().size() > (1U << 20);
     const bool is_sent = co_await connection_.flush(send_timeout());
     if (was_huge) {
@@ -85,8 +88,16 @@ class AdminConnection {
       connection_.wake();
       co_await connection_.next_event(no_deadline);
     }
-    if (!session_.watch && !session_.held_files) connection_.set_working(false);
+    if (!session_.watch && !session_.held_files && held_.empty()) connection_.set_working(false);
     co_return is_sent;
+  }
+
+  // While further requests are ready, they run during the fsync of the latest writes.
+  Task<> release_replies() {
+    co_await finish_turn(connection_);
+    const bool has_request = input_.find('\n') != std::string::npos;
+    if (has_request) co_return co_await held_.release_earlier();
+    co_return co_await held_.release();
   }
 
   // `line` is valid only until the first wait.
@@ -101,8 +112,19 @@ class AdminConnection {
       co_await refuse_state(response);
     }
     if (!copy.empty()) co_await connection_.run_on_pool([this] { request_ = nullptr; });
-    const std::string answered = co_await response_line(session_, std::move(response));
-    connection_.output() += answered;
+    if (auto unsynced = std::exchange(session_.unsynced, {})) {
+      held_.hold(*std::move(unsynced), std::move(response),
+                 [this, is_large = session_.is_large](Reply reply) {
+                   return append(connection_.output(), std::move(reply), is_large);
+                 });
+      co_return {};
+    }
+    co_return co_await append(held_.output(), std::move(response), session_.is_large);
+  }
+
+  Task<> append(std::string& output, Reply reply, bool is_large) {
+    const std::string line = co_await response_line(connection_, std::move(reply), is_large);
+    output += line;
     co_return {};
   }
 
@@ -147,6 +169,7 @@ class AdminConnection {
     co_return {};
   }
 
+  HeldReplies held_;
   ClientSession session_;
   Connection& connection_;
   std::string& input_;

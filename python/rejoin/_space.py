@@ -142,7 +142,7 @@ class Space(Root[M]):
             defaults=defaults or None,
         )
         if wait is not None:
-            fields = given(**fields | {"wait": wait_field(wait)})
+            fields["wait"] = wait_field(wait)
         return Transaction(self, fields)
 
     def index(self, name: str) -> Index[M]:

@@ -172,7 +172,7 @@ TEST_F(ByHand, ls_names_what_is_there_and_remove_takes_one_away) {
   EXPECT_THAT(ask({"ls", "/calls"}).err, HasSubstr("is a counter"));
   write({"remove", "/calls"});
   write({"remove", "/a/b"});
-  write({"remove", "/counted/"});
+  write({"remove", "/counted"});
   EXPECT_EQ(get("/"), json({{"telegram:4711", json::object()}}));
   const Finished gone = ask({"remove", "/calls"});
   EXPECT_EQ(gone.exit_code, 1);
@@ -191,9 +191,9 @@ TEST_F(ByHand, what_the_system_keeps_is_written_over_by_nobody) {
   } while (before.find(done) == std::string::npos && std::chrono::steady_clock::now() < deadline);
   ASSERT_THAT(before, HasSubstr(done));
   const std::string whole = ask({"get"}).out;
-  write({"set", "/", R"({"a": 1})"});
-  write({"import", "--replace", "/"}, whole);
-  write({"set", "/", "{}"});
+  write({"set", "--yes", "/", R"({"a": 1})"});
+  write({"import", "--replace", "--yes", "/"}, whole);
+  write({"set", "--yes", "/", "{}"});
   EXPECT_EQ(ask({"remove", "/rejoin.erasures"}).exit_code, 1);
   EXPECT_EQ(ask({"set", "/rejoin.erasures", "{}"}).exit_code, 1);
   EXPECT_EQ(ask({"import", "--replace", "/rejoin.erasures"}, "{}").exit_code, 1);
@@ -232,7 +232,7 @@ int answered(const std::vector<std::string>& arguments, const std::string& answe
 }
 
 TEST_F(ByHand, a_person_is_asked_before_a_whole_space_is_replaced) {
-  write({"set", "/", R"({"users": 1, "notes": 2})"});  // a program is not, and
+  write({"set", "/", R"({"users": 1, "notes": 2})"});
   const std::vector<std::string> set{"set", "--socket", node.socket(), "/", "{}"};
   std::ofstream(files.file("input")) << "{}";
   EXPECT_EQ(answered(set, "", "contents of space s on all nodes: notes, users."), 1);
@@ -251,12 +251,12 @@ TEST_F(ByHand, a_person_is_asked_before_a_whole_space_is_replaced) {
   }
 }
 
-TEST_F(ByHand, a_script_on_a_terminal_is_not_asked) {
+TEST_F(ByHand, a_script_on_a_terminal_is_refused_without_a_question) {
   write({"set", "/users", "1"});
   const std::string command = rejoin_program() + " set --socket " + node.socket() + " / '{}'; true";
   Terminal script({"bash", "-c", command}, 24, 80, "vt100");
   EXPECT_EQ(script.wait(), 0);
-  EXPECT_EQ(get("/"), json::object());
+  EXPECT_EQ(get("/"), json({{"users", 1}}));
 }
 
 }  // namespace by_hand_test

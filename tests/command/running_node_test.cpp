@@ -225,7 +225,7 @@ TEST_F(RunningNodeTest, what_was_set_is_got) {
   EXPECT_EQ(get("/"), json({{"flags", {true, nullptr, 1.5}},
                             {"limits", {{"deep", json::object()}}},
                             {"sessions", "gone"}}));
-  set("/", R"({"only": "this"})");
+  EXPECT_EQ(ask({"set", "--yes", "/", R"({"only": "this"})"}).exit_code, 0);
   EXPECT_EQ(get("/"), json({{"only", "this"}}));
 }
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from ballast import ballast
 from console_stage import SPACE, Cluster, config, demo, op, settle, turn, value, write
+from http_client import Client
 from playwright.sync_api import Page, expect
 from real_nodes import Node, wait_until
 
@@ -383,6 +384,16 @@ def test_what_cannot_be_shown_says_why(node: Node, page: Page, visit: Visit) -> 
 def test_a_wrong_token_is_asked_for_again(page: Page, visit: Visit) -> None:
     visit("state", "stranger")
     expect(page.get_by_role("alert")).to_contain_text("token is invalid")
+
+
+def test_signing_out_invalidates_the_token_on_the_node(node, page):
+    page.goto(node.ask("ticket", name="support")["url"])
+    page.get_by_title("Your token").click()
+    stolen = Client(node, token=page.evaluate("localStorage.getItem('rejoin.token')"))
+    assert stolen.get("whoami").status == 200
+    press(page, "Sign out")
+    expect(page.get_by_role("button", name="Sign in")).to_be_visible()
+    assert stolen.get("whoami").status == 401
 
 
 def test_the_page_outlasts_a_restart_of_its_node(node: Node, page: Page, visit: Visit) -> None:

@@ -129,7 +129,8 @@ TEST(ExpiryOperations, writes_leave_an_expiry_and_a_removal_ends_it) {
   EXPECT_FALSE(has_expiries(replica.document)) << "nothing was there";
   ASSERT_TRUE(replica.apply(put));
   replica.expire("/a/b", 100);
-  ASSERT_TRUE(replica.apply(json::parse(R"({"op": "import", "json": {"a": {"b": {"c": 1}}}})")));
+  ASSERT_TRUE(replica.apply(
+      json::parse(R"({"op": "import", "json": {"a": {"b": {"c": 1}}}, "replace_space": true})")));
   EXPECT_EQ(replica.read("/a/b/c", "expiry"), 100);
   ASSERT_TRUE(replica.apply({{"op", "remove"}, {"path", "/a"}}));
   ASSERT_TRUE(replica.apply(put));

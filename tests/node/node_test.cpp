@@ -122,6 +122,10 @@ TEST(Node, json_goes_out_and_comes_in_again) {
   EXPECT_EQ(must(space.export_json()),
             R"({"answer":42,"list":[1,"two",null],"map":{"other":1.5}})");
 
+  auto whole = space.import_json({}, "{}");
+  ASSERT_FALSE(whole);
+  EXPECT_THAT(whole.error().message, HasSubstr("whole space"));
+
   auto broken = space.import_json({}, "{\"a\": ");
   ASSERT_FALSE(broken);
   EXPECT_EQ(broken.error().code, ErrorCode::malformed);

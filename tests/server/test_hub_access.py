@@ -135,5 +135,6 @@ def test_a_writer_of_the_whole_space_cannot_remove_held_writes(fleet):
         assert writer.post(command, space=SHOP, path="/rejoin.held").status == 400, command
     delete = {"op": "delete", "path": "/rejoin.held"}
     assert writer.post("apply", space=SHOP, ops=[delete]).status == 400
-    assert writer.post("apply", space=SHOP, ops=[{"op": "import", "json": {}}]).status == 200
+    empty = {"op": "import", "json": {}, "replace_space": True}
+    assert writer.post("apply", space=SHOP, ops=[empty]).status == 200
     assert hub.ask("held")["matching"] == len(NOTES)

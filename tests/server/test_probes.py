@@ -22,7 +22,8 @@ def fail_the_store(node):
     """Returns a function that repairs it."""
     before = resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE)
     resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (100_000, before[1]))
-    node.ask("apply", space="s", ops=[put("/big", random.Random(1).randbytes(500_000).hex())])
+    large = put("/big", random.Random(1).randbytes(500_000).hex())
+    node.ask("apply", space="s", ops=[large], wait={"durable": False})
     wait_until(lambda: node.ask("status")["storage_error"])
     return lambda: resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, before)
 

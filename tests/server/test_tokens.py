@@ -131,6 +131,22 @@ def test_the_link_to_the_console_works_once(node: Node, folder: Path) -> None:
     assert stranger.post("login", ticket="x" * 2000).status == 413
 
 
+def test_signing_out_ends_one_session_and_its_streams(node):
+    def sign_in():
+        ticket = node.ask("ticket")["url"].split("=")[1]
+        return Client(node, token=Client(node, token="").post("login", ticket=ticket)["token"])
+
+    leaving, staying, configured = sign_in(), sign_in(), Client(node)
+    stream = leaving.get("watch", space="s")
+    assert leaving.get("logout").status == 405
+    assert leaving.post("logout")["ended"]
+    assert leaving.get("whoami").status == 401
+    staying.post("apply", space="s", ops=[put("/later", 1)])
+    assert not any("later" in str(event) for event in iter(stream.event, None))
+    assert not configured.post("logout")["ended"]
+    assert staying.get("whoami").status == configured.get("whoami").status == 200
+
+
 def test_there_is_no_door_unless_it_is_asked_for(folder: Path) -> None:
     with Node(folder, "a") as node:
         assert node.ask("status")["http"] == ""

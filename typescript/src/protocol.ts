@@ -262,6 +262,8 @@ export interface components {
       path?: string;
       /** Default: true */
       remove_missing?: boolean;
+      /** Default: false */
+      replace_space?: boolean;
     };
     include_operation: {
       op: "include";
@@ -409,6 +411,8 @@ export interface components {
     put_operation: {
       op: "put";
       path: string;
+      /** Default: false */
+      replace_space?: boolean;
       value: components["schemas"]["json"];
     };
     queries: (string | components["schemas"]["query"])[];

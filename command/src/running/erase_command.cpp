@@ -68,11 +68,11 @@ std::string space_label(const EraseOptions& options) {
 
 Status request_erasure(const EraseOptions& options, node::AdminClient& client) {
   REJOIN_TRY_ASSIGN(const json request,
-                    options.place.request(client, {{"command", "erase"},
-                                                   {"path", options.place.path},
-                                                   {"author", options.author},
-                                                   {"note", options.note},
-                                                   {"wait", {{"durable", true}}}}));
+                    options.place.write_request(client, {{"command", "erase"},
+                                                         {"path", options.place.path},
+                                                         {"author", options.author},
+                                                         {"note", options.note},
+                                                         {"wait", {{"durable", true}}}}));
   REJOIN_TRY_ASSIGN(const json answer, client.call(request));
   if (options.as_json) {
     print_json(options, answer);

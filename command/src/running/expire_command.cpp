@@ -36,7 +36,7 @@ int run_expire(const ExpireOptions& options) {
   const Writing& writing = options.writing;
   auto client = writing.place.node.connect();
   if (!client) return fail(client.error());
-  const auto found = writing.place.request(*client, {{"path", writing.place.path}});
+  const auto found = writing.place.write_request(*client, {{"path", writing.place.path}});
   if (!found) return fail(found.error());
   const std::string space = text_of(*found, "space"), path = text_of(*found, "path");
   const json query = {{"path", path}, {"as", "expiry"}};

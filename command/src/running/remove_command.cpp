@@ -28,12 +28,13 @@ int remove_in_steps(const Writing& writing, node::AdminClient& client, nlohmann:
 int run_remove(const Writing& writing, bool in_steps) {
   auto client = writing.place.node.connect();
   if (!client) return fail(client.error());
-  const auto found = writing.place.request(*client, {{"path", writing.place.path}});
+  const auto found = writing.place.write_request(*client, {{"path", writing.place.path}});
   if (!found) return fail(found.error());
   const std::string space = text_of(*found, "space"), path = text_of(*found, "path");
   if (path == "/") {
-    return fail(make_error(ErrorCode::invalid_argument,
-                           "cannot remove the root; to empty the space, run rejoin set / '{}'"));
+    return fail(
+        make_error(ErrorCode::invalid_argument,
+                   "cannot remove the root; to empty the space, run rejoin set --yes / '{}'"));
   }
   nlohmann::json operations = nlohmann::json::array();
   for (const Path& place : places_at(*client, space, path)) {

@@ -28,7 +28,7 @@ int run_revert(const RevertOptions& options) {
   auto client = options.place.node.connect();
   if (!client) return fail(client.error());
   const bool steps = options.command != "revert";
-  const auto request = options.place.request(
+  const auto request = options.place.write_request(
       *client, {{"command", options.command},
                 {steps ? "path" : "event", steps ? options.path : options.event},
                 {"author", options.author},

@@ -66,11 +66,22 @@ Result<nlohmann::json> RunningSpace::request(node::AdminClient& client,
     request["space"] = names->front();
   }
   if (const auto typed = request.find("path"); typed != request.end()) {
-    auto exact = exact_path(client, request["space"].get<std::string>(), path);
+    auto exact = exact_path(client, request["space"].get<std::string>(), typed->get<std::string>());
     if (!exact) return exact.error();
     *typed = *std::move(exact);
   }
   return request;
+}
+
+Result<nlohmann::json> RunningSpace::write_request(node::AdminClient& client,
+                                                   nlohmann::json fields) const {
+  if (const std::string typed = text_of(fields, "path"); typed != "/" && typed.ends_with('/')) {
+    return make_error(ErrorCode::invalid_argument,
+                      "the path has an empty last step. If the parent is meant, omit the slash; "
+                      "for an empty name, write its type, as in /users/map:",
+                      typed);
+  }
+  return request(client, std::move(fields));
 }
 
 }  // namespace rejoin::command

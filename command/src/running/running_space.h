@@ -27,6 +27,9 @@ struct RunningSpace {
   // Completes a request by the space, and by the path as exact_path() gives it where there is a
   // field "path". `invalid_argument` names the spaces when one must be chosen.
   Result<nlohmann::json> request(node::AdminClient& client, nlohmann::json request) const;
+  // The same for a command that writes. Only reads may ignore a trailing slash: it is usually an
+  // empty variable, as in /users/$id, and the parent would take the write.
+  Result<nlohmann::json> write_request(node::AdminClient& client, nlohmann::json fields) const;
 };
 
 }  // namespace rejoin::command

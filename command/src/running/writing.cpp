@@ -21,7 +21,7 @@ std::string names_at_root(node::AdminClient& client, const std::string& space) {
   const auto children = objects_of(*answer, "children");
   std::string names;
   for (std::size_t i = 0; i < children.size() && i < named_max; ++i) {
-    names += (i == 0 ? "" : ", ") + text_of(children[i], "name");
+    names += (i == 0 ? "" : ", ") + line_of(children[i], "name");
   }
   return names + (children.size() > named_max ? ", ..." : "");
 }
@@ -43,21 +43,22 @@ void Writing::add_defaults(CLI::App& command) {
 }
 
 void Writing::add_yes(CLI::App& command) {
-  command.add_flag("--yes,-y", yes, "Replace a whole space without asking for confirmation");
+  command.add_flag("--yes,-y", yes, "Allow replacing a whole space, as a script must");
 }
 
 int Writing::write(json operation, bool replaces) const {
   auto client = place.node.connect();
   if (!client) return fail(client.error());
-  const auto found = place.request(*client, {{"path", place.path}});
+  const auto found = place.write_request(*client, {{"path", place.path}});
   if (!found) return fail(found.error());
   const std::string space = text_of(*found, "space"), path = text_of(*found, "path");
-  if (replaces && path == "/" && !yes) {
-    const std::string names = names_at_root(*client, space);
-    if (!names.empty() && !is_meant("This replaces the entire contents of space " + space +
-                                    " on all nodes: " + names + ".")) {
-      return fail("nothing was written");
+  if (replaces && path == "/" && !defaults) {
+    const std::string names = yes ? "" : names_at_root(*client, space);
+    const std::string loss = "the entire contents of space " + space + " on all nodes: " + names;
+    if (!names.empty() && !is_confirmed("This replaces " + loss + ".")) {
+      return fail("nothing was written. Pass --yes to replace " + loss);
     }
+    operation["replace_space"] = yes || !names.empty();
   }
   operation["path"] = path;
   return commit(*client, space, json::array({std::move(operation)}));

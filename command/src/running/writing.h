@@ -20,8 +20,9 @@ struct Writing {
   void add_options(CLI::App& command);
   void add_defaults(CLI::App& command);  // --defaults
   void add_yes(CLI::App& command);       // --yes, for those that can replace a whole space
-  // Applies an operation of docs/reference/commands.md at the place and waits until it is on the disk. Where it
-  // `replaces` all of a space, a person who types that is asked before. Gives the exit code.
+  // Applies an operation of docs/reference/commands.md at the place and waits until it is on the
+  // disk. Where it `replaces` all of a space, that takes --yes or a person's confirmation. Gives
+  // the exit code.
   int write(nlohmann::json operation, bool replaces) const;
   // The same of several operations, each with its path, in a space that was found by `request`.
   int commit(node::AdminClient& client, const std::string& space,

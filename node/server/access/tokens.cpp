@@ -86,6 +86,12 @@ Result<std::string> AccessTokens::redeem(std::string_view ticket, Time at) {
   return add(logged_in_, found.mapped()->rule(), at + login_lasts);
 }
 
+bool AccessTokens::log_out(std::string_view token) {
+  const std::string hash = hash_of_access_token(token);
+  const std::lock_guard guard(mutex_);
+  return logged_in_.erase(hash) > 0;
+}
+
 void AccessTokens::refused(AccessRefusal reason, const std::string& whom, const std::string& why) {
   const auto index = static_cast<std::size_t>(reason);
   const std::lock_guard guard(mutex_);

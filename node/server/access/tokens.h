@@ -38,6 +38,8 @@ class AccessTokens {
   // Neither outlives the node.
   Result<std::string> make_ticket(const std::string& name, Permission may, Time at = now());
   Result<std::string> redeem(std::string_view ticket, Time at = now());
+  // Invalidates a token that redeem() returned. Returns false for any other.
+  bool log_out(std::string_view token);
 
   // Counts it; logs it unless there are many.
   void refused(AccessRefusal reason, const std::string& whom, const std::string& why);

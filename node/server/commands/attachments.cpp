@@ -88,6 +88,7 @@ json require_attachment(Request& request) {
   const Attachments attachments(request.space());
   const Fields& fields = request.fields;
   require(attachments.set_required(reference_in(fields), fields.boolean("required")));
+  request.succeed_when_durable(request.space());
   return {};
 }
 

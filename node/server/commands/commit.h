@@ -11,14 +11,15 @@ class RequestedCommit {
   explicit RequestedCommit(Request& request);
 
   const CommitOptions& options() const { return options_; }
-  // Adds the commit's dot and token to the reply, and waits as "wait" specifies. Returns null, or
-  // the error of the wait. The write stands in either case.
+  // Adds the commit's dot and token to the reply, waits for peers if "wait" names any, and has the
+  // reply held until the commit is durable here. Returns null, or the error of the wait for peers.
+  // The write stands in either case.
   Response respond(const Receipt& receipt);
 
  private:
   Request& request_;
   CommitOptions options_;
-  std::optional<WaitCondition> safety_;
+  WaitCondition safety_;
 };
 
 }  // namespace rejoin::node

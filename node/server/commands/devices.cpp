@@ -139,6 +139,7 @@ Response discard_held(Request& request) {
                                                                 request.fields.text("write"));
     if (!done && done.error().code == ErrorCode::not_found) return json();
     require(done);
+    request.succeed_when_durable(require(request.node().space(local_space)));
     return json{{"dot", nullptr}, {"token", request.space().token().to_string()}};
   };
   json response = co_await request.session.connection.on_pool(discard_local);

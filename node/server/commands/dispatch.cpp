@@ -1,5 +1,8 @@
 #include "server/commands/dispatch.h"
 
+#include <algorithm>
+#include <array>
+
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/paging.h"
 #include "server/commands/authorization.h"
@@ -34,6 +37,13 @@ void check_access(ClientSession& session, const Command& command, json& request)
 // The others manage a space, or wait for it.
 bool uses_data(const Command& command) {
   return command.needs == Needs::read || command.needs == Needs::write || command.name == "token";
+}
+
+// Whether it may run before the pipelined writes in front of it are durable. Other commands can
+// take long, or depend on what is on disk.
+bool may_precede_fsync(const Command& command) {
+  constexpr std::array<std::string_view, 5> names{"apply", "read", "export", "children", "token"};
+  return std::ranges::find(names, command.name) != names.end();
 }
 
 // Also limits the wait for ClientSession::after, even if the command itself does not wait.
@@ -96,10 +106,12 @@ void parse_request(std::string_view text, json& request) {
 
 Task<Reply> run_request(ClientSession& session, json& request) {
   session.objection.reset();
+  session.unsynced.reset();
   Reply reply;
   json& response = reply.fields;
   try {
     const Command& command = command_of(request);
+    if (!may_precede_fsync(command)) co_await session.held.release();
     check_access(session, command, request);
     session.only_reads = command.only_reads();
     // An HTTP request is refused before its body is read.
@@ -128,6 +140,7 @@ Task<Reply> run_request(ClientSession& session, json& request) {
     }
     response = co_await command.run(running);
     reply.commit = std::move(running.commit);
+    session.unsynced = std::move(running.unsynced);
   } catch (const RequestError& refusal) {
     response["error"] = error_json(refusal.error);
   } catch (const LoadError& failure) {
@@ -140,8 +153,8 @@ Task<Reply> run_request(ClientSession& session, json& request) {
   co_return reply;
 }
 
-Task<std::string> response_line(ClientSession& session, Reply reply) {
-  return session.connection.on_pool_if(session.is_large, [reply = std::move(reply)]() mutable {
+Task<std::string> response_line(Connection& connection, Reply reply, bool is_large) {
+  return connection.on_pool_if(is_large, [reply = std::move(reply)]() mutable {
     return reply_line(std::move(reply));  // frees it, which takes time too
   });
 }

@@ -3,6 +3,7 @@
 #include "server/commands/command.h"
 #include "server/commands/commit.h"
 #include "server/operations/guarded_write.h"
+#include "server/state/space_wait.h"
 
 namespace rejoin::node {
 
@@ -23,9 +24,9 @@ WaitCondition safety_of(const json& wait) {
       refuse(ErrorCode::invalid_argument, "wait: peers must not be negative");
     return {.kind = WaitCondition::Kind::on_peers, .count = fields.position("peers")};
   }
-  if (fields.any("durable") != true)
-    refuse(ErrorCode::invalid_argument, "wait: durable can only be true");
-  return {WaitCondition::Kind::durable};
+  if (!fields.has("durable"))
+    refuse(ErrorCode::invalid_argument, "wait: give one of durable, peers and peer");
+  return {fields.boolean("durable") ? WaitCondition::Kind::durable : WaitCondition::Kind::applied};
 }
 
 Clock clock_of_dot(const json& dot) {
@@ -169,22 +170,30 @@ json list_erasures(Request& request) {
 
 RequestedCommit::RequestedCommit(Request& request)
     : request_(request), options_{request.fields.text("author"), request.fields.text("note")} {
-  if (request.fields.has("wait")) safety_ = safety_of(request.fields.any("wait"));
+  if (request.fields.has("wait")) {
+    safety_ = safety_of(request.fields.any("wait"));
+  } else if (request.session.server.is_durable_by_default()) {
+    safety_.kind = WaitCondition::Kind::durable;
+  }
 }
 
 Response RequestedCommit::respond(const Receipt& receipt) {
   json response;
   request_.commit = {receipt.dot(), receipt.token().to_string()};
-  if (!safety_) co_return response;
-  // Starting a wait hands the space's commits to the node. After the other requests of this turn,
-  // that happens once for all of them.
-  if (Connection& connection = request_.session.connection; connection.has_after_turn()) {
-    connection.wake();
-    co_await connection.next_event(no_deadline);
+  if (safety_.kind == WaitCondition::Kind::applied) co_return response;
+  safety_.clock = receipt.writes();
+  if (safety_.kind != WaitCondition::Kind::durable) {
+    ClientSession& session = request_.session;
+    co_await finish_turn(session.connection);
+    const Status safe = co_await session.wait(request_.space(), safety_, request_.deadline);
+    if (!safe) {
+      response["error"] = error_json(safe.error());
+      co_return response;
+    }
   }
-  safety_->clock = receipt.writes();
-  const Status safe = co_await request_.session.wait(request_.space(), *safety_, request_.deadline);
-  if (!safe) response["error"] = error_json(safe.error());
+  // Also after a wait for peers: their number can be 0, and they can have a write before its fsync.
+  request_.unsynced.emplace(
+      UnsyncedWrites{request_.space(), std::move(safety_.clock), request_.deadline});
   co_return response;
 }
 

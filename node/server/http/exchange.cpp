@@ -14,6 +14,8 @@ namespace {
 namespace beast = boost::beast;
 
 constexpr std::uint32_t head_bytes_max = 48'000;  // a causal token grows with the writers
+// How long pipelined requests run before the held replies in front of them are sent.
+constexpr std::chrono::milliseconds pipelined_work_max{10};
 
 std::string_view view_of(beast::string_view text) { return {text.data(), text.size()}; }
 
@@ -27,6 +29,16 @@ struct GrowingBody : beast::http::string_body {
     }
   };
 };
+
+void append_head(std::string& text, unsigned status, std::string_view type, bool keeps_alive,
+                 std::string_view headers) {
+  text.append("HTTP/1.1 ").append(std::to_string(status)) += ' ';
+  text.append(view_of(beast::http::obsolete_reason(beast::http::int_to_status(status))));
+  text.append("\r\nDate: ").append(current_http_date());
+  text.append("\r\nContent-Type: ").append(type);
+  text.append("\r\nX-Content-Type-Options: nosniff\r\nConnection: ");
+  text.append(keeps_alive ? "keep-alive\r\n" : "close\r\n").append(headers).append("\r\n");
+}
 
 }  // namespace
 
@@ -49,7 +61,10 @@ struct HttpExchange::Parser : beast::http::request_parser<GrowingBody> {
 };
 
 HttpExchange::HttpExchange(Connection& connection, std::chrono::milliseconds patience)
-    : connection_(connection), patience_(patience), received_(connection.input()) {}
+    : connection_(connection),
+      held_(connection),
+      patience_(patience),
+      received_(connection.input()) {}
 
 HttpExchange::~HttpExchange() = default;
 
@@ -57,9 +72,14 @@ Task<> HttpExchange::serve(Connection& connection, std::chrono::milliseconds pat
                            std::chrono::milliseconds keep_alive,
                            std::function<Task<>(HttpExchange&)> answer) {
   HttpExchange exchange(connection, patience);
+  Deadline release_at = no_deadline;
   for (auto idle_max = patience; exchange.goes_on_; idle_max = keep_alive) {
     const bool has_request = co_await exchange.read_head(idle_max);
+    if (exchange.held_.empty()) release_at = steady_now() + pipelined_work_max;
     if (has_request) co_await answer(exchange);
+    const bool has_next = exchange.received_.find_first_not_of("\r\n") != std::string::npos;
+    if (!exchange.held_.empty() && has_next && exchange.goes_on_ && steady_now() < release_at)
+      continue;
     const bool is_sent = co_await exchange.flush();
     connection.set_working(false);
     if (!has_request || !is_sent) break;
@@ -128,6 +148,11 @@ Task<bool> HttpExchange::parse_until(std::function<bool()> is_enough) {
     if (failed && !needs_more)
       co_return give_up(400, "malformed", "the request is not valid HTTP/1.1: " + failed.message());
     if (!needs_more) continue;
+    if (!held_.empty()) {
+      co_await held_.release();  // input can arrive meanwhile
+      due = deadline();
+      continue;
+    }
     const bool has_more = co_await connection_.read(due);
     if (has_more) continue;
     co_return steady_now() < due
@@ -209,7 +234,7 @@ void HttpExchange::send_continue() {
   });
   if (expects_continue && !parser_->is_http_1_0() && !parser_->is_done() &&
       !std::exchange(parser_->was_continued, true)) {
-    connection_.output() += "HTTP/1.1 100 Continue\r\n\r\n";
+    held_.output() += "HTTP/1.1 100 Continue\r\n\r\n";
   }
 }
 
@@ -220,24 +245,37 @@ void HttpExchange::add_header(std::string_view name, std::string_view value) {
 }
 
 void HttpExchange::send_head(unsigned status, std::string_view type) {
-  std::string& text = connection_.output().append("HTTP/1.1 ").append(std::to_string(status)) +=
-      ' ';
-  text.append(view_of(beast::http::obsolete_reason(beast::http::int_to_status(status))));
-  text.append("\r\nDate: ").append(current_http_date());
-  text.append("\r\nContent-Type: ").append(type);
-  text.append("\r\nX-Content-Type-Options: nosniff\r\nConnection: ");
-  text.append(goes_on_ ? "keep-alive\r\n" : "close\r\n").append(headers_).append("\r\n");
+  append_head(held_.output(), status, type, goes_on_, headers_);
+}
+
+void HttpExchange::decide_keep_alive() {
+  goes_on_ = goes_on_ && parser_->is_done() && parser_->keep_alive();
 }
 
 bool HttpExchange::begin_answer(unsigned status, std::string_view type, std::uint64_t bytes) {
-  goes_on_ = goes_on_ && parser_->is_done() && parser_->keep_alive();
+  decide_keep_alive();
   add_header("Content-Length", std::to_string(bytes));
   send_head(status, type);
   return !parser_->wants_no_body() && status != 304;
 }
 
 void HttpExchange::answer(unsigned status, std::string_view type, std::string_view body) {
-  if (begin_answer(status, type, body.size())) connection_.output() += body;
+  if (begin_answer(status, type, body.size())) held_.output() += body;
+}
+
+HttpExchange::LateAnswer HttpExchange::answer_later(std::string_view type) {
+  decide_keep_alive();
+  return [&output = connection_.output(), content_type = std::string(type), goes_on = goes_on_,
+          headers = std::move(headers_)](unsigned status, std::string_view body) mutable {
+    headers.append("Content-Length: ").append(std::to_string(body.size())).append("\r\n");
+    append_head(output, status, content_type, goes_on, headers);
+    output += body;
+  };
+}
+
+Task<bool> HttpExchange::flush() {
+  co_await held_.release();
+  co_return co_await connection_.flush(patience_);
 }
 
 void HttpExchange::refuse(unsigned status, std::string_view code, std::string_view message) {

@@ -12,6 +12,7 @@
 
 #include "server/http/syntax.h"
 #include "server/io/connection.h"
+#include "server/state/held_replies.h"
 
 namespace rejoin::node {
 
@@ -28,6 +29,7 @@ class HttpExchange {
   static std::string busy_answer();
 
   Connection& connection() { return connection_; }
+  HeldReplies& held() { return held_; }  // of earlier, pipelined requests
   std::string_view method() const;  // GET of a HEAD, which gets no body
   bool has_known_method() const;
   std::string_view path() const { return target_.path; }
@@ -48,13 +50,18 @@ class HttpExchange {
   void close_afterwards() { goes_on_ = false; }
   void answer(unsigned status, std::string_view type, std::string_view body);
   void refuse(unsigned status, std::string_view code, std::string_view message);  // in JSON
+  // Returns a function that appends the answer to the connection's output, for a held reply.
+  using LateAnswer = std::function<void(unsigned status, std::string_view body)>;
+  LateAnswer answer_later(std::string_view type);
+
+  // These three require that no reply is held.
   // The caller appends the body to the connection's output. Returns false if it is to have none.
   bool begin_answer(unsigned status, std::string_view type, std::uint64_t bytes);
   // An answer that lasts as long as the connection. Returns false if it is to have no body.
   bool begin_stream(std::string_view type);
   // Status 101. The caller then has the connection until it returns.
   void switch_protocols(std::string_view protocol);
-  Task<bool> flush() { return connection_.flush(patience_); }
+  Task<bool> flush();
 
  private:
   struct Parser;
@@ -66,9 +73,11 @@ class HttpExchange {
   Task<bool> parse_until(std::function<bool()> is_enough);
   bool give_up(unsigned status, std::string_view code, std::string_view message);  // false
   void send_head(unsigned status, std::string_view type);
+  void decide_keep_alive();
   Deadline deadline() const { return steady_now() + patience_; }
 
   Connection& connection_;
+  HeldReplies held_;
   const std::chrono::milliseconds patience_;
   std::string& received_;  // and not parsed
   std::unique_ptr<Parser> parser_;

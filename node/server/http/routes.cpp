@@ -154,6 +154,14 @@ bool check_addressee(ServerState& server, HttpExchange& exchange) {
   return false;
 }
 
+Task<> send_late_response(Connection& connection, const HttpExchange::LateAnswer& answer,
+                          Reply response, bool is_large) {
+  const unsigned status = status_of(response.fields);
+  const std::string line = co_await response_line(connection, std::move(response), is_large);
+  answer(status, line);
+  co_return {};
+}
+
 Task<> send_response(HttpExchange& exchange, ClientSession& session, Reply response) {
   if (session.objection) {
     session.server.tokens().refused(
@@ -163,8 +171,17 @@ Task<> send_response(HttpExchange& exchange, ClientSession& session, Reply respo
     exchange.add_header("WWW-Authenticate",
                         std::string(bearer_challenge) + R"(, error="insufficient_scope")");
   }
+  if (session.unsynced) {
+    session.held.hold(*std::move(session.unsynced), std::move(response),
+                      [&connection = session.connection, is_large = session.is_large,
+                       answer = exchange.answer_later("application/json")](Reply reply) {
+                        return send_late_response(connection, answer, std::move(reply), is_large);
+                      });
+    co_return {};
+  }
   const unsigned status = status_of(response.fields);
-  const std::string line = co_await response_line(session, std::move(response));
+  const std::string line =
+      co_await response_line(session.connection, std::move(response), session.is_large);
   exchange.answer(status, "application/json", line);
   co_return {};
 }
@@ -181,6 +198,14 @@ Task<> log_in(ServerState& server, HttpExchange& exchange) {
   } else {
     turn_away(server, exchange, AccessRefusal::unknown_token, token.error().message);
   }
+  co_return {};
+}
+
+Task<> log_out(ServerState& server, HttpExchange& exchange) {
+  const auto body = co_await exchange.read_body(login_bytes_max);
+  if (!body) co_return {};
+  const bool has_ended = server.log_out(bearer_token(exchange));
+  exchange.answer(200, "application/json", json_text({{"ok", true}, {"ended", has_ended}}) + '\n');
   co_return {};
 }
 
@@ -277,7 +302,7 @@ Task<> answer_attachment(HttpExchange& exchange, ClientSession& session) {
 // The URLs that need a token.
 Task<> answer_api(ServerState& server, HttpExchange& exchange) try {
   const std::string_view url = exchange.path();
-  ClientSession session{server, exchange.connection()};
+  ClientSession session{server, exchange.connection(), exchange.held()};
   exchange.add_header("Cache-Control", "no-store");
   if (url == "/v1/login") {
     if (check_method(exchange, false, true)) co_await log_in(server, exchange);
@@ -293,6 +318,8 @@ Task<> answer_api(ServerState& server, HttpExchange& exchange) try {
   if (url == "/v1/openapi.json") {
     if (check_method(exchange, true, false))
       exchange.answer(200, "application/json", openapi_text());
+  } else if (url == "/v1/logout") {
+    if (check_method(exchange, false, true)) co_await log_out(server, exchange);
   } else if (url == "/metrics") {
     if (check_method(exchange, true, false)) co_await send_metrics(exchange, session);
   } else if (url == "/v1/attachments") {
@@ -311,9 +338,20 @@ Task<> answer_api(ServerState& server, HttpExchange& exchange) try {
   co_return {};
 }
 
+bool is_command(std::string_view url) {
+  return url.starts_with(commands_at) && find_command(url.substr(commands_at.size())) != nullptr;
+}
+
+Task<> route_after_held_replies(ServerState& server, HttpExchange& exchange) {
+  co_await exchange.held().release();
+  co_return co_await route(server, exchange);
+}
+
 }  // namespace
 
 Task<> route(ServerState& server, HttpExchange& exchange) {
+  if (!exchange.held().empty() && !is_command(exchange.path()))
+    return route_after_held_replies(server, exchange);
   if (server.is_stopping()) exchange.close_afterwards();
   if (is_probe(exchange)) return answer_probe(server, exchange);
   if (is_peer_link(exchange)) return serve_peer_link(server, exchange);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/whole_space.h"
 #include "rejoin/crdt/json.h"
 #include "server/operations/table.h"
 
@@ -115,9 +116,16 @@ Status delete_name(Operand& it) {
   return {};
 }
 
+// For an operation that replaces the map at `path`.
+void check_replacement(const Operand& it, const Path& path) {
+  if (!it.scope.is_root || !path.is_root() || it.fields.boolean("replace_space")) return;
+  require(check_nothing_to_replace(it.scope.map, R"(add "replace_space": true)"));
+}
+
 Status import_json(Operand& it) {
   const Path path = it.fields.path();
   it.check_not_reserved(path);
+  if (it.fields.boolean("remove_missing")) check_replacement(it, path);
   return from_json(it.transaction(), it.scope.map, path, it.fields.any("json"),
                    it.fields.boolean("remove_missing"));
 }
@@ -127,6 +135,7 @@ Status import_json(Operand& it) {
 Status put(Operand& it) {
   const NamedPath named = it.fields.named_path();
   const json& value = it.fields.any("value");
+  check_replacement(it, named.path());
   if (named.path().is_root()) return from_json(it.transaction(), it.scope.map, {}, value, true);
   it.locate(child_types());
   const auto value_as = [&](Field::Check check) -> const json& {
@@ -200,7 +209,7 @@ std::vector<Operation> basic_operations() {
          return list_of(it).remove(index_in_list(it, "index"), it.fields.position("count"));
        }},
       {"within", list, in_list + "index: integer, ops: operations", apply_within_element},
-      {"put", {}, "path: path, value: json", put},
+      {"put", {}, "path: path, value: json, replace_space: boolean = false", put},
       {"create",
        {Type::map, Type::list, Type::log, Type::text, Type::sorted_set},
        "path: path",
@@ -210,7 +219,11 @@ std::vector<Operation> basic_operations() {
       {"when", {}, "if: conditions, ops: operations, else?: operations", apply_when},
       {"remove", child_types(), "path: path",
        [](Operand& it) { return it.parent.remove(it.name, it.type); }},
-      {"import", {}, "path: path = '/', json: json, remove_missing: boolean = true", import_json},
+      {"import",
+       {},
+       "path: path = '/', json: json, remove_missing: boolean = true, replace_space: boolean = "
+       "false",
+       import_json},
   };
 }
 

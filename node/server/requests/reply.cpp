@@ -6,6 +6,10 @@
 
 namespace rejoin::node {
 
+nlohmann::json error_json(const Error& error) {
+  return {{"code", to_string(error.code)}, {"message", error.message}, {"where", error.where}};
+}
+
 nlohmann::json reply_json(Reply reply) {
   const bool is_ok = reply.is_ok();
   nlohmann::json all = std::move(reply.fields);

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "rejoin/crdt/id.h"
+#include "rejoin/crdt/result.h"
 
 namespace rejoin::node {
 
@@ -26,6 +27,7 @@ struct Reply {  // NOLINT(bugprone-exception-escape): a null JSON value throws n
   bool is_ok() const { return !fields.contains("error"); }
 };
 
+nlohmann::json error_json(const Error& error);
 nlohmann::json reply_json(Reply reply);
 // The text of reply_json(), and a newline.
 std::string reply_line(Reply reply);

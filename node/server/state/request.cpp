@@ -1,6 +1,6 @@
 #include "server/state/request.h"
 
-#include <atomic>
+#include "server/state/space_wait.h"
 
 namespace rejoin::node {
 
@@ -8,25 +8,12 @@ using nlohmann::json;
 
 Task<Status> ClientSession::wait(const Space& space, const WaitCondition& condition,
                                  Deadline deadline) const {
-  const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(deadline - steady_now());
-  if (timeout.count() <= 0) co_return space.wait(condition, {});
-  enum class State { waiting, holds, stopped };
-  std::atomic<State> state = State::waiting;
-  const Subscription waiting = space.async_wait(condition, [&](bool holds) {
-    state = holds ? State::holds : State::stopped;
-    connection.wake();
-  });
-  while (state == State::waiting && steady_now() < deadline && !is_abandoned()) {
-    if (is_cut_short()) co_return make_error(ErrorCode::closed, stopping_message, space.name());
-    co_await connection.next_event(deadline);
-  }
-  if (state == State::holds) co_return {};
-  if (state == State::stopped) co_return space.wait(condition, {});
-  const Status late = space.check(condition);
-  if (late) co_return {};
-  co_return make_error(ErrorCode::timeout,
-                       "after " + std::to_string(timeout.count()) + " ms: " + late.error().message,
-                       space.name());
+  if (!held.empty() && !space.check(condition)) co_await held.release();
+  const std::function<bool()> gives_up = [this] { return is_abandoned() || is_cut_short(); };
+  const Status outcome = co_await wait_on_loop(connection, space, condition, deadline, gives_up);
+  if (!outcome && is_cut_short() && steady_now() < deadline)
+    co_return make_error(ErrorCode::closed, stopping_message, space.name());
+  co_return outcome;
 }
 
 Task<> ClientSession::sleep_until(Deadline deadline) const {
@@ -38,6 +25,7 @@ Task<> ClientSession::require_filled(const std::string& space) const {
   if (!caller) co_return {};
   FillState state = server.fill_check()(space);
   while (state == FillState::waiting && !is_abandoned() && !server.is_draining()) {
+    co_await held.release();
     co_await connection.next_event(steady_now() + fill_check_interval);
     state = server.fill_check()(space);
   }
@@ -60,6 +48,11 @@ Task<> Request::wait_for_after() {
   co_return {};
 }
 
+void Request::succeed_when_durable(const Space& written) {
+  if (session.server.is_durable_by_default())
+    unsynced.emplace(UnsyncedWrites{written, written.token().clock(), deadline});
+}
+
 std::size_t Request::limit() const {
   constexpr std::int64_t limit_max = 100'000;
   if (fields.integer("limit") >= 1 && fields.integer("limit") <= limit_max)
@@ -73,10 +66,6 @@ Path Request::place() {
   if (!named.is_typed())
     space().read([&](const Document& now) { place = named.find(now).value_or(place); });
   return place;
-}
-
-json error_json(const Error& error) {
-  return {{"code", to_string(error.code)}, {"message", error.message}, {"where", error.where}};
 }
 
 json clock_json(const Clock& clock) {

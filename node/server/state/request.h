@@ -7,6 +7,7 @@
 #include "base/disk_waits.h"
 #include "server/requests/fields.h"
 #include "server/requests/reply.h"
+#include "server/state/held_replies.h"
 #include "server/state/server_state.h"
 #include "server/state/watch.h"
 
@@ -17,12 +18,14 @@ inline constexpr std::chrono::milliseconds default_timeout{10'000};
 struct ClientSession {
   ServerState& server;
   Connection& connection;
+  HeldReplies& held;
   std::shared_ptr<const Caller> caller = {};  // null for the owner of the admin socket
   std::optional<CausalToken> after = {};      // is waited for before a request on its space runs
   std::function<bool()> has_ended = {};       // a further reason to stop waiting
 
   // Of the last request.
   Objection objection = {};
+  std::optional<UnsyncedWrites> unsynced = {};  // the transport must hold its reply for these
   bool only_reads = false;  // so a graceful stop need not let it wait
   bool is_large = false;
   bool was_huge = false;  // its memory is worth returning to the system
@@ -65,6 +68,7 @@ struct Request {
   Deadline deadline;  // from "timeout_ms"
   std::optional<Space> open_space = {};
   std::optional<Reply::Commit> commit = {};  // set by RequestedCommit
+  std::optional<UnsyncedWrites> unsynced = {};
 
   NodeHandle& node() const { return session.server.node(); }
   // The space that the request names.
@@ -75,6 +79,8 @@ struct Request {
   // The token in a field, which must be of this space.
   CausalToken token_in(const char* key);
   Task<> wait_for_after();  // the field of that name, if it is given
+  // For a command that writes and has no field "wait".
+  void succeed_when_durable(const Space& written);
   std::size_t limit() const;
   // The field "path". Without a type in its last step, it is what is there now, or a map.
   Path place();
@@ -85,7 +91,6 @@ using Response = Task<nlohmann::json>;
 // Released Python clients recognize a node that goes away by `closed` and "the node stop".
 inline constexpr const char* stopping_message = "the node stopped taking requests; use another one";
 
-nlohmann::json error_json(const Error& error);
 nlohmann::json clock_json(const Clock& clock);
 
 }  // namespace rejoin::node

@@ -22,6 +22,12 @@ void ServerState::set_access(const std::vector<AccessRule>& rules) {
   wake_connections_();
 }
 
+bool ServerState::log_out(std::string_view token) {
+  const bool has_ended = tokens_.log_out(token);
+  if (has_ended) wake_connections_();
+  return has_ended;
+}
+
 Deadline ServerState::refresh_credentials() {
   const std::uint64_t rules_version = tokens_.version();
   credentials_.refresh();

@@ -36,6 +36,8 @@ class ServerState {
   void set_search(std::shared_ptr<Search> search) { search_ = std::move(search); }  // before open()
   void set_redis_address(std::string address) { redis_address_ = std::move(address); }  // likewise
   void set_access(const std::vector<AccessRule>& rules);
+  // Ends a console session and its streams. Returns false for the token of an access rule.
+  bool log_out(std::string_view token);
 
   NodeHandle& node() { return node_; }
   const NodeOptions& options() const { return options_; }            // as they were at the start
@@ -55,6 +57,8 @@ class ServerState {
   bool is_simulated() const { return is_simulated_; }
   std::string metrics() const;
   bool encrypts_backups() const { return encrypts_backups_; }
+  // Whether a write without "wait" is answered only after its fsync.
+  bool is_durable_by_default() const { return options_.sync_every.count() == 0; }
   // The limit on a request, which is lower on a node with little memory.
   std::size_t request_bytes_max() const;
 

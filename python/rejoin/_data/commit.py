@@ -14,11 +14,9 @@ Safety = Literal["applied", "durable"] | int
 """When a write returns: once it is applied, on this node's disk, or on that many peers' disks."""
 
 
-def wait_field(safety: Safety) -> Json | None:
-    if safety == "applied":
-        return None
-    if safety == "durable":
-        return {"durable": True}
+def wait_field(safety: Safety) -> Json:
+    if safety in ("applied", "durable"):
+        return {"durable": safety == "durable"}
     if type(safety) is int and safety > 0:
         return {"peers": safety}
     raise InvalidArgument(

@@ -321,7 +321,9 @@ class Place(Sized[Any, M]):
         )
 
     def _put(self, value: object) -> builtins.list[Json]:
-        return self._op("put", value=pack(value, self.path.rstrip("/")))
+        # No name leads to the root, not even an empty one, so the caller has chosen the space.
+        whole = {} if self._path or self._inside else {"replace_space": True}
+        return self._op("put", value=pack(value, self.path.rstrip("/")), **whole)
 
 
 def _kind(kinds: dict[str, str], wins: str) -> str:

@@ -12,7 +12,7 @@ from rejoin._http import tokens
 from rejoin._http.endpoint import Endpoint, Reply
 from rejoin._http.waits import Sleep, Waits
 from rejoin._link.commands import IDEMPOTENT, READS
-from rejoin._link.wire import Json, error_in, given, line_of
+from rejoin._link.wire import Json, demands_disk, error_in, given, line_of
 from rejoin.errors import (
     CausalTimeout,
     Error,
@@ -213,7 +213,7 @@ class Call:
             return
         tokens.replace(self._tokens.seen, seen, reply.token)
         answer = reply.answer
-        if "wait" in self._request and answer.get("dot") and answer["ok"]:
+        if demands_disk(self._request) and answer.get("dot") and answer["ok"]:
             # The header of these also covers writes that the node has not waited for.
             is_wider = "repeated" in answer or "defaults" in self._request
             token = answer["token"] if is_wider else reply.token

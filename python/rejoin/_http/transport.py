@@ -147,7 +147,8 @@ class HttpTransport(Transport):
                     raise
                 if "token" in error.answer:  # only the write's durability is outstanding
                     committed = {k: v for k, v in error.answer.items() if k not in ("ok", "error")}
-                    fields = {"space": request["space"], "wait": request["wait"]}
+                    wait = request.get("wait", {"durable": True})
+                    fields = {"space": request["space"], "wait": wait}
                     request = {"command": "wait_receipt", "token": committed["token"], **fields}
                 continue
             if request["command"] != "feed" or answer["steps"] or left <= _SLICE_MS:

@@ -13,7 +13,7 @@ from rejoin._link.connection import Connection
 from rejoin._link.handover import Handover
 from rejoin._link.recovery import is_stopping, lost, recover
 from rejoin._link.transport import HANDOVER_SECONDS, Stream, Transport, arun_steps, run_steps
-from rejoin._link.wire import Json, answer_of, line_of
+from rejoin._link.wire import Json, answer_of, demands_disk, line_of
 from rejoin.errors import Error, Unavailable
 
 if TYPE_CHECKING:
@@ -70,7 +70,7 @@ class Pool(Transport):
             connection = idle or await asyncio.to_thread(self.connect)
             try:
                 await connection.asend(line, patience)
-                said = await connection.areceive(patience, soon="wait" not in request)
+                said = await connection.areceive(patience, soon=not demands_disk(request))
                 if is_stopping(said):
                     await connection.areceive(patience)
             except BaseException as error:

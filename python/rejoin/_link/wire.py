@@ -28,6 +28,11 @@ _encode = json.JSONEncoder(
 _decode = json.JSONDecoder().raw_decode
 
 
+def demands_disk(request: Json) -> bool:
+    """Whether the request's own `wait` needs a disk. Without one, the node's settings decide."""
+    return request.get("wait") not in (None, {"durable": False})
+
+
 def line_of(request: Json) -> bytes:
     try:
         line = (_encode(request) + "\n").encode()

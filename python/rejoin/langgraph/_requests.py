@@ -44,7 +44,7 @@ class Requests:
         if conditions:
             request["if"] = conditions
         if not wait:
-            request.pop("wait", None)
+            request["wait"] = {"durable": False}
         try:
             yield request
         except rejoin.OutcomeUnknown:  # on a second node, it would be a concurrent write

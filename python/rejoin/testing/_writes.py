@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from rejoin._link.modes import Sync
 from rejoin._link.pool import Pool
-from rejoin._link.wire import Json
+from rejoin._link.wire import Json, demands_disk
 from rejoin._node import Node
 from rejoin.errors import Timeout
 
@@ -57,7 +57,7 @@ class RecordingPool(Pool):
                     dot["sequence"],
                     answer["token"],
                     _summary(request),
-                    is_durable=bool(request.get("wait")),
+                    is_durable=demands_disk(request),
                     is_retry=bool(answer.get("repeated") or request.get("defaults")),
                 )
             )

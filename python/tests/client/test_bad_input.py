@@ -79,3 +79,18 @@ async def test_a_request_that_the_node_refuses_while_it_is_sent_names_the_limit(
             with pytest.raises(rejoin.LimitExceeded, match=cause):
                 await space.aio["x"].put("x" * 8_000_000)
             space["x"] = 1
+
+
+def test_an_empty_name_does_not_reach_the_parent_or_the_space(space):
+    space.put({"users": {"ada": 1, "": 2}})
+    for parent in space, space["users"]:
+        with pytest.raises(rejoin.InvalidArgument, match="must not be empty"):
+            parent[""] = {}
+        with pytest.raises(rejoin.InvalidArgument, match="must not be empty"):
+            del parent[""]
+    with pytest.raises(rejoin.InvalidArgument, match="whole space"):
+        space.call("apply", ops=[{"op": "put", "path": "/", "value": {}}])
+    space["users"].register("").delete()
+    assert space.value() == {"users": {"ada": 1}}
+    space.put({"notes": 1})
+    assert space.value() == {"notes": 1}

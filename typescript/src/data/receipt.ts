@@ -5,9 +5,8 @@ import type { Space } from "../space.js";
 /** When a write returns: once it is applied, on the node's disk, on that many peers' disks, or on one peer's. */
 export type Wait = "applied" | "durable" | number | { peer: string };
 
-export function safetyOf(wait: Wait): Schemas["safety"] | undefined {
-  if (wait === "applied") return undefined;
-  if (wait === "durable") return { durable: true };
+export function safetyOf(wait: Wait): Schemas["safety"] {
+  if (wait === "applied" || wait === "durable") return { durable: wait === "durable" };
   if (typeof wait === "number" && Number.isInteger(wait) && wait > 0) return { peers: wait };
   if (typeof wait === "object" && typeof wait?.peer === "string") return wait;
   throw invalid('expected "applied", "durable", a number of peers or { peer }', "wait");
@@ -32,7 +31,7 @@ export class Receipt {
 
   /** Waits until the write is as durable as `wait` specifies. */
   async wait(wait: Exclude<Wait, "applied">, timeoutMs?: number): Promise<void> {
-    const fields = { token: this.token, wait: safetyOf(wait)!, timeout_ms: timeoutMs };
+    const fields = { token: this.token, wait: safetyOf(wait), timeout_ms: timeoutMs };
     await this.#space.call("wait_receipt", fields, { idempotent: true });
   }
 }

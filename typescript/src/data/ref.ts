@@ -37,6 +37,8 @@ export interface Target<W> {
   /** Absent where the node cannot be read: in a transaction, a list element or a tree node. */
   space?: () => Space;
   expect?: (condition: Condition) => void;
+  /** Runs before a write that is a command of its own, such as `erase`. It may throw. */
+  beforeCommand?: () => void;
 }
 
 /** A reference to the value at a path. Creating one sends no request. */
@@ -158,6 +160,7 @@ export class Ref<W, V = Value | undefined> {
   }
 
   #commit(): Omit<Requests["erase"], "space"> {
+    this.target.beforeCommand?.();
     return { path: this.path, ...this.space.commitFields() };
   }
 }

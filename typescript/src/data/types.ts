@@ -16,7 +16,9 @@ export class ValueRef<W, V = Value | undefined> extends Ref<W, V> {
   put(value: Exclude<V, undefined>): W;
   put(value: unknown): W {
     if (value === undefined) throw invalid("cannot store undefined; use null or delete()", this.path);
-    return this.target.write({ op: "put", path: this.path, value: value as Value });
+    // No name leads to the root, not even an empty one, so the caller has chosen it.
+    const whole = this.path === "/" ? { replace_space: true } : {};
+    return this.target.write({ op: "put", path: this.path, value: value as Value, ...whole });
   }
 }
 
@@ -30,9 +32,14 @@ export class MapRef<W> extends ValueRef<W, Record<string, Value>> {
     return this.view({ as: "names", ...filter }, []);
   }
 
-  /** A child of any type. `put` creates a map, a list or a register. */
+  /** A child of any type. `put` creates a map, a list or a register. An empty name can only be read this way. */
   get(name: string): ValueRef<W> {
-    return new ValueRef(this.target, this.#child(name ? "" : "register:", name));
+    if (name) return new ValueRef(this.target, this.#child("", name));
+    const path = this.#child("register:", name);
+    const refuse = (): never => {
+      throw invalid('the name is empty; if that is intended, specify its type, as in register("") or map("")', path);
+    };
+    return new ValueRef<W>({ ...this.target, write: refuse, beforeCommand: refuse }, path);
   }
 
   map(name: string): MapRef<W> {

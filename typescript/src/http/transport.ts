@@ -261,7 +261,9 @@ function isDenial(error: RejoinError): boolean {
 
 function advance(tokens: Tokens, sent: Sent, call: Call, result: Success | Failure, after: string): void {
   tokens.advance(sent, after);
-  if (result.error || call.command !== "apply" || !call.fields.wait || !result.fields.dot) return;
+  const wait = call.fields.wait as Requests["apply"]["wait"];
+  // Without `wait`, the node's settings decide whether the write is durable.
+  if (result.error || call.command !== "apply" || !wait || wait.durable === false || !result.fields.dot) return;
   tokens.keep(sent, result.fields.repeated ? (result.fields.token as string) : after);
 }
 

@@ -63,7 +63,8 @@ test.each([
 test("a name may contain any characters", async () => {
   const space = await shared.open();
   const names = ["", "%2F", "a/b", "list:x", "\n\0", "ü😀"].sort();
-  for (const name of names) await space.map(name).get(name).put(name);
+  for (const name of names) await space.map(name).register(name).put(name);
+  for (const name of names) expect(await space.map(name).get(name).value()).toBe(name);
   expect((await space.names()).sort()).toEqual(names);
   for (const name of names) expect(await space.read(path(name))).toEqual([{ [name]: name }]);
 });
