@@ -32,6 +32,33 @@ bool keeps_history(const Core& core, const std::string& space) {
   return policy_of(core, space).is_kept();
 }
 
+// Leaves are often offline, so no hole waits for them.
+history::Backfill::Unasked unasked_members(const Core& core, const std::string& space,
+                                           const HistorySources& sources) {
+  using Unasked = history::Backfill::Unasked;
+  std::set<std::string> settled(sources.members.begin(), sources.members.end());
+  settled.insert(core.options().name);
+  bool is_isolated = true;
+  std::vector<MemberStatus> members = core.members();
+  for (const PeerStatus& peer : core.status(space, time_now()).peers) {
+    if (!peer.carries) settled.insert(peer.name);
+    if (peer.alive) is_isolated = false;
+    // A device has no member list, and a new node does not know all members yet.
+    if (std::ranges::count(members, peer.name, &MemberStatus::name) == 0) {
+      members.push_back({.name = peer.name, .endpoint = {}, .region = {}});
+    }
+  }
+  Unasked unasked = Unasked::none;
+  for (const MemberStatus& member : members) {
+    if (member.leaf || settled.contains(member.name)) continue;
+    if (member.is_watched && (is_isolated || member.life != transport::Life::alive)) {
+      return Unasked::unreachable;
+    }
+    unasked = Unasked::reachable;
+  }
+  return unasked;
+}
+
 // A window ages by the trusted time, which can lag behind the wall clock.
 void wake_for_window(Core& core, const std::string& space, history::Archive::WindowDue due) {
   if (!core.is_awake(space)) return;
@@ -193,6 +220,10 @@ history::Upkeep::Node Histories::node() {
     const auto core = core_.read();
     return keeps_history(*core, space) ? core->history_sources(space) : HistorySources();
   };
+  node.unasked = [this](const std::string& space, const HistorySources& sources) {
+    return unasked_members(*core_.read(), space, sources);
+  };
+  node.member_away_after = options_.member_away_after;
   node.send = [this](HistoryMessage message) {
     const auto core = core_.move();
     const std::string space = std::visit([](const auto& body) { return body.space; }, message.body);
@@ -220,7 +251,16 @@ history::Upkeep::Node Histories::node() {
   return node;
 }
 
-void Histories::start(const Core& core) {
+// A drop may be waiting for these events, so they are asked for again.
+Result<std::vector<MissingWrites>> Histories::missing_events(const std::string& space) {
+  const std::shared_ptr<history::Archive> held = archive();
+  if (!held) return make_error(ErrorCode::busy, "the history is not open", space);
+  ask_again(space);
+  return held->sync_and_list_missing(space);
+}
+
+void Histories::start(Core& core) {
+  core.use_history([this](const std::string& space) { return missing_events(space); });
   {
     const std::lock_guard guard(mutex_);
     wants_upkeep_ = true;

@@ -48,7 +48,7 @@ class Histories {
   Result<SpacePin> pin(const std::string& space) { return core_.pin(space); }
 
   // The next five need the core's lock. Peers are asked and answered from start() on.
-  void start(const Core& core);
+  void start(Core& core);
   // Events of an awake space may be missing now, or its policy has changed.
   void look_again(const Core& core, const std::string& space);
   void woken(const Core& core, const std::string& space);
@@ -71,6 +71,7 @@ class Histories {
   bool is_deferred(const std::string& space) const;
   Status defer_damage(Status outcome);
   history::Upkeep::Node node();
+  Result<std::vector<MissingWrites>> missing_events(const std::string& space);
   void look(const Core& core, const std::string& space, bool has_woken);
 
   const NodeOptions& options_;

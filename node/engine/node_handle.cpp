@@ -65,8 +65,8 @@ Result<Space> NodeHandle::open_space(const std::string& name, SpaceOptions optio
 Status NodeHandle::close_space(const std::string& name) { return runtime_->close_space(name); }
 
 Status NodeHandle::drop_space(const std::string& name, const std::string& peer,
-                              std::chrono::milliseconds timeout) {
-  return runtime_->drop_space(name, peer, timeout);
+                              std::chrono::milliseconds timeout, bool discard) {
+  return runtime_->drop_space(name, peer, timeout, discard);
 }
 
 Status NodeHandle::delete_space(const std::string& name, std::chrono::milliseconds timeout,

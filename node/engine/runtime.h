@@ -150,7 +150,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // ---- Spaces, as NodeHandle has it ----
   Status close_space(const std::string& name);
   Status drop_space(const std::string& name, const std::string& peer,
-                    std::chrono::milliseconds timeout);
+                    std::chrono::milliseconds timeout, bool discard);
   Status delete_space(const std::string& name, const std::string& author,
                       std::chrono::milliseconds timeout);
   Status repair_space(const std::string& name, const std::string& peer,

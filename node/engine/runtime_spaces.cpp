@@ -30,13 +30,24 @@ Status Runtime::repair_space(const std::string& name, const std::string& peer,
 }
 
 Status Runtime::drop_space(const std::string& name, const std::string& peer,
-                           std::chrono::milliseconds timeout) {
+                           std::chrono::milliseconds timeout, bool discard) {
   REJOIN_TRY(require_real("dropping a space"));
-  if (Status is_safe = attachments_.check_drop(name, peer); !is_safe) return is_safe;
   {
     const auto core = core_.move();
     if (core.is_closing()) return node_stopped();
-    if (Status begun = core->drop_space(name, peer, time_now()); !begun) return begun;
+    REJOIN_TRY(core->drop_space(name, peer, time_now(), {.discards = discard, .is_held = true}));
+    core.publish(true);
+  }
+  // The space takes no writes now, so no attachment can be added after this check.
+  Status is_safe = discard ? Status() : attachments_.check_drop(name, peer);
+  {
+    const auto core = core_.move();
+    if (core.is_closing()) return node_stopped();
+    if (!is_safe) {
+      core->cancel_drop(name);
+      return is_safe;
+    }
+    core->release_drop(name, time_now());
     core.publish(true);
   }
   // The wait is filed under the member list, because those of a space end when it is removed.
@@ -46,8 +57,7 @@ Status Runtime::drop_space(const std::string& name, const std::string& peer,
   Status waited = wait_or_explain(members_space, is_gone, timeout, [&]() -> std::string {
     const auto core = core_.move();
     if (!core->has_space(name)) return "the space is dropped, but the disk has not confirmed it";
-    core->cancel_drop(name);
-    return "'" + peer + "' has not confirmed that it stores all of the space; nothing was dropped";
+    return core->cancel_drop(name) + "; nothing was dropped";
   });
   if (waited) return {};
   return make_error(waited.error().code, waited.error().message, name);

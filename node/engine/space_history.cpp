@@ -151,7 +151,11 @@ Result<Clock> SpaceHistory::version_before(const Dot& event) const {
 }
 
 Result<Feed> SpaceHistory::feed(const Clock& cursor, std::size_t limit) const {
-  return history::feed(*archive_, space_.name(), cursor, limit, {});
+  auto steps = history::feed(*archive_, space_.name(), cursor, limit);
+  if (!steps && steps.error().code == ErrorCode::busy) {
+    runtime_.without_lock().histories().ask_again(space_.name());
+  }
+  return steps;
 }
 
 Status SpaceHistory::for_each_event(std::span<const Path> places,
@@ -257,9 +261,18 @@ Result<std::vector<MissingWrites>> Space::missing_history() const {
 
 Result<Feed> Space::feed(const Clock& cursor, std::size_t limit,
                          std::chrono::milliseconds timeout) const {
-  const auto history = current_history(*this, *runtime_);
-  return history ? history::feed(*history->archive_, name_, cursor, limit, timeout)
-                 : history.error();
+  REJOIN_TRY_ASSIGN(const SpaceHistory history, current_history(*this, *runtime_));
+  const bool is_following = timeout.count() > 0;
+  const auto deadline =
+      steady_now() + (is_following ? std::min(timeout, longest_wait) : history_timeout);
+  history.archive_->wait_beyond(name_, cursor, timeout);
+  for (;;) {
+    auto steps = history.feed(cursor, limit);
+    if (steps || steps.error().code != ErrorCode::busy) return steps;
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - steady_now());
+    if (left.count() <= 0) return is_following ? Feed() : steps;
+    if (!history.archive_->wait_for_fill(std::min(left, ask_again_after))) return node_stopped();
+  }
 }
 
 Result<std::vector<PastEvent>> Space::history(const Path& path, const HistoryQuery& query) const {

@@ -407,34 +407,57 @@ Result<Clock> version_before(const Archive& archive, const std::string& space, c
 }
 
 Result<Feed> feed(const Archive& archive, const std::string& space, const Clock& cursor,
-                  std::size_t limit, std::chrono::milliseconds timeout) {
+                  std::size_t limit) {
   Feed feed;
-  archive.wait_beyond(space, cursor, timeout);
-  auto gaps = archive.gaps(space);
-  if (!gaps.ok()) return std::move(gaps).error();
+  // In this order, so that no event within `known` comes after a gap that is not listed.
+  const Clock known = archive.clock(space);
+  REJOIN_TRY_ASSIGN(const auto gaps, archive.known_gaps(space));
   Clock reached = cursor;
   std::size_t bytes = 0;
+  std::optional<Gap> awaited;
   const auto skip = [&](const MissingWrites& missing) {
     reached.set(missing.writer, missing.last);
     feed.steps.push_back({nullptr, missing, reached});
   };
+  // False at a gap that may still be filled.
   const auto skip_gaps = [&](const Clock& wanted) {
-    for (const Gap& gap : *gaps) {
-      const Sequence known = reached.get(gap.writer);
-      if (known < wanted.get(gap.writer) && known + 1 == gap.first) skip(gap);
+    for (const auto& [gap, is_awaited] : gaps) {
+      const Sequence next = reached.get(gap.writer) + 1;
+      if (gap.last < next || wanted.get(gap.writer) < std::max(next, gap.first)) continue;
+      if (is_awaited) {
+        awaited = gap;
+        return false;
+      }
+      if (gap.first <= next) skip({gap.writer, next, gap.last});
     }
+    return true;
+  };
+  const auto finish = [&]() -> Result<Feed> {
+    if (!awaited || !feed.steps.empty()) return std::move(feed);
+    return make_error(ErrorCode::busy,
+                      writes_of_writer(awaited->first, awaited->last, awaited->writer) + gap_words +
+                          ", which a peer may still supply; repeat the request, and start or "
+                          "remove any member that is unreachable",
+                      "space " + space);
   };
   // False when it is enough.
   const auto give = [&](const std::vector<EventPtr>& events) {
     for (const EventPtr& event : events) {
       if (feed.steps.size() >= limit) return false;
-      const Sequence known = reached.get(event->writer());
-      if (event->last() <= known) continue;
+      if (reached.includes(event->id())) continue;
+      if (!known.includes(event->id())) return false;
       if (bytes > 0 && bytes + event->encoded().size() > feed_bytes_max) return false;
       bytes += event->encoded().size();
       // What it depends on and was not given came without events.
-      skip_gaps(event->dependencies());
-      if (event->first() > known + 1) skip({event->writer(), known + 1, event->first() - 1});
+      if (!skip_gaps(event->dependencies())) return false;
+      if (const Sequence before = event->first() - 1; reached.get(event->writer()) < before) {
+        Clock earlier;
+        earlier.set(event->writer(), before);
+        if (!skip_gaps(earlier)) return false;
+        // The window has moved meanwhile.
+        const Sequence next = reached.get(event->writer()) + 1;
+        if (next <= before) skip({event->writer(), next, before});
+      }
       reached.advance(event->id());
       feed.steps.push_back({event, std::nullopt, reached});
     }
@@ -453,17 +476,16 @@ Result<Feed> feed(const Archive& archive, const std::string& space, const Clock&
       auto events = archive.chunk(space, id);
       if (!events.ok()) {
         const bool has_moved = events.error().code == ErrorCode::expired;
-        return has_moved ? history::feed(archive, space, cursor, limit, timeout)
-                         : std::move(events).error();
+        return has_moved ? history::feed(archive, space, cursor, limit) : std::move(events).error();
       }
-      if (!give(*events)) return feed;
+      if (!give(*events)) return finish();
     }
     if (!places->are_all) continue;
-    if (!give(places->newest)) return feed;
+    if (!give(places->newest)) return finish();
     break;
   }
-  skip_gaps(archive.clock(space));
-  return feed;
+  skip_gaps(known);
+  return finish();
 }
 
 Result<std::vector<Difference>> differences(const Document& before, const Document& after,

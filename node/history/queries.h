@@ -57,8 +57,8 @@ Result<Clock> version_before(const Archive& archive, const std::string& space, c
 Result<LastEvents> last_events(const Archive& archive, const std::string& space, const Path& place,
                                std::size_t limit);
 
-// See Space::feed().
+// See Space::feed(). `busy` if the next events are missing here, but may still arrive.
 Result<Feed> feed(const Archive& archive, const std::string& space, const Clock& cursor,
-                  std::size_t limit, std::chrono::milliseconds timeout);
+                  std::size_t limit);
 
 }  // namespace rejoin::node::history

@@ -97,9 +97,15 @@ class Node(Handle[M]):
         yield {"command": "close_space", "space": name}
 
     @calls
-    def drop_space(self, name: str, *, peer: str, timeout: float | None = None) -> Steps[None]:
-        """Remove this node's copy of a space, once `peer` confirms that it stores all of it."""
-        yield given(command="drop_space", space=name, peer=peer, timeout_ms=milliseconds(timeout))
+    def drop_space(
+        self, name: str, *, peer: str, discard: bool = False, timeout: float | None = None
+    ) -> Steps[None]:
+        """Remove this node's copy of a space, once `peer` confirms that it stores all of it.
+
+        `discard` gives up the history, attachments and writes that the peer cannot take.
+        """
+        fields = given(space=name, peer=peer, discard=discard, timeout_ms=milliseconds(timeout))
+        yield {"command": "drop_space", **fields}
         self._mode.pool.spaces.pop(name, None)
 
     @calls

@@ -257,9 +257,7 @@ def test_a_dormant_space_is_not_dropped_with_the_only_copy(fleet):
     a, b = add(fleet, "a"), add(fleet, "b", rules=ON_DEMAND)
     upload(a, content(1), "/file", "t")
     sleep(a, b)
-    assert (
-        "only this node holds 1" in a.answer("drop_space", space="t", peer="b")["error"]["message"]
-    )
+    assert "not known to keep 1" in a.answer("drop_space", space="t", peer="b")["error"]["message"]
 
 
 def test_a_backup_contains_the_attachments_of_a_dormant_space(fleet):

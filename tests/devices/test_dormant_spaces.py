@@ -125,3 +125,41 @@ def test_a_restored_backup_has_the_dormant_spaces(fleet, tmp_path):
     assert a.hashes() == before
     a.ask("apply", space="t5", ops=[put("/more", 1)], wait=DURABLE)
     assert a.ask("export", space="t5")["json"] == {"n": 5, "more": 1}
+
+
+def test_health_names_the_spaces_that_no_other_member_has_and_wakes_none(fleet):
+    keys = SLEEPY + "acknowledge_within_ms = 300\n"
+    a = fleet.add("a", keys)
+    create(a, 1200)  # more than health examines one by one
+    a.ask("open", space="only-here")
+    a.ask("apply", space="only-here", ops=[put("/n", 1)])
+    wait_for_dormancy(a)
+    assert a.health() == ""
+
+    b = fleet.add("b", keys, space=CARRY)
+    problem = "no other reachable member has a copy of these durable spaces: only-here;"
+    wait_until(lambda: problem in a.health(), "the problem")
+    a.stop()
+    a.start()
+    wait_until(lambda: problem in a.health(), "the problem after a restart")
+
+    def is_reported_without_a_wake():
+        before = a.ask("status")["counters"]["spaces_woken"]
+        return problem in a.health() and a.ask("status")["counters"]["spaces_woken"] == before
+
+    wait_until(is_reported_without_a_wake, "a quiet moment")
+    b.ask("open", space="only-here")
+    wait_until(lambda: a.health() == "", "health")
+
+
+def test_a_new_space_has_time_to_get_a_second_copy(fleet):
+    a, _ = pair(fleet)
+    a.ask("open", space="new")
+    a.ask("apply", space="new", ops=[put("/n", 1)])
+
+    def is_declined():
+        space = next(one for one in a.ask("status")["spaces"] if one["name"] == "new")
+        return not space["peers"][0]["carries"]
+
+    wait_until(is_declined, "the peer's answer")
+    assert a.health() == ""

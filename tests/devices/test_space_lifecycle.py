@@ -86,3 +86,42 @@ def test_two_nodes_that_name_each_other_do_not_both_drop(fleet: Fleet) -> None:
         ]
     assert not all(drop.result()["ok"] for drop in drops)
     assert next(filter(has_space, nodes)).get() == {"kept": 1}
+
+
+def test_a_write_that_is_acknowledged_during_a_drop_reaches_the_peer(fleet: Fleet) -> None:
+    keys = f"{QUICK}\npeer_timeout_ms = 60000"
+    old, new, writer = (fleet.add(name, keys) for name in ("old", "new", "writer"))
+    writer.write(put("/first", 1), wait={"peers": 2})
+    fleet.agree()
+    for node in old, writer:
+        new.ask("link", peer=node.name, up=False)
+    with ThreadPoolExecutor() as pool:
+        drop = pool.submit(old.ask, "drop_space", space="s", peer="new", timeout_ms=30_000)
+        # An empty transaction fails too while the space is being dropped.
+        wait_until(lambda: not old.try_write()["ok"], "the drop to begin")
+        receipt = writer.try_write(put("/second", 2), wait={"peers": 1}, timeout_ms=500)
+        new.ask("link", peer="old", up=True)
+        drop.result()
+    assert not receipt["ok"] or new.get("/second") == 2
+
+
+def test_the_only_history_is_dropped_only_on_request(fleet: Fleet) -> None:
+    archive, plain = fleet.add("archive", QUICK, space=FULL), fleet.add("plain", QUICK)
+    archive.write(put("/k", 1), wait={"peers": 1})
+    refused = rejoin_space(archive, "drop", "s", "--peer", "plain", "--timeout", "0.5")
+    assert "lacks events of this node's history" in refused.stderr
+    assert len(archive.ask("history", space="s")["events"]) == 1
+    rejoin_space(archive, "drop", "s", "--peer", "plain", "--discard").check_returncode()
+    assert plain.get() == {"k": 1}
+
+
+def test_a_drop_waits_for_the_peer_to_backfill_the_events_that_exist(fleet: Fleet) -> None:
+    old = fleet.add("old", QUICK)
+    old.write(put("/before_history", 1), wait=DURABLE)
+    old.ask("open", space="s", history="full")
+    new = fleet.add("new", QUICK)
+    for value in range(3):
+        old.write(put("/k", value), wait={"peers": 1})
+    new.ask("open", space="s", history="full")
+    old.ask("drop_space", space="s", peer="new")
+    assert len(new.ask("history", space="s", path="/k")["events"]) == 3

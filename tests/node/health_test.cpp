@@ -93,6 +93,23 @@ TEST(Health, writes_that_no_peer_takes_in_time_are_told) {
   EXPECT_TRUE(comes_to_be_healthy(a));
 }
 
+TEST(Health, a_durable_space_without_a_second_copy_is_reported_but_keeps_the_node_ready) {
+  TempDirectory directory;
+  NodeOptions options = quick_options("a", directory.file("a"));
+  options.acknowledge_within = 200ms;
+  Node a = must(Node::open(options)), b = must(Node::open(quick_options("b", directory.file("b"))));
+  Space space = must(a.open_space("s"));
+  must(set(space, "k", 1));
+  must(a.open_space("t"));
+  must(b.open_space("t"));
+  connect_all({&a, &b});
+  const auto problem = ElementsAre(HasSubstr("has a copy of these durable spaces: s;"));
+  ASSERT_TRUE(eventually([&] { return testing::Value(a.health(), problem); }));
+  EXPECT_TRUE(eventually([&] { return a.is_ready(); }));
+  must(b.open_space("s"));
+  EXPECT_TRUE(comes_to_be_healthy(a));
+}
+
 TEST(Node, responds_unless_something_keeps_its_lock) {
   Node a = must(Node::open(quick_options("a")));
   Space space = must(a.open_space("s", in_memory));

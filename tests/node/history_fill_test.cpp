@@ -2,6 +2,7 @@
 // restarts in between.
 #include <gmock/gmock.h>
 
+#include "history/queries.h"
 #include "history/upkeep/backfill.h"
 #include "history_writers.h"
 #include "rejoin/crdt/history.h"
@@ -12,6 +13,11 @@ namespace rejoin::node::history {
 namespace history_fill_test {
 
 using Events = std::vector<EventPtr>;
+
+void give_up_after_round(Backfill& backfill, Backfill::Micros now) {
+  if (!backfill.has_ended_round()) return;
+  ASSERT_TRUE(backfill.give_up_holes(Backfill::Unasked::none, now).ok());
+}
 
 class HistoryFill : public testing::TestWithParam<unsigned> {
  protected:
@@ -341,7 +347,50 @@ TEST_P(HistoryFill, costs_little_where_nobody_can_help) {
   EXPECT_LT(questions, 300);
 }
 
-// A hub that lacks all events of three writers.
+// The feed is read at random moments of a backfill from a peer that lacks some events.
+TEST_P(HistoryFill, a_feed_skips_only_what_no_peer_has) {
+  Writers writers(GetParam());
+  writers.run(200);
+  Member some = member();
+  take(some, writers.events, 0, 3);
+  Member late = member();
+  take(late, writers.events, 0, 6);
+  Clock cursor;
+  std::set<Dot> delivered;
+  const auto read = [&] {
+    const Result<Feed> page = feed(*late.archive, space, cursor, 1 + below(40));
+    if (!page) {
+      EXPECT_EQ(page.error().code, ErrorCode::busy);
+      return;
+    }
+    for (const Feed::Step& step : page->steps) {
+      if (step.event) {
+        EXPECT_TRUE(delivered.insert(step.event->id()).second);
+      }
+      cursor = step.cursor;
+    }
+  };
+  Backfill backfill(*late.archive, space);
+  Backfill::Micros now{0};
+  for (int steps = 0; cursor != late.clock; ++steps) {
+    ASSERT_LT(steps, 2000);
+    read();
+    if (backfill.due() == Backfill::Micros::max()) continue;
+    now = std::max(now, backfill.due());
+    const auto asked = backfill.work({.members = {"some"}}, now).value();
+    give_up_after_round(backfill, now);
+    if (!asked || below(3) == 0) continue;
+    const auto& want = std::get<transport::WantHistory>(asked->body);
+    ASSERT_TRUE(backfill.take("some", answer_from(*some.archive, want, 500).value(), now).ok());
+  }
+  for (const EventPtr& event : writers.events) {
+    const bool exists = late.archive->event(space, event->id()).value() != nullptr ||
+                        some.archive->event(space, event->id()).value() != nullptr;
+    EXPECT_EQ(delivered.contains(event->id()), exists) << event->id().to_string();
+  }
+}
+
+// A hub that lacks all events of the devices d0, d1 and d2.
 class DeviceFill : public HistoryFill {
  protected:
   void SetUp() override {
@@ -369,7 +418,15 @@ class DeviceFill : public HistoryFill {
     return asked;
   }
 
-  Writers writers{GetParam()};
+  Events written_by(const std::string& device) const {
+    Events own;
+    std::ranges::copy_if(writers.events, std::back_inserter(own), [&](const EventPtr& event) {
+      return has_name_mark(event->writer(), device);
+    });
+    return own;
+  }
+
+  Writers writers{GetParam(), "d"};
   Member whole = member();
   Member hub = member();
   Backfill backfill{*hub.archive, space};
@@ -381,33 +438,83 @@ using testing::ElementsAre;
 
 TEST_P(DeviceFill, asks_members_first_and_each_device_once_per_hole) {
   const std::chrono::milliseconds round(500);
-  EXPECT_THAT(run_for(round, {.members = {"south"}, .devices = {"a", "b"}}),
-              ElementsAre("south", "a", "b"));
-  EXPECT_THAT(run_for(hours(10), {.devices = {"a", "b"}}), ElementsAre());
-  writers.run(10);
+  EXPECT_THAT(run_for(round, {.members = {"south"}, .devices = {"d0", "d1"}}),
+              ElementsAre("south", "d0", "d1"));
+  EXPECT_THAT(run_for(hours(10), {.devices = {"d0", "d1"}}), ElementsAre());
+  writers.run(40);
   skip(clock_of(writers.events));
-  EXPECT_THAT(run_for(hours(10), {.devices = {"a", "b"}}), ElementsAre("a", "b"));
+  EXPECT_THAT(run_for(hours(10), {.devices = {"d0", "d1"}}), ElementsAre("d0", "d1"));
 }
 
 TEST_P(DeviceFill, backs_off_from_a_silent_device_and_takes_its_late_answer) {
-  const std::size_t questions = run_for(hours(10), {.devices = {"slow"}}, false).size();
+  const EventPtr first = writers.events.front();
+  std::string slow = "d0";
+  while (!has_name_mark(first->writer(), slow)) ++slow.back();
+  const std::size_t questions = run_for(hours(10), {.devices = {slow}}, false).size();
   EXPECT_GT(questions, 5u);
   EXPECT_LT(questions, 15u);
-  EXPECT_TRUE(backfill.take("unasked", {space, writers.events}, now).ok());
-  EXPECT_FALSE(hub.archive->gaps(space).value().empty());
-  EXPECT_TRUE(backfill.take("slow", {space, writers.events}, now).ok());
+  EXPECT_TRUE(backfill.take("unasked", {space, {first}}, now).ok());
+  EXPECT_EQ(hub.archive->event(space, first->id()).value(), nullptr);
+  EXPECT_TRUE(backfill.take(slow, {space, {first}}, now).ok());
+  EXPECT_NE(hub.archive->event(space, first->id()).value(), nullptr);
+}
+
+TEST_P(DeviceFill, refuses_the_events_of_other_writers_and_does_not_ask_again) {
+  const auto gaps = hub.archive->gaps(space).value();
+  ASSERT_TRUE(backfill.work({.devices = {"d0"}}, now).value());
+  EXPECT_EQ(backfill.take("d0", {space, writers.events}, now).error().code, ErrorCode::malformed);
+  EXPECT_EQ(hub.archive->gaps(space).value(), gaps);
+  EXPECT_THAT(run_for(hours(10), {.devices = {"d0"}}), ElementsAre());
+}
+
+TEST_P(DeviceFill, merges_the_own_events_of_devices_that_depend_on_each_other) {
+  std::vector<std::string> asked;
+  while (!backfill.has_ended_round()) {
+    const auto question = backfill.work({.devices = {"d0", "d1", "d2"}}, now).value();
+    if (!question) continue;
+    asked.push_back(question->peer);
+    const auto& want = std::get<transport::WantHistory>(question->body);
+    const transport::History answer = answer_from(*whole.archive, want, 1 << 20).value();
+    EXPECT_EQ(answer.events.size(), written_by(question->peer).size());
+    ASSERT_TRUE(backfill.take(question->peer, answer, now).ok());
+  }
+  EXPECT_THAT(asked, ElementsAre("d0", "d1", "d2"));
   EXPECT_EQ(hub.archive->heads(space).value(), whole.archive->heads(space).value());
+  hub.expect_whole();
 }
 
-TEST_P(DeviceFill, does_not_ask_a_device_again_that_sent_wrong_events) {
-  ASSERT_TRUE(backfill.work({.devices = {"liar"}}, now).value());
-  EXPECT_FALSE(backfill.take("liar", {space, {writers.events.back()}}, now).ok());
-  EXPECT_THAT(run_for(hours(10), {.devices = {"liar"}}), ElementsAre());
+TEST_P(DeviceFill, lost_events_of_others_do_not_block_those_of_a_device) {
+  const auto backfill_from = [&](const HistorySources& sources) {
+    for (backfill.look_again(); !backfill.has_ended_round(); give_up_after_round(backfill, now)) {
+      const auto question = backfill.work(sources, now).value();
+      if (!question) continue;
+      const auto& want = std::get<transport::WantHistory>(question->body);
+      const transport::History answer = answer_from(*whole.archive, want, 400).value();
+      ASSERT_TRUE(backfill.take(question->peer, answer, now).ok());
+    }
+  };
+  ASSERT_NO_FATAL_FAILURE(backfill_from({.devices = {"d0", "d2"}}));
+  const Feed all = feed(*hub.archive, space, {}, 1000).value();
+  const auto has_event = [](const Feed::Step& step) { return step.event != nullptr; };
+  EXPECT_EQ(std::ranges::count_if(all.steps, has_event),
+            std::ssize(written_by("d0")) + std::ssize(written_by("d2")));
+
+  ASSERT_NO_FATAL_FAILURE(backfill_from({.members = {"returned"}}));
+  EXPECT_EQ(hub.archive->heads(space).value(), whole.archive->heads(space).value());
+  hub.expect_whole();
 }
 
-TEST_P(DeviceFill, does_not_ask_a_device_for_the_writes_of_this_process) {
-  const ReplicaId own_id = writers.events.front()->writer();
-  EXPECT_THAT(run_for(hours(1), {.devices = {"a"}, .own_id = own_id}), ElementsAre());
+TEST_P(DeviceFill, a_feed_waits_some_minutes_for_a_silent_device) {
+  const auto is_stalled_after = [&](Backfill::Micros time) {
+    for (const auto end = now + time; now < end;) {
+      now = std::max(now, backfill.due());
+      (void)backfill.work({.devices = {"d0"}}, now).value();
+      give_up_after_round(backfill, now);
+    }
+    return !feed(*hub.archive, space, {}, 10).ok();
+  };
+  EXPECT_TRUE(is_stalled_after(std::chrono::minutes(1)));
+  EXPECT_FALSE(is_stalled_after(hours(1)));
 }
 
 TEST_P(DeviceFill, asks_only_the_writer_among_many_devices) {

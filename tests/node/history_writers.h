@@ -7,6 +7,7 @@
 
 #include "history/archive/archive.h"
 #include "rejoin/crdt/document.h"
+#include "rejoin/crdt/name_mark.h"
 #include "rejoin/crdt/transaction.h"
 
 namespace rejoin::node::history {
@@ -17,9 +18,11 @@ inline constexpr const char* space = "sessions";
 // respects what they depend on.
 class Writers {
  public:
-  explicit Writers(unsigned seed) : random_(seed) {
+  // With `prefix`, the ids have the marks of the names `prefix`0 to `prefix`2.
+  explicit Writers(unsigned seed, const std::string& prefix = "") : random_(seed) {
     for (unsigned i = 0; i < 3; ++i) {
-      documents_.emplace_back(ReplicaId::from_words(i + 1, 7));
+      const ReplicaId id = ReplicaId::from_words(i + 1, 7);
+      documents_.emplace_back(prefix.empty() ? id : with_name_mark(id, prefix + std::to_string(i)));
       given_.push_back(0);
     }
   }

@@ -170,7 +170,9 @@ def test_few_spaces_keep_their_series_while_dormant(folder: Path) -> None:
 def test_health_names_only_a_few_unacknowledged_spaces(folder: Path) -> None:
     with Node(folder, "a", "acknowledge_within_ms = 100\n") as a, Node(folder, "b") as b:
         a.dial(b)
-        create_spaces(a, TENANTS[:30])
+        for name in TENANTS[:30]:
+            a.ask("open", space=name, durable=False)
+            a.ask("apply", space=name, ops=[{"op": "put", "path": "/k", "value": 1}])
 
         def reasons() -> list[str]:
             return [one for one in a.ask("health")["reasons"] if "acknowledged" in one]

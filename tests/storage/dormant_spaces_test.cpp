@@ -487,7 +487,8 @@ TEST_F(DormantSpaces, a_space_that_cannot_wake_is_dropped_and_fetched_again) {
   EXPECT_EQ(core("a").wake("t1", now("a")).error().code, ErrorCode::corrupt);
   EXPECT_EQ(read("a", "t0").root().reg("k").get(), Value(0));
 
-  ASSERT_TRUE(core("a").drop_space("t1", "b", now("a")));
+  EXPECT_EQ(core("a").drop_space("t1", "b", now("a")).error().code, ErrorCode::corrupt);
+  ASSERT_TRUE(core("a").drop_space("t1", "b", now("a"), {.discards = true}));
   run_for(seconds(1));
   start("a");
   ASSERT_TRUE(run_until([&] { return status("a", "t1").hash == status("b", "t1").hash; }));

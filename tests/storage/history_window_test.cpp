@@ -360,6 +360,24 @@ RC_GTEST_FIXTURE_PROP(HistoryWindow, trims_backfilled_events_like_any_others, (b
   }
 }
 
+TEST_F(HistoryWindow, asks_for_a_gap_after_a_long_pause_but_not_for_the_time_before_it_joined) {
+  Document writer(ReplicaId::from_words(1, 1));
+  const HistoryPolicy policy = HistoryPolicy::window(milliseconds(100));
+  Member idle(policy);
+  Member joined(policy);
+  idle.add(write_kilobyte(writer));
+  idle.move();
+  while (idle.archive->move_window(space, HybridTime::from_millis(1'000'000'000)).value()) {
+  }
+  (void)write_kilobyte(writer);
+  for (Member* member : {&idle, &joined}) {
+    member->archive->skip(space, writer.clock());
+    ASSERT_TRUE(member->archive->store().ok());
+  }
+  EXPECT_EQ(idle.archive->holes(space).value().size(), 1U);
+  EXPECT_TRUE(joined.archive->holes(space).value().empty());
+}
+
 TEST_F(HistoryWindow, grows_linearly_with_replica_ids_and_can_be_downgraded) {
   constexpr std::uint64_t writers = 400;
   Member member(HistoryPolicy::window(milliseconds(10)));
@@ -458,7 +476,7 @@ TEST_F(HistoryWindow, says_since_when_there_is_a_history) {
   EXPECT_EQ(version_until(archive, space, member.last).value(), clock);
   EXPECT_TRUE(archive.gaps(space).value().empty());
   // A feed that is behind hears which writes it has missed, then all others.
-  const Feed all = feed(archive, space, versions[3], 10'000, milliseconds(0)).value();
+  const Feed all = feed(archive, space, versions[3], 10'000).value();
   Clock missed = versions[3];
   std::size_t told = 0;
   for (const Feed::Step& step : all.steps) {

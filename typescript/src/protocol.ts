@@ -758,6 +758,8 @@ export interface components {
       };
       /** Remove this node's copy of a space that a peer stores */
       drop_space: {
+        /** Default: false */
+        discard?: boolean;
         peer: string;
         space: string;
         /** Default: 10000 */

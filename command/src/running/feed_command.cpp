@@ -160,7 +160,7 @@ void add_feed_command(CLI::App& app, int& exit_code) {
       ->needs(topic);
   command->footer(
       "Requires a space with history (see docs/concepts/history.md). Events are emitted in causal\n"
-      "order. A line with `missing` lists writes that arrived without their events; reread the\n"
+      "order. A line with `missing` lists writes whose events no peer can supply; reread the\n"
       "state when you receive one.\n\n"
       "Delivery is at least once: after a crash, events may be repeated but are never skipped.\n"
       "The cursor is saved after the lines have been synced to disk, read from the pipe or\n"

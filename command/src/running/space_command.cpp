@@ -21,6 +21,7 @@ struct SpaceAction {
   const char* peer_help = nullptr;
   bool waits = true;
   bool is_final = false;  // it needs --yes
+  bool may_discard = false;
 };
 
 constexpr SpaceAction space_actions[] = {
@@ -31,7 +32,8 @@ constexpr SpaceAction space_actions[] = {
     {.name = "drop",
      .description = "Remove this node's copy of a space that a peer stores",
      .done = "was dropped from this node",
-     .peer_help = "Require this connected peer to store all of the space"},
+     .peer_help = "Require this connected peer to store all of the space",
+     .may_discard = true},
     {.name = "delete",
      .description = "Delete a space and its history on all members",
      .done = "was deleted; absent members delete it when they return",
@@ -48,6 +50,7 @@ struct SpaceActionOptions {
   std::string peer;
   double timeout_seconds = 60;
   bool yes = false;
+  bool discard = false;
 };
 
 int run_space_action(const SpaceAction& action, const SpaceActionOptions& options) {
@@ -61,6 +64,7 @@ int run_space_action(const SpaceAction& action, const SpaceActionOptions& option
   nlohmann::json request{{"command", std::string(action.name) + "_space"},
                          {"space", options.space}};
   if (action.peer_help != nullptr) request["peer"] = options.peer;
+  if (options.discard) request["discard"] = true;
   if (action.waits) request["timeout_ms"] = timeout.count();
   auto client = options.node.connect();
   if (!client) return fail(client.error());
@@ -80,6 +84,10 @@ void add_space_action(CLI::App& parent, const SpaceAction& action, int& exit_cod
   }
   if (action.waits) {
     add_timeout_option(*command, options->timeout_seconds, "Wait at most this long");
+  }
+  if (action.may_discard) {
+    command->add_flag("--discard", options->discard,
+                      "Give up history, attachments and writes that the peer cannot take");
   }
   if (action.is_final) command->add_flag("--yes", options->yes, "Confirm the deletion");
   command->footer("Exit codes: 0 success, 1 it failed or the node is unreachable, 2 usage error.");

@@ -241,7 +241,10 @@ Status NodeAttachments::check_drop(const std::string& space, const std::string& 
       if (!reference) return {};
       if (!holdings.has(*reference)) continue;
       const Result<attachments::CatalogEntry> entry = holdings.entry(*reference);
-      if (!entry || (entry->exists && !entry->lists_other_than(holdings.options().name))) ++at_risk;
+      // Another holder may have dropped the space since. A full list takes no further names.
+      const bool is_safe = entry && (!entry->exists || entry->lists(peer) ||
+                                     entry->holders.size() >= attachments::holders_max);
+      if (!is_safe) ++at_risk;
     }
   };
   Status counted = service_.call([&](Sync& sync) {
@@ -252,9 +255,9 @@ Status NodeAttachments::check_drop(const std::string& space, const std::string& 
   });
   if (!counted || at_risk == 0) return counted;
   return make_error(ErrorCode::busy,
-                    "only this node holds " + std::to_string(at_risk) +
-                        " of the space's attachments; let '" + peer +
-                        "' fetch all attachments first; nothing was dropped",
+                    "'" + peer + "' is not known to keep " + std::to_string(at_risk) +
+                        " of the space's attachments; let it fetch all attachments, or add "
+                        "--discard to give them up; nothing was dropped",
                     space);
 }
 

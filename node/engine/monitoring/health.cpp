@@ -46,6 +46,7 @@ void find_peer_flaws(Runtime& runtime, const std::vector<SpaceStatus>& spaces,
         continue;
       }
       any_alive = true;
+      if (space.durable && !peer.carries) continue;  // see find_unreplicated_spaces()
       const auto age = ages.find({space.name, peer.name});
       least = std::min(least, age == ages.end() ? std::chrono::microseconds{0} : age->second);
     }
@@ -61,6 +62,24 @@ void find_peer_flaws(Runtime& runtime, const std::vector<SpaceStatus>& spaces,
                   std::to_string(unacknowledged - names_max) + " more");
   }
   if (!any_alive && !silent.empty()) out.push_back("no peer is reachable: " + listed(silent));
+}
+
+// Releases the node's lock between the parts of the catalog.
+void find_unreplicated_spaces(Runtime& runtime, std::vector<std::string>& out) {
+  std::set<std::string> names;
+  for (std::size_t i = 0; i < transport::SpaceRange::parts && names.size() <= names_max; ++i) {
+    const auto found =
+        runtime.core().ask(&Core::unreplicated_spaces, transport::SpaceRange().part(i),
+                           runtime.options().acknowledge_within, time_now());
+    if (!found) {
+      out.push_back("cannot read the list of dormant spaces: " + found.error().to_string());
+      break;
+    }
+    names.insert(found->begin(), found->end());
+  }
+  if (names.empty()) return;
+  out.push_back("no other reachable member has a copy of these durable spaces: " + listed(names) +
+                "; add them to [[spaces]] or [[carry]] on another node");
 }
 
 void find_key_flaws(Runtime& runtime, std::vector<std::string>& out) {
@@ -179,6 +198,7 @@ std::vector<std::string> flaws_of(Runtime& runtime, const std::vector<SpaceStatu
   }
   find_slow_callbacks(runtime, out);
   find_peer_flaws(runtime, spaces, out);
+  find_unreplicated_spaces(runtime, out);
   std::ranges::move(runtime.core().ask(&Core::peer_problems, time_now()), std::back_inserter(out));
   find_key_flaws(runtime, out);
   std::ranges::move(runtime.listener_report().get().problems, std::back_inserter(out));

@@ -145,7 +145,7 @@ class Archive {
   // Until the backfill has asked for all gaps, or for so long. Each wait returns false if it was
   // ended by end_waits().
   bool wait_for_backfill(const std::string& space, std::chrono::milliseconds timeout) const;
-  // Until some gap is filled, or for so long.
+  // Until some hole is filled or given up, or for so long.
   bool wait_for_fill(std::chrono::milliseconds timeout) const;
   void end_waits();  // those, and all that come later
 
@@ -181,8 +181,19 @@ class Archive {
     std::vector<Gap> gaps;  // of different writers
   };
   // In their order. Without gaps of which nobody knows where they are, those in memory, and, where
-  // a window is kept, those that began before it.
+  // a window is kept, those that precede all other history.
   Result<std::vector<Hole>> holes(const std::string& space) const;
+  // Records that no peer can fill a hole. That holds until it is partly filled, or the space is
+  // unloaded.
+  void give_up(const std::string& space, ChunkId hole);
+  struct KnownGap {
+    Gap gap;
+    bool is_awaited = false;  // its events may still arrive
+  };
+  Result<std::vector<KnownGap>> known_gaps(const std::string& space) const;
+  // All writes whose events are not here, including those that have left the window. The events of
+  // all other durable writes are durable when it returns.
+  Result<std::vector<Gap>> sync_and_list_missing(const std::string& space);
   // For somebody else: the first of the missing events, in the order in which they were applied
   // here, some `bytes_max` of them; none where one of them is missing here that may come before.
   // Reads a bounded number of chunks.
@@ -199,6 +210,9 @@ class Archive {
   // another, or one that depends on something that is still missing: then nothing changes. No link
   // may be stale.
   Status fill(const std::string& space, ChunkId hole, const std::vector<EventPtr>& events);
+  // The events that fill() can take now, in a causal order. `offered` is keyed by the first dot.
+  Result<std::vector<EventPtr>> fitting(const std::string& space, ChunkId hole,
+                                        const std::map<Dot, EventPtr>& offered) const;
   // Computes some of the links anew that come behind what was filled. False when none is stale.
   Result<bool> renew_links(const std::string& space);
   // Records that no peer could fill the holes at the wall time `now`. Returns for how long that has

@@ -22,54 +22,62 @@ Error not_wanted(const Event& event, const char* why) {
                     "backfilled event " + event.id().to_string() + ", " + why);
 }
 
-// Whether something within the window is here from before that chunk: whoever joins would
-// otherwise ask for all that ever was.
+// A node with a window fetches only what it has missed since its history began. It would otherwise
+// ask for all that ever was when it joins.
 Result<bool> is_in_window(ArchiveFile& file, const ArchivedSpace& space, ChunkId hole) {
   if (!space.policy.is_window()) return true;
+  if (hole < space.first_chunk()) return false;
+  if (space.begins_later && !space.states.front().clock.empty()) return true;
   sqlite::Statement& query = file.statements->last_before;
-  auto row = query.bind(1, place_below(space.id, {})).bind(2, hole).step();
-  if (!row.ok()) return std::move(row).error();
-  if (!*row) return false;
-  const ChunkId before = query.integer(0);
+  REJOIN_TRY_ASSIGN(const bool has_earlier,
+                    query.bind(1, place_below(space.id, {})).bind(2, hole).step());
   query.reset();
-  if (before < space.first_chunk()) return false;
-  auto events = file.read_chunk(before);
-  if (!events.ok()) return std::move(events).error();
-  return events->back().event->time() >= space.window_begins;
+  return has_earlier;
 }
 
-Status check_fill(const ArchivedSpace& space, ChunkId hole, const std::vector<PlacedGap>& gaps,
-                  const std::vector<EventPtr>& events) {
-  std::map<ReplicaId, Gap> here;
-  std::map<ReplicaId, Sequence> later;  // the first write of each that is missing behind this hole
-  for (const PlacedGap& placed : gaps) {
-    if (placed.chunk == hole) {
-      here.emplace(placed.gap.writer, placed.gap);
-    } else if (placed.chunk.value_or(hole) >= hole) {
-      const auto [it, added] = later.try_emplace(placed.gap.writer, placed.gap.first);
-      if (!added) it->second = std::min(it->second, placed.gap.first);
+// What is still missing in a hole, while events are placed in it.
+class OpenHole {
+ public:
+  OpenHole(const ArchivedSpace& space, ChunkId hole, const std::vector<PlacedGap>& gaps)
+      : space_(space) {
+    for (const PlacedGap& placed : gaps) {
+      if (placed.chunk == hole) {
+        here_.emplace(placed.gap.writer, placed.gap);
+      } else if (placed.chunk.value_or(hole) >= hole) {
+        const auto [it, added] = later_.try_emplace(placed.gap.writer, placed.gap.first);
+        if (!added) it->second = std::min(it->second, placed.gap.first);
+      }
     }
   }
-  for (const EventPtr& event : events) {
-    const auto gap = here.find(event->writer());
-    if (gap == here.end() || event->first() != gap->second.first ||
-        event->last() > gap->second.last) {
-      return not_wanted(*event, "is not its writer's next event");
+
+  const std::map<ReplicaId, Gap>& gaps() const { return here_; }
+
+  // Returns why the event cannot be placed next, or null if it has been placed.
+  const char* place(const Event& event) {
+    const auto gap = here_.find(event.writer());
+    if (gap == here_.end() || event.first() != gap->second.first ||
+        event.last() > gap->second.last) {
+      return "is not its writer's next event";
     }
-    for (const auto& [id, sequence] : event->dependencies()) {
-      const auto writer = space.writers.find(id);
-      const bool known = writer != space.writers.end() && sequence <= writer->second.last;
-      const auto open = here.find(id);
-      const auto behind = later.find(id);
-      const bool missing = (open != here.end() && open->second.first <= sequence &&
+    for (const auto& [id, sequence] : event.dependencies()) {
+      const auto writer = space_.writers.find(id);
+      const bool known = writer != space_.writers.end() && sequence <= writer->second.last;
+      const auto open = here_.find(id);
+      const auto behind = later_.find(id);
+      const bool missing = (open != here_.end() && open->second.first <= sequence &&
                             open->second.first <= open->second.last) ||
-                           (behind != later.end() && behind->second <= sequence);
-      if (!known || missing) return not_wanted(*event, "depends on missing events");
+                           (behind != later_.end() && behind->second <= sequence);
+      if (!known || missing) return "depends on missing events";
     }
-    gap->second.first = event->last() + 1;
+    gap->second.first = event.last() + 1;
+    return nullptr;
   }
-  return {};
-}
+
+ private:
+  const ArchivedSpace& space_;
+  std::map<ReplicaId, Gap> here_;
+  std::map<ReplicaId, Sequence> later_;  // the first write of each that is missing behind this hole
+};
 
 Status close_gaps(ArchiveFile& file, ArchivedSpace& space, ChunkId hole, ChunkId next,
                   const std::vector<PlacedGap>& gaps, const Clock& reached) {
@@ -179,6 +187,43 @@ Result<std::vector<Archive::Hole>> Archive::holes(const std::string& space) cons
   return holes;
 }
 
+void Archive::give_up(const std::string& space, ChunkId hole) {
+  const std::lock_guard guard(mutex_);
+  ArchivedSpace* known = find_readable(space);
+  if (known == nullptr || !known->lost_holes.insert(hole).second) return;
+  ++fills_;
+  grown_.notify_all();
+}
+
+Result<std::vector<Archive::KnownGap>> Archive::known_gaps(const std::string& space) const {
+  const std::lock_guard guard(mutex_);
+  std::vector<KnownGap> gaps;
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
+  if (known == nullptr) return gaps;
+  REJOIN_TRY_ASSIGN(const std::vector<PlacedGap> written, file_->placed_gaps(*known));
+  for (const auto& [gap, chunk] : written) {
+    bool is_awaited = chunk && !known->lost_holes.contains(*chunk);
+    if (is_awaited) {
+      REJOIN_TRY_ASSIGN(is_awaited, is_in_window(*file_, *known, *chunk));
+    }
+    gaps.push_back({gap, is_awaited});
+  }
+  for (const NewGap& gap : known->new_gaps) gaps.push_back({gap.gap, gap.placed});
+  return gaps;
+}
+
+Result<std::vector<Gap>> Archive::sync_and_list_missing(const std::string& space) {
+  REJOIN_TRY_ASSIGN(std::vector<Gap> missing, gaps(space));
+  const std::lock_guard guard(mutex_);
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
+  if (known == nullptr) return make_error(ErrorCode::busy, "the history has not begun yet", space);
+  for (const auto& [replica, writer] : known->writers) {
+    if (writer.cut.last > 0) missing.push_back({replica, 1, writer.cut.last});
+  }
+  REJOIN_TRY(sync_locked());
+  return missing;
+}
+
 Result<std::vector<EventPtr>> Archive::give(const std::string& space,
                                             const std::vector<Gap>& missing,
                                             std::size_t bytes_max) const {
@@ -242,6 +287,26 @@ Result<std::vector<EventPtr>> Archive::give(const std::string& space,
 
 // ---- Putting them where they belong ----
 
+Result<std::vector<EventPtr>> Archive::fitting(const std::string& space, ChunkId hole,
+                                               const std::map<Dot, EventPtr>& offered) const {
+  const std::lock_guard guard(mutex_);
+  REJOIN_TRY_ASSIGN(const ArchivedSpace* const known, find(space));
+  REJOIN_ASSERT(known != nullptr);
+  REJOIN_TRY_ASSIGN(const std::vector<PlacedGap> gaps, file_->placed_gaps(*known));
+  OpenHole open(*known, hole, gaps);
+  std::vector<EventPtr> events;
+  for (bool has_grown = true; std::exchange(has_grown, false);) {
+    for (const auto& [writer, gap] : open.gaps()) {
+      auto next = offered.find({writer, gap.first});
+      for (; next != offered.end() && open.place(*next->second) == nullptr; ++next) {
+        events.push_back(next->second);
+        has_grown = true;
+      }
+    }
+  }
+  return events;
+}
+
 Status Archive::fill(const std::string& space, ChunkId hole, const std::vector<EventPtr>& given) {
   const std::lock_guard guard(mutex_);
   REJOIN_TRY_ASSIGN(ArchivedSpace* const known, find(space));
@@ -254,7 +319,10 @@ Status Archive::fill(const std::string& space, ChunkId hole, const std::vector<E
   }
   auto gaps = file_->placed_gaps(*known);
   if (!gaps.ok()) return std::move(gaps).error();
-  if (auto status = check_fill(*known, hole, *gaps, events); !status.ok()) return status;
+  OpenHole open(*known, hole, *gaps);
+  for (const EventPtr& event : events) {
+    if (const char* why = open.place(*event)) return not_wanted(*event, why);
+  }
 
   // How far each writer's chain leads here.
   std::map<ReplicaId, ArchivedWriter> tails;
@@ -311,6 +379,8 @@ Status Archive::fill(const std::string& space, ChunkId hole, const std::vector<E
   for (State& state : known->states) {
     if (state.chunk > hole) state.written += bytes;
   }
+  needs_sync_ = true;
+  known->lost_holes.erase(hole);
   ++fills_;
   grown_.notify_all();
   return {};

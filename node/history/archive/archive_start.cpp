@@ -178,6 +178,7 @@ Status drop_all(ArchiveFile& file, ArchivedSpace& space) {
   space.states.clear();
   space.begins_later = false;
   space.swept_to.reset();
+  space.lost_holes.clear();
   return restore(file, space);
 }
 

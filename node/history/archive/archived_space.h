@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -87,6 +88,7 @@ struct ArchivedSpace {
   std::vector<NewGap> new_gaps;  // in order
   std::uint64_t gaps_found = 0;  // since it was loaded
   std::uint64_t gaps_asked = 0;  // of these, so many were requested from every reachable peer
+  std::set<ChunkId> lost_holes;  // Archive::give_up()
 
   HistoryPolicy policy = true;
   std::vector<State> states;      // oldest first

@@ -12,6 +12,8 @@ using std::chrono::seconds;
 constexpr Micros answer_within = seconds(10);
 // The question, or the answer, may be lost: it is asked once more meanwhile.
 constexpr Micros repeat_after = seconds(2);
+// For events that must first reach a neighbour, or a member that is about to connect.
+constexpr Micros relay_within = seconds(5);
 
 }  // namespace
 
@@ -64,8 +66,15 @@ Result<std::optional<HistoryMessage>> Backfill::work(const HistorySources& sourc
       return asked_->is_for_device ? nothing : std::optional(asked_->message);
     }
     asked_in_vain_[asked_->about].insert(asked_->message.peer);
+    unfilled_[asked_->hole].lacks_answer |= !asked_->is_for_device;
     asked_.reset();
   }
+  if (now < quiet_until_) {
+    due_ = quiet_until_;
+    return nothing;
+  }
+  REJOIN_TRY_ASSIGN(const bool has_placed, place_offers());
+  if (has_placed) return nothing;
   const std::uint64_t gaps_found = archive_.gaps_found(space_);
   auto holes = archive_.holes(space_);
   if (!holes.ok()) return std::move(holes).error();
@@ -77,13 +86,70 @@ Result<std::optional<HistoryMessage>> Backfill::work(const HistorySources& sourc
     if (peer != peers.end()) return std::optional(ask(*peer, false, hole, now));
   }
   if (const auto question = devices_.next(sources, *holes, now))
-    return std::optional(ask(question->device, true, *question->hole, now));
+    return std::optional(ask(question->device, true, question->hole, now));
   archive_.note_gaps_asked(space_, gaps_found);
   asked_in_vain_.clear();
   due_ = holes->empty() ? Micros::max() : now + pause_;
   pause_ = std::min(2 * pause_, longest_pause_);
   has_ended_round_ = true;
+  left_by_round_ = *std::move(holes);
   return nothing;
+}
+
+Status Backfill::give_up_holes(Unasked unasked, Micros now) {
+  bool keeps_offers = false;
+  std::map<ChunkId, Unfilled> last = std::exchange(unfilled_, {});
+  for (const Archive::Hole& hole : std::exchange(left_by_round_, {})) {
+    const Unfilled& round = last[hole.chunk];
+    const Micros since = round.since.value_or(now);
+    unfilled_[hole.chunk].since = since;
+    const bool may_be_relayed = round.is_shared || unasked == Unasked::reachable;
+    const bool is_awaited = unasked == Unasked::unreachable || round.lacks_answer ||
+                            devices_.awaits_answer(hole.gaps, now) ||
+                            (may_be_relayed && now - since < relay_within);
+    if (is_awaited) {
+      keeps_offers = true;
+      continue;
+    }
+    bool has_split = false;
+    for (;; has_split = true) {
+      REJOIN_TRY_ASSIGN(const bool goes_on, split_before_offer(hole));
+      if (!goes_on) break;
+      REJOIN_TRY(place_offers());
+    }
+    if (has_split) {
+      look_again();
+    } else {
+      archive_.give_up(space_, hole.chunk);
+    }
+  }
+  if (!keeps_offers && has_ended_round_) devices_.clear_offers();
+  return {};
+}
+
+// Makes the lost writes that a device's next event depends on a hole of their own. A false
+// dependency can misplace only events that no peer has.
+Result<bool> Backfill::split_before_offer(const Archive::Hole& lost) {
+  if (devices_.offered().empty()) return false;
+  REJOIN_TRY_ASSIGN(const std::vector<Archive::Hole> holes, archive_.holes(space_));
+  for (const Archive::Hole& hole : holes) {
+    const EventPtr event = devices_.first_offered(hole.gaps);
+    const auto contains_event = [&](const Gap& gap) {
+      return gap.writer == event->writer() && gap.first <= event->first() &&
+             event->last() <= gap.last;
+    };
+    if (!event || std::ranges::none_of(lost.gaps, contains_event)) continue;
+    std::vector<Gap> front;
+    for (const Gap& gap : hole.gaps) {
+      const Sequence last = std::min(event->dependencies().get(gap.writer), gap.last);
+      if (gap.writer != event->writer() && last >= gap.first) {
+        front.push_back({gap.writer, gap.first, last});
+      }
+    }
+    REJOIN_TRY_ASSIGN(const bool has_split, archive_.split(space_, hole.chunk, front));
+    if (has_split) return true;
+  }
+  return false;
 }
 
 HistoryMessage Backfill::ask(const std::string& peer, bool is_device, const Archive::Hole& hole,
@@ -105,22 +171,49 @@ Status Backfill::take(const std::string& peer, const transport::History& history
     if (*known) return {};
   }
   due_ = now;
+  const bool is_member = is_awaited && !asked_->is_for_device;
+  // An empty answer does not name its question, so its duplicate must not meet the next one.
+  if (is_member && asked_->was_repeated && history.events.empty()) {
+    quiet_until_ = now + 2 * repeat_after;
+  }
   if (is_awaited) {
-    const bool is_member = !asked_->is_for_device;  // a wrong split could misplace events
     asked_in_vain_[asked_->about].insert(peer);
     asked_.reset();
-    if (is_member && !history.lacking.empty()) {
-      REJOIN_TRY_ASSIGN(const bool has_split, archive_.split(space_, *hole, history.lacking));
-      if (has_split) asked_in_vain_.clear();
-      return {};
-    }
   }
-  const bool has_events = !history.events.empty();
-  Status filled = has_events ? fill(*hole, history.events) : Status();
+  // Its `lacking` is ignored, because a wrong split could misplace events.
+  if (!is_member) return take_from_device(peer, history.events, now);
+  if (!history.events.empty()) return fill(*hole, history.events);
+  if (history.lacking.empty()) return {};
+  unfilled_[*hole].is_shared = true;
+  REJOIN_TRY_ASSIGN(const bool has_split, archive_.split(space_, *hole, history.lacking));
+  if (has_split) asked_in_vain_.clear();
+  return {};
+}
+
+Status Backfill::take_from_device(const std::string& device, const std::vector<EventPtr>& events,
+                                  Micros now) {
+  Status offered = devices_.offer(device, events);
   // An answer that this node's disk has refused counts as lost.
-  if (filled.ok() || filled.error().code == ErrorCode::malformed)
-    devices_.note_answer(peer, has_events && filled.ok(), now);
-  return filled;
+  REJOIN_TRY_ASSIGN(const bool has_placed, place_offers());
+  devices_.note_answer(device, offered && has_placed, now);
+  return offered;
+}
+
+// The events of several writers can depend on each other, so those that do not fit yet are kept
+// until their hole is filled or given up.
+Result<bool> Backfill::place_offers() {
+  if (devices_.offered().empty()) return false;
+  REJOIN_TRY_ASSIGN(const std::vector<Archive::Hole> holes, archive_.holes(space_));
+  std::vector<EventPtr> placed;
+  for (const Archive::Hole& hole : holes) {
+    if (!devices_.first_offered(hole.gaps)) continue;
+    REJOIN_TRY_ASSIGN(placed, archive_.fitting(space_, hole.chunk, devices_.offered()));
+    if (placed.empty()) continue;
+    REJOIN_TRY(fill(hole.chunk, placed));
+    break;
+  }
+  devices_.trim_offers(placed);
+  return !placed.empty();
 }
 
 Status Backfill::fill(ChunkId hole, const std::vector<EventPtr>& events) {

@@ -46,6 +46,14 @@ class Backfill {
   void look_again();
   // An answer. `malformed` when it is none to what was asked.
   Status take(const std::string& peer, const transport::History& history, Micros now);
+
+  // The other members that may have the space, but are not among the HistorySources.
+  enum class Unasked : std::uint8_t { none, reachable, unreachable };
+  // Call it when a round has ended. Gives up the holes that no peer is expected to fill, so that
+  // feeds go past them. They are still asked for. It begins a new round if a device's events
+  // were waiting for such a hole.
+  Status give_up_holes(Unasked unasked, Micros now);
+
   // The caller keeps this while the space is dormant.
   DeviceQuestions& device_questions() { return devices_; }
 
@@ -59,9 +67,20 @@ class Backfill {
     bool was_repeated = false;  // or would have been, if it is for a device
   };
 
+  // What the rounds have shown about a hole, since it last changed.
+  struct Unfilled {
+    std::optional<Micros> since;  // the end of the first round
+    bool lacks_answer = false;    // of a member, in this round
+    bool is_shared = false;       // in this round: a member has the gap too, and may be filling it
+  };
+
   HistoryMessage ask(const std::string& peer, bool is_device, const Archive::Hole& hole,
                      Micros now);
   Status fill(ChunkId hole, const std::vector<EventPtr>& events);
+  Status take_from_device(const std::string& device, const std::vector<EventPtr>& events,
+                          Micros now);
+  Result<bool> split_before_offer(const Archive::Hole& lost);
+  Result<bool> place_offers();  // returns whether it has filled any part of a hole
 
   Archive& archive_;
   const std::string space_;
@@ -71,6 +90,9 @@ class Backfill {
   bool links_may_be_stale_ = true;
   std::optional<Question> asked_;
   std::map<Dot, std::set<std::string>> asked_in_vain_;  // by the end of a hole's first gap
+  Micros quiet_until_{0};
+  std::vector<Archive::Hole> left_by_round_;
+  std::map<ChunkId, Unfilled> unfilled_;
   DeviceQuestions devices_;
   Micros pause_;
 };

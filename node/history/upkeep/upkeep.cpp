@@ -109,7 +109,9 @@ void Upkeep::take_requests(Requests requests) {
     DeviceQuestions& questions = space.backfill.device_questions();
     if (auto kept = device_questions_.extract(name)) questions = std::move(kept.mapped());
     if (!request) {
-      if (!questions.empty()) device_questions_.emplace(name, std::move(questions));
+      // Events that are not placed yet are asked for again, so that they take no memory.
+      if (!questions.empty() && questions.offered().empty())
+        device_questions_.emplace(name, std::move(questions));
       asking_.erase(name);
       waiting_.erase(name);
       spaces_.erase(name);
@@ -126,6 +128,12 @@ void Upkeep::answer(const std::string& peer, const transport::WantHistory& want)
   auto given = answer_from(archive_, want, answer_bytes_max);
   if (!given.ok()) {
     say("history_not_given", want.space, peer, given.error());
+    return;
+  }
+  // The peer would take an empty answer as final, while a device may be sending the events.
+  const auto space = spaces_.find(want.space);
+  if (space != spaces_.end() &&
+      space->second.backfill.device_questions().awaits_answer(given->lacking, now())) {
     return;
   }
   node_.send({peer, *std::move(given)});
@@ -230,6 +238,16 @@ Status Upkeep::backfill(const std::string& name, Space& space) {
   space.retry.reset();
   if (!space.backfill.has_ended_round() || space.backfill.due() == Micros::max()) return {};
   REJOIN_TRY_ASSIGN(const Micros unfilled, archive_.note_unfilled(name, wall_time()));
+  Backfill::Unasked unasked = node_.unasked(name, sources);
+  if (unfilled >= node_.member_away_after) unasked = Backfill::Unasked::none;
+  REJOIN_TRY(space.backfill.give_up_holes(unasked, now()));
+  if (!space.backfill.has_ended_round()) return {};
+  const bool awaits_member = unasked == Backfill::Unasked::unreachable;
+  if (std::exchange(space.awaits_member, awaits_member) != awaits_member && awaits_member) {
+    say("history_waits", name, "",
+        make_error(ErrorCode::busy,
+                   "feeds wait for missing events that an unreachable member may have"));
+  }
   space.retry = std::max(unfilled, Backfill::first_pause);
   if (space.has_woken && !sources.members.empty()) space.backfill.pause_for(unfilled, now());
   return {};

@@ -30,6 +30,7 @@ class Upkeep {
   // Called on its thread.
   struct Node {
     std::function<HistorySources(const std::string& space)> sources;
+    std::function<Backfill::Unasked(const std::string& space, const HistorySources&)> unasked;
     std::function<SpacePin(HistoryMessage)> send;  // pins the message's space
     std::function<void(const std::string& space, bool whole)> checkpoint;
     // If the space becomes dormant, it must wake when its window has to move, and after `pause`.
@@ -37,6 +38,7 @@ class Upkeep {
     std::function<std::uint64_t()> trusted_millis;  // Core::trusted_millis()
     std::function<void(const LogEntry&)> log;
     Micros dormant_after{0};
+    Micros member_away_after{0};  // how long a hole waits for an unreachable member
   };
   // The archive must outlive it.
   Upkeep(Archive& archive, Node node);
@@ -64,6 +66,7 @@ class Upkeep {
     Window window;
     SpacePin pin;
     bool has_woken = false;
+    bool awaits_member = false;   // and has logged that
     Micros due = Micros::max();   // its key in `agenda_`
     std::optional<Micros> retry;  // the pause until a dormant space asks for its holes again
   };

@@ -105,22 +105,6 @@ Status Core::close_space(const std::string& name) {
   return {};
 }
 
-Status Core::drop_space(const std::string& name, const std::string& peer, Now now) {
-  return impl_->run(now, [&]() -> Status {
-    const Result<OpenSpace*> space = impl_->wake(name);
-    if (space) return impl_->removals.drop(**space, peer);
-    if (space.error().code != ErrorCode::corrupt) return space.error();
-    // No peer could get anything from it.
-    REJOIN_TRY_ASSIGN(const std::optional<DormantRow> row, impl_->dormant.find(name));
-    if (row) impl_->removals.discard(*row, false);
-    return {};
-  });
-}
-
-void Core::cancel_drop(const std::string& name) {
-  if (OpenSpace* space = impl_->catalog.find(name)) impl_->removals.cancel_drop(*space);
-}
-
 Status Core::delete_space(const std::string& name, const std::string& author, Now now) {
   return impl_->run(now, [&] { return impl_->removals.delete_everywhere(name, author); });
 }

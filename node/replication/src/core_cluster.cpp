@@ -155,7 +155,7 @@ std::vector<std::string> Core::peer_problems(Now now) const {
     problems.push_back(
         "the space '" + replica.name +
         "' is read-only on this device, but has local writes from before that; allow "
-        "them in the hub's rule, or discard them with `rejoin space drop`");
+        "them in the hub's rule, or discard them with `rejoin space drop --discard`");
   }
   return problems;
 }

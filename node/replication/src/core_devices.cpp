@@ -111,8 +111,6 @@ HistorySources Core::history_sources(const std::string& name) const {
   if (devices.empty()) return sources;
   std::ranges::stable_sort(devices, std::ranges::greater{}, &Peer::alive_since);
   for (const Peer* peer : devices) sources.devices.push_back(peer->name);
-  if (!replica.writer.has_loaded_id)
-    sources.own_id = replica.lent.is_out ? replica.lent.state.writer : replica.document().self();
   return sources;
 }
 

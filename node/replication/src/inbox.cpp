@@ -27,6 +27,13 @@ bool brings_writes(const transport::Body& body) {
          std::holds_alternative<transport::Chunk>(body);
 }
 
+// A replica that is being dropped must not acknowledge a write, or promise to keep an attachment.
+bool relies_on_receiver(const transport::Body& body) {
+  const auto* attachment = std::get_if<transport::Attachment>(&body);
+  return attachment != nullptr ? attachment->kind == transport::Attachment::Kind::check
+                               : brings_writes(body);
+}
+
 const std::string* space_named_in(const transport::Body& body) {
   return std::visit(
       [](const auto& message) -> const std::string* {
@@ -165,7 +172,7 @@ void Inbox::note_heard(const Peer& peer) {
 
 // ---- Routing ----
 
-// A late acknowledgement is not worth a load.
+// Returns whether to handle the message now. A late acknowledgement is not worth a load.
 Result<bool> Inbox::wake_space_of(const Peer& peer, transport::Body& body) {
   const std::string* name = space_named_in(body);
   const bool is_acknowledgement = std::holds_alternative<transport::Ack>(body) ||
@@ -173,7 +180,7 @@ Result<bool> Inbox::wake_space_of(const Peer& peer, transport::Body& body) {
   if (name == nullptr || is_acknowledgement || !peer.policy.may_read(*name)) return true;
   if (OpenSpace* space = uses_.catalog.find(*name)) {
     space->note_use();
-    return true;
+    return !space->replica.is_leaving || !relies_on_receiver(body);
   }
   REJOIN_TRY_ASSIGN(const std::optional<DormantRow> row, uses_.dormant.find(*name));
   if (!row) return true;

@@ -12,17 +12,29 @@ json close_space(Request& request) {
   return {};
 }
 
-template <auto operation>
-Response run_with_peer(Request& request) {
-  SlowJobs::Work work =
-      [node = request.node(), space = request.fields.text("space"),
-       peer = request.fields.text("peer")](std::chrono::milliseconds time_left) mutable {
-        return (node.*operation)(space, peer, time_left);
-      };
+Response run_slow_operation(Request& request, SlowJobs::Work work) {
   ClientSession& session = request.session;
   const Status outcome = co_await session.run_slow_job(request.deadline, std::move(work));
   require(outcome);
   co_return json();
+}
+
+Response drop_space(Request& request) {
+  const Fields& fields = request.fields;
+  return run_slow_operation(
+      request, [node = request.node(), space = fields.text("space"), peer = fields.text("peer"),
+                discard = fields.boolean("discard")](std::chrono::milliseconds time_left) mutable {
+        return node.drop_space(space, peer, time_left, discard);
+      });
+}
+
+Response repair_space(Request& request) {
+  const Fields& fields = request.fields;
+  return run_slow_operation(
+      request, [node = request.node(), space = fields.text("space"),
+                peer = fields.text("peer")](std::chrono::milliseconds time_left) mutable {
+        return node.repair_space(space, peer, time_left);
+      });
 }
 
 Response delete_space(Request& request) {
@@ -46,11 +58,11 @@ std::vector<Command> space_commands() {
       {"close_space", Needs::operate, "Free the memory of a space until it is used again",
        "space: text", "", blocking<close_space>},
       {"drop_space", Needs::everything, "Remove this node's copy of a space that a peer stores",
-       "space: text, peer: text, " + timeout, "", run_with_peer<&NodeHandle::drop_space>},
+       "space: text, peer: text, discard: boolean = false, " + timeout, "", drop_space},
       {"delete_space", Needs::everything, "Delete a space and its history on all members",
        "space: text, author: text = '', " + timeout, "", delete_space},
       {"repair_space", Needs::everything, "Replace the stored data of a space by a peer's copy",
-       "space: text, peer: text, " + timeout, "", run_with_peer<&NodeHandle::repair_space>},
+       "space: text, peer: text, " + timeout, "", repair_space},
   };
 }
 

@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::int64_t pause_micros_max = 200'000;
 constexpr std::chrono::seconds drop_timeout{3};
+constexpr std::chrono::milliseconds drop_poll_interval{5};
 
 bool is_running(const Host& host) { return host.up() && !host.paused(); }
 
@@ -50,9 +51,9 @@ void RemovableSpaces::act_on(Host& host, Space& space, Random& random) {
   Host& other = *world_.hosts_[random.below(world_.hosts_.size())];
   const std::uint64_t action = random.below(200);
   if (action < 12) {
-    begin_drop(host, name, other.name());
+    begin_drop(host, name, other);
     // Two nodes that name each other must not both succeed.
-    if (random.coin() && is_running(other)) begin_drop(other, name, host.name());
+    if (random.coin() && is_running(other)) begin_drop(other, name, host);
     return;
   }
   host.operate([&](node::Core& core) {
@@ -71,14 +72,36 @@ void RemovableSpaces::act_on(Host& host, Space& space, Random& random) {
   });
 }
 
-void RemovableSpaces::begin_drop(Host& host, const std::string& space, const std::string& peer) {
+void RemovableSpaces::begin_drop(Host& host, const std::string& space, Host& peer) {
   host.operate([&](node::Core& core) {
-    if (!core.drop_space(space, peer, host.local_now())) return;
+    if (!core.drop_space(space, peer.name(), host.local_now())) return;
+    last_peers_[{host.name(), space}] = peer.name();
+    world_.after(Duration(0), [this, &host, &peer, space] {
+      watch_drop(host, peer, space, {}, static_cast<int>(drop_timeout / drop_poll_interval));
+    });
     world_.after(drop_timeout, [this, &host, space] {
       if (!host.up()) return;
       if (!host.core().has_space(space)) world_.count("copies dropped", 1);
       host.core().cancel_drop(space);
     });
+  });
+}
+
+// The node may have acknowledged whatever it has stored, also after the drop began.
+void RemovableSpaces::watch_drop(Host& host, Host& peer, const std::string& space, Clock stored,
+                                 int polls_left) {
+  if (polls_left == 0 || !host.up() || !peer.up() || !peer.core().has_space(space) ||
+      host.core().is_deleted(space) || last_peers_[{host.name(), space}] != peer.name()) {
+    return;
+  }
+  if (!host.core().has_space(space)) {
+    if (peer.document(space).includes(stored)) return;
+    return world_.fail(Promise::durability, host.name() + " dropped writes to " + space + " that " +
+                                                peer.name() + " lacks");
+  }
+  stored = host.core().status(space, host.local_now()).durable_clock;
+  world_.after(drop_poll_interval, [this, &host, &peer, space, stored, polls_left] {
+    watch_drop(host, peer, space, stored, polls_left - 1);
   });
 }
 

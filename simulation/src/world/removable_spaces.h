@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "rejoin/crdt/clock.h"
@@ -30,11 +32,13 @@ class RemovableSpaces {
 
   void act(std::uint64_t step);
   void act_on(Host& host, Space& space, Random& random);
-  void begin_drop(Host& host, const std::string& space, const std::string& peer);
+  void begin_drop(Host& host, const std::string& space, Host& peer);
+  void watch_drop(Host& host, Host& peer, const std::string& space, Clock stored, int polls_left);
   std::string unsettled(const Space& space) const;
 
   World& world_;
   std::vector<Space> spaces_;
+  std::map<std::pair<std::string, std::string>, std::string> last_peers_;  // by node and space
 };
 
 }  // namespace rejoin::simulation

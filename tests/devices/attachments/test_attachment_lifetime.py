@@ -110,13 +110,26 @@ def test_removing_a_space_removes_its_files_but_dropping_never_the_only_copy(fle
     upload(a, content(1), "/file")
     fleet.agree()
     refused = a.answer("drop_space", space="s", peer="b")
-    assert "only this node holds 1" in refused["error"]["message"]
+    assert "'b' is not known to keep 1" in refused["error"]["message"]
     upload(b, content(1))
     fleet.agree()
     fields = {"peer": "b"} if command == "drop_space" else {}
     # A deletion is refused until the membership entry of b has arrived.
     wait_until(lambda: a.answer(command, space="s", **fields)["ok"], command)
     wait_until(lambda: not any(a.directory.glob("attachments/*/*")), "the removal of the files")
+
+
+def test_a_node_that_has_dropped_the_space_does_not_count_as_a_holder(fleet):
+    a, b = fleet.add("a"), fleet.add("b")
+    fleet.add("c", space=ON_DEMAND)
+    reference = upload(a, content(1), "/file")
+    arrives(b, reference)
+    fleet.agree()
+    wait_until(lambda: a.answer("drop_space", space="s", peer="b")["ok"], "the first drop")
+    refused = b.answer("drop_space", space="s", peer="c")
+    assert "'c' is not known to keep 1" in refused["error"]["message"]
+    b.write({"op": "put", "path": "/after_refusal", "value": 1})
+    b.ask("drop_space", space="s", peer="c", discard=True)
 
 
 @pytest.mark.parametrize("command", ["drop_space", "delete_space"])

@@ -53,7 +53,7 @@ def test_both_hubs_get_the_events_of_a_device_that_restarted_with_unsent_writes(
         assert hub.counter("messages_denied") == 0
 
 
-def test_a_restored_hub_gets_its_own_events_back_from_a_device(chain):
+def test_a_restored_hub_takes_only_the_devices_own_events_from_it(chain):
     hub = chain.hub(RULES)
     shop = start_shop(chain, hub)
     backup = back_up(hub)
@@ -65,7 +65,9 @@ def test_a_restored_hub_gets_its_own_events_back_from_a_device(chain):
     output_of(hub.run("confirm-restore"))
     shop.start()
     agree("shop-1", hub, shop)
-    wait_until(lambda: events(hub) == 3, "the events")
+    wait_until(lambda: events(hub) == 2, "the device's event")
+    steps = hub.ask("feed", space="shop-1")["steps"]
+    assert ["missing" in step for step in steps] == [False, True, False]
 
 
 def test_events_that_no_node_has_do_not_block_later_ones(chain):

@@ -195,5 +195,5 @@ def test_a_device_reports_writes_to_a_space_outside_its_rule(chain):
     assert "s ago" in output_of(hub.run("devices", "list"))
     shop.put("shop1", "/sale", 1)
     hub.wait_for_health("shop-1 (it has data in 'shop1'")
-    output_of(shop.run("space", "drop", "shop1", "--peer", "hub"))
+    output_of(shop.run("space", "drop", "shop1", "--peer", "hub", "--discard"))
     hub.wait_for_state("shop-1", "synced")

@@ -91,7 +91,9 @@ def test_a_write_before_the_first_contact_does_not_reach_a_read_only_space(chain
     round_trip(hub, shop, "later")
     assert hub.get("catalogue", "/coffee") == 3
 
-    output_of(shop.run("space", "drop", "catalogue", "--peer", "hub"))
+    drop = ("space", "drop", "catalogue", "--peer", "hub")
+    assert "--discard" in error_of(shop.run(*drop, "--timeout", "0.3"))
+    output_of(shop.run(*drop, "--discard"))
     shop.stop()
     shop.start()
     shop.wait_for("catalogue", "/coffee", 3)
@@ -144,7 +146,7 @@ def test_a_rule_turns_a_leaf_into_a_device(chain):
     hub.wait_for_health("it has data in 'payroll'")
     assert hub.get("shop-1", "/offline") is True
     assert shop.get("payroll", "/ada") == 1
-    output_of(shop.run("space", "drop", "payroll", "--peer", "hub"))
+    output_of(shop.run("space", "drop", "payroll", "--peer", "hub", "--discard"))
     hub.wait_for_state("shop-1", "synced")
 
 

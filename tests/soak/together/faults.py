@@ -123,6 +123,8 @@ class Faults:
         """Allows the losses that docs/how-to/backups.md and docs/concepts/consistency.md state."""
         survivors = [other for other in self.fleet.writers_of(bucket.space) if other is not node]
         historians = [other for other in survivors if other not in self.fleet.without_history]
+        if node in self.fleet.hubs:  # it takes only a device's own events from that device
+            historians = [other for other in historians if other in self.fleet.hubs]
         bucket.excuse(entries, survivors, historians)
         if any(entry.destroyed & {"value", "event"} == {"event"} for entry in entries):
             self.history_gaps.add(bucket.space)

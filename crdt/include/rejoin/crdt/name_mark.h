@@ -1,6 +1,7 @@
 // Replica ids that tell whose they are. An event names its writer by id alone. With 24 bits of a
 // hash of the node's name in the id, whoever knows the members' names can say where an event was
-// made, without having met that node. For people: it proves nothing, and no rule depends on it.
+// made, without having met that node. Any node can put any mark into an id, so a mark
+// only limits what a node is believed about: a device supplies the history of its own ids alone.
 #pragma once
 
 #include <cstddef>

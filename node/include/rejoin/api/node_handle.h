@@ -84,10 +84,11 @@ class NodeHandle {
   // is loaded again when it is used.
   Status close_space(const std::string& name);
   // Removes this node's copy and its history, once the connected peer `peer` has confirmed that it
-  // stores all of the space. Writes fail with `busy` meanwhile. After a `timeout` the copy stays.
-  // The space cannot be opened again before a restart.
+  // stores all writes, events and attachments of the space. Writes fail with `busy` meanwhile.
+  // After a `timeout` the copy stays. The space cannot be opened again before a restart. `discard`
+  // gives up the history and attachments that the peer lacks, and data that no peer can take.
   Status drop_space(const std::string& name, const std::string& peer,
-                    std::chrono::milliseconds timeout);
+                    std::chrono::milliseconds timeout, bool discard = false);
   // Deletes the space and its history on all members, and waits until that is durable here. Absent
   // members follow when they return. The name can never be used again. `unsupported_version` names
   // a member that must be upgraded first.

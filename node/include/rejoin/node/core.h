@@ -337,8 +337,6 @@ struct HistorySources {
   std::vector<std::string> members = {};  // see Core::heard()
   // Those that are connected and may write the space, the most recently connected first.
   std::vector<std::string> devices = {};
-  // This node's id if this process generated it. A device is never believed about its writes.
-  ReplicaId own_id = {};
 };
 
 // The core only routes these and checks the peer's permissions (docs/internals/attachments.md).
@@ -422,6 +420,13 @@ struct BatchDraft {
   std::vector<Checkpoint> checkpoints = {};
 };
 
+struct DropOptions {
+  // Gives up a history that the peer lacks, and data that no peer can take: that of a damaged
+  // space, and of one that this device may not write.
+  bool discards = false;
+  bool is_held = false;  // the peer is asked only after Core::release_drop()
+};
+
 // A space that has left this node.
 struct RemovedSpace {
   std::string name;
@@ -485,11 +490,16 @@ class Core {
   Status open_space(StoredSpace stored, Now now);
   // Writes a checkpoint, and then evicts all of the space. It stays open and replicated.
   Status close_space(const std::string& name);
-  // Removes the local copy once `peer` has confirmed that it stores all of it, and take_removed()
-  // reports that. Until then, or until cancel_drop(), writes fail with `busy`. The space cannot be
-  // opened again before a restart.
-  Status drop_space(const std::string& name, const std::string& peer, Now now);
-  void cancel_drop(const std::string& name);
+  // Removes the local copy once `peer` has confirmed that it stores all of its writes and events,
+  // and take_removed() reports that. Until then, or until cancel_drop(), local writes fail with
+  // `busy`, and those of peers are ignored. The space cannot be opened again before a restart.
+  Status drop_space(const std::string& name, const std::string& peer, Now now,
+                    DropOptions drop = {});
+  void release_drop(const std::string& name, Now now);
+  std::string cancel_drop(const std::string& name);  // returns what the drop was waiting for
+  // For drops. Returns the writes of a space with history whose events are not on this node's disk.
+  using MissingEvents = std::function<Result<std::vector<MissingWrites>>(const std::string& space)>;
+  void use_history(MissingEvents missing);
   // Deletes the space on all members, whether or not it is open here. Its name can never be used
   // again. `unsupported_version` names a member that does not support that.
   Status delete_space(const std::string& name, const std::string& author, Now now);
@@ -757,6 +767,11 @@ class Core {
   std::vector<std::string> earlier_peers() const;
   // Members that cannot replicate one of this node's spaces, because it has had a sorted set.
   std::vector<std::string> members_stalled_by_sorted_sets() const;
+  // Some of the durable spaces in `range` that all reachable members have lacked for `grace`. It
+  // wakes none, and returns none if no member is reachable.
+  Result<std::vector<std::string>> unreplicated_spaces(const transport::SpaceRange& range,
+                                                       std::chrono::microseconds grace,
+                                                       Now now) const;
   // Spaces that lack what did not fit (set_room), and about how many bytes that would take.
   std::map<std::string, std::size_t> room_wanted() const;
   const CoreCounters& counters() const;

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "members/member_space.h"
-#include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/paging.h"
 #include "rejoin/node/history.h"
 #include "replica/copies.h"
@@ -19,14 +18,9 @@ Status check_removable(const std::string& space) {
                     space);
 }
 
-// The position of a Copy::Kind::check: a nonce, whether the space is durable, and its clock.
-std::string check_for(const Replica& replica, std::uint64_t nonce) {
-  std::string check;
-  Writer out(check);
-  out.fixed64(nonce);
-  out.u8(replica.durable ? 1 : 0);
-  out.raw(replica.document().clock_with_retired().encoded());
-  return check;
+std::string check_for(const Replica& replica, std::uint64_t nonce = 0, bool needs_events = false) {
+  return DropCheck{nonce, replica.durable, needs_events, replica.document().clock_with_retired()}
+      .encoded();
 }
 }  // namespace
 
@@ -88,34 +82,72 @@ void Removals::tick() {
   ask_at_ = drops_.empty() ? never : now() + options().resend_after;
   for (const auto& [name, drop] : drops_) {
     const Peer* peer = uses_.peers.find(drop.peer);
-    if (peer == nullptr || !peer->alive || !peer->policy.takes_copies) continue;
-    uses_.sender.send(*peer, transport::Copy{name, transport::Copy::Kind::check, drop.check},
-                      uses_.catalog.find(name)->replica.log.barrier);
+    if (drop.is_held || peer == nullptr || !peer->alive || !peer->policy.takes_copies) continue;
+    const Replica& replica = uses_.catalog.find(name)->replica;
+    const std::string check = check_for(replica, drop.nonce, drop.needs_events);
+    uses_.sender.send(*peer, transport::Copy{name, transport::Copy::Kind::check, check},
+                      replica.log.barrier);
   }
 }
 
 // ---- Dropping the local copy ----
 
-Status Removals::drop(OpenSpace& space, const std::string& peer_name) {
+Status Removals::drop(OpenSpace& space, const std::string& peer_name, const DropOptions& wanted) {
   Replica& replica = space.replica;
   if (Status removable = check_removable(replica.name); !removable) return removable;
   if (replica.is_leaving)
     return make_error(ErrorCode::busy, "the space is already being dropped", replica.name);
-  if (is_read_only(replica.name) ||
-      is_outside_rule(replica)) {  // no peer would ever take what is only here
+  const bool is_stranded = is_read_only(replica.name) || is_outside_rule(replica);
+  if (is_stranded && wanted.discards) {
     remove(space, false);
     return {};
   }
+  if (!wanted.discards && uses_.local_held.has_any(replica.name)) {
+    return make_error(ErrorCode::busy,
+                      "only this node has the values in `rejoin held list`; resolve them, or add "
+                      "--discard; nothing was dropped",
+                      replica.name);
+  }
   if (auto peer = find_copying_peer(uses_.peers, peer_name); !peer) return peer.error();
-  drops_[replica.name] = {peer_name, check_for(replica, context().random.next())};
+  std::string obstacle = "'" + peer_name + "' has not confirmed that it stores all of the space";
+  if (is_stranded) obstacle += ", and this device may not upload it; add --discard to give it up";
+  drops_[replica.name] = {.peer = peer_name,
+                          .nonce = context().random.next(),
+                          .needs_events = replica.history.is_kept() && !wanted.discards,
+                          .is_held = wanted.is_held,
+                          .obstacle = std::move(obstacle)};
   replica.is_leaving = true;
   ask_at_ = now();
   return {};
 }
 
-void Removals::cancel_drop(OpenSpace& space) {
-  drops_.erase(space.replica.name);
+void Removals::release_drop(const std::string& space) {
+  if (const auto drop = drops_.find(space); drop != drops_.end()) drop->second.is_held = false;
+  ask_at_ = now();
+}
+
+std::string Removals::cancel_drop(OpenSpace& space) {
   space.replica.is_leaving = false;
+  const auto drop = drops_.extract(space.replica.name);
+  return drop ? drop.mapped().obstacle : std::string();
+}
+
+Result<std::vector<MissingWrites>> Removals::missing_events(const Replica& replica) const {
+  if (replica.history.is_kept() && missing_events_) return missing_events_(replica.name);
+  std::vector<MissingWrites> all;
+  for (const auto& [writer, last] : replica.document().clock_with_retired())
+    all.push_back({writer, 1, last});
+  return all;
+}
+
+Status Removals::check_events(const Replica& replica, std::string_view missing_at_peer) const {
+  const auto theirs = decode_missing(missing_at_peer);
+  if (!theirs) return make_error(ErrorCode::malformed, "the confirmation cannot be parsed");
+  REJOIN_TRY_ASSIGN(auto ours, missing_events(replica));
+  if (!has_only_event(replica.document().clock_with_retired(), std::move(ours), *theirs)) return {};
+  return make_error(ErrorCode::busy,
+                    "the peer has all writes, but lacks events of this node's history; let it keep "
+                    "the history of the space, or add --discard to give them up");
 }
 
 // A node that is dropping its own copy confirms nothing. So nodes that name each other cannot all
@@ -128,34 +160,41 @@ void Removals::on_check(const Peer& peer, const transport::Copy& message) {
   const OpenSpace* space = uses_.waker.find(message.space).value_or(nullptr);
   if (space == nullptr || space->replica.is_leaving) return;
   const Replica& replica = space->replica;
-  Reader in(message.position);
-  in.fixed64();
-  const bool needs_disk = in.u8() != 0;
-  const Result<Clock> writes = Clock::decode(in.raw(in.remaining()));
-  if (!in.ok() || !writes)
-    return malformed(peer.name, message.space, "a check of a copy cannot be parsed");
+  const std::optional<DropCheck> check = DropCheck::decode(message.position);
+  if (!check) return malformed(peer.name, message.space, "a check of a copy cannot be parsed");
   const auto is_durable = [&](const auto& entry) {
     return replica.is_durable({entry.first, entry.second}, uses_.log.durable());
   };
-  if ((needs_disk && !replica.durable) || !std::ranges::all_of(*writes, is_durable)) return;
-  uses_.sender.send(
-      peer, transport::Copy{message.space, transport::Copy::Kind::confirmation, message.position},
-      replica.log.barrier);
+  if (check->needs_disk && !replica.durable) return;
+  if (!std::ranges::all_of(check->writes, is_durable)) return;
+  transport::Copy answer{message.space, transport::Copy::Kind::confirmation, message.position};
+  if (check->needs_events) {
+    const Result<std::vector<MissingWrites>> missing = missing_events(replica);
+    if (!missing) return load_failed(message.space, missing.error(), peer.name);
+    answer.position += encode_missing(*missing);
+  }
+  uses_.sender.send(peer, std::move(answer), replica.log.barrier);
 }
 
+// A confirmation counts only for the replica as it is now. Writes that were being applied when the
+// drop began can have changed it since the check.
 void Removals::on_confirmation(const Peer& peer, const transport::Copy& message) {
   OpenSpace* space = uses_.catalog.find(message.space);
-  if (space != nullptr && can_return(space->replica) &&
-      message.position == check_for(space->replica, 0)) {
+  if (space == nullptr) return;
+  const Replica& replica = space->replica;
+  if (can_return(replica) && message.position == check_for(replica)) {
     remove(*space, false);
     return uses_.catalog.allow_reopening(message.space);
   }
-  const auto drop = drops_.find(message.space);
-  if (drop == drops_.end() || !peer.policy.primary || drop->second.peer != peer.name ||
-      drop->second.check != message.position) {
-    return;
-  }
-  remove(*space, false);
+  const auto found = drops_.find(message.space);
+  if (found == drops_.end() || !peer.policy.primary || found->second.peer != peer.name) return;
+  Drop& drop = found->second;
+  const std::string check = check_for(replica, drop.nonce, drop.needs_events);
+  if (!message.position.starts_with(check)) return;
+  const Status is_safe =
+      drop.needs_events ? check_events(replica, message.position.substr(check.size())) : Status();
+  if (is_safe) return remove(*space, false);
+  drop.obstacle = is_safe.error().message;
 }
 
 // ---- Spaces that were taken out of a device's rule ----
@@ -181,7 +220,7 @@ void Removals::return_withdrawn(const Peer& hub) {
     const Replica& replica = space->replica;
     if (!can_return(replica)) continue;
     uses_.sender.send(
-        hub, transport::Copy{replica.name, transport::Copy::Kind::check, check_for(replica, 0)},
+        hub, transport::Copy{replica.name, transport::Copy::Kind::check, check_for(replica)},
         replica.log.barrier);
   }
 }

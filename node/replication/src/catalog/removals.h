@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "catalog/drop_check.h"
 #include "catalog/held_ledger.h"
 #include "catalog/loads.h"
 #include "catalog/local_held_writes.h"
@@ -34,10 +35,12 @@ class Removals : Part {
   };
   Removals(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
-  Status drop(OpenSpace& space, const std::string& peer);
+  void use_history(Core::MissingEvents missing) { missing_events_ = std::move(missing); }
+  Status drop(OpenSpace& space, const std::string& peer, const DropOptions& wanted);
+  void release_drop(const std::string& space);
   // Removes a dormant space without loading it.
   void discard(const DormantRow& row, bool is_deleted);
-  void cancel_drop(OpenSpace& space);
+  std::string cancel_drop(OpenSpace& space);
   // On a device: asks the hub whether it stores the spaces that the rule no longer includes, with
   // exponential backoff. Each is dropped when the hub confirms that.
   void return_withdrawn(const Peer& hub);
@@ -57,9 +60,14 @@ class Removals : Part {
  private:
   struct Drop {
     std::string peer;
-    std::string check;
+    std::uint64_t nonce = 0;
+    bool needs_events = false;
+    bool is_held = false;
+    std::string obstacle = {};  // why it has not completed
   };
 
+  Result<std::vector<MissingWrites>> missing_events(const Replica& replica) const;
+  Status check_events(const Replica& replica, std::string_view missing_at_peer) const;
   bool is_outside_rule(const Replica& replica) const;
   bool can_return(const Replica& replica) const;
   Status check_support() const;
@@ -70,6 +78,7 @@ class Removals : Part {
   void remove(OpenSpace& space, bool is_deleted);
 
   const Uses uses_;
+  Core::MissingEvents missing_events_;
   std::map<std::string, Drop> drops_;  // by space
   Micros ask_at_ = never;
   Micros returned_at_{0};          // the last attempt of return_withdrawn()
