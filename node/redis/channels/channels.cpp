@@ -9,6 +9,7 @@ void Channels::relay_through(Space space) {
   counts_ = std::make_unique<SubscriberCounts>(instance_.node, space, instance_.mailbox);
   relay_ = std::make_unique<Relay>(std::move(space), instance_.node.name(), instance_.mailbox,
                                    instance_.limits.backlog_bytes_max / 4,
+                                   instance_.options.clock_ahead_max,
                                    [this](std::string channel, std::string payload) {
                                      deliver({std::move(channel), std::move(payload)});
                                    });
