@@ -2,14 +2,16 @@
 
 #include <limits>
 
+#include "rejoin/crdt/json.h"
+
 namespace rejoin::agent {
 
 using nlohmann::json;
 
 json record_of(const Value& value) {
   if (!value.is_string()) return {};
-  json record = json::parse(value.as_string(), nullptr, /*allow_exceptions=*/false);
-  return record.is_object() ? record : json();
+  Result<json> record = parse_json(value.as_string());
+  return record && record->is_object() ? *std::move(record) : json();
 }
 
 std::string foreign_text(const Value& value) {

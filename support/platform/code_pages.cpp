@@ -30,7 +30,9 @@ std::vector<AddressRange> unmodified_file_mappings() {
       AddressRange range;
       char dash = 0;
       std::string permissions;
-      std::istringstream(line) >> std::hex >> range.begin >> dash >> range.end >> permissions;
+      std::istringstream fields(line);
+      fields.imbue(std::locale::classic());
+      fields >> std::hex >> range.begin >> dash >> range.end >> permissions;
       is_candidate = permissions.starts_with("r-") && line.find(" /") != std::string::npos;
       if (is_candidate) found.push_back(range);
     } else if (is_candidate && (line.starts_with("Anonymous:") || line.starts_with("Swap:")) &&

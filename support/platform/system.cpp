@@ -80,7 +80,9 @@ ResidentMemory resident_memory() {
   std::size_t mapped = 0;
   std::size_t all = 0;
   std::size_t of_files = 0;
-  if (!(std::ifstream("/proc/self/statm") >> mapped >> all >> of_files)) return {allocated_bytes()};
+  std::ifstream statm("/proc/self/statm");
+  statm.imbue(std::locale::classic());
+  if (!(statm >> mapped >> all >> of_files)) return {allocated_bytes()};
   const auto page = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
   return {all * page, of_files * page};
 }

@@ -2,18 +2,23 @@
 #pragma once
 
 #include <array>
+#include <charconv>
 #include <chrono>
 #include <cmath>
-#include <cstdio>
 #include <string>
 
 namespace rejoin {
 
+// Like printf(), in any locale.
+inline std::string decimal_text(double number, std::chars_format format, int precision) {
+  std::array<char, 352> text{};  // the largest double has 309 digits
+  return {text.data(), std::to_chars(text.begin(), text.end(), number, format, precision).ptr};
+}
+
 inline std::string three_digits(double number, const char* unit) {
-  std::array<char, 64> text{};
-  std::snprintf(text.data(), text.size(), std::abs(number) < 100 ? "%.3g%s" : "%.0f%s",
-                std::round(number * 1'000) / 1'000, unit);
-  return text.data();
+  const double rounded = std::round(number * 1'000) / 1'000;
+  if (std::abs(number) < 100) return decimal_text(rounded, std::chars_format::general, 3) + unit;
+  return decimal_text(rounded, std::chars_format::fixed, 0) + unit;
 }
 
 // "85 ms", "4.2 s", "3.5 h"; the longest duration is "never".

@@ -7,6 +7,7 @@
 #include <cmath>
 #include <cstdlib>
 
+#include "redis/protocol/c_locale.h"
 #include "redis/protocol/command_error.h"
 
 namespace rejoin::node::redis {
@@ -18,6 +19,7 @@ constexpr std::size_t decimal_chars_max = 5U << 10;  // the largest long double 
 template <class Real>
 std::optional<Real> parse_real(std::string_view text, Real (*convert)(const char*, char**)) {
   if (text.empty() || text.size() >= decimal_chars_max) return std::nullopt;
+  const CLocale c_locale;
   if (std::isspace(static_cast<unsigned char>(text.front())) != 0) return std::nullopt;
   const std::string terminated(text);
   char* end = nullptr;

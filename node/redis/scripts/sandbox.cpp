@@ -4,6 +4,8 @@
 #include <ctime>
 #include <stdexcept>
 
+#include "redis/protocol/c_locale.h"
+
 namespace rejoin::node::redis {
 namespace {
 
@@ -60,6 +62,7 @@ Sandbox::Outcome Sandbox::run(std::chrono::nanoseconds time, const Body& body) {
 }
 
 Sandbox::Outcome Sandbox::enter(const Body& body) {
+  const CLocale c_locale;
   if (setjmp(exit_) != 0) return outcome_;
   body(lua_);
   return Outcome::done;

@@ -4,6 +4,7 @@
 #include <array>
 #include <boost/property_tree/ptree.hpp>
 #include <boost/property_tree/xml_parser.hpp>
+#include <cstdlib>
 #include <sstream>
 
 #include "rejoin/node/utc_time.h"
@@ -63,7 +64,8 @@ std::optional<ListingPage> parse_listing(const std::string& xml) {
   for (const auto& [name, element] : *result) {
     if (name == "Contents") {
       page.listing.objects[element.get("Key", "")] = {
-          element.get("Size", std::uint64_t{0}), parse_utc_time(element.get("LastModified", ""))};
+          std::strtoull(element.get("Size", "").c_str(), nullptr, 10),
+          parse_utc_time(element.get("LastModified", ""))};
     } else if (name == "CommonPrefixes") {
       page.listing.folders.push_back(element.get("Prefix", ""));
     }

@@ -1,7 +1,6 @@
 #include "server/http/attachment_route.h"
 
 #include <algorithm>
-#include <boost/algorithm/string/predicate.hpp>
 #include <charconv>
 #include <optional>
 #include <utility>
@@ -35,7 +34,7 @@ std::optional<ByteRange> requested_range(std::string_view header, std::uint64_t 
   constexpr std::string_view unit = "bytes=";
   const std::size_t dash = header.find('-');
   if (dash == std::string_view::npos || dash < unit.size() ||
-      !boost::algorithm::istarts_with(header, unit)) {
+      !starts_with_any_case(header, unit)) {
     return std::nullopt;
   }
   const std::string_view first_text = header.substr(unit.size(), dash - unit.size());
@@ -87,7 +86,7 @@ class AttachmentTransfer {
              "the body is a form; send the file itself, as with curl --data-binary @FILE");
     }
     if (const std::string coding = exchange_.header("Content-Encoding");
-        !coding.empty() && ::strcasecmp(coding.c_str(), "identity") != 0) {
+        !coding.empty() && !equals_any_case(coding, "identity")) {
       refuse(ErrorCode::invalid_argument, "Content-Encoding is not supported; omit the header");
     }
     Connection& connection = session_.connection;

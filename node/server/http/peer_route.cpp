@@ -1,7 +1,6 @@
 #include "server/http/peer_route.h"
 
 #include <algorithm>
-#include <boost/algorithm/string/predicate.hpp>
 
 #include "platform/tcp_socket.h"
 #include "websocket/frames.h"
@@ -16,7 +15,7 @@ bool asks_for_websocket(const HttpExchange& exchange) {
   const auto lists = [&](std::string_view header, std::string_view token) {
     const std::string value = exchange.header(header);
     return std::ranges::any_of(list_members(value),
-                               [&](std::string_view one) { return boost::iequals(one, token); });
+                               [&](std::string_view one) { return equals_any_case(one, token); });
   };
   return exchange.method() == "GET" && lists("Connection", "upgrade") &&
          lists("Upgrade", "websocket") && lists("Sec-WebSocket-Version", "13") &&

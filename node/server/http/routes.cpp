@@ -1,7 +1,5 @@
 #include "server/http/routes.h"
 
-#include <strings.h>
-
 #include "platform/spare_memory.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/node/access_token.h"
@@ -36,7 +34,7 @@ constexpr std::size_t huge_body_bytes = 1U << 20;
 std::string bearer_token(const HttpExchange& exchange) {
   constexpr std::string_view scheme = "Bearer ";
   const std::string said = exchange.header("Authorization");
-  if (::strncasecmp(said.c_str(), scheme.data(), scheme.size()) != 0) return "";
+  if (!starts_with_any_case(said, scheme)) return "";
   return said.substr(std::min(said.size(), said.find_first_not_of(' ', scheme.size())));
 }
 
@@ -214,7 +212,7 @@ void advance_after(AfterHeader& after, HttpExchange& exchange, ClientSession& se
 // Returns null if the request has been answered.
 Task<json> read_request(HttpExchange& exchange, ClientSession& session, const Command& command) {
   if (const std::string coding = exchange.header("Content-Encoding");
-      !coding.empty() && ::strcasecmp(coding.c_str(), "identity") != 0) {
+      !coding.empty() && !equals_any_case(coding, "identity")) {
     exchange.add_header("Accept-Encoding", "identity");
     exchange.refuse(415, "malformed",
                     "Content-Encoding is not supported; send the body uncompressed");

@@ -1,7 +1,7 @@
 #include "server/http/syntax.h"
 
 #include <algorithm>
-#include <boost/algorithm/string/predicate.hpp>
+#include <boost/beast/core/string.hpp>
 #include <charconv>
 #include <cstdio>
 #include <ctime>
@@ -48,6 +48,10 @@ int parse_weight(std::string_view text) {
 
 }  // namespace
 
+bool equals_any_case(std::string_view a, std::string_view b) {
+  return boost::beast::iequals({a.data(), a.size()}, {b.data(), b.size()});
+}
+
 bool is_unreserved(char c) {
   return is_ascii_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
          std::string_view("-._~").find(c) != std::string_view::npos;
@@ -56,7 +60,8 @@ bool is_unreserved(char c) {
 std::optional<RequestTarget> parse_target(std::string_view text) {
   RequestTarget target;
   if (!text.starts_with('/') && text != "*") {
-    if (!boost::istarts_with(text, "http://") && !boost::istarts_with(text, "https://")) return {};
+    if (!starts_with_any_case(text, "http://") && !starts_with_any_case(text, "https://"))
+      return {};
     text.remove_prefix(text.find("//") + 2);
     target.authority = text.substr(0, text.find_first_of("/?"));
     text.remove_prefix(target.authority.size());
@@ -97,9 +102,9 @@ std::vector<std::string_view> list_members(std::string_view list, char separator
 int accept_weight(std::string_view accept, std::string_view type) {
   for (const std::string_view range : list_members(accept)) {
     const std::vector<std::string_view> parts = list_members(range, ';');
-    if (parts.empty() || !boost::iequals(parts.front(), type)) continue;
+    if (parts.empty() || !equals_any_case(parts.front(), type)) continue;
     for (const std::string_view parameter : parts) {
-      if (boost::istarts_with(parameter, "q=")) return parse_weight(parameter.substr(2));
+      if (starts_with_any_case(parameter, "q=")) return parse_weight(parameter.substr(2));
     }
     return full_weight;
   }

@@ -17,6 +17,12 @@ struct RequestTarget {
 // decoded and leading slashes are merged (a proxy that strips a prefix may leave two).
 std::optional<RequestTarget> parse_target(std::string_view text);
 
+// These ignore the case of ASCII letters, whatever the locale.
+bool equals_any_case(std::string_view a, std::string_view b);
+inline bool starts_with_any_case(std::string_view text, std::string_view prefix) {
+  return equals_any_case(text.substr(0, prefix.size()), prefix);
+}
+
 // Whether a character never needs percent-encoding.
 bool is_unreserved(char c);
 

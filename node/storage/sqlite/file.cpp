@@ -20,9 +20,8 @@ namespace {
 constexpr std::size_t piece_bytes = 64u << 10;
 
 std::string megabytes(std::uint64_t bytes) {
-  char text[32];
-  std::snprintf(text, sizeof text, "%.1f MB", static_cast<double>(bytes) / 1e6);
-  return text;
+  const std::uint64_t tenths = (bytes / 50'000 + 1) / 2;
+  return std::to_string(tenths / 10) + '.' + std::to_string(tenths % 10) + " MB";
 }
 
 // 0 where there is none.

@@ -14,9 +14,7 @@ std::string moment_text(Duration at) {
 // What is not all never reads as all.
 std::string share_text(double share) {
   if (share <= 0.999 || share >= 1) return three_digits(share * 100, "%");
-  char text[32];
-  std::snprintf(text, sizeof text, "%g%%", std::floor(share * 1e5 + 1e-6) / 1e3);
-  return text;
+  return decimal_text(std::floor(share * 1e5 + 1e-6) / 1e3, std::chars_format::general, 6) + '%';
 }
 
 std::string count_text(std::uint64_t count, const std::string& thing) {
