@@ -172,3 +172,36 @@ def test_a_redis_deadline_that_only_a_wrong_clock_has_passed_deletes_nothing(cha
     restart(node)
     with Connection(node.port) as corrected:
         assert plain(corrected.call("MGET", *kept)) == ["new", "old", "old"]
+
+
+def test_a_ttl_that_a_device_sets_offline_on_a_slow_clock_lasts_its_full_length(chain):
+    with clock_off_by(-30):
+        hub = chain.hub()
+        shop = chain.device(hub, "shop-1")
+    hub.stop()
+    restart(shop, days=-20)
+    shop.write("shop-1", *expiring("/session", "hello", DAY_MS))
+    restart(shop)
+    wait_until(lambda: shop.get("shop-1", "/session") == "hello", "the correction")
+    hub.start()
+    wait_for_deletion(shop, hub, "shop-1")
+    assert hub.get("shop-1", "/session") == shop.get("shop-1", "/session") == "hello"
+
+
+def test_a_correction_moves_redis_ttls_but_no_absolute_deadline(chain):
+    with clock_off_by(-3):
+        peer, node = connected_redis_nodes(chain)
+    peer.stop()
+    restart(node, days=-2)
+    deadline = int(time.time()) + 3600
+    with Connection(node.port) as redis:
+        for command in (
+            "SET a 1 EX 3600,SET a 2 KEEPTTL,SETEX b 3600 1,SET c 1,GETEX c PX 3600000,SET d 1,"
+            f"EXPIRE d 3600,SET e 1 EXAT {deadline},SET f 1 EX 60,EXPIREAT f {deadline}"
+        ).split(","):
+            assert redis.call(*command.split()).kind != "-", command
+    peer.start()
+    with Connection(peer.port) as redis:
+        wait_until(lambda: redis.call("EXISTS", *"abcdef").value == b"6", "the correction")
+        deadlines = [int(redis.call("EXPIRETIME", key).value) for key in "abcdef"]
+    assert deadlines == pytest.approx([deadline] * 6, abs=60)

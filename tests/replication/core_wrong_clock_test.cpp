@@ -51,9 +51,11 @@ class WrongClock : public ::testing::Test {
     w.core(node).tick(w.now_of(node));
     w.drain(node);
   }
-  void restart(const std::string& node, milliseconds error, milliseconds downtime = {}) {
+  void restart(const std::string& node, milliseconds error, milliseconds downtime = {},
+               bool is_reboot = false) {
     w.core(node).tick(w.now_of(node));
     w.machine(node).options.clock_record = w.core(node).take_clock_record(true);
+    if (is_reboot) w.machine(node).options.clock_record->monotonic_millis.reset();
     w.crash(node);
     w.run_for(downtime);
     w.machine(node).clock_skew_millis = error.count();
@@ -284,6 +286,118 @@ TEST_F(WrongClock, a_wrong_device_does_not_affect_a_confirmed_hub) {
     EXPECT_EQ(doubt_of("hub").what, "");
     EXPECT_TRUE(w.run_until([&] { return !holds("hub", "x"); }, minutes(3)));
   }
+}
+
+TEST_F(WrongClock, a_hub_that_is_behind_does_not_make_a_stored_time_current) {
+  add_hub_and_shop();
+  set_clock("hub", -days(1800));
+  restart("shop", {}, hours(2));
+  w.run_for(seconds(30));
+  ASSERT_THAT(doubt_of("shop").what, HasSubstr("2 h ahead of the time that its peers confirm"));
+  w.isolate("shop");
+  set_clock("hub", {});
+  set_clock("shop", -days(200));
+  const Status refused = put("shop", "x", hours(1));
+  ASSERT_FALSE(refused) << "minutes left: " << time_left("shop", "x");
+  EXPECT_EQ(refused.error().code, ErrorCode::busy);
+}
+
+// ---- Provisional TTLs ----
+
+// The device's clock has stood still while it was off, and the device cannot notice that.
+class SlowClock : public WrongClock {
+ protected:
+  static constexpr hours error{3};
+
+  SlowClock() {
+    add_hub_and_shop();
+    w.isolate("shop");
+    restart("shop", -error, error, true);
+    EXPECT_TRUE(put("shop", "x", hours(1)));
+    EXPECT_EQ(time_left("shop", "x"), -120);
+  }
+
+  void expect_after_sync(std::int64_t minutes_left) {
+    w.heal();
+    w.run_for(minutes(5));
+    for (const char* node : {"hub", "shop"}) EXPECT_EQ(time_left(node, "x"), minutes_left - 5);
+  }
+};
+
+TEST_F(SlowClock, a_ttl_moves_with_the_correction_and_then_ends_on_time) {
+  w.run_for(minutes(10));
+  set_clock("shop", {});
+  EXPECT_EQ(time_left("shop", "x"), 50);
+  expect_after_sync(50);
+  w.run_for(minutes(47));
+  EXPECT_FALSE(holds("hub", "x"));
+}
+
+TEST_F(SlowClock, the_time_of_the_hub_corrects_a_ttl) { expect_after_sync(60); }
+
+TEST_F(SlowClock, a_correction_between_two_processes_is_told_from_their_downtime) {
+  restart("shop", {}, minutes(20));
+  expect_after_sync(40);
+}
+
+TEST_F(SlowClock, a_correction_during_a_reboot_counts_no_downtime) {
+  restart("shop", {}, minutes(20), true);
+  expect_after_sync(60);
+}
+
+TEST_F(SlowClock, a_correction_applies_once_and_a_wrong_one_is_taken_back) {
+  set_clock("shop", days(400));
+  restart("shop", days(400));
+  w.run_for(minutes(1));
+  set_clock("shop", {});
+  restart("shop", {}, minutes(19), true);
+  expect_after_sync(40);
+}
+
+TEST_F(SlowClock, a_correction_reaches_more_ttls_than_one_transaction_takes) {
+  const auto write = [](Transaction& t) -> Status {
+    for (int i = 0; i < 1200; ++i) {
+      REJOIN_TRY(t.root().reg(std::to_string(i)).set(1));
+      REJOIN_TRY(expire_after(t, Path().map(std::to_string(i)), hours(1)));
+    }
+    return {};
+  };
+  ASSERT_TRUE(w.core("shop").transact("s", "", "", write, w.now_of("shop")));
+  set_clock("shop", {});
+  w.run_for(seconds(1));
+  EXPECT_EQ(w.document("shop").root().children().size(), 1201U);
+}
+
+TEST_F(SlowClock, a_hub_waits_for_the_correction_of_a_ttl_that_arrives_expired) {
+  w.machine("shop").options.clock_record.reset();  // so that no correction follows
+  w.crash("shop");
+  w.start("shop");
+  w.heal();
+  ASSERT_TRUE(w.run_until([&] { return holds("hub", "x"); }, minutes(1)));
+  w.run_for(seconds(45));
+  EXPECT_TRUE(holds("hub", "x"));
+  EXPECT_TRUE(w.run_until([&] { return !holds("hub", "x"); }, minutes(2)));
+}
+
+TEST_F(WrongClock, a_clock_that_keeps_time_while_the_machine_is_off_extends_no_ttl) {
+  add_hub_and_shop();
+  ASSERT_TRUE(put("shop", "verified", hours(3)));
+  w.isolate("shop");
+  restart("shop", {}, hours(1), true);
+  ASSERT_TRUE(put("shop", "provisional", hours(2)));
+  restart("shop", {}, hours(1), true);
+  w.heal();
+  w.run_for(minutes(1));
+  for (const char* key : {"verified", "provisional"}) EXPECT_EQ(time_left("hub", key), 59);
+}
+
+TEST_F(WrongClock, a_node_alone_corrects_the_ttls_of_a_clock_that_had_gone_back) {
+  w.add("a", {}, [](CoreOptions& options) { options.badge = Badge{.store = 1, .cluster = 1}; });
+  ASSERT_TRUE(put("a", "before", hours(1)));
+  restart("a", -days(1800));
+  ASSERT_TRUE(put("a", "meanwhile", hours(1)));
+  set_clock("a", {});
+  for (const char* key : {"before", "meanwhile"}) EXPECT_EQ(time_left("a", key), 60);
 }
 
 }  // namespace core_wrong_clock_test

@@ -7,6 +7,7 @@
 
 #include "expiry/sweep_budget.h"
 #include "expiry/timetable.h"
+#include "expiry/ttl_corrections.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/reserved.h"
@@ -75,6 +76,11 @@ class ExpiryCollector : StoreWorker {
 
  private:
   Result<ExpiryCollection> take_step() {
+    if (expiries_.awaits_corrections()) {
+      REJOIN_TRY(correct_ttls(store_));
+      expiries_.index().refresh();
+      return ExpiryCollection{0, true};
+    }
     Result<bool> is_over = sweep_.has_passed_copies ? true : sweep_copies();
     if (is_over && *is_over) is_over = sweep_due_records();
     if (!is_over) return is_over.error();
@@ -123,6 +129,11 @@ class ExpiryCollector : StoreWorker {
       // A writer's clock may be far ahead.
       const auto written = static_cast<std::int64_t>(entry.time.millis());
       if (written <= expiries_.now()) latest = std::max(latest, written);
+      // It may also be far behind, and the correction may be on its way.
+      const std::int64_t arrival = expiries_.provisional_arrival();
+      if (arrival <= expiries_.now() && Lifetime::of(entry.value).provisional_clock != 0) {
+        latest = std::max(latest, arrival);
+      }
     }
     return expiries_.trusted_now() - latest < members_.patience.count();
   }
@@ -344,6 +355,7 @@ class ExpiryCollector : StoreWorker {
 bool awaits_collection(const Document& document, const std::string& self) {
   const Expiries& expiries = ViewAccess::store(document.root())->expiries;
   if (expiries.is_any_due() || expiries.index().has_copies()) return true;
+  if (expiries.awaits_corrections()) return true;
   bool awaits = true;  // if the votes cannot be loaded
   (void)catch_load_error([&] {
     const MapView votes = document.root().map(expiry_map);

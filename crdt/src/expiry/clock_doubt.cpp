@@ -13,6 +13,10 @@ const ClockDoubt& clock_doubt(const View& view) {
   return ViewAccess::store(view)->expiries.doubt();
 }
 
+bool awaits_ttl_corrections(const Document& document) {
+  return ViewAccess::store(document.root())->expiries.awaits_corrections();
+}
+
 Result<std::chrono::milliseconds> ttl_correction(const View& view) {
   if (const auto& behind = clock_doubt(view).behind) return *behind;
   return make_error(ErrorCode::busy,

@@ -13,7 +13,8 @@ Expiries& expiries_of(const View& view) { return ViewAccess::store(view)->expiri
 
 WallTime wall_time(std::int64_t millis) { return WallTime(std::chrono::milliseconds(millis)); }
 
-Status set_expiry(Transaction& transaction, const Path& path, std::int64_t until) {
+Status set_expiry(Transaction& transaction, const Path& path, std::int64_t until,
+                  std::uint32_t provisional_clock = 0) {
   const auto is_map = [](const Step& step) { return step.type == Type::map; };
   if (path.is_root() || is_hidden(path.steps()) ||
       !std::ranges::all_of(path.parent().steps(), is_map)) {
@@ -26,18 +27,27 @@ Status set_expiry(Transaction& transaction, const Path& path, std::int64_t until
   store.writes.settle();
   const auto is_shown = [&](NodeIndex node) { return store.expiries.shows(node); };
   if (std::ranges::none_of(store.expiries.named(path), is_shown)) return {};
-  return Timetable(store).set(path, until);
+  return Timetable(store).set(path, until, provisional_clock);
 }
 
-}  // namespace
-
-Status expire_at(Transaction& transaction, const Path& path, WallTime time) {
+Status set_deadline(Transaction& transaction, const Path& path, WallTime time,
+                    std::uint32_t provisional_clock) {
   const std::int64_t until = time.time_since_epoch().count();
   if (until < 0 || until > Lifetime::time_max) {
     return make_error(ErrorCode::out_of_range,
                       "an expiry time must be between the years 1970 and 9999", path.to_string());
   }
-  return set_expiry(transaction, path, std::max<std::int64_t>(until, 1));
+  return set_expiry(transaction, path, std::max<std::int64_t>(until, 1), provisional_clock);
+}
+
+}  // namespace
+
+Status expire_at(Transaction& transaction, const Path& path, WallTime time) {
+  return set_deadline(transaction, path, time, 0);
+}
+
+Status end_ttl_at(Transaction& transaction, const Path& path, WallTime time) {
+  return set_deadline(transaction, path, time, clock_doubt(transaction.root()).provisional_clock);
 }
 
 Status expire_after(Transaction& transaction, const Path& path, std::chrono::milliseconds span) {
@@ -52,7 +62,7 @@ Status expire_after(Transaction& transaction, const Path& path, std::chrono::mil
   if (until <= now) return expire_at(transaction, path, wall_time(until));
   const Result<std::chrono::milliseconds> correction = ttl_correction(transaction.root());
   if (!correction) return correction.error();
-  return expire_at(transaction, path, wall_time(until) + *correction);
+  return end_ttl_at(transaction, path, wall_time(until) + *correction);
 }
 
 Status persist(Transaction& transaction, const Path& path) {

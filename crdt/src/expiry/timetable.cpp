@@ -71,17 +71,46 @@ Status Timetable::write(NodeIndex mirror, std::string_view name, const Lifetime&
   return MapRef(&store_, tree_.ref(mirror)).reg(name, expiry_record_type).set(lifetime.encoded());
 }
 
-Status Timetable::set(const Path& path, std::int64_t until) {
+Status Timetable::set(const Path& path, std::int64_t until, std::uint32_t provisional_clock) {
   const NodeIndex mirror = make_maps(mirror_root(timetable_name), path);
   if (Status done = note_renewals(mirror); !done) return done;
-  std::int64_t since = expiries_.now();
+  Lifetime lifetime{expiries_.now(), until, 0, provisional_clock};
   if (const NodeIndex record = expiries_.record_at(mirror); record != no_node) {
     for (const Entry& entry : std::get<Entries>(tree_.node(record).cell)) {
       const Lifetime renewed = Lifetime::of(entry.value);
-      if (renewed.until > expiries_.now()) since = std::min(since, renewed.since);
+      if (renewed.until > expiries_.now()) lifetime.since = std::min(lifetime.since, renewed.since);
+      if (renewed.until != until || provisional_clock != 0) continue;
+      lifetime.provisional_clock = renewed.provisional_clock;  // the caller keeps the TTL
+      lifetime.correction = renewed.correction;
     }
   }
-  return write(mirror, "", {since, until});
+  return write(mirror, "", lifetime);
+}
+
+Lifetime Timetable::corrected(NodeIndex record) const {
+  Lifetime latest{0, 0};
+  for (const Entry& entry : std::get<Entries>(tree_.node(record).cell)) {
+    const Lifetime lifetime = expiries_.corrected(Lifetime::of(entry.value));
+    if (lifetime.until > latest.until) latest = lifetime;
+  }
+  return latest;
+}
+
+bool Timetable::needs_correction(NodeIndex record) const {
+  return !expiries_.is_of_copy(record) && corrected(record).until != expiries_.until(record) &&
+         !expiries_.named(expiries_.mirrored_path(tree_.node(record).parent)).empty();
+}
+
+// It keeps `since`, so it counts as a renewal wherever the entry was set aside.
+Status Timetable::correct(NodeIndex record) {
+  const std::size_t before = store_.writes.savepoint();
+  const NodeIndex mirror = tree_.node(record).parent;
+  Lifetime lifetime = corrected(record);
+  lifetime.since = first_set_at(record);
+  Status done = note_renewals(mirror);
+  if (done) done = write(mirror, "", lifetime);
+  if (!done) store_.writes.rollback_to(before);
+  return done;
 }
 
 // ---- Setting aside ----
@@ -118,7 +147,7 @@ Status Timetable::set_aside(NodeIndex mirror) {
   Status done = note_renewals(mirror);
   const NodeIndex expiry = expiries_.record_at(mirror);
   if (done)
-    done = write(mirror, copy, {expiries_.now(), expiries_.until(expiry), first_set_at(expiry)});
+    done = write(mirror, copy, {expiries_.now(), corrected(expiry).until, first_set_at(expiry)});
   if (done) done = copy_named(path, NodeTree::root, mirror_root(copy));
   if (done) done = copy_expiries(mirror, mirror_root(timetable_of_copy(copy)), false);
   if (done) done = remove_expired(mirror);

@@ -17,7 +17,10 @@ class Timetable : StoreWorker {
     store.writes.settle();
   }
 
-  Status set(const Path& path, std::int64_t until);
+  Status set(const Path& path, std::int64_t until, std::uint32_t provisional_clock = 0);
+  // Whether ClockDoubt::corrections change the deadline of the entry that this record belongs to.
+  bool needs_correction(NodeIndex record) const;
+  Status correct(NodeIndex record);  // writes nothing if it fails
   // Moves what has expired into a copy, and leaves its name without an expiry. Whole or not at all,
   // as is the next.
   Status set_aside(NodeIndex mirror);
@@ -46,6 +49,7 @@ class Timetable : StoreWorker {
   std::vector<NodeIndex> expiries_of(const std::vector<NodeIndex>& mirrors) const;  // the records
   std::string name_of(NodeIndex record) const;
   Status write(NodeIndex mirror, std::string_view name, const Lifetime& lifetime);
+  Lifetime corrected(NodeIndex record) const;  // the latest of its values
   Status note_renewals(NodeIndex mirror);
   Status copy_named(const Path& path, NodeIndex from_top, NodeIndex to_top);
   Status copy_expiries(NodeIndex mirror, NodeIndex to_top, bool of_vacant_names);

@@ -18,7 +18,13 @@ Value Lifetime::encoded() const {
   Writer out(bytes);
   out.varint(static_cast<std::uint64_t>(since));
   out.varint(until == endless ? 0 : static_cast<std::uint64_t>(until));
-  if (original_since != 0) out.varint(static_cast<std::uint64_t>(original_since));
+  if (original_since != 0 || provisional_clock != 0) {
+    out.varint(static_cast<std::uint64_t>(original_since));
+  }
+  if (provisional_clock != 0) {
+    out.varint(provisional_clock);
+    out.varint(static_cast<std::uint64_t>(correction));
+  }
   return Value::bytes(bytes);
 }
 
@@ -27,8 +33,22 @@ Lifetime Lifetime::of(const Value& value) {
   const auto first = static_cast<std::int64_t>(in.varint_at_most(time_max));
   const auto last = static_cast<std::int64_t>(in.varint_at_most(time_max));
   if (!value.is_bytes() || !in.ok()) return {};
-  const auto original = static_cast<std::int64_t>(in.at_end() ? 0 : in.varint_at_most(time_max));
-  return {first, last == 0 ? endless : last, in.ok() ? original : 0};
+  const auto next = [&](std::uint64_t max) {
+    const std::uint64_t field = in.at_end() ? 0 : in.varint_at_most(max);
+    return in.ok() ? static_cast<std::int64_t>(field) : 0;
+  };
+  return {first, last == 0 ? endless : last, next(time_max),
+          static_cast<std::uint32_t>(next(UINT32_MAX)), next(time_max)};
+}
+
+Lifetime Expiries::corrected(Lifetime lifetime) const {
+  if (!doubt_.corrections || lifetime.until == Lifetime::endless) return lifetime;
+  const auto found = doubt_.corrections->find(lifetime.provisional_clock);
+  if (found == doubt_.corrections->end()) return lifetime;
+  const std::int64_t first = std::max<std::int64_t>(1, lifetime.until - lifetime.correction);
+  lifetime.correction = std::min<std::int64_t>(found->second.count(), Lifetime::time_max - first);
+  lifetime.until = first + lifetime.correction;
+  return lifetime;
 }
 
 // ---- The timetable ----
@@ -119,6 +139,7 @@ std::optional<Expiries::Indexed> Expiries::read_record(NodeIndex record) const {
     const Lifetime lifetime = Lifetime::of(entry.value);
     if (!indexed) indexed.emplace();
     indexed->until = std::max(indexed->until, lifetime.until);
+    indexed->is_provisional |= lifetime.provisional_clock != 0;
     if (!node.key.contents().empty()) indexed->since = std::max(indexed->since, lifetime.since);
   }
   return indexed;
@@ -162,6 +183,7 @@ void Expiries::index_record(NodeIndex index) {
     indexed_.erase(before);
   }
   if (indexed) {
+    has_new_provisional_ |= indexed->is_provisional && now_ != 0;
     indexed_[index] = *indexed;
     for_each_key(index, path, *indexed, [&](const std::string& key) { index_.insert(key); });
   }
@@ -173,6 +195,7 @@ void Expiries::index_record(NodeIndex index) {
 bool Expiries::set_time(std::int64_t now) {
   const std::int64_t before =
       std::exchange(now_, std::clamp<std::int64_t>(now, 0, Lifetime::time_max));
+  if (std::exchange(has_new_provisional_, false)) arrival_ = now_;
   const bool may_pass = now_ < before || index_.next_due() <= now_;
   if (now_ != before) index_.set_time(now_);
   bool has_passed = false;

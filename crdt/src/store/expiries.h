@@ -35,6 +35,8 @@ struct Lifetime {
   std::int64_t since = 0;  // when the first expiry was given; renewals keep it
   std::int64_t until = endless;
   std::int64_t original_since = 0;  // of a copy: `since` of the expired entry; 0: unknown
+  std::uint32_t provisional_clock = 0;  // as in ClockDoubt
+  std::int64_t correction = 0;          // of that clock; `until` includes it
 
   Value encoded() const;
   static Lifetime of(const Value& value);  // endless where it is none
@@ -59,11 +61,24 @@ class Expiries {
   std::int64_t now() const { return now_; }
   bool set_time(std::int64_t now);
   const ClockDoubt& doubt() const { return doubt_; }
-  void set_doubt(const ClockDoubt& doubt) { doubt_ = doubt; }
+  void set_doubt(const ClockDoubt& doubt) {
+    if (doubt.corrections != doubt_.corrections) correction_position_.emplace();
+    doubt_ = doubt;
+  }
   // The time that is known to have passed. Only this one may cause a deletion.
   std::int64_t trusted_now() const {
     return std::max<std::int64_t>(0, now_ - doubt_.ahead.count());
   }
+
+  // ---- Provisional TTLs ----
+  bool awaits_corrections() const {
+    return doubt_.corrections && correction_position_ && has_records();
+  }
+  // The last key that correct_ttls() has examined; unset once it has examined all.
+  std::optional<std::string>& correction_position() { return correction_position_; }
+  Lifetime corrected(Lifetime lifetime) const;
+  // When this document last received one; 0 if it has not since it was loaded.
+  std::int64_t provisional_arrival() const { return has_new_provisional_ ? now_ : arrival_; }
 
   // ---- What is shown. O(1) while nothing is due, else O(depth) ----
   bool is_any_due() const { return index_.first_due() <= now_; }
@@ -129,6 +144,7 @@ class Expiries {
   struct Indexed {
     std::int64_t until = 0;
     std::int64_t since = 0;  // 0 unless it is of a copy
+    bool is_provisional = false;
   };
   struct Descent {
     NodeIndex mirror;
@@ -153,6 +169,9 @@ class Expiries {
   Pager* pager_ = nullptr;
   std::int64_t now_ = 0;
   ClockDoubt doubt_;
+  std::optional<std::string> correction_position_;
+  bool has_new_provisional_ = false;  // since the last set_time()
+  std::int64_t arrival_ = 0;
   int suspensions_ = 0;
   ExpiryIndex index_;
   std::unordered_map<NodeIndex, Indexed> indexed_;  // those in memory; looked up, never iterated

@@ -118,7 +118,8 @@ class Call : public Arguments {
   void remove_all_keys();
 
   std::optional<std::int64_t> expiry_ms(const Key& key) const;
-  void set_expiry(const Key& key, std::optional<std::int64_t> time_ms);
+  // `is_ttl`: the time was counted from ttl_start_ms().
+  void set_expiry(const Key& key, std::optional<std::int64_t> time_ms, bool is_ttl = false);
 
   // ---- Blocking ----
 

@@ -138,7 +138,7 @@ void expire_key(Call& call) {
   if (!key.exists() || !conditions.allow(call.expiry_ms(key), ms)) return call.reply().integer(0);
   call.reply().integer(1);
   if (ms <= call.trusted_ms()) return call.remove(key);
-  call.set_expiry(key, ms);
+  call.set_expiry(key, ms, !IsAbsolute);
   call.changed(key, EventClass::generic, "expire");
 }
 

@@ -56,11 +56,13 @@ struct SetOptions {
     return options;
   }
 
+  bool is_ttl() const { return !expiry_option.ends_with("at"); }
+
   std::optional<std::int64_t> expiry_ms(const Call& call) const {
     if (!time) return std::nullopt;
     std::int64_t ms = to_integer(*time);
     if (ms <= 0 || __builtin_mul_overflow(ms, expiry_option[0] == 'e' ? 1000 : 1, &ms) ||
-        __builtin_add_overflow(ms, expiry_option.ends_with("at") ? 0 : call.ttl_start_ms(), &ms)) {
+        __builtin_add_overflow(ms, is_ttl() ? call.ttl_start_ms() : 0, &ms)) {
       fail("ERR invalid expire time in '" + call.lower_case(0) + "' command");
     }
     return ms;
@@ -69,18 +71,19 @@ struct SetOptions {
 
 // Replaces a key of any type, and its expiry.
 void overwrite(Call& call, const Key& key, std::string_view bytes,
-               std::optional<std::int64_t> expiry_ms = {}) {
+               std::optional<std::int64_t> expiry_ms = {}, bool is_ttl = false) {
   if (key.type() != KeyType::string) call.clear(key);
   store_string(call, key, bytes, "set");
-  call.set_expiry(key, expiry_ms);
+  call.set_expiry(key, expiry_ms, is_ttl);
 }
 
-void overwrite_until(Call& call, const Key& key, std::string_view bytes, std::int64_t expiry_ms) {
+void overwrite_until(Call& call, const Key& key, std::string_view bytes, std::int64_t expiry_ms,
+                     bool is_ttl) {
   if (expiry_ms <= call.trusted_ms()) {
     if (key.exists()) call.remove(key);
     return;
   }
-  overwrite(call, key, bytes, expiry_ms);
+  overwrite(call, key, bytes, expiry_ms, is_ttl);
   call.changed(key, EventClass::generic, "expire");
 }
 
@@ -94,7 +97,7 @@ void set_string(Call& call) {
     return;
   }
   if (expiry_ms) {
-    overwrite_until(call, key, call[2], *expiry_ms);
+    overwrite_until(call, key, call[2], *expiry_ms, options.is_ttl());
   } else {
     overwrite(call, key, call[2],
               options.expiry_option.empty() ? std::nullopt : call.expiry_ms(key));
@@ -105,7 +108,7 @@ void set_string(Call& call) {
 void setex(Call& call) {
   const SetOptions options{.expiry_option = call.is(0, "setex") ? "ex" : "px", .time = call[2]};
   const std::int64_t expiry_ms = options.expiry_ms(call).value_or(0);
-  overwrite_until(call, call.key(call[1]), call[3], expiry_ms);
+  overwrite_until(call, call.key(call[1]), call[3], expiry_ms, true);
   call.reply().ok();
 }
 
@@ -161,7 +164,7 @@ void getex(Call& call) {
   const std::optional<std::int64_t> expiry_ms = options.expiry_ms(call);
   if (expiry_ms && *expiry_ms <= call.trusted_ms()) return call.remove(key);
   if (!expiry_ms && !call.expiry_ms(key)) return;
-  call.set_expiry(key, expiry_ms);
+  call.set_expiry(key, expiry_ms, options.is_ttl());
   call.changed(key, EventClass::generic, expiry_ms ? "expire" : "persist");
 }
 

@@ -163,13 +163,13 @@ std::optional<std::int64_t> Call::expiry_ms(const Key& key) const {
   return expiry->time_since_epoch().count();
 }
 
-void Call::set_expiry(const Key& key, std::optional<std::int64_t> time_ms) {
+void Call::set_expiry(const Key& key, std::optional<std::int64_t> time_ms, bool is_ttl) {
   if (!time_ms && !expiry_of_name(read(), key.name())) return;
   write();
   Transaction& transaction = *batch_.transaction_;
   if (!time_ms) return check(persist(transaction, key.path()));
   const WallTime time(std::chrono::milliseconds(std::min(*time_ms, expiry_ms_max)));
-  check(expire_at(transaction, key.path(), time));
+  check((is_ttl ? end_ttl_at : expire_at)(transaction, key.path(), time));
 }
 
 // ---- Blocking ----

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "fleet/layout.h"
+#include "rejoin/crdt/clock_doubt.h"
 #include "rejoin/crdt/reserved.h"
 
 namespace rejoin::simulation {
@@ -43,12 +44,9 @@ Deadlines::Deadlines(const Scenario& scenario) : is_active_(corrects_all_jumps(s
 
 void Deadlines::observe(const std::vector<Host*>& hosts, Duration interval) {
   if (!is_active_) return;
-  const auto is_exact = [](const Host* host) { return host->clock_error() == Duration(0); };
-  const bool are_all_exact = std::ranges::all_of(hosts, is_exact);
   for (const Host* host : hosts) {
     if (!host->up()) continue;
     const bool is_connected = has_connected_peer(*host);
-    if (is_connected && are_all_exact) informed_[host->index()] = host->life();
     Duration& alone_for = alone_for_[host->index()];
     alone_for =
         host->clock_error() > Duration(0) && !is_connected ? alone_for + interval : Duration(0);
@@ -57,19 +55,20 @@ void Deadlines::observe(const std::vector<Host*>& hosts, Duration interval) {
   }
 }
 
-// After a restart, a node knows only the time that it last stored. That lacks its downtime, and the
-// minutes before a crash.
-bool Deadlines::can_notice_slow_clock(const Host& host) const {
-  const auto found = informed_.find(host.index());
-  if (found == informed_.end()) return false;
-  return found->second == host.life() || -host.clock_error() > std::chrono::hours(1);
+void Deadlines::forget(NodeIndex node) {
+  for (auto& [space, entries] : spaces_) {
+    std::erase_if(entries, [&](const Entry& entry) { return entry.corrector == node; });
+  }
 }
 
 void Deadlines::add(const Host& host, const std::string& space, const Path& entry, const Dot& write,
                     Duration deadline) {
-  if (!is_active_ || (host.clock_error() < Duration(0) && !can_notice_slow_clock(host))) return;
+  if (!is_active_) return;
+  const bool needs_correction = host.clock_error() < Duration(0) &&
+                                clock_doubt(host.document(space).root()).provisional_clock != 0;
   // Both the writer and the deleting node tolerate some skew.
-  spaces_[space].push_back({entry, write, deadline - 2 * host.core_options().clock_ahead_max});
+  spaces_[space].push_back({entry, write, deadline - 2 * host.core_options().clock_ahead_max,
+                            needs_correction ? std::optional(host.index()) : std::nullopt});
 }
 
 void Deadlines::note_erasure(const std::string& space, const Path& entry) {

@@ -18,8 +18,8 @@ class Deadlines {
 
   // Call it regularly with all hosts.
   void observe(const std::vector<Host*>& hosts, Duration interval);
-  // The node has lost its disk, or has returned to an older one.
-  void forget(NodeIndex node) { informed_.erase(node); }
+  // The node has lost its disk, or has returned to an older one, and cannot correct its TTLs.
+  void forget(NodeIndex node);
   // The host has just given a new entry a TTL.
   void add(const Host& host, const std::string& space, const Path& entry, const Dot& write,
            Duration deadline);
@@ -34,14 +34,12 @@ class Deadlines {
     Path path;
     Dot write;
     Duration deadline;
+    std::optional<NodeIndex> corrector;  // the writer, if the TTL is provisional
   };
-
-  bool can_notice_slow_clock(const Host& host) const;
 
   bool is_active_;
   std::map<std::string, std::vector<Entry>> spaces_;
-  std::map<NodeIndex, std::uint64_t> informed_;  // the last life in which a peer told them the time
-  std::map<NodeIndex, Duration> alone_for_;      // while their clock is ahead
+  std::map<NodeIndex, Duration> alone_for_;  // while their clock is ahead
   std::uint64_t checks_ = 0;
 };
 

@@ -133,6 +133,7 @@ class RandomWorkload final : public Workload {
     std::string key;
     Dot dot;
     Duration deadline;
+    bool may_be_extended;
   };
   std::vector<Expiring> expiring_;  // the entries that are written only once
   Duration ask_again_after_{0};

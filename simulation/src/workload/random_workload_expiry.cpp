@@ -3,6 +3,7 @@
 #include <chrono>
 #include <string>
 
+#include "rejoin/crdt/clock_doubt.h"
 #include "rejoin/crdt/expiry.h"
 #include "workload/random_workload.h"
 
@@ -17,10 +18,20 @@ constexpr std::size_t expiry_nodes_max = 32;
 // A node with a pending expiry wakes every minute, which would dominate a longer run.
 constexpr Duration expiry_duration_max = std::chrono::hours(24);
 
+bool has_fault_of_kind(const Scenario& scenario, FaultKind kind) {
+  const auto matches = [&](const auto& fault) { return fault.kind == kind; };
+  return std::ranges::any_of(scenario.planned, matches) ||
+         std::ranges::any_of(scenario.random, matches);
+}
+
 bool has_exact_clocks(const Scenario& scenario) {
-  const auto is_jump = [](const auto& fault) { return fault.kind == FaultKind::clock_jump; };
-  return scenario.clocks == ClockOptions() && std::ranges::none_of(scenario.planned, is_jump) &&
-         std::ranges::none_of(scenario.random, is_jump);
+  return scenario.clocks == ClockOptions() && !has_fault_of_kind(scenario, FaultKind::clock_jump);
+}
+
+// Another machine cannot tell how much time has passed since a provisional TTL was set.
+bool moves_disks(const Scenario& scenario) {
+  return has_fault_of_kind(scenario, FaultKind::disk_copy) ||
+         has_fault_of_kind(scenario, FaultKind::clone);
 }
 
 }  // namespace
@@ -48,15 +59,19 @@ void RandomWorkload::write_expiring(std::uint64_t step) {
   const std::string key =
       is_shared ? "shared" + std::to_string(random.below(3)) : "once" + std::to_string(step);
   const milliseconds ttl(1 + random.between_signed(0, duration / milliseconds(4)));
+  bool is_provisional = false;
   const auto committed =
       cluster_->transact(node, expiring_space, "expiring entries", [&](Transaction& transaction) {
         if (is_shared && step % 4 == 0) return transaction.root().remove(key, Type::map);
         const auto value = static_cast<std::int64_t>(step);
         if (Status set = transaction.root().map(key).reg("step").set(value); !set) return set;
+        is_provisional = clock_doubt(transaction.root()).provisional_clock != 0;
         return expire_after(transaction, transaction.root().map(key).path(), ttl);
       });
   if (committed.ok()) {
-    if (!is_shared) expiring_.push_back({key, committed->event->id(), cluster_->now() + ttl});
+    if (is_shared) return;
+    expiring_.push_back({key, committed->event->id(), cluster_->now() + ttl,
+                         is_provisional && moves_disks(cluster_->scenario())});
   } else if (committed.error().code != ErrorCode::busy) {
     cluster_->fail(Promise::accepted_writes, "a write with a TTL at " + cluster_->node_name(node) +
                                                  " was rejected: " + committed.error().to_string());
@@ -80,7 +95,7 @@ std::optional<std::string> RandomWorkload::wrong_expiry(NodeIndex node) const {
     if (document.seen(entry.dot.replica) < entry.dot.sequence) continue;
     const Duration left = entry.deadline - cluster_->now();
     const bool is_shown = document.root().contains(entry.key, Type::map);
-    if (is_shown && left < -rounding - turn)
+    if (is_shown && !entry.may_be_extended && left < -rounding - turn)
       return entry.key + " is visible after its TTL has ended";
     if (!is_shown && left > rounding) return entry.key + " is missing before its TTL has ended";
   }

@@ -34,6 +34,7 @@ struct Context {
   HubDirectory hubs{options};  // of a device
   PagedStorage paged;          // empty unless the host pages
   bool lends_spaces = false;   // Core::lend_with()
+  bool has_new_ttl_corrections = false;  // the open spaces have yet to apply them
 
   Random random;
   HybridClock clock;  // of local writes

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "rejoin/node/time_text.h"
+#include "replica/expired_entries.h"
 #include "time/span_text.h"
 #include "time/trusted_time.h"
 
@@ -173,6 +174,11 @@ void WallClocks::note(const Peer& peer, std::uint64_t wall_millis, bool asked) {
 }
 
 void WallClocks::watch_own() {
+  if (std::exchange(context().has_new_ttl_corrections, false)) {
+    uses_.driver.run_all([](Step& step) {
+      if (step.replica.expiry.is_active) expired_entries::visit(step);
+    });
+  }
   const std::int64_t base = base_of(context().now);
   if (!own_told_) own_told_ = base;
   if (std::abs(base - *own_told_) <= options().clock_ahead_max.count() / 4) return;

@@ -39,7 +39,8 @@ class WallClocks : Part {
   void note(const Peer& peer, std::uint64_t wall_millis, bool asked);
   // A peer that does not state its clock is judged by the times of its events.
   void note_event_time(const Peer& writer, std::int64_t base);
-  // If the local clock has jumped or drifted, announces it to the peers and compares again.
+  // If the local clock has jumped or drifted, announces it to the peers and compares again. Also
+  // corrects provisional TTLs, before an input can find them expired.
   void watch_own();
   // Confirms the local clock if it matches the latest event of another node in this space, and no
   // reachable peer contradicts it.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "rejoin/crdt/clock_doubt.h"
 #include "rejoin/crdt/paging.h"
 #include "replica/commits.h"
 #include "replica/expiry.h"
@@ -82,7 +83,8 @@ void visit(Step& step) {
     return;
   }
   expiry::tell_time(step);
-  if (state.collect_from <= step.now() && expiry::awaits_removal(step)) vote_and_remove(step);
+  const bool is_due = state.collect_from <= step.now() || awaits_ttl_corrections(step.document);
+  if (is_due && expiry::awaits_removal(step)) vote_and_remove(step);
   expiry::plan(step);
   if (state.collect_at == never && !has_expiries(step.document)) state = {};
 }

@@ -28,7 +28,7 @@ void on_change(Step& step) {
   if (!has_expiries(step.document) && !awaits_removal(step)) return;
   Replica::Expiry& state = step.replica.expiry;
   // After a start, the members have yet to connect and to confirm the replica id.
-  if (!std::exchange(state.is_active, true))
+  if (!std::exchange(state.is_active, true) && !awaits_ttl_corrections(step.document))
     state.collect_from = step.now() + step.options().exchange_interval;
   state.rest_until = Micros{0};
   plan(step);

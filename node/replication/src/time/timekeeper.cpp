@@ -67,7 +67,21 @@ const TrustedTime& Timekeeper::update() {
     summary_due_ = is_agreed ? never : now() + options().exchange_interval;
   }
   time_.advance(context().now, summary_);
+  // Without a node identity, hellos contain no clocks, so nothing could verify this one.
+  const bool with_peers = has_peers();
+  const bool is_provisional = options().badge && time_.may_be_behind(with_peers);
+  if (provisional_.advance(context().now, time_.ttl_origin(with_peers), is_provisional)) {
+    stored_.reset();
+    context().has_new_ttl_corrections |= provisional_.corrections() != nullptr;
+  }
   return time_;
+}
+
+ClockDoubt Timekeeper::doubt() const {
+  ClockDoubt doubt = time_.doubt(has_peers());
+  doubt.provisional_clock = provisional_.current_id();
+  doubt.corrections = provisional_.corrections();
+  return doubt;
 }
 
 TrustedTime Timekeeper::at(Now now) const {
@@ -89,7 +103,9 @@ std::optional<ClockRecord> Timekeeper::take_record(bool is_last) {
     return std::nullopt;
   }
   stored_at_ = now();
-  return stored_ = time_.record();
+  stored_ = time_.record();
+  provisional_.add_to(*stored_);
+  return stored_;
 }
 
 }  // namespace rejoin::node

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "peers/peer_table.h"
+#include "time/provisional_clocks.h"
 #include "time/trusted_time.h"
 
 namespace rejoin::node {
@@ -11,7 +12,10 @@ namespace rejoin::node {
 class Timekeeper : Part {
  public:
   Timekeeper(Context& context, PeerTable& peers)
-      : Part(context), peers_(peers), time_(context.options, context.now) {}
+      : Part(context),
+        peers_(peers),
+        time_(context.options, context.now),
+        provisional_(context.options, context.now) {}
 
   void note_peer_clock(const Peer& peer, std::uint64_t wall_millis);
   void note_stored_write(HybridTime time) { time_.note_stored_write(time.millis()); }
@@ -20,7 +24,7 @@ class Timekeeper : Part {
   const TrustedTime& update();
   std::optional<ClockRecord> take_record(bool is_last);
 
-  ClockDoubt doubt() const { return time_.doubt(has_peers()); }  // as of the last update()
+  ClockDoubt doubt() const;  // as of the last update()
   TrustedTime at(Now now) const;
   bool has_peers() const;
 
@@ -29,6 +33,7 @@ class Timekeeper : Part {
 
   PeerTable& peers_;
   TrustedTime time_;
+  ProvisionalClocks provisional_;
   std::optional<PeerTimes> summary_;
   Micros summary_due_ = never;
   std::optional<ClockRecord> stored_;

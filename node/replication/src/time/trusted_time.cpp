@@ -9,13 +9,11 @@
 namespace rejoin::node {
 namespace {
 
-// The two clocks are read one after the other, and rounded.
-constexpr std::int64_t clock_tolerance_millis_min = 1000;
 constexpr auto set_clock_from = static_cast<std::int64_t>(set_clock_millis_min);
 
-std::int64_t monotonic_millis(Now now) { return now.monotonic / std::chrono::milliseconds(1); }
-
 }  // namespace
+
+std::int64_t monotonic_millis(Now now) { return now.monotonic / std::chrono::milliseconds(1); }
 
 ClockBase base_of(Now now) { return bounded_millis(now.wall_millis) - monotonic_millis(now); }
 
@@ -83,8 +81,12 @@ void TrustedTime::note_reported(const PeerTimes& peers) {
   // A hub follows a single device only if its own clock has gone back.
   const bool is_one_device = peers.members == 0 && peers.devices == 1;
   if (is_one_device && leads(peers.reported, own_) && !leads(trusted_, own_)) return;
-  reported_ = is_confirmed_ ? std::max(peers.reported, std::min(own_, trusted_)) : peers.reported;
+  // Peers that are behind a confirmed time are wrong. That time cannot replace their report,
+  // because it may lack this node's downtime.
+  if (is_confirmed_ && leads(std::min(own_, trusted_), peers.reported)) return;
+  reported_ = peers.reported;
   is_report_current_ = true;
+  has_agreed_ = has_agreed_ || is_same_time(peers.reported, own_);
 }
 
 void TrustedTime::wait_out_jump(std::int64_t elapsed) {
@@ -115,11 +117,15 @@ ClockDoubt TrustedTime::doubt(bool has_peers) const {
   ClockDoubt doubt;
   doubt.ahead = milliseconds(std::max<std::int64_t>(0, own_ - trusted_));
   doubt.steady_since += milliseconds(own_ + steady_from_);
-  if (has_peers && reported_ && leads(*reported_, own_)) {
+  if (is_behind(has_peers)) {
     doubt.behind = milliseconds(*reported_ - own_);
     if (!is_report_current_) doubt.behind.reset();
   }
   return doubt;
+}
+
+ClockBase TrustedTime::ttl_origin(bool has_peers) const {
+  return is_behind(has_peers) ? *reported_ : own_;
 }
 
 std::optional<ClockFlaw> TrustedTime::describe(const std::string& node, bool has_peers) const {
@@ -127,7 +133,7 @@ std::optional<ClockFlaw> TrustedTime::describe(const std::string& node, bool has
     return ClockFlaw{node, "the clock of " + node + " is " + span_text(own_ - other) + text,
                      is_certain};
   };
-  if (has_peers && reported_ && leads(*reported_, own_)) {
+  if (is_behind(has_peers)) {
     if (is_report_current_) {
       return flaw(*reported_, " behind the time of its peers; relative TTLs count from their time",
                   leads(trusted_, own_));

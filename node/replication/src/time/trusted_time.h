@@ -16,6 +16,9 @@ namespace rejoin::node {
 // clock jumps.
 using ClockBase = std::int64_t;
 ClockBase base_of(Now now);
+std::int64_t monotonic_millis(Now now);
+// The two clocks are read one after the other, and rounded.
+inline constexpr std::int64_t clock_tolerance_millis_min = 1000;
 
 // A summary of the clocks of the connected peers.
 struct PeerTimes {
@@ -39,6 +42,11 @@ class TrustedTime {
   // The latest time that is known to have passed. It is never ahead of the wall clock.
   std::uint64_t millis() const;
   ClockDoubt doubt(bool has_peers) const;
+  // The clock from which relative TTLs count, and whether it may yet turn out to be behind.
+  ClockBase ttl_origin(bool has_peers) const;
+  bool may_be_behind(bool has_peers) const {
+    return has_peers ? !has_agreed_ : leads(trusted_, own_);
+  }
   std::optional<ClockFlaw> describe(const std::string& node, bool has_peers) const;
   ClockRecord record() const;
   // Whether the record differs from an earlier one by more than the time that has passed.
@@ -47,6 +55,7 @@ class TrustedTime {
 
  private:
   bool leads(ClockBase a, ClockBase b) const { return a - b > tolerance_; }
+  bool is_behind(bool has_peers) const { return has_peers && reported_ && leads(*reported_, own_); }
   std::int64_t wall() const { return own_ + monotonic_; }
   void accept_clock();
   void compare_with(const PeerTimes& peers);
@@ -71,6 +80,7 @@ class TrustedTime {
 
   std::optional<ClockBase> reported_;
   bool is_report_current_ = false;  // it reached this process, so no downtime is missing from it
+  bool has_agreed_ = false;         // a report has matched the clock in this process
 };
 
 }  // namespace rejoin::node
