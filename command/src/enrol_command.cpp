@@ -29,7 +29,7 @@ struct EnrolOptions {
   std::string site_address;
   transport::WssOptions wss;
   bool is_metered = false;
-  double timeout_seconds = 30;
+  double timeout_seconds = 60;
 };
 
 // A JSON string is also a TOML string.

@@ -76,8 +76,8 @@ Status check_wss(const NodeOptions& options) {
   if (const Status valid = transport::check_proxy(wss.proxy); !valid) {
     return wrong_option("wss.proxy", valid.error().message);
   }
-  if (wss.ping_interval.count() < 1 || wss.ping_interval > transport::ping_interval_max) {
-    return wrong_option("wss.ping_interval_ms", "must be between 1 ms and one hour");
+  if (wss.ping_interval.count() < 0 || wss.ping_interval > transport::ping_interval_max) {
+    return wrong_option("wss.ping_interval_ms", "must be at most one hour, or 0 for the default");
   }
   if (!wss.accept) return {};
   if (options.http.listen.empty() || options.listen.empty()) {

@@ -295,6 +295,8 @@ void NetworkThread::hand_to_transport() {
 void NetworkThread::look_around() {
   look_around_at_ = time_now().monotonic + look_around_interval;
   if (spare_.take_due()) give_back_spare_memory();
+  transport_->update_metered(
+      [&](const std::string& peer) { return core_.read()->is_metered(peer); });
   if (options_.overlay) return;  // which hangs up on silent neighbours
   for (const AffinityCandidate& peer : core_.ask(&Core::affinity_candidates)) {
     if (!peer.alive) transport_->give_up_if_silent(peer.name);

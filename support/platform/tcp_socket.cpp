@@ -50,6 +50,17 @@ std::string address_by(int (*ask)(int, sockaddr*, socklen_t*), int socket) {
   return "[" + std::string(host) + "]:" + std::to_string(ntohs(address.six.sin6_port));
 }
 
+// As in Redis: a probe after 300 s of silence, and three in all. Accepted sockets inherit it.
+bool enable_keepalive(int socket) {
+  constexpr int idle_s = 300;
+  constexpr int probes = 3;
+  const auto set = [&](int level, int option, int value) {
+    return ::setsockopt(socket, level, option, &value, sizeof value) == 0;
+  };
+  return set(SOL_SOCKET, SO_KEEPALIVE, 1) && set(IPPROTO_TCP, TCP_KEEPIDLE, idle_s) &&
+         set(IPPROTO_TCP, TCP_KEEPINTVL, idle_s / probes) && set(IPPROTO_TCP, TCP_KEEPCNT, probes);
+}
+
 }  // namespace
 
 bool is_address_and_port(std::string_view text) { return parse_tcp_address(text).has_value(); }
@@ -63,7 +74,7 @@ Result<Descriptor> listen_tcp(const std::string& address) {
   if (!at) return make_error(ErrorCode::invalid_argument, "not a valid address and port", address);
   Descriptor socket(::socket(at->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   const int on = 1;
-  if (socket.get() < 0 ||
+  if (socket.get() < 0 || !enable_keepalive(socket.get()) ||
       ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
       ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) != 0 ||  // inherited
       ::bind(socket.get(), &at->any, sizeof *at) != 0 || ::listen(socket.get(), SOMAXCONN) != 0) {

@@ -79,6 +79,63 @@ def test_a_service_account_is_optional(account, created, used):
     assert pod_of(objects).get("serviceAccountName") == used
 
 
+OWN_LABELS = {"app.kubernetes.io/name": "rejoin", "app.kubernetes.io/instance": "rejoin"}
+OWN_PODS = {"podSelector": {"matchLabels": OWN_LABELS}}
+NAMESPACE = {"podSelector": {}}
+OFFICE = {"ipBlock": {"cidr": "192.0.2.0/24"}}
+PROMETHEUS = {
+    "namespaceSelector": {},
+    "podSelector": {"matchLabels": {"app.kubernetes.io/name": "prometheus"}},
+}
+LISTED = {"networkPolicy": {f"{kind}From": [OFFICE] for kind in ["peers", "clients", "metrics"]}}
+WIDENED = {7000: [OWN_PODS, OFFICE], 7080: [NAMESPACE, OFFICE], 9464: [NAMESPACE, OFFICE]}
+
+
+@pytest.mark.parametrize(
+    ("values", "changed"),
+    [
+        ({}, {}),
+        ({"redis": {"enabled": True}}, {6379: [NAMESPACE]}),
+        ({"link": ["west.example.org:7000"]}, {7000: "all"}),
+        ({"expose": {"domain": "east.example.org"}}, {7000: "all"}),
+        ({"service": {"type": "NodePort", "plaintext": True}}, {7080: "all"}),
+        ({"monitoring": {"serviceMonitor": True}}, {9464: [NAMESPACE, PROMETHEUS]}),
+        (LISTED, WIDENED),
+        (ALL_FEATURES | LISTED, WIDENED | {6379: [NAMESPACE, OFFICE]}),
+    ],
+)
+def test_the_network_policy_admits_only_what_the_values_need(values, changed):
+    (policy,) = [each["spec"] for each in render(values) if each["kind"] == "NetworkPolicy"]
+    assert policy["podSelector"] == OWN_PODS["podSelector"]
+    sources = {
+        port["port"]: rule.get("from", "all")
+        for rule in policy["ingress"]
+        for port in rule["ports"]
+    }
+    assert sources == {7000: [OWN_PODS], 7080: [NAMESPACE], 9464: [NAMESPACE]} | changed
+
+
+def test_the_network_policy_can_be_disabled():
+    objects = render({"networkPolicy": {"enabled": False}})
+    assert objects == [each for each in render() if each["kind"] != "NetworkPolicy"] != render()
+
+
+@pytest.mark.parametrize(
+    ("secret", "expected"),
+    [("", {"REJOIN_HTTP_PLAINTEXT", "REJOIN_REDIS_PLAINTEXT"}), ("t", set())],
+)
+def test_only_client_listeners_without_tls_allow_plain_text(secret, expected):
+    pod = pod_of(render({"redis": {"enabled": True}, "tls": {"secretName": secret}}))
+    variables = environment_of(pod["containers"][0], "rejoin-0", pytest.fail)
+    assert {name for name in variables if "PLAINTEXT" in name} == expected
+    assert variables["REJOIN_KEY_FILE"]
+
+
+def test_a_service_beyond_the_cluster_needs_tls():
+    with pytest.raises(AssertionError, match=r"set tls\.secretName"):
+        render({"service": {"type": "LoadBalancer"}})
+
+
 def test_web_identity_needs_no_key_pair():
     pod = pod_of(render({"backup": BUCKET | {"webIdentity": True, "proxy": "http://proxy:3128"}}))
     variables = environment_of(pod["containers"][0], "rejoin-0", pytest.fail)
@@ -109,6 +166,7 @@ def test_an_upgrade_can_reuse_the_values_of_chart_0_2():
     """With --reuse-values, later values are absent. Helm also removes a value that is null."""
     later = dict.fromkeys(["proxy", "sessionToken", "webIdentity", "roleArn", "stsEndpoint"])
     reused = {"backup": BUCKET | later, "serviceAccount": None, "podManagementPolicy": None}
+    reused |= {"networkPolicy": None, "service": {"plaintext": None}}
     assert render(reused) == render({"backup": BUCKET})
 
 

@@ -109,6 +109,8 @@ TEST(Run, seeds_of_discovery_pass) { expect_seeds_pass("discovery", 3); }
 TEST(Run, seeds_of_scale_down_pass) { expect_seeds_pass("scale_down", 6); }
 TEST(Run, seeds_of_join_leave_pass) { expect_seeds_pass("join_leave", 10); }
 TEST(Run, seeds_of_thin_links_pass) { expect_seeds_pass("thin_links", 10); }
+TEST(Run, seeds_of_slow_joins_pass) { expect_seeds_pass("slow_joins", 3); }
+TEST(Run, seeds_of_slow_devices_pass) { expect_seeds_pass("slow_devices", 3); }
 TEST(Run, seeds_of_slow_drip_pass) { expect_seeds_pass("slow_drip", 10); }
 TEST(Run, seeds_of_rare_orders_pass) { expect_seeds_pass("rare_orders", 10); }
 TEST(Run, seeds_of_core_only_pass) { expect_seeds_pass("core_only", 10); }

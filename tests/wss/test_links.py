@@ -200,6 +200,20 @@ def test_an_error_names_the_proxy_but_not_its_password(chain):
         )
 
 
+@pytest.mark.parametrize("page_bytes", [6000, 50_000])
+def test_a_proxy_is_reported_by_its_status_although_a_long_page_follows(chain, page_bytes):
+    with socket.create_server(("127.0.0.1", 0)) as proxy:
+        setting = f'proxy = "127.0.0.1:{proxy.getsockname()[1]}"\n'
+        edge = start_edge(chain, "wss://localhost:1", setting)
+        with proxy.accept()[0] as connection:
+            assert connection.recv(4096).startswith(b"CONNECT")
+            edge.suspend()  # so that it finds the page and the end of the stream together
+            connection.sendall(b"HTTP/1.1 403 Forbidden\r\n\r\n" + b"x" * page_bytes)
+        edge.process.send_signal(signal.SIGCONT)
+        wait_until(lambda: "the proxy" in edge.log(), "the refusal")
+        assert "HTTP 403" in edge.log()
+
+
 def test_a_stop_does_not_wait_for_a_server_that_never_answers(chain):
     with socket.create_server(("127.0.0.1", 0)) as mute:
         edge = start_edge(chain, f"wss://127.0.0.1:{mute.getsockname()[1]}")

@@ -16,7 +16,9 @@
 namespace rejoin::transport {
 namespace {
 
-constexpr int handshake_ms_max = 10'000;
+// ZeroMQ's greeting and CURVE take four round trips, after up to six for a wss:// connection.
+constexpr int handshake_ms_max = 30'000;
+constexpr int handshake_steps_max = 3;  // in multiples of ZmqOptions::redial_after_ms
 // ZMQ_ZAP_ENFORCE_DOMAIN, which zmq.h shows to those only who ask for its drafts.
 constexpr int zap_enforce_domain = 93;
 
@@ -240,6 +242,7 @@ Dealer& Dealer::operator=(Dealer&& other) noexcept {
   std::swap(since, other.since);
   std::swap(heard_at, other.heard_at);
   std::swap(process, other.process);
+  std::swap(handshake_since, other.handshake_since);
   std::swap(failures, other.failures);
   return *this;
 }
@@ -251,8 +254,10 @@ bool Dealer::read_monitor() {
   while (const auto event = next_event(monitor)) {
     if (event->number == ZMQ_EVENT_CONNECTED) {  // by TCP only
       failures.evidence.note_handshake_started();
+      handshake_since = std::chrono::steady_clock::now();
       continue;
     }
+    handshake_since.reset();
     const bool was_connected = std::exchange(connected, false);
     failed = !was_connected;
     was_lost |= was_connected;
@@ -292,6 +297,14 @@ bool Dealer::read_monitor() {
     failures.key_refused = failures.other_security = false;
   }
   return was_lost;
+}
+
+// The first handshake has little time, so that a frozen server does not delay the next address.
+bool Dealer::is_stalled(std::chrono::milliseconds step_timeout) const {
+  const auto now = std::chrono::steady_clock::now();
+  if (!handshake_since) return now - since >= step_timeout;
+  const auto began = tunnel ? std::max(*handshake_since, tunnel->busy_until()) : *handshake_since;
+  return now - began >= step_timeout * std::min(1 + failures.slow_handshakes, handshake_steps_max);
 }
 
 Status check_peer_endpoint(const std::string& endpoint) {

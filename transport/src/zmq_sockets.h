@@ -69,6 +69,7 @@ struct Dealer {
   struct Failures {
     bool key_refused = false;     // it does not know our key
     bool other_security = false;  // one of us uses keys, and the other does not
+    int slow_handshakes = 0;      // that were abandoned
     KeyEvidence evidence;         // that it does not have the key that we expect
   };
 
@@ -88,10 +89,13 @@ struct Dealer {
   std::chrono::steady_clock::time_point since;     // connected, lost or dialled
   std::chrono::steady_clock::time_point heard_at;  // the peer, by whichever connection
   std::uint64_t process = any_process;             // at the far end, once it has sent a message
+  std::optional<std::chrono::steady_clock::time_point> handshake_since;  // TCP has connected
   Failures failures;
 
   // Takes in what the monitor has to tell. Does not wait. True: a connection has ended.
   bool read_monitor();
+  // Whether the present try, which has not connected, has taken too long.
+  bool is_stalled(std::chrono::milliseconds step_timeout) const;
 };
 
 // Errors as ZmqTransport::dial has them.

@@ -142,14 +142,18 @@ std::optional<Way> ZmqTransport::Impl::next_way(const std::string& name, const D
   const bool is_last = std::next(present) == ways.end();
   const bool begins_anew = (ways.size() > 1 || peer.failures.key_refused) &&
                            lost_for >= std::chrono::milliseconds(options.reconnect_ms_max);
-  const bool is_over = lost_for >= std::chrono::milliseconds(options.redial_after_ms) ||
+  const bool is_over = peer.is_stalled(std::chrono::milliseconds(options.redial_after_ms)) ||
                        (peer.failed && (!is_last || begins_anew));
   if (!is_over) return std::nullopt;
   return is_last ? ways.front() : *std::next(present);
 }
 
 void ZmqTransport::Impl::redial(const std::string& name, Dealer& peer, const Way& way) {
+  if (peer.is_stalled(std::chrono::milliseconds(options.redial_after_ms)) && peer.handshake_since) {
+    ++peer.failures.slow_handshakes;
+  }
   peer.since = std::chrono::steady_clock::now();  // should dialling fail
+  peer.handshake_since.reset();
   auto again = dialled(context, options, name, peer.endpoint, way);
   if (!again) return;
   if (peer.connected) note_disconnected(name);
@@ -412,6 +416,12 @@ void ZmqTransport::give_up_if_silent(const std::string& peer) {
   const auto silence = std::chrono::steady_clock::now() - std::max(dealer.since, dealer.heard_at);
   if (silence >= std::chrono::milliseconds(impl_->options.redial_after_ms)) {
     impl_->redial(peer, dealer, Way(dealer.way));
+  }
+}
+
+void ZmqTransport::update_metered(const std::function<bool(const std::string&)>& is_metered) {
+  for (auto& [name, peer] : impl_->peers) {
+    if (peer.tunnel) peer.tunnel->set_metered(is_metered(name));
   }
 }
 

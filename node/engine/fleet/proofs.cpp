@@ -15,7 +15,8 @@ namespace {
 
 using std::chrono::microseconds;
 
-constexpr std::chrono::seconds attempt_time{5};
+constexpr std::chrono::seconds proof_connect_timeout{45};
+constexpr std::chrono::seconds attempt_time{5};  // once it is connected
 constexpr std::chrono::milliseconds proof_resent_after{500};
 constexpr std::chrono::minutes attempt_pause_max{10};
 
@@ -65,7 +66,7 @@ void ProofSender::connect(const transport::ZmqOptions& keys) {
 // The hub does not answer. If it accepts the proof, it stops rejecting the device's own key.
 void ProofSender::advance(const transport::KeyTroubles& troubles, const transport::ZmqOptions& keys,
                           microseconds now) {
-  if (now - attempt_at_ >= attempt_time) link_.reset();
+  if (now >= attempt_ends_at_) link_.reset();
   const auto trouble = troubles.peers.find(hub_);
   const bool is_rejected = trouble != troubles.peers.end() &&
                            trouble->second.find(keys.keys.public_key) != std::string::npos;
@@ -74,12 +75,13 @@ void ProofSender::advance(const transport::KeyTroubles& troubles, const transpor
     pause_ = std::clamp<microseconds>(is_repeated ? 2 * pause_ : microseconds{0}, attempt_time,
                                       attempt_pause_max);
     attempt_at_ = now;
+    attempt_ends_at_ = now + proof_connect_timeout;
     connect(keys);
   }
   if (!link_ || now < send_at_) return;
   send_at_ = now + proof_resent_after;
   while (link_->receive(microseconds{0})) continue;  // also completes the connection
-  link_->send(hub_, proof_);
+  if (link_->send(hub_, proof_)) attempt_ends_at_ = std::min(attempt_ends_at_, now + attempt_time);
 }
 
 }  // namespace rejoin::node

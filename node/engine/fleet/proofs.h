@@ -46,6 +46,7 @@ class ProofSender {
   std::chrono::microseconds attempt_at_{0};                      // of the last one
   std::chrono::microseconds pause_{0};                           // from then until the next one
   std::chrono::microseconds send_at_{0};
+  std::chrono::microseconds attempt_ends_at_{0};
 };
 
 }  // namespace rejoin::node

@@ -22,11 +22,16 @@ namespace {
 // One answer is enough to join, and many nodes that start together all probe each other.
 constexpr std::size_t probes_per_round_max = 8;
 constexpr std::chrono::milliseconds probe_timeout{2000};
+constexpr std::chrono::seconds slow_probe_timeout{20};  // a probe takes six round trips
 // The address of a member that is alive is asked again after this time.
 constexpr std::chrono::minutes answer_lifetime{10};
 // A node that has just started searches at this pace while it has no neighbour.
 constexpr std::chrono::milliseconds early_interval{1000};
 constexpr std::size_t early_rounds = 60;
+
+bool has_timed_out(const Result<std::string>& answer) {
+  return !answer && answer.error().code == ErrorCode::timeout;
+}
 
 }  // namespace
 
@@ -55,6 +60,28 @@ struct Discovery::Mailbox {
   std::mutex mutex;
   std::optional<Round> round;
   std::function<void()> wake;  // empty once the node has stopped
+  bool is_asking_slowly = false;
+  transport::NodeNames late_answers;
+
+  transport::NodeNames take_late_answers() {
+    const std::lock_guard guard(mutex);
+    return std::exchange(late_answers, {});
+  }
+
+  // Passes the round on, and asks its silent addresses again unless another thread is doing so.
+  void finish(Round finished, const transport::ZmqOptions& keys) {
+    const std::vector<std::string> silent = finished.silent;
+    std::unique_lock guard(mutex);
+    round = std::move(finished);
+    if (!wake) return;
+    wake();
+    if (silent.empty() || std::exchange(is_asking_slowly, true)) return;
+    guard.unlock();
+    transport::NodeNames answers = transport::ask_names(keys, silent, slow_probe_timeout);
+    guard.lock();
+    late_answers.merge(answers);
+    is_asking_slowly = false;
+  }
 };
 
 Discovery::Discovery(const NodeOptions& options, LogQueue& log, std::function<void()> wake)
@@ -69,7 +96,8 @@ Discovery::~Discovery() {
 
 Discovery::Round Discovery::search(const std::vector<std::string>& names, const Round& last,
                                    const std::set<std::string>& alive,
-                                   const transport::ZmqOptions& keys) {
+                                   const transport::ZmqOptions& keys,
+                                   const transport::NodeNames& late_answers) {
   Round round;
   for (const std::string& name : names) {
     const auto endpoints = transport::resolve_endpoints(name);
@@ -86,6 +114,21 @@ Discovery::Round Discovery::search(const std::vector<std::string>& names, const 
     }
   }
   const auto now = time_now().monotonic;
+  const auto note = [&](const std::string& endpoint, const Result<std::string>& answer,
+                        bool is_slow) {
+    Address& address = round.addresses[endpoint];
+    const std::string node = answer ? *answer : "";
+    address = {node, now, node == address.node ? address.since : now, is_slow};
+    round.failures.erase(endpoint);
+    if (!answer) round.failures[endpoint] = endpoint + ": " + answer.error().message;
+  };
+  for (const auto& [endpoint, answer] : late_answers) {
+    const auto known = round.addresses.find(endpoint);
+    // A quick answer that has come meanwhile is newer.
+    if (known != round.addresses.end() && (known->second.is_slow || known->second.node.empty())) {
+      note(endpoint, answer, !has_timed_out(answer));
+    }
+  }
   std::vector<std::string> due;
   for (const auto& [endpoint, address] : round.addresses) {
     if (!alive.contains(address.node) || now - address.asked_at >= answer_lifetime) {
@@ -96,11 +139,12 @@ Discovery::Round Discovery::search(const std::vector<std::string>& names, const 
   std::ranges::stable_sort(due, {}, [&](const auto& one) { return round.addresses[one].asked_at; });
   due.resize(std::min(due.size(), probes_per_round_max));
   for (const auto& [endpoint, answer] : transport::ask_names(keys, due, probe_timeout)) {
-    Address& address = round.addresses[endpoint];
-    const std::string node = answer ? *answer : "";
-    address = {node, now, node == address.node ? address.since : now};
-    round.failures.erase(endpoint);
-    if (!answer) round.failures[endpoint] = endpoint + ": " + answer.error().message;
+    if (has_timed_out(answer)) round.silent.push_back(endpoint);
+    if (Address& address = round.addresses[endpoint]; address.is_slow && has_timed_out(answer)) {
+      address.asked_at = now;
+    } else {
+      note(endpoint, answer, false);
+    }
   }
   return round;
 }
@@ -114,10 +158,7 @@ void Discovery::start_round(const Core& core, transport::ZmqOptions keys) {
   // NOLINTNEXTLINE(bugprone-unchecked-optional-access): there is a discovery only in an overlay
   transport::background_thread([mailbox = mailbox_, names = options_.overlay->discover,
                                 last = last_, alive = std::move(alive), keys = std::move(keys)] {
-    Round round = search(names, last, alive, keys);
-    const std::lock_guard guard(mailbox->mutex);
-    mailbox->round = std::move(round);
-    if (mailbox->wake) mailbox->wake();
+    mailbox->finish(search(names, last, alive, keys, mailbox->take_late_answers()), keys);
   }).detach();
   is_searching_ = true;
 }

@@ -1,7 +1,9 @@
 // Finds other nodes by DNS (OverlayConfig::discover).
 //
 // A round resolves the names and asks the addresses which node is there. Both can block, so each
-// round runs on a thread of its own, for which a stopping node does not wait.
+// round runs on a thread of its own, for which a stopping node does not wait. A round is short,
+// so that dead addresses do not delay it. Afterwards its thread asks the silent addresses again
+// with time for a slow link, and a later round takes their answers.
 #pragma once
 
 #include <chrono>
@@ -15,6 +17,7 @@
 #include "engine/monitoring/log_queue.h"
 #include "rejoin/node/core.h"
 #include "rejoin/node/options.h"
+#include "rejoin/transport/discovery.h"
 #include "rejoin/transport/zmq_transport.h"
 
 namespace rejoin::node {
@@ -52,15 +55,18 @@ class Discovery {
     std::string node;                       // empty: it has not answered
     std::chrono::microseconds asked_at{0};  // 0: never
     std::chrono::microseconds since{0};     // when this node first answered there
+    bool is_slow = false;                   // it answers, but not within a round
   };
   struct Round {
     std::map<std::string, Address> addresses;     // by endpoint
     std::map<std::string, std::string> failures;  // by name or endpoint
+    std::vector<std::string> silent;              // endpoints that did not answer in time
   };
   struct Mailbox;
 
   static Round search(const std::vector<std::string>& names, const Round& last,
-                      const std::set<std::string>& alive, const transport::ZmqOptions& keys);
+                      const std::set<std::string>& alive, const transport::ZmqOptions& keys,
+                      const transport::NodeNames& late_answers);
   void start_round(const Core& core, transport::ZmqOptions keys);
   std::vector<Dial> take_up(Round round, Core& core, Now now);
 

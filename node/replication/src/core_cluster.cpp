@@ -56,6 +56,11 @@ bool Core::is_in_doubt(const std::string& name) const {
   return peer && PeerTable::is_in_doubt(*peer);
 }
 
+bool Core::is_metered(const std::string& name) const {
+  const Peer* peer = impl_->peers.find(name);
+  return peer && peer->idle.is_metered();
+}
+
 std::vector<MemberStatus> Core::members() const {
   const MemberList& list = impl_->members;
   std::vector<MemberStatus> members;

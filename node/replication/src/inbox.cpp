@@ -122,7 +122,7 @@ void Inbox::take(const std::string& from, transport::Message& message) {
   if (const auto* neighbour = std::get_if<transport::Neighbour>(&body))
     return uses_.neighbours.on_message(peer, *neighbour);
   if (peer.is(Standing::none)) return uses_.neighbours.tell_parted(peer);
-  if (peer.is(Standing::candidate)) uses_.neighbours.accept(peer);  // its acceptance was lost
+  if (peer.is_asked()) uses_.neighbours.accept(peer);  // its acceptance was lost
   if (!options().takes_attachments && std::holds_alternative<transport::Attachment>(body)) {
     return malformed(from, "", "its message kind is not one that this node advertised");
   }
@@ -160,7 +160,7 @@ void Inbox::on_hello(const Peer& from, std::uint64_t sender, const transport::He
   if (peer == nullptr) return;
   const bool is_believed = hello.self && peer->policy.trusted;
   if (is_believed) uses_.uplink.note_grant(*peer, hello.self->terms.grant);
-  if (peer->is(Standing::candidate)) uses_.neighbours.ask(*peer);
+  if (peer->is_asked()) uses_.neighbours.ask(*peer);
   if (peer->is(Standing::neighbour)) note_heard(*peer);
   if (is_believed) uses_.clocks.note(*peer, hello.self->clock, has_answered);
 }

@@ -40,6 +40,17 @@ expose:
 service:
   type: ClusterIP
   annotations: {}
+  plaintext: false  # allow another type without tls.secretName, as behind a load balancer with TLS
+
+# Each list has NetworkPolicy peers, such as {namespaceSelector: ...} or {ipBlock: ...}.
+networkPolicy:
+  enabled: true
+  # Besides the release's pods. Default: none, but everything with `link` or `expose`.
+  peersFrom: []
+  # Besides the namespace. Default: none, but everything if service.type is not ClusterIP.
+  clientsFrom: []
+  # Besides the namespace. Default: none, but Prometheus pods with monitoring.serviceMonitor.
+  metricsFrom: []
 
 http:
   hosts: []    # accepted Host headers in addition to the Services' names, such as that of an Ingress

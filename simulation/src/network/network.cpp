@@ -166,17 +166,21 @@ void Network::unplug(NodeIndex node) {
   }
 }
 
+Duration Network::handshake_time(NodeIndex from, NodeIndex to) {
+  const Link& line = link(from, to);
+  const std::uint64_t rate = rate_of(line);
+  const Duration greeting(
+      rate == 0 ? 0 : static_cast<std::int64_t>(handshake_bytes * 1'000'000 / rate));
+  return handshake_ways * line.median + greeting;
+}
+
 void Network::reconnect(NodeIndex from, NodeIndex to, Duration dialled_after) {
   for (const auto& [a, b] : {std::pair(from, to), std::pair(to, from)}) {
     if (find(a, b) == nullptr) continue;
     Link& line = *find(a, b);
-    const std::uint64_t rate = rate_of(line);
-    const Duration greeting(
-        rate == 0 ? 0 : static_cast<std::int64_t>(handshake_bytes * 1'000'000 / rate));
     ++line.connection;
     line.ended_at.push_back(queue_.now());
-    line.connected_at =
-        queue_.now() + dialled_after + reconnect_after + handshake_ways * line.median + greeting;
+    line.connected_at = queue_.now() + dialled_after + reconnect_after + handshake_time(a, b);
     line.free_at = line.last_arrival = queue_.now();
     line.waiting.clear();
     line.tcp.reset();

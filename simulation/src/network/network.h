@@ -61,6 +61,8 @@ class Network {
   const Traffic& traffic() const { return *traffic_; }
   // The number of the current connection, which increases with every reset.
   std::uint64_t connection(NodeIndex from, NodeIndex to) { return link(from, to).connection; }
+  // The time that TCP, ZeroMQ and CURVE need to open a connection.
+  Duration handshake_time(NodeIndex from, NodeIndex to);
 
   void send(NodeIndex from, NodeIndex to, std::string bytes, const char* kind);
 

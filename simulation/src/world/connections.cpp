@@ -23,11 +23,54 @@ void Connections::send(Host& from, node::Send message) {
   }
   const bool is_rejection = std::string_view(message.kind) == "reject";
   if (is_rejection) note_refused_leaf(from, message);
+  shake_hands(from, message.to);
   const std::optional<NodeIndex> to = route(from, named->second, message);
   if (!to) return world_.healing_.overhear(from.index(), named->second, message);
   world_.sending(from, *to, message);
   if (is_rejection) check_rejection(from.index(), message.to);
   world_.network_->send(from.index(), *to, std::move(message.bytes), message.kind);
+}
+
+void Connections::dial(const Host& from, const node::Dial& dial) {
+  auto& dialled = hosts_[from.index()].dialled;
+  if (dial.hang_up) {
+    dialled.erase(dial.peer);
+  } else if (dialled.try_emplace(dial.peer).second) {
+    shake_hands(from, dial.peer);
+  }
+}
+
+bool Connections::can_reach(const Host& from, const std::string& peer) const {
+  const auto named = world_.services_->index_of.find(peer);
+  if (named == world_.services_->index_of.end()) return false;
+  const Host& owner = *world_.hosts_[named->second];
+  return owner.up() && owner.listens() && owner.member_name() == peer &&
+         !world_.network_->blocked(from.index(), owner.index()) &&
+         !world_.network_->blocked(owner.index(), from.index());
+}
+
+bool Connections::has_connected(const Host& from, const std::string& peer) const {
+  if (!from.core_options().overlay) return true;
+  const auto& dialled = hosts_[from.index()].dialled;
+  const auto found = dialled.find(peer);
+  return found != dialled.end() && found->second.is_open;
+}
+
+// ZeroMQ retries a failed handshake on a timer. Here the next message does, which saves events.
+void Connections::shake_hands(const Host& from, const std::string& peer) {
+  const auto found = hosts_[from.index()].dialled.find(peer);
+  if (found == hosts_[from.index()].dialled.end()) return;
+  if (found->second.is_open || found->second.handshake != 0 || !can_reach(from, peer)) return;
+  found->second.handshake = ++handshakes_;
+  const Duration takes =
+      world_.network_->handshake_time(from.index(), world_.services_->index_of.at(peer));
+  world_.services_->queue.after(takes, [this, node = from.index(), peer, number = handshakes_] {
+    const auto entry = hosts_[node].dialled.find(peer);
+    if (entry == hosts_[node].dialled.end() || entry->second.handshake != number) return;
+    Host& host = *world_.hosts_[node];
+    entry->second = {.is_open = can_reach(host, peer)};
+    if (entry->second.is_open) host.doubt(peer);
+  });
 }
 
 std::optional<NodeIndex> Connections::route(Host& from, NodeIndex named,
@@ -36,7 +79,8 @@ std::optional<NodeIndex> Connections::route(Host& from, NodeIndex named,
   const transport::Routes::Route route = table.routes.find(message.to, message.process);
   // The address that is configured or advertised for the name.
   const Host& owner = *world_.hosts_[named];
-  const bool can_dial = route.try_outgoing && owner.listens() && owner.member_name() == message.to;
+  const bool can_dial = route.try_outgoing && owner.listens() &&
+                        owner.member_name() == message.to && has_connected(from, message.to);
   if (can_dial &&
       (!route.incoming || (owner.up() && !world_.network_->blocked(from.index(), owner.index())))) {
     return owner.index();
@@ -51,7 +95,10 @@ std::optional<NodeIndex> Connections::route(Host& from, NodeIndex named,
     }
     return std::nullopt;
   }
-  if (table.numbers.at(to) == world_.network_->connection(to, from.index())) return to;
+  if (table.numbers.at(to) == world_.network_->connection(to, from.index()) &&
+      has_connected(*world_.hosts_[to], from.member_name())) {
+    return to;
+  }
   table.routes.close(to);
   return std::nullopt;
 }

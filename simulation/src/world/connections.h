@@ -21,11 +21,15 @@ class World;
 
 // Each host has the routing table of the real transport. CURVE is not simulated: a connection
 // simply has a key that the receiver accepts for the claimed name, or one that it does not.
+//
+// In an overlay, a connection opens a handshake's time after the core has dialled, and ends when
+// the core hangs up. Static peers are connected when the run begins.
 class Connections final : public Endpoints {
  public:
   Connections(World& world, std::size_t hosts) : world_(world), hosts_(hosts) {}
 
   void send(Host& from, node::Send message);
+  void dial(const Host& from, const node::Dial& dial);
   void process_ended(NodeIndex node);
 
   enum class Impostor { wrong_key, other_cluster };
@@ -42,11 +46,19 @@ class Connections final : public Endpoints {
   void lost_connection(NodeIndex node, NodeIndex peer) override;
 
  private:
+  struct Dialled {
+    std::uint64_t handshake = 0;  // identifies the one in progress; 0: none
+    bool is_open = false;         // from then on, the Network simulates its resets
+  };
   // An incoming connection has the index of its host as its id. Impostors have higher ids.
   struct Table {
     transport::Routes routes;
     std::unordered_map<NodeIndex, std::uint64_t> numbers;  // Network::connection() of each
+    std::map<std::string, Dialled> dialled;                // by the peer's name
   };
+  bool can_reach(const Host& from, const std::string& peer) const;
+  bool has_connected(const Host& from, const std::string& peer) const;
+  void shake_hands(const Host& from, const std::string& peer);
   std::optional<NodeIndex> route(Host& from, NodeIndex named, const node::Send& message);
   void note_refused_leaf(const Host& from, const node::Send& rejection);
   void check_rejection(NodeIndex from, const std::string& to);
@@ -54,6 +66,7 @@ class Connections final : public Endpoints {
   World& world_;
   std::vector<Table> hosts_;
   std::set<std::pair<std::string, std::string>> may_reject_;  // two names, in order
+  std::uint64_t handshakes_ = 0;
   bool is_impersonating_ = false;
   std::map<std::pair<NodeIndex, std::string>, Duration> rejected_at_;
 };

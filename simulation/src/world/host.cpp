@@ -415,6 +415,7 @@ Duration Host::pump_once() {
   note_dormancy(outputs);
   check_memory();
   for (auto& send : outputs.sends) services_.observer.send(*this, std::move(send));
+  for (const node::Dial& dial : outputs.dials) services_.observer.dial(*this, dial);
   for (const auto& message : outputs.history) services_.observer.history(*this, message);
   for (const auto& message : outputs.attachments) services_.observer.attachment(*this, message);
   for (node::Load& load : outputs.loads) begin_load(std::move(load));

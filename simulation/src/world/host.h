@@ -41,6 +41,7 @@ class HostObserver {
   // The process writes under this id in this space from now on.
   virtual void writes_as(Host& host, const std::string& space, const ReplicaId& replica) = 0;
   virtual void send(Host& from, node::Send send) = 0;
+  virtual void dial(Host& from, const node::Dial& dial) = 0;
   // The TTL of an entry has ended on this host.
   virtual void expired(Host& host) = 0;
   virtual void answered(Host& host, const node::RightsAnswers::Answer& answer) = 0;

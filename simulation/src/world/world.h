@@ -119,6 +119,7 @@ class World final : public Cluster, public HostObserver, public FaultTargets {
   void send(Host& from, node::Send message) override {
     connections_.send(from, std::move(message));
   }
+  void dial(Host& from, const node::Dial& dial) override { connections_.dial(from, dial); }
   void expired(Host& host) override;
   void answered(Host& host, const node::RightsAnswers::Answer& answer) override;
   void writes_as(Host& host, const std::string& space, const ReplicaId& replica) override;

@@ -186,12 +186,13 @@ Result<Connector::Response> Connector::exchange(TlsSocket& socket, std::string r
   for (const auto deadline = step_deadline(); !parser.is_header_done();) {
     REJOIN_TRY(socket.send(request));
     REJOIN_TRY(wait_for(socket, deadline));
-    REJOIN_TRY(socket.receive(received));
+    const Status is_open = socket.receive(received);  // the head may come with the stream's end
     boost::beast::error_code failed;
     if (!received.empty()) received.erase(0, parser.put(boost::asio::buffer(received), failed));
     if (failed && failed != http::error::need_more) {
       return make_error(ErrorCode::malformed, "the response is not valid HTTP/1.1");
     }
+    if (!parser.is_header_done()) REJOIN_TRY(is_open);
   }
   return Response{parser.get().result_int(), std::string(parser.get()["Sec-WebSocket-Accept"])};
 }

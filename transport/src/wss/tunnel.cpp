@@ -14,6 +14,9 @@ namespace {
 
 using std::chrono::steady_clock;
 
+// Below the idle timeouts of proxies: 30 s is the shortest that is common, and 60 s the usual one.
+constexpr std::chrono::seconds default_ping_interval{25};
+constexpr std::chrono::seconds metered_ping_interval{50};
 constexpr std::chrono::seconds pong_timeout_min{10};
 constexpr std::chrono::milliseconds working_link_min{1000};
 
@@ -71,6 +74,15 @@ void Tunnel::set_failure(std::string reason) {
   if (std::exchange(failure_, std::move(reason)) != failure_) on_failure_->raise();
 }
 
+steady_clock::time_point Tunnel::busy_until() const {
+  return std::min(busy_until_.load(), steady_clock::now());
+}
+
+std::chrono::milliseconds Tunnel::ping_interval() const {
+  if (ping_interval_.count() > 0) return ping_interval_;
+  return is_metered_ ? metered_ping_interval : default_ping_interval;
+}
+
 // ZeroMQ always reaches the loopback port, so it does not back off. This thread does.
 void Tunnel::run() {
   std::minstd_rand jitter(
@@ -80,7 +92,9 @@ void Tunnel::run() {
     while (dealer.revents == 0 && waits_.wait(steady_clock::time_point::max(), &dealer)) continue;
     if (waits_.is_stopped()) return;
     try {
+      busy_until_ = steady_clock::time_point::max();
       Result<OpenWebSocket> remote = connector_.connect();
+      busy_until_ = steady_clock::now();
       was_closed_by_node_ = false;
       set_failure(remote ? "" : remote.error().message);
       TlsSocket local(accept_latest());
@@ -111,7 +125,7 @@ void Tunnel::relay(TlsSocket& local, OpenWebSocket& remote) {
   std::string from_local;
   std::string to_local;
   std::string to_remote;
-  auto deadline = steady_clock::now() + ping_interval_;
+  auto deadline = steady_clock::now() + ping_interval();
   bool awaits_pong = false;
   while (!waits_.is_stopped()) {
     const bool is_open = framing.read(remote.received, to_local);
@@ -126,11 +140,11 @@ void Tunnel::relay(TlsSocket& local, OpenWebSocket& remote) {
       if (std::exchange(awaits_pong, to_local.empty())) return;
       framing.ping(to_remote);
       deadline = steady_clock::now() +
-                 std::max<std::chrono::milliseconds>(ping_interval_, pong_timeout_min);
+                 std::max<std::chrono::milliseconds>(ping_interval(), pong_timeout_min);
     }
     if (has_input(far)) {
       if (!remote.socket.receive(remote.received)) return;
-      deadline = steady_clock::now() + ping_interval_;
+      deadline = steady_clock::now() + ping_interval();
       awaits_pong = false;
     }
     if (has_input(near)) {

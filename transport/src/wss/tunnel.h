@@ -28,6 +28,10 @@ class Tunnel {
   // These describe the latest attempt, and are set before its local connection is closed.
   std::string failure() const;  // empty if it has reached the node
   bool was_closed_by_node() const { return was_closed_by_node_; }
+  // When the local connection last began to be relayed, or failed. The present time while the
+  // WebSocket is being opened, which has its own timeouts.
+  std::chrono::steady_clock::time_point busy_until() const;
+  void set_metered(bool is_metered) { is_metered_ = is_metered; }
 
  private:
   Tunnel(Url target, const ZmqOptions& options, Descriptor listening,
@@ -36,10 +40,11 @@ class Tunnel {
   Descriptor accept_latest() const;
   void relay(TlsSocket& local, OpenWebSocket& remote);
   void set_failure(std::string reason);
+  std::chrono::milliseconds ping_interval() const;
 
   const std::chrono::milliseconds pause_min_;
   const std::chrono::milliseconds pause_max_;
-  const std::chrono::milliseconds ping_interval_;
+  const std::chrono::milliseconds ping_interval_;  // 0: the default
   const Descriptor listening_;
   const std::string local_endpoint_;
   const std::shared_ptr<EventFd> on_failure_;
@@ -48,6 +53,8 @@ class Tunnel {
   mutable std::mutex mutex_;
   std::string failure_;
   std::atomic<bool> was_closed_by_node_ = false;
+  std::atomic<bool> is_metered_ = false;
+  std::atomic<StoppableWaits::Time> busy_until_ = StoppableWaits::Time();
   std::thread thread_;
 };
 

@@ -626,6 +626,8 @@ class Core {
   // it is asked, and is in doubt until it is heard, or counts as silent after `peer_timeout`.
   void doubt(const std::string& peer, Now now);
   bool is_in_doubt(const std::string& peer) const;
+  // Whether either end has marked the link as metered. Known once the link has been idle.
+  bool is_metered(const std::string& peer) const;
   // OverlayOptions::endpoint, where it is known later only.
   void set_endpoint(const std::string& endpoint, Now now);
   // Removes a member from members_space, and all members refuse its name until admit_member().

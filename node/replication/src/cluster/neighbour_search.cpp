@@ -15,8 +15,8 @@ constexpr std::size_t referred_at_once = 4;
 
 bool NeighbourSearch::is_free(const std::string& name, std::string_view entry) const {
   const Peer* peer = uses_.peers.find(name);
-  return (!peer || peer->is(Standing::none)) && name != options().name &&
-         !MemberEntry(entry).leaf && !uses_.neighbours.history.tried.contains(name);
+  return (!peer || !peer->fills_place()) && name != options().name && !MemberEntry(entry).leaf &&
+         !uses_.neighbours.history.tried.contains(name);
 }
 
 std::vector<std::string> NeighbourSearch::list_alive() const {
@@ -56,16 +56,17 @@ std::string NeighbourSearch::take_random(std::vector<std::string>& names) {
 void NeighbourSearch::review() {
   Neighbours& neighbours = uses_.neighbours;
   MemberList& members = uses_.members;
+  const Micros timeout = neighbours.candidate_timeout();
   for (const Peer& peer : uses_.peers.all()) {
     if (!peer.is(Standing::candidate)) continue;
-    if (const Micros left = peer.overlay.candidate_since + attempt_time() - now();
-        left > Micros{0}) {
+    if (const Micros left = peer.overlay.candidate_since + timeout - now(); left > Micros{0}) {
       members.review_in(left);
       continue;
     }
     if (peer.incarnation == 0) uses_.gossip.suspect(peer.name);  // its neighbours may have died too
-    neighbours.part(peer, false);
+    neighbours.mark_overdue(peer);
   }
+  neighbours.give_up_overdue();
   while (neighbours.count() > neighbours.most()) neighbours.part(neighbours.draw(), true);
   // A node that has left needs a link to deliver its removal, and to learn that it is stored.
   if (members.is_leaving && neighbours.count(true) > 0) return;
@@ -140,7 +141,7 @@ void NeighbourSearch::seek_referred(std::size_t have, std::size_t wanted) {
 void NeighbourSearch::seek_earlier_name() {
   const std::string& own = options().name;
   const bool has_one = std::ranges::any_of(uses_.peers.all(), [&](const Peer& peer) {
-    return !peer.is(Standing::none) && !peer.facts.is_leaf && peer.name < own;
+    return peer.fills_place() && !peer.facts.is_leaf && peer.name < own;
   });
   if (has_one || overlay().leaf) return;
   std::vector<std::string> alive = list_alive();

@@ -21,7 +21,7 @@ class NeighbourSearch : Part {
   };
   NeighbourSearch(Context& context, const Uses& uses) : Part(context), uses_(uses) {}
 
-  // Parts with surplus neighbours and silent candidates, and seeks others.
+  // Parts with surplus neighbours, and seeks others in place of silent candidates.
   void review();
   void on_discovered(const std::string& name);  // Core::discovered
   // For a node that is stopping. Members that are stopping too refuse, so it soon finds one that is

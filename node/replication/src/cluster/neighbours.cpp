@@ -19,6 +19,11 @@ constexpr std::size_t leaves_before_referring = 32;
 constexpr int full_hub_intervals = 60;
 // Longer than a refused leaf waits between attempts.
 constexpr Micros leaf_limit_reported_for = std::chrono::minutes(2);
+// The most that a join takes: DNS, TCP, a proxy, TLS, WebSocket, CURVE, the hello and the request.
+constexpr int join_round_trips = 12;
+// Enough for these at a round trip of 2 s, with some lost packets.
+constexpr Micros join_timeout = std::chrono::seconds(45);
+constexpr std::size_t overdue_max = mesh_members_max;
 
 bool is_dialable_neighbour(const Peer& peer) {
   return peer.is(Standing::neighbour) && !peer.facts.is_leaf;
@@ -64,19 +69,68 @@ void Neighbours::make_candidate(const std::string& name, const std::string& endp
   PeerTable& peers = uses_.peers;
   const Peer* known = peers.find(name);
   Peer& peer = peers.edit(known ? *known : peers.add(name, false));
-  if (!peer.is(Standing::none)) return;
+  if (peer.fills_place()) return;
+  choose_endpoint(peer, endpoint);
   peer.overlay.standing = Standing::candidate;
   peer.overlay.is_urgent = is_urgent;
-  peer.overlay.endpoint = endpoint;
   peer.overlay.candidate_since = peer.next_round = now();
   peer.configured = true;
   peer.facts.is_leaf = false;
   peers.update_policy(peer);
-  dials_.push_back(Dial{name, endpoint, false});
+  dials_.push_back(Dial{name, peer.overlay.endpoint, false});
   uses_.members.review_in(candidate_intervals * options().exchange_interval);
 }
 
+// A peer can have a configured endpoint and an advertised one. A change aborts the connection in
+// progress, so each endpoint gets twice the time of the one before.
+void Neighbours::choose_endpoint(Peer& peer, const std::string& endpoint) {
+  Peer::Overlay& state = peer.overlay;
+  if (peer.is(Standing::overdue)) {
+    const Micros turn =
+        (candidate_intervals << state.endpoint_changes) * options().exchange_interval;
+    if (endpoint == state.endpoint || now() - state.dialled_at < turn) return;
+    if (turn < join_timeout) ++state.endpoint_changes;
+  } else {
+    if (history.tried.contains(peer.name)) hang_up(peer.name);  // that connection may be dead
+    state.endpoint_changes = 0;
+  }
+  state.endpoint = endpoint;
+  state.dialled_at = now();
+  state.asked_at = never;
+}
+
+// If even the nearest neighbour is far away, this node's own link is slow.
+Micros Neighbours::candidate_timeout() const {
+  Micros nearest = never;
+  for (const Peer& peer : uses_.peers.all()) {
+    if (!is_dialable_neighbour(peer)) continue;
+    nearest = std::min(nearest, std::max(peer.overlay.accepted_after, peer.round_trip.estimate()));
+  }
+  const Micros join = nearest == never ? Micros{0} : join_round_trips * nearest;
+  return std::max(candidate_intervals * options().exchange_interval, std::min(join, join_timeout));
+}
+
+void Neighbours::mark_overdue(const Peer& candidate) {
+  const auto overdue = std::ranges::count_if(
+      uses_.peers.all(), [](const Peer& peer) { return peer.is(Standing::overdue); });
+  if (static_cast<std::size_t>(overdue) >= overdue_max) return part(candidate, false);
+  Peer& peer = uses_.peers.edit(candidate);
+  peer.overlay.standing = Standing::overdue;
+  peer.configured = false;
+  if (!is_device()) history.tried[peer.name] = now();
+  uses_.members.review_in(search_delay);
+}
+
+void Neighbours::give_up_overdue() {
+  for (const Peer& peer : uses_.peers.all()) {
+    if (!peer.is(Standing::overdue)) continue;
+    const Micros left = peer.overlay.dialled_at + join_timeout - now();
+    left > Micros{0} ? uses_.members.review_in(left) : part(peer, false);
+  }
+}
+
 void Neighbours::ask(const Peer& candidate) {
+  uses_.peers.edit(candidate).overlay.asked_at = std::min(candidate.overlay.asked_at, now());
   const bool may_heal_partition = uses_.members.life_of(candidate.name) != Life::alive;
   const bool is_urgent = may_heal_partition || candidate.overlay.is_urgent ||
                          history.refusals >= (overlay().leaf ? 1 : refusals_before_urgency);
@@ -87,12 +141,14 @@ void Neighbours::ask(const Peer& candidate) {
 }
 
 void Neighbours::accept(const Peer& peer) {
+  const bool was_overdue = peer.is(Standing::overdue);
   Peer& link = uses_.peers.edit(peer);
+  if (peer.is_asked()) link.overlay.accepted_after = now() - std::min(peer.overlay.asked_at, now());
   link.overlay.standing = Standing::neighbour;
   link.configured = true;
   history.tried.erase(peer.name);
   if (peer.policy.trusted) history.refusals = history.seed_rounds = 0;
-  if (is_device()) uses_.members.review_in(Micros{0});
+  if (is_device() || was_overdue) uses_.members.review_in(Micros{0});  // it may be one too many
   uses_.links.note_heard(peer);
   uses_.gossip.send_all(peer);
 }
@@ -174,7 +230,7 @@ void Neighbours::on_refusal(const Peer& peer, const transport::Neighbour& messag
     if (history.referred.size() < referred_max) history.referred[other.name] = other.endpoint;
   }
   const bool is_refusal = message.step == NeighbourStep::refuse;
-  if (is_refusal ? !peer.is(Standing::candidate) : peer.is(Standing::none)) return;
+  if (is_refusal ? !peer.is_asked() : peer.is(Standing::none)) return;
   const bool is_isolated = count() == 0;
   if (is_isolated) ++history.refusals;
   part(peer, false);

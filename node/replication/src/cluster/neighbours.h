@@ -25,7 +25,8 @@ struct SearchHistory {
 
 class Neighbours : Part {
  public:
-  // In exchange intervals: how long a candidate may take to answer, and until it is asked again.
+  // In exchange intervals: how long a candidate on a fast link may take to answer, and until it is
+  // asked again.
   static constexpr int candidate_intervals = 2;
   // After this many refusals, a node that is not a leaf assumes that all others are full.
   static constexpr int connected_refusals_max = 32;
@@ -44,6 +45,11 @@ class Neighbours : Part {
   // An urgent request makes the peer drop another neighbour if it is full.
   void make_candidate(const std::string& name, const std::string& endpoint, bool is_urgent = false);
   void ask(const Peer& candidate);
+  // A dead endpoint looks like a slow one. So the candidate's place is freed for another member,
+  // but its connection and its handshake continue.
+  void mark_overdue(const Peer& candidate);
+  void give_up_overdue();  // those that have had time for the slowest supported link
+  Micros candidate_timeout() const;
   void accept(const Peer& peer);
   void part(const Peer& peer, bool tell);
   void on_message(const Peer& peer, const transport::Neighbour& message);
@@ -65,6 +71,7 @@ class Neighbours : Part {
   SearchHistory history;
 
  private:
+  void choose_endpoint(Peer& peer, const std::string& endpoint);
   void on_request(const Peer& peer, const transport::Neighbour& message);
   void on_refusal(const Peer& peer, const transport::Neighbour& message);
   bool has_room_for(const Peer& peer, const transport::Neighbour& message);

@@ -105,7 +105,7 @@ std::vector<std::string> RareSpaces::sought_prefixes() const {
   }
   std::erase_if(prefixes, [&](const std::string& prefix) {
     return carriers_wanted <= std::ranges::count_if(peers_.all(), [&](const Peer& peer) {
-             return !peer.is(Standing::none) && members_.entry_of(peer.name).has_prefix_for(prefix);
+             return peer.fills_place() && members_.entry_of(peer.name).has_prefix_for(prefix);
            });
   });
   return prefixes;

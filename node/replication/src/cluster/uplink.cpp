@@ -104,17 +104,18 @@ Micros Uplink::backoff() const {
          (first_backoff_intervals << std::min(failures_, backoff_doublings_max));
 }
 
-// Each attempt asks the next hub. The time allowed for it doubles, and so does the range of the
+// Each attempt asks the next hub. The wait for its answer doubles, and so does the range of the
 // random pause before it, so that devices which lose a hub together do not arrive together.
 void Uplink::tend_hubs() {
   Neighbours& neighbours = uses_.neighbours;
   const std::vector<std::string> hubs = context().hubs.names();
+  neighbours.give_up_overdue();
   std::vector<const Peer*> accepted, asked;
   for (const Peer& peer : uses_.peers.all()) {
     if (peer.overlay.standing == Standing::none) continue;
     if (std::ranges::count(hubs, peer.name) == 0) {
       neighbours.part(peer, true);
-    } else {
+    } else if (peer.fills_place()) {
       (peer.overlay.standing == Standing::neighbour ? accepted : asked).push_back(&peer);
     }
   }
@@ -130,7 +131,7 @@ void Uplink::tend_hubs() {
   if (!asked.empty() && now() < attempt_ends_at_) {
     return uses_.members.review_in(attempt_ends_at_ - now());
   }
-  for (const Peer* peer : asked) neighbours.part(*peer, false);
+  for (const Peer* peer : asked) neighbours.mark_overdue(*peer);
   if (*try_at_ == never) {
     if (std::exchange(hub_, "").empty()) ++failures_;
     try_at_ = now() + random_pause();

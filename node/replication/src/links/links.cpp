@@ -171,6 +171,7 @@ void Links::note_heard(const Peer& peer) {
 }
 
 void Links::doubt(const Peer& peer) {
+  if (peer.is_asked()) uses_.peers.sync_by(peer, now());  // its connection may have just opened
   if (!peer.idle.is_idle()) return;
   uses_.peers.wake(peer);
   uses_.hellos.challenge(peer);
@@ -219,7 +220,7 @@ void Links::start_round(const Peer& peer) {
     const auto review = [](Step& step, const Peer& /*peer*/) { schedule::collection(step); };
     for (const auto& space : uses_.catalog.all()) uses_.driver.run_when_free(*space, review, peer);
   }
-  if (!peer.configured) {
+  if (!peer.configured && !peer.is_asked()) {
     link.next_round = never;
     return;
   }

@@ -22,12 +22,12 @@ void IdleLink::note_activity(Micros now) {
 // On an unmetered link, a pause is no longer than the preceding inactivity, so the failure of a
 // recently active peer is detected quickly.
 transport::Pause IdleLink::offer(Micros now, const Times& times, bool is_metered) {
+  is_own_metered_ = is_metered;
   const Micros quiet = now - active_at_;
   if (!is_equal_ || times.idle <= Micros{0} || quiet < quiet_intervals_min * times.exchange) {
     return {};
   }
-  const Micros wanted =
-      is_metered || is_peer_metered_ ? times.metered : std::min(quiet, times.idle);
+  const Micros wanted = this->is_metered() ? times.metered : std::min(quiet, times.idle);
   const auto pause = std::min(std::chrono::floor<std::chrono::seconds>(wanted),
                               std::chrono::seconds(std::numeric_limits<std::uint16_t>::max()));
   if (pause <= times.exchange) {

@@ -26,6 +26,7 @@ class IdleLink {
   bool on_offer(const transport::Pause& theirs, Micros now);
 
   bool is_idle() const { return own_pause_ > Micros{0} && peer_pause_ > Micros{0}; }
+  bool is_metered() const { return is_own_metered_ || is_peer_metered_; }  // by either end's offers
   // Valid while the link is idle: when this end's next summary is due, and the peer's is overdue.
   Micros speak_at() const { return offered_at_ + own_pause_; }
   Micros overdue_at(Micros grace) const;
@@ -35,6 +36,7 @@ class IdleLink {
  private:
   Micros active_at_{0};
   bool is_equal_ = false;  // an equal summary has arrived since `active_at_`
+  bool is_own_metered_ = false;
   bool is_peer_metered_ = false;
   Micros own_pause_{0};
   Micros offered_at_{0};

@@ -39,6 +39,7 @@ class RoundTrip {
 enum class Standing : std::uint8_t {
   none,       // only Hello and Neighbour messages are exchanged
   candidate,  // it is being asked to become a neighbour
+  overdue,    // the same, but others are asked in its place; its connection may just be slow
   neighbour,
 };
 
@@ -113,12 +114,18 @@ struct Peer {
     bool is_urgent = false;  // as a candidate, it is asked to make room
     std::string endpoint;
     Micros candidate_since{0};
+    Micros dialled_at{0};             // at `endpoint`
+    int endpoint_changes = 0;         // since it was first dialled
+    Micros asked_at = never;          // when the first request since then was sent
+    Micros accepted_after{0};         // from that request until it became a neighbour
     Micros parted_at{-1};             // when it was told that it is no neighbour
     Micros refused_at{-1};            // when it was told about leaves_max
     std::uint64_t sent_liveness = 0;  // the hash of the rumours that it was last sent
     Micros sent_liveness_at{0};
   } overlay;
   bool is(Standing standing) const { return overlay.standing == standing; }
+  bool is_asked() const { return is(Standing::candidate) || is(Standing::overdue); }
+  bool fills_place() const { return is(Standing::candidate) || is(Standing::neighbour); }
 
   // ---- Identity (links/identities.h) ----
   struct Identity {

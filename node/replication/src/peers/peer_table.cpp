@@ -111,7 +111,7 @@ const Peer* PeerTable::add_stranger(const std::string& name) {
   for (const Peer& peer : trusted_) {
     const bool has_dialled_in = !members_.has_overlay() && trusted_.size() < dialling_members_max &&
                                 members_.entries.contains(peer.name);
-    if (peer.configured || has_dialled_in || peer.facts.is_twin) continue;
+    if (peer.configured || peer.is_asked() || has_dialled_in || peer.facts.is_twin) continue;
     ++strangers;
     if (!peer.alive && (!oldest || peer.last_message < oldest->last_message)) oldest = &peer;
   }

@@ -69,7 +69,8 @@ class PeerTable : Part {
   void vacate_device(const Peer& peer) { vacant_devices_.insert(peer.slot); }
   // In an overlay: a former neighbour or a stranger, for which there is nothing to do.
   bool is_vacant(const Peer& peer) const {
-    return !peer.alive && !peer.configured && peer.incarnation == 0 && options().overlay;
+    return !peer.alive && !peer.configured && !peer.is_asked() && peer.incarnation == 0 &&
+           options().overlay;
   }
   void update_policy(const Peer& peer);  // after its facts, the members or the grant changed
 

@@ -45,10 +45,12 @@
   {{- $_ := set $keys "REDIS_LISTEN" ":6379" -}}
   {{- $_ := set $keys "REDIS_DATABASES" (toJson $values.redis.databases) -}}
 {{- end -}}
-{{- if $values.tls.secretName -}}
-  {{- range ternary (list "HTTP" "REDIS") (list "HTTP") $values.redis.enabled -}}
+{{- range ternary (list "HTTP" "REDIS") (list "HTTP") $values.redis.enabled -}}
+  {{- if $values.tls.secretName -}}
     {{- $_ := set $keys (printf "%s_CERTIFICATE_FILE" .) "/etc/rejoin/tls/tls.crt" -}}
     {{- $_ := set $keys (printf "%s_KEY_FILE" .) "/etc/rejoin/tls/tls.key" -}}
+  {{- else -}}
+    {{- $_ := set $keys (printf "%s_PLAINTEXT" .) "true" -}}
   {{- end -}}
 {{- end -}}
 

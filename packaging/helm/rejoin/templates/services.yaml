@@ -1,3 +1,6 @@
+{{- if not (or (eq .Values.service.type "ClusterIP") .Values.tls.secretName .Values.service.plaintext) -}}
+  {{- fail "this service.type would expose tokens and data without TLS; set tls.secretName, or service.plaintext if the load balancer provides TLS" -}}
+{{- end -}}
 apiVersion: v1
 kind: Service
 metadata:

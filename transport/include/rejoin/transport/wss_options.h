@@ -13,7 +13,8 @@ struct WssOptions {
   std::string proxy = {};
   std::string ca_file = {};  // PEM certificates that are trusted in addition to the system's
   // A link on which nothing has arrived for this long is pinged, so that proxies keep it open.
-  std::chrono::milliseconds ping_interval{50'000};
+  // 0: 25 s, or 50 s on a metered link.
+  std::chrono::milliseconds ping_interval{0};
 
   friend bool operator==(const WssOptions&, const WssOptions&) = default;
 };

@@ -47,8 +47,9 @@ struct ZmqOptions {
   int reconnect_ms_min = 50;
   int reconnect_ms_max = 2000;
   // A peer that could not be reached for this long is dialled afresh, on a new socket: ZeroMQ
-  // itself gives up on who once refused our key or answered in another protocol. Longer than a
-  // connection takes to make.
+  // itself gives up on who once refused our key or answered in another protocol. Each step of
+  // making a connection has this long. A handshake that needs longer gets up to three times as much
+  // in later attempts.
   int redial_after_ms = 10'000;
   // A connection on which nothing arrives for three of these is given up, and dialled again. 0: no
   // heartbeats, for links that may be idle. A connection then ends when TCP cannot deliver what was
@@ -127,6 +128,8 @@ class ZmqTransport : public Transport {
   // The peer should have answered. Its connection is dialled afresh if nothing has come from it for
   // `redial_after_ms`: a proxy may take bytes that go nowhere.
   void give_up_if_silent(const std::string& peer);
+  // Asks this of each wss:// peer, to choose the default interval of its pings.
+  void update_metered(const std::function<bool(const std::string& peer)>& is_metered);
   // Whether a connection with the peer is open, whichever side dialled it.
   bool is_connected(const std::string& peer) const;
   // Peers with whom a connection has ended since the last call, whoever had dialled.
