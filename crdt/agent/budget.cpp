@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "agent/fields.h"
+#include "rejoin/crdt/agent/lease.h"
 
 namespace rejoin::agent {
 namespace {
@@ -75,7 +76,9 @@ bool Grant::is_usable(std::int64_t now_ms) const {
 }
 
 bool Grant::is_reclaimable(std::int64_t now_ms) const {
-  return closed || (kind == GrantKind::capacity && now_ms > expires_ms + clock_error_ms);
+  const bool assumes_skew = clock_error_ms == 0 && holder != grantor;
+  const std::int64_t margin = assumes_skew ? lease_clocks_apart_max_ms : clock_error_ms;
+  return closed || (kind == GrantKind::capacity && now_ms > expires_ms + margin);
 }
 
 std::vector<Grant> BudgetView::grants() const {

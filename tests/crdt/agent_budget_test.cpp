@@ -105,6 +105,24 @@ TEST_F(Budget, capacity_returns_by_the_clock) {
   EXPECT_EQ(a.budget().available_here(), 8);
 }
 
+TEST_F(Budget, capacity_without_a_clock_error_is_exclusive_within_the_tolerated_skew) {
+  constexpr std::int64_t skew_ms = 60'000;
+  const auto grant = [&](const Site& holder, std::int64_t amount) {
+    return *a.commit([&](BudgetRef& r) {
+      return r.grant({GrantKind::capacity, holder.document.self(), amount, noon_ms});
+    });
+  };
+  a.fund(8);
+  grant(a, 1);
+  const std::string id = grant(b, 3);
+  b.pull(a);
+  EXPECT_EQ(b.budget().usable_capacity(id, noon_ms - 1), 3);
+  EXPECT_EQ(b.budget().usable_capacity(id, noon_ms), 0);
+  EXPECT_EQ(a.reclaim(noon_ms + 1), 1);  // its own grant depends on one clock only
+  EXPECT_EQ(a.reclaim(noon_ms + skew_ms), 0);
+  EXPECT_EQ(a.reclaim(noon_ms + skew_ms + 1), 3);
+}
+
 TEST_F(Budget, capacity_that_was_closed_returns_early) {
   a.fund(8);
   const std::string id = a.grant(GrantKind::capacity, b, 3);

@@ -14,9 +14,12 @@
 //
 // Clocks. Capacity needs clocks that err by less than a bound, which the grantor states in the
 // grant: the holder stops at expiry - bound by its clock, the grantor takes back after expiry +
-// bound by its own. So it is never used twice at one moment as long as that holds. Consumables do
-// not depend on clocks. These classes have none: whoever calls says what time it is, in
-// milliseconds since the Unix epoch (HybridTime::millis, or the system's clock).
+// bound by its own. So it is never used twice at one moment as long as that holds. Without a bound,
+// the holder stops at expiry, and the grantor waits another lease_clocks_apart_max_ms (60 s) unless
+// it is the holder itself. Consumables do not depend on clocks.
+//
+// These classes have no clock: the caller passes the time, in milliseconds since the Unix epoch
+// (HybridTime::millis, or the system's clock).
 //
 // Who writes what: the grantor makes a grant, extends and reclaims it; the holder spends from it
 // and closes it. So nothing is written by two, and nothing returns twice.
@@ -51,7 +54,7 @@ struct GrantTerms {
   ReplicaId holder = {};
   std::int64_t amount = 0;          // positive
   std::int64_t expires_ms = 0;      // since the Unix epoch
-  std::int64_t clock_error_ms = 0;  // by how much clocks may err; not negative; for capacity
+  std::int64_t clock_error_ms = 0;  // by how much clocks may err, or 0 if unknown; for capacity
   std::string purpose = {};         // for people: which agent, what for
 };
 
