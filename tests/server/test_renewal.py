@@ -162,16 +162,42 @@ def test_a_replaced_token_stops_working(folder, update):
 
 @pytest.mark.parametrize(
     ("content", "cause"),
-    [("", "is empty"), ("short", "at least 16"), (token_of("other"), "used by another rule")],
+    [
+        (None, "No such file"),
+        ("", "is empty"),
+        ("short", "at least 16"),
+        (token_of("other"), "used by another rule"),
+    ],
 )
-def test_an_unusable_token_file_is_reported_and_the_previous_token_stays(folder, content, cause):
+def test_an_unusable_token_file_revokes_its_token_and_is_reported(folder, content, cause):
     write_in_place(folder, {"app": token_of("old"), "other": token_of("other")})
     with token_node(folder, "app", "other") as node:
-        write_in_place(folder, {"app": content})
+        stream = Client(node, "old").get("watch", space="s")
+        (folder / "app").unlink() if content is None else write_in_place(folder, {"app": content})
         wait_until(lambda: cause in problems(node))
-        assert accepts(node, "old") and Client(node, "other").get("whoami")["name"] == "other"
-        write_in_place(folder, {"app": token_of("new")})
-        wait_until(lambda: accepts(node, "new") and not problems(node))
+        assert not accepts(node, "old") and stream.event() is None
+        assert Client(node, "other").get("whoami")["name"] == "other"
+        write_in_place(folder, {"app": token_of("old")})
+        wait_until(lambda: accepts(node, "old") and not problems(node))
+
+
+def test_deleting_the_only_token_file_leaves_the_listeners_closed(folder):
+    write_in_place(folder, {"app": token_of("old")})
+    with token_node(folder, "app") as node, Connection(port_of(node, "redis")) as redis:
+        assert redis.call("AUTH", token_of("old")).value == b"OK"
+        (folder / "app").unlink()
+        wait_until(lambda: not accepts(node, "old"))
+        assert redis.call("GET", "k").value.startswith(b"NOAUTH")
+        assert Client(node, token="").get("hello").status == 401
+
+
+def test_two_rules_can_exchange_their_tokens(folder):
+    write_in_place(folder, {"app": token_of("one"), "other": token_of("two")})
+    with token_node(folder, "app", "other") as node:
+        write_in_place(folder, {"app": token_of("two"), "other": token_of("one")})
+        for token, name in [("one", "other"), ("two", "app")]:
+            client = Client(node, token)
+            wait_until(lambda: (said := client.get("whoami")).status == 200 and said["name"] == name)  # noqa: B023
 
 
 def test_a_rule_that_a_reload_has_removed_does_not_return_with_its_file(folder):

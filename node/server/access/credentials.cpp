@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "config/config.h"
+#include "rejoin/node/plain_text.h"
 #include "rejoin/node/time_text.h"
 
 namespace rejoin::node {
@@ -44,12 +45,12 @@ Status Credentials::load_certificates() {
   return {};
 }
 
-void Credentials::set_rules(std::vector<AccessRule> rules) {
+void Credentials::set_rules(const std::vector<AccessRule>& rules) {
   const std::lock_guard guard(files_mutex_);
-  rules_ = std::move(rules);
-  tokens_.set_rules(rules_);
-  token_changes_ = {};  // a file may have changed since the configuration was read
-  token_problem_.clear();
+  rules_.clear();  // each file is read again, as it may have changed after the configuration
+  for (const AccessRule& rule : rules) rules_.push_back({rule});
+  enabled_ = rules;
+  tokens_.set_rules(enabled_);
 }
 
 void Credentials::refresh() {
@@ -84,34 +85,46 @@ void Credentials::refresh_certificate(Certificate& certificate) {
 }
 
 void Credentials::refresh_tokens() {
-  std::vector<std::string> files;
-  for (const AccessRule& rule : rules_) {
-    if (!rule.token_file.empty()) files.push_back(rule.token_file);
+  const auto disable = [this](WatchedRule& watched, const std::string& cause) {
+    watched.rule.token_hash.clear();
+    report(watched.problem, "the access rule for " + plain_text(watched.rule.name) +
+                                " is disabled; fix its token file, or remove the rule: " + cause);
+  };
+  std::vector<WatchedRule*> changed;
+  for (WatchedRule& watched : rules_) {
+    AccessRule& rule = watched.rule;
+    if (rule.token_file.empty() || !watched.changes.has_settled_change({rule.token_file})) continue;
+    Result<std::string> hash = hash_of_token_file(rule.token_file);
+    if (!hash) disable(watched, hash.error().to_string());
+    if (hash && *hash == rule.token_hash) {
+      watched.changes.accept();
+      continue;
+    }
+    rule.token_hash = std::move(hash).value_or("");
+    changed.push_back(&watched);
   }
-  if (!token_changes_.has_settled_change(files)) return;
-  NodeOptions changed;
-  changed.access = rules_;
-  Status outcome;
-  for (AccessRule& rule : changed.access) {
-    if (rule.token_file.empty()) continue;
-    if (Result<std::string> hash = hash_of_token_file(rule.token_file)) {
-      rule.token_hash = *std::move(hash);
+  if (changed.empty()) return;
+  // Only now, so that two rules can exchange their tokens.
+  for (WatchedRule* watched : changed) {
+    if (watched->rule.token_hash.empty()) continue;
+    if (is_token_shared(*watched)) {
+      disable(*watched, "the token in " + watched->rule.token_file + " is used by another rule");
     } else {
-      outcome = hash.error();
+      watched->changes.accept();
+      watched->problem.clear();
     }
   }
-  if (const Status valid = validate_servers(changed); !valid) {  // two rules have the same token
-    outcome = valid;
-  } else if (changed.access != rules_) {
-    rules_ = std::move(changed.access);
-    tokens_.set_rules(rules_);
+  std::vector<AccessRule> enabled;
+  for (const WatchedRule& watched : rules_) {
+    if (watched.problem.empty()) enabled.push_back(watched.rule);
   }
-  if (!outcome) {
-    return report(token_problem_, "cannot reload a token file; keeping the previous token: " +
-                                      outcome.error().to_string());
-  }
-  token_changes_.accept();
-  token_problem_.clear();
+  if (std::exchange(enabled_, enabled) != enabled) tokens_.set_rules(enabled);
+}
+
+bool Credentials::is_token_shared(const WatchedRule& watched) const {
+  return std::ranges::any_of(rules_, [&](const WatchedRule& other) {
+    return &other != &watched && other.rule.token_hash == watched.rule.token_hash;
+  });
 }
 
 void Credentials::report(std::string& problem, const std::string& text) {
@@ -146,7 +159,9 @@ ListenerHealth Credentials::health() const {
   for (const Certificate& certificate : certificates_) {
     if (!certificate.problem.empty()) health.problems.push_back(certificate.problem);
   }
-  if (!token_problem_.empty()) health.problems.push_back(token_problem_);
+  for (const WatchedRule& watched : rules_) {
+    if (!watched.problem.empty()) health.problems.push_back(watched.problem);
+  }
   return health;
 }
 

@@ -16,7 +16,8 @@
 
 namespace rejoin::node {
 
-// Thread-safe. A file that cannot be used is reported, and its previous content stays in force.
+// Thread-safe. A file that cannot be used is reported. The previous certificate stays in force,
+// but the previous token does not: deleting or emptying its file revokes it.
 class Credentials {
  public:
   static constexpr std::chrono::seconds refresh_interval{1};
@@ -24,7 +25,7 @@ class Credentials {
   Credentials(const NodeOptions& options, AccessTokens& tokens, std::function<void(LogEntry)> log);
 
   Status load_certificates();  // all of them, or none
-  void set_rules(std::vector<AccessRule> rules);
+  void set_rules(const std::vector<AccessRule>& rules);
   void refresh();  // reads the files that have changed
 
   // `listener` is "http" or "redis". Null if it does not use TLS.
@@ -41,9 +42,16 @@ class Credentials {
     std::string problem = {};
   };
 
+  struct WatchedRule {
+    AccessRule rule;
+    FileChanges changes = {};
+    std::string problem = {};  // the rule is disabled while there is one
+  };
+
   void install(Certificate& certificate, TlsContext context);
   void refresh_certificate(Certificate& certificate);
   void refresh_tokens();
+  bool is_token_shared(const WatchedRule& watched) const;
   void report(std::string& problem, const std::string& text);
 
   AccessTokens& tokens_;
@@ -51,9 +59,8 @@ class Credentials {
 
   mutable std::mutex files_mutex_;  // held while files are read
   std::vector<Certificate> certificates_;
-  std::vector<AccessRule> rules_;
-  FileChanges token_changes_;
-  std::string token_problem_;
+  std::vector<WatchedRule> rules_;
+  std::vector<AccessRule> enabled_;  // as last passed to `tokens_`
 
   mutable std::mutex contexts_mutex_;
   std::map<std::string, TlsContext> contexts_;  // by listener
