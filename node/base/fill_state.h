@@ -12,10 +12,14 @@ namespace rejoin::node {
 enum class FillState : std::uint8_t {
   serving,
   waiting,  // hold the request and check again; this lasts for a few seconds at most
-  filling,  // refuse the request
+  filling,  // refuse a remote client's request, and hold a local one's
 };
 
-using FillCheck = std::function<FillState(const std::string& space)>;  // thread-safe
+// A local client has no other node to turn to. Once a space has been served to one, it stays
+// available to all of them, so that an application that began offline is not stalled later.
+enum class FillClient : std::uint8_t { remote, local };
+
+using FillCheck = std::function<FillState(const std::string& space, FillClient)>;  // thread-safe
 
 inline constexpr std::chrono::milliseconds fill_check_interval{10};
 

@@ -21,7 +21,9 @@ namespace {
 
 Server::Engine engine_for_server(const std::shared_ptr<Runtime>& runtime) {
   return {std::bind_front(&Runtime::log, runtime),
-          [runtime](const std::string& space) { return runtime->fills().state(space); },
+          [runtime](const std::string& space, FillClient client) {
+            return runtime->fills().state(space, client);
+          },
           [runtime](ListenerHealth health) { runtime->listener_report().set(std::move(health)); }};
 }
 

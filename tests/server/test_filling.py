@@ -63,7 +63,6 @@ def test_requests_are_refused_until_the_space_is_filled(folder, source):
             assert is_refused(reply) and "copying the space s" in reply["error"]["message"]
         assert client.post("apply", space="other", ops=USER).status == 200
         assert client.post("open", space="s").status == 200
-        assert node.ask("export", space="s")["json"] == {}
         assert client.request("GET", "/healthz").status == 200
         assert client.request("GET", "/readyz").status == 503
         assert node.metric("rejoin_spaces_filling") == 1
@@ -76,6 +75,33 @@ def test_requests_are_refused_until_the_space_is_filled(folder, source):
         assert node.metric("rejoin_spaces_filling") == 0
 
 
+def test_local_clients_wait_until_the_space_is_filled(folder, source):
+    with (
+        Node(folder, "empty", QUICK + CONFIG + source.as_peer) as node,
+        rejoin.connect(node.socket) as local,
+        ThreadPoolExecutor() as pool,
+    ):
+        space = local.space("s")
+        with pytest.raises(rejoin.Timeout):
+            space.wait_for(source.ask("token", space="s")["token"], timeout=0.1)
+        patient = pool.submit(space["user"].value)
+        assert node.answer("apply", space="s", ops=[put("/refused", 1)])["error"]["code"] == "busy"
+        assert not patient.done()
+        source.restart_without_limit()
+        assert patient.result() == "guest"
+        assert "refused" not in space
+
+
+def test_a_local_client_that_began_offline_is_not_stalled_by_the_fill(folder, source):
+    source.kill()
+    with Node(folder, "empty", QUICK + CONFIG + source.as_peer) as node:
+        assert node.ask("export", space="s")["json"] == {}
+        source.start()
+        wait_until(lambda: node.metric("rejoin_spaces_filling") == 1)
+        node.ask("apply", space="s", ops=[put("/own", 1)])
+        assert is_refused(read_user(Client(node)))
+
+
 def test_the_python_client_moves_to_the_next_url(folder, source):
     with Node(folder, "empty", QUICK + CONFIG + source.as_peer) as node:
         urls = [Client(node).url, Client(source).url]
@@ -84,7 +110,7 @@ def test_the_python_client_moves_to_the_next_url(folder, source):
         with rejoin.connect(urls, token=token_of("root")) as writer:
             writer.space("s")["written"] = 1
         assert source.ask("export", space="s", path="/written")["json"] == 1
-        assert node.ask("export", space="s")["json"] == {}
+        assert node.metric("rejoin_spaces_filling") == 1
 
 
 @pytest.mark.parametrize("spaces", [SPACE, '[[carry]]\nspaces = "*"\n'], ids=["listed", "carried"])

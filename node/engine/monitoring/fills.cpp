@@ -189,13 +189,21 @@ bool Fills::may_arrive(const std::string& space, Time now) const {
          });
 }
 
-FillState Fills::state(const std::string& space) {
+FillState Fills::serve(Fill& fill, FillClient client) {
+  fill.was_served_locally |= client == FillClient::local;
+  return FillState::serving;
+}
+
+FillState Fills::state(const std::string& space, FillClient client) {
   const Time now = time_now().monotonic;
   {
     const std::lock_guard guard(mutex_);
     const auto found = fills_.find(space);
-    if (found == fills_.end() ? !may_arrive(space, now) : !found->second.may_block) {
-      return FillState::serving;
+    if (found == fills_.end()) {
+      if (!may_arrive(space, now)) return FillState::serving;
+    } else if (Fill& fill = found->second;
+               !fill.may_block || (client == FillClient::local && fill.was_served_locally)) {
+      return serve(fill, client);
     }
   }
   const auto core = core_.read();
@@ -204,9 +212,11 @@ FillState Fills::state(const std::string& space) {
     return may_arrive(space, now) ? FillState::waiting : FillState::serving;
   }
   const Phase phase = advance(*core, space);
-  if (phase == Phase::serving) return FillState::serving;
+  const auto found = fills_.find(space);
+  if (found == fills_.end()) return FillState::serving;
+  if (phase == Phase::serving) return serve(found->second, client);
   // A report follows within a few anti-entropy rounds, and usually shows that nothing is missing.
-  const bool holds = phase == Phase::awaiting_report || now < fills_.at(space).hold_until;
+  const bool holds = phase == Phase::awaiting_report || now < found->second.hold_until;
   return holds ? FillState::waiting : FillState::filling;
 }
 

@@ -1,5 +1,5 @@
 // Tracks the spaces that started empty on this node, until they have caught up with a peer. The
-// HTTP and Redis listeners do not serve them while a reachable peer has data that they lack.
+// listeners do not serve them while a reachable peer has data that they lack.
 #pragma once
 
 #include <chrono>
@@ -35,7 +35,7 @@ class Fills {
   void save(const Core& core);
 
   // Without the core's lock. For a complete space, this is one lookup.
-  FillState state(const std::string& space);
+  FillState state(const std::string& space, FillClient client);
   std::vector<std::string> filling(const Core& core);  // those that are behind a reachable peer
   // Whether a space that the node started with is among them. Later ones do not affect readiness,
   // because a large new space would make all other nodes unready together.
@@ -49,6 +49,7 @@ class Fills {
     bool awaits_reports;  // a peer that has not reported yet may have the space
     bool was_behind = false;
     bool is_recorded = false;
+    bool was_served_locally = false;
     bool may_block = true;  // otherwise it serves until the next notice
     CatchUpGoals goals = {};
     SpacePin pin = {};  // once it was behind
@@ -57,6 +58,7 @@ class Fills {
 
   Fill& add(const std::string& space, bool awaits_reports);
   Phase advance(const Core& core, const std::string& space);
+  static FillState serve(Fill& fill, FillClient client);
   bool expects_peer(const CatchUpGoals::Progress& progress, Time now) const;
   bool may_arrive(const std::string& space, Time now) const;
   void record_if_partial(const Core& core, const std::string& space, Fill& fill);

@@ -82,7 +82,8 @@ class Admission {
     }
     if (!spans_databases()) return;
     for (const Database& database : instance_.databases) {
-      if (instance_.fill_state(database.name) != FillState::serving) fail_loading(database);
+      if (instance_.fill_state(database.name, FillClient::remote) != FillState::serving)
+        fail_loading(database);
     }
   }
 

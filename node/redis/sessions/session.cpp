@@ -65,7 +65,7 @@ class Session {
   Task<> serve() {
     while (!is_over()) {
       if (!client_.has_jobs() && has_input()) {
-        const FillState state = instance_.fill_state(client_.database->name);
+        const FillState state = instance_.fill_state(client_.database->name, FillClient::remote);
         if (state == FillState::waiting && !instance_.is_draining) {
           co_await connection_.next_event(steady_now() + fill_check_interval);
           continue;

@@ -115,7 +115,9 @@ Task<Reply> run_request(ClientSession& session, json& request) {
              "at most 10 s");
     }
     const Fields fields(request, command.request, {"request"}, {"command", "id"});
-    if (session.caller && uses_data(command) && command.takes("space")) {
+    // A local read with a causal token is a wait for that token, which ends with `timeout`.
+    const bool awaits_token = !session.caller && command.name == "read" && fields.has("after");
+    if (uses_data(command) && command.takes("space") && !awaits_token) {
       co_await session.require_filled(fields.text("space"));
     }
     Request running{session, fields, steady_now() + timeout};

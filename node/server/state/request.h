@@ -55,7 +55,7 @@ struct ClientSession {
     }
     return connection.on_pool(std::move(work));
   }
-  // Throws `busy` while a peer fills the space. The admin socket is exempt.
+  // Throws `busy` while a peer fills the space. A local client first waits for `default_timeout`.
   Task<> require_filled(const std::string& space) const;
 };
 

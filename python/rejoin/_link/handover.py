@@ -37,7 +37,8 @@ class Handover:
             if space["clock"]:
                 self._replicate(space["name"], "its writes")
         for space in self._spaces():
-            self._transfer_rights(space["name"])
+            if space["clock"]:  # reading an empty one would wait until it is filled
+                self._transfer_rights(space["name"])
         self._leave(self._ask("hello")["name"])
 
     def _spaces(self) -> Iterator[Json]:

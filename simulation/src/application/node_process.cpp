@@ -197,10 +197,9 @@ node::Server& NodeProcess::server() {
   node::Runtime& runtime = *runtime_;
   server_ = std::make_unique<node::Server>(
       handle(), runtime.options(),
-      node::Server::Engine{
-          [](const node::LogEntry&) {},
-          [&runtime](const std::string& space) { return runtime.fills().state(space); },
-          [](const node::ListenerHealth&) {}});
+      node::Server::Engine{[](const node::LogEntry&) {},
+                           std::bind_front(&node::Fills::state, &runtime.fills()),
+                           [](const node::ListenerHealth&) {}});
   server_->open_simulated(
       hash_bytes(host_.name() + ' ' + std::to_string(host_.life())).to_string());
   start_thread([this] { run_loop(); });
