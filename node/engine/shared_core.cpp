@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "engine/node_stopped.h"
+
 namespace rejoin::node {
 namespace {
 
@@ -129,6 +131,16 @@ Result<SharedCore::Reader> SharedCore::read_awake(const std::string& space) {
   if (Reader core = read(); core->note_use(space)) return core;
   REJOIN_TRY_ASSIGN(const SpacePin awake, pin(space));
   return read();
+}
+
+Result<std::vector<std::string>> SharedCore::run_stability_round(const std::string& space,
+                                                                 std::chrono::microseconds since) {
+  REJOIN_TRY_ASSIGN(const SpacePin awake, pin(space));
+  const Mover core = move(space);
+  if (core.is_closing()) return node_stopped(space);
+  auto awaited = core->run_stability_round(space, since, time_now());
+  core.publish(true);
+  return awaited;
 }
 
 Result<SpacePin> SharedCore::pin(const std::string& space) {

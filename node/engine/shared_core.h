@@ -7,6 +7,8 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <string>
+#include <vector>
 
 #include "base/disk_waits.h"
 #include "base/fair_mutex.h"
@@ -93,6 +95,8 @@ class SharedCore {
   // Wakes a dormant space, and holds no lock while it reads the disk. It returns null after a
   // failure, which Mover::wake() then reports.
   SpacePin wake_ahead(const std::string& space);
+  Result<std::vector<std::string>> run_stability_round(const std::string& space,
+                                                       std::chrono::microseconds since);
   // One question: gives a copy of the answer, and holds the lock for no longer.
   template <class Question, class... Arguments>
   auto ask(Question question, const Arguments&... arguments) const {

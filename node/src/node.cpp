@@ -24,6 +24,9 @@ Server::Engine engine_for_server(const std::shared_ptr<Runtime>& runtime) {
           [runtime](const std::string& space, FillClient client) {
             return runtime->fills().state(space, client);
           },
+          [runtime](const std::string& space, std::chrono::microseconds since) {
+            return runtime->core().run_stability_round(space, since);
+          },
           [runtime](ListenerHealth health) { runtime->listener_report().set(std::move(health)); }};
 }
 

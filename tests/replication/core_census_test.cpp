@@ -96,6 +96,43 @@ TEST_F(CoreCensus, waits_for_what_a_member_writes_that_is_cut_off) {
   expect_everywhere("aXf");
 }
 
+// The members that a round on request still waits for, when it is complete or `within` has passed.
+std::vector<std::string> awaited_by_round(World& w, const std::string& at, microseconds within) {
+  const microseconds since = w.now_of(at).monotonic;
+  std::vector<std::string> awaited;
+  w.run_until(
+      [&] {
+        awaited = *w.core(at).run_stability_round("s", since, w.now_of(at));
+        w.drain(at);
+        return awaited.empty();
+      },
+      within);
+  return awaited;
+}
+
+TEST_F(CoreCensus, a_requested_round_waits_for_an_indirect_member_and_brings_its_writes) {
+  forget_after = defaults::forget_after;
+  start_line();
+  ASSERT_TRUE(awaited_by_round(w, "a", seconds(10)).empty());
+  w.isolate("c");
+  insert("c", 3, "X");
+  insert("a", 0, "Y");
+  EXPECT_EQ(awaited_by_round(w, "a", seconds(30)), std::vector<std::string>{"c"});
+  w.heal();
+  ASSERT_TRUE(awaited_by_round(w, "a", seconds(30)).empty());
+  for (const char* name : {"a", "c"})
+    EXPECT_EQ(w.document(name).root().text("t").to_string(), "YabcXdef");
+}
+
+TEST_F(CoreCensus, requested_rounds_cross_an_overlay_and_do_not_shorten_the_grace_period) {
+  forget_after = minutes(10);
+  start_overlay(16);
+  erase_middle();
+  for (const char* at : {"a", "p", "a"}) ASSERT_TRUE(awaited_by_round(w, at, seconds(10)).empty());
+  EXPECT_EQ(have_forgotten(), 0u);
+  EXPECT_TRUE(all_forget(minutes(20)));
+}
+
 TEST_F(CoreCensus, members_need_never_be_connected_all_at_once) {
   start_line();
   w.isolate("b");

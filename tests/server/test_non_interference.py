@@ -159,6 +159,7 @@ class World:
         yield "best_node", {"session": "mine"}
         for command in ["token", "erasures", "open", "close_space", "watch"]:
             yield command, space
+        yield "wait_members", space | {"never": "runs"}
         yield "export", {"space": "other"}
         yield "wait_token", {"token": token}
         yield "wait_receipt", space | {"token": token, "wait": {"durable": True}}

@@ -1,5 +1,6 @@
 // What the core does for attachments: it routes their messages and reports causal stability.
 #include "core_impl.h"
+#include "replica/rounds.h"
 #include "replica/schedule.h"
 
 namespace rejoin::node {
@@ -70,6 +71,21 @@ void Core::set_stability_mark(const std::string& name, Now now) {
     step.replica.garbage.mark = step.document.clock();
     schedule::collection(step);
   });
+}
+
+Result<std::vector<std::string>> Core::run_stability_round(const std::string& name,
+                                                           std::chrono::microseconds since,
+                                                           Now now) {
+  impl_->context.now = now;
+  OpenSpace* space = impl_->try_wake(name);
+  if (space == nullptr) return impl_->not_open(name);
+  if (!impl_->members.roster.self) {
+    return make_error(ErrorCode::invalid_argument,
+                      "only a member can wait for all members, and this node is not one", name);
+  }
+  std::vector<std::string> awaited;
+  impl_->driver.run(*space, [&](Step& step) { awaited = rounds::run_since(step, since); });
+  return awaited;
 }
 
 bool Core::is_mark_stable(const std::string& name) const {

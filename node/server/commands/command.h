@@ -34,7 +34,8 @@ struct Command {
   const Field* takes(std::string_view field) const { return request.find(field); }
   bool only_reads() const {
     return needs <= Needs::read || name == "devices" || name == "held" || name == "status" ||
-           name == "attachment_devices" || (needs == Needs::operate && request.fields().empty());
+           name == "attachment_devices" || name == "wait_members" ||
+           (needs == Needs::operate && request.fields().empty());
   }
 };
 

@@ -210,6 +210,22 @@ json list_members_and_changes(Request& request) {
           {"changes", std::move(changes)}};
 }
 
+Response wait_for_members(Request& request) {
+  constexpr std::chrono::milliseconds poll_interval{50};
+  const ClientSession& session = request.session;
+  const auto run_round = [&, since = time_now().monotonic] {
+    return session.server.run_stability_round(request.space().name(), since);
+  };
+  for (;;) {
+    auto outcome = co_await session.connection.on_pool(run_round);
+    const std::vector<std::string> absent = require(std::move(outcome));
+    if (absent.empty() || steady_now() >= request.deadline || session.is_abandoned())
+      co_return json{{"absent", absent}, {"token", request.space().token().to_string()}};
+    if (session.is_cut_short()) refuse(ErrorCode::closed, stopping_message);
+    co_await session.sleep_until(steady_now() + poll_interval);
+  }
+}
+
 json rank_nodes(Request& request) {
   const std::string& session = request.fields.text("session");
   if (session.empty()) refuse(ErrorCode::invalid_argument, "\"session\" must not be empty");
@@ -269,6 +285,9 @@ std::vector<Command> node_commands() {
        "all_members: [member], members: [member], current: boolean, "
        "changes: [{time_ms: integer, name: text, what: text}], devices: <integer>",
        blocking<list_members_and_changes>},
+      {"wait_members", Needs::operate,
+       "Wait until all members have this node's writes, and it has theirs",
+       "space: text, " + declared::timeout, "absent: [text], token: token", wait_for_members},
       {"best_node", Needs::token, "Rank the nodes by their affinity for a session",
        "session: text, region?: text", "nodes: [{name: text, region: text}]", blocking<rank_nodes>},
       {"remove_member", Needs::everything, "Remove a member from the cluster",

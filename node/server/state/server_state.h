@@ -28,6 +28,8 @@ class ServerState {
   struct Engine {
     std::function<void(LogEntry)> log;
     FillCheck fill_state;
+    std::function<Result<std::vector<std::string>>(const std::string&, std::chrono::microseconds)>
+        run_stability_round;
     std::function<void(ListenerHealth)> report_health;
   };
 
@@ -43,6 +45,10 @@ class ServerState {
   AccessTokens& tokens() { return tokens_; }
   const Credentials& credentials() const { return credentials_; }
   const FillCheck& fill_check() const { return engine_.fill_state; }
+  // See Core::run_stability_round(). It may block.
+  auto run_stability_round(const std::string& space, std::chrono::microseconds since) const {
+    return engine_.run_stability_round(space, since);
+  }
   SlowJobs& slow_jobs() { return slow_jobs_; }
   Uploads& uploads() { return uploads_; }
   // These are empty without that server.

@@ -35,6 +35,7 @@ READS = frozenset(
         "threads",
         "token",
         "traffic",
+        "wait_members",
         "wait_receipt",
         "wait_token",
         "watch",

@@ -63,8 +63,8 @@ class Requests:
         """The name of the node that serves the requests now. A failover changes it."""
         return str((yield {"command": "hello"})["name"])
 
-    def catch_up(self, timeout_ms: int) -> Steps[list[str]]:
-        """Waits until the peers have what is here, and what they had by then is here.
+    def catch_up(self, timeout_ms: int, members_timeout_ms: int) -> Steps[list[str]]:
+        """Waits until the members have what is here, and what they had by then is here.
 
         Gives the names of the members with which that has failed.
         """
@@ -75,7 +75,8 @@ class Requests:
         yield {"command": "token", "space": self.space}  # opens it after a restart
         here = yield from space_status(self.space)
         names = {each["name"] for each in members}  # a node that has left is still listed as a peer
-        for name in (p["name"] for p in here["peers"] if p["carries"] and p["name"] in names):
+        replicas = [p["name"] for p in here["peers"] if p["carries"] and p["name"] in names]
+        for name in replicas:
             try:
                 yield {**wait, "token": here["token"], "wait": {"peer": name}}
                 now = yield from space_status(self.space)
@@ -91,7 +92,16 @@ class Requests:
                         yield {**wait, "dot": dot, "wait": {"durable": True}}
             except rejoin.Timeout:
                 return [name]
-        return []
+        # Other members can have received the space only through these peers.
+        if not replicas or names <= {here["node"], *(peer["name"] for peer in here["peers"])}:
+            return []
+        try:
+            answer = yield {**wait, "command": "wait_members", "timeout_ms": members_timeout_ms}
+        except rejoin.InvalidArgument:
+            raise rejoin.Unavailable(
+                "nothing was pruned, because this node is not a member; prune on a member"
+            ) from None
+        return list(answer["absent"])
 
 
 def small_batches(parts: Iterable[T]) -> Iterator[list[T]]:

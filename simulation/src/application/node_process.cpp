@@ -199,6 +199,7 @@ node::Server& NodeProcess::server() {
       handle(), runtime.options(),
       node::Server::Engine{[](const node::LogEntry&) {},
                            std::bind_front(&node::Fills::state, &runtime.fills()),
+                           std::bind_front(&node::SharedCore::run_stability_round, &runtime.core()),
                            [](const node::ListenerHealth&) {}});
   server_->open_simulated(
       hash_bytes(host_.name() + ' ' + std::to_string(host_.life())).to_string());

@@ -4,7 +4,7 @@ import { connect, Timeout } from "rejoin";
 import { RejoinSaver } from "rejoin/langgraph";
 import { expect, test } from "vitest";
 import { assistant, compileBoth, say, State, texts, thread } from "../support/graphs.js";
-import { token, waitUntil } from "../support/node.js";
+import { Node, token, waitUntil } from "../support/node.js";
 import { useRegions } from "../support/regions.js";
 
 const regions = useRegions();
@@ -176,6 +176,25 @@ test("prune refuses during a partition, and spares unmerged branches", async () 
   await regions.heal();
   await a.checkpointer.prune(["ada/1"]);
   expect((await say(a, "1")).topics).toEqual(["0", "a", "b", "1"]);
+});
+
+test("prune waits for a member that is not a peer", async ({ onTestFinished }) => {
+  const nodes = await Promise.all(["hub", "a", "b"].map((name) => Node.start(name)));
+  onTestFinished(() => Promise.all(nodes.map((node) => node.remove())));
+  const [hub, a, b] = nodes;
+  await Promise.all([a.dial(hub), b.dial(hub)]);
+  const body = JSON.stringify({ space: "s", timeout_ms: 1000 });
+  const impatient = (url, init) => fetch(url, url.endsWith("/wait_members") ? { ...init, body } : init);
+  const [, space] = await Promise.all(nodes.map((node) => connect(node.url, { token }).open("s")));
+  const graph = compile(space);
+  await say(graph, "0");
+  await waitUntil(async () => (await a.admin("members")).all_members.length === 3);
+  await b.admin("link", { peer: "hub", up: false });
+  const refusing = compile(connect(a.url, { token, fetch: impatient }).space("s")).checkpointer;
+  await expect(refusing.prune(["ada/1"])).rejects.toThrow(/b does not respond/);
+  await b.admin("link", { peer: "hub", up: true });
+  await graph.checkpointer.prune(["ada/1"]);
+  expect(await idsOf(graph.checkpointer)).toHaveLength(1);
 });
 
 test("prune refuses behind a load balancer", async () => {

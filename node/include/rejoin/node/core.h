@@ -649,6 +649,11 @@ class Core {
   // `forget_after`, and no write that is concurrent with it can still arrive.
   void set_stability_mark(const std::string& space, Now now);
   bool is_mark_stable(const std::string& space) const;
+  // Starts a stability round unless one is running. Call it again until it returns no awaited
+  // members: then all store what was here at the monotonic time `since`, and their writes until
+  // then are here. `invalid_argument` if this node is not a member.
+  Result<std::vector<std::string>> run_stability_round(const std::string& space,
+                                                       std::chrono::microseconds since, Now now);
 
   // ---- Devices ----
 

@@ -227,6 +227,22 @@ void want(Step& step, Micros when) {
     schedule::round_by(step, std::max(round.wanted_at, step.now() + Micros{1}));
 }
 
+std::vector<std::string> run_since(Step& step, Micros since) {
+  Replica::Round& round = step.replica.round;
+  const Roster& members = roster(step);
+  if (round.result && round.result->confirmed_at >= since) return {};
+  if (round.tally.is_over() && round.number < transport::census_number_max)
+    enter(step, round.number + 1);
+  std::vector<std::string> awaited;
+  for (std::size_t place = 0; place < members.names.size(); ++place) {
+    if (round.tally.waits_for(place)) awaited.push_back(members.names[place]);
+  }
+  if (!awaited.empty()) return awaited;
+  awaited = members.names;  // between two phases
+  std::erase(awaited, step.options().name);
+  return awaited;
+}
+
 void on_tally(Step& step, const Peer& peer, transport::Census& message) {
   Progress::Round& link = step.progress(peer).round;
   link.number = message.number;

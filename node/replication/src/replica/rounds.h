@@ -21,6 +21,8 @@ namespace rejoin::node::rounds {
 
 // A round is to start at `when`, or as soon after as the last one allows; `never`: none is.
 void want(Step& step, Micros when);
+// Core::run_stability_round(). This node must be a member.
+std::vector<std::string> run_since(Step& step, Micros since);
 void on_tally(Step& step, const Peer& peer, transport::Census& message);
 void on_absence(Step& step, const Peer& peer);  // this node answers for a peer without the space
 void on_contact(Step& step, const Peer& peer);  // the round may have waited for it

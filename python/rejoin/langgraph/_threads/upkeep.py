@@ -27,6 +27,7 @@ from rejoin.langgraph._threads.reading import Reader, Whole, actual_ends, refs_i
 from rejoin.langgraph._threads.writing import Writer
 
 _PEER_TIMEOUT_MS = 5000
+_MEMBERS_TIMEOUT_MS = 30_000  # a stability round crosses the cluster three times
 _THREADS_PER_READ = 200
 
 
@@ -99,7 +100,7 @@ def prune(reader: Reader, threads: Sequence[str], strategy: str) -> Steps[None]:
         raise rejoin.InvalidArgument(
             f'strategy must be "keep_latest" or "delete", not {strategy!r}'
         )
-    if threads and (absent := (yield from reader.requests.catch_up(_PEER_TIMEOUT_MS))):
+    if threads and (absent := (yield from _catch_up(reader))):
         raise rejoin.Timeout(
             f"nothing was pruned: {', '.join(absent)} does not respond and may have branches that"
             " need the older checkpoints; retry when it is reachable, or remove it from the cluster"
@@ -112,6 +113,10 @@ def prune(reader: Reader, threads: Sequence[str], strategy: str) -> Steps[None]:
         live = [key for key in ends if parts_of(key)[0] not in finished]
         yield from _drop(reader, thread, whole, records, records.keys() - _needed(records, live))
     yield from _sweep(reader, threads)
+
+
+def _catch_up(reader: Reader) -> Steps[list[str]]:
+    return reader.requests.catch_up(_PEER_TIMEOUT_MS, _MEMBERS_TIMEOUT_MS)
 
 
 def _ids(ids: Sequence[str]) -> list[str]:
@@ -215,7 +220,7 @@ def _sweep(reader: Reader, threads: Sequence[str]) -> Steps[None]:
         if names := _unused(reader, (yield from reader.whole(thread))):
             unused[thread] = names
     try:
-        if not unused or (yield from reader.requests.catch_up(_PEER_TIMEOUT_MS)):
+        if not unused or (yield from _catch_up(reader)):
             return
     except (rejoin.Forbidden, rejoin.Unavailable):  # over HTTP, the peers' state may be unknown
         return

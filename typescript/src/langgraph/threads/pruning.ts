@@ -24,6 +24,7 @@ import type { Reader } from "./reader.js";
 import { namesIn } from "./values.js";
 
 const peerTimeoutMs = 5000;
+const membersTimeoutMs = 30_000; // a stability round crosses the cluster three times
 
 type Records = Map<string, Stored & { decoded: CheckpointMetadata | undefined }>;
 
@@ -163,7 +164,7 @@ async function removeAll(space: Space, paths: Paths, places: string[], condition
   }
 }
 
-/** Waits until the peers have this node's writes, and this node has theirs. Returns the members that failed. */
+/** Waits until the members have this node's writes, and this node has theirs. Returns the members that failed. */
 async function catchUp(space: Space): Promise<string[]> {
   const { all_members: members } = await space.client.call("members", {});
   const absent = members.filter(({ life }) => life === "dead" || life === "suspected");
@@ -178,7 +179,8 @@ async function catchUp(space: Space): Promise<string[]> {
   await space.token(); // opens it after a restart
   const here = await status();
   // A node that has left is still listed as a peer.
-  for (const { name } of here.peers.filter((peer) => peer.carries && members.some((m) => m.name === peer.name))) {
+  const replicas = here.peers.filter((peer) => peer.carries && members.some((m) => m.name === peer.name));
+  for (const { name } of replicas) {
     try {
       await space.call("wait_receipt", { token: here.token, wait: { peer: name }, timeout_ms: peerTimeoutMs });
       const now = await status();
@@ -192,5 +194,13 @@ async function catchUp(space: Space): Promise<string[]> {
       throw error;
     }
   }
-  return [];
+  // Other members can have received the space only through these peers.
+  const isDirect = (name: string): boolean => name === node || here.peers.some((peer) => peer.name === name);
+  if (!replicas.length || members.every(({ name }) => isDirect(name))) return [];
+  try {
+    return (await space.call("wait_members", { timeout_ms: membersTimeoutMs })).absent;
+  } catch (error) {
+    if (!hasCode(error, "invalid_argument")) throw error;
+    throw new Unavailable("unavailable", "nothing was pruned, because this node is not a member; prune on a member");
+  }
 }
