@@ -1,8 +1,12 @@
 #include "attachments/catalog.h"
 
 #include <algorithm>
+#include <iterator>
+#include <map>
 
 #include "rejoin/crdt/hash.h"
+#include "rejoin/crdt/reserved.h"
+#include "rejoin/crdt/types/map_walk.h"
 #include "rejoin/crdt/value_scan.h"
 
 namespace rejoin::node::attachments {
@@ -12,6 +16,9 @@ constexpr std::string_view holders_field = "holders";
 constexpr std::string_view used_field = "used";
 constexpr std::string_view erased_field = "erased";
 constexpr std::string_view required_field = "required";
+constexpr std::string_view places_field = "places";
+constexpr std::size_t place_step_digits = 16;
+constexpr std::size_t former_references_page = 256;  // entries
 
 MapRef entry_in(Transaction& transaction, const Reference& reference) {
   return transaction.root().map(attachments_map).map(file_name(reference));
@@ -24,6 +31,56 @@ Path entry_path(const Reference& reference) {
 bool is_within(const Document& document, const Path& path, const Clock& clock) {
   return std::ranges::all_of(document.origins(path),
                              [&](const Origin& origin) { return clock.includes(origin.first); });
+}
+
+// The place of a path begins with the places of its ancestors. It ends with the first step that is
+// not a map, because nothing below that can be erased separately.
+std::string hashed_place(const Path& path) {
+  std::string place;
+  for (const Step& step : path.steps()) {
+    const std::string input =
+        place + static_cast<char>(step.type) + std::string(step.key.contents());
+    place += sha256(input).to_string().substr(0, place_step_digits);
+    if (step.type != Type::map) break;
+  }
+  return place;
+}
+
+// Keeps distant places, so that many writes to one subtree do not displace the record of another.
+void trim_places(Places& places) {
+  while (places.size() > places_max) {
+    auto most_similar = places.begin();
+    std::ptrdiff_t longest = 0;
+    for (auto place = places.begin(); std::next(place) != places.end(); ++place) {
+      const auto shared = std::ranges::mismatch(*place, *std::next(place)).in1 - place->begin();
+      if (shared <= longest) continue;
+      longest = shared;
+      most_similar = place;
+    }
+    places.erase(most_similar);
+  }
+}
+
+Places recorded_places(const MapView& root, const Reference& reference) {
+  Places places;
+  const SetView stored = root.map(attachments_map).map(file_name(reference)).set(places_field);
+  for (const Value& place : stored.elements()) places.emplace(place.contents());
+  return places;
+}
+
+Status change_places(Transaction& transaction, const Reference& reference,
+                     const std::function<void(Places&)>& change) {
+  const Places before = recorded_places(transaction.root(), reference);
+  Places after = before;
+  change(after);
+  SetRef stored = entry_in(transaction, reference).set(places_field);
+  for (const std::string& place : before) {
+    if (!after.contains(place)) REJOIN_TRY(stored.remove(Value(place)));
+  }
+  for (const std::string& place : after) {
+    if (!before.contains(place)) REJOIN_TRY(stored.add(Value(place)));
+  }
+  return {};
 }
 
 }  // namespace
@@ -87,13 +144,48 @@ Status remove_entry(Transaction& transaction, const Reference& reference) {
   return transaction.root().map(attachments_map).remove(file_name(reference), Type::map);
 }
 
+void add_place(Places& places, const Path& path) {
+  if (is_hidden(path.steps())) return;
+  places.insert(hashed_place(path));
+  trim_places(places);
+}
+
+bool lacks_places(const Document& document, const Reference& reference, const Places& places) {
+  const Places recorded = recorded_places(document.root(), reference);
+  return recorded.size() < places_max && !std::ranges::includes(recorded, places) &&
+         document.exists(entry_path(reference));
+}
+
+Status record_places(Transaction& transaction, const Reference& reference, const Places& places) {
+  return change_places(transaction, reference, [&](Places& recorded) {
+    recorded.insert(places.begin(), places.end());
+    trim_places(recorded);
+  });
+}
+
+void find_written_references(const Written& write,
+                             const std::function<void(const Reference&)>& visit) {
+  find_references(write.text, visit);
+  for (const Value& value : write.values) find_references(value.contents(), visit);
+  for (const Step& step : write.path.steps()) find_references(step.key.contents(), visit);
+}
+
 void renew_references(const Event& event, const std::function<void(const Renewal&)>& commit) {
-  std::set<Reference> references;
-  find_references(event.encoded(), [&](const Reference& found) { references.insert(found); });
+  bool has_references = false;
+  find_references(event.encoded(), [&](const Reference& /*found*/) { has_references = true; });
+  if (!has_references) return;
+  std::map<Reference, Places> references;
+  for (const Written& write : writes_of(event)) {
+    // The path of a removal can contain a reference. A renewal would undo its erasure.
+    if (write.kind == Written::Kind::remove || write.kind == Written::Kind::remove_below) continue;
+    find_written_references(
+        write, [&](const Reference& found) { add_place(references[found], write.path); });
+  }
   if (references.empty()) return;
   const auto renew = [&](Transaction& transaction) -> Status {
-    for (const Reference& reference : references) {
-      if (Status renewed = renew_entry(transaction, reference); !renewed) return renewed;
+    for (const auto& [reference, places] : references) {
+      REJOIN_TRY(renew_entry(transaction, reference));
+      REJOIN_TRY(record_places(transaction, reference, places));
     }
     return {};
   };
@@ -108,10 +200,32 @@ void collect_references(const Document& document, const Path& path, std::set<Ref
   for (ValueScan scan(path); !scan.is_done();) scan.step(document, note);
 }
 
-Status mark_erased(Transaction& transaction, const std::set<Reference>& references) {
+std::optional<std::string> collect_former_references(const Document& document, const Path& path,
+                                                     const std::string& from,
+                                                     std::set<Reference>& into) {
+  const std::string erased = hashed_place(path);
+  const std::vector<Child> page =
+      children_from(document.root().map(attachments_map), "", from, former_references_page);
+  for (const Child& child : page) {
+    const std::optional<Reference> reference = parse_file_name(child.name);
+    if (!reference) continue;
+    if (std::ranges::any_of(recorded_places(document.root(), *reference),
+                            [&](const std::string& place) { return place.starts_with(erased); })) {
+      into.insert(*reference);
+    }
+  }
+  if (page.size() < former_references_page) return std::nullopt;
+  return page.back().name + '\0';
+}
+
+Status mark_erased(Transaction& transaction, const std::set<Reference>& references,
+                   const Path& path) {
+  const std::string erased = hashed_place(path);
   for (const Reference& reference : references) {
-    Status marked = entry_in(transaction, reference).flag(erased_field).set(true);
-    if (!marked) return marked;
+    REJOIN_TRY(entry_in(transaction, reference).flag(erased_field).set(true));
+    REJOIN_TRY(change_places(transaction, reference, [&](Places& recorded) {
+      std::erase_if(recorded, [&](const std::string& place) { return place.starts_with(erased); });
+    }));
   }
   return {};
 }

@@ -128,17 +128,43 @@ Status Collector::begin_pass() {
 
 Status Collector::scan_some(Pass& pass) {
   Slice& slice = pass.round.slice;
-  const auto mark = [&](std::string_view bytes) {
-    find_references(bytes,
-                    [&](const Reference& found) { slice.mark_referenced(attachment_id(found)); });
+  std::map<Reference, Places> places;
+  const auto mark = [&](std::string_view bytes, const ValueScan::CellPath& path) {
+    find_references(bytes, [&](const Reference& found) {
+      const Digest id = attachment_id(found);
+      slice.mark_referenced(id);
+      if (pass.renews_candidates && slice.covers(id) &&
+          places.size() < holdings_.limits().working_set) {
+        add_place(places[found], path());
+      }
+    });
   };
   ValueScan& scan = pass.round.scan;
   REJOIN_TRY(holdings_.read([&](const Document& document) { scan.step(document, mark); }));
+  warn("cannot record the paths of attachments: ", record_missing_places(std::move(places)));
   if (!scan.is_done()) return {};
   if (pass.renews_candidates)
     candidates_.for_each([&](const Digest& id) { slice.mark_candidate(id); });
   slice.seal();
   return {};
+}
+
+// For references whose commit recorded no place: those in stores of earlier releases, and those
+// that were assembled by several edits of a text.
+Status Collector::record_missing_places(std::map<Reference, Places> found) const {
+  for (auto one = found.begin(); one != found.end();) {
+    bool is_missing = false;
+    REJOIN_TRY(holdings_.read([&](const Document& document) {
+      is_missing = lacks_places(document, one->first, one->second);
+    }));
+    one = is_missing ? std::next(one) : found.erase(one);
+  }
+  if (found.empty()) return {};
+  return holdings_.write([&](Transaction& transaction) -> Status {
+    for (const auto& [reference, places] : found)
+      REJOIN_TRY(record_places(transaction, reference, places));
+    return {};
+  });
 }
 
 Status Collector::sweep_some(Pass& pass) {

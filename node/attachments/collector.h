@@ -2,6 +2,7 @@
 // "Garbage collection").
 #pragma once
 
+#include <map>
 #include <optional>
 
 #include "attachments/candidates.h"
@@ -64,6 +65,7 @@ class Collector {
   Status resume();
   Status begin_pass();
   Status scan_some(Pass& pass);
+  Status record_missing_places(std::map<Reference, Places> found) const;
   Status sweep_some(Pass& pass);
   Status sweep(Pass& pass, const Reference& reference);
   Status delete_if_erased(const Pass& pass, const Reference& reference);

@@ -34,6 +34,12 @@ Result<Runtime::EraseCommit> Runtime::erase(const Space& handle, const Path& pat
   const std::string& space = handle.name();
   auto former = attachments_.former_references(handle, path);
   if (!former) return former.error();
+  for (std::optional<std::string> page = ""; page;) {
+    const std::string from = *page;
+    REJOIN_TRY(read(space, [&](const Document& document) {
+      page = attachments::collect_former_references(document, path, from, *former);
+    }));
+  }
   EraseCommit outcome;
   auto committed = transact_in_core(space, author, note, [&](Transaction& transaction) -> Status {
     const Document& document = core_.locked().document(space);
@@ -42,7 +48,7 @@ Result<Runtime::EraseCommit> Runtime::erase(const Space& handle, const Path& pat
                            {{}, time_now().wall_millis, author, note, {}, {}});
     if (!id) return id.error();
     outcome.id = *std::move(id);
-    return attachments::mark_erased(transaction, *former);
+    return attachments::mark_erased(transaction, *former, path);
   });
   if (!committed) return committed.error();
   outcome.committed = *std::move(committed);

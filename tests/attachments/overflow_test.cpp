@@ -111,7 +111,7 @@ TEST_F(Overflow, the_candidates_are_stored_in_the_format_of_0_2_0) {
 TEST_F(Overflow, an_erasure_ends_only_when_all_its_content_is_deleted) {
   const std::vector<Reference> referenced = refer_to_every_other();
   ASSERT_TRUE(run_until([&] { return !space->is_erasing(); }));
-  change_each([](Transaction& t, const Reference& one) { return mark_erased(t, {one}); });
+  change_each([](Transaction& t, const Reference& one) { return mark_erased(t, {one}, Path()); });
   ASSERT_TRUE(run_until([&] { return !space->is_erasing(); }, seconds(5)));
   EXPECT_EQ(copies(), referenced);
 }

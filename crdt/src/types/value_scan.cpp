@@ -11,7 +11,7 @@ namespace rejoin {
 
 class ValueScan::Page {
  public:
-  Page(Store& store, const Visitor& visit, std::string_view skipped)
+  Page(Store& store, const PathVisitor& visit, std::string_view skipped)
       : store_(store), visit_(visit), skipped_(skipped) {}
 
   // Returns the positions that are left at and below `at`.
@@ -65,20 +65,22 @@ class ValueScan::Page {
   void scan_child(const Path& parent, NodeIndex child) {
     if (parent.is_root() && !skipped_.empty() && name_of(child) == skipped_) return;
     if (!is_large(child)) return scan_subtree(child);
-    visit_(name_of(child));
+    cell_ = child;
+    visit_(name_of(child), cell_path_);
     left_.push_back({parent.map(name_of(child))});
   }
 
   void scan_subtree(NodeIndex index) {
     if (store_.tree.node(index).live == 0) return;
+    cell_ = index;
     scan_cell(store_.tree.node(index));
     store_.tree.for_each_child(index, [&](NodeIndex child) { scan_subtree(child); });
   }
 
   void scan_cell(const Node& node) {
-    visit_(node.key.contents());
+    visit_(node.key.contents(), cell_path_);
     if (const auto* entries = std::get_if<Entries>(&node.cell)) {
-      for (const Entry& entry : *entries) visit_(entry.value.contents());
+      for (const Entry& entry : *entries) visit_(entry.value.contents(), cell_path_);
     }
     std::string text;
     with_existing_sequence(node, [&](const auto& sequence) {
@@ -87,20 +89,22 @@ class ValueScan::Page {
                                           SegmentCache::Mode::streaming);
       sequence.stream_pieces([&](const auto& piece) {
         if constexpr (requires { piece.content[0].is_null(); }) {
-          for (const Value& value : piece.content) visit_(value.contents());
+          for (const Value& value : piece.content) visit_(value.contents(), cell_path_);
         } else {
           text += std::string_view(piece.content);
           if (text.size() < text_part_bytes) return;
-          visit_(text);
+          visit_(text, cell_path_);
           text.erase(0, text.size() - text_overlap_bytes);
         }
       });
     });
-    if (!text.empty()) visit_(text);
+    if (!text.empty()) visit_(text, cell_path_);
   }
 
   Store& store_;
-  const Visitor& visit_;
+  const PathVisitor& visit_;
+  NodeIndex cell_ = no_node;  // that is being visited
+  const CellPath cell_path_ = [this] { return store_.tree.path_of(cell_); };
   std::string_view skipped_;
   std::vector<Position> left_;
 };
@@ -109,6 +113,10 @@ ValueScan::ValueScan(Path top, std::string skipped)
     : pending_{{std::move(top)}}, skipped_(std::move(skipped)) {}
 
 void ValueScan::step(const Document& document, const Visitor& visit) {
+  step(document, [&](std::string_view bytes, const CellPath& /*path*/) { visit(bytes); });
+}
+
+void ValueScan::step(const Document& document, const PathVisitor& visit) {
   if (pending_.empty()) return;
   Store& store = *ViewAccess::store(document.root());
   store.writes.settle();

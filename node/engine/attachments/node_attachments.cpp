@@ -204,15 +204,10 @@ Result<std::set<attachments::Reference>> NodeAttachments::former_references(
   if (!pin) return references;
   const Result<SpaceHistory> history = space.open_history();
   if (!history) return references;
-  const auto note = [&](std::string_view bytes) {
-    attachments::find_references(bytes, [&](const auto& found) { references.insert(found); });
-  };
+  const auto note = [&](const attachments::Reference& found) { references.insert(found); };
   const Status read = history->for_each_event({&path, 1}, [&](const EventPtr& event) {
     for (const Written& write : writes_near(*event, path)) {
-      if (!write.path.starts_with(path)) continue;
-      note(write.text);
-      for (const Value& value : write.values) note(value.contents());
-      for (const Step& step : write.path.steps()) note(step.key.contents());
+      if (write.path.starts_with(path)) attachments::find_written_references(write, note);
     }
     return true;
   });

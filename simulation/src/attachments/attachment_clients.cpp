@@ -44,7 +44,9 @@ attached::Limits random_limits(Random random) {
 
 AttachmentClients::AttachmentClients(Cluster& cluster,
                                      const std::vector<std::unique_ptr<Host>>& hosts, Random random)
-    : cluster_(cluster), random_(random) {
+    : cluster_(cluster),
+      random_(random),
+      erases_former_references_(random_.fork(hosts.size()).below(4) == 0) {
   nodes_.reserve(hosts.size());
   for (const std::unique_ptr<Host>& host : hosts) {
     const node::AttachmentRule rule{.on_demand = random_.coin(),
@@ -99,9 +101,9 @@ void AttachmentClients::act() {
 // A reference counts anywhere within a value.
 Status AttachmentClients::store(MapRef root, const Reference& reference) {
   const std::string text = "[\"" + reference.to_string() + "\"]";
-  return root.map("slots")
-      .reg(std::to_string(random_.below(reference_slots)))
-      .set(random_.coin() ? Value(text) : Value::bytes(text));
+  const std::string slot = std::to_string(random_.below(reference_slots));
+  contents_.at(reference).slots.insert(slot);
+  return root.map("slots").reg(slot).set(random_.coin() ? Value(text) : Value::bytes(text));
 }
 
 void AttachmentClients::upload(AttachmentNode& node) {
@@ -128,15 +130,37 @@ void AttachmentClients::upload(AttachmentNode& node) {
 void AttachmentClients::change_reference(AttachmentNode& node, const std::string& slot,
                                          const Reference& reference) {
   const std::uint64_t kind = random_.below(20);
-  if (kind == 0) contents_.at(reference).may_be_lost = true;
+  if (kind == 0) return erase(node, slot, reference);
   (void)node.transact([&](Transaction& transaction) -> Status {
     if (kind < 16) {
       if (Status removed = transaction.root().map("slots").remove(slot, Type::reg); !removed) {
         return removed;
       }
     }
-    if (kind == 0) return attached::mark_erased(transaction, {reference});
     return kind < 8 ? Status() : store(transaction.root(), reference);
+  });
+}
+
+void AttachmentClients::erase(AttachmentNode& node, const std::string& slot,
+                              const Reference& reference) {
+  const Path path = Path().map("slots").child(Type::reg, Value(slot));
+  std::set<Reference> erased = {reference};
+  node.with_space([&](attached::SpaceSync& space) {
+    (void)space.holdings().read([&](const Document& document) {
+      for (std::optional<std::string> page = ""; page && erases_former_references_;)
+        page = attached::collect_former_references(document, path, *page, erased);
+    });
+  });
+  for (const Reference& one : erased) {
+    Content& content = contents_.at(one);
+    content.may_be_lost = true;
+    if (content.slots.contains(slot)) continue;
+    cluster_.fail(Promise::durability,
+                  "an erasure covers the unrelated " + attached::describe(one));
+  }
+  (void)node.transact([&](Transaction& transaction) -> Status {
+    REJOIN_TRY(transaction.root().map("slots").remove(slot, Type::reg));
+    return attached::mark_erased(transaction, erased, path);
   });
 }
 

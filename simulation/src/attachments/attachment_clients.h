@@ -33,11 +33,13 @@ class AttachmentClients {
     bool may_be_lost = false;
     bool was_damaged = false;
     std::set<NodeIndex> final_readers = {};
+    std::set<std::string> slots = {};  // that have ever referred to it
   };
 
   void act();
   void upload(AttachmentNode& node);
   void change_reference(AttachmentNode& node, const std::string& slot, const Reference& reference);
+  void erase(AttachmentNode& node, const std::string& slot, const Reference& reference);
   bool read(AttachmentNode& node, const Reference& reference);
   void damage(AttachmentNode& node, const Reference& reference);
   Status store(MapRef root, const Reference& reference);
@@ -50,6 +52,8 @@ class AttachmentClients {
 
   Cluster& cluster_;
   Random random_;
+  // Only in some runs, because little content then remains that must not be lost.
+  bool erases_former_references_;
   std::vector<std::unique_ptr<AttachmentNode>> nodes_;
   std::map<Reference, Content> contents_;
   std::uint64_t uploads_ = 0;

@@ -15,6 +15,9 @@ namespace rejoin {
 class ValueScan {
  public:
   using Visitor = std::function<void(std::string_view)>;
+  // Returns the path of the cell that is being visited. It is valid only during the visit.
+  using CellPath = std::function<Path()>;
+  using PathVisitor = std::function<void(std::string_view, const CellPath&)>;
 
   // Scans `top` and everything below it, except the child of the root with the name `skipped`.
   explicit ValueScan(Path top = {}, std::string skipped = {});
@@ -22,6 +25,7 @@ class ValueScan {
   bool is_done() const { return pending_.empty(); }
   // Visits a few hundred children of one large map. After a LoadError it can be repeated.
   void step(const Document& document, const Visitor& visit);
+  void step(const Document& document, const PathVisitor& visit);
 
  private:
   struct Position {
