@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "fleet_cluster.h"
+#include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/repair.h"
 #include "written_cells.h"
 
@@ -123,6 +124,66 @@ TEST_P(CoreRepairOfTwo, writes_during_a_repair_survive_and_are_not_held) {
   EXPECT_EQ(std::ssize(w.document("hub").root().log("sales").values()), added);
   const std::string lost = value("hub", "tea") == Value(1) ? "2" : "1";
   EXPECT_EQ(held("hub"), (Values{{"tea", lost}}));
+}
+
+// Sets the registers `prefix`0, `prefix`1, ... in one event.
+Write set_registers(const std::string& prefix, std::size_t count, const Value& value) {
+  return [=](Transaction& t) -> Status {
+    for (std::size_t i = 0; i < count; ++i)
+      REJOIN_TRY(t.root().reg(prefix + std::to_string(i)).set(value));
+    return {};
+  };
+}
+
+// The parameter: whether both nodes page the space.
+class CoreLargeRepair : public CoreRepair, public ::testing::WithParamInterface<bool> {
+ protected:
+  void SetUp() override {
+    const auto with_large_parts = [](const Adjust& adjust) {
+      return [=](CoreOptions& options) {
+        adjust(options);
+        options.part_bytes = options.checkpoint_log_bytes = 1U << 20;
+      };
+    };
+    add_node("hub", {}, GetParam(), with_large_parts(as_hub));
+    add_node("shop", {"hub"}, GetParam(), with_large_parts(as_leaf));
+    w.run_for(seconds(5));
+  }
+};
+INSTANTIATE_TEST_SUITE_P(, CoreLargeRepair, ::testing::Bool());
+
+TEST_P(CoreLargeRepair, more_entries_than_one_batch_are_all_held) {
+  constexpr std::size_t count = repaired_entries_max + 5;
+  diverge({{"hub", set_registers("k", count, 1)}, {"shop", set_registers("k", count, 2)}});
+  ASSERT_TRUE(become_equal()) << w.describe();
+  EXPECT_EQ(value("shop", "k0"), Value(1));
+  EXPECT_EQ(held("hub").size(), count);
+  EXPECT_EQ(w.core("shop").counters().writes_held, count);
+}
+
+TEST_P(CoreLargeRepair, more_bytes_than_one_batch_are_all_held) {
+  const std::string large(repaired_bytes_max, 'x');
+  diverge({{"hub", set_registers("k", 2, 1)}, {"shop", set_registers("k", 2, Value(large))}});
+  ASSERT_TRUE(become_equal()) << w.describe();
+  EXPECT_EQ(value("shop", "k0"), Value(1));
+  EXPECT_TRUE(held("hub") == (Values{{"k0", '"' + large + '"'}, {"k1", '"' + large + '"'}}));
+}
+
+TEST_P(CoreLargeRepair, an_entry_that_cannot_be_held_stays_until_it_is_removed) {
+  Path parent;
+  while (parent.depth() < limits::path_depth_max - 1) parent = parent.map("deep");
+  const auto set_deep = [&](int number) -> Write {
+    return [=](Transaction& t) { return t.root().at(parent).reg("x").set(number); };
+  };
+  diverge({{"hub", set_deep(1)}, {"shop", set_deep(2)}});
+  ASSERT_TRUE(w.run_until([&] {
+    return std::ranges::any_of(w.machine("shop").notices, [](const Notice& notice) {
+      return notice.detail.find("too deep to be held") != std::string::npos;
+    });
+  }));
+  EXPECT_EQ(w.document("shop").root().at(parent).reg("x").get(), Value(2));
+  w.write("hub", [](Transaction& t) { return t.root().remove("deep", Type::map); });
+  EXPECT_TRUE(become_equal()) << w.describe();
 }
 
 // The world cannot restart a paged space.

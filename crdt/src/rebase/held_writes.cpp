@@ -65,6 +65,10 @@ std::vector<StoredHeldWrite> list_held_writes(const MapView& root) {
   return all;
 }
 
+std::string held_value_id(const Path& path, const std::string& json) {
+  return hash_bytes(json, hash_bytes(path.to_string()).low).to_string();
+}
+
 Error no_such_held_write(const std::string& id) {
   return make_error(ErrorCode::not_found, "no held write has this id", id);
 }
@@ -110,11 +114,15 @@ Status hold_value(Transaction& transaction, const Path& path, HeldWrite::Reason 
                   const std::string& node, const std::string& json) {
   REJOIN_ASSERT(is_json_text(reason) && !path.is_root());
   Store& store = *ViewAccess::store(transaction.root());
-  const std::string id = hash_bytes(json, hash_bytes(path.to_string()).low).to_string();
+  const std::string id = held_value_id(path, json);
   REJOIN_TRY_ASSIGN(const NodeIndex parent, begin_held_write(store, path, reason, node, id));
   const NodeIndex cell =
       store.tree.find_or_create_child(parent, Type::reg, path.steps().back().key);
   return RegisterRef(&store, store.tree.ref(cell)).set(Value(json));
+}
+
+bool is_value_held(const Document& document, const Path& path, const std::string& json) {
+  return document.root().map(held_map).reg(held_value_id(path, json)).get().has_value();
 }
 
 std::vector<HeldWrite> held_writes(const Document& document) {

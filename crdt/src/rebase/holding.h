@@ -13,4 +13,7 @@ namespace rejoin {
 Result<NodeIndex> begin_held_write(Store& store, const Path& path, HeldWrite::Reason reason,
                                    const std::string& node, const std::string& id);
 
+// Whether hold_value() has held this JSON text for the path. Throws LoadError.
+bool is_value_held(const Document& document, const Path& path, const std::string& json);
+
 }  // namespace rejoin

@@ -23,12 +23,7 @@ void suspect(Suspects& suspects, std::string_view key) {
       std::ranges::find_if(steps, [](const Step& step) { return step.type != Type::map; });
   if (entry == steps.end()) return;
   steps.erase(entry + 1, steps.end());
-  Path path(std::move(steps));
-  if (suspects.entries.size() < repaired_entries_max) {
-    suspects.entries.insert(std::move(path));
-  } else if (!suspects.entries.contains(path)) {
-    suspects.is_complete = false;
-  }
+  suspects.entries.emplace(std::move(steps));
 }
 
 std::map<std::string, StateHash> hashes_by_key(const Document& document) {
@@ -66,13 +61,19 @@ class StoredComparison::Impl {
     read_ours(document, bytes);
     theirs_.read(header_, bytes);
     while (ours_.is_ready() && theirs_.is_ready()) {
-      if (ours_.cells.empty() && theirs_.cells.empty()) return true;
+      suspects_.is_complete = ours_.cells.empty() && theirs_.cells.empty();
+      if (suspects_.is_complete || suspects_.entries.size() > pause_beyond_) return true;
       match_next();
     }
     return false;
   }
 
   const Suspects& suspects() const { return suspects_; }
+
+  void resume(std::set<Path> kept) {
+    pause_beyond_ = kept.size() + repaired_entries_max;
+    suspects_.entries = std::move(kept);
+  }
 
  private:
   struct Side {
@@ -120,6 +121,7 @@ class StoredComparison::Impl {
   Side ours_;
   Side theirs_;
   Suspects suspects_;
+  std::size_t pause_beyond_ = repaired_entries_max;
 };
 
 StoredComparison::StoredComparison(const Document& document, std::string header,
@@ -137,5 +139,7 @@ Result<bool> StoredComparison::advance(const Document& document, std::size_t byt
 }
 
 const Suspects& StoredComparison::suspects() const { return impl_->suspects(); }
+
+void StoredComparison::resume(std::set<Path> kept) { impl_->resume(std::move(kept)); }
 
 }  // namespace rejoin

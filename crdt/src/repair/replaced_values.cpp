@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "paging/pager.h"
+#include "rebase/holding.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/limits.h"
 #include "rejoin/crdt/repair.h"
@@ -37,29 +38,48 @@ std::vector<Path> typed_paths(const Path& path) {
   return mirrored_places(steps, path.depth());
 }
 
+Error cannot_hold(const Path& path) {
+  return make_error(ErrorCode::limit_exceeded,
+                    "cannot repair the space, because this entry is too large or too deep to be "
+                    "held; save the entry from each node, and then remove it",
+                    path.to_string());
+}
+
 }  // namespace
 
 Result<ReplacedValues> replaced_values(Document& document, Document& successor,
-                                       const Suspects& suspects) {
+                                       const Suspects& suspects,
+                                       const std::vector<HiddenPlace>& erased) {
   constexpr std::size_t depth_max = limits::path_depth_max - mirror_depth - 1;
   ViewAccess::store(successor.root())
       ->expiries.set_time(ViewAccess::store(document.root())->expiries.now());
-  ReplacedValues values{.entries = {}, .is_complete = suspects.is_complete};
+  ReplacedValues values;
   std::size_t bytes = 0;
   for (const Path& path : suspects.entries) {
     make_room(document, successor);
-    std::string ours, theirs;
+    std::string ours;
+    bool differs = false;
+    bool is_held = false;
     const Status read = catch_load_error([&] {
       ours = json_at(document, path);
-      theirs = json_at(successor, path);
+      differs = ours != json_at(successor, path);
+      is_held = differs && is_value_held(successor, path, ours);
     });
-    if (!read && read.error().code != ErrorCode::limit_exceeded) return read.error();
-    if (read && ours == theirs) continue;
-    const bool fits =
-        read && path.depth() <= depth_max && bytes + ours.size() <= repaired_bytes_max;
-    values.is_complete &= fits;
-    if (!fits) continue;
+    if (!read)
+      return read.error().code == ErrorCode::limit_exceeded ? cannot_hold(path) : read.error();
+    if (!differs) continue;
+    if (is_erased(path, erased)) {
+      values.erased.insert(path);
+      continue;
+    }
+    if (is_held) continue;
+    if (path.depth() > depth_max || ours.size() > limits::value_bytes_max) return cannot_hold(path);
     bytes += ours.size();
+    if (values.entries.size() == repaired_entries_max ||
+        (bytes > repaired_bytes_max && !values.entries.empty())) {
+      values.is_complete = false;
+      break;
+    }
     values.entries.push_back({path, std::move(ours)});
   }
   make_room(document, successor);

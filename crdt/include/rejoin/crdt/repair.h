@@ -14,7 +14,7 @@
 
 namespace rejoin {
 
-// The limits on what one repair holds.
+// The limits on one batch of held values. A batch of one value may have more bytes.
 inline constexpr std::size_t repaired_entries_max = 10'000;
 inline constexpr std::size_t repaired_bytes_max = 4U << 20;
 
@@ -38,7 +38,7 @@ void replace_document(Document& document, Document successor);
 // Map entries that may differ. Their ancestors are maps, and they are not.
 struct Suspects {
   std::set<Path> entries;
-  bool is_complete = true;  // false beyond repaired_entries_max
+  bool is_complete = true;  // false if the comparison has paused before its end
 };
 Suspects compare_in_memory(const Document& document, const Document& successor);
 
@@ -50,9 +50,12 @@ class StoredComparison {
   StoredComparison(const StoredComparison&) = delete;
   StoredComparison& operator=(const StoredComparison&) = delete;
 
-  // Reads about `bytes` of each, and returns true at the end. It may continue after `io`.
+  // Reads about `bytes` of each. Returns true at the end, and when it pauses because it has found
+  // more than repaired_entries_max suspects. It may continue after `io`.
   Result<bool> advance(const Document& document, std::size_t bytes);
   const Suspects& suspects() const;
+  // Ends a pause. Only `kept` remain suspects, and they do not count towards the next pause.
+  void resume(std::set<Path> kept);
 
  private:
   class Impl;
@@ -64,12 +67,15 @@ struct ReplacedValues {
     Path path;
     std::string json;  // in the document; "null" if only the successor has a value
   };
-  std::vector<Entry> entries;
-  bool is_complete = true;  // false if some were beyond the limits, or too large to be loaded
+  std::vector<Entry> entries;  // one batch of those that must be held
+  std::set<Path> erased;       // neither value may stay
+  bool is_complete = true;     // false if the batch was full before the last suspect
 };
-// The suspects that read differently in the two. It may evict from both.
+// The suspects that read differently in the two, except those whose value the successor already
+// holds. `limit_exceeded` for one that is too large or too deep. It may evict from both.
 Result<ReplacedValues> replaced_values(Document& document, Document& successor,
-                                       const Suspects& suspects);
+                                       const Suspects& suspects,
+                                       const std::vector<HiddenPlace>& erased);
 
 // ---- Held values ----
 

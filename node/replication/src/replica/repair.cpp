@@ -21,6 +21,8 @@ using Reason = HeldWrite::Reason;
 
 constexpr int requests_max = 8;
 constexpr Micros backoff_max = std::chrono::hours(1);
+constexpr const char* repair_author = "rejoin.repair";
+constexpr const char* repair_note = "holds diverged values";
 
 // ---- Deciding ----
 
@@ -99,25 +101,45 @@ void forget_lost_writes(Step& step) {
   }
 }
 
+Status hold(Transaction& transaction, const ReplacedValues& values, const std::string& node) {
+  for (const auto& [path, json] : values.entries)
+    REJOIN_TRY(hold_value(transaction, path, Reason::diverged, node, json));
+  return {};
+}
+
 // One side has missed an erasure, or a write that followed it. Neither value may stay.
-Status hold_or_remove(Transaction& transaction, const ReplacedValues& values,
-                      const std::vector<HiddenPlace>& erased, const std::string& node) {
-  for (const auto& [path, json] : values.entries) {
+Status remove_erased(Transaction& transaction, const ReplacedValues& values) {
+  for (const Path& path : values.erased) {
     const rejoin::Step& last = path.steps().back();
-    REJOIN_TRY(is_erased(path, erased)
-                   ? transaction.root().at(path.parent()).remove(last.key.contents(), last.type)
-                   : hold_value(transaction, path, Reason::diverged, node, json));
+    REJOIN_TRY(transaction.root().at(path.parent()).remove(last.key.contents(), last.type));
   }
   return {};
 }
 
-void note_repaired(Step& step, const Peer& peer, Reason reason, std::size_t held, bool is_all) {
+// Commits a batch that is not the last as an ordinary write, and keeps the state. The next attempt
+// finds these values held in the peer's state, so memory never has more than one batch.
+Status hold_batch(Step& step, const Peer& peer, const ReplacedValues& values) {
+  if (step.is_read_only()) {
+    return make_error(ErrorCode::limit_exceeded,
+                      "more values differ from the hub's than this device can hold; export the "
+                      "space here and import it on a hub, and then drop it here");
+  }
+  REJOIN_TRY(commits::commit(step, repair_author, repair_note, [&](Transaction& transaction) {
+    return hold(transaction, values, step.options().name);
+  }));
+  step.counters().writes_held += values.entries.size();
+  step.replica.repair_backoff = Micros{0};
+  end(step);
+  reports::ask_again(step, peer);
+  return {};
+}
+
+void note_repaired(Step& step, const Peer& peer, Reason reason, std::size_t held) {
   ++step.counters().repairs;
   step.counters().writes_held += held;
   std::string detail = reason == Reason::diverged ? "the states had diverged"
                                                   : "no hub has some of its writes any more";
-  detail += "; " + std::to_string(held) + " replaced values are held";
-  if (!is_all) detail += ", and others could not be held";
+  detail += "; the replaced values are held";
   step.notice(Notice::Kind::repaired, step.replica.name, peer.name, std::move(detail));
 }
 
@@ -150,12 +172,11 @@ Status replace(Step& step, const Peer& peer, const Replica::Repair& repair, Docu
       std::ranges::copy(erased_places(successor), std::back_inserter(erased));
     }));
   }
-  REJOIN_TRY_ASSIGN(ReplacedValues values, replaced_values(document, successor, suspects));
-  // This device may have the last copy of them.
-  if (reason == Reason::lost_by_hubs && !values.is_complete) {
-    return make_error(ErrorCode::limit_exceeded,
-                      "the hubs have lost more values than this device can hold; export the space "
-                      "here and import it on a hub, and then drop it here");
+  REJOIN_TRY_ASSIGN(ReplacedValues values, replaced_values(document, successor, suspects, erased));
+  if (!values.is_complete || !suspects.is_complete) {
+    if (!values.entries.empty()) return hold_batch(step, peer, values);
+    repair.comparison->resume(std::move(values.erased));  // only a stored comparison pauses
+    return {};
   }
 
   // The values are held before the successor becomes visible, so a failure loses nothing.
@@ -163,11 +184,12 @@ Status replace(Step& step, const Peer& peer, const Replica::Repair& repair, Docu
   if (!step.is_read_only()) {
     writer::prepare_write(step);
     take_identity(successor, document);
-    REJOIN_TRY_ASSIGN(holding, commits::write_to(step, successor, "rejoin.repair",
-                                                 "holds diverged values", [&](Transaction& write) {
-                                                   return hold_or_remove(write, values, erased,
-                                                                         step.options().name);
-                                                 }));
+    const auto write = [&](Transaction& transaction) -> Status {
+      REJOIN_TRY(hold(transaction, values, step.options().name));
+      return remove_erased(transaction, values);
+    };
+    REJOIN_TRY_ASSIGN(holding,
+                      commits::write_to(step, successor, repair_author, repair_note, write));
   }
   staged::install(step, std::move(successor), staging_name(step.replica.name));
   if (reason == Reason::lost_by_hubs) forget_lost_writes(step);
@@ -175,8 +197,7 @@ Status replace(Step& step, const Peer& peer, const Replica::Repair& repair, Docu
   commits::record_written(step, holding);
   step.note_state();
 
-  std::erase_if(values.entries, [&](const auto& entry) { return is_erased(entry.path, erased); });
-  note_repaired(step, peer, reason, values.entries.size(), values.is_complete);
+  note_repaired(step, peer, reason, values.entries.size());
   if (step.is_read_only())
     step.effects.cluster.emplace_back(
         cluster_effect::HoldLocally{reason, std::move(values.entries)});
