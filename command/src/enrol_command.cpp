@@ -1,5 +1,6 @@
 // `rejoin enrol`: creates a device's key, registers it with a hub, and writes its config file.
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <iostream>
@@ -31,6 +32,11 @@ struct EnrolOptions {
   bool is_metered = false;
   double timeout_seconds = 30;
 };
+
+// Writes that waited for a hub can reach it as state. It then fetches their events from this
+// window.
+constexpr const char* device_history =
+    "history = \"window\"\nhistory_days = 30\nhistory_bytes = \"16MB\"\n";
 
 // A JSON string is also a TOML string.
 std::string toml_string(const std::string& text) { return json_text(nlohmann::json(text)); }
@@ -65,8 +71,11 @@ std::string device_config(const EnrolOptions& options, const node::Enrolment& en
   text += keys;
   std::set<std::string> listed;
   for (const std::string& pattern : enrolment.write) {
-    if (pattern.find('*') != std::string::npos || !listed.insert(pattern).second) continue;
-    text += "\n[[spaces]]\nname = " + toml_string(pattern) + '\n';
+    const bool is_name = pattern.find('*') == std::string::npos;
+    const bool has_history = std::ranges::count(enrolment.write_with_history, pattern) > 0;
+    if ((!is_name && !has_history) || !listed.insert(pattern).second) continue;
+    text += is_name ? "\n[[spaces]]\nname = " : "\n[[carry]]\nspaces = ";
+    text += toml_string(pattern) + '\n' + (has_history ? device_history : "");
   }
   return text + "\n# Whatever else the hubs allow.\n[[carry]]\nspaces = \"*\"\n";
 }

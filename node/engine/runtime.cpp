@@ -47,6 +47,10 @@ Status Runtime::open_space(const std::string& name, SpaceOptions options) {
   if (Status available = core->check_available(name); !available) return available;
   REJOIN_TRY(core.wake(name));
   const std::optional<SpaceOptions> known = core->space_options(name);
+  if (!known && !options.history && options.durable && !is_driven()) {
+    const SpacePattern* carried = first_match(core->options().carried, name);
+    if (carried != nullptr && carried->history.is_kept()) options.history = carried->history;
+  }
   const bool is_kept = known && known->history.value_or(HistoryPolicy::none()).is_kept();
   if (options.history && options.history->is_kept() && options.durable) {
     std::optional<Clock> before;

@@ -40,7 +40,7 @@ def test_caches_and_code_give_way_before_writes_are_refused(tmp_path):
 
         for number in range(600):
             space = f"tenant-{number}"
-            a.ask("open", space=space)
+            a.ask("open", space=space, history="none")
             wait_until(lambda space=space: write(space), "room")
         assert a.metric("rejoin_cache_limit_bytes") < full_size
         assert b.hashes() == a.hashes()

@@ -41,6 +41,32 @@ nlohmann::json describe_hubs(const Core& core, const transport::ZmqOptions& keys
   return hubs;
 }
 
+// Whether some name matches both patterns.
+bool patterns_intersect(std::string_view a, std::string_view b) {
+  if (a.find('*') == std::string_view::npos) return matches(b, a);
+  if (b.find('*') == std::string_view::npos) return matches(a, b);
+  const auto head = [](std::string_view pattern) { return pattern.substr(0, pattern.find('*')); };
+  const auto tail = [](std::string_view pattern) { return pattern.substr(pattern.rfind('*') + 1); };
+  return (head(a).starts_with(head(b)) || head(b).starts_with(head(a))) &&
+         (tail(a).ends_with(tail(b)) || tail(b).ends_with(tail(a)));
+}
+
+// Whether this hub keeps the history of a space that matches the pattern, or will when it opens
+// one.
+bool keeps_history_within(const Core& core, const std::string& pattern) {
+  const auto has_history = [&](const std::string& space) {
+    const std::optional<SpaceOptions> options =
+        matches(pattern, space) ? core.space_options(space) : std::nullopt;
+    return options && options->history && options->history->is_kept();
+  };
+  if (has_history(pattern) || std::ranges::any_of(core.awake_spaces(), has_history)) return true;
+  for (const SpacePattern& carried : core.options().carried) {
+    if (carried.history.is_kept() && patterns_intersect(carried.pattern, pattern)) return true;
+    if (matches(carried.pattern, pattern)) break;  // no later table applies
+  }
+  return false;
+}
+
 Result<Enrolment> read_enrolment(const EnrolmentToken& token, const std::string& text) {
   try {
     const nlohmann::json answer = nlohmann::json::parse(text);
@@ -50,6 +76,7 @@ Result<Enrolment> read_enrolment(const EnrolmentToken& token, const std::string&
     }
     Enrolment enrolment{
         token.device, answer.at("cluster"), {}, answer.at("read"), answer.at("write")};
+    answer.at("write_with_history").get_to(enrolment.write_with_history);
     for (const auto& [name, hub] : answer.at("hubs").items()) {
       enrolment.hubs[name] = {hub.at("endpoint"), hub.at("key")};
     }
@@ -114,10 +141,14 @@ std::optional<std::string> answer_enrolment(Core& core, const transport::Incomin
   const Permissions permissions =
       permissions_of(core.options().devices, alias.empty() ? device : alias)
           .value_or(Permissions());
+  std::vector<std::string> with_history = permissions.write;
+  std::erase_if(with_history,
+                [&](const std::string& pattern) { return !keeps_history_within(core, pattern); });
   return json_text({{"cluster", core.options().cluster},
                     {"hubs", describe_hubs(core, keys)},
                     {"read", permissions.read},
-                    {"write", permissions.write}});
+                    {"write", permissions.write},
+                    {"write_with_history", with_history}});
 }
 
 Result<Enrolment> enrol(const std::string& text, const std::string& public_key,

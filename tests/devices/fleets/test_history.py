@@ -10,9 +10,8 @@ RULES = SHOPS + '[[carry]]\nspaces = "shop-*"\nhistory = "full"\n'
 
 def start_shop(chain, hub, history="full"):
     shop = chain.enrol(hub, "shop-1")
-    own = '[[spaces]]\nname = "shop-1"\n'
     config = shop.config_file.read_text()
-    shop.config_file.write_text(config.replace(own, f'{own}history = "{history}"\n'))
+    shop.config_file.write_text(re.sub(r"(?m)(^history.*\n)+", f'history = "{history}"\n', config))
     shop.start()
     # The device's own first write could arrive as state, without its event.
     wait_until(lambda: hub.answer("export", space="shop-1")["ok"], "the space on the hub")

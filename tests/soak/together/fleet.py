@@ -125,6 +125,8 @@ class Fleet:
         output_of(device.run("enrol", hub.invite(device.name), "--directory", device.directory))
         access = rule("soak", "write") if device in self.tills else ""
         device.edit_config(top=self._common_keys(device), tables=access)
+        lines = device.config_file.read_text().splitlines(keepends=True)
+        device.config_file.write_text("".join(x for x in lines if not x.startswith("history")))
         if device not in self.without_history:
             own = f'[[spaces]]\nname = "{device.name}"\n'
             device.replace_in_config(own, own + 'history = "window"\nhistory_days = 30\n')

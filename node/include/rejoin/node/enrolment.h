@@ -22,6 +22,7 @@ struct Enrolment {
   std::map<std::string, Hub> hubs;
   std::vector<std::string> read;  // patterns of spaces
   std::vector<std::string> write;
+  std::vector<std::string> write_with_history = {};  // those of `write` whose history the hub keeps
 };
 
 // Registers `public_key` with the hub that issued the token (NodeHandle::invite_device). It can be
