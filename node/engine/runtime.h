@@ -170,6 +170,7 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // ---- The node ----
   const NodeOptions& options() const { return options_; }
   const SharedCore& core() const { return core_; }
+  SharedCore& core() { return core_; }
   CallbackThreads& callbacks() { return callbacks_; }
   const CacheLookups& cache_lookups() const { return cache_lookups_; }
   NetworkThread& network() { return network_; }
