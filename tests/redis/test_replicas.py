@@ -119,6 +119,18 @@ def test_messages_reach_the_other_node_once_and_in_order(clients):
     assert call(b, "PING") == ["pong", ""]
 
 
+def test_a_message_follows_the_write_that_it_announces(nodes, clients):
+    a, b = clients
+    with Connection(nodes[1].port) as subscriber:
+        run(subscriber, "SUBSCRIBE changed")
+        for i in map(str, range(200)):
+            a.send("SET", "k", i)
+            a.send("PUBLISH", "changed", i)
+            assert plain(subscriber.receive()) == ["message", "changed", i]
+            assert call(b, "GET", "k") == i
+            assert [plain(a.receive()), plain(a.receive())] == ["OK", 0]
+
+
 def test_numsub_counts_the_subscribers_of_reachable_nodes(tmp_path):
     quick = "exchange_interval_ms = 100\npeer_timeout_ms = 1000\n"
     with RedisNode(tmp_path, "a", quick) as a, RedisNode(tmp_path, "b", quick) as b:

@@ -1,5 +1,7 @@
 #include "redis/channels/channels.h"
 
+#include <algorithm>
+
 #include "redis/execution/instance.h"
 #include "redis/protocol/glob.h"
 
@@ -7,12 +9,22 @@ namespace rejoin::node::redis {
 
 void Channels::relay_through(Space space) {
   counts_ = std::make_unique<SubscriberCounts>(instance_.node, space, instance_.mailbox);
+  const auto find_database = [this](const std::string& name) -> const Space* {
+    const auto found = std::ranges::find(instance_.databases, name, &Database::name);
+    return found != instance_.databases.end() && found->space ? &*found->space : nullptr;
+  };
   relay_ = std::make_unique<Relay>(std::move(space), instance_.node.name(), instance_.mailbox,
                                    instance_.limits.backlog_bytes_max / 4,
-                                   instance_.options.clock_ahead_max,
+                                   instance_.options.clock_ahead_max, find_database,
                                    [this](std::string channel, std::string payload) {
                                      deliver({std::move(channel), std::move(payload)});
                                    });
+}
+
+// With `sync_every`, a write can stay on this node for longer than a message may wait.
+void Channels::note_writes(const Database& database, const Clock& writes) {
+  if (relay_ && instance_.options.sync_every.count() == 0)
+    relay_->note_writes(database.name, writes);
 }
 
 void Channels::subscribe(Client& client, Topic topic, std::string_view name) {

@@ -39,7 +39,8 @@ class Channels {
   void unsubscribe(Client& client, Topic topic, const std::string& name);
   void unsubscribe_all(Client& client);
 
-  std::size_t receivers_of(std::string_view channel) const;  // on this node
+  std::size_t receivers_of(std::string_view channel) const;         // on this node
+  void note_writes(const Database& database, const Clock& writes);  // later messages follow them
   void publish(const Message& message);
   void flush();  // to the other nodes
   // The subscribers of each channel on the other reachable nodes. No space may be locked.

@@ -1,7 +1,7 @@
 #include "redis/channels/relay.h"
 
 #include <algorithm>
-#include <ranges>
+#include <utility>
 
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/limits.h"
@@ -21,11 +21,14 @@ std::string slot_of(std::int64_t number) { return std::to_string(number % ring_s
 
 // Numbers start at the time in microseconds, so that they continue to grow after a restart.
 Relay::Relay(Space space, std::string node, Mailbox& mailbox, std::size_t bytes_max,
-             std::chrono::milliseconds skew_max, Deliver deliver)
+             std::chrono::milliseconds skew_max, CausalQueue::FindSpace find_database,
+             Deliver deliver)
     : space_(std::move(space)),
       node_(std::move(node)),
       bytes_max_(bytes_max),
       skew_ms_max_(skew_max.count()),
+      mailbox_(mailbox),
+      find_database_(std::move(find_database)),
       deliver_(std::move(deliver)),
       head_(clock_.process()),
       watch_(space_.watch(Path(), [this, &mailbox](const ChangeNotice&) {
@@ -37,6 +40,10 @@ Relay::Relay(Space space, std::string node, Mailbox& mailbox, std::size_t bytes_
 }
 
 std::size_t Relay::message_bytes_max() { return limits::value_bytes_max - 2 * packet_bytes; }
+
+void Relay::note_writes(const std::string& database, const Clock& writes) {
+  written_[database].join(writes);
+}
 
 void Relay::add(std::string_view channel, std::string_view payload) {
   Writer out(unsent_);
@@ -60,6 +67,11 @@ std::string Relay::start_packet(const PacketTime& time) {
   Writer out(packet);
   for (const std::int64_t field : {++head_, time.process, time.wall_ms, time.uptime_ms}) {
     out.varint(static_cast<std::uint64_t>(field));
+  }
+  out.varint(written_.size());
+  for (const auto& [database, writes] : std::exchange(written_, {})) {
+    out.bytes(database);
+    out.bytes(writes.encoded());
   }
   return packet;
 }
@@ -90,18 +102,29 @@ Status Relay::set_head(MapRef ring, const std::string& packet) const {
 
 void Relay::receive() {
   is_receive_due_ = false;
-  std::vector<std::vector<Packet>> arrived;
+  std::vector<std::pair<Sender*, std::vector<Packet>>> arrived;
   (void)catch_load_error([&] {
     space_.read([&](const Document& document) {
       for (const Child& child : document.root().children()) {
         if (child.name == node_ || child.type != Type::map) continue;
         Sender& sender = senders_[child.name];
         std::vector<Packet> packets = read_packets(document.root().map(child.name), sender);
-        if (!packets.empty()) drop_late(arrived.emplace_back(std::move(packets)), sender);
+        if (!packets.empty()) arrived.emplace_back(&sender, std::move(packets));
       }
     });
   });
-  for (const Packet& packet : std::views::join(arrived)) deliver_packet(packet);
+  for (auto& [sender, packets] : arrived) {
+    drop_late(packets, *sender);
+    if (!sender->queue) {
+      sender->queue = std::make_unique<CausalQueue>(mailbox_, find_database_, bytes_max_);
+    }
+    for (Packet& packet : packets) {
+      const std::size_t bytes = packet.bytes.contents().size();
+      std::vector<CausalToken> after = std::move(packet.after);
+      sender->queue->add(std::move(after), bytes,
+                         [this, packet = std::move(packet)] { deliver_packet(packet); });
+    }
+  }
 }
 
 std::vector<Relay::Packet> Relay::read_packets(const MapView& ring, Sender& sender) {
@@ -118,8 +141,14 @@ std::vector<Relay::Packet> Relay::read_packets(const MapView& ring, Sender& send
     const auto field = [&] { return static_cast<std::int64_t>(in.varint_at_most(field_max)); };
     if (field() != number) continue;
     const PacketTime time{field(), field(), field()};
+    std::vector<CausalToken> after;
+    for (std::int64_t left = field(); left > 0 && in.ok(); --left) {
+      std::string database(in.bytes(in.remaining()));
+      Result<Clock> writes = Clock::decode(in.bytes(in.remaining()));
+      if (writes) after.emplace_back(std::move(database), *std::move(writes));
+    }
     const std::size_t header_bytes = bytes->contents().size() - in.remaining();
-    if (in.ok()) packets.push_back({time, *std::move(bytes), header_bytes});
+    if (in.ok()) packets.push_back({time, *std::move(bytes), std::move(after), header_bytes});
   }
   return packets;
 }

@@ -342,6 +342,7 @@ void Batch::conclude() {
     client.last_writes[&database_] = committed_;
     instance_.executor.hold_until_durable(database_, client, *committed_);
   }
+  if (committed_) instance_.channels.note_writes(database_, *committed_);
   for (const Message& message : messages_) instance_.channels.publish(message);
   for (LogEntry& entry : log_entries_) instance_.log(std::move(entry));
   if (blocking_) instance_.executor.block(database_, *marks_.back().client, *std::move(blocking_));
