@@ -179,3 +179,15 @@ def test_a_hub_creates_at_most_64_spaces_for_a_device(chain):
     hub.start()
     round_trip(hub, shop, "after all offers")
     assert len(hub.spaces() - {"catalogue"}) == 64
+
+
+@pytest.mark.parametrize(
+    ("pattern", "first", "overlapping"),
+    [("{name}*", "shop-1", "shop-10"), ("{name}-*", "shop-1-b", "shop-1")],
+)
+def test_a_name_whose_spaces_overlap_with_another_devices_is_not_invited(
+    chain, pattern, first, overlapping
+):
+    hub = chain.hub(SHOPS.replace('["{name}"]', f'["{pattern}", "board-*"]'))
+    assert hub.invite(first) and hub.invite(first) and hub.invite("shop-2")
+    assert "overlap with those of another" in error_of(hub.run("devices", "invite", overlapping))

@@ -72,6 +72,13 @@ Status Registry::invite(const std::string& name, DeviceRecord::Invitation invita
   const std::string& spaces_name = invitation.alias.empty() ? name : invitation.alias;
   REJOIN_TRY(check_unambiguous(options().devices, spaces_name));
   REJOIN_TRY(check_spaces_of(spaces_name));
+  if (may_overlap(options().devices)) {
+    for (const std::string& other : uses_.index.known_names()) {
+      if (other == name) continue;
+      const std::string alias = uses_.index.alias_of(other);
+      REJOIN_TRY(check_separate(options().devices, spaces_name, alias.empty() ? other : alias));
+    }
+  }
   return write(name, author, "invites a device",
                [&](MapRef record) { return device_record::write_invitation(record, invitation); });
 }

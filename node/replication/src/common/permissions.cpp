@@ -149,6 +149,44 @@ Status check_unambiguous(std::span<const DeviceRule> rules, std::string_view nam
   return {};
 }
 
+bool may_overlap(std::span<const DeviceRule> rules) {
+  const auto is_open_ended = [](const std::string& pattern) {
+    return pattern.find('{') != std::string::npos && pattern.find('*') != std::string::npos;
+  };
+  return std::ranges::any_of(rules, [&](const DeviceRule& rule) {
+    return std::ranges::any_of(rule.read, is_open_ended) ||
+           std::ranges::any_of(rule.write, is_open_ended);
+  });
+}
+
+Status check_separate(std::span<const DeviceRule> rules, const std::string& name,
+                      const std::string& other) {
+  const auto own_patterns = [&](const Permissions& permissions) {
+    std::vector<std::string> patterns = readable_patterns(permissions);
+    for (const DeviceRule& rule : rules) {
+      for (const std::string& shared : rule.read) std::erase(patterns, shared);
+      for (const std::string& shared : rule.write) std::erase(patterns, shared);
+    }
+    return patterns;
+  };
+  const Permissions ours = permissions_of(rules, name).value_or(Permissions());
+  const Permissions theirs = permissions_of(rules, other).value_or(Permissions());
+  if (!ours.site.empty() && ours.site == theirs.site) return {};
+  const std::vector<std::string> their_patterns = own_patterns(theirs);
+  for (const std::string& a : own_patterns(ours)) {
+    const auto b = std::ranges::find_if(their_patterns, [&](const std::string& pattern) {
+      return a != pattern && (matches(a, pattern) || matches(pattern, a));
+    });
+    if (b == their_patterns.end()) continue;
+    return make_error(ErrorCode::invalid_argument,
+                      "its spaces \"" + a + "\" overlap with those of another device, \"" + *b +
+                          "\"; choose another name, or follow the placeholder in the [[devices]] "
+                          "rule with a character that no name contains",
+                      name);
+  }
+  return {};
+}
+
 std::vector<std::string> writable_patterns(const DeviceRule& rule) {
   const std::string any_name = fill_placeholders(rule.names, "", "*");
   std::vector<std::string> patterns;

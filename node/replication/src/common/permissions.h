@@ -17,6 +17,12 @@ std::vector<std::string> readable_patterns(const Permissions& permissions);
 // Fails if the rule that applies to the name finds more than one site in it. permissions_of() gives
 // such a name no spaces.
 Status check_unambiguous(std::span<const DeviceRule> rules, std::string_view name);
+// Whether a pattern has both a placeholder and a wildcard. Only then can check_separate() fail.
+bool may_overlap(std::span<const DeviceRule> rules);
+// Fails if a pattern for one device covers the other's, as "{name}*" does for shop-1 and shop-10.
+// Devices of one site may share spaces.
+Status check_separate(std::span<const DeviceRule> rules, const std::string& name,
+                      const std::string& other);
 
 // These are sent to other nodes, which compare them with their own.
 std::uint64_t hash_of(std::span<const DeviceRule> rules);
