@@ -98,10 +98,9 @@ Check check_link_security(const NodeOptions& options) {
   }
   for (const auto& [option, endpoint] : endpoints) {
     if (endpoint.empty() || is_loopback(endpoint)) continue;
-    return Flaw{option, endpoint +
-                            " is not on loopback, so links need a key; create one with `rejoin "
-                            "keys FILE`, copy it to every node, and set key_file to its path (or "
-                            "set plaintext_links = true to let in anyone on the network)"};
+    return Flaw{option, "links beyond loopback need a key (" + endpoint +
+                            "); create one with `rejoin keys FILE`, copy it to every node, and set "
+                            "key_file to its path, or set plaintext_links = true to let in anyone"};
   }
   return {};
 }

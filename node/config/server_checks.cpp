@@ -38,8 +38,8 @@ Status check_client_listener(const std::string& table, const Config& config,
   }
   if (has_tls || config.plaintext || config.listen.empty() || is_loopback(config.listen)) return {};
   return wrong_option(table + ".listen",
-                      config.listen + " is not on loopback, so tokens and data need TLS; set " +
-                          table + ".certificate_file and " + table + ".key_file, or " + table +
+                      "clients beyond loopback need TLS (" + config.listen + "); set " + table +
+                          ".certificate_file and " + table + ".key_file, or " + table +
                           ".plaintext = true if a proxy or the network protects them");
 }
 
