@@ -10,7 +10,7 @@ from http_client import HTTP, SPACE, Client, rule
 from real_nodes import PATIENCE, Node, put, wait_until
 
 ADD = {"op": "add", "path": "/n"}
-LONG = {"timeout_ms": int(PATIENCE * 1000)}
+LONG = {"timeout_ms": 60_000}  # the most that HTTP allows
 BRIEF = {"timeout_ms": 50}
 
 
@@ -57,8 +57,10 @@ def pipeline(request, node):
 def failing_disk(node):
     limits = resource.prlimit(node.pid, resource.RLIMIT_FSIZE)
     resource.prlimit(node.pid, resource.RLIMIT_FSIZE, (1, limits[1]))
-    yield
-    resource.prlimit(node.pid, resource.RLIMIT_FSIZE, limits)
+    try:
+        yield
+    finally:
+        resource.prlimit(node.pid, resource.RLIMIT_FSIZE, limits)
 
 
 def call(pipeline, command, **fields):
@@ -94,7 +96,9 @@ def test_a_write_can_opt_out_and_an_ephemeral_space_needs_no_disk(node, pipeline
 def test_sync_every_lets_a_write_succeed_from_memory(folder):
     with Node(folder, "a", 'sync_every = "1h"\n' + SPACE + rule("root", "write") + HTTP) as node:
         dot = Client(node).post("apply", space="s", ops=[ADD])["dot"]
-        early = node.answer("wait_receipt", space="s", dot=dot, wait={"durable": True}, timeout_ms=0)
+        early = node.answer(
+            "wait_receipt", space="s", dot=dot, wait={"durable": True}, timeout_ms=0
+        )
         assert early["error"]["code"] == "timeout"
 
 
@@ -133,11 +137,12 @@ def test_a_write_is_answered_although_the_next_request_waits(node, pipeline, fol
     if obstacle == "incomplete":
         following = pipeline.encode("apply", ops=[ADD])[:-5]
     elif obstacle == "peers":
-        following = pipeline.encode("apply", ops=[ADD], wait={"peers": 1}, timeout_ms=3_600_000)
+        following = pipeline.encode("apply", ops=[ADD], wait={"peers": 1}, **LONG)
     else:
         with Node(folder, "stranger", SPACE) as stranger:
             unseen = stranger.ask("apply", space="s", ops=[ADD])["token"]
-        following = pipeline.encode("read", paths=[], after=unseen, timeout_ms=3_600_000)
+        following = pipeline.encode("read", paths=[], after=unseen, **LONG)
+    pipeline.socket.settimeout(30)  # before the second request times out
     pipeline.socket.sendall(pipeline.encode("apply", ops=[ADD]) + following)
     assert pipeline.receive()["dot"]["sequence"] == 1
 

@@ -40,6 +40,7 @@ export const readCommands: readonly string[] = [
   "threads",
   "token",
   "traffic",
+  "wait_members",
   "wait_receipt",
   "wait_token",
   "watch",
@@ -599,6 +600,10 @@ export interface components {
       write: string;
     };
     requests: {
+      /** Let a removed member join the cluster again */
+      admit_member: {
+        member: string;
+      };
       /** Commit operations atomically, as one event */
       apply: {
         after?: string;
@@ -667,8 +672,11 @@ export interface components {
       };
       /** List all commands and operations, with their fields */
       commands: Record<string, never>;
-      /** Stop waiting for other nodes after a restore, at the risk of overspending */
-      confirm_restore: Record<string, never>;
+      /** After a restore, let a hub admit devices, or stop waiting for other nodes */
+      confirm_restore: {
+        /** Default: false */
+        release_rights?: boolean;
+      };
       /** Connect to a peer */
       connect: {
         endpoint: string;
@@ -1080,6 +1088,12 @@ export interface components {
         /** Default: "" */
         upload?: components["schemas"]["upload_id"];
       };
+      /** Wait until all members have this node's writes, and it has theirs */
+      wait_members: {
+        space: string;
+        /** Default: 10000 */
+        timeout_ms?: number;
+      };
       /** Wait until a write reaches the requested durability */
       wait_receipt: {
         dot?: components["schemas"]["dot"];
@@ -1120,6 +1134,11 @@ export interface components {
       };
     };
     responses: {
+      admit_member: {
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        ok: boolean;
+      };
       apply: {
         dot: components["schemas"]["dot"] | null;
         /** The id of the request, if it had one. */
@@ -1789,6 +1808,13 @@ export interface components {
         id?: unknown;
         ok: boolean;
         reference: components["schemas"]["attachment"] | null;
+      };
+      wait_members: {
+        absent: string[];
+        /** The id of the request, if it had one. */
+        id?: unknown;
+        ok: boolean;
+        token: string;
       };
       wait_receipt: {
         /** The id of the request, if it had one. */
