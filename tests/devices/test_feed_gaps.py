@@ -53,11 +53,12 @@ def test_a_feed_waits_for_an_unreachable_member_also_after_a_restart(stalled):
 
 def test_a_feed_reports_the_gap_when_that_member_is_removed(stalled):
     reader, writer = stalled
-    reader.ask("remove_member", member=writer.name)
     reader.stop()
     config = reader.config_file.read_text()
     reader.config_file.write_text(config.replace(f'writer = "{writer.endpoint}"\n', ""))
     reader.start()
+    assert read_feed(reader, timeout_ms=300) == []
+    reader.ask("remove_member", member=writer.name)
     assert kinds(read_feed(reader, timeout_ms=30_000)) == ["missing", "event"]
 
 
