@@ -407,7 +407,7 @@ Result<Clock> version_before(const Archive& archive, const std::string& space, c
 }
 
 Result<Feed> feed(const Archive& archive, const std::string& space, const Clock& cursor,
-                  std::size_t limit) {
+                  std::size_t limit, bool is_final) {
   Feed feed;
   // In this order, so that no event within `known` comes after a gap that is not listed.
   const Clock known = archive.clock(space);
@@ -424,7 +424,7 @@ Result<Feed> feed(const Archive& archive, const std::string& space, const Clock&
     for (const auto& [gap, is_awaited] : gaps) {
       const Sequence next = reached.get(gap.writer) + 1;
       if (gap.last < next || wanted.get(gap.writer) < std::max(next, gap.first)) continue;
-      if (is_awaited) {
+      if (is_awaited && !is_final) {
         awaited = gap;
         return false;
       }
@@ -476,7 +476,8 @@ Result<Feed> feed(const Archive& archive, const std::string& space, const Clock&
       auto events = archive.chunk(space, id);
       if (!events.ok()) {
         const bool has_moved = events.error().code == ErrorCode::expired;
-        return has_moved ? history::feed(archive, space, cursor, limit) : std::move(events).error();
+        return has_moved ? history::feed(archive, space, cursor, limit, is_final)
+                         : std::move(events).error();
       }
       if (!give(*events)) return finish();
     }

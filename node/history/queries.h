@@ -58,7 +58,8 @@ Result<LastEvents> last_events(const Archive& archive, const std::string& space,
                                std::size_t limit);
 
 // See Space::feed(). `busy` if the next events are missing here, but may still arrive.
+// Nothing arrives in an archive that `is_final`, such as that of a backup.
 Result<Feed> feed(const Archive& archive, const std::string& space, const Clock& cursor,
-                  std::size_t limit);
+                  std::size_t limit, bool is_final = false);
 
 }  // namespace rejoin::node::history

@@ -104,7 +104,7 @@ Error cannot_replay(const std::string& space, const std::string& why) {
 Status append_events(const history::Archive& later, const std::string& space, Clock cursor,
                      const Clock& version, EarlierStore& store) {
   while (true) {
-    const auto feed = history::feed(later, space, cursor, events_per_batch);
+    const auto feed = history::feed(later, space, cursor, events_per_batch, /*is_final=*/true);
     if (!feed || feed->steps.empty()) return feed;
     PersistBatch batch;
     for (const Feed::Step& step : feed->steps) {

@@ -86,7 +86,8 @@ def test_all_requests_go_through_the_configured_proxy(node, tmp_path, secure_par
 
 
 @pytest.mark.parametrize("scheme", ["http", "https"])
-def test_a_failure_of_the_proxy_is_named_without_its_password(node, s3, scheme):
+def test_a_failure_of_the_proxy_is_named_without_its_password(make_node, s3, scheme):
+    node = make_node()
     with ForwardProxy([s3], "me:right") as proxy:
         node.change(
             endpoint=s3.endpoint.replace("http", scheme),
