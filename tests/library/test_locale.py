@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 import pytest
+from http_client import rule, token_of
 from real_nodes import wait_until
 from redis_calls import call
 from redis_servers import free_port, responds
@@ -16,7 +17,7 @@ HOST = """
 import ctypes, locale, sys
 library = ctypes.CDLL(sys.argv[1])
 cxx, turkish = ctypes.CDLL("libstdc++.so.6"), ctypes.c_void_p()
-cxx._ZNSt6localeC1EPKc(ctypes.byref(turkish), b"turkish")  # std::locale::locale(const char*)
+cxx._ZNSt6localeC1EPKc(ctypes.byref(turkish), b"tr")  # std::locale::locale(const char*)
 cxx._ZNSt6locale6globalERKS_(ctypes.byref(ctypes.c_void_p()), ctypes.byref(turkish))
 node, error = ctypes.c_void_p(), ctypes.c_char_p()
 status = library.rejoin_open(sys.argv[2].encode(), ctypes.byref(node), ctypes.byref(error))
@@ -30,11 +31,11 @@ assert locale.str(1.5) == "1,5"
 @pytest.fixture(scope="module")
 def ports(installed, tmp_path_factory):
     folder = tmp_path_factory.mktemp("locale")
-    subprocess.run(["localedef", "-i", "tr_TR", "-f", "ISO-8859-9", folder / "turkish"], check=True)
+    subprocess.run(["localedef", "-i", "tr_TR", "-f", "ISO-8859-9", folder / "tr"], check=True)
     redis, web = free_port(), free_port()
     config = f'name = "a"\ndirectory = "{folder}/store"\nsync_every = "1.5s"\n'
-    for table, port in {"redis": redis, "http": web}.items():
-        config += f'[{table}]\nlisten = "127.0.0.1:{port}"\nrequire_token = false\n'
+    config += f'[redis]\nlisten = "127.0.0.1:{redis}"\nrequire_token = false\n'
+    config += f'[http]\nlisten = "127.0.0.1:{web}"\n{rule("app", "write")}'
     command = [sys.executable, "-c", HOST, installed.libraries / "librejoin_c.so", config]
     environment = os.environ | {"LOCPATH": str(folder)}
     with subprocess.Popen(command, env=environment, stdin=subprocess.PIPE) as host:
@@ -71,6 +72,7 @@ def test_http_ignores_the_case_of_ascii_letters(ports):
     web = http.client.HTTPConnection("127.0.0.1", ports[1])
     body = json.dumps({"space": "redis", "ops": [{"op": "put", "path": "/x", "value": 1234.5}]})
     headers = {"Content-Type": "application/json", "Content-Encoding": "IDENTITY"}
+    headers["Authorization"] = f"Bearer {token_of('app')}"
     web.request("POST", "/v1/apply", body, headers)
     response = web.getresponse()
     assert response.status == 200, response.read()

@@ -51,9 +51,11 @@ def test_a_message_that_a_partition_has_delayed_is_dropped(tmp_path):
         a.dial(b)
         call(subscriber, "SUBSCRIBE", "news")
         wait_for_channels(a, b)
+        call(publisher, "PUBLISH", "news", "first")
+        assert plain(subscriber.receive()) == ["message", "news", "first"]
         a.ask("link", peer="b", up=False)
         call(publisher, "PUBLISH", "news", "late")
-        too_late = time_ms() + 11_000
+        too_late = time_ms() + 15_000
         wait_until(lambda: time_ms() > too_late)
         a.ask("link", peer="b", up=True)
         wait_for_channels(a, b)

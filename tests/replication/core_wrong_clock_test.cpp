@@ -350,7 +350,7 @@ TEST_F(SlowClock, a_correction_applies_once_and_a_wrong_one_is_taken_back) {
   restart("shop", days(400));
   w.run_for(minutes(1));
   set_clock("shop", {});
-  restart("shop", {}, minutes(19), true);
+  restart("shop", {}, minutes(19));
   expect_after_sync(40);
 }
 

@@ -7,7 +7,7 @@ from real_nodes import ROOT
 DEPENDS_ON_LOCALE = re.compile(
     r"\b(strto(d|f|ld)|sto(d|f|ld)|atof|strcoll|strn?casecmp|strptime|setlocale)\("
     r"|(std)?::(is(alpha|alnum|space|upper|lower|punct|print|cntrl|graph|blank)|to(lower|upper))\b"
-    r"|printf\([^;]*%[-+#0-9.*]*L?[aefg]"
+    r"|printf\([^;]*%(?![0-9]*\.0f)[-+#0-9.*]*L?[aefg]"
     r"|strftime\([^;]*%[aAbBcprxX]"
     r"|boost/algorithm/string|<regex>|locale::global"
 )

@@ -164,7 +164,12 @@ void Expiries::for_each_key(NodeIndex record, std::string_view path, const Index
 }
 
 void Expiries::note_loaded(NodeIndex index) {
-  if (!index_.is_stored()) return tell(index);
+  if (!index_.is_stored()) {
+    const bool had_new = has_new_provisional_;
+    tell(index);
+    has_new_provisional_ = had_new;  // loading is no arrival
+    return;
+  }
   if (tree_.node(index).type != expiry_record_type || !is_record(index)) return;
   if (const std::optional<Indexed> indexed = read_record(index)) indexed_[index] = *indexed;
 }
@@ -183,7 +188,7 @@ void Expiries::index_record(NodeIndex index) {
     indexed_.erase(before);
   }
   if (indexed) {
-    has_new_provisional_ |= indexed->is_provisional && now_ != 0;
+    has_new_provisional_ |= indexed->is_provisional;
     indexed_[index] = *indexed;
     for_each_key(index, path, *indexed, [&](const std::string& key) { index_.insert(key); });
   }

@@ -78,8 +78,8 @@ std::uint32_t ProvisionalClocks::find_or_add_current(Now now) {
     if (clock.settled_millis == 0 && !is_clock_step(clock.millis - origin_)) return clock.id;
   }
   if (clocks_.size() >= provisional_clocks_max) clocks_.erase(clocks_.begin());
-  const std::string unique = node_ + ' ' + std::to_string(origin_) + ' ' +
-                             std::to_string(now.monotonic.count());
+  const std::string unique =
+      node_ + ' ' + std::to_string(origin_) + ' ' + std::to_string(now.monotonic.count());
   const auto id = static_cast<std::uint32_t>(hash_bytes(unique).low) | 1U;
   clocks_.push_back({.id = id, .millis = origin_});
   return id;

@@ -83,7 +83,10 @@ void TrustedTime::note_reported(const PeerTimes& peers) {
   if (is_one_device && leads(peers.reported, own_) && !leads(trusted_, own_)) return;
   // Peers that are behind a confirmed time are wrong. That time cannot replace their report,
   // because it may lack this node's downtime.
-  if (is_confirmed_ && leads(std::min(own_, trusted_), peers.reported)) return;
+  if (is_confirmed_ && leads(std::min(own_, trusted_), peers.reported)) {
+    if (reported_ && !leads(trusted_, own_)) reported_ = std::min(*reported_, own_);
+    return;
+  }
   reported_ = peers.reported;
   is_report_current_ = true;
   has_agreed_ = has_agreed_ || is_same_time(peers.reported, own_);
