@@ -235,7 +235,7 @@ def test_a_request_without_an_upgrade_is_refused(chain):
         ("wss.accept = true", "requires http.listen"),
         ('wss.proxy = "socks5://ada:hunter2@proxy"', "expected an HTTP proxy"),
         ('wss.ca_file = "FOLDER/key.pem"', "key.pem: no certificate or crl found"),
-        ('peers.hub = "wss://hub/?a"', "expected one like wss://"),
+        ('peers.hub = "wss://127.0.0.1/?a"', "expected one like wss://"),
     ],
 )
 def test_a_wrong_config_is_refused(chain, config, expected):

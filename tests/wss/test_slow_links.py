@@ -5,7 +5,7 @@ import socket
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import closing, suppress
 from itertools import pairwise
 
 import pytest
@@ -32,11 +32,12 @@ class Relays:
         times = self.sent_at[listener.getsockname()[1]] = []
 
         async def serve(near_in, near_out):
-            await asyncio.sleep(self.round_trip)
-            far_in, far_out = await asyncio.open_connection(host, port)
-            await asyncio.gather(
-                self.delay(near_in, far_out, times), self.delay(far_in, near_out, [])
-            )
+            with closing(near_out), suppress(OSError, asyncio.CancelledError):
+                await asyncio.sleep(self.round_trip)
+                far_in, far_out = await asyncio.open_connection(host, port)
+                await asyncio.gather(
+                    self.delay(near_in, far_out, times), self.delay(far_in, near_out, [])
+                )
 
         starting = asyncio.start_server(serve, sock=listener)
         self.servers.append(asyncio.run_coroutine_threadsafe(starting, self.loop).result())
@@ -101,7 +102,7 @@ def test_every_kind_of_node_joins_at_a_round_trip_of_two_seconds(chain, relays):
     unreachable = f'advertise = "{chain.address()}"\n'
     _, static_tcp, static_wss = start_hub("static", "")
     hub, tcp, wss = start_hub("hub", "[overlay]\n" + unreachable)
-    devices_hub = chain.hub()
+    (devices_hub,) = chain.hubs("north")
     devices_hub.put("catalogue", "/tea", 2)
     direct, slow = devices_hub.endpoint, f"tcp://{peer_relay(relays, devices_hub.endpoint)}"
     device = chain.enrol(devices_hub, "shop-1")
@@ -148,7 +149,7 @@ def test_a_quiet_link_is_pinged_within_30_seconds_unless_either_end_meters_it(ch
     ports = {}
     for name in "plain", "hub", "edge":
         # With so long an interval, a plain link carries nothing but pings.
-        quiet = "exchange_interval_ms = 600000\npeer_timeout_ms = 3600000\n" * (name == "plain")
+        quiet = "exchange_interval_ms = 40000\npeer_timeout_ms = 200000\n" * (name == "plain")
         metered = {end: "metered = true\n" * (end == name) for end in ("hub", "edge")}
         hub = chain.host(f"{name}-hub", f"{key}{quiet}{metered['hub']}{https(chain)}{SPACE}")
         hub.start().put("s", "/tea", 2)
@@ -169,4 +170,5 @@ def test_a_quiet_link_is_pinged_within_30_seconds_unless_either_end_meters_it(ch
 
     wait_until(lambda: longest_gap("plain") > 20, "a ping")
     assert longest_gap("plain") < 30
-    wait_until(lambda: min(silence("hub"), silence("edge")) > 27, "quiet metered links")
+    for end in "hub", "edge":
+        wait_until(lambda end=end: silence(end) > 27, f"quiet on the link that the {end} meters")

@@ -125,7 +125,8 @@ void Tunnel::relay(TlsSocket& local, OpenWebSocket& remote) {
   std::string from_local;
   std::string to_local;
   std::string to_remote;
-  auto deadline = steady_clock::now() + ping_interval();
+  auto received_at = steady_clock::now();
+  auto deadline = received_at + ping_interval();
   bool awaits_pong = false;
   while (!waits_.is_stopped()) {
     const bool is_open = framing.read(remote.received, to_local);
@@ -136,6 +137,9 @@ void Tunnel::relay(TlsSocket& local, OpenWebSocket& remote) {
     pollfd near = poll_item(local, to_remote.empty());
     pollfd far = poll_item(remote.socket, to_local.empty());
     if (!waits_.wait(deadline, &near, &far)) {
+      // The link may have turned out to be metered meanwhile.
+      deadline = std::max(deadline, received_at + ping_interval());
+      if (steady_clock::now() < deadline) continue;
       // A pong that this thread does not read is not late.
       if (std::exchange(awaits_pong, to_local.empty())) return;
       framing.ping(to_remote);
@@ -144,7 +148,8 @@ void Tunnel::relay(TlsSocket& local, OpenWebSocket& remote) {
     }
     if (has_input(far)) {
       if (!remote.socket.receive(remote.received)) return;
-      deadline = steady_clock::now() + ping_interval();
+      received_at = steady_clock::now();
+      deadline = received_at + ping_interval();
       awaits_pong = false;
     }
     if (has_input(near)) {

@@ -82,19 +82,22 @@ void Neighbours::make_candidate(const std::string& name, const std::string& endp
 }
 
 // A peer can have a configured endpoint and an advertised one. A change aborts the connection in
-// progress, so each endpoint gets twice the time of the one before.
+// progress, so each endpoint gets four times as long as the one before.
 void Neighbours::choose_endpoint(Peer& peer, const std::string& endpoint) {
   Peer::Overlay& state = peer.overlay;
   if (peer.is(Standing::overdue)) {
-    const Micros turn =
-        (candidate_intervals << state.endpoint_changes) * options().exchange_interval;
-    if (endpoint == state.endpoint || now() - state.dialled_at < turn) return;
+    if (endpoint != state.endpoint) state.next_endpoint = endpoint;
+    const int intervals = candidate_intervals << (2 * state.endpoint_changes);
+    const Micros turn = intervals * options().exchange_interval;
+    if (!state.next_endpoint || now() - state.dialled_at < turn) return;
     if (turn < join_timeout) ++state.endpoint_changes;
+    state.endpoint = *state.next_endpoint;
   } else {
     if (history.tried.contains(peer.name)) hang_up(peer.name);  // that connection may be dead
     state.endpoint_changes = 0;
+    state.endpoint = endpoint;
   }
-  state.endpoint = endpoint;
+  state.next_endpoint.reset();
   state.dialled_at = now();
   state.asked_at = never;
 }

@@ -116,6 +116,7 @@ struct Peer {
     Micros candidate_since{0};
     Micros dialled_at{0};             // at `endpoint`
     int endpoint_changes = 0;         // since it was first dialled
+    std::optional<std::string> next_endpoint;  // that waits for its turn
     Micros asked_at = never;          // when the first request since then was sent
     Micros accepted_after{0};         // from that request until it became a neighbour
     Micros parted_at{-1};             // when it was told that it is no neighbour
