@@ -125,12 +125,12 @@ TEST_F(CoreCensus, a_requested_round_waits_for_an_indirect_member_and_brings_its
 }
 
 TEST_F(CoreCensus, requested_rounds_cross_an_overlay_and_do_not_shorten_the_grace_period) {
-  forget_after = minutes(10);
-  start_overlay(16);
+  forget_after = minutes(1);
+  start_overlay(12);
   erase_middle();
-  for (const char* at : {"a", "p", "a"}) ASSERT_TRUE(awaited_by_round(w, at, seconds(10)).empty());
+  for (const char* at : {"a", "l", "a"}) ASSERT_TRUE(awaited_by_round(w, at, seconds(10)).empty());
   EXPECT_EQ(have_forgotten(), 0u);
-  EXPECT_TRUE(all_forget(minutes(20)));
+  EXPECT_TRUE(all_forget());
 }
 
 TEST_F(CoreCensus, members_need_never_be_connected_all_at_once) {

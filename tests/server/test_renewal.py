@@ -195,9 +195,12 @@ def test_two_rules_can_exchange_their_tokens(folder):
     write_in_place(folder, {"app": token_of("one"), "other": token_of("two")})
     with token_node(folder, "app", "other") as node:
         write_in_place(folder, {"app": token_of("two"), "other": token_of("one")})
-        for token, name in [("one", "other"), ("two", "app")]:
-            client = Client(node, token)
-            wait_until(lambda: (said := client.get("whoami")).status == 200 and said["name"] == name)  # noqa: B023
+
+        def owner(token):
+            reply = Client(node, token).get("whoami")
+            return reply.status == 200 and reply["name"]
+
+        wait_until(lambda: (owner("one"), owner("two")) == ("other", "app"))
 
 
 def test_a_rule_that_a_reload_has_removed_does_not_return_with_its_file(folder):

@@ -22,5 +22,5 @@ test("a client moves past a node that is still being filled", async () => {
   await counter(both).add();
   expect(await counter(source.url).value()).toBe(2);
   await expect(counter(empty.url, { retryForMs: 100 }).add()).rejects.toMatchObject({ code: "busy" });
-  expect((await empty.admin("export", { space: "s" })).json).toEqual({});
+  expect((await empty.admin("status")).spaces.find(({ name }) => name === "s").clock).toEqual({});
 });
