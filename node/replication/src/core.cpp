@@ -271,7 +271,7 @@ Status Core::admit_member(const std::string& member, const std::string& author, 
 }
 
 bool Core::is_removed_member(const std::string& name) const {
-  return impl_->identities.is_removed(name);
+  return impl_->hellos.is_removed(name);
 }
 
 Status Core::recall_members(const std::vector<std::string>& members, Now now) {

@@ -20,11 +20,9 @@ bool Handshake::admits(const Peer& peer, std::uint64_t process, const transport:
                             options().name + "'; upgrade it");
     return false;
   }
-  if (uses_.identities.is_removed(peer.name)) {
+  if (uses_.hellos.is_removed(peer.name)) {
     uses_.hellos.reject(peer.name, process, ErrorCode::invalid_argument,
-                        "'" + peer.name + "' was removed from the cluster; to let it in again, " +
-                            "run `rejoin members --admit " + peer.name + "` on '" + options().name +
-                            "'");
+                        uses_.hellos.describe_removal(peer.name));
     return false;
   }
   if (peer.policy.trusted)

@@ -22,6 +22,17 @@ bool Hellos::is_merged(std::uint64_t cluster) const {
          merged.flag(std::to_string(identity().cluster)).get();
 }
 
+bool Hellos::is_removed(const std::string& name) const {
+  const OpenSpace* members = uses_.catalog.member_list();
+  return members != nullptr &&
+         is_removal(removal_version(*this, members->replica.document(), name));
+}
+
+std::string Hellos::describe_removal(const std::string& name) const {
+  return "'" + name + "' was removed from the cluster; to let it in again, run `rejoin members " +
+         "--admit " + name + "` on '" + options().name + "'";
+}
+
 transport::Terms Hellos::terms_for(const Peer& peer) const {
   if (!options().takes_rebases) return {};
   if (is_rebasing_leaf()) {
@@ -75,7 +86,14 @@ std::uint64_t Hellos::open_challenge(const Peer& peer) {
 }
 
 void Hellos::challenge(const Peer& peer, std::uint64_t process) {
-  send(peer, peer.policy.primary ? process : peer.incarnation, {.challenge = open_challenge(peer)});
+  if (!is_removed(peer.name)) {
+    send(peer, peer.policy.primary ? process : peer.incarnation,
+         {.challenge = open_challenge(peer)});
+  } else if (limit("reject " + peer.name, notice_interval)) {  // a hello would keep its link alive
+    uses_.sender.send_to_stranger(
+        peer.name, process,
+        transport::Reject{ErrorCode::invalid_argument, describe_removal(peer.name)});
+  }
   uses_.peers.edit(peer).challenged_at = now();
 }
 

@@ -37,6 +37,9 @@ class Hellos : Part {
   bool owns_all_ids() const;                    // no space is in doubt about its replica id
   bool is_merged(std::uint64_t cluster) const;  // with this node's
 
+  bool is_removed(const std::string& name) const;  // by hand, and not admitted again
+  std::string describe_removal(const std::string& name) const;
+
  private:
   std::uint64_t open_challenge(const Peer& peer);
   transport::Introduction introduction_to(const Peer& peer) const;

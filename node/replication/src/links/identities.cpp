@@ -134,12 +134,6 @@ void Identities::follow_cluster(const transport::Introduction& theirs) {
   uses_.hellos.introduce_again();
 }
 
-bool Identities::is_removed(const std::string& name) const {
-  const OpenSpace* members = uses_.catalog.member_list();
-  return members != nullptr &&
-         is_removal(removal_version(*this, members->replica.document(), name));
-}
-
 void Identities::settle_cluster() {
   const Micros since = uses_.peers.connected_since;
   if (!options().badge || identity().settled || since == never ||
@@ -207,8 +201,8 @@ std::vector<std::string> Identities::refused_clusters(Now at) const {
 std::vector<std::string> Identities::refused_members() const {
   std::vector<std::string> texts;
   for (const Peer& peer : uses_.peers.all()) {
-    if (peer.refusal.empty() || now() - peer.last_message > flaws_reported_for ||
-        !is_removed(peer.name)) {
+    if (peer.last_message <= peer.last_heard || now() - peer.last_message > flaws_reported_for ||
+        !uses_.hellos.is_removed(peer.name)) {
       continue;
     }
     texts.push_back("refused '" + peer.name + "', which was removed from the cluster; stop it, " +

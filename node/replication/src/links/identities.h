@@ -34,7 +34,6 @@ class Identities : Part {
   void meet(const Peer& peer, const transport::Introduction& theirs);
 
   // ---- Clusters ----
-  bool is_removed(const std::string& name) const;  // by hand, and not admitted again
   void settle_cluster();
   Status merge_cluster(const std::string& peer, const std::string& author);
 
