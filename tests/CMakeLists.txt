@@ -38,7 +38,7 @@ rejoin_tests(storage node_sources rejoin::node simulated_disks crdt_history
 rejoin_tests(simulation simulated_disks ZLIB::ZLIB)
 rejoin_tests(attachments node_sources rejoin::node simulated_disks)
 foreach(target attachments_tests attachments_memory_test attachments_overflow_test
-               attachments_retention_test)
+               attachments_places_test attachments_retention_test)
   rejoin_use_layers(${target} attachments)
 endforeach()
 # Tests of the command line, in processes of its own.

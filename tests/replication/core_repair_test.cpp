@@ -230,6 +230,41 @@ TEST_F(CoreRepair, one_state_spreads_along_a_line_and_equal_values_are_held_once
   EXPECT_EQ(std::ranges::count(writes, lost, &HeldWrite::json), 1);
 }
 
+// Each batch changes both hashes, and with them the member that yields.
+TEST_F(CoreRepair, two_members_converge_after_several_batches) {
+  const auto with_large_parts = [](CoreOptions& options) {
+    options.part_bytes = options.checkpoint_log_bytes = 1U << 20;
+  };
+  add_node("a", {}, false, with_large_parts);
+  add_node("b", {"a"}, false, with_large_parts);
+  w.run_for(seconds(5));
+  const Value of_a(std::string(repaired_bytes_max / 2, 'a'));
+  const Value of_b(std::string(repaired_bytes_max / 2, 'b'));
+  diverge({{"a", set_registers("k", 3, of_a)}, {"b", set_registers("k", 3, of_b)}});
+  ASSERT_TRUE(become_equal()) << w.describe();
+  const Value& lost = value("a", "k0") == of_a ? of_b : of_a;
+  const std::string json = '"' + std::string(lost.as_string()) + '"';
+  EXPECT_EQ(std::ranges::count(held_writes(w.document("a")), json, &HeldWrite::json), 3);
+}
+
+TEST_F(CoreRepair, a_read_only_device_does_not_hold_what_the_space_holds) {
+  add_node("hub", {}, false, as_hub);
+  add_node("other", {"hub"}, false, as_hub);
+  w.cut("reader", "other");
+  add_node("reader", {"hub"}, false, as_leaf);
+  w.run_for(seconds(5));
+  // The device has the value of "hub", which yields if its hash is the lesser one.
+  std::string key;
+  while (repairs("reader") == 0 && key.size() < 20) {
+    key += 'x';
+    diverge({{"hub", set_register(key, 1)}, {"other", set_register(key, 2)}});
+    ASSERT_TRUE(become_equal()) << w.describe();
+  }
+  EXPECT_EQ(value("reader", key), Value(2));
+  EXPECT_EQ(held("reader")[key], "1");
+  EXPECT_TRUE(w.core("reader").local_held_writes("s").empty());
+}
+
 TEST_F(CoreRepair, a_repaired_state_is_what_a_restart_loads) {
   start_hub_and_shop();
   diverge({{"hub", set_register("theirs", 1)}, {"shop", set_register("ours", 2)}});

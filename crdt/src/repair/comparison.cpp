@@ -62,7 +62,7 @@ class StoredComparison::Impl {
     theirs_.read(header_, bytes);
     while (ours_.is_ready() && theirs_.is_ready()) {
       suspects_.is_complete = ours_.cells.empty() && theirs_.cells.empty();
-      if (suspects_.is_complete || suspects_.entries.size() > pause_beyond_) return true;
+      if (suspects_.is_complete || suspects_.entries.size() >= pause_at_) return true;
       match_next();
     }
     return false;
@@ -71,7 +71,7 @@ class StoredComparison::Impl {
   const Suspects& suspects() const { return suspects_; }
 
   void resume(std::set<Path> kept) {
-    pause_beyond_ = kept.size() + repaired_entries_max;
+    pause_at_ = kept.size() + repaired_entries_max;
     suspects_.entries = std::move(kept);
   }
 
@@ -121,7 +121,7 @@ class StoredComparison::Impl {
   Side ours_;
   Side theirs_;
   Suspects suspects_;
-  std::size_t pause_beyond_ = repaired_entries_max;
+  std::size_t pause_at_ = repaired_entries_max;
 };
 
 StoredComparison::StoredComparison(const Document& document, std::string header,

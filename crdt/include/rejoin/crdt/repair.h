@@ -51,7 +51,7 @@ class StoredComparison {
   StoredComparison& operator=(const StoredComparison&) = delete;
 
   // Reads about `bytes` of each. Returns true at the end, and when it pauses because it has found
-  // more than repaired_entries_max suspects. It may continue after `io`.
+  // repaired_entries_max suspects. It may continue after `io`.
   Result<bool> advance(const Document& document, std::size_t bytes);
   const Suspects& suspects() const;
   // Ends a pause. Only `kept` remain suspects, and they do not count towards the next pause.
