@@ -34,8 +34,8 @@ bool is_within(std::string_view key, std::string_view outer) {
 
 // An empty value here would lose or expose data, and usually comes from an unset shell variable.
 bool must_not_be_blank(const std::string& key) {
-  constexpr std::array outer_keys = {"directory",  "encryption", "access",
-                                     "backup.url", "backup.encryption_secret"};
+  constexpr std::array outer_keys = {"directory", "encryption", "access", "backup.url",
+                                     "backup.encryption_secret"};
   return std::ranges::any_of(outer_keys, [&](const char* outer) { return is_within(key, outer); });
 }
 
@@ -48,7 +48,8 @@ class MergedConfig {
 
   Status set(const KeyPath& path, std::string_view given, const std::string& origin) {
     const std::string text(bare_value(given));
-    if (text.empty() && given.find_first_of("\"'") == given.npos && must_not_be_blank(path.full())) {
+    if (text.empty() && given.find_first_of("\"'") == given.npos &&
+        must_not_be_blank(path.full())) {
       return make_error(ErrorCode::malformed,
                         path.full() + R"(: the value is empty; to mean that, pass '""')", origin);
     }

@@ -33,8 +33,7 @@ std::optional<std::uint64_t> range_number(std::string_view text) {
 std::optional<ByteRange> requested_range(std::string_view header, std::uint64_t size) {
   constexpr std::string_view unit = "bytes=";
   const std::size_t dash = header.find('-');
-  if (dash == std::string_view::npos || dash < unit.size() ||
-      !starts_with_any_case(header, unit)) {
+  if (dash == std::string_view::npos || dash < unit.size() || !starts_with_any_case(header, unit)) {
     return std::nullopt;
   }
   const std::string_view first_text = header.substr(unit.size(), dash - unit.size());

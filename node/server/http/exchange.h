@@ -30,7 +30,7 @@ class HttpExchange {
 
   Connection& connection() { return connection_; }
   HeldReplies& held() { return held_; }  // of earlier, pipelined requests
-  std::string_view method() const;  // GET of a HEAD, which gets no body
+  std::string_view method() const;       // GET of a HEAD, which gets no body
   bool has_known_method() const;
   std::string_view path() const { return target_.path; }
   std::string_view query() const { return target_.query; }

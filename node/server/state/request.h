@@ -26,7 +26,7 @@ struct ClientSession {
   // Of the last request.
   Objection objection = {};
   std::optional<UnsyncedWrites> unsynced = {};  // the transport must hold its reply for these
-  bool only_reads = false;  // so a graceful stop need not let it wait
+  bool only_reads = false;                      // so a graceful stop need not let it wait
   bool is_large = false;
   bool was_huge = false;  // its memory is worth returning to the system
 

@@ -141,7 +141,8 @@ class Space {
   // Returns the data at `path` as JSON, on one line unless `indent` is at least 0. `not_found` if
   // nothing is there.
   Result<std::string> export_json(const Path& path = {}, int indent = -1) const;
-  // Writes JSON text to `path` in one transaction. `malformed` if it does not parse.
+  // Writes JSON text to `path` in one transaction. `malformed` if it does not parse, and
+  // `invalid_argument` at the root of a space that has data: replace that with from_json().
   Result<Receipt> import_json(const Path& path, std::string_view json, CommitOptions options = {});
 
   SpaceStatus status() const;

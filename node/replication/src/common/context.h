@@ -30,10 +30,10 @@ struct Context {
   CoreOptions options;
   Now now;  // of the latest input
   const Micros started_at;
-  std::optional<Grant> grant;  // set while this node is a device
-  HubDirectory hubs{options};  // of a device
-  PagedStorage paged;          // empty unless the host pages
-  bool lends_spaces = false;   // Core::lend_with()
+  std::optional<Grant> grant;            // set while this node is a device
+  HubDirectory hubs{options};            // of a device
+  PagedStorage paged;                    // empty unless the host pages
+  bool lends_spaces = false;             // Core::lend_with()
   bool has_new_ttl_corrections = false;  // the open spaces have yet to apply them
 
   Random random;
