@@ -64,6 +64,7 @@ def waiting(folder, node):
         ("create_index", {**index, **replicated}),
         ("attachment", {"reference": unshared, "peers": 1}),
         ("download", {"reference": lost}),
+        ("wait_members", {}),
         ("drop_space", {"space": "t", "peer": "c"}),
         ("repair_space", {"space": "t", "peer": "c"}),  # behind the drop
     ]
@@ -74,10 +75,18 @@ def waiting(folder, node):
     # A deletion waits only for the local disk, in the same way as wait_receipt.
     with_own_test = {*HELD_COMMANDS, "reclaim_rights"}  # a repeated request does not wait again
     assert {name for name, _ in requests} | with_own_test == can_wait - {"delete_space"}
+    with Node(folder, "absent") as absent:
+        node.dial(absent)
+        wait_until(lambda: len(node.ask("members")["all_members"]) == 2)
     with Node(folder, "c") as without_spaces:
         node.ask("open", space="t")
         node.dial(without_spaces)
-        wait_until(lambda: any(p["alive"] for p in node.ask("status")["spaces"][0]["peers"]))
+
+        def is_connected():
+            peers = node.ask("status")["spaces"][0]["peers"]
+            return any(peer["name"] == "c" and peer["alive"] for peer in peers)
+
+        wait_until(is_connected)
         yield requests
 
 

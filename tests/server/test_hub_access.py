@@ -60,11 +60,11 @@ def test_local_spaces_are_not_replicated(fleet):
     def local_keys(node):
         return set(node.ask("export", space="rejoin.local")["json"])
 
-    wait_until(lambda: local_keys(hub), "the hub's count of held writes")
+    wait_until(lambda: "held" in local_keys(hub), "the hub's count of held writes")
     for writer, reader in [(hub, device), (device, hub)] * 2:
         token = writer.ask("apply", space=SHOP, ops=[{"op": "add", "path": "/n"}])["token"]
         reader.ask("wait_token", token=token, timeout_ms=60_000)
-    assert local_keys(hub) == {"held"}
+    assert local_keys(hub) == {"held", "registry"}
     assert "synced" in local_keys(device)
     assert "held" not in local_keys(device)
     assert device.ask("export", space="rejoin.devices")["json"] == {}
