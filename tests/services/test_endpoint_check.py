@@ -9,7 +9,11 @@ from pods import clean_environment, isolated
 from real_nodes import PATIENCE, PROGRAM
 
 NOT_LOCAL = "192.0.2.1"
-ANY_NETWORK = "plaintext_links = true\nhttp.plaintext = true\nredis.plaintext = true\nredis.durable = false\n"
+ANY_NETWORK = """plaintext_links = true
+http.plaintext = true
+redis.plaintext = true
+redis.durable = false
+"""
 
 
 def config_file(folder, key, value, more=""):
