@@ -155,7 +155,9 @@ void MemberChanges::check_stays_out(NodeIndex node, Duration stops_at) {
                                                    member + ", which was removed");
     }
   }
-  if (world_.now() >= stops_at) return gone_for_good(node);
+  // It must be gone before the nodes are expected to converge.
+  if (world_.now() + removal_check_interval >= std::min(stops_at, world_.scenario_.duration))
+    return gone_for_good(node);
   world_.queue_.after(removal_check_interval,
                       [this, node, stops_at] { check_stays_out(node, stops_at); });
 }

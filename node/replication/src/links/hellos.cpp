@@ -89,7 +89,8 @@ void Hellos::challenge(const Peer& peer, std::uint64_t process) {
   if (!is_removed(peer.name)) {
     send(peer, peer.policy.primary ? process : peer.incarnation,
          {.challenge = open_challenge(peer)});
-  } else if (limit("reject " + peer.name, notice_interval)) {  // a hello would keep its link alive
+  } else if (now() - peer.last_message < options().peer_timeout &&
+             limit("reject " + peer.name, notice_interval)) {  // a hello would keep its link alive
     uses_.sender.send_to_stranger(
         peer.name, process,
         transport::Reject{ErrorCode::invalid_argument, describe_removal(peer.name)});
