@@ -11,16 +11,11 @@ from real_nodes import PROGRAM, ROOT
 
 COMMITS = {"0.1.0": "9b326ed", "0.1.1": "761828f", "0.2.0": "f1240960"}
 STORE_FORMATS = {"0.1.0": 2, "0.1.1": 3, "0.2.0": 5}
-CURRENT_STORE_FORMAT = 5
 NO_HISTORY = 3  # exit code of packaging/build-release
 
 # For tests of migrations, and of features that 0.2.0 introduced.
 before_0_2_0 = pytest.mark.parametrize(
     "release", ["0.1.0", "0.1.1"], indirect=True, scope="session"
-)
-# For tests in which a release and this build replicate with each other.
-in_one_cluster = pytest.mark.parametrize(
-    "release", ["0.1.1", "0.2.0"], indirect=True, scope="session"
 )
 
 

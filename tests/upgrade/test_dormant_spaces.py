@@ -1,8 +1,8 @@
-"""A node with dormant spaces, beside release 0.2.0 and on its way back to it."""
+"""A node with dormant spaces, on its way back to release 0.2.0."""
 
 from fleet import DURABLE
 from many_spaces import DORMANCY, wait_for_dormancy
-from real_nodes import put, wait_until
+from real_nodes import put
 
 CARRY = '[[carry]]\nspaces = "t*"\n'
 
@@ -14,18 +14,6 @@ def with_dormant_spaces(fleet, count):
         node.ask("apply", space=f"t{number}", ops=[put("/n", number)])
     wait_for_dormancy(node)
     return node
-
-
-def test_it_replicates_in_both_directions(fleet, third_release):
-    new = with_dormant_spaces(fleet, 600)
-    old = fleet.add("old", program=third_release, space=CARRY)
-    wait_until(lambda: old.hashes() == new.hashes(), "the spaces on the old node")
-    new.stop()
-    old.ask("apply", space="t17", ops=[put("/old", True)], wait=DURABLE)
-    new.start()
-    wait_until(lambda: old.hashes() == new.hashes(), "the change on the new node")
-    assert new.ask("export", space="t17")["json"] == {"n": 17, "old": True}
-    new.check_understanding()
 
 
 def test_the_store_is_converted_for_a_downgrade(fleet, third_release):

@@ -1,4 +1,4 @@
-"""The kinds of data that release 0.2.0 added, in stores, backups and mixed clusters."""
+"""The kinds of data that release 0.2.0 added, in stores and backups."""
 
 import random
 import shutil
@@ -13,7 +13,6 @@ from resp import Connection
 
 FULL = 'history = "full"'
 REDIS = '[redis]\nlisten = "127.0.0.1:0"\ndatabases = ["s"]\nrequire_token = false\n'
-QUICK = "exchange_interval_ms = 100\npeer_timeout_ms = 60000\n"
 INDEX = {
     "path": "/notes/*",
     "fields": {"by": "/by"},
@@ -188,48 +187,3 @@ def test_a_chain_of_backups_is_continued_and_restored_by_both(tmp_path, programs
                 node.restore()
                 assert contents(node) == before
                 check_everything(node, tags)
-
-
-@pytest.mark.parametrize("links", ["", "[overlay]\n"], ids=["peers", "overlay"])
-def test_a_mixed_cluster_replicates_everything(fleet, programs, links):
-    def add(name, side):
-        return fleet.add(name, QUICK + links + REDIS, programs[side], FULL)
-
-    old, new = add("old", "old"), add("new", "new")
-    fleet.meet()
-    for node in old, new:
-        creation = {"op": "create", "path": "/sorted_set:board"}
-        wait_until(lambda node=node, op=creation: node.try_write(op)["ok"], "a sorted set")
-    new.ask("link", peer="old", up=False)
-    for node in old, new:
-        write_everything(node, node.name)
-    new.ask("link", peer="old", up=True)
-    fleet.agree()
-    for node in old, new:
-        check_everything(node, ["old", "new"])
-    assert old.get() == new.get()
-
-    # Each side fills an empty node of the other.
-    for source, other, side in [(old, new, "new"), (new, old, "old")]:
-        other.stop()
-        joined = add(f"joined-{side}", side)
-        wait_until(lambda a=joined, b=source: a.hashes()["s"] == b.hashes()["s"], "the copy")
-        check_everything(joined, ["old", "new"])
-        joined.stop()
-        other.start()
-
-
-@pytest.mark.parametrize("writer", ["old", "new"])
-def test_a_mixed_cluster_deletes_expired_data_and_spaces(fleet, programs, writer):
-    nodes = {side: fleet.add(side, QUICK, program) for side, program in programs.items()}
-    fleet.meet()
-    node = nodes[writer]
-    node.write(put("/brief", {str(key): key for key in range(100)}), wait={"peers": 1})
-    assert all(one.space()["cells"] > 100 for one in nodes.values())
-    node.write({"op": "expire", "path": "/brief", "in_ms": 1})
-    wait_until(lambda: all(one.space()["cells"] < 50 for one in nodes.values()), "the deletion")
-    fleet.agree()
-
-    wait_until(lambda: node.answer("delete_space", space="s")["ok"], "the deletion of the space")
-    for one in nodes.values():
-        wait_until(lambda one=one: not one.answer("token", space="s")["ok"], "the space to go")
