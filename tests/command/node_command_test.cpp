@@ -260,7 +260,7 @@ TEST(AdminSocket, wrong_requests_are_answered_and_change_nothing) {
   const std::pair<json, const char*> wrong[] = {
       {json::array(), "expected a JSON object"},
       {{{"command", 7}}, "\"command\" must be a string"},
-      {{{"command", "fly"}}, "unknown command \"fly\"; expected one of apply, at, attachment"},
+      {{{"command", "fly"}}, "unknown command \"fly\"; expected one of admit_member, apply, at"},
       {{{"command", "token"}}, "\"space\" is missing"},
       {{{"command", "token"}, {"space", "nope"}}, "no space \"nope\" is open here"},
       {{{"command", "status"}, {"verbose", true}}, "\"verbose\" is not known here"},

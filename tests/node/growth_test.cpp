@@ -377,6 +377,10 @@ const Command commands[] = {
      },
      true},
     {"members"},
+    {"wait_members",
+     [](const FullNode&) {
+       return json{{"space", "s"}};
+     }},
     {"best_node",
      [](const FullNode&) {
        return json{{"session", "s"}};

@@ -143,8 +143,10 @@ bool Connections::deliver(NodeIndex from, NodeIndex to, std::uint64_t connection
     if (message.ok()) bytes = transport::encode(*message, transport::protocol_version + 1);
     must_reject = message.ok() && !receiver.paused();
   }
-  // A late message from a connection that has ended does not make it a route again.
-  if (connection == world_.network_->connection(from, to)) {
+  // A late message from a connection that has ended does not make it a route again. Neither does
+  // an answer on a connection that the receiver has dialled.
+  if (connection == world_.network_->connection(from, to) &&
+      has_connected(sender, receiver.member_name())) {
     Table& table = hosts_[to];
     if (std::exchange(table.numbers[from], connection) != connection) table.routes.close(from);
     const bool is_authorized = receiver.accepts_key_of(sender) && sender.accepts_key_of(receiver);
