@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core_world.h"
+#include "rejoin/crdt/clock_doubt.h"
 #include "rejoin/crdt/expiry.h"
 #include "rejoin/crdt/reserved.h"
 
@@ -352,6 +353,19 @@ TEST_F(SlowClock, a_correction_applies_once_and_a_wrong_one_is_taken_back) {
   set_clock("shop", {});
   restart("shop", {}, minutes(19));
   expect_after_sync(40);
+}
+
+TEST_F(SlowClock, a_node_with_a_copy_of_the_clock_record_corrects_nothing) {
+  set_clock("shop", {});
+  w.run_for(seconds(1));
+  const std::optional<ClockRecord> record = w.core("shop").take_clock_record(true);
+  ASSERT_TRUE(clock_doubt(w.document("shop").root()).corrections);
+  w.add("copy", {}, [&](CoreOptions& options) {
+    options.badge = Badge{.store = 9, .cluster = 1};
+    options.clock_record = record;
+  });
+  ASSERT_TRUE(put("copy", "y", hours(1)));
+  EXPECT_FALSE(clock_doubt(w.document("copy").root()).corrections);
 }
 
 TEST_F(SlowClock, a_correction_reaches_more_ttls_than_one_transaction_takes) {

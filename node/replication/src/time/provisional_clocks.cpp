@@ -17,6 +17,13 @@ constexpr std::chrono::milliseconds correction_kept_for = std::chrono::days(7);
 
 bool is_clock_step(std::int64_t millis) { return std::abs(millis) > clock_tolerance_millis_min; }
 
+// Replaces the high bits of an id by a hash of the others and of the node's name.
+std::uint32_t id_for_node(std::uint32_t id, const std::string& node) {
+  constexpr int free_bits = 20;
+  const std::uint32_t low = (id & ((1U << free_bits) - 1)) | 1U;
+  return static_cast<std::uint32_t>(hash_bytes(node, low).low) << free_bits | low;
+}
+
 }  // namespace
 
 ProvisionalClocks::ProvisionalClocks(const CoreOptions& options, Now now)
@@ -34,6 +41,9 @@ ProvisionalClocks::ProvisionalClocks(const CoreOptions& options, Now now)
     stops_when_off_ = shown < visible_downtime_min.count();
   }
   clocks_ = record.provisional;
+  // On a copy of another node's disk, the two would keep undoing each other's corrections.
+  std::erase_if(clocks_,
+                [&](const auto& clock) { return clock.id != id_for_node(clock.id, node_); });
   for (ProvisionalClock& clock : clocks_) clock.millis += downtime - monotonic_;
 }
 
@@ -80,7 +90,7 @@ std::uint32_t ProvisionalClocks::find_or_add_current(Now now) {
   if (clocks_.size() >= provisional_clocks_max) clocks_.erase(clocks_.begin());
   const std::string unique =
       node_ + ' ' + std::to_string(origin_) + ' ' + std::to_string(now.monotonic.count());
-  const auto id = static_cast<std::uint32_t>(hash_bytes(unique).low) | 1U;
+  const std::uint32_t id = id_for_node(static_cast<std::uint32_t>(hash_bytes(unique).low), node_);
   clocks_.push_back({.id = id, .millis = origin_});
   return id;
 }
