@@ -12,11 +12,11 @@ namespace rejoin::node {
 enum class FillState : std::uint8_t {
   serving,
   waiting,  // hold the request and check again; this lasts for a few seconds at most
-  filling,  // refuse a remote client's request, and hold a local one's
+  filling,  // refuse the request; this is never the answer for a local client
 };
 
-// A local client has no other node to turn to. Once a space has been served to one, it stays
-// available to all of them, so that an application that began offline is not stalled later.
+// A local client has no other node to turn to, and a fill can take hours on a thin link. So it
+// waits for a limited time, and once a space has been served to one, it stays available to all.
 enum class FillClient : std::uint8_t { remote, local };
 
 using FillCheck = std::function<FillState(const std::string& space, FillClient)>;  // thread-safe

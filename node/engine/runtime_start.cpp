@@ -242,6 +242,8 @@ Result<std::unique_ptr<SqliteStorage>> Runtime::open_store() {
   };
   if (store->cell_store())
     core->use_paging({std::make_shared<PreparedStore>(store->cell_store(), prepare), cache});
+  // Loading a user's space can write to local_space.
+  std::ranges::stable_partition(stored, is_system_space, &StoredSpace::name);
   for (StoredSpace& space : stored) {
     REJOIN_TRY(note_stored_erasures(space));
     REJOIN_TRY(core->open_space(std::move(space), time_now()));

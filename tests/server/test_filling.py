@@ -75,21 +75,17 @@ def test_requests_are_refused_until_the_space_is_filled(folder, source):
         assert node.metric("rejoin_spaces_filling") == 0
 
 
-def test_local_clients_wait_until_the_space_is_filled(folder, source):
+def test_a_slow_fill_does_not_lock_local_clients_out(folder, source):
     with (
         Node(folder, "empty", QUICK + CONFIG + source.as_peer) as node,
         rejoin.connect(node.socket) as local,
-        ThreadPoolExecutor() as pool,
     ):
         space = local.space("s")
         with pytest.raises(rejoin.Timeout):
             space.wait_for(source.ask("token", space="s")["token"], timeout=0.1)
-        patient = pool.submit(space["user"].value)
-        assert node.answer("apply", space="s", ops=[put("/refused", 1)])["error"]["code"] == "busy"
-        assert not patient.done()
-        source.restart_without_limit()
-        assert patient.result() == "guest"
-        assert "refused" not in space
+        space["own"] = 1
+        assert node.metric("rejoin_spaces_filling") == 1
+        assert is_refused(read_user(Client(node)))
 
 
 def test_a_local_client_that_began_offline_is_not_stalled_by_the_fill(folder, source):

@@ -16,6 +16,9 @@ std::set<std::string> leaves_of(const Core& core) {
   for (const MemberStatus& member : core.members()) {
     if (member.leaf) leaves.insert(member.name);
   }
+  if (const Grant* grant = core.grant()) {
+    for (const auto& [name, sibling] : grant->siblings) leaves.insert(name);
+  }
   return leaves;
 }
 

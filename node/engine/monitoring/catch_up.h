@@ -44,6 +44,7 @@ class CatchUpGoals {
   std::map<std::string, Goal> goals_;  // by peer
 };
 
+// On a device, these are the other devices of its site.
 std::set<std::string> leaves_of(const Core& core);
 
 inline bool has_found_no_peer(const Discovery& discovery) {

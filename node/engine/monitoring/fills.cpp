@@ -20,6 +20,8 @@ constexpr std::chrono::seconds first_contact_time{2};
 // Requests wait for the first contact, or for the first round of discovery, and for a small fill.
 constexpr std::chrono::milliseconds contact_hold_time{2500};
 constexpr std::chrono::seconds fill_hold_time{1};
+// From the opening of the space. It is shorter than the clients' timeouts.
+constexpr std::chrono::seconds local_hold_time{10};
 
 std::string fill_record_path(const std::string& directory) { return directory + "/filling.json"; }
 
@@ -69,7 +71,7 @@ void Fills::start(Core& core) {
     const bool is_partial = recorded.contains(space);
     if (is_system_space(space) || !(is_partial || has_no_writes(core.document(space)))) continue;
     Fill& fill = add(space, true);
-    fill.was_behind = fill.is_recorded = is_partial;
+    fill.was_behind = fill.is_recorded = fill.was_served_locally = is_partial;
     if (is_partial) fill.pin = core.pin(space);
   }
 }
@@ -215,6 +217,10 @@ FillState Fills::state(const std::string& space, FillClient client) {
   const auto found = fills_.find(space);
   if (found == fills_.end()) return FillState::serving;
   if (phase == Phase::serving) return serve(found->second, client);
+  if (client == FillClient::local) {
+    return now - found->second.began < local_hold_time ? FillState::waiting
+                                                       : serve(found->second, client);
+  }
   // A report follows within a few anti-entropy rounds, and usually shows that nothing is missing.
   const bool holds = phase == Phase::awaiting_report || now < found->second.hold_until;
   return holds ? FillState::waiting : FillState::filling;

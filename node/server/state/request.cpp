@@ -24,13 +24,7 @@ Task<> ClientSession::sleep_until(Deadline deadline) const {
 Task<> ClientSession::require_filled(const std::string& space) const {
   const FillClient client = caller ? FillClient::remote : FillClient::local;
   FillState state = server.fill_check()(space, client);
-  if (state == FillState::serving) co_return {};
-  const Deadline deadline = steady_now() + default_timeout;
-  const auto holds = [&] {
-    if (state == FillState::filling) return client == FillClient::local && steady_now() < deadline;
-    return state == FillState::waiting;
-  };
-  while (holds() && !is_abandoned() && !server.is_draining()) {
+  while (state == FillState::waiting && !is_abandoned() && !server.is_draining()) {
     co_await held.release();
     co_await connection.next_event(steady_now() + fill_check_interval);
     state = server.fill_check()(space, client);

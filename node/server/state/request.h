@@ -58,7 +58,7 @@ struct ClientSession {
     }
     return connection.on_pool(std::move(work));
   }
-  // Throws `busy` while a peer fills the space. A local client first waits for `default_timeout`.
+  // Throws `busy` while a peer fills the space. A local client only waits.
   Task<> require_filled(const std::string& space) const;
 };
 

@@ -1,14 +1,13 @@
-"""What is tried before a caller hears that a node has died, has restarted or is being filled."""
+"""What is tried before a caller hears that a node has died, or has been restarted."""
 
 from __future__ import annotations
 
 import json
 
 from rejoin._link.wire import Json, Steps
-from rejoin.errors import Busy, ConnectionLost, Error, NotFound
+from rejoin.errors import ConnectionLost, Error, NotFound
 
 _ATTEMPTS_MAX = 5
-_FILLING = "the node is still copying"  # it has held the request for 10 s, and has not run it
 _WRITING_COMMANDS = ("apply", "revert", "undo", "redo", "erase", "stop")
 
 
@@ -47,8 +46,7 @@ def recover(request: Json, error: Error, spaces: dict[str, Json]) -> Steps[Json]
         if isinstance(error, ConnectionLost) and error.request is request:
             in_doubt = error
         died = isinstance(error, ConnectionLost) and not isinstance(error.__cause__, TimeoutError)
-        is_filling = isinstance(error, Busy) and error.message.startswith(_FILLING)
-        if not (opening or is_filling or (died and is_repeatable(request))):
+        if not (opening or (died and is_repeatable(request))):
             break
         try:
             if opening:

@@ -122,6 +122,7 @@ bool Host::start() {
   timer_at_ = Duration::max();
 
   const bool uncertain = disk_->uncertain();
+  std::ranges::stable_partition(*stored, node::is_system_space, &node::StoredSpace::name);
   for (auto& space : *stored) {
     const std::string space_name = space.name;
     if (spaces_.contains(space_name)) spaces_.at(space_name).loaded = space.document.hash();
