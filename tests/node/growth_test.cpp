@@ -380,7 +380,8 @@ const Command commands[] = {
     {"wait_members",
      [](const FullNode&) {
        return json{{"space", "s"}};
-     }},
+     },
+     true},
     {"best_node",
      [](const FullNode&) {
        return json{{"session", "s"}};

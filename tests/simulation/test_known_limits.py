@@ -11,3 +11,4 @@ def test_clones_spend_a_right_twice_if_their_only_witness_is_rolled_back():
     command = [PROGRAM, "sim", "replay", scenario]
     replay = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE)
     assert "violated: a bounded counter never falls below" in replay.stdout + replay.stderr
+    assert "of the funds in main were spent twice" in replay.stdout + replay.stderr

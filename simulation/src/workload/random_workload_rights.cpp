@@ -142,11 +142,18 @@ void RandomWorkload::crashed(NodeIndex node) {
 }
 
 // Never below its bound, at no node and at no time: what is shown is what was ever put in, less
-// what was taken out. An account that fell below nothing would show as more.
+// what was taken out. No right is used twice.
 void RandomWorkload::check_funds(NodeIndex node, const std::string& space) {
   const Document& document = cluster_->document(node, space);
   const std::int64_t expected = state(space).oracle->funds(document.clock_with_retired());
-  const std::int64_t shown = counter_view(document, keys_->leaves()[keys_->funds()].path).value();
+  const BoundedCounterView funds = counter_view(document, keys_->leaves()[keys_->funds()].path);
+  const std::int64_t shown = funds.value();
+  if (shown == expected && funds.debt() > 0) {
+    cluster_->fail(Promise::bound, cluster_->node_name(node) + " shows that " +
+                                       std::to_string(funds.debt()) + " of the funds in " + space +
+                                       " were spent twice");
+    return;
+  }
   if (shown == expected && expected >= 0) return;
   cluster_->fail(Promise::bound, cluster_->node_name(node) + " shows " + std::to_string(shown) +
                                      " of the funds in " + space +
