@@ -50,7 +50,7 @@ TEST(Run, seeds_of_several_sources_pass) { expect_seeds_pass("several_sources", 
 TEST(Run, seeds_of_unlisted_ring_pass) { expect_seeds_pass("unlisted_ring", 30); }
 TEST(Run, seeds_of_absent_devices_pass) { expect_seeds_pass("absent_devices", 60); }
 TEST(Run, seeds_of_wrong_clocks_pass) { expect_seeds_pass("wrong_clocks", 30); }
-TEST(Run, seeds_of_absent_sites_pass) { expect_seeds_pass("absent_sites", 60); }
+TEST(Run, seeds_of_absent_sites_pass) { expect_seeds_pass("absent_sites", 120); }
 TEST(Run, seeds_of_damaged_states_pass) { expect_seeds_pass("damaged_states", 40); }
 TEST(Run, seeds_of_moving_fleet_pass) { expect_seeds_pass("moving_fleet", 20); }
 TEST(Run, seeds_of_restored_hubs_pass) { expect_seeds_pass("restored_hubs", 60); }
