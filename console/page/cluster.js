@@ -6,7 +6,7 @@ import { deviceCard } from "./devices.js";
 import { h, spelledOut, svg } from "./dom.js";
 import { count, counted, duration, moment, size } from "./format.js";
 import { panel, redraw } from "./panel.js";
-import { askPage, spacesCard } from "./spaces.js";
+import { spacesCard } from "./spaces.js";
 import { badge, card, empty, facts, hint, row, table } from "./widgets.js";
 import { giveColours, hueOf, nodeChip } from "./writers.js";
 
@@ -84,9 +84,9 @@ const tile = (title, figure, words, isBad = false) =>
 
 /** With all spaces if they are few, or else with some awake ones. */
 async function loadStatus() {
-  const first = await askPage("status", { limit: SPACES_POLLED_MAX });
+  const first = await ask("status", { limit: SPACES_POLLED_MAX });
   if (first.next === null) return first;
-  const { spaces } = await askPage("status", { limit: SPACES_POLLED_MAX, awake: true });
+  const { spaces } = await ask("status", { limit: SPACES_POLLED_MAX, awake: true });
   return spaces.length > 0 ? { ...first, spaces } : first;
 }
 

@@ -5,7 +5,6 @@ import { fill } from "./dom.js";
 import { applyTheme, frame } from "./frame.js";
 import { explain } from "./panel.js";
 import { linkHere, route } from "./route.js";
-import { askPage } from "./spaces.js";
 import { empty } from "./widgets.js";
 
 const DEFAULT_SPACE = "sessions";
@@ -30,9 +29,9 @@ const ticketInAddress = () => new URLSearchParams(location.hash.slice(1)).get("t
 
 /** The first spaces, and the default one if it is open. */
 async function loadMenu() {
-  const first = await askPage("spaces", { limit: MENU_SPACES_MAX });
+  const first = await ask("spaces", { limit: MENU_SPACES_MAX });
   const hasMore = first.next !== null;
-  const found = hasMore ? (await askPage("spaces", { prefix: DEFAULT_SPACE, limit: 1 })).spaces : [];
+  const found = hasMore ? (await ask("spaces", { prefix: DEFAULT_SPACE, limit: 1 })).spaces : [];
   const spaces = [...first.spaces, ...found.filter(({ name }) => name === DEFAULT_SPACE)];
   return { spaces: [...new Set(spaces.map(({ name }) => name))], hasMore };
 }

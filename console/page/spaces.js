@@ -1,5 +1,5 @@
 // Lists the node's spaces, one page at a time. Listing wakes none of them.
-import { ask, Refusal } from "./api.js";
+import { ask } from "./api.js";
 import { dialog } from "./dialog.js";
 import { h } from "./dom.js";
 import { count } from "./format.js";
@@ -8,25 +8,6 @@ import { linkTo, route } from "./route.js";
 import { badge, hint, link, row, table } from "./widgets.js";
 
 const ROWS_PER_PAGE = 20;
-
-/**
- * Behind a load balancer, the request may reach a node of release 0.2.0, which has no pages.
- * @template {"spaces" | "status"} C
- * @param {C} command @param {{prefix?: string, after?: string, limit: number, awake?: boolean}} request
- * @returns {Promise<Answers[C]>}
- */
-export async function askPage(command, request) {
-  try {
-    return await ask(command, request);
-  } catch (error) {
-    if (!(error instanceof Refusal && error.message.endsWith("is not known here"))) throw error;
-  }
-  const { prefix = "", after, limit } = request;
-  const all = await ask(command);
-  const matching = all.spaces.filter(({ name }) => name.startsWith(prefix));
-  const rest = matching.slice(matching.findIndex(({ name }) => name === after) + 1);
-  return { ...all, spaces: rest.slice(0, limit), next: rest.length > limit ? rest[limit - 1].name : null };
-}
 
 /** @param {{dormant: boolean}} space */
 const stateBadge = ({ dormant }) => (dormant ? badge("dormant") : badge("awake", "good"));
@@ -64,7 +45,7 @@ function spaceList(command, heads, cells) {
   async function load() {
     const trail = cursors;
     const request = { prefix: prefix.value, after: trail.at(-1), limit: ROWS_PER_PAGE, awake: awake.checked };
-    const { spaces, next, totals } = await askPage(command, request);
+    const { spaces, next, totals } = await ask(command, request);
     // Links between peers change at every poll, and would redraw the table.
     return { spaces: spaces.map((space) => ({ ...space, peers: [] })), next, totals, trail };
   }

@@ -22,7 +22,7 @@ from rejoin._link.status import SPACES_PER_PAGE, full_status, status_page
 from rejoin._link.transport import HANDOVER_SECONDS, Transport
 from rejoin._link.wire import Json, Steps, given, milliseconds
 from rejoin._space import Space
-from rejoin.errors import Busy, ConnectionLost, InvalidArgument, Unsupported
+from rejoin.errors import Busy, ConnectionLost, InvalidArgument
 
 if TYPE_CHECKING:
     from ssl import SSLContext
@@ -134,8 +134,7 @@ class Node(Handle[M]):
     ) -> Steps[Json]:
         """Like `status`, but with at most `limit` spaces, whose names start with `prefix`.
 
-        Pass the result's `next` as `after` until it is None. `awake` omits dormant spaces. A node
-        of release 0.2.0 ignores `limit`.
+        Pass the result's `next` as `after` until it is None. `awake` omits dormant spaces.
         """
         return (yield from status_page(prefix, after or "", limit, awake))
 
@@ -262,14 +261,7 @@ def connect(
 
 
 def _greet(pool: Transport) -> Node[Sync]:
-    try:
-        pool.name = pool.call({"command": "hello"})["name"]
-    except InvalidArgument:
-        raise Unsupported(
-            "the node is older than this package; restart it with the program that came with "
-            "the package, which reads the same directory",
-            pool.address,
-        ) from None
+    pool.name = pool.call({"command": "hello"})["name"]
     return Node(Sync(pool))
 
 

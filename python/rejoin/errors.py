@@ -100,7 +100,7 @@ class Closed(Error):
 
 
 class Unsupported(Error):
-    """The node is older than this package, or than its directory."""
+    """The node does not support a format, such as that of a directory from a later release."""
 
     code = "unsupported_version"
 

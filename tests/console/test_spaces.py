@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator
 import pytest
 from console_stage import config
 from many_spaces import DORMANCY, create_spaces, times_woken, wait_for_dormancy
-from playwright.sync_api import Page, Request, Route, expect
+from playwright.sync_api import Page, Request, expect
 from real_nodes import Node
 
 NAMES = [f"a-{number:03}" for number in range(250)]
@@ -52,18 +52,7 @@ def test_the_cluster_view_pages_through_spaces_without_waking_them(
     assert all(limit and limit <= 200 for limit in limits)
 
 
-@pytest.mark.parametrize("has_pages", [True, False])
-def test_any_space_can_be_found_and_opened(
-    page: Page, visit: Callable[..., None], has_pages: bool
-) -> None:
-    def like_release_0_2_0(route: Route) -> None:
-        if not route.request.post_data_json:
-            return route.continue_()
-        error = {"code": "invalid_argument", "message": 'request: "limit" is not known here'}
-        return route.fulfill(status=400, json={"ok": False, "error": error})
-
-    if not has_pages:
-        page.route("**/v1/spaces", like_release_0_2_0)
+def test_any_space_can_be_found_and_opened(page: Page, visit: Callable[..., None]) -> None:
     visit("state")
     page.get_by_title("Find a space").click()
     dialog = page.get_by_role("dialog")

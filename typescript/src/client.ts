@@ -3,9 +3,13 @@ import { checkedMs, Forbidden, invalid, type OutcomeUnknown } from "./errors.js"
 import { Endpoint, type Fetch } from "./http/endpoint.js";
 import { type StreamOptions, Subscription } from "./http/subscription.js";
 import { type CallOptions, Transport } from "./http/transport.js";
-import { pageOf, type PageRequest } from "./pages.js";
 import type { Requests, Responses } from "./protocol.js";
 import { Space, type SpaceOptions } from "./space.js";
+
+/** Selects one page of spaces. `after` is the `next` of the previous page. */
+export type PageRequest = Requests["spaces"];
+
+const spacesPerPage = 1000;
 
 export interface ClientOptions {
   /** The access token. The default is the environment variable `REJOIN_TOKEN`. */
@@ -84,14 +88,14 @@ export class Client {
     }
   }
 
-  /** Returns one page of `spaces()`. A node of release 0.2.0 ignores `limit`. */
+  /** Returns one page of `spaces()`. */
   spacesPage(request: PageRequest = {}, options?: CallOptions): Promise<Responses["spaces"]> {
-    return pageOf(this, "spaces", request, options);
+    return this.call("spaces", { ...request, limit: request.limit ?? spacesPerPage }, options);
   }
 
   /** Returns the node's status with one page of its spaces. It requires `may = "operate"`. */
   statusPage(request: PageRequest = {}, options?: CallOptions): Promise<Responses["status"]> {
-    return pageOf(this, "status", request, options);
+    return this.call("status", { ...request, limit: request.limit ?? spacesPerPage }, options);
   }
 
   /** Sends any command of docs/reference/commands.md, with failover. */

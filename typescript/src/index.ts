@@ -1,4 +1,4 @@
-export { Client, type ClientOptions, connect, type OpenSettings } from "./client.js";
+export { Client, type ClientOptions, type PageRequest, connect, type OpenSettings } from "./client.js";
 export type { Attachments, Content, ReadOptions, TransferOptions } from "./data/attachments.js";
 export type { Appended, FollowOptions } from "./data/follow.js";
 export { escape, namesOf, path } from "./data/paths.js";
@@ -21,7 +21,6 @@ export {
 export type { StreamOptions, Subscription } from "./http/subscription.js";
 export type { CallOptions } from "./http/transport.js";
 export type { Scalar, Value } from "./json.js";
-export type { PageRequest } from "./pages.js";
 export type { Requests, Responses, Schemas } from "./protocol.js";
 export type { Space, SpaceOptions, Transaction, WriteOptions } from "./space.js";
 export type { Storable } from "./storable.js";

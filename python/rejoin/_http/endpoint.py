@@ -58,7 +58,7 @@ class Endpoint:
             raise InvalidArgument("expected a URL such as https://node.example:7080", url)
         is_secure = parts.scheme == "https"
         self.url = url
-        self.node: str | None = None  # the last Rejoin-Node; empty if the node is too old
+        self.node = ""  # the last Rejoin-Node
         self.not_before = -math.inf
         self.is_responding = False  # whether a node responded to the last attempt
         self.was_cancelled = False  # whether the caller gave up on the last attempt
@@ -80,7 +80,7 @@ class Endpoint:
     def pin(self) -> str:
         """The process behind this URL. Empty if that is unknown, or the URL may be balanced."""
         is_stable = time.monotonic() - self._changed_at > _BALANCED_SECONDS
-        return self.node if self.node and is_stable else ""
+        return self.node if is_stable else ""
 
     def trust_if_unchanged(self, since: float) -> None:
         """One process has responded since then, so an earlier change was a restart."""
@@ -154,8 +154,8 @@ class Endpoint:
                 chunks.append(chunk)
             reply.answer = _answer_in(b"".join(chunks))
         node = headers.get(b"rejoin-node", b"").decode("latin-1")
-        if (node or reply.answer.get("ok")) and node != self.node:
-            if self.node is not None:
+        if node and node != self.node:
+            if self.node:
                 self._changed_at = time.monotonic()
             self.node = node
         return reply

@@ -10,7 +10,7 @@ from rejoin._data.paths import escape
 from rejoin._link.status import space_status, status_page
 from rejoin._link.transport import run_steps
 from rejoin._link.wire import Json
-from rejoin.errors import InvalidArgument, NotFound, OutOfRange, Timeout, Unsupported
+from rejoin.errors import InvalidArgument, NotFound, OutOfRange, Timeout
 
 _MEMBERS_SPACE = "rejoin.members"
 _POLL_SECONDS = 0.02
@@ -84,10 +84,7 @@ class Handover:
                 return
 
     def _replica_of(self, name: str, space: str) -> str | None:
-        peer = next((peer for peer in self._peers(space) if peer["name"] == name), None)
-        if peer and "replica" not in peer:
-            raise Unsupported("the node is too old to hand over its rights; it is still a member")
-        return peer["replica"] if peer else None
+        return next((peer["replica"] for peer in self._peers(space) if peer["name"] == name), None)
 
     def _force_sync(self, space: str, counter: str) -> None:
         """Make the peers miss a write that changes nothing.
@@ -150,7 +147,7 @@ class Handover:
             reachable |= {m["name"] for m in members if m["neighbour"] and m["life"] == "alive"}
             while self._is_member_list_stored(reachable):
                 # Peers add the nodes that they meet. A removal undoes only additions seen here.
-                if not has_removed and not self._ask("members").get("current", True):
+                if not has_removed and not self._ask("members")["current"]:
                     break
                 try:
                     self._ask("remove_member", member=name)

@@ -22,7 +22,7 @@ from typing import BinaryIO
 from rejoin._link import config
 from rejoin._link.connection import Connection
 from rejoin._link.program import find_program
-from rejoin.errors import Busy, Error, Timeout, Unavailable, Unsupported, error_of
+from rejoin.errors import Busy, Error, Timeout, Unavailable, error_of
 
 _POLL_SECONDS = 0.003
 _PATIENCE_SECONDS = 300  # a large store takes its time to load
@@ -152,10 +152,6 @@ class Process:
                 self._pause(deadline)
 
     def _failure(self, program: str, said: str) -> Error:
-        if "--while-locked" in said:
-            return Unsupported(
-                "the program is older than this package; use the program that came with it", program
-            )
         found = re.search(r"^rejoin: ([a-z_]+)(?: at (.*?))?: (.*)\Z", said, re.MULTILINE)
         if not found:
             return Unavailable(f"the node exited during start-up: {said or 'no message'}", program)

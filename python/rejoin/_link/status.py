@@ -1,9 +1,9 @@
-"""Reads the status of a node of any release, in pages of spaces."""
+"""Reads the status of a node in pages of spaces."""
 
 from __future__ import annotations
 
 from rejoin._link.wire import Json, Steps
-from rejoin.errors import InvalidArgument, NotFound, Unavailable
+from rejoin.errors import NotFound, Unavailable
 
 SPACES_PER_PAGE = 1000
 
@@ -11,18 +11,8 @@ SPACES_PER_PAGE = 1000
 def status_page(
     prefix: str = "", after: str = "", limit: int = SPACES_PER_PAGE, awake: bool = False
 ) -> Steps[Json]:
-    """Releases up to 0.2.0 have no pages, so they return all matching spaces at once."""
     fields = {"prefix": prefix, "after": after, "limit": limit, "awake": awake}
-    try:
-        page = yield {"command": "status", **fields}
-    except InvalidArgument as error:
-        if not error.message.endswith("is not known here"):
-            raise
-        page = yield {"command": "status"}
-    if "next" in page:
-        return page
-    spaces = [s for s in page["spaces"] if s["name"].startswith(prefix) and s["name"] > after]
-    return page | {"spaces": spaces, "next": None, "next_elsewhere": None}
+    return (yield {"command": "status", **fields})
 
 
 def full_status() -> Steps[Json]:
@@ -44,7 +34,7 @@ def full_status() -> Steps[Json]:
 def _unpaged_status() -> Steps[Json]:
     """For requests that reach different nodes, whose pages cannot be combined."""
     status = yield {"command": "status"}
-    if status.get("next"):
+    if status["next"]:
         raise Unavailable(
             "the pages of the status came from different nodes; connect to one node's own URL "
             "instead of a load balancer"

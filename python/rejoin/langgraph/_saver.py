@@ -29,6 +29,7 @@ from rejoin import Steps
 from rejoin._adapters import checked_space, checked_ttl
 from rejoin._data.ref import duration_ms
 from rejoin.langgraph._gate import Gate
+from rejoin.langgraph._requests import Requests
 from rejoin.langgraph._threads import run_state, summaries, upkeep
 from rejoin.langgraph._threads.cache import Cache
 from rejoin.langgraph._threads.catalog import Catalog
@@ -43,7 +44,6 @@ from rejoin.langgraph._threads.layout import (
     root_checkpoint,
 )
 from rejoin.langgraph._threads.listing import Listing
-from rejoin.langgraph._threads.optional_labels import ThreadRequests
 from rejoin.langgraph._threads.reading import Reader
 from rejoin.langgraph._threads.rights import Right
 from rejoin.langgraph._threads.scopes import ByThread
@@ -87,7 +87,7 @@ class RejoinSaver(BaseCheckpointSaver[str]):
         # `auto_merge` sets these two in the copy that it makes for each run.
         self._creates_rights = False
         self._gate: Gate | None = None
-        self._requests = ThreadRequests(space)
+        self._requests = Requests(space)
         self._transport = checked_space(space)._mode.pool
         by_thread = ByThread(self._transport)
         self._run = by_thread.run

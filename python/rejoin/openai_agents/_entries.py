@@ -5,8 +5,8 @@ the item's first key, whose value is the entry's tag:
 
     {"role":{"id":"Qx3v0c9aLm1k"},"role":"user","content":"Hello"}
 
-A JSON parser keeps the last value of a key, so release 761828f, which has no tags, reads the plain
-item. Because the tag is part of the element, it is removed and expires with it.
+A JSON parser keeps the last value of a key, so it reads the plain item. Because the tag is part of
+the element, it is removed and expires with it. Items that release 0.1.1 stored have no tag.
 
 | tag field | meaning |
 | --- | --- |

@@ -1,4 +1,4 @@
-"""A node that dies during a call, is silent, or is too old."""
+"""A node that dies during a call, or is silent."""
 
 import asyncio
 import os
@@ -21,7 +21,6 @@ class Relay(socketserver.ThreadingUnixStreamServer):
 
     daemon_threads = True
     losses = 0
-    is_old = False
     target: str
 
     def finish_request(self, client: socket.socket, _: object) -> None:
@@ -29,7 +28,7 @@ class Relay(socketserver.ThreadingUnixStreamServer):
             node.connect(self.target)
             with client.makefile("rb") as requests, node.makefile("rb") as answers:
                 for request in requests:
-                    node.sendall(request.replace(b"hello", b"unknown") if self.is_old else request)
+                    node.sendall(request)
                     answer = answers.readline()
                     if self.losses:
                         self.losses -= 1
@@ -71,12 +70,6 @@ def test_what_could_happen_twice_is_not_repeated(relay: Relay, space: rejoin.Spa
         with pytest.raises(rejoin.InvalidArgument):
             node.repeat(lost.value)
     assert space.get("n") == 1
-
-
-def test_an_older_node_is_refused(relay: Relay) -> None:
-    relay.is_old = True
-    with pytest.raises(rejoin.Unsupported, match="older than this package; restart"):
-        rejoin.connect(relay.server_address)
 
 
 def test_a_silent_node_ends_the_call(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 import rejoin
-from rejoin._link.status import full_status, space_status, status_page
+from rejoin._link.status import full_status
 from rejoin._link.transport import run_steps
 
 Json = dict[str, Any]
@@ -41,18 +41,6 @@ def test_status_has_all_spaces_and_a_page_has_some(
     assert crowded.space(NAMES[-1]).replica() == status["spaces"][-1]["replica"]
     with pytest.raises(rejoin.InvalidArgument, match="must be an integer"):
         crowded.status_page(limit="many")
-
-
-def test_a_node_that_rejects_the_paging_fields_is_asked_without_them(crowded: rejoin.Node) -> None:
-    def old_node(request: Json) -> Json:
-        if "after" in request:
-            raise rejoin.InvalidArgument('request: "after" is not known here')
-        status = crowded.call("status")
-        return {key: status[key] for key in status.keys() - {"next", "next_elsewhere", "totals"}}
-
-    assert names_in(run_steps(full_status(), old_node)) == NAMES
-    assert names_in(run_steps(status_page("t-1", "t-1002"), old_node)) == NAMES[1003:]
-    assert run_steps(space_status("t-0700"), old_node)["name"] == "t-0700"
 
 
 def test_pages_of_different_nodes_are_not_combined(crowded: rejoin.Node) -> None:

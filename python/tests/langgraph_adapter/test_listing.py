@@ -89,6 +89,17 @@ def test_copies_are_listed_and_removed_threads_are_not(space, node, until):
     assert ids(target.list_threads({"user": "ada"})) == ["kept"]
 
 
+@pytest.mark.parametrize("scope", [{}, {"thread_id": "t"}])
+def test_a_continued_thread_of_release_0_2_0_is_listed_whole(space, scope):
+    write(RejoinSaver(space), "t", user="ada")
+    as_stored = [{"op": "remove", "path": path} for path in ("/labels", "/summaries")]
+    as_stored.append({"op": "set", "path": "/stamps/t/multi_register:born", "value": "old"})
+    space.call("apply", ops=as_stored)
+    saver = RejoinSaver(space)
+    write(saver, "t", user="ada")
+    assert len(list(saver.list({"configurable": scope}, filter={"user": "ada"}))) == 2
+
+
 def test_a_filter_finds_the_same_checkpoints_with_and_without_the_index(space, monkeypatch):
     monkeypatch.setattr(listing, "_CHECKPOINTS_PER_PAGE", 3)
     draw = random.Random(1)

@@ -1,4 +1,4 @@
-"""A LangGraph saver whose token is limited to the paths that release 0.2.0 writes."""
+"""A LangGraph saver whose token is limited to the paths of one thread."""
 
 import pytest
 from http_client import SPACE, rule
@@ -8,11 +8,12 @@ import rejoin
 from rejoin.langgraph import RejoinSaver, auto_merge
 
 PARTS = ["checkpoints", "writes", "ends", "values", "stamps", "reruns", "resumes"]
+PARTS += ["labels", "summaries"]
 ONE_THREAD = rule("ada", "write", "s", " ".join(f"/{part}/own" for part in PARTS))
 
 
 @pytest.mark.parametrize("ttl", [None, 3600])
-def test_it_writes_its_thread_without_labels(cluster, connect, caplog, ttl):
+def test_it_writes_only_its_thread(cluster, connect, ttl):
     (node,) = cluster("a", SPACE + ONE_THREAD)
     saver = RejoinSaver(connect(node, rule="ada").space("s"), ttl=ttl)
     builder = StateGraph(MessagesState).add_node("model", lambda _: {"messages": [("ai", "Hi.")]})
@@ -23,12 +24,10 @@ def test_it_writes_its_thread_without_labels(cluster, connect, caplog, ttl):
         return graph.invoke({"messages": [("user", "Hello.")]}, config)["messages"]
 
     assert [len(turn("own")), len(turn("own"))] == [2, 4]
-    assert caplog.text.count("may not write /labels") == 1
     with pytest.raises(rejoin.Forbidden):
         turn("foreign")
 
     operator = RejoinSaver(connect(node).space("s"))
-    operator.reindex()
     assert [each.thread_id for each in operator.list_threads({"user_id": "ada"}).threads] == ["own"]
     saver.delete_thread("own")
     assert operator.list_threads().threads == []

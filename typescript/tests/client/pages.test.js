@@ -32,18 +32,3 @@ test("spaces are listed in pages, and stay dormant", async () => {
   expect(status).toMatchObject({ spaces: [{ name: "a" }], next: "a", counters: { spaces_woken: 0 } });
   await expect(client.spacesPage({ limit: 0 })).rejects.toMatchObject({ code: "out_of_range" });
 });
-
-test("a node that rejects the paging fields is asked without them", async () => {
-  async function oldNode(url, init) {
-    if ("after" in JSON.parse(init.body)) {
-      const error = { code: "invalid_argument", message: 'request: "after" is not known here', where: "" };
-      return Response.json({ ok: false, error }, { status: 400 });
-    }
-    const response = await (await fetch(url, init)).json();
-    return Response.json({ ...response, next: undefined, totals: undefined });
-  }
-  const client = connect(node.url, { token, fetch: oldNode });
-  expect(await namesOf(client.spaces({ prefix: "t-", limit: 2 }))).toEqual(names.slice(1));
-  expect(await namesOf(client.spaces({ after: names[4] }))).toEqual([names[5]]);
-  expect(await client.statusPage({ prefix: "t-2" })).toMatchObject({ spaces: [{ name: "t-2" }], next: null });
-});

@@ -3,6 +3,7 @@ import { emptyCheckpoint, JsonPlusSerializer } from "@langchain/langgraph-checkp
 import { connect } from "rejoin";
 import { RejoinSaver } from "rejoin/langgraph";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { Paths } from "../../src/langgraph/threads/layout.js";
 import { assistant, compileBoth, say, thread } from "../support/graphs.js";
 import { readerToken, token, waitUntil } from "../support/node.js";
 import { useRegions } from "../support/regions.js";
@@ -64,6 +65,20 @@ test("the metadata of a run outlives updates, merges and pruning, but not the th
   await write(new RejoinSaver(saver.writer.reader.space, { ttlMs: 50 }), "expired", {});
   await waitUntil(async () => !(await saver.threads()).length);
   expect(await saver.listThreads()).toEqual({ threads: [] });
+});
+
+test.for([{}, { thread_id: "t" }])("a continued thread of release 0.2.0 is listed whole (%j)", async (configurable) => {
+  const [space] = await regions.spaces();
+  await write(new RejoinSaver(space), "t", { user: "ada" });
+  const paths = new Paths("t");
+  await space.apply([
+    { op: "remove", path: paths.labels },
+    { op: "remove", path: paths.summary },
+    { op: "set", path: `${paths.stamp}/multi_register:born`, value: "old" },
+  ]);
+  const saver = new RejoinSaver(space);
+  await write(saver, "t", { user: "ada" });
+  expect(await all(saver, { configurable }, { filter: { user: "ada" } })).toHaveLength(2);
 });
 
 test("a filter finds the same checkpoints with and without the index", async () => {

@@ -108,7 +108,7 @@ class StoreSearch:
         try:
             return (yield from self._use_index())
         except rejoin.Error as error:
-            # The node may be older, full or still indexing, or we may not be allowed to write.
+            # The node may be full or still indexing, or we may not be allowed to write.
             if not error.answer or error.code == "causal_timeout":
                 raise
             reason = error.message

@@ -54,6 +54,14 @@ class Catalog:
                 return
             query["cursor"] = page["next"]
 
+    def label_if_old(self, thread: str) -> Steps[None]:
+        """Labels one thread, if an earlier release has stored checkpoints in it."""
+        paths = Paths(thread)
+        sizes = ({"path": part, "as": "size"} for part in (paths.checkpoints, paths.labels))
+        checkpoints, labels = yield from self.reader.requests.read(*sizes)
+        if checkpoints != labels:
+            yield from self.repair([thread])
+
     def repair_all(self) -> Steps[None]:
         parts = (
             {"path": part, "as": "names"} for part in ("/checkpoints", "/labels", "/summaries")
@@ -88,7 +96,7 @@ class Catalog:
         roots = [record for record in records.values() if not record.namespace]
         # A deletion removes the stamp, and hides the checkpoints that were written concurrently.
         if roots and (stamp or (yield from self.reader.find(paths.thread, "", None))):
-            # An earlier release deletes a thread without its summary, and can then reuse the id.
+            # The summary may be that of a thread with the same id, which release 0.2.0 deleted.
             is_same_thread = not records.keys().isdisjoint(labels)
             summary = self.labels.summary(paths.thread, roots, former if is_same_thread else None)
             changed = {"op": "import", "path": paths.summary, "json": summary}
@@ -109,7 +117,7 @@ def conditions(metadata: Json) -> Json:
 
 
 def must_scan(error: rejoin.Error) -> bool:
-    """The node may be older, full or still indexing, or the client may not be allowed to write."""
+    """The node may be full or still indexing, or the client may not be allowed to write."""
     if not error.answer or error.code == "causal_timeout":
         return False
     _warn_once(error.message)

@@ -85,7 +85,7 @@ class Listing:
         if thread is None:
             yield from catalog.label_old_threads()
         else:
-            yield from catalog.repair((yield from self._mislabelled([str(thread)])))
+            yield from catalog.label_if_old(str(thread))
             query["path"] = Paths(str(thread)).labels
             if (namespace := self._given.get("checkpoint_ns")) is not None:
                 query["prefix"] = key_of(namespace)
@@ -107,7 +107,6 @@ class Listing:
             places = [Paths(thread).checkpoint(key) for thread, key in hits]
             cells = yield from self._reader.requests.read_many(places)
             stale = {hit[0] for hit, cell in zip(hits, cells, strict=True) if not cell}
-            stale.update((yield from self._mislabelled(sorted({thread for thread, _ in hits}))))
             if not (stale and may_repair):
                 break
             yield from self._catalog.repair(stale)
@@ -118,13 +117,6 @@ class Listing:
             if plain and self._matches(record := self._record(plain)):
                 rows.append((record.rank, key, thread, plain))
         return rows
-
-    def _mislabelled(self, threads: list[str]) -> Steps[list[str]]:
-        """An earlier release adds and removes checkpoints without their labels."""
-        parts = [part for each in map(Paths, threads) for part in (each.checkpoints, each.labels)]
-        queries = [{"path": part, "as": "size"} for part in parts]
-        sizes = yield from self._reader.requests.read_many(queries)
-        return [t for t, a, b in zip(threads, sizes[::2], sizes[1::2], strict=True) if a != b]
 
     def _matches(self, record: Record) -> bool:
         return all(record.metadata.get(name) == value for name, value in self._metadata.items())

@@ -71,7 +71,7 @@ def _search(
     while True:
         page = yield from catalog.search("summaries", query)
         found = {names_of(hit["path"])[1]: hit["value"] for hit in page["hits"]}
-        # A summary can outlive its thread: after a concurrent write, or with an earlier release.
+        # A summary that was written concurrently outlives the deletion of its thread.
         queries = [{"path": Paths(thread).stamp, "as": "type"} for thread in found]
         stamps = yield from catalog.reader.requests.read_many(queries)
         gone = {thread for thread, kind in zip(found, stamps, strict=True) if not kind} - repaired

@@ -104,7 +104,7 @@ class Search {
     try {
       return await this.#useIndex();
     } catch (error) {
-      // The node may be older, full or still indexing, or the token may not be allowed to create the index.
+      // The node may be full or still indexing, or the token may not be allowed to create the index.
       if (!(error instanceof RejoinError && error.response.error) || error instanceof CausalTimeout) throw error;
       return this.#scan();
     }

@@ -51,6 +51,14 @@ export class Catalog {
     } while (cursor);
   }
 
+  /** Labels one thread, if an earlier release has stored checkpoints in it. */
+  async labelIfOld(thread: string): Promise<void> {
+    const paths = new Paths(thread);
+    const sizes = [paths.checkpoints, paths.labels].map((path) => ({ path, as: "size" as const }));
+    const [checkpoints, labels] = await this.reader.space.read(...sizes);
+    if (checkpoints !== labels) await this.repair([thread]);
+  }
+
   /** Makes the labels and summaries of these threads match their checkpoints. */
   async repair(threads: Iterable<string>): Promise<void> {
     for (const thread of threads) {
@@ -108,7 +116,7 @@ export function conditions(metadata: Indexed): NonNullable<SearchQuery["filter"]
   return Object.fromEntries(Object.entries(metadata).map(([key, value]) => [`metadata.${key}`, { $eq: value }]));
 }
 
-/** The node may be older, full or still indexing, or the client may not be allowed to write. */
+/** The node may be full or still indexing, or the client may not be allowed to write. */
 export function mustScan(error: unknown): boolean {
   if (!(error instanceof RejoinError) || !("error" in error.response) || error instanceof CausalTimeout) return false;
   if (!warnings.has(error.code)) console.warn(`rejoin: listing without an index: ${error.message}`);

@@ -2,7 +2,6 @@
 import type { RunnableConfig } from "@langchain/core/runnables";
 import type { CheckpointListOptions, CheckpointTuple } from "@langchain/langgraph-checkpoint";
 import { namesOf } from "../../data/paths.js";
-import type { Query } from "../../data/ref.js";
 import type { SearchQuery } from "../../data/search.js";
 import { same } from "../../equality.js";
 import { batches } from "../../operations.js";
@@ -128,8 +127,7 @@ async function firstQuery(catalog: Catalog, range: Range, filter: SearchQuery["f
   if (thread === undefined) {
     await catalog.labelOldThreads();
   } else {
-    const [checkpoints, labels] = await catalog.reader.space.read(...sizes(new Paths(thread)));
-    if (checkpoints !== labels) await catalog.repair([thread]);
+    await catalog.labelIfOld(thread);
     within = { path: new Paths(thread).labels, prefix: prefix || undefined };
   }
   if (before) {
@@ -139,27 +137,23 @@ async function firstQuery(catalog: Catalog, range: Range, filter: SearchQuery["f
   return { ...within, filter, order: "-rank", values: false };
 }
 
-/** Also returns the threads to which an earlier release has added checkpoints, or from which it has removed some. */
+/** Also returns the threads that have a label without a checkpoint. */
 async function rowsAt(reader: Reader, places: string[][]): Promise<[rows: Row[], stale: string[]]> {
   const queries = places.map(([, thread, , key]) => {
     const paths = new Paths(thread!);
-    return [paths.stamp, paths.checkpoint(key!), paths.entries(key!), ...sizes(paths)];
+    return [paths.stamp, paths.checkpoint(key!), paths.entries(key!)];
   });
   const found: unknown[] = [];
   for (const batch of batches(queries)) found.push(...(await reader.space.read(...batch.flat())));
   const rows: Row[] = [];
   const stale = new Set<string>();
   for (const thread of places.map((names) => names[1]!)) {
-    const [stamp, text, log, checkpoints, labels] = found.splice(0, 5) as [Stamp?, string?, string[]?, ...unknown[]];
-    if (!text || checkpoints !== labels) stale.add(thread);
+    const [stamp, text, log] = found.splice(0, 3) as [Stamp?, string?, string[]?];
+    if (!text) stale.add(thread);
     const known = reader.cache.under(thread, stamp);
     if (text) rows.push({ record: parseRecord(text), entries: parseEntries(log), thread, known });
   }
   return [rows, [...stale]];
-}
-
-function sizes({ checkpoints, labels }: Paths): Query[] {
-  return [checkpoints, labels].map((path) => ({ path, as: "size" }));
 }
 
 async function inRounds<T>(threads: string[], read: (thread: string) => Promise<T>): Promise<T[]> {
