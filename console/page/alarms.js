@@ -26,7 +26,7 @@ const ADVICE = [
     /memory_max/,
     "Reads continue, and peers keep the writes that this node rejects. Raising memory_max requires a restart.",
   ],
-  [/^an earlier release/, "The listed nodes keep their writes, and replicate again once they are upgraded."],
+  [/for another protocol version/, "Upgrade the nodes that run the older release. Both sides keep their writes."],
   [/^connected devices/, "The device list gives the reason for each device that is behind."],
   [/^garbage collection and expiry/, "Deleted and expired data accumulates until that member returns or is removed."],
   [/belongs to another cluster/, "Otherwise, correct the peer address that connects the two clusters."],
