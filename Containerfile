@@ -1,4 +1,4 @@
-# An image with only the static binary and CA certificates.
+# An image with only the static programs and CA certificates.
 # Build it with packaging/image, which prepares the context.
 FROM scratch
 COPY usr /usr

@@ -14,24 +14,16 @@ add_library(rejoin_demo STATIC ${demo_units} ${CMAKE_CURRENT_BINARY_DIR}/demo_sa
 target_include_directories(rejoin_demo PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/src)
 target_link_libraries(rejoin_demo PUBLIC rejoin::node nlohmann_json::nlohmann_json
                                   PRIVATE Threads::Threads)
-if(TARGET rejoin::simulation)
-  target_link_libraries(rejoin_demo PUBLIC rejoin::simulation)
-else()  # The demo needs only the simulator's parser of recorded sessions.
-  target_sources(rejoin_demo PRIVATE ${rejoin_SOURCE_DIR}/simulation/src/scenario/recorded_sessions.cpp)
-  target_include_directories(rejoin_demo PUBLIC ${rejoin_SOURCE_DIR}/simulation/include)
-endif()
+# It reads recorded sessions with the same parser as the simulator, which it does not link.
+target_sources(rejoin_demo PRIVATE ${rejoin_SOURCE_DIR}/simulation/src/scenario/recorded_sessions.cpp)
+target_include_directories(rejoin_demo PUBLIC ${rejoin_SOURCE_DIR}/simulation/include)
 rejoin_use_layers(rejoin_demo platform text)
 rejoin_compile_options(rejoin_demo)
 
-# The one binary, `rejoin`: above every library, because its sub-commands reach into all of them.
+# `rejoin`: the node and the command line.
 file(GLOB command_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp
      ${CMAKE_CURRENT_SOURCE_DIR}/src/running/*.cpp
      ${CMAKE_CURRENT_SOURCE_DIR}/src/top/*.cpp ${CMAKE_CURRENT_SOURCE_DIR}/src/redis/*.cpp)
-if(TARGET rejoin::simulation)
-  list(FILTER command_sources EXCLUDE REGEX "/no_sim_command\\.cpp$")
-else()
-  list(FILTER command_sources EXCLUDE REGEX "/src/sim_command\\.cpp$")
-endif()
 rejoin_units(command_units ${command_sources})
 add_executable(rejoin_cli ${command_units})
 set_target_properties(rejoin_cli PROPERTIES OUTPUT_NAME rejoin)
@@ -41,10 +33,6 @@ target_link_libraries(rejoin_cli PRIVATE rejoin_demo rejoin::node CLI11::CLI11 P
                                          nlohmann_json::nlohmann_json Threads::Threads OpenSSL::SSL)
 rejoin_use_layers(rejoin_cli platform text)
 rejoin_compile_options(rejoin_cli)
-if(TARGET rejoin::simulation)
-  rejoin_use_layers(rejoin_cli cli)
-  target_link_libraries(rejoin_cli PRIVATE rejoin::simulation)
-endif()
 if(TARGET PkgConfig::rdkafka)
   target_sources(rejoin_cli PRIVATE src/kafka/publisher.cpp)
   target_link_libraries(rejoin_cli PRIVATE PkgConfig::rdkafka)
@@ -57,8 +45,25 @@ if(TARGET PkgConfig::rdkafka)
 else()
   target_sources(rejoin_cli PRIVATE src/kafka/no_publisher.cpp)
 endif()
+set(programs rejoin_cli)
+
+# `rejoin-sim`, which `rejoin sim` executes. Building it also builds `rejoin`.
+if(TARGET rejoin::simulation)
+  set(sim_sources sim/main.cpp src/command.cpp src/completion.cpp src/plain_output.cpp)
+  list(TRANSFORM sim_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  rejoin_units(sim_units ${sim_sources})
+  add_executable(rejoin_sim ${sim_units})
+  set_target_properties(rejoin_sim PROPERTIES OUTPUT_NAME rejoin-sim)
+  target_include_directories(rejoin_sim PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src)
+  target_link_libraries(rejoin_sim PRIVATE rejoin::simulation CLI11::CLI11)
+  rejoin_use_layers(rejoin_sim text cli)
+  rejoin_compile_options(rejoin_sim)
+  add_dependencies(rejoin_sim rejoin_cli)
+  list(APPEND programs rejoin_sim)
+endif()
+
 if(REJOIN_SHARED)
   file(RELATIVE_PATH libraries ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
-  set_property(TARGET rejoin_cli APPEND PROPERTY INSTALL_RPATH $ORIGIN/${libraries})
+  set_property(TARGET ${programs} APPEND PROPERTY INSTALL_RPATH $ORIGIN/${libraries})
 endif()
-install(TARGETS rejoin_cli COMPONENT program)
+install(TARGETS ${programs} COMPONENT program)

@@ -1,4 +1,4 @@
-"""Puts the node's program into the wheel: REJOIN_WHEEL_PROGRAM, or the release build's.
+"""Puts rejoin and rejoin-sim into the wheel, from REJOIN_WHEEL_PROGRAM or the release build.
 
 With REJOIN_CLIENT_ONLY=1, and on every system but Linux, the wheel is pure Python instead.
 """
@@ -54,9 +54,11 @@ class AddProgram(BuildHookInterface):
             link.unlink(missing_ok=True)
             link.symlink_to(program)
             return
-        stripped = f"{self._scratch.name}/rejoin"
-        subprocess.run(["strip", "-o", stripped, program], check=True)
-        build_data["force_include"][stripped] = "rejoin/bin/rejoin"
+        simulator = Path(program).resolve().with_name("rejoin-sim")
+        for name, file in (("rejoin", program), ("rejoin-sim", simulator)):
+            stripped = f"{self._scratch.name}/{name}"
+            subprocess.run(["strip", "-o", stripped, file], check=True)
+            build_data["force_include"][stripped] = f"rejoin/bin/{name}"
         # The simulator looks for them relative to the program.
         for kind in ("scenarios", "scopes"):
             folder = f"{self.root}/simulation/{kind}"
@@ -71,7 +73,7 @@ class AddProgram(BuildHookInterface):
 
     def _build(self) -> str:
         announce(COMPILING)
-        if subprocess.run([f"{self.root}/scripts/build", "rejoin_cli"]).returncode:
+        if subprocess.run([f"{self.root}/scripts/build", "rejoin_sim"]).returncode:
             sys.exit(
                 "rejoin: the node's program could not be built (the reason is above). A wheel "
                 "from packaging/wheel needs neither a compiler nor packages. To install only the "

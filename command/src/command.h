@@ -8,8 +8,10 @@
 // CLI::ValidationError, and main prints it and exits with 2.
 #pragma once
 
+#include <functional>
 #include <initializer_list>
 #include <string>
+#include <vector>
 
 #include "rejoin/crdt/result.h"
 
@@ -26,6 +28,12 @@ inline constexpr int exit_usage = 2;
 // Prints "rejoin: <sentence>" on stderr, as one line, and gives exit_failed.
 int fail(const std::string& sentence);
 int fail(const Error& error);
+
+// Returns `exit_code` as the subcommand left it, or exit_usage.
+int parse_and_run(CLI::App& app, std::vector<std::string> arguments, const int& exit_code);
+
+// Runs a program's body with PlainOutput, and reports an exception as a failure.
+int guarded_main(const std::function<int()>& body);
 
 // Adds subcommands and lists them in the help under the heading "Commands to <task>".
 using AddCommand = void (*)(CLI::App& app, int& exit_code);

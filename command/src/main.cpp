@@ -1,30 +1,23 @@
 // `rejoin`: takes the command line apart and runs the sub-command that was named.
 #include <CLI/CLI.hpp>
-#include <algorithm>
-#include <exception>
-#include <iostream>
 #include <memory>
-#include <new>
 #include <string>
-#include <system_error>
+#include <utility>
 #include <vector>
 
 #include "command.h"
-#include "plain_output.h"
 #include "process_list.h"
-#include "rejoin/node/plain_text.h"
+#include "sim_command.h"
 #include "text/command_line.h"
 
 namespace rejoin::command {
 namespace {
 
-std::string one_line(std::string text) {
-  while (!text.empty() && text.back() == '\n') text.pop_back();
-  std::replace(text.begin(), text.end(), '\n', ' ');
-  return node::plain_text(text);
-}
-
 int run(std::vector<std::string> arguments) {
+  if (!arguments.empty() && arguments.front() == "sim") {
+    return exec_simulator({arguments.begin() + 1, arguments.end()});
+  }
+
   CLI::App app(
       "Rejoin replicates the state of AI agents. Every node accepts writes during a network\n"
       "partition, and all nodes converge afterwards.",
@@ -61,54 +54,18 @@ int run(std::vector<std::string> arguments) {
             {add_history_commands, add_feed_command, add_revert_command, add_undo_commands,
              add_erase_commands});
   add_group(app, exit_code, "back up and verify a store",
-            {add_backup_command, add_restore_command, add_confirm_restore_command, add_reclaim_command, add_inspect_command, add_audit_command});
+            {add_backup_command, add_restore_command, add_confirm_restore_command,
+             add_reclaim_command, add_inspect_command, add_audit_command});
   add_group(app, exit_code, "try out and simulate a cluster", {add_demo_command, add_sim_command});
   add_group(app, exit_code, "set up the shell", {add_completion_command});
 
-  try {
-    std::ranges::reverse(arguments);  // as CLI11 takes them
-    app.parse(arguments);
-  } catch (const CLI::Success& asked_for_text) {  // --help, --version
-    app.exit(asked_for_text);
-    return exit_done;
-  } catch (const CLI::ParseError& error) {
-    std::cerr << "rejoin: " << one_line(error.what()) << "; see " << invocation(app) << " --help\n";
-    return exit_usage;
-  }
-  return exit_code;
+  return parse_and_run(app, std::move(arguments), exit_code);
 }
 
 }  // namespace
-
-void add_group(CLI::App& app, int& exit_code, const std::string& task,
-               std::initializer_list<AddCommand> commands) {
-  for (const AddCommand add : commands) add(app, exit_code);
-  group_new_commands(app, task);
-}
-
-int fail(const std::string& sentence) {
-  std::cerr << "rejoin: " << one_line(sentence) << std::endl;
-  return exit_failed;
-}
-
-int fail(const Error& error) { return fail(error.to_string()); }
-
 }  // namespace rejoin::command
 
 int main(int argc, char** argv) {
-  const rejoin::command::PlainOutput plain_output;
-  try {
-    return rejoin::command::run(rejoin::command::take_arguments(argc, argv));
-  } catch (const std::bad_alloc&) {
-    return rejoin::command::fail("out of memory; raise the memory limit of the process");
-  } catch (const std::system_error& error) {
-    const bool is_limit = error.code() == std::errc::resource_unavailable_try_again;
-    return rejoin::command::fail(
-        std::string(error.what()) +
-        (is_limit ? ": the process reached its memory or thread limit; check `ulimit -a`, or "
-                    "MemoryMax and TasksMax for a systemd service"
-                  : ""));
-  } catch (const std::exception& error) {
-    return rejoin::command::fail(std::string("unexpected error: ") + error.what());
-  }
+  namespace command = rejoin::command;
+  return command::guarded_main([&] { return command::run(command::take_arguments(argc, argv)); });
 }

@@ -1,4 +1,4 @@
-# rejoin_static: the objects of the program, linked with the archives of all libraries.
+# rejoin_static and rejoin_sim_static: the objects of the programs, linked with the archives of all libraries.
 
 # Debian has no archives of these. spdlog and toml++ have all their code in their headers.
 file(GLOB_RECURSE sources ${REJOIN_PROMETHEUS_SOURCE}/core/src/*.cc)
@@ -12,29 +12,37 @@ add_executable(
 add_dependencies(rejoin_static rejoin_cli)
 target_include_directories(rejoin_static PRIVATE ${rejoin_SOURCE_DIR}/command/src
                                                  ${rejoin_SOURCE_DIR}/crdt/include)
-rejoin_compile_options(rejoin_static)
 # As files: their targets would bring the shared libraries along.
-foreach(library demo simulation node transport crdt)
-  target_link_libraries(rejoin_static PRIVATE $<TARGET_FILE:rejoin_${library}>)
-endforeach()
-# The node refers to libcurl only weakly, which would extract nothing from the archive.
-if(REJOIN_STATIC_CURL)
-  target_link_libraries(rejoin_static PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,${REJOIN_STATIC_CURL}>")
-endif()
-# libbsd, for ZeroMQ's strlcpy, comes after the C library: it has its own getentropy, among others.
-target_link_libraries(
-  rejoin_static PRIVATE rejoin_unarchived -lcapnp -lkj -lzmq -lsodium -lpgm -lnorm -lprotokit -lsqlite3
-                        -lssl -lcrypto -lxxhash -lzstd -lz -lncursesw -ltinfo -lutf8proc
-                        $<$<BOOL:${REJOIN_REDIS_SCRIPTS}>:-llua5.1> -l:libc.a -lbsd)
-target_link_options(rejoin_static PRIVATE -static-pie LINKER:--gc-sections
-                    LINKER:--dependency-file=${CMAKE_CURRENT_BINARY_DIR}/linked.txt)
+target_link_libraries(rejoin_static PRIVATE $<TARGET_FILE:rejoin_demo>)
 
-# Kerberos cannot be linked statically. ZeroMQ calls it for sockets that are set to GSSAPI: ours never
-# are, and a peer that offers it is refused before.
-foreach(
-  symbol
-  GSS_C_NT_HOSTBASED_SERVICE GSS_C_NT_USER_NAME gss_accept_sec_context gss_acquire_cred
-  gss_delete_sec_context gss_display_name gss_import_name gss_init_sec_context gss_release_buffer
-  gss_release_cred gss_release_name gss_unwrap gss_wrap)
-  target_link_options(rejoin_static PRIVATE LINKER:--defsym=${symbol}=abort)
+add_executable(rejoin_sim_static host_lookup.cpp $<TARGET_OBJECTS:rejoin_sim>)
+add_dependencies(rejoin_sim_static rejoin_sim)
+target_link_libraries(rejoin_sim_static PRIVATE $<TARGET_FILE:rejoin_simulation>)
+
+foreach(program rejoin_static rejoin_sim_static)
+  rejoin_compile_options(${program})
+  foreach(library node transport crdt)
+    target_link_libraries(${program} PRIVATE $<TARGET_FILE:rejoin_${library}>)
+  endforeach()
+  # The node refers to libcurl only weakly, which would extract nothing from the archive.
+  if(REJOIN_STATIC_CURL)
+    target_link_libraries(${program} PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,${REJOIN_STATIC_CURL}>")
+  endif()
+  # libbsd, for ZeroMQ's strlcpy, comes after the C library: it has its own getentropy, among others.
+  target_link_libraries(
+    ${program} PRIVATE rejoin_unarchived -lcapnp -lkj -lzmq -lsodium -lpgm -lnorm -lprotokit -lsqlite3
+                          -lssl -lcrypto -lxxhash -lzstd -lz -lncursesw -ltinfo -lutf8proc
+                          $<$<BOOL:${REJOIN_REDIS_SCRIPTS}>:-llua5.1> -l:libc.a -lbsd)
+  target_link_options(${program} PRIVATE -static-pie LINKER:--gc-sections
+                      LINKER:--dependency-file=${CMAKE_CURRENT_BINARY_DIR}/${program}.linked.txt)
+
+  # Kerberos cannot be linked statically. ZeroMQ calls it for sockets that are set to GSSAPI: ours never
+  # are, and a peer that offers it is refused before.
+  foreach(
+    symbol
+    GSS_C_NT_HOSTBASED_SERVICE GSS_C_NT_USER_NAME gss_accept_sec_context gss_acquire_cred
+    gss_delete_sec_context gss_display_name gss_import_name gss_init_sec_context gss_release_buffer
+    gss_release_cred gss_release_name gss_unwrap gss_wrap)
+    target_link_options(${program} PRIVATE LINKER:--defsym=${symbol}=abort)
+  endforeach()
 endforeach()

@@ -60,6 +60,8 @@ TEST(Completion, offers_sub_commands_and_options) {
               AllOf(Contains("node"), Contains("get"), Contains("sim"), Not(Contains("complete"))));
   EXPECT_THAT(offered("rejoin me"), ElementsAre("members", "metrics"));
   EXPECT_THAT(offered("rejoin sim s"), ElementsAre("shrink", "story", "<files>"));
+  EXPECT_THAT(offered("rejoin si"), ElementsAre("sim"));
+  EXPECT_THAT(offered("rejoin sim new --dep"), ElementsAre("--deployment"));
   EXPECT_THAT(offered("rejoin status --"),
               ElementsAre("--after", "--awake", "--config", "--help", "--json", "--limit",
                           "--prefix", "--socket", "--space"));

@@ -36,12 +36,21 @@ def restores_its_backup_over_https(program: Path, folder: Path) -> bool:
         return node.get("/k") == 1
 
 
+def simulates(program: Path, folder: Path) -> bool:
+    said = subprocess.check_output([program, "sim", "partition_heal"], cwd=folder, text=True)
+    return "passed" in said
+
+
 def test_the_tar_file(tmp_path: Path) -> None:
     subprocess.run([ROOT / "packaging/tarball", "--out", tmp_path], check=True)
     (file,) = tmp_path.glob("*.tar.gz")
     subprocess.run(["tar", "-C", tmp_path, "--strip-components=1", "-xf", file], check=True)
     assert serves_https_to_a_token_that_it_made(tmp_path / "bin/rejoin", tmp_path)
     assert restores_its_backup_over_https(tmp_path / "bin/rejoin", tmp_path)
+    assert simulates(tmp_path / "bin/rejoin", tmp_path)
+    for name in ("rejoin", "rejoin-sim"):
+        dynamic_section = subprocess.check_output(["readelf", "-d", tmp_path / "bin" / name])
+        assert b"(NEEDED)" not in dynamic_section
 
 
 def test_the_deb(tmp_path: Path) -> None:
@@ -50,3 +59,4 @@ def test_the_deb(tmp_path: Path) -> None:
     subprocess.run(["dpkg-deb", "--extract", file, tmp_path], check=True)
     assert serves_https_to_a_token_that_it_made(tmp_path / "usr/bin/rejoin", tmp_path)
     assert restores_its_backup_over_https(tmp_path / "usr/bin/rejoin", tmp_path)
+    assert simulates(tmp_path / "usr/bin/rejoin", tmp_path)

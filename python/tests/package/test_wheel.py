@@ -36,7 +36,8 @@ def test_the_wheel_runs_the_first_program_with_its_own_libraries(tmp_path: Path)
     (package,) = venv.glob("lib/*/site-packages/rejoin")
     assert (package / "py.typed").exists()
     assert (package / "share/rejoin/scenarios/application.toml").exists()
-    libraries = re.findall(r"lib(\S+?)\.so\S* => (\S+)", run("ldd", package / "bin/rejoin"))
+    linked = run("ldd", package / "bin/rejoin", package / "bin/rejoin-sim")
+    libraries = re.findall(r"lib(\S+?)\.so\S* => (\S+)", linked)
     assert {"c"} <= {name for name, path in libraries if str(venv) not in path} <= ON_EVERY_LINUX
 
     without = subprocess.run([python, "-c", "import rejoin.openai_agents"], capture_output=True)
