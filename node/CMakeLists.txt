@@ -41,15 +41,14 @@ target_link_libraries(rejoin_node PUBLIC rejoin::crdt rejoin::transport
                               PkgConfig::sodium Threads::Threads OpenSSL::SSL)
 
 if(REJOIN_S3)
-  # libcurl is loaded at run time.
   rejoin_layer(s3 COLD USES platform text base config storage history attachments backup
-               LIBRARIES rejoin::replication SQLite::SQLite3 PkgConfig::xxhash PkgConfig::sodium OpenSSL::Crypto)
-  target_include_directories(rejoin_s3_layer SYSTEM PRIVATE ${REJOIN_CURL_HEADERS})
+               LIBRARIES rejoin::replication SQLite::SQLite3 PkgConfig::xxhash PkgConfig::sodium OpenSSL::Crypto
+                         CURL::libcurl)
   target_compile_definitions(rejoin_s3_layer PRIVATE REJOIN_VERSION="${PROJECT_VERSION}")
   target_sources(rejoin_node PRIVATE $<TARGET_OBJECTS:rejoin_s3_layer>)
   rejoin_use_layers(rejoin_node s3)
   target_compile_definitions(rejoin_node PRIVATE REJOIN_S3)
-  target_link_libraries(rejoin_node PRIVATE ${CMAKE_DL_LIBS})
+  target_link_libraries(rejoin_node PRIVATE CURL::libcurl)
 endif()
 
 if(REJOIN_SEARCH)

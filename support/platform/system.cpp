@@ -46,6 +46,14 @@ std::string boot_id() {
   return id;
 }
 
+const char* ca_bundle(const char* built_in) {
+  for (const char* path : {built_in, "/etc/ssl/certs/ca-certificates.crt",
+                           "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"}) {
+    if (path != nullptr && ::access(path, R_OK) == 0) return path;
+  }
+  return nullptr;
+}
+
 pid_t parent_of(pid_t process) {
   return static_cast<pid_t>(std::strtol(status_field(process, "PPid").c_str(), nullptr, 10));
 }

@@ -19,6 +19,10 @@ std::string path_of_descriptor(int descriptor);
 std::string process_name(pid_t process);
 std::string boot_id();  // changes when the machine restarts
 
+// The file of the system's CA certificates, or null. A static or bundled library has the path of
+// its build machine as `built_in`, which may not exist here.
+const char* ca_bundle(const char* built_in);
+
 pid_t parent_of(pid_t process);  // 0 if the process is gone
 // Kills this process when the thread that forked it ends. Async-signal-safe.
 void end_with_parent();

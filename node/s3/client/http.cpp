@@ -1,11 +1,12 @@
 #include "s3/client/http.h"
 
+#include <curl/curl.h>
 #include <unistd.h>
 
 #include <array>
 #include <utility>
 
-#include "s3/client/curl_library.h"
+#include "platform/system.h"
 
 namespace rejoin::node::s3 {
 namespace {
@@ -68,18 +69,14 @@ Error transfer_error(CURLcode code, const std::string& detail, const std::string
 }  // namespace
 
 Result<HttpClient> HttpClient::open(const BackupConfig& config, const std::string& endpoint) {
-  const Result<CurlLibrary>& curl = curl_library();
-  if (!curl) return curl.error();
-  HttpClient client(*curl, config, endpoint);
+  HttpClient client(config, endpoint);
   if (!client.handle_) return make_error(ErrorCode::io, "libcurl failed to initialize");
   return client;
 }
 
-HttpClient::HttpClient(const CurlLibrary& curl, const BackupConfig& config,
-                       const std::string& endpoint)
-    : curl_(&curl),
-      sockets_(std::make_unique<Sockets>()),
-      handle_(curl.easy_init(), curl.easy_cleanup),
+HttpClient::HttpClient(const BackupConfig& config, const std::string& endpoint)
+    : sockets_(std::make_unique<Sockets>()),
+      handle_(curl_easy_init(), curl_easy_cleanup),
       region_(config.region),
       ca_file_(config.ca_file),
       proxy_(ProxyUrl::split(config.proxy)),
@@ -88,41 +85,44 @@ HttpClient::HttpClient(const CurlLibrary& curl, const BackupConfig& config,
 void HttpClient::set_connection_options() {
   void* const handle = handle_.get();
   // These two override the environment, even if they are empty.
-  curl_->set(handle, CURLOPT_PROXY, proxy_.origin.c_str());
-  curl_->set(handle, CURLOPT_NOPROXY, "");
+  curl_easy_setopt(handle, CURLOPT_PROXY, proxy_.origin.c_str());
+  curl_easy_setopt(handle, CURLOPT_NOPROXY, "");
   // The login is separate, because libcurl quotes the proxy's URL in errors.
-  if (!proxy_.login.empty()) curl_->set(handle, CURLOPT_PROXYUSERPWD, proxy_.login.c_str());
-  curl_->set(handle, CURLOPT_FOLLOWLOCATION, 0L);
-  curl_->set(handle, CURLOPT_NOSIGNAL, 1L);
-  curl_->set(handle, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
-  curl_->set(handle, CURLOPT_CONNECTTIMEOUT, connect_seconds_max);
-  curl_->set(handle, CURLOPT_SOCKOPTFUNCTION, &on_socket_opened);
-  curl_->set(handle, CURLOPT_SOCKOPTDATA, sockets_.get());
-  curl_->set(handle, CURLOPT_CLOSESOCKETFUNCTION, &close_socket);
-  curl_->set(handle, CURLOPT_CLOSESOCKETDATA, sockets_.get());
-  if (!ca_file_.empty()) {
-    curl_->set(handle, CURLOPT_CAINFO, ca_file_.c_str());
-    curl_->set(handle, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
-    curl_->set(handle, CURLOPT_PROXY_CAINFO, ca_file_.c_str());
+  if (!proxy_.login.empty()) curl_easy_setopt(handle, CURLOPT_PROXYUSERPWD, proxy_.login.c_str());
+  curl_easy_setopt(handle, CURLOPT_FOLLOWLOCATION, 0L);
+  curl_easy_setopt(handle, CURLOPT_NOSIGNAL, 1L);
+  curl_easy_setopt(handle, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
+  curl_easy_setopt(handle, CURLOPT_CONNECTTIMEOUT, connect_seconds_max);
+  curl_easy_setopt(handle, CURLOPT_SOCKOPTFUNCTION, &on_socket_opened);
+  curl_easy_setopt(handle, CURLOPT_SOCKOPTDATA, sockets_.get());
+  curl_easy_setopt(handle, CURLOPT_CLOSESOCKETFUNCTION, &close_socket);
+  curl_easy_setopt(handle, CURLOPT_CLOSESOCKETDATA, sockets_.get());
+  const char* bundle = ca_file_.c_str();
+  if (ca_file_.empty()) {
+    bundle = platform::ca_bundle(curl_version_info(CURLVERSION_NOW)->cainfo);
+  } else {
+    curl_easy_setopt(handle, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
   }
+  curl_easy_setopt(handle, CURLOPT_CAINFO, bundle);
+  curl_easy_setopt(handle, CURLOPT_PROXY_CAINFO, bundle);
 }
 
 Status HttpClient::sign(const Credentials& credentials) {
   void* const handle = handle_.get();
   // Without this option, libcurl would send the credentials as Basic authentication.
   const std::string scope = "aws:amz:" + region_ + ":s3";
-  if (curl_->set(handle, CURLOPT_AWS_SIGV4, scope.c_str()) != CURLE_OK) {
+  if (curl_easy_setopt(handle, CURLOPT_AWS_SIGV4, scope.c_str()) != CURLE_OK) {
     return make_error(ErrorCode::unsupported_version, "this libcurl was built without SigV4");
   }
-  curl_->set(handle, CURLOPT_USERNAME, credentials.access_key_id.c_str());
-  curl_->set(handle, CURLOPT_PASSWORD, credentials.secret_access_key.c_str());
+  curl_easy_setopt(handle, CURLOPT_USERNAME, credentials.access_key_id.c_str());
+  curl_easy_setopt(handle, CURLOPT_PASSWORD, credentials.secret_access_key.c_str());
   return {};
 }
 
 std::optional<std::uint64_t> HttpClient::response_date() const {
   curl_header* date = nullptr;
-  if (curl_->header(handle_.get(), "Date", 0, CURLH_HEADER, -1, &date) != CURLHE_OK) return {};
-  const time_t seconds = curl_->parse_date(date->value, nullptr);
+  if (curl_easy_header(handle_.get(), "Date", 0, CURLH_HEADER, -1, &date) != CURLHE_OK) return {};
+  const time_t seconds = curl_getdate(date->value, nullptr);
   if (seconds <= 0) return {};
   return static_cast<std::uint64_t>(seconds) * 1000;
 }
@@ -136,35 +136,36 @@ Result<HttpResponse> HttpClient::send(const HttpRequest& request,
   }
   curl_slist* headers = nullptr;
   for (const std::string& header : request.headers) {
-    headers = curl_->list_append(headers, header.c_str());
+    headers = curl_slist_append(headers, header.c_str());
   }
   Transfer transfer{keep_going, StallTimer(*sockets_)};
   std::array<char, CURL_ERROR_SIZE> detail{};
-  curl_->set(handle, CURLOPT_URL, request.url.c_str());
-  curl_->set(handle, CURLOPT_CUSTOMREQUEST, std::string(request.method).c_str());
-  curl_->set(handle, CURLOPT_HTTPHEADER, headers);
+  curl_easy_setopt(handle, CURLOPT_URL, request.url.c_str());
+  curl_easy_setopt(handle, CURLOPT_CUSTOMREQUEST, std::string(request.method).c_str());
+  curl_easy_setopt(handle, CURLOPT_HTTPHEADER, headers);
   if (!request.body.empty()) {
-    curl_->set(handle, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
+    curl_easy_setopt(handle, CURLOPT_POSTFIELDSIZE_LARGE,
+                     static_cast<curl_off_t>(request.body.size()));
     // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the size is set above
-    curl_->set(handle, CURLOPT_POSTFIELDS, request.body.data());
+    curl_easy_setopt(handle, CURLOPT_POSTFIELDS, request.body.data());
   }
-  curl_->set(handle, CURLOPT_ERRORBUFFER, detail.data());
-  curl_->set(handle, CURLOPT_WRITEFUNCTION, &Transfer::on_data);
-  curl_->set(handle, CURLOPT_WRITEDATA, &transfer);
-  curl_->set(handle, CURLOPT_XFERINFOFUNCTION, &Transfer::on_progress);
-  curl_->set(handle, CURLOPT_XFERINFODATA, &transfer);
-  curl_->set(handle, CURLOPT_NOPROGRESS, 0L);
+  curl_easy_setopt(handle, CURLOPT_ERRORBUFFER, detail.data());
+  curl_easy_setopt(handle, CURLOPT_WRITEFUNCTION, &Transfer::on_data);
+  curl_easy_setopt(handle, CURLOPT_WRITEDATA, &transfer);
+  curl_easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, &Transfer::on_progress);
+  curl_easy_setopt(handle, CURLOPT_XFERINFODATA, &transfer);
+  curl_easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
 
-  const CURLcode code = curl_->perform(handle);
+  const CURLcode code = curl_easy_perform(handle);
   long status = 0;
   long tunnel_status = 0;
   curl_off_t retry_after = 0;
-  curl_->get(handle, CURLINFO_RESPONSE_CODE, &status);
-  curl_->get(handle, CURLINFO_RETRY_AFTER, &retry_after);
-  curl_->get(handle, CURLINFO_HTTP_CONNECTCODE, &tunnel_status);
+  curl_easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &status);
+  curl_easy_getinfo(handle, CURLINFO_RETRY_AFTER, &retry_after);
+  curl_easy_getinfo(handle, CURLINFO_HTTP_CONNECTCODE, &tunnel_status);
   const auto date = response_date();
-  curl_->easy_reset(handle);  // keeps the connection
-  curl_->list_free(headers);
+  curl_easy_reset(handle);  // keeps the connection
+  curl_slist_free_all(headers);
 
   if (!transfer.cancelled) return transfer.cancelled.error();
   if (code == CURLE_ABORTED_BY_CALLBACK) {
@@ -179,7 +180,7 @@ Result<HttpResponse> HttpClient::send(const HttpRequest& request,
                           "); check its rules, and the user and password in backup.proxy");
   }
   if (code != CURLE_OK) {
-    return transfer_error(code, detail[0] != '\0' ? detail.data() : curl_->describe(code),
+    return transfer_error(code, detail[0] != '\0' ? detail.data() : curl_easy_strerror(code),
                           destination_);
   }
   return HttpResponse{status, std::move(transfer.body), std::chrono::seconds(retry_after), date};

@@ -15,8 +15,6 @@
 
 namespace rejoin::node::s3 {
 
-struct CurlLibrary;
-
 inline constexpr std::size_t response_bytes_max = 16U << 20;
 
 struct Credentials {
@@ -53,12 +51,11 @@ class HttpClient {
   Result<HttpResponse> send(const HttpRequest& request, const std::function<Status()>& keep_going);
 
  private:
-  HttpClient(const CurlLibrary& curl, const BackupConfig& config, const std::string& endpoint);
+  HttpClient(const BackupConfig& config, const std::string& endpoint);
   void set_connection_options();
   Status sign(const Credentials& credentials);
   std::optional<std::uint64_t> response_date() const;
 
-  const CurlLibrary* curl_;
   std::unique_ptr<Sockets> sockets_;  // the handle uses it until it is destroyed
   std::unique_ptr<void, void (*)(void*)> handle_;
   std::string region_;

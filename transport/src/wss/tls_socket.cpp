@@ -4,13 +4,13 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <array>
 #include <cerrno>
 #include <system_error>
 #include <utility>
 
+#include "platform/system.h"
 #include "rejoin/transport/wss_options.h"
 
 namespace rejoin::transport {
@@ -20,9 +20,6 @@ namespace {
 constexpr std::size_t receive_bytes = 32U << 10;
 constexpr long long_read_bytes_min = 4U << 10;
 constexpr int reads_in_a_row_max = 16;
-// Where distributions keep their CAs. A static or bundled OpenSSL knows only its build machine's.
-constexpr std::array ca_bundles = {"/etc/ssl/certs/ca-certificates.crt",
-                                   "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"};
 
 using TlsContext = std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)>;
 
@@ -38,10 +35,9 @@ std::string take_tls_error() {
 
 void trust_system(SSL_CTX* context) {
   SSL_CTX_set_default_verify_paths(context);
-  if (::access(X509_get_default_cert_file(), R_OK) == 0) return;
-  for (const char* bundle : ca_bundles) {
-    if (SSL_CTX_load_verify_file(context, bundle) == 1) break;
-  }
+  const char* const built_in = X509_get_default_cert_file();
+  const char* const bundle = platform::ca_bundle(built_in);
+  if (bundle != nullptr && bundle != built_in) SSL_CTX_load_verify_file(context, bundle);
   ERR_clear_error();
 }
 

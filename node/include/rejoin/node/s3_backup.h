@@ -3,8 +3,8 @@
 //
 // They block, and may run on any thread. Besides the errors of rejoin/node/backup.h, they return
 // `invalid_argument` for a wrong option, credential or secret, `not_found` for a missing bucket or
-// backup, `timeout` if the service kept failing, and `unsupported_version` without libcurl or in a
-// build without REJOIN_S3.
+// backup, `timeout` if the service kept failing, and `unsupported_version` in a build without
+// REJOIN_S3.
 #pragma once
 
 #include <cstdint>
