@@ -86,6 +86,7 @@ endmacro()
 # The same by the names of pkg-config.
 set(rejoin_crdt_modules "libcrypto libxxhash libzstd")
 set(rejoin_transport_modules "capnp libzmq libssl")
+set(rejoin_transport_system_libraries -lresolv)  # it has no module
 set(rejoin_node_modules "sqlite3 spdlog tomlplusplus zlib prometheus-cpp-core libsodium")
 if(REJOIN_S3)
   string(APPEND rejoin_node_modules " libcurl")

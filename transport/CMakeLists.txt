@@ -1,6 +1,6 @@
 rejoin_library(transport)
 target_link_libraries(rejoin_transport PUBLIC rejoin::crdt
-                                       PRIVATE CapnProto::capnp cppzmq OpenSSL::SSL)
+                                       PRIVATE CapnProto::capnp cppzmq OpenSSL::SSL resolv)
 
 rejoin_use_layers(rejoin_transport platform websocket)
 target_sources(rejoin_transport PRIVATE $<TARGET_OBJECTS:rejoin_platform_layer>

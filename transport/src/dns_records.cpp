@@ -17,36 +17,24 @@ bool is_service_name(const std::string& name) {
   return name.starts_with('_') && named_host("tcp://" + name + ":1") == name;
 }
 
-// Returns "tcp://TARGET:PORT" for each SRV record in a DNS response (RFC 1035, 4.1; RFC 2782).
-// glibc's own parser is in libresolv, which nothing else needs.
+// Returns "tcp://TARGET:PORT" for each SRV record in a DNS response (RFC 2782).
 std::vector<std::string> service_targets(std::span<const unsigned char> response) {
-  const unsigned char* const begin = response.data();
-  const unsigned char* const end = begin + response.size();
-  const auto number_at = [](const unsigned char* at) { return at[0] << 8 | at[1]; };
+  constexpr int port_at = 4;  // after the priority and the weight
+  constexpr int target_at = 6;
   std::vector<std::string> targets;
-  if (response.size() < NS_HFIXEDSZ) return targets;
-  const int questions = number_at(begin + 4);
-  const int records = questions + number_at(begin + 6);
-  const unsigned char* at = begin + NS_HFIXEDSZ;
-  for (int index = 0; index < records; ++index) {
-    const int name_bytes = dn_skipname(at, end);
-    const int fixed_bytes = index < questions ? NS_QFIXEDSZ : NS_RRFIXEDSZ;
-    if (name_bytes < 0 || end - at < name_bytes + fixed_bytes) break;
-    const int type = number_at(at + name_bytes);
-    at += name_bytes + fixed_bytes;
-    if (index < questions) continue;
-    const int data_bytes = number_at(at - 2);
-    if (end - at < data_bytes) break;
-    constexpr int target_at = 6;  // after the priority, the weight and the port
+  ns_msg message{};
+  if (ns_initparse(response.data(), static_cast<int>(response.size()), &message) != 0) return {};
+  ns_rr record{};
+  for (int index = 0; ns_parserr(&message, ns_s_an, index, &record) == 0; ++index) {
     std::array<char, NS_MAXDNAME> target{};
-    if (type == ns_t_srv && data_bytes > target_at &&
-        dn_expand(begin, end, at + target_at, target.data(), NS_MAXDNAME) > 0 &&
+    if (ns_rr_type(record) == ns_t_srv && ns_rr_rdlen(record) > target_at &&
+        dn_expand(ns_msg_base(message), ns_msg_end(message), ns_rr_rdata(record) + target_at,
+                  target.data(), NS_MAXDNAME) > 0 &&
         target[0] != '\0') {
       // With the final dot, the resolver tries no search domains.
       targets.push_back("tcp://" + std::string(target.data()) +
-                        ".:" + std::to_string(number_at(at + 4)));
+                        ".:" + std::to_string(ns_get16(ns_rr_rdata(record) + port_at)));
     }
-    at += data_bytes;
   }
   return targets;
 }
