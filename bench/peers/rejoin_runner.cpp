@@ -17,7 +17,6 @@
 #include <vector>
 
 #include "rejoin/crdt/document.h"
-#include "rejoin/crdt/event_block.h"
 #include "rejoin/crdt/transaction.h"
 #include "rejoin/crdt/types/text.h"
 
@@ -332,24 +331,6 @@ void measure_replay(const Trace& trace, const Report& report) {
   report.figure("replay", all.first, "ms", {text_of(all.second->document)});
 }
 
-// A block of all events.
-std::string history_of(const Trace& trace) {
-  Replica replica(1);
-  std::vector<EventPtr> events;
-  for (const TextTransaction& transaction : trace.transactions) {
-    if (const EventPtr event = edit(replica, transaction.patches)) events.push_back(event);
-  }
-  const auto block = rejoin::encode_block(events);
-  must(block);
-  return *block;
-}
-
-void apply_block(Document& document, const std::string& bytes) {
-  const auto events = rejoin::decode_block(bytes);
-  must(events);
-  for (const EventPtr& event : *events) must_apply(document.apply(*event));
-}
-
 // From the bytes until `take_in` has them in a document and the text has been read.
 template <class TakeIn>
 void measure_load(const std::string& measure, const std::string& bytes, TakeIn take_in,
@@ -364,14 +345,7 @@ void measure_load(const std::string& measure, const std::string& bytes, TakeIn t
 }
 
 void measure_save(const Trace& trace, const Report& report) {
-  const Trace batched = in_batches(trace);
-  const std::string history = history_of(trace);
-  // No node uses event blocks, so these are not reported as bytes_history and load_history.
-  report.figure("bytes_event_block", static_cast<double>(history.size()), "bytes");
-  measure_load("load_event_block", history, apply_block, report);
-  report.figure("bytes_event_block_batched", static_cast<double>(history_of(batched).size()),
-                "bytes");
-  const auto source = replay(batched);
+  const auto source = replay(in_batches(trace));
   source->document.prune(source->document.clock());
   source->document.forget_elements(source->document.clock());
   const std::string state = source->document.delta_since(Clock()).encoded();

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "growing.h"
-#include "rejoin/crdt/event_block.h"
 #include "rejoin/crdt/history.h"
 #include "rejoin/crdt/redact.h"
 #include "rejoin/crdt/revert.h"
@@ -239,14 +238,6 @@ const Growth others[] = {
          [](Told& told) {
            const HiddenPlace place = HiddenPlace::of(Path().map("m"));
            return seconds_of([&] { must(redact(told.all, {&place, 1})); });
-         }),
-    told("event_block",
-         [](Told& told) {
-           return seconds_of([&] {
-             const auto block = encode_block({&told.all, 1});
-             must(block);
-             must(decode_block(*block));
-           });
          }),
     told("revert",
          [](Told& told) {

@@ -6,7 +6,6 @@
 
 #include "history.h"
 #include "origins.h"
-#include "rejoin/crdt/event_block.h"
 #include "rejoin/crdt/history.h"
 
 namespace rejoin {
@@ -79,10 +78,6 @@ TEST(redact, is_for_looking_back_only) {
   EXPECT_EQ(Event::decode_past(rest->encoded()).value()->id(), event->id());
   Document other(ReplicaId::from_words(2, 2));
   EXPECT_EQ(other.apply(*rest).error().code, ErrorCode::malformed);
-  const std::vector<EventPtr> events = {event, rest};
-  const auto back = decode_block(encode_block(events).value()).value();
-  EXPECT_EQ(back[0]->encoded(), event->encoded());
-  EXPECT_EQ(back[1]->encoded(), rest->encoded());
 }
 
 // ---- Properties ----

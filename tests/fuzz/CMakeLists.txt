@@ -37,7 +37,7 @@ function(rejoin_fuzz_target name)
   set_tests_properties(fuzz.${name} PROPERTIES TIMEOUT ${REJOIN_TEST_DEADLINE} LABELS fuzz_${name})
 endfunction()
 
-foreach(name event delta stored_cells event_block cursor path json agent)
+foreach(name event delta stored_cells cursor path json agent)
   rejoin_fuzz_target(${name})
 endforeach()
 rejoin_fuzz_target(message rejoin::transport)

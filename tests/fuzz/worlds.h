@@ -54,8 +54,7 @@ void check_whole(const Document& document);
 // these.
 std::vector<Document> texts();
 
-// The bytes of a delta's body or of a block's column, not compressed: mutations then reach what
-// they say.
+// The bytes of a delta's body, not compressed: mutations then reach what they say.
 std::string unpacked_again(std::string_view packed);
 
 }  // namespace rejoin::fuzz

@@ -20,11 +20,7 @@ constexpr std::size_t worth_packing = 64;  // bytes
 constexpr std::size_t unpacked_always = std::size_t{64} << 20;
 constexpr std::size_t unpacked_times = 100;
 
-int level_of(Effort effort) {
-  constexpr int archive_level = 19;
-  if (effort == Effort::memory) return 1;
-  return effort == Effort::archive ? archive_level : ZSTD_CLEVEL_DEFAULT;
-}
+int level_of(Effort effort) { return effort == Effort::memory ? 1 : ZSTD_CLEVEL_DEFAULT; }
 
 // To make one of the library's contexts takes longer than to pack a few kilobytes with it. So the
 // process keeps one for whoever comes next, unless it grew large. Results do not depend on it.

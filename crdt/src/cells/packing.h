@@ -1,4 +1,4 @@
-// Compression of deltas and of blocks of events.
+// Compression of deltas, pages and packed nodes.
 #pragma once
 
 #include <string>
@@ -10,9 +10,8 @@ namespace rejoin {
 
 // A byte that says how, then the bytes: as they are, or compressed (Zstandard) where that is
 // smaller. The same bytes give the same result with one version of the library only.
-// `archive` is much slower than `exchange` and saves a sixth of typed text: for what is kept long.
 // `memory` is quicker: for what never leaves the process.
-enum class Effort { memory, exchange, archive };
+enum class Effort { memory, exchange };
 std::string packed(std::string_view plain, Effort effort = Effort::exchange);
 
 // `malformed` when it was not packed so, or claims to become larger than limits::delta_bytes_max,

@@ -8,7 +8,7 @@
 //
 // Two designs were weighed. A row an event needs no decompression, but its bytes and those of the
 // B-tree around it are 1.3 times those of the events; a block of hundreds in columns
-// (event_block.h) is 4 times smaller than those, and a place that was touched in 20 blocks costs 20
+// is 4 times smaller than those, and a place that was touched in 20 blocks costs 20
 // of them to look at, some 20 ms. Chunks of 16 take half of the bytes of the events, and 20 of them
 // half a millisecond.
 //
