@@ -1,9 +1,10 @@
 #include "rejoin/crdt/agent/content_hash.h"
 
+#include "rejoin/crdt/hex.h"
+
 namespace rejoin::agent {
 namespace {
 
-constexpr std::string_view digits = "0123456789abcdef";
 constexpr std::string_view letters_and_digits = "0123456789abcdefghijklmnopqrstuvwxyz";
 
 bool consists_of(std::string_view text, std::string_view allowed) {
@@ -19,7 +20,7 @@ Result<ContentHash> ContentHash::parse(std::string_view text) {
     const std::string_view value = text.substr(colon + 1);
     if (!algorithm.empty() && algorithm.size() <= 16 && value.size() >= 32 && value.size() <= 128 &&
         value.size() % 2 == 0 && consists_of(algorithm, letters_and_digits) &&
-        consists_of(value, digits)) {
+        consists_of(value, lower_hex)) {
       return ContentHash(text);
     }
   }

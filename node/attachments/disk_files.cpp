@@ -15,6 +15,7 @@
 #include "attachments/reference.h"
 #include "base/may_exist.h"
 #include "platform/unix_socket.h"
+#include "rejoin/crdt/hex.h"
 #include "rejoin/node/replace_file.h"
 
 namespace rejoin::node::attachments {
@@ -228,7 +229,7 @@ bool is_complete_file(std::string_view relative_name) {
   const std::size_t hash_at = top_folder.size() + 1;
   const std::size_t slash_at = hash_at + space_hash_digits;
   return relative_name.starts_with(std::string(top_folder) + '/') &&
-         relative_name.find_first_not_of("0123456789abcdef", hash_at) == slash_at &&
+         relative_name.find_first_not_of(lower_hex, hash_at) == slash_at &&
          relative_name[slash_at] == '/' &&
          (parse_file_name(relative_name.substr(slash_at + 1)).has_value() ||
           EncryptedFiles::is_complete(relative_name.substr(slash_at + 1)));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "rejoin/crdt/hex.h"
 #include "rejoin/crdt/value.h"
 
 namespace rejoin::node {
@@ -36,7 +37,7 @@ void append_escape(std::string& out, unsigned code) {
     out += "\\r";
   } else {
     out += "\\u";
-    for (int shift = 12; shift >= 0; shift -= 4) out += "0123456789abcdef"[code >> shift & 15];
+    for (int shift = 12; shift >= 0; shift -= 4) out += lower_hex[code >> shift & 15];
   }
 }
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "config/backup_config.h"
-#include "s3/format/hex.h"
+#include "rejoin/crdt/hex.h"
 
 namespace rejoin::node::s3 {
 namespace {
@@ -38,7 +38,7 @@ Result<Repository> Repository::open(const BackupConfig& config, const std::strin
 }
 
 std::string Repository::prefix_of_node(const std::string& name) const {
-  return prefix + escaped(name, '!', name.starts_with('.') ? "-_" : "-_.") + '/';
+  return prefix + hex_escaped(name, name.starts_with('.') ? "-_" : "-_.", '!') + '/';
 }
 
 std::uint64_t FolderListing::time_of(const BackupId& id) const {

@@ -6,6 +6,8 @@
 
 #include <array>
 
+#include "rejoin/crdt/hex.h"
+
 namespace rejoin::node::sqlite {
 namespace {
 
@@ -113,13 +115,8 @@ std::int64_t block_checksum(std::int64_t space, std::string_view first, std::str
 
 std::string describe_cell(std::int64_t space, std::string_view key) {
   constexpr std::size_t shown_max = 32;
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string out = "cell x'";
-  for (const char c : key.substr(0, shown_max)) {
-    out.push_back(digits[static_cast<std::uint8_t>(c) >> 4]);
-    out.push_back(digits[static_cast<std::uint8_t>(c) & 15]);
-  }
-  return out + (key.size() > shown_max ? "...'" : "'") + " of space " + std::to_string(space);
+  return "cell x'" + to_hex(key.substr(0, shown_max)) + (key.size() > shown_max ? "...'" : "'") +
+         " of space " + std::to_string(space);
 }
 
 std::string encode_hash(const StateHash& hash) {

@@ -6,7 +6,7 @@
 
 #include "cells/effect.h"
 #include "rejoin/crdt/assert.h"
-#include "values/hex.h"
+#include "rejoin/crdt/hex.h"
 
 namespace rejoin {
 namespace {

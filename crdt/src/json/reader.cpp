@@ -9,6 +9,7 @@
 #include "json/escapes.h"
 #include "json/numbers.h"
 #include "json/values.h"
+#include "rejoin/crdt/hex.h"
 #include "rejoin/crdt/json.h"
 #include "rejoin/crdt/value.h"
 
@@ -254,10 +255,8 @@ class JsonReader {
 
 Status parse_json_into(std::string_view text, nlohmann::json& json, std::size_t depth_max) {
   if (const std::size_t valid = valid_utf8_bytes(text); valid != text.size()) {
-    constexpr char digits[] = "0123456789ABCDEF";
-    const auto byte = static_cast<std::uint8_t>(text[valid]);
     return not_json(
-        std::string("0x") + digits[byte >> 4] + digits[byte & 15] +
+        "0x" + to_hex(text.substr(valid, 1), upper_hex) +
             R"( is not valid UTF-8 here; convert the text, or write it as {"$bytes": "<base64>"})",
         valid);
   }

@@ -5,6 +5,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "rejoin/crdt/hex.h"
+
 namespace rejoin {
 
 StateHash hash_bytes(std::string_view bytes, std::uint64_t seed) {
@@ -13,11 +15,10 @@ StateHash hash_bytes(std::string_view bytes, std::uint64_t seed) {
 }
 
 std::string StateHash::to_string() const {
-  constexpr char digits[] = "0123456789abcdef";
   std::string text(32, '0');
   for (std::size_t i = 0; i < 16; ++i) {
-    text[i] = digits[high >> (60 - 4 * i) & 15];
-    text[16 + i] = digits[low >> (60 - 4 * i) & 15];
+    text[i] = lower_hex[high >> (60 - 4 * i) & 15];
+    text[16 + i] = lower_hex[low >> (60 - 4 * i) & 15];
   }
   return text;
 }

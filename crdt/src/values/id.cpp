@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "values/hex.h"
+#include "rejoin/crdt/hex.h"
 
 namespace rejoin {
 ReplicaId ReplicaId::from_words(std::uint64_t high, std::uint64_t low) {

@@ -12,9 +12,9 @@
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/codec.h"
 #include "rejoin/crdt/hash.h"
+#include "rejoin/crdt/hex.h"
 #include "rejoin/crdt/id.h"
 #include "rejoin/crdt/limits.h"
-#include "values/hex.h"
 
 namespace rejoin {
 namespace {
@@ -42,8 +42,6 @@ constexpr std::array<std::string_view, 18> type_names = {"",
 constexpr std::array<std::string_view, 6> kind_names = {"null", "boolean", "integer",
                                                         "real", "string",  "bytes"};
 
-constexpr char hex_digits[] = "0123456789ABCDEF";
-
 // True for the types below which there is nothing but elements.
 bool has_elements(Type type) {
   return type == Type::set || type == Type::remove_wins_set || type == Type::text;
@@ -53,9 +51,7 @@ void append_escaped(std::string& text, std::string_view name) {
   for (const char c : name) {
     const auto byte = static_cast<std::uint8_t>(c);
     if (c == '/' || c == ':' || c == '%' || byte < 0x20 || byte == 0x7F) {
-      text += '%';
-      text += hex_digits[byte >> 4];
-      text += hex_digits[byte & 15];
+      text += '%' + to_hex({&c, 1}, upper_hex);
     } else {
       text += c;
     }
@@ -70,11 +66,9 @@ std::optional<std::string> unescape(std::string_view text) {
       name += text[i];
       continue;
     }
-    if (text.size() - i < 3) return std::nullopt;
-    const int high = hex_value(text[i + 1]);
-    const int low = hex_value(text[i + 2]);
-    if (high < 0 || low < 0) return std::nullopt;
-    name += static_cast<char>(high << 4 | low);
+    std::uint8_t byte = 0;
+    if (!from_hex(text.substr(i + 1, 2), {&byte, 1})) return std::nullopt;
+    name += static_cast<char>(byte);
     i += 2;
   }
   return name;
@@ -116,11 +110,7 @@ void append_key(std::string& text, const Value& key) {
       return;
     }
     case Value::Kind::bytes:
-      for (const char c : key.as_bytes()) {
-        const auto byte = static_cast<std::uint8_t>(c);
-        text += hex_digits[byte >> 4];
-        text += hex_digits[byte & 15];
-      }
+      text += to_hex(key.as_bytes(), upper_hex);
       return;
   }
 }
@@ -147,15 +137,10 @@ std::optional<Value> parse_key(std::string_view kind, std::string_view text) {
     if (error != std::errc() || end != text.data() + text.size() || v != v) return std::nullopt;
     return Value(v);
   }
-  if (kind == "bytes" && text.size() % 2 == 0) {
-    std::string bytes;
-    for (std::size_t i = 0; i < text.size(); i += 2) {
-      const int high = hex_value(text[i]);
-      const int low = hex_value(text[i + 1]);
-      if (high < 0 || low < 0) return std::nullopt;
-      bytes += static_cast<char>(high << 4 | low);
-    }
-    return Value::bytes(bytes);
+  if (kind == "bytes") {
+    std::string bytes(text.size() / 2, '\0');
+    if (from_hex(text, {reinterpret_cast<std::uint8_t*>(bytes.data()), bytes.size()}))
+      return Value::bytes(bytes);
   }
   return std::nullopt;
 }

@@ -9,6 +9,7 @@
 
 #include "rejoin/crdt/assert.h"
 #include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/hex.h"
 #include "rejoin/crdt/limits.h"
 
 namespace rejoin {
@@ -241,8 +242,6 @@ void append_real(std::string& text, double v) {
   if (digits.find_first_of(".e") == std::string_view::npos) text += ".0";
 }
 
-constexpr char lower_hex_digits[] = "0123456789abcdef";
-
 void append_quoted(std::string& text, std::string_view contents) {
   text += '"';
   for (const char c : contents) {
@@ -253,7 +252,7 @@ void append_quoted(std::string& text, std::string_view contents) {
     } else if (c == '\n') {
       text += "\\n";
     } else if (byte < 0x20 || byte == 0x7F) {
-      text.append("\\u00").append({lower_hex_digits[byte >> 4], lower_hex_digits[byte & 15]});
+      text.append("\\u00").append(to_hex({&c, 1}, lower_hex));
     } else {
       text += c;
     }
@@ -282,13 +281,7 @@ std::string Value::to_string() const {
       append_quoted(text, contents());
       break;
     case Kind::bytes:
-      text = "b\"";
-      for (const char c : contents()) {
-        const auto byte = static_cast<std::uint8_t>(c);
-        text += lower_hex_digits[byte >> 4];
-        text += lower_hex_digits[byte & 15];
-      }
-      text += '"';
+      text = "b\"" + to_hex(contents()) + '"';
       break;
   }
   return text;

@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "redis/scripts/library.h"
+#include "rejoin/crdt/hex.h"
 
 namespace rejoin::node::redis {
 namespace {
@@ -52,7 +53,7 @@ int word_to_hex(lua_State* lua) {
   std::uint32_t word = word_argument(lua, 1);
   const std::int64_t wanted =
       lua_isnone(lua, 2) ? 8 : static_cast<std::int32_t>(word_argument(lua, 2));
-  const std::string_view digits = wanted < 0 ? "0123456789ABCDEF" : "0123456789abcdef";
+  const std::string_view digits = wanted < 0 ? upper_hex : lower_hex;
   std::array<char, 8> text{};
   const auto size = static_cast<std::size_t>(std::min<std::int64_t>(std::abs(wanted), 8));
   for (std::size_t i = size; i-- > 0; word /= 16) text[i] = digits[word % 16];

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "redis/scripts/cjson.h"
+#include "rejoin/crdt/hex.h"
 
 namespace rejoin::node::redis {
 namespace {
@@ -44,7 +45,6 @@ class JsonEncoder {
   void add_string(std::string_view text) {
     constexpr std::string_view special = "\"\\/\b\f\n\r\t";
     constexpr std::string_view letters = "\"\\/bfnrt";
-    constexpr std::string_view digits = "0123456789abcdef";
     out_.add('"');
     std::size_t copied = 0;
     for (std::size_t i = 0; i < text.size(); ++i) {
@@ -57,8 +57,8 @@ class JsonEncoder {
         out_.add(letters[found]);
       } else {
         out_.add("u00");
-        out_.add(digits[c / 16]);
-        out_.add(digits[c % 16]);
+        out_.add(lower_hex[c / 16]);
+        out_.add(lower_hex[c % 16]);
       }
     }
     out_.add(text.substr(copied));

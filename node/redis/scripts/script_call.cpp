@@ -6,6 +6,7 @@
 #include <array>
 
 #include "redis/execution/batch.h"
+#include "rejoin/crdt/hex.h"
 
 namespace rejoin::node::redis {
 namespace {
@@ -103,10 +104,7 @@ std::string sha1_of(std::string_view text) {
   if (EVP_Digest(text.data(), text.size(), digest.data(), nullptr, EVP_sha1(), nullptr) != 1) {
     fail("ERR OpenSSL cannot compute SHA-1");
   }
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string hex;
-  for (const unsigned char byte : digest) hex.append({digits[byte / 16], digits[byte % 16]});
-  return hex;
+  return to_hex(digest);
 }
 
 }  // namespace rejoin::node::redis

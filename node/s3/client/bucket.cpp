@@ -11,7 +11,7 @@
 
 #include "base/time_now.h"
 #include "config/backup_config.h"
-#include "s3/format/hex.h"
+#include "rejoin/crdt/hex.h"
 
 namespace rejoin::node::s3 {
 namespace {
@@ -24,7 +24,7 @@ constexpr milliseconds backoff_max{10'000};
 
 // The canonical form of SigV4. libcurl 7.88 signs the path and the query as they are.
 std::string uri_encoded(std::string_view text, bool keeps_slashes) {
-  return escaped(text, '%', keeps_slashes ? "-._~/" : "-._~");
+  return hex_escaped(text, keeps_slashes ? "-._~/" : "-._~");
 }
 
 std::string digest_of(std::string_view bytes, const EVP_MD* algorithm) {

@@ -4,9 +4,9 @@
 #include <string>
 
 #include "base/time_now.h"
+#include "rejoin/crdt/hex.h"
 #include "rejoin/node/config_sources.h"
 #include "s3/client/responses.h"
-#include "s3/format/hex.h"
 
 namespace rejoin::node::s3 {
 namespace {
@@ -65,8 +65,7 @@ Status WebIdentitySource::renew(const std::function<Status()>& keep_going) {
   if (!http) return std::move(http).error();
   const std::string form =
       "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleSessionName=rejoin&RoleArn=" +
-      escaped(identity_.role_arn, '%', "-._~") +
-      "&WebIdentityToken=" + escaped(*token, '%', "-._~");
+      hex_escaped(identity_.role_arn) + "&WebIdentityToken=" + hex_escaped(*token);
   const Time begun = std::chrono::steady_clock::now();
   const auto response = http->send(
       {"POST", identity_.sts_endpoint, {"content-type: application/x-www-form-urlencoded"}, form},

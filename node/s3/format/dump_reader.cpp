@@ -4,8 +4,8 @@
 
 #include "attachments/disk_files.h"
 #include "rejoin/crdt/codec.h"
+#include "rejoin/crdt/hex.h"
 #include "s3/format/dump.h"
-#include "s3/format/hex.h"
 #include "s3/format/patch.h"
 
 namespace rejoin::node::s3 {
@@ -101,7 +101,7 @@ void DumpHash::add(std::string_view row) {
 std::string DumpHash::finish() const {
   XXH128_canonical_t hash;
   XXH128_canonicalFromHash(&hash, XXH3_128bits_digest(state_.get()));
-  return to_hex({reinterpret_cast<const char*>(hash.digest), sizeof hash.digest});
+  return to_hex(hash.digest);
 }
 
 Error invalid_dump(const std::string& what) {

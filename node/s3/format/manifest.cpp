@@ -6,9 +6,9 @@
 #include <nlohmann/json.hpp>
 
 #include "config/backup_config.h"
+#include "rejoin/crdt/hex.h"
 #include "rejoin/node/time_text.h"
 #include "s3/format/envelope.h"
-#include "s3/format/hex.h"
 
 namespace rejoin::node::s3 {
 namespace {
@@ -53,8 +53,7 @@ std::optional<BackupId> BackupId::parse(std::string_view text) {
   BackupId id{static_cast<std::uint64_t>(moment.time_since_epoch().count()),
               std::string(text.substr(20, 8)), std::string(text.substr(29, 8)),
               std::string(has_store ? text.substr(store_at) : "")};
-  const bool is_hex =
-      (id.chain + id.random + id.store).find_first_not_of("0123456789abcdef") == text.npos;
+  const bool is_hex = (id.chain + id.random + id.store).find_first_not_of(lower_hex) == text.npos;
   if (!is_hex || id.to_string() != text) return {};
   return id;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "rejoin/crdt/hex.h"
 #include "server/http/exchange.h"
 
 namespace rejoin::node {
@@ -12,18 +13,10 @@ constexpr std::size_t dropped_bytes_max = 256;
 
 // The names are percent-encoded, because a client can put any bytes in a token.
 std::string dropped_text(const std::set<std::string>& spaces) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
   std::string text;
   for (const std::string& space : spaces) {
     if (!text.empty()) text += ',';
-    for (const char c : space) {
-      const auto byte = static_cast<unsigned char>(c);
-      if (is_unreserved(c)) {
-        text += c;
-      } else {
-        text.append({'%', digits[byte >> 4], digits[byte & 0xF]});
-      }
-    }
+    text += hex_escaped(space);
     if (text.size() > dropped_bytes_max) return "*";
   }
   return text;

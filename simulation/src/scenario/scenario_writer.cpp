@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <string>
 
+#include "rejoin/crdt/hex.h"
 #include "rejoin/simulation/scenario.h"
 #include "scenario/knobs.h"
 #include "scenario/read_deployment.h"
@@ -11,7 +12,6 @@ namespace rejoin::simulation {
 namespace {
 
 std::string toml_text(std::string_view text) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
   std::string out = "\"";
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
@@ -21,7 +21,7 @@ std::string toml_text(std::string_view text) {
     } else if (c == '\n') {
       out += "\\n";
     } else if (byte < 0x20 || byte == 0x7F) {
-      out += std::string("\\u00") + digits[byte >> 4] + digits[byte & 15];
+      out += "\\u00" + to_hex({&c, 1}, upper_hex);
     } else {
       out += c;
     }
